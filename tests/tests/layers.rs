@@ -20,7 +20,7 @@ const IMPURE: &[&str] = &["tokio", "hyper", "tonic", "rocksdb", "rustls", "openr
 
 /// Lower may not depend on higher. Crates of one layer may depend on each other where cargo allows it.
 const LAYERS: &[(u8, &[&str])] = &[
-    (0, &["wheelhouse-base", "wheelhouse-schema", "wheelhouse-meta", "wheelhouse-cel", "wheelhouse-history"]),
+    (0, &["wheelhouse-features", "wheelhouse-base", "wheelhouse-schema", "wheelhouse-meta", "wheelhouse-cel", "wheelhouse-history"]),
     (1, &["wheelhouse-kinds", "wheelhouse-pki", "wheelhouse-access", "wheelhouse-mvcc"]),
     (2, &["wheelhouse-runtime", "wheelhouse-client", "wheelhouse-store", "wheelhouse-rocks", "wheelhouse-net", "wheelhouse-streaming"]),
     (3, &["wheelhouse-replication", "wheelhouse-etcd", "wheelhouse-controllers", "wheelhouse-tenant-client"]),
@@ -52,12 +52,17 @@ struct Graph {
     edges: BTreeMap<PackageId, Vec<PackageId>>,
 }
 
+/// False for the edges that only unify features; see crates/features.
+fn is_compiled(edge: &cargo_metadata::DepKindInfo) -> bool {
+    edge.target.as_ref().is_none_or(|platform| platform.to_string() != "cfg(any())")
+}
+
 fn graph() -> Graph {
     let metadata = MetadataCommand::new().manifest_path("../Cargo.toml").exec().expect("cargo metadata");
     let names = metadata.packages.iter().map(|p| (p.id.clone(), p.name.to_string())).collect();
     let mut edges = BTreeMap::new();
     for node in metadata.resolve.expect("a resolved graph").nodes {
-        let normal = |dep: &&cargo_metadata::NodeDep| dep.dep_kinds.iter().any(|kind| kind.kind == DependencyKind::Normal);
+        let normal = |dep: &&cargo_metadata::NodeDep| dep.dep_kinds.iter().any(|kind| kind.kind == DependencyKind::Normal && is_compiled(kind));
         edges.insert(node.id, node.deps.iter().filter(normal).map(|dep| dep.pkg.clone()).collect());
     }
     Graph { names, edges }
@@ -119,4 +124,18 @@ fn crates_depend_downwards_only() {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn every_crate_selects_the_same_third_party_features() {
+    let metadata = MetadataCommand::new().manifest_path("../Cargo.toml").no_deps().exec().expect("cargo metadata");
+    let features = metadata.packages.iter().find(|package| package.name.as_str() == "wheelhouse-features").expect("crates/features is a member");
+    for package in metadata.packages.iter().filter(|package| package.id != features.id) {
+        let (own, third_party): (Vec<_>, Vec<_>) = package.dependencies.iter().partition(|dependency| dependency.path.is_some());
+        assert!(own.iter().any(|dependency| dependency.kind == DependencyKind::Normal), "{} does not reach crates/features", package.name);
+        for dependency in third_party {
+            let listed = features.dependencies.iter().any(|listed| listed.name == dependency.name && listed.features == dependency.features);
+            assert!(listed, "{} uses {}: add it to crates/features/Cargo.toml with the same features", package.name, dependency.name);
+        }
+    }
 }
