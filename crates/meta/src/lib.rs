@@ -8,6 +8,7 @@
 pub mod apply;
 pub mod duration;
 pub mod field;
+pub mod goregex;
 pub mod gotext;
 pub mod gvk;
 pub mod intstr;
@@ -16,6 +17,7 @@ pub mod patch;
 pub mod quantity;
 pub mod selector;
 pub mod status;
+pub mod strfmt;
 pub mod table;
 pub mod time;
 pub mod uri;
