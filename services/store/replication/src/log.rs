@@ -12,7 +12,7 @@ use std::sync::Arc;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
 use wheelhouse_rocks::codec::{DecodeError, Reader, Writer};
-use wheelhouse_rocks::{Boot, DiskError, Done, GroupDisk, OpenGroupError};
+use wheelhouse_rocks::{Boot, DiskError, Done, GroupDisk, OpenGroupError, Undecodable};
 
 use crate::encode;
 use crate::raft_types::{Entry, LogId, TypeConfig, Vote};
@@ -51,7 +51,7 @@ impl Log {
     /// Takes up the log as it was found, or says why it cannot be all that was acknowledged.
     pub fn open(disk: Arc<GroupDisk>, boot: &Boot, applied: Option<&LogId>) -> Result<Self, OpenGroupError> {
         let broken = |what: &str| OpenGroupError::Lost(what.to_owned());
-        let decoded = |what: &'static str| move |e: DecodeError| OpenGroupError::Lost(format!("{what}: {e}"));
+        let decoded = |what: &'static str| move |e: DecodeError| e.in_record(what);
         let vote = boot.vote.clone().map(|b| encode::read_vote(&mut Reader::new(b))).transpose().map_err(decoded("vote"))?;
         let committed = boot.committed.clone().map(|b| encode::read_log_id(&mut Reader::new(b))).transpose().map_err(decoded("committed"))?;
         let purged = boot.purged.clone().map(|(_, b)| encode::read_log_id(&mut Reader::new(b))).transpose().map_err(decoded("purged"))?;

@@ -23,7 +23,7 @@ use tokio::sync::watch;
 use wheelhouse_base::{Revision, Term};
 use wheelhouse_mvcc::{Batch, Command, KeyValue, Outcome, Snapshot, State};
 use wheelhouse_rocks::codec::{Reader, Writer};
-use wheelhouse_rocks::{Boot, DiskError, Generation, GroupDisk, OpenGroupError, StateWrite};
+use wheelhouse_rocks::{Boot, DiskError, Generation, GroupDisk, OpenGroupError, StateWrite, Undecodable};
 use wheelhouse_store::WatchHub;
 
 use crate::encode;
@@ -87,7 +87,7 @@ impl Machine {
         let state = disk.load(boot.generation)?;
         let (applied, membership) = match &boot.applied {
             None => (None, StoredMembership::default()),
-            Some(bytes) => read_applied(bytes.clone()).map_err(|e| OpenGroupError::Lost(format!("applied: {e}")))?,
+            Some(bytes) => read_applied(bytes.clone()).map_err(|e| e.in_record("applied"))?,
         };
         let hub = WatchHub::new(state.snapshot());
         let position = watch::Sender::new(position(applied.as_ref(), state.root().revision()));

@@ -33,6 +33,9 @@ pub enum OpenGroupError {
     /// The replica cannot prove that it holds what it acknowledged. It must be removed from its group and added anew under another id.
     #[error("the replica's data is lost: {0}")]
     Lost(String),
+    /// The data is intact as far as this build can tell. It must be kept: every other replica may be in the same format.
+    #[error("the replica's data was written by a newer build ({0}); upgrade this host")]
+    NewerFormat(String),
     #[error("the data key does not open this group's values")]
     WrongKey,
     #[error("the group is already open")]

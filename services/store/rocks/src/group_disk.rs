@@ -29,6 +29,7 @@ use crate::disk::{Expect, HostDisk, OpenGroupError};
 use crate::engine::{Durability, Engine, Family, Op};
 use crate::group::GroupId;
 use crate::seal::{DataKey, Sealer};
+use crate::undecodable::Undecodable;
 use crate::writer::{DiskError, Done};
 
 const FORMAT: u8 = 1;
@@ -209,14 +210,14 @@ impl GroupDisk {
         let (mut header, mut records, mut history) = (Header::default(), Vec::new(), Vec::<StoredBatch>::new());
         self.visit(Family::State, &start, |key, plain| {
             match key[start.len()] {
-                b'k' => records.push(codec::decode_record(&plain).map_err(|e| lost(&format!("state: {e}")))?),
-                b'h' => header = codec::decode_header(&plain).map_err(|e| lost(&format!("header: {e}")))?,
-                other => return Err(lost(&format!("unknown kind of state {other}"))),
+                b'k' => records.push(codec::decode_record(&plain).map_err(|e| e.in_record("state"))?),
+                b'h' => header = codec::decode_header(&plain).map_err(|e| e.in_record("header"))?,
+                other => return Err(OpenGroupError::NewerFormat(format!("unknown kind of state {other}"))),
             }
             Ok(())
         })?;
         self.visit(Family::History, &start, |_, plain| {
-            history.push(codec::decode_batch(&plain).map_err(|e| lost(&format!("history: {e}")))?);
+            history.push(codec::decode_batch(&plain).map_err(|e| e.in_record("history"))?);
             Ok(())
         })?;
         State::restore(&header, records, history.into_iter().rev()).map_err(|e: RestoreError| lost(&e.to_string()))
@@ -245,8 +246,13 @@ impl GroupDisk {
         let key = self.meta_key(b'b');
         match self.engine().get(Family::Meta, &key).map_err(DiskError::from)? {
             Some(born) => match born.split_first() {
-                Some((&FORMAT, check)) => self.sealer.open(&key, check).map(drop).map_err(|_| OpenGroupError::WrongKey),
-                _ => Err(lost("the group was written in an unknown format")),
+                Some((&FORMAT, check)) => match self.sealer.open(&key, check) {
+                    Ok(_) => Ok(()),
+                    Err(error) if error.is_newer_format() => Err(error.in_record("key check")),
+                    Err(_) => Err(OpenGroupError::WrongKey),
+                },
+                Some((found, _)) => Err(OpenGroupError::NewerFormat(format!("store format {found}, this build reads {FORMAT}"))),
+                None => Err(lost("the group's format record is empty")),
             },
             None if expect == Expect::Existing => Err(lost("nothing of it is on this disk")),
             None => {
@@ -288,7 +294,7 @@ impl GroupDisk {
     fn visit(&self, family: Family, start: &[u8], mut each: impl FnMut(&[u8], Vec<u8>) -> Result<(), OpenGroupError>) -> Result<(), OpenGroupError> {
         let mut result = Ok(());
         let scanned = self.engine().scan(family, start, &after(start), &mut |key, sealed| {
-            let opened = self.sealer.open(key, sealed).map_err(|e| lost(&format!("{family:?}: {e}")));
+            let opened = self.sealer.open(key, sealed).map_err(|e| e.in_record(family.name()));
             result = opened.and_then(|plain| each(key, plain));
             if result.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         });

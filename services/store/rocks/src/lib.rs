@@ -22,6 +22,7 @@ mod memory;
 mod rocksdb_engine;
 mod seal;
 mod small_files;
+mod undecodable;
 mod writer;
 
 pub use disk::{Expect, HostDisk, OpenGroupError};
@@ -31,4 +32,5 @@ pub use group_disk::{Boot, Generation, GroupDisk, StateWrite};
 pub use memory::{MemoryDisk, MemoryEngine};
 pub use rocksdb_engine::RocksEngine;
 pub use seal::{DataKey, OpenError, Sealer};
+pub use undecodable::Undecodable;
 pub use writer::{DiskError, Done, Driver};

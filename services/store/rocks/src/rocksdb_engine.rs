@@ -58,6 +58,9 @@ impl RocksEngine {
             options.set_compression_type(DBCompressionType::None);
             ColumnFamilyDescriptor::new(family.name(), options)
         });
+        // RocksDB opens only with all its families, including those that a newer build added. A new database cannot be listed yet.
+        let unknown = DB::list_cf(&options, path).unwrap_or_default().into_iter().filter(|name| Family::ALL.iter().all(|known| known.name() != name));
+        let families = families.into_iter().chain(unknown.map(|name| ColumnFamilyDescriptor::new(name, Options::default())));
         let db = DB::open_cf_descriptors(&options, path, families).map_err(|e| failed("open", e))?;
         Ok(Self { db, path: path.to_owned() })
     }

@@ -319,3 +319,44 @@ fn the_reserve_is_noticed() {
     disk.refresh_space();
     assert!(disk.is_low_on_space());
 }
+
+#[test]
+fn data_of_a_newer_build_is_not_lost_and_stays_untouched() {
+    let engine = Arc::new(MemoryDisk::default().engine());
+    let disk = HostDisk::start(engine.clone(), Driver::Thread);
+    let data_key = DataKey::random();
+    let one = disk.group(&group(1), data_key.clone(), Expect::MayBeNew).unwrap();
+    write(&one, 0, &mut State::new(), &[("/a", "1")], "applied");
+    let sealer = one.sealer().clone();
+    drop(one);
+    let load = || disk.group(&group(1), data_key.clone(), Expect::Existing)?.load(0);
+    let raised = |bytes: &[u8], at: usize| [&bytes[..at], &[bytes[at] + 1], &bytes[at + 1..]].concat();
+
+    for family in [Family::Meta, Family::State, Family::History] {
+        let (key, original) = engine.last(family, &[], &[0xff]).unwrap().unwrap();
+        let put = |value| engine.write(vec![Op::Put { family, key: key.clone(), value }], Durability::Synced).unwrap();
+        // Each record has an outer and an inner version: store and seal, or seal and codec.
+        let inner = match family {
+            Family::Meta => raised(&original, 1),
+            _ => sealer.seal(&key, &raised(&sealer.open(&key, &original).unwrap(), 0)),
+        };
+        for newer in [raised(&original, 0), inner] {
+            put(newer);
+            assert!(matches!(load(), Err(OpenGroupError::NewerFormat(_))), "{family:?}");
+        }
+        put(Vec::new());
+        assert!(matches!(load(), Err(OpenGroupError::Lost(_))), "{family:?}");
+        put(original);
+        assert_eq!(load().unwrap().root().get(b"/a").unwrap().value, "1");
+    }
+}
+
+#[test]
+fn column_family_of_a_newer_build_is_kept() {
+    let directory = tempfile::tempdir().unwrap();
+    let newer = rocksdb::DB::open_default(directory.path()).unwrap();
+    newer.create_cf("archive", &rocksdb::Options::default()).unwrap();
+    drop(newer);
+    drop(RocksEngine::open(directory.path()).unwrap());
+    assert!(rocksdb::DB::list_cf(&rocksdb::Options::default(), directory.path()).unwrap().contains(&"archive".to_owned()));
+}
