@@ -139,7 +139,11 @@ pub async fn keep<T: DeserializeOwned>(
         let mut objects = Objects::new();
         while let Some(change) = received.recv().await {
             match change {
-                Change::Listed(all) => objects = all.into_iter().filter_map(|Keyed(key, object)| Some((key, Arc::new(object?)))).collect(),
+                Change::Listed(all) => {
+                    // An object that no longer decodes still exists: keep its last readable version.
+                    let latest = |Keyed(key, object): Keyed<T>| object.map(Arc::new).or_else(|| objects.remove(&key)).map(|object| (key, object));
+                    objects = all.into_iter().filter_map(latest).collect();
+                }
                 Change::Stored(Keyed(key, object)) => objects.extend(object.map(|object| (key, Arc::new(object)))),
                 Change::Deleted(Keyed(key, _)) => drop(objects.remove(&key)),
             }
@@ -164,7 +168,7 @@ async fn follow_on<T: DeserializeOwned>(
             Err(Interruption::Failed(error)) => {
                 // An API may be away for long; one line for each reason says so.
                 let reason = error.to_string();
-                if reason != told {
+                if reason != told || wait == MIN_WAIT {
                     tracing::info!(resource = resource.plural, error = reason, "the API cannot be followed now");
                     told = reason;
                 }
@@ -313,6 +317,8 @@ mod tests {
                 "{\"type\":\"ADDED\",\"object\":{\"metadata\":{\"name\":\"c\",\"namespace\":\"n\"},\"v\":3}}\n\
                  {\"type\":\"DELETED\",\"object\":{\"metadata\":{\"name\":\"a\"},\"v\":\"no number\"}}\n",
             ),
+            (410, r#"{"kind":"Status","apiVersion":"v1","metadata":{},"status":"Failure","reason":"Expired","code":410}"#),
+            (200, r#"{"metadata":{},"items":[{"metadata":{"name":"c","namespace":"n"},"v":"no number"},{"metadata":{"name":"d"},"v":4}]}"#),
         ];
         #[derive(Deserialize)]
         struct Numbered {
@@ -326,7 +332,7 @@ mod tests {
         };
         let resource = Resource { group: "", version: "v1", plural: "services" };
         let task = tokio::spawn(keep(Client::new(script), resource, ListOptions::default(), MIN_WAIT, told));
-        for expected in ["/a=1", "/a=1 n/c=3", "n/c=3"] {
+        for expected in ["/a=1", "/a=1 n/c=3", "n/c=3", "/d=4 n/c=3"] {
             assert_eq!(seen.recv().await.as_deref(), Some(expected));
         }
         task.abort();
