@@ -53,6 +53,64 @@ fn full_disks() {
     full_disks_refuse_writes_and_serve_the_rest(&mut service, &tenant);
 }
 
+#[test]
+fn host_keeps_replicas_that_it_cannot_read_or_is_not_assigned() {
+    let mut service = Service::start();
+    let tenant = service.tenant("first");
+    tenant.run(&["cluster", "create", "demo", "--wait=3m"]).ok();
+    tenant.kubectl("demo").run(&["create", "configmap", "kept"]).ok();
+    World::new(&service, &tenant, "demo").until_settled("three voters", |hosts| hosts.len() == 3);
+    service.stop();
+
+    let host = service.data().join("host-b");
+    let mut files = std::fs::read_dir(host.join("replicas")).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let name = files.find(|file| file.starts_with("c-")).unwrap().replace(".json", "");
+    let file = host.join(format!("replicas/{name}.json"));
+    let rewrite = |from: &Path, to: &Path, change: fn(&mut Value)| {
+        let mut content: Value = serde_json::from_slice(&std::fs::read(from).unwrap()).unwrap();
+        change(&mut content);
+        std::fs::write(to, content.to_string()).unwrap();
+    };
+    let unassigned = format!("{}-r9.json", name.rsplit_once("-r").unwrap().0);
+    rewrite(&file, &host.join("replicas").join(&unassigned), |content| content["spec"]["replicaID"] = 9.into());
+    rewrite(&file, &file, |content| content["format"] = 2.into());
+    rewrite(&host.join("host.json"), &host.join("host.json"), |content| content["rack"] = "r1".into());
+    let newer = std::fs::read(&file).unwrap();
+    service.up();
+
+    let until_reason = |service: &Service, reason: &str| {
+        let query = ["get", "cpr", "-n", "wheelhouse-system", &name, "-o", "jsonpath={.status.conditions[0].reason}"];
+        until(&format!("the replica is {reason}"), SOON, || (service.operator().run(&query).out == reason).then_some(()));
+    };
+    until_reason(&service, "Unreadable");
+    for metric in ["wheelhouse_host_replicas 1", "wheelhouse_host_replicas_unreadable 1", "wheelhouse_host_replicas_quarantined 1"] {
+        until(metric, SOON, || service.metrics("host-b").lines().any(|line| line == metric).then_some(()));
+    }
+    assert!(host.join("quarantine").join(&unassigned).exists());
+    assert_eq!(std::fs::read(&file).unwrap(), newer);
+    World::new(&service, &tenant, "demo").works();
+
+    // Readable again, and in quarantine: its assignment brings it back with its data and its id.
+    service.stop();
+    rewrite(&file, &host.join(format!("quarantine/{name}.json")), |content| content["format"] = 1.into());
+    std::fs::remove_file(&file).unwrap();
+    service.up();
+    until_reason(&service, "Serving");
+    assert!(!host.join(format!("quarantine/{name}.json")).exists());
+    assert_eq!(World::new(&service, &tenant, "demo").replica_ids(), [1, 2, 3]);
+}
+
+#[test]
+fn credentials_are_written_to_a_bare_file_name() {
+    let folder = tempfile::tempdir().unwrap();
+    for arguments in ["init --data-dir a --name a", "credentials --data-dir a node-groups --out groups.kubeconfig"] {
+        let mut command = std::process::Command::new(wheelhouse_tests::binary("wheelhouse-host"));
+        let output = command.args(arguments.split(' ')).current_dir(folder.path()).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+    }
+    Connection::parse(&std::fs::read_to_string(folder.path().join("groups.kubeconfig")).unwrap()).unwrap();
+}
+
 /// One cluster, as its tenant and the operator see it.
 struct World<'a> {
     service: &'a Service,

@@ -6,6 +6,7 @@
 //! operator.key       seals bundles in the system store              host.key     seals what lies here
 //! operator-ca.sealed the authority's key, under operator.key        db/          RocksDB
 //! replicas/NAME.json one replica: its spec, and its cluster's bundle under host.key
+//! quarantine/        files of replicas whose assignment disappeared
 //! audit/CLUSTER/     a cluster's audit log, as far as its requests came here
 //! ```
 //!
@@ -18,7 +19,7 @@ use std::io::{self, Write};
 use std::net::SocketAddr;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -30,6 +31,12 @@ use wheelhouse_base::{ClusterId, HostName};
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
 use wheelhouse_kinds::fleet::host::HostAddresses;
 use wheelhouse_pki::{Authority, ClusterBundle, SealingKey};
+
+use crate::inventory::{ACTIVE, QUARANTINED};
+use crate::plan::Place;
+
+/// The newest `format` of the JSON files that this build reads. A file without the field has format 1.
+const FORMAT: u64 = 1;
 
 #[derive(Debug, thiserror::Error)]
 pub enum DirectoryError {
@@ -47,6 +54,8 @@ pub enum DirectoryError {
     },
     #[error("{path} is malformed: {reason}")]
     Malformed { path: PathBuf, reason: String },
+    #[error("{path} was written by a newer build (format {found}, this build reads {FORMAT}); upgrade this host")]
+    NewerFormat { path: PathBuf, found: u64 },
     #[error("{0} already holds a host")]
     Occupied(PathBuf),
     #[error("{0} is used by another process")]
@@ -55,7 +64,7 @@ pub enum DirectoryError {
 
 /// `host.json`
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
 pub struct HostFile {
     pub name: HostName,
     #[serde(default)]
@@ -88,6 +97,9 @@ pub struct ReplicaFile {
     pub opened: bool,
     /// The bundle under the host's key, base64.
     bundle: String,
+    /// `format`, and fields that a newer build added. A rewrite keeps them.
+    #[serde(flatten)]
+    other: serde_json::Map<String, serde_json::Value>,
 }
 
 /// The secrets of a host, in memory.
@@ -193,23 +205,16 @@ impl Directory {
         self.write_json("hosts.json", &hosts)
     }
 
-    /// Every replica that was ever assigned here and not destroyed since, by object name.
+    /// The replicas that are readable and not quarantined, by object name.
     pub fn replicas(&self) -> Result<BTreeMap<String, ReplicaFile>, DirectoryError> {
-        let path = self.path("replicas");
-        let listed = fs::read_dir(&path).map_err(|source| DirectoryError::Read { path: path.clone(), source })?;
-        let mut replicas = BTreeMap::new();
-        for entry in listed {
-            let entry = entry.map_err(|source| DirectoryError::Read { path: path.clone(), source })?;
-            let file = entry.file_name().to_string_lossy().into_owned();
-            if let Some(name) = file.strip_suffix(".json") {
-                replicas.insert(name.to_owned(), self.read_json(&format!("replicas/{file}"))?);
-            }
-        }
-        Ok(replicas)
+        let active = self.inventory(SystemTime::now())?.into_iter().filter(|(_, item)| item.place == Place::Active);
+        Ok(active.filter_map(|(name, item)| Some((name, item.file.ok()?))).collect())
     }
 
     pub fn write_replica(&self, name: &str, replica: &ReplicaFile) -> Result<(), DirectoryError> {
-        self.write_json(&format!("replicas/{name}.json"), replica)
+        let mut replica = replica.clone();
+        replica.other.insert("format".to_owned(), FORMAT.into());
+        self.write_json(&format!("{ACTIVE}/{name}.json"), &replica)
     }
 
     /// Where a cluster's audit log lies, made if it is not there.
@@ -230,7 +235,11 @@ impl Directory {
 
     /// Overwrites the file before it is removed: it holds a wrapped key. Missing is fine.
     pub fn remove_replica(&self, name: &str) -> Result<(), DirectoryError> {
-        let path = self.path(&format!("replicas/{name}.json"));
+        [QUARANTINED, ACTIVE].into_iter().try_for_each(|folder| self.shred(&format!("{folder}/{name}.json")))
+    }
+
+    fn shred(&self, name: &str) -> Result<(), DirectoryError> {
+        let path = self.path(name);
         let failed = |source| DirectoryError::Write { path: path.clone(), source };
         match fs::metadata(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -244,8 +253,13 @@ impl Directory {
         fs::remove_file(&path).map_err(failed)
     }
 
-    fn read_json<T: DeserializeOwned>(&self, name: &str) -> Result<T, DirectoryError> {
-        serde_json::from_str(&self.text(name)?).map_err(|e| self.malformed(name, e))
+    pub(crate) fn read_json<T: DeserializeOwned>(&self, name: &str) -> Result<T, DirectoryError> {
+        let text = self.text(name)?;
+        let value: serde_json::Value = serde_json::from_str(text.trim_start_matches('\u{feff}')).map_err(|e| self.malformed(name, e))?;
+        if let Some(found) = value["format"].as_u64().filter(|found| *found > FORMAT) {
+            return Err(DirectoryError::NewerFormat { path: self.path(name), found });
+        }
+        serde_json::from_value(value).map_err(|e| self.malformed(name, e))
     }
 
     fn write_json(&self, name: &str, value: &impl Serialize) -> Result<(), DirectoryError> {
@@ -261,7 +275,8 @@ impl Directory {
             file.write_all(content)?;
             file.sync_all()?;
             fs::rename(&fresh, &path)?;
-            File::open(path.parent().unwrap_or(&self.0))?.sync_all()
+            // The parent of a bare file name is the empty path.
+            File::open(path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new(".")))?.sync_all()
         };
         written().map_err(|source| DirectoryError::Write { path: path.clone(), source })
     }
@@ -273,7 +288,7 @@ impl Directory {
 
 impl ReplicaFile {
     pub fn new(spec: ReplicaSpec, uid: String, bundle: &ClusterBundle, keys: &HostKeys) -> Result<Self, wheelhouse_pki::BundleError> {
-        Ok(Self { spec, uid, opened: false, bundle: STANDARD.encode(bundle.wrap(&keys.host)?) })
+        Ok(Self { spec, uid, opened: false, bundle: STANDARD.encode(bundle.wrap(&keys.host)?), other: serde_json::Map::new() })
     }
 
     /// The same replica under new orders.
@@ -338,7 +353,8 @@ mod tests {
         assert_eq!(directory.authority(&directory.keys().unwrap()).unwrap().hash(), authority.hash());
 
         let bundle = ClusterBundle::create(ClusterId::system(), &RsaKey::generate().unwrap(), SystemClock.now()).unwrap();
-        let file = ReplicaFile::new(ReplicaSpec::default(), "u".into(), &bundle, &keys).unwrap();
+        let spec = ReplicaSpec { replica_id: wheelhouse_base::ReplicaId(1), ..ReplicaSpec::default() };
+        let file = ReplicaFile::new(spec, "u".into(), &bundle, &keys).unwrap();
         directory.write_replica("system-r1", &file).unwrap();
         let back = directory.replicas().unwrap();
         assert_eq!(back["system-r1"].bundle(&keys).unwrap(), bundle);

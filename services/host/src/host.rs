@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use futures::StreamExt;
 use futures::stream;
@@ -19,16 +19,18 @@ use wheelhouse_fleet::host::Patience;
 use wheelhouse_fleet::key_pool::KeyPool;
 use wheelhouse_fleet::names::bundle_name;
 use wheelhouse_kinds::fleet::control_plane_replica::{FINALIZER, ReplicaSpec};
-use wheelhouse_kinds::fleet::{ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE, VERSION, system_registry};
+use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE, VERSION, system_registry};
 use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_pki::ClusterBundle;
 use wheelhouse_replication::{GroupId, GroupManager, StartError};
+use wheelhouse_rocks::OpenGroupError;
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
 
 use crate::clients::Serving;
 use crate::directory::{Directory, DirectoryError, HostFile, HostKeys, ReplicaFile};
+use crate::inventory::{Inventory, QUARANTINE};
 use crate::node_peers::PeerDialer;
-use crate::plan::{Action, Assigned, Stored, plan};
+use crate::plan::{Action, Assigned, Place, Stored, plan};
 use crate::registration::Vitals;
 use crate::replica::{Replica, ReplicaError};
 use crate::routes::Routes;
@@ -38,6 +40,9 @@ const AT_ONCE: usize = 16;
 
 /// After a round in which something failed.
 const RETRY: Duration = Duration::from_millis(500);
+
+/// Between rounds when nothing changes: a quarantine expires, or an operator repairs a file.
+const RESYNC: Duration = Duration::from_secs(60);
 
 /// How often free space is looked at for the host's own condition; writes look for themselves.
 const DISK_LOOK: Duration = Duration::from_secs(2);
@@ -69,6 +74,8 @@ pub struct Host {
     /// Started with the first leadership of the system cluster; nobody else needs keys.
     key_pool: OnceLock<Arc<KeyPool>>,
     replicas: Mutex<BTreeMap<String, Entry>>,
+    /// Replicas whose assignment, file or data this build cannot read, with the cause.
+    unreadable: Mutex<BTreeMap<String, String>>,
     changed: Notify,
     reported: Notify,
 }
@@ -91,6 +98,8 @@ enum Entry {
     Running(Arc<Replica>),
     /// Its data is gone; it is only there to say so.
     Lost(String),
+    /// A newer build wrote its data, which stays untouched.
+    NewerFormat(String),
 }
 
 /// What a host is made of.
@@ -165,6 +174,7 @@ impl Host {
             own: Profiled::new(system_registry()),
             key_pool: OnceLock::new(),
             replicas: Mutex::default(),
+            unreadable: Mutex::default(),
             changed: Notify::new(),
             reported: Notify::new(),
         })
@@ -207,6 +217,35 @@ impl Host {
         replicas.iter().filter_map(|(name, entry)| if let Entry::Lost(why) = entry { Some((name.clone(), why.clone())) } else { None }).collect()
     }
 
+    /// Replicas whose assignment, file or data this build cannot read, with the cause.
+    pub fn unreadable(&self) -> BTreeMap<String, String> {
+        self.unreadable.lock().clone()
+    }
+
+    /// Publishes the unreadable and quarantined replicas in metrics, the log and the replicas' status.
+    fn publish_kept(&self, orders: Option<&BTreeMap<String, Assigned>>, files: &Inventory) {
+        let mut unreadable = BTreeMap::new();
+        for (name, order) in orders.into_iter().flatten() {
+            if let Err(error) = &order.spec {
+                unreadable.insert(name.clone(), format!("failed to decode the assignment: {error}; upgrade this host"));
+            }
+        }
+        let (active, quarantined): (Vec<_>, Vec<_>) = files.iter().partition(|(_, item)| item.place == Place::Active);
+        unreadable.extend(active.into_iter().filter_map(|(name, item)| Some((name.clone(), item.file.as_ref().err()?.clone()))));
+        for (name, entry) in self.replicas.lock().iter() {
+            if let Entry::NewerFormat(cause) = entry {
+                unreadable.insert(name.clone(), cause.clone());
+            }
+        }
+        self.metrics.gauge("wheelhouse_host_replicas_unreadable", "Replicas that this build cannot read.", &[]).set(unreadable.len() as f64);
+        self.metrics.gauge("wheelhouse_host_replicas_quarantined", "Replicas kept without an assignment.", &[]).set(quarantined.len() as f64);
+        let before = std::mem::replace(&mut *self.unreadable.lock(), unreadable.clone());
+        for (replica, cause) in unreadable.iter().filter(|(name, cause)| before.get(*name) != Some(cause)) {
+            tracing::error!(replica, cause, "cannot read a replica; keeping its data");
+            self.reported.notify_one();
+        }
+    }
+
     /// Some replica's state is another: routes at once, reports soon.
     pub fn replica_changed(&self) {
         let running = self.running();
@@ -240,7 +279,7 @@ impl Host {
         loop {
             let settled = self.round(&mut assigned).await;
             tracing::debug!(settled, "a round over the replicas is done");
-            let pause = if settled { Duration::MAX } else { RETRY };
+            let pause = if settled { RESYNC } else { RETRY };
             tokio::select! {
                 () = stop.stopped() => return,
                 changed = assigned.changed() => if changed.is_err() { return },
@@ -254,15 +293,16 @@ impl Host {
     async fn round(self: &Arc<Self>, assigned: &mut watch::Receiver<Option<BTreeMap<String, Assigned>>>) -> bool {
         loop {
             let orders = assigned.borrow_and_update().clone();
-            let files = match self.directory.replicas() {
+            let files = match self.directory.inventory(SystemTime::now()) {
                 Ok(files) => files,
                 Err(error) => {
                     tracing::error!(%error, "the replicas' files cannot be read");
                     return false;
                 }
             };
-            let stored: BTreeMap<String, Stored> =
-                files.iter().map(|(n, f)| (n.clone(), Stored { spec: f.spec.clone(), uid: f.uid.clone() })).collect();
+            self.publish_kept(orders.as_ref(), &files);
+            let stored: BTreeMap<String, Stored> = files.iter().map(|(name, item)| (name.clone(), item.stored())).collect();
+            let files: BTreeMap<String, ReplicaFile> = files.into_iter().filter_map(|(name, item)| Some((name, item.file.ok()?))).collect();
             let known: BTreeSet<String> = self.replicas.lock().keys().cloned().collect();
             let actions = plan(orders.as_ref(), &stored, &known);
             if actions.is_empty() {
@@ -311,6 +351,17 @@ impl Host {
                 self.stop(name).await;
                 Ok(())
             }
+            Action::Quarantine { name } => {
+                self.stop(name).await;
+                self.directory.quarantine(name, SystemTime::now())?;
+                tracing::warn!(replica = name, kept_days = QUARANTINE.as_secs() / 86_400, "quarantined a replica that is no longer assigned");
+                Ok(())
+            }
+            Action::Restore { name } => {
+                self.directory.restore(name, SystemTime::now())?;
+                tracing::info!(replica = name, "restored a quarantined replica");
+                Ok(())
+            }
             Action::Destroy { name, release } => {
                 if let Some(file) = files.get(name) {
                     self.destroy(name, &file.spec).await?;
@@ -338,11 +389,17 @@ impl Host {
                 tracing::error!(replica = name, %why, "a replica's data is lost; it must be replaced");
                 Entry::Lost(why)
             }
+            Err(ReplicaError::Store(StartError::Open(error @ OpenGroupError::NewerFormat(_)))) => Entry::NewerFormat(error.to_string()),
             Err(error) => return Err(error.into()),
         };
         // Only from now on is missing data a loss.
-        if !file.opened && matches!(entry, Entry::Running(_)) {
-            self.directory.write_replica(name, &file.as_opened())?;
+        if !file.opened
+            && let Entry::Running(replica) = &entry
+            && let Err(error) = self.directory.write_replica(name, &file.as_opened())
+        {
+            // The next round starts it again, which would fail if its group were still open.
+            replica.stop(self).await;
+            return Err(error.into());
         }
         self.replicas.lock().insert(name.to_owned(), entry);
         Ok(())
@@ -387,9 +444,9 @@ impl Host {
 
     async fn release(&self, name: &str) -> Result<(), ActionError> {
         let api = self.system.api(GROUP, VERSION, "controlplanereplicas", SYSTEM_NAMESPACE);
-        let Some(object) = api.find::<ControlPlaneReplica>(name).await.map_err(ActionError::Release)? else { return Ok(()) };
-        let rest: Vec<&String> = object.metadata.finalizers.iter().flatten().filter(|f| *f != FINALIZER).collect();
-        let patch = json!({"metadata": {"resourceVersion": object.metadata.resource_version, "finalizers": rest}});
+        let Some(object) = api.find::<Value>(name).await.map_err(ActionError::Release)? else { return Ok(()) };
+        let rest: Vec<&Value> = object["metadata"]["finalizers"].as_array().into_iter().flatten().filter(|f| *f != FINALIZER).collect();
+        let patch = json!({"metadata": {"resourceVersion": object["metadata"]["resourceVersion"], "finalizers": rest}});
         match api.patch::<Value>(name, "", PatchKind::Merge, "wheelhouse-host", &patch).await {
             Err(error) if !error.is_not_found() => Err(ActionError::Release(error)),
             _ => Ok(()),

@@ -13,6 +13,7 @@
 //!
 //! A host needs nobody to start what lies on its disk. The system API tells it what to change, and is told how the replicas are.
 
+pub mod assignments;
 pub mod clients;
 pub mod config;
 pub mod directory;
@@ -20,6 +21,7 @@ pub mod etcd;
 pub mod host;
 pub mod identity;
 pub mod init;
+pub mod inventory;
 pub mod join;
 pub mod leader;
 pub mod membership;

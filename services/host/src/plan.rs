@@ -1,7 +1,9 @@
 //! What a host does about its replicas. Pure: what is assigned, what lies on disk and what runs in; actions out.
 //!
-//! The API is not needed to run: without its word (`None`) everything on disk that is not suspended is started and nothing is destroyed. With its word,
-//! what it does not name any more is destroyed, for ids are never reused and the list is complete.
+//! The API is not needed to run: without its word (`None`) everything on disk that is not suspended is started and nothing is destroyed.
+//!
+//! A replica is destroyed only when its own object (same uid) is being deleted, or when its quarantine has expired. One that is merely missing from
+//! the list is quarantined. An assignment or a file that this build cannot read is never overwritten.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +12,8 @@ use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
 /// A replica that the API assigns to this host.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Assigned {
-    pub spec: ReplicaSpec,
+    /// The error says why this build cannot decode the spec.
+    pub spec: Result<ReplicaSpec, String>,
     pub uid: String,
     /// Its object is deleted and waits for this host to say that the data is destroyed.
     pub deleting: bool,
@@ -19,8 +22,17 @@ pub struct Assigned {
 /// A replica on disk.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Stored {
-    pub spec: ReplicaSpec,
+    /// `None` if this build cannot read the file.
+    pub spec: Option<ReplicaSpec>,
     pub uid: String,
+    pub place: Place,
+}
+
+/// Where a replica's file is; see [`crate::inventory`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Place {
+    Active,
+    Quarantined { expired: bool },
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -43,6 +55,14 @@ pub enum Action {
     Stop {
         name: String,
     },
+    /// Stop the replica and keep its data.
+    Quarantine {
+        name: String,
+    },
+    /// End the quarantine; starting follows in the next round.
+    Restore {
+        name: String,
+    },
     /// Stop, destroy data and keys; take the finalizer off if there is still an object.
     Destroy {
         name: String,
@@ -59,23 +79,18 @@ pub fn plan(assigned: Option<&BTreeMap<String, Assigned>>, stored: &BTreeMap<Str
     let mut actions = Vec::new();
     for (name, replica) in stored {
         let order = assigned.map(|a| a.get(name));
-        match order {
-            // Gone from the complete list, or replaced by another object of the same name: what lies here is of the old one.
-            // A founder's own file is older than its object: the system cluster must first come up to have objects at all.
-            Some(None) if !replica.uid.is_empty() => {
-                actions.push(Action::Destroy { name: name.clone(), release: false });
-                continue;
-            }
-            Some(Some(order)) if order.deleting => {
-                actions.push(Action::Destroy { name: name.clone(), release: true });
-                continue;
-            }
-            Some(Some(order)) if order.spec.generation >= replica.spec.generation && (order.spec != replica.spec || order.uid != replica.uid) => {
-                actions.push(Action::Update { name: name.clone(), spec: order.spec.clone(), uid: order.uid.clone() });
-            }
-            Some(_) | None => {}
+        if let Some(action) = order.and_then(|order| change_of_place(name, replica, order)) {
+            actions.push(action);
+            continue;
         }
-        let suspended = order.flatten().map_or(replica.spec.suspended, |o| o.spec.suspended);
+        let (Place::Active, Some(spec)) = (replica.place, &replica.spec) else { continue };
+        let mut suspended = spec.suspended;
+        if let Some(Assigned { spec: Ok(ordered), uid, .. }) = order.flatten() {
+            suspended = ordered.suspended;
+            if ordered.generation >= spec.generation && (ordered != spec || *uid != replica.uid) {
+                actions.push(Action::Update { name: name.clone(), spec: ordered.clone(), uid: uid.clone() });
+            }
+        }
         match (suspended, running.contains(name)) {
             (false, false) => actions.push(Action::Start { name: name.clone() }),
             (true, true) => actions.push(Action::Stop { name: name.clone() }),
@@ -83,12 +98,30 @@ pub fn plan(assigned: Option<&BTreeMap<String, Assigned>>, stored: &BTreeMap<Str
         }
     }
     for (name, order) in assigned.into_iter().flatten().filter(|(name, _)| !stored.contains_key(*name)) {
-        actions.push(match order.deleting {
-            true => Action::Release { name: name.clone() },
-            false => Action::Adopt { name: name.clone(), spec: order.spec.clone(), uid: order.uid.clone() },
-        });
+        if order.deleting {
+            actions.push(Action::Release { name: name.clone() });
+        } else if let Ok(spec) = &order.spec {
+            actions.push(Action::Adopt { name: name.clone(), spec: spec.clone(), uid: order.uid.clone() });
+        }
     }
     actions
+}
+
+/// Decides whether a replica is destroyed, quarantined or restored. `order` is its entry in the API's complete list.
+fn change_of_place(name: &str, replica: &Stored, order: Option<&Assigned>) -> Option<Action> {
+    let name = name.to_owned();
+    let readable = replica.spec.is_some();
+    // A founder's own file is older than its object: the system cluster must first come up to have objects at all.
+    let founder = readable && replica.uid.is_empty();
+    match (order, replica.place) {
+        (Some(order), _) if order.deleting && readable && (founder || order.uid == replica.uid) => Some(Action::Destroy { name, release: true }),
+        // The deleted object is not known to be this replica's: keep the data, and do not block the deletion.
+        (Some(order), Place::Active) => order.deleting.then_some(Action::Quarantine { name }),
+        (Some(order), Place::Quarantined { .. }) if order.deleting => Some(Action::Release { name }),
+        (Some(_), Place::Quarantined { .. }) => Some(Action::Restore { name }),
+        (None, Place::Active) => (!founder).then_some(Action::Quarantine { name }),
+        (None, Place::Quarantined { expired }) => (expired && readable).then_some(Action::Destroy { name, release: false }),
+    }
 }
 
 #[cfg(test)]
@@ -100,11 +133,11 @@ mod tests {
     }
 
     fn assigned(list: &[(&str, i64, bool)]) -> BTreeMap<String, Assigned> {
-        list.iter().map(|(n, g, deleting)| ((*n).to_owned(), Assigned { spec: spec(*g), uid: "u".into(), deleting: *deleting })).collect()
+        list.iter().map(|(n, g, deleting)| ((*n).to_owned(), Assigned { spec: Ok(spec(*g)), uid: "u".into(), deleting: *deleting })).collect()
     }
 
     fn stored(list: &[(&str, i64)]) -> BTreeMap<String, Stored> {
-        list.iter().map(|(n, g)| ((*n).to_owned(), Stored { spec: spec(*g), uid: "u".into() })).collect()
+        list.iter().map(|(n, g)| ((*n).to_owned(), Stored { spec: Some(spec(*g)), uid: "u".into(), place: Place::Active })).collect()
     }
 
     fn running(list: &[&str]) -> BTreeSet<String> {
@@ -119,7 +152,7 @@ mod tests {
     #[test]
     fn suspended_replicas_keep_their_data_and_do_not_run() {
         let mut on_disk = stored(&[("a", 1)]);
-        on_disk.get_mut("a").unwrap().spec.suspended = true;
+        on_disk.get_mut("a").unwrap().spec.as_mut().unwrap().suspended = true;
         assert_eq!(plan(None, &on_disk, &running(&[])), []);
         assert_eq!(plan(None, &on_disk, &running(&["a"])), [Action::Stop { name: "a".into() }]);
     }
@@ -140,9 +173,41 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_assigned_any_more_is_destroyed() {
-        let gone = plan(Some(&assigned(&[])), &stored(&[("a", 1)]), &running(&["a"]));
-        assert_eq!(gone, [Action::Destroy { name: "a".into(), release: false }]);
+    fn missing_replica_is_quarantined_until_it_returns_or_expires() {
+        let mut on_disk = stored(&[("a", 1)]);
+        assert_eq!(plan(Some(&assigned(&[])), &on_disk, &running(&["a"])), [Action::Quarantine { name: "a".into() }]);
+        on_disk.get_mut("a").unwrap().place = Place::Quarantined { expired: false };
+        assert_eq!(plan(Some(&assigned(&[])), &on_disk, &running(&[])), []);
+        on_disk.get_mut("a").unwrap().place = Place::Quarantined { expired: true };
+        assert_eq!(plan(None, &on_disk, &running(&[])), []);
+        assert_eq!(plan(Some(&assigned(&[("a", 1, false)])), &on_disk, &running(&[])), [Action::Restore { name: "a".into() }]);
+        assert_eq!(plan(Some(&assigned(&[])), &on_disk, &running(&[])), [Action::Destroy { name: "a".into(), release: false }]);
+    }
+
+    #[test]
+    fn unreadable_assignment_leaves_the_replica_as_it_is() {
+        let mut orders = assigned(&[("a", 2, false)]);
+        orders.get_mut("a").unwrap().spec = Err("unknown variant".into());
+        assert_eq!(plan(Some(&orders), &stored(&[("a", 1)]), &running(&["a"])), []);
+        assert_eq!(plan(Some(&orders), &stored(&[("a", 1)]), &running(&[])), [Action::Start { name: "a".into() }]);
+        assert_eq!(plan(Some(&orders), &stored(&[]), &running(&[])), []);
+    }
+
+    #[test]
+    fn unreadable_file_is_neither_overwritten_nor_destroyed() {
+        let at = |place| BTreeMap::from([("a".to_owned(), Stored { spec: None, uid: String::new(), place })]);
+        let expired = at(Place::Quarantined { expired: true });
+        assert_eq!(plan(Some(&assigned(&[("a", 1, false)])), &at(Place::Active), &running(&[])), []);
+        assert_eq!(plan(Some(&assigned(&[("a", 1, true)])), &at(Place::Active), &running(&[])), [Action::Quarantine { name: "a".into() }]);
+        assert_eq!(plan(Some(&assigned(&[("a", 1, true)])), &expired, &running(&[])), [Action::Release { name: "a".into() }]);
+        assert_eq!(plan(Some(&assigned(&[])), &expired, &running(&[])), []);
+    }
+
+    #[test]
+    fn only_deletion_of_the_same_uid_destroys() {
+        let mut other = assigned(&[("a", 1, true)]);
+        other.get_mut("a").unwrap().uid = "another".into();
+        assert_eq!(plan(Some(&other), &stored(&[("a", 1)]), &running(&["a"])), [Action::Quarantine { name: "a".into() }]);
         let deleted = plan(Some(&assigned(&[("a", 1, true)])), &stored(&[("a", 1)]), &running(&["a"]));
         assert_eq!(deleted, [Action::Destroy { name: "a".into(), release: true }]);
         let done = plan(Some(&assigned(&[("a", 1, true)])), &stored(&[]), &running(&[]));

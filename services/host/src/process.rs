@@ -15,7 +15,7 @@ use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_controllers::Selection;
 use wheelhouse_fleet::cluster::Settings;
 use wheelhouse_fleet::host::Patience;
-use wheelhouse_kinds::fleet::{ControlPlaneReplica, GROUP, Host as HostObject, VERSION};
+use wheelhouse_kinds::fleet::{GROUP, Host as HostObject, VERSION};
 use wheelhouse_replication::{GroupManager, HostDisk, HostParts as ReplicationParts, Limits};
 use wheelhouse_runtime::status_server::{self, Page};
 use wheelhouse_runtime::{Metrics, Stop, Tasks, shutdown, tls};
@@ -181,11 +181,8 @@ fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>) {
 
 async fn follow_assignments(client: Client, host: HostName, assigned: watch::Sender<Option<BTreeMap<String, Assigned>>>, stop: Stop) {
     let narrow = ListOptions { field_selector: format!("spec.host={host}"), ..ListOptions::default() };
-    let changed = move |objects: &Objects<ControlPlaneReplica>| {
-        let of = |r: &Arc<ControlPlaneReplica>| {
-            (r.name().to_owned(), Assigned { spec: r.spec.clone(), uid: r.uid().to_owned(), deleting: r.is_deleting() })
-        };
-        let fresh = Some(objects.values().map(of).collect());
+    let changed = move |objects: &Objects<serde_json::Value>| {
+        let fresh = Some(crate::assignments::read(objects));
         assigned.send_if_modified(|old| std::mem::replace(old, fresh.clone()) != fresh);
     };
     follow(client, "controlplanereplicas", narrow, changed, stop).await;

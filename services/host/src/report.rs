@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Client, ClientError, PatchKind};
 use wheelhouse_kinds::fleet::conditions::{self, READY, Reading, reason};
-use wheelhouse_kinds::fleet::control_plane_replica::ReplicaStatus;
-use wheelhouse_kinds::fleet::{ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE, VERSION};
+use wheelhouse_kinds::fleet::control_plane_replica::{ReplicaStatus, Role};
+use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE, VERSION};
 use wheelhouse_runtime::Stop;
 use wheelhouse_store::Store;
 
@@ -29,6 +29,7 @@ type Written = BTreeMap<String, Told>;
 enum Told {
     State(State),
     Lost(String),
+    Unreadable(String),
 }
 
 /// Writes every change of every replica until stopped.
@@ -55,6 +56,9 @@ async fn round(host: &Host, written: &mut Written) -> usize {
     for (name, why) in host.lost() {
         now.insert(name, (Told::Lost(why), 0));
     }
+    for (name, cause) in host.unreadable() {
+        now.entry(name).or_insert((Told::Unreadable(cause), 0));
+    }
     written.retain(|name, _| now.contains_key(name));
     let mut failures = 0;
     for (name, (told, revision)) in now {
@@ -76,8 +80,9 @@ async fn round(host: &Host, written: &mut Written) -> usize {
 
 async fn write(system: &Client, name: &str, told: &Told, revision: u64) -> Result<(), ClientError> {
     let api = system.api(GROUP, VERSION, "controlplanereplicas", SYSTEM_NAMESPACE);
-    let object: ControlPlaneReplica = api.get(name).await?;
-    let old = object.status.clone().unwrap_or_default();
+    // Untyped: a newer build may have written the object.
+    let object: Value = api.get(name).await?;
+    let old: ReplicaStatus = serde_json::from_value(object["status"].clone()).unwrap_or_default();
     let mut status = match told {
         Told::State(state) => ReplicaStatus {
             role: state.role,
@@ -88,15 +93,17 @@ async fn write(system: &Client, name: &str, told: &Told, revision: u64) -> Resul
             conditions: old.conditions,
         },
         Told::Lost(_) => old,
+        Told::Unreadable(_) => ReplicaStatus { role: Role::Unknown, ..old },
     };
     let (ready, why, message) = match told {
         Told::Lost(why) => (false, reason::LOST, why.clone()),
+        Told::Unreadable(cause) => (false, reason::UNREADABLE, cause.clone()),
         Told::State(State { fault: Some(fault), .. }) => (false, reason::FAULTED, fault.clone()),
         Told::State(State { ready: true, .. }) => (true, reason::SERVING, String::new()),
         Told::State(_) => (false, reason::STARTING, "no contact with the group's leader".to_owned()),
     };
     let reading = Reading { kind: READY, status: Some(ready), reason: why, message };
-    conditions::set(&mut status.conditions, reading, object.generation(), SystemClock.now());
+    conditions::set(&mut status.conditions, reading, object["metadata"]["generation"].as_i64().unwrap_or_default(), SystemClock.now());
     // The list of voters is replaced as a whole, also by an empty one, which the struct leaves out.
     let mut status = serde_json::to_value(&status).unwrap_or_default();
     if status.get("voters").is_none() {

@@ -48,6 +48,8 @@ pub mod reason {
     pub const FAULTED: &str = "Faulted";
     /// The host cannot prove that it still holds what it acknowledged; the replica must be replaced.
     pub const LOST: &str = "Lost";
+    /// The host's build cannot read the replica's assignment, file or data. The data is kept and the replica is not replaced.
+    pub const UNREADABLE: &str = "Unreadable";
 }
 
 pub fn find<'a>(conditions: &'a [Condition], kind: &str) -> Option<&'a Condition> {

@@ -110,7 +110,7 @@ pub(super) fn delete(replica: &ControlPlaneReplica) -> Operation {
 }
 
 /// Lets a deleted replica go whose host will not say that it is destroyed: the host is deleted, or silent for so long that it is given up. Should it
-/// come back, it finds that the replica is not its any more and destroys it then.
+/// come back, it finds that the replica is not its any more and quarantines it.
 pub(super) fn release(subject: &Subject<'_>, replica: &ControlPlaneReplica) -> Option<Operation> {
     let host = facts::hosts(subject.view).into_iter().find(|h| h.name == replica.spec.host);
     let gone = host.is_none_or(|h| h.is_gone(subject.settings.patience.gone_after, subject.now));

@@ -85,8 +85,9 @@ pub enum Role {
     Leader,
     Follower,
     Learner,
-    /// Not running, or without contact to its group.
+    /// Not running, or without contact to its group. Roles that a newer build adds also decode to this.
     #[default]
+    #[serde(other)]
     Unknown,
 }
 
@@ -297,6 +298,11 @@ mod tests {
         let cx = RequestContext { subresource: "status", ..RequestContext::default() };
         assert!(ControlPlaneReplicaKind::prepare_update(&mut new, &old, &cx).errors.is_empty());
         assert_eq!((new.spec, new.status.unwrap().role), (old.spec, Role::Leader));
+    }
+
+    #[test]
+    fn role_of_a_newer_build_decodes_as_unknown() {
+        assert_eq!(serde_json::from_str::<Role>("\"Witness\"").unwrap(), Role::Unknown);
     }
 
     #[test]

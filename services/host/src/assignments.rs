@@ -1,0 +1,47 @@
+//! Reads this host's assignments from ControlPlaneReplica objects.
+//!
+//! A newer build may have written the objects. An object counts as present whatever it contains: only its spec is decoded, and a spec that does
+//! not decode leaves the replica as it is.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use serde_json::Value;
+use wheelhouse_client::informer::Objects;
+use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
+
+use crate::plan::Assigned;
+
+/// One assignment for each object, by name.
+pub fn read(objects: &Objects<Value>) -> BTreeMap<String, Assigned> {
+    objects.iter().map(|((_, name), object)| (name.clone(), assignment(object))).collect()
+}
+
+fn assignment(object: &Value) -> Assigned {
+    let metadata = &object["metadata"];
+    Assigned {
+        spec: ReplicaSpec::deserialize(&object["spec"]).map_err(|error| error.to_string()),
+        uid: metadata["uid"].as_str().unwrap_or_default().to_owned(),
+        deleting: metadata["deletionTimestamp"].is_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn unknown_fields_and_any_status_are_ignored() {
+        let mut object = json!({"metadata": {"uid": "u"}, "spec": ReplicaSpec::default(), "status": {"role": "Witness", "term": "7.1"}});
+        object["spec"]["tier"] = json!("gold");
+        assert_eq!(assignment(&object), Assigned { spec: Ok(ReplicaSpec::default()), uid: "u".into(), deleting: false });
+    }
+
+    #[test]
+    fn object_with_undecodable_spec_is_still_assigned() {
+        let object = json!({"metadata": {"uid": "u", "deletionTimestamp": "2026-01-01T00:00:00Z"}, "spec": {}});
+        assert_eq!(assignment(&object), Assigned { spec: Err("missing field `clusterRef`".into()), uid: "u".into(), deleting: true });
+    }
+}
