@@ -1,4 +1,4 @@
-# The two commands of the README, and what they are made of. `make help` lists them.
+# The commands of the README, and what they are made of. `make help` lists them.
 #
 # Everything runs on a fresh Debian 12 as root or with sudo: `make setup` installs the packages and a Rust toolchain is expected (rustup).
 
@@ -21,12 +21,13 @@ help:
 	@echo "make bench  figures, one JSON line each"
 	@echo "make soak   the long runs of the tests that break things: an hour and a half"
 	@echo "make conformance  upstream's conformance suite, from the e2e.test that E2E_TEST names"
-	@echo "make lint   formatting and clippy"
+	@echo "make lint   rustfmt, clippy, shellcheck, ruff and mypy on new files"
 
 setup:
 	@tools/setup
 
-build: setup
+build:
+	@tools/setup build
 	$(ROCKSDB) cargo build --release --locked
 
 up: build
@@ -39,9 +40,9 @@ test: setup
 	$(ROCKSDB) tools/test
 
 lint: setup
-	$(ROCKSDB) cargo clippy --release --locked --all-targets -- -D warnings
+	$(ROCKSDB) tools/lint
 
-bench: build
+bench: setup build
 	$(ROCKSDB) tools/bench
 
 conformance: build
