@@ -114,7 +114,12 @@ pub fn frame(family: Family, pods: &[String]) -> Ruleset {
         (
             "source-ranges",
             "type filter hook prerouting priority -110; policy accept;",
-            vec![format!("{target} @restricted {target} . {ip} saddr != @allowed-sources drop")],
+            // The protocol comes from conntrack. For `meta l4proto` in an interval lookup, nft 1.0.6 emits a one-byte swap that Linux 7.3
+            // rejects, and `ip6 nexthdr` does not skip extension headers. The drop is a separate rule so that untracked packets reach it.
+            vec![
+                format!("{target} @restricted {ip} daddr . ct original protocol . th dport . {ip} saddr @allowed-sources accept"),
+                format!("{target} @restricted drop"),
+            ],
         ),
         ("filter-input", "type filter hook input priority filter; policy accept;", vec!["ct state new jump refuse".to_owned()]),
         ("filter-forward", "type filter hook forward priority filter; policy accept;", vec!["ct state new jump refuse".to_owned()]),

@@ -255,3 +255,50 @@ fn datagrams_follow_the_endpoints() {
     wait_for(|| ask(&socket, "10.96.0.70:53").ok(), |answer| answer.as_deref() == Some("a 169.254.1.1"));
     world.assert_no_patch_was_refused();
 }
+
+/// Sends a datagram with a destination options header from the given source address and prints the reply. The standard library cannot set
+/// `IPV6_DSTOPTS`.
+const SEND_WITH_EXTENSION_HEADER: &str = "
+import select, socket, sys
+s = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM)
+s.bind((sys.argv[1], 0))
+s.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_DSTOPTS, bytes([0, 0, 1, 4, 0, 0, 0, 0]))
+s.sendto(b'?', ('2001:db8:1::8', 53))
+print(s.recv(512).decode() if select.select([s], [], [], float(sys.argv[2]))[0] else 'dropped', end='')
+";
+
+#[test]
+fn ipv6_source_ranges_apply_behind_extension_headers() {
+    if !can_run() {
+        return;
+    }
+    let world = World::new();
+    world.node.sysctl("net.ipv6.conf.all.forwarding", "1");
+    world.node.sysctl("net.ipv6.conf.default.accept_dad", "0");
+    world.node.join("eth1", "2001:db8::1/64", &world.outside, "eth1", "2001:db8::100/64");
+    world.node.join("pod6", "fd00:244::1/64", &world.a, "eth1", "fd00:244::2/64");
+    world.outside.ip("addr add 2001:db8::200/64 dev eth1 nodad");
+    world.outside.ip("route add 2001:db8:1::/64 via 2001:db8::1");
+    world.a.serve("a", "[fd00:244::2]:8080");
+    world.put(
+        "{apiVersion: v1, kind: Service, metadata: {namespace: default, name: lb}, status: {loadBalancer: {ingress: [{ip: '2001:db8:1::8'}]}},
+          spec: {type: LoadBalancer, clusterIP: 'fd00:96::8', loadBalancerSourceRanges: ['2001:db8::100/120'], ports: [{port: 53, protocol: UDP}]}}",
+    );
+    world.put(
+        "{apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, addressType: IPv6, endpoints: [{addresses: ['fd00:244::2']}],
+          ports: [{name: '', port: 8080, protocol: UDP}], metadata: {namespace: default, name: lb-1, labels: {kubernetes.io/service-name: lb}}}",
+    );
+    let plain = |source: &str| ask(&world.outside.datagrams(&format!("[{source}]:0")), "[2001:db8:1::8]:53").ok();
+    wait_for(|| plain("2001:db8::100"), |reply| reply.as_deref() == Some("a fd00:244::1"));
+    assert_eq!(plain("2001:db8::200"), None);
+
+    if std::process::Command::new("python3").arg("--version").output().is_err() {
+        eprintln!("skipped: sending extension headers needs python3");
+        return;
+    }
+    let extended = |source: &str, timeout: std::time::Duration| {
+        world.outside.run("python3", &["-c", SEND_WITH_EXTENSION_HEADER, source, &timeout.as_secs_f64().to_string()], "")
+    };
+    assert_eq!(extended("2001:db8::100", PATIENCE), "a fd00:244::1");
+    assert_eq!(extended("2001:db8::200", SILENCE), "dropped");
+}
