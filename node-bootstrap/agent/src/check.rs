@@ -7,8 +7,10 @@ use std::time::Duration;
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::Target;
 use wheelhouse_kubelet::node::machine;
+use wheelhouse_net::Family;
 
 use crate::args::{Check, endpoint_address};
+use crate::kernel::Components;
 use crate::transport::anonymous;
 use crate::{clock, network, ports, trust};
 
@@ -124,10 +126,28 @@ async fn cluster(flags: &Check, endpoint: &str) -> Vec<Row> {
     rows
 }
 
+/// Loads the node's rules in a temporary network namespace. Missing IPv6 features are only warnings, because IPv4 clusters do not need them.
+async fn network_rules() -> Vec<Row> {
+    let what = "network rules";
+    let support = match Components::ALL.probe().await {
+        Ok(support) => support,
+        Err(error) => return vec![Row { what, problem: Some(format!("{:#}", anyhow::Error::from(error))) }],
+    };
+    let mut rows = Vec::new();
+    for missing in &support.missing {
+        match missing.family {
+            Family::V4 => rows.push(Row { what, problem: Some(missing.to_string()) }),
+            Family::V6 => eprintln!("warning: {missing}"),
+        }
+    }
+    if rows.is_empty() { vec![Row { what, problem: None }] } else { rows }
+}
+
 /// `wheelhouse-node check`: prints the table and fails if something is missing.
 pub async fn command(flags: &Check) -> anyhow::Result<()> {
     let own_runtime = flags.runtime_endpoint.is_none();
     let mut rows = rows(&Wanted { port: flags.port, own_runtime, state: &flags.place.state_dir });
+    rows.extend(network_rules().await);
     if let Some(endpoint) = &flags.endpoint {
         rows.extend(cluster(flags, endpoint).await);
     }

@@ -18,6 +18,7 @@ pub mod containerd;
 pub mod credentials;
 pub mod image;
 pub mod join;
+pub mod kernel;
 pub mod layout;
 pub mod leave;
 pub mod network;

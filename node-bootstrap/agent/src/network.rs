@@ -21,9 +21,10 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use wheelhouse_client::{Client, ClientError};
 use wheelhouse_cni::daemon::{NetworkError, Routing};
-use wheelhouse_net::{Cidr, CidrError};
+use wheelhouse_net::{Cidr, CidrError, KernelSupport};
 use wheelhouse_runtime::{Metrics, Tasks};
 
+use crate::kernel::{self, Components};
 use crate::layout::{Layout, LayoutError, NodeFile};
 
 const NAMESPACE: &str = "kube-system";
@@ -166,18 +167,35 @@ pub struct Parts<'a> {
 
 impl Parts<'_> {
     /// Starts them as tasks.
-    pub fn start(&self) -> Result<(), PartError> {
-        if self.layout.attaches_pods(self.file) {
-            self.attach_pods()?;
+    pub async fn start(&self) -> Result<(), PartError> {
+        let components = Components { proxy: !self.file.stock, cni: self.layout.attaches_pods(self.file) };
+        let support = self.probe_kernel(components).await;
+        if components.cni {
+            self.attach_pods(support.clone())?;
         }
-        if !self.file.stock {
-            self.serve_services();
+        if components.proxy {
+            self.serve_services(support);
         }
         self.answer_names();
         Ok(())
     }
 
-    fn attach_pods(&self) -> Result<(), PartError> {
+    /// Probes the kernel and reports the missing features of the IP families that the cluster uses.
+    async fn probe_kernel(&self, components: Components) -> KernelSupport {
+        let support = match components.probe().await {
+            Ok(support) => support,
+            Err(error) => {
+                tracing::warn!(error = &error as &dyn std::error::Error, "failed to probe the kernel; loading all network rules");
+                return KernelSupport::default();
+            }
+        };
+        let cidrs: Vec<Cidr> = self.network.pods.iter().chain(&self.network.services).filter_map(|cidr| cidr.parse().ok()).collect();
+        let missing = support.missing.iter().filter(|missing| cidrs.iter().any(|cidr| cidr.family() == missing.family)).cloned().collect();
+        self.tasks.spawn("kernel features", kernel::report(self.client.clone(), self.file.node_name.clone(), missing, self.tasks.stop_signal()));
+        support
+    }
+
+    fn attach_pods(&self, support: KernelSupport) -> Result<(), PartError> {
         let Self { layout, file, network, .. } = self;
         let config = wheelhouse_cni::daemon::Config {
             node_name: file.node_name.clone(),
@@ -188,11 +206,11 @@ impl Parts<'_> {
             data_directory: layout.cni_data(),
             dns: network.dns.clone(),
         };
-        self.tasks.spawn("network", wheelhouse_cni::daemon::run(self.client.clone(), config, self.tasks.stop_signal()));
+        self.tasks.spawn("network", wheelhouse_cni::daemon::run_on(support, self.client.clone(), config, self.tasks.stop_signal()));
         Ok(())
     }
 
-    fn serve_services(&self) {
+    fn serve_services(&self, support: KernelSupport) {
         let config = wheelhouse_proxy::Config {
             node_name: self.file.node_name.clone(),
             cluster_cidrs: self.network.pods.clone(),
@@ -201,7 +219,7 @@ impl Parts<'_> {
         };
         let (client, metrics, failed, stop) = (self.client.clone(), self.metrics.clone(), self.failures.clone(), self.tasks.stop_signal());
         self.tasks.spawn("kube-proxy", async move {
-            if let Err(error) = wheelhouse_proxy::run(client, config, &metrics, stop).await {
+            if let Err(error) = wheelhouse_proxy::run_on(support, client, config, &metrics, stop).await {
                 let _ = failed.send(error.into()).await;
             }
         });

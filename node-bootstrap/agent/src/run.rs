@@ -75,7 +75,9 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
             let kubelet = wheelhouse_kubelet::start(config, client.clone(), &file.endpoint, clock, &tasks)?;
             tasks.spawn("serving certificate", serving::keep(layout.clone(), file.node_name.clone(), client.clone(), kubelet.server, tasks.clone()));
         }
-        Parts { layout: &layout, file: &file, network: &network, client: &client, metrics: &metrics, tasks: &tasks, failures: &failures }.start()?;
+        Parts { layout: &layout, file: &file, network: &network, client: &client, metrics: &metrics, tasks: &tasks, failures: &failures }
+            .start()
+            .await?;
         tasks.spawn("tunnel", wheelhouse_tunnel::run(layout.tunnel(&file, client.clone()), tasks.stop_signal()));
         tasks.spawn("renew certificate", renew(layout.clone(), file.node_name.clone(), client.clone(), Arc::clone(&transport), tasks.stop_signal()));
         if file.runtime_socket.is_none() {

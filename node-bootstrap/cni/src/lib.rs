@@ -17,8 +17,10 @@ pub mod daemon;
 pub mod plugin;
 pub mod policy;
 mod programs;
+mod sample;
 
 pub use programs::{ProgramError, Programs};
+pub use sample::sample_rules;
 
 /// The plugin's name: its `type` in a network configuration, and of the program that the runtime looks for.
 pub const PLUGIN: &str = "wheelhouse-cni";

@@ -17,6 +17,7 @@ use serde_json::Value;
 use wheelhouse_cni::daemon::{self, Config, Routing};
 use wheelhouse_cni::plugin::call;
 use wheelhouse_net::testing::{Namespace, PATIENCE, SILENCE, ask, can_run, enter, wait_for};
+use wheelhouse_net::{Family, Feature, KernelSupport, MissingFeature};
 use wheelhouse_runtime::shutdown::{StopHandle, stop_pair};
 
 struct Node {
@@ -31,7 +32,7 @@ impl Node {
         Self { name, namespace: Namespace::new(name), directory: tempfile::tempdir().unwrap(), daemon: None }
     }
 
-    fn start(&mut self, api: &Api) {
+    fn start(&mut self, api: &Api, kernel: KernelSupport) {
         let (handle, stop) = stop_pair();
         let (client, path) = (api.client.clone(), self.namespace.path());
         let config = Config {
@@ -46,7 +47,7 @@ impl Node {
         let thread = std::thread::spawn(move || {
             enter(&path);
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-            runtime.block_on(daemon::run(client, config, stop));
+            runtime.block_on(daemon::run_on(kernel, client, config, stop));
         });
         self.daemon = Some((handle, thread));
     }
@@ -96,6 +97,12 @@ struct Cluster {
 
 impl Cluster {
     fn new() -> Self {
+        Self::without(&[])
+    }
+
+    fn without(features: &[(Family, Feature)]) -> Self {
+        let missing = features.iter().map(|&(family, feature)| MissingFeature { family, feature, error: String::new() }).collect();
+        let kernel = KernelSupport { missing };
         let router = Namespace::new("router");
         router.sysctl("net.ipv4.ip_forward", "1");
         router.ip("link add br0 type bridge");
@@ -117,7 +124,7 @@ impl Cluster {
             ));
         }
         for node in [&mut a, &mut b, &mut c] {
-            node.start(&api);
+            node.start(&api, kernel.clone());
         }
         Self { a, b, c, router, api }
     }
@@ -265,4 +272,28 @@ fn policies_hold() {
     }
     wait_for(|| seen(81), |seen| *seen == [true; 3]);
     wait_for(|| server.call("10.244.0.1:8000", SILENCE).is_ok(), |open| *open);
+}
+
+#[test]
+fn without_policy_support_only_isolated_pods_are_cut_off() {
+    if !can_run() {
+        return;
+    }
+    let cluster = Cluster::without(&[(Family::V6, Feature::Tables), (Family::V4, Feature::Masquerade), (Family::V4, Feature::NetworkPolicies)]);
+    let [isolated, open, client] = ["isolated", "open", "client"].map(Namespace::new);
+    cluster.b.attach(&client);
+    let addresses = [("isolated", &isolated), ("open", &open)].map(|(name, pod)| {
+        let address = cluster.a.attach(pod);
+        cluster.pod("default", name, &format!("app: {name}"), "a", &address);
+        pod.serve(name, &format!("{address}:80"));
+        address
+    });
+    let reachable = || addresses.each_ref().map(|address| client.call(&format!("{address}:80"), SILENCE).is_ok());
+    wait_for(reachable, |reachable| *reachable == [true, true]);
+    cluster.api.put(
+        "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: default, name: web},
+          spec: {podSelector: {matchLabels: {app: isolated}}, policyTypes: [Ingress], ingress: [{ports: [{port: 80}]}]}}",
+    );
+    wait_for(reachable, |reachable| *reachable == [false, true]);
+    assert_eq!(cluster.a.namespace.run("nft", &["list", "tables"], ""), "table ip wheelhouse-policy\n");
 }

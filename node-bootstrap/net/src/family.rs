@@ -1,5 +1,7 @@
 use std::net::IpAddr;
 
+use crate::Cidr;
+
 /// An IP family, with the words that nftables has for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Family {
@@ -27,6 +29,20 @@ impl Family {
         match self {
             Family::V4 => "ipv4_addr",
             Family::V6 => "ipv6_addr",
+        }
+    }
+
+    /// A documentation network (RFC 5737, RFC 3849), for sample rules.
+    pub fn sample_network(self) -> Cidr {
+        let network = if self == Family::V4 { "192.0.2.0/24" } else { "2001:db8::/64" };
+        network.parse().expect("both are valid networks")
+    }
+
+    /// An address in [`Family::sample_network`].
+    pub fn sample_address(self, host: u8) -> IpAddr {
+        match self {
+            Family::V4 => IpAddr::from([192, 0, 2, host]),
+            Family::V6 => IpAddr::from([0x2001, 0xdb8, 0, 0, 0, 0, 0, u16::from(host)]),
         }
     }
 

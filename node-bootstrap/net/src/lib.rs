@@ -10,12 +10,15 @@
 
 mod cidr;
 mod family;
+mod features;
 pub mod nft;
 mod patch;
+pub mod probe;
 mod ruleset;
 pub mod testing;
 
 pub use cidr::{Cidr, CidrError, alone};
 pub use family::Family;
+pub use features::{Feature, Features, KernelSupport, MissingFeature};
 pub use patch::Patch;
 pub use ruleset::{Chain, Ruleset, Set};

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 
-use crate::{Patch, Ruleset};
+use crate::{Family, Patch, Ruleset};
 
 /// A full ruleset of 10,000 services loads within a second; a program that takes this long hangs.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -90,6 +90,20 @@ impl LoadedTable {
         }
         Ok(!present)
     }
+}
+
+/// Deletes the tables with these names in both families. Touches only those that exist, because the kernel may not support a family.
+pub async fn remove_tables(names: &[&str]) -> Result<(), NftError> {
+    let mut removal = String::new();
+    for family in Family::BOTH {
+        for name in names {
+            let table = format!("{} {name}", family.keyword());
+            if exists(&table).await? {
+                removal.push_str(&Ruleset::new(table).render_removal());
+            }
+        }
+    }
+    apply(&removal).await
 }
 
 /// Whether the kernel has this table (`ip NAME`).

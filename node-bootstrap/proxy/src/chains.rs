@@ -1,6 +1,6 @@
 //! The chains that services share. A chain's name says all about its rules, so equal needs meet in one chain.
 
-use wheelhouse_net::{Chain, Family};
+use wheelhouse_net::{Chain, Family, Feature, Features};
 
 use crate::facts::Protocol;
 
@@ -78,11 +78,11 @@ impl SharedChain {
         }
     }
 
-    pub fn chain(&self, family: Family) -> Chain {
-        Chain::plain(self.rules(family))
+    pub fn chain(&self, family: Family, features: Features) -> Chain {
+        Chain::plain(self.rules(family, features))
     }
 
-    fn rules(&self, family: Family) -> Vec<String> {
+    fn rules(&self, family: Family, features: Features) -> Vec<String> {
         let ip = family.keyword();
         let mark = format!("meta mark set meta mark | {MASQUERADE_BIT:#x}");
         let goto = |chain: &SharedChain| format!("goto {}", chain.name());
@@ -101,11 +101,12 @@ impl SharedChain {
             SharedChain::Internal { affinity: Some(_), .. } => vec![format!("{ip} saddr != @pods {}", goto(&needs[1])), goto(&needs[0])],
             SharedChain::External { affinity: None, .. } => vec![mark, goto(&needs[0])],
             SharedChain::External { affinity: Some(_), .. } => vec![goto(&needs[0])],
-            SharedChain::Split { .. } => vec![
-                format!("{ip} saddr @pods {}", goto(&needs[0])),
-                format!("fib saddr type local {}", goto(&needs[1])),
-                needs.get(2).map_or("drop".to_owned(), goto),
-            ],
+            SharedChain::Split { .. } => {
+                let mut rules = vec![format!("{ip} saddr @pods {}", goto(&needs[0]))];
+                rules.extend(features.has(Feature::LocalAddresses).then(|| format!("fib saddr type local {}", goto(&needs[1]))));
+                rules.push(needs.get(2).map_or("drop".to_owned(), goto));
+                rules
+            }
         }
     }
 }

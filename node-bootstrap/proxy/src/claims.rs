@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use wheelhouse_net::{Family, Patch, Ruleset};
+use wheelhouse_net::{Family, Features, Patch, Ruleset};
 
 use crate::chains::SharedChain;
 use crate::facts::ServiceName;
@@ -11,6 +11,7 @@ use crate::rules::{Element, Fragment};
 /// Elements and chains of one family, with everybody who claims them, and what of it changed since it was last loaded.
 pub struct Claims {
     family: Family,
+    pub features: Features,
     frame: Ruleset,
     /// Claimants in the order of their names: the first one's value counts, whoever came first, so that restarts change nothing.
     elements: BTreeMap<(&'static str, String), Vec<(ServiceName, String)>>,
@@ -22,8 +23,16 @@ pub struct Claims {
 }
 
 impl Claims {
-    pub fn new(family: Family, frame: Ruleset) -> Self {
-        Self { family, frame, elements: BTreeMap::new(), chains: BTreeMap::new(), touched_elements: BTreeMap::new(), touched_chains: BTreeMap::new() }
+    pub fn new(family: Family, features: Features, frame: Ruleset) -> Self {
+        Self {
+            family,
+            features,
+            frame,
+            elements: BTreeMap::new(),
+            chains: BTreeMap::new(),
+            touched_elements: BTreeMap::new(),
+            touched_chains: BTreeMap::new(),
+        }
     }
 
     pub fn add(&mut self, owner: &ServiceName, fragment: Fragment) {
@@ -95,7 +104,7 @@ impl Claims {
         }
         for (chain, loaded) in std::mem::take(&mut self.touched_chains) {
             match (loaded, self.chains.contains_key(&chain)) {
-                (false, true) => patch.put_chain(&chain.name(), &chain.chain(self.family)),
+                (false, true) => patch.put_chain(&chain.name(), &chain.chain(self.family, self.features)),
                 (true, false) => patch.remove_chain(&chain.name()),
                 _ => {}
             }
@@ -110,7 +119,7 @@ impl Claims {
             let set = ruleset.sets.get_mut(*set).expect("elements belong to sets of the frame");
             set.elements.extend(claims.first().map(|(_, value)| (key.clone(), value.clone())));
         }
-        ruleset.chains.extend(self.chains.keys().map(|chain| (chain.name(), chain.chain(self.family))));
+        ruleset.chains.extend(self.chains.keys().map(|chain| (chain.name(), chain.chain(self.family, self.features))));
         ruleset
     }
 }

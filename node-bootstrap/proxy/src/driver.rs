@@ -11,6 +11,7 @@ use tokio::sync::{mpsc, watch};
 use wheelhouse_client::informer::{Change, Resource, forward};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_net::nft::{self, NftError};
+use wheelhouse_net::{Cidr, Family, Feature, KernelSupport, Patch, Ruleset};
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
 
 use crate::facts::{NodeFacts, ServiceFacts, SliceFacts};
@@ -68,7 +69,12 @@ enum Event {
 /// Runs until it is told to stop. The rules stay in the kernel: connections go on while the node's program is replaced.
 ///
 /// Fails at once where nothing can work: no `nft`, or a port in use. Everything else is tried again for ever.
-pub async fn run(client: Client, config: Config, metrics: &Metrics, mut stop: Stop) -> Result<(), ProxyError> {
+pub async fn run(client: Client, config: Config, metrics: &Metrics, stop: Stop) -> Result<(), ProxyError> {
+    run_on(KernelSupport::default(), client, config, metrics, stop).await
+}
+
+/// Like [`run`], but leaves out the rules that the kernel does not support.
+pub async fn run_on(kernel: KernelSupport, client: Client, config: Config, metrics: &Metrics, mut stop: Stop) -> Result<(), ProxyError> {
     let tasks = Tasks::new("kube-proxy");
     let (synced, answers) = watch::channel(health::proxy_answer(false));
     if let Some(address) = config.health_listen {
@@ -82,7 +88,8 @@ pub async fn run(client: Client, config: Config, metrics: &Metrics, mut stop: St
     let mut events = watch_all(&tasks, &client, &config.node_name);
     let node = NodeFacts { name: config.node_name, zone: None };
     let mut proxy = Proxy {
-        planner: Planner::new(node, &config.cluster_cidrs, config.own_addresses),
+        families: families(&kernel, &config.cluster_cidrs),
+        planner: Planner::for_kernel(&kernel, node, &config.cluster_cidrs, config.own_addresses),
         listed: Listed::default(),
         is_loaded: false,
         health: HealthServers::default(),
@@ -92,6 +99,13 @@ pub async fn run(client: Client, config: Config, metrics: &Metrics, mut stop: St
     tasks.stop(STOP_GRACE).await;
     proxy.health.update(&Default::default()).await;
     ended.unwrap_or(Ok(()))
+}
+
+/// The families whose tables are written. If the kernel supports none that the cluster uses, the proxy keeps trying and stays unhealthy.
+fn families(kernel: &KernelSupport, cluster_cidrs: &[String]) -> Vec<Family> {
+    let supported: Vec<Family> = Family::BOTH.into_iter().filter(|family| kernel.features(*family).has(Feature::Services)).collect();
+    let is_useful = cluster_cidrs.iter().filter_map(|cidr| cidr.parse::<Cidr>().ok()).any(|cidr| supported.contains(&cidr.family()));
+    if is_useful { supported } else { Family::BOTH.to_vec() }
 }
 
 fn watch_all(tasks: &Tasks, client: &Client, node_name: &str) -> mpsc::Receiver<Event> {
@@ -127,6 +141,7 @@ struct Listed {
 }
 
 struct Proxy {
+    families: Vec<Family>,
     planner: Planner,
     listed: Listed,
     /// Whether the kernel holds what the planner committed last.
@@ -221,9 +236,9 @@ impl Proxy {
 
     async fn sync(&mut self) {
         let commit = self.planner.commit();
-        let whole = || self.planner.rulesets().iter().map(wheelhouse_net::Ruleset::render).collect::<String>();
+        let whole = || transaction(&self.families, self.planner.rulesets().each_ref().map(Ruleset::render));
         let mut result = if self.is_loaded {
-            nft::apply(&commit.patches.each_ref().map(wheelhouse_net::Patch::render).concat()).await
+            nft::apply(&transaction(&self.families, commit.patches.each_ref().map(Patch::render))).await
         } else {
             nft::apply(&whole()).await
         };
@@ -246,7 +261,7 @@ impl Proxy {
 
     /// Notices that somebody removed a table.
     async fn verify(&mut self) {
-        for family in wheelhouse_net::Family::BOTH {
+        for family in &self.families {
             match nft::exists(&format!("{} {TABLE}", family.keyword())).await {
                 Ok(true) => {}
                 Ok(false) => {
@@ -259,4 +274,9 @@ impl Proxy {
             }
         }
     }
+}
+
+/// Joins the IPv4 and IPv6 commands of the given families.
+fn transaction(families: &[Family], commands: [String; 2]) -> String {
+    Family::BOTH.iter().zip(commands).filter(|(family, _)| families.contains(family)).map(|(_, commands)| commands).collect()
 }

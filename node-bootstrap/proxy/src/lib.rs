@@ -29,19 +29,17 @@ mod health;
 mod planner;
 mod resolve;
 mod rules;
+mod sample;
 
-pub use driver::{Config, ProxyError, run};
+pub use driver::{Config, ProxyError, run, run_on};
 pub use facts::{NodeFacts, Protocol, ServiceFacts, ServiceName, SliceFacts};
 pub use planner::{Commit, Planner, StaleFlow};
+pub use sample::sample_rules;
 
 /// The table's name in both families.
 pub const TABLE: &str = "wheelhouse-proxy";
 
 /// Removes everything that this crate ever writes to the kernel: for a node that leaves its cluster.
 pub async fn remove() -> Result<(), wheelhouse_net::nft::NftError> {
-    let removal: String = wheelhouse_net::Family::BOTH
-        .iter()
-        .map(|family| wheelhouse_net::Ruleset::new(format!("{} {TABLE}", family.keyword())).render_removal())
-        .collect();
-    wheelhouse_net::nft::apply(&removal).await
+    wheelhouse_net::nft::remove_tables(&[TABLE]).await
 }

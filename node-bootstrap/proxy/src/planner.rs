@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use wheelhouse_net::{Family, Patch, Ruleset};
+use wheelhouse_net::{Family, KernelSupport, Patch, Ruleset};
 
 use crate::claims::Claims;
 use crate::facts::{NodeFacts, ServiceFacts, ServiceName, SliceFacts};
@@ -56,9 +56,15 @@ pub struct Commit {
 impl Planner {
     /// `pods` are the networks of all pods of the cluster, in CIDR notation.
     pub fn new(node: NodeFacts, pods: &[String], own: BTreeSet<IpAddr>) -> Self {
+        Self::for_kernel(&KernelSupport::default(), node, pods, own)
+    }
+
+    /// Like [`Planner::new`], but leaves out the rules that the kernel does not support.
+    pub fn for_kernel(kernel: &KernelSupport, node: NodeFacts, pods: &[String], own: BTreeSet<IpAddr>) -> Self {
         let claims = Family::BOTH.map(|family| {
             let pods: Vec<String> = pods.iter().filter(|cidr| cidr.contains(':') == (family == Family::V6)).cloned().collect();
-            Claims::new(family, rules::frame(family, &pods))
+            let features = kernel.features(family);
+            Claims::new(family, features, rules::frame(family, features, &pods))
         });
         Self { node, own, services: BTreeMap::new(), ids: BTreeSet::new(), dirty: BTreeSet::new(), claims }
     }
@@ -131,7 +137,8 @@ impl Planner {
         let resolved = known.facts.as_ref().map(|facts| resolve(facts, known.slices.values(), &self.node)).unwrap_or_default();
         for (id, port) in before.iter().flat_map(|planned| &planned.ports) {
             let facts = &before.as_ref().expect("ports come from it").facts;
-            claims(&mut self.claims, port.family).remove(name, rules::fragment(facts, port, *id, &self.own));
+            let claims = claims(&mut self.claims, port.family);
+            claims.remove(name, rules::fragment(facts, port, *id, &self.own, claims.features));
             self.ids.remove(id);
         }
         let mut ports = Vec::with_capacity(resolved.len());
@@ -142,7 +149,8 @@ impl Planner {
                 while !self.ids.insert(id) {
                     id = id % (PortId::MAX - 1) + 1;
                 }
-                claims(&mut self.claims, port.family).add(name, rules::fragment(facts, &port, id, &self.own));
+                let claims = claims(&mut self.claims, port.family);
+                claims.add(name, rules::fragment(facts, &port, id, &self.own, claims.features));
                 ports.push((id, port));
             }
         }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
-use wheelhouse_net::{Chain, Cidr, Family, Ruleset, Set};
+use wheelhouse_net::{Chain, Cidr, Family, Feature, Features, Ruleset, Set};
 
 use crate::chains::{LOCAL_BIT, LOCAL_SLOTS, MASQUERADE_BIT, Pool, SharedChain};
 use crate::facts::{Protocol, ServiceFacts};
@@ -36,7 +36,7 @@ pub struct Fragment {
 }
 
 /// The table without any service. `pods` are the networks of all pods of the cluster, in CIDR notation.
-pub fn frame(family: Family, pods: &[String]) -> Ruleset {
+pub fn frame(family: Family, features: Features, pods: &[String]) -> Ruleset {
     let ip = family.keyword();
     let address = family.address_type();
     let mut frame = Ruleset::new(format!("{ip} {}", crate::TABLE));
@@ -64,63 +64,29 @@ pub fn frame(family: Family, pods: &[String]) -> Ruleset {
         ),
     ];
     frame.sets.extend(sets.map(|(name, set)| (name.to_owned(), set)));
+    if !features.has(Feature::SessionAffinity) {
+        frame.sets.retain(|name, _| !name.starts_with("affinity"));
+    }
+    if !features.has(Feature::SourceRanges) {
+        frame.sets.remove("allowed-sources");
+    }
     for protocol in Protocol::ALL {
         let declaration = format!("typeof meta priority . numgen random mod 2 : {ip} daddr . {} dport;", protocol.keyword());
         frame.sets.insert(protocol.endpoints_map().to_owned(), Set::map(declaration));
     }
     let target = format!("{ip} daddr . meta l4proto . th dport");
-    let node_port = format!("fib daddr type local {ip} daddr != {}", family.loopback());
+    let node_port = features.has(Feature::LocalAddresses).then(|| format!("fib daddr type local {ip} daddr != {}", family.loopback()));
     let clean_mark =
         format!("ct state new ct status dnat meta mark & {:#x} != 0 meta mark set meta mark & {:#x}", MASQUERADE_BIT - 1, !(MASQUERADE_BIT - 1));
     let chains = [
-        // Lookups that miss end their rule, not the chain.
-        (
-            "dispatch",
-            "",
-            vec![
-                format!("meta priority set {target} map @service-ids"),
-                format!("{target} vmap @services"),
-                format!("{node_port} meta priority set meta l4proto . th dport map @node-port-ids"),
-                format!("{node_port} meta l4proto . th dport vmap @node-ports"),
-            ],
-        ),
-        (
-            "refuse",
-            "",
-            // A reset tells every caller at once; of "port unreachable" the kernel sends one a second to each. The last pair is for ports that a service
-            // does not have, and for ping.
-            [
-                format!("{target} @no-endpoints"),
-                format!("{node_port} meta l4proto . th dport @no-endpoints-node-ports"),
-                format!("{ip} daddr @cluster-ips"),
-            ]
-            .into_iter()
-            .flat_map(|what| [format!("{what} meta l4proto tcp reject with tcp reset"), format!("{what} reject")])
-            .collect(),
-        ),
+        ("dispatch", "", dispatch_rules(&target, node_port.as_deref())),
+        ("refuse", "", refuse_rules(ip, &target, node_port.as_deref(), features)),
         ("nat-prerouting", "type nat hook prerouting priority dstnat; policy accept;", vec!["jump dispatch".to_owned()]),
         ("nat-output", "type nat hook output priority -100; policy accept;", vec!["jump dispatch".to_owned()]),
-        (
-            "nat-postrouting",
-            "type nat hook postrouting priority srcnat; policy accept;",
-            vec![
-                format!("meta mark & {MASQUERADE_BIT:#x} != 0 meta mark set meta mark & {:#x} masquerade fully-random", !MASQUERADE_BIT),
-                // A pod that calls its own service must not see its own address as the caller's.
-                format!("ct status dnat {ip} saddr . {ip} daddr @hairpin masquerade fully-random"),
-            ],
-        ),
+        ("nat-postrouting", "type nat hook postrouting priority srcnat; policy accept;", masquerade_rules(ip, features)),
         ("clean-prerouting", "type filter hook prerouting priority -95; policy accept;", vec![clean_mark.clone()]),
         ("clean-output", "type filter hook output priority -95; policy accept;", vec![clean_mark]),
-        (
-            "source-ranges",
-            "type filter hook prerouting priority -110; policy accept;",
-            // The protocol comes from conntrack. For `meta l4proto` in an interval lookup, nft 1.0.6 emits a one-byte swap that Linux 7.3
-            // rejects, and `ip6 nexthdr` does not skip extension headers. The drop is a separate rule so that untracked packets reach it.
-            vec![
-                format!("{target} @restricted {ip} daddr . ct original protocol . th dport . {ip} saddr @allowed-sources accept"),
-                format!("{target} @restricted drop"),
-            ],
-        ),
+        ("source-ranges", "type filter hook prerouting priority -110; policy accept;", source_range_rules(ip, &target, features)),
         ("filter-input", "type filter hook input priority filter; policy accept;", vec!["ct state new jump refuse".to_owned()]),
         ("filter-forward", "type filter hook forward priority filter; policy accept;", vec!["ct state new jump refuse".to_owned()]),
         ("filter-output", "type filter hook output priority filter; policy accept;", vec!["ct state new jump refuse".to_owned()]),
@@ -129,8 +95,51 @@ pub fn frame(family: Family, pods: &[String]) -> Ruleset {
     frame
 }
 
+/// Lookups that miss end their rule, not the chain.
+fn dispatch_rules(target: &str, node_port: Option<&str>) -> Vec<String> {
+    let mut rules = vec![format!("meta priority set {target} map @service-ids"), format!("{target} vmap @services")];
+    if let Some(node_port) = node_port {
+        rules.push(format!("{node_port} meta priority set meta l4proto . th dport map @node-port-ids"));
+        rules.push(format!("{node_port} meta l4proto . th dport vmap @node-ports"));
+    }
+    rules
+}
+
+/// TCP gets a reset because the kernel rate-limits "port unreachable". The last match covers ping and ports that a Service does not have.
+fn refuse_rules(ip: &str, target: &str, node_port: Option<&str>, features: Features) -> Vec<String> {
+    let mut matches = vec![format!("{target} @no-endpoints")];
+    matches.extend(node_port.map(|node_port| format!("{node_port} meta l4proto . th dport @no-endpoints-node-ports")));
+    matches.push(format!("{ip} daddr @cluster-ips"));
+    let verdicts: &[&str] = if features.has(Feature::Reject) { &["meta l4proto tcp reject with tcp reset", "reject"] } else { &["drop"] };
+    matches.iter().flat_map(|matched| verdicts.iter().map(move |verdict| format!("{matched} {verdict}"))).collect()
+}
+
+fn masquerade_rules(ip: &str, features: Features) -> Vec<String> {
+    let clear_mark = format!("meta mark & {MASQUERADE_BIT:#x} != 0 meta mark set meta mark & {:#x}", !MASQUERADE_BIT);
+    if !features.has(Feature::Masquerade) {
+        return vec![clear_mark];
+    }
+    vec![
+        format!("{clear_mark} masquerade fully-random"),
+        // A pod that calls its own service must not see its own address as the caller's.
+        format!("ct status dnat {ip} saddr . {ip} daddr @hairpin masquerade fully-random"),
+    ]
+}
+
+/// Fails closed: the drop is a separate rule, so it also applies to untracked packets and on kernels without [`Feature::SourceRanges`].
+fn source_range_rules(ip: &str, target: &str, features: Features) -> Vec<String> {
+    // The protocol comes from conntrack. For `meta l4proto` in an interval lookup, nft 1.0.6 emits a one-byte swap that Linux 7.3 rejects, and
+    // `ip6 nexthdr` does not skip extension headers.
+    let allow = format!("{target} @restricted {ip} daddr . ct original protocol . th dport . {ip} saddr @allowed-sources accept");
+    let deny = format!("{target} @restricted drop");
+    if features.has(Feature::SourceRanges) { vec![allow, deny] } else { vec![deny] }
+}
+
 /// Elements and chains of one port. `own` are addresses that this node itself answers at (DNS): they get no rules.
-pub fn fragment(service: &ServiceFacts, resolved: &ResolvedPort, id: PortId, own: &BTreeSet<IpAddr>) -> Fragment {
+pub fn fragment(service: &ServiceFacts, resolved: &ResolvedPort, id: PortId, own: &BTreeSet<IpAddr>, features: Features) -> Fragment {
+    if service.affinity.is_some() && !features.has(Feature::SessionAffinity) {
+        return fragment(&ServiceFacts { affinity: None, ..service.clone() }, resolved, id, own, features);
+    }
     let mut out = Fragment::default();
     let cluster = &resolved.cluster[..resolved.cluster.len().min(limit(service))];
     let local = &resolved.local[..resolved.local.len().min(limit(service))];
@@ -142,7 +151,7 @@ pub fn fragment(service: &ServiceFacts, resolved: &ResolvedPort, id: PortId, own
         out.set("cluster-ips", ip.to_string());
     }
     out.frontends(service, resolved, &frontends, (count(cluster), count(local)), id);
-    out.source_ranges(service, resolved, &frontends);
+    out.source_ranges(service, resolved, &frontends, features);
     if service.affinity.is_some() {
         out.affinity(id, cluster, local);
     } else {
@@ -259,11 +268,11 @@ impl Fragment {
         }
     }
 
-    fn source_ranges(&mut self, service: &ServiceFacts, resolved: &ResolvedPort, frontends: &Frontends) {
+    fn source_ranges(&mut self, service: &ServiceFacts, resolved: &ResolvedPort, frontends: &Frontends, features: Features) {
         if service.source_ranges.is_empty() {
             return;
         }
-        let ranges = disjoint(&service.source_ranges, resolved.family);
+        let ranges = if features.has(Feature::SourceRanges) { disjoint(&service.source_ranges, resolved.family) } else { Vec::new() };
         for ip in &frontends.load_balancer_ips {
             let key = format!("{ip} . {}", target(resolved));
             for range in &ranges {

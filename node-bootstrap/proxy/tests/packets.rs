@@ -15,6 +15,7 @@ use std::io::ErrorKind;
 
 use api::Api;
 use wheelhouse_net::testing::{Namespace, PATIENCE, SILENCE, ask, can_run, wait_for};
+use wheelhouse_net::{Family, Feature, KernelSupport, MissingFeature};
 use wheelhouse_proxy::Config;
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::shutdown::{StopHandle, stop_pair};
@@ -26,11 +27,18 @@ struct World {
     outside: Namespace,
     api: Api,
     metrics: Metrics,
+    kernel: KernelSupport,
     proxy: Option<(StopHandle, std::thread::JoinHandle<()>)>,
 }
 
 impl World {
     fn new() -> Self {
+        Self::without(&[])
+    }
+
+    fn without(features: &[(Family, Feature)]) -> Self {
+        let missing = features.iter().map(|&(family, feature)| MissingFeature { family, feature, error: String::new() }).collect();
+        let kernel = KernelSupport { missing };
         let [node, a, b, outside] = ["node", "a", "b", "outside"].map(Namespace::new);
         node.sysctl("net.ipv4.ip_forward", "1");
         node.join("eth0", "192.0.2.1/24", &outside, "eth0", "192.0.2.100/24");
@@ -44,7 +52,7 @@ impl World {
         }
         node.ip("route add default via 192.0.2.100");
         outside.ip("route add 10.96.0.0/16 via 192.0.2.1");
-        let mut world = Self { node, a, b, outside, api: Api::start(), metrics: Metrics::default(), proxy: None };
+        let mut world = Self { node, a, b, outside, api: Api::start(), metrics: Metrics::default(), kernel, proxy: None };
         world.start_proxy();
         world
     }
@@ -59,10 +67,11 @@ impl World {
             own_addresses: BTreeSet::new(),
             health_listen: Some("127.0.0.1:10256".parse().unwrap()),
         };
+        let kernel = self.kernel.clone();
         let thread = std::thread::spawn(move || {
             wheelhouse_net::testing::enter(&path);
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-            runtime.block_on(wheelhouse_proxy::run(client, config, &metrics, stop)).unwrap();
+            runtime.block_on(wheelhouse_proxy::run_on(kernel, client, config, &metrics, stop)).unwrap();
         });
         self.proxy = Some((handle, thread));
     }
@@ -301,4 +310,38 @@ fn ipv6_source_ranges_apply_behind_extension_headers() {
     };
     assert_eq!(extended("2001:db8::100", PATIENCE), "a fd00:244::1");
     assert_eq!(extended("2001:db8::200", SILENCE), "dropped");
+}
+
+#[test]
+fn without_optional_features_cluster_ips_work_and_source_ranges_fail_closed() {
+    if !can_run() {
+        return;
+    }
+    let world = World::without(&[
+        (Family::V6, Feature::Tables),
+        (Family::V4, Feature::Masquerade),
+        (Family::V4, Feature::LocalAddresses),
+        (Family::V4, Feature::Reject),
+        (Family::V4, Feature::SessionAffinity),
+        (Family::V4, Feature::SourceRanges),
+    ]);
+    world.outside.ip("route add 198.51.100.0/24 via 192.0.2.1");
+    let load_balancer = |ranges: &str| {
+        world.put(&format!(
+            "{{apiVersion: v1, kind: Service, metadata: {{namespace: default, name: lb}}, status: {{loadBalancer: {{ingress: [{{ip: 198.51.100.8}}]}}}},
+              spec: {{type: LoadBalancer, clusterIP: 10.96.0.72, sessionAffinity: ClientIP, loadBalancerSourceRanges: [{ranges}], ports: [{{port: 80}}]}}}}"
+        ));
+    };
+    let both_pods_answer = |address: &str| {
+        let _ = wait_for(|| world.outside.call(address, SILENCE), Result::is_ok);
+        World::until(&world.outside, address, &["a 192.0.2.100", "b 192.0.2.100"]);
+    };
+    load_balancer("192.0.2.0/24");
+    world.endpoints("lb", "TCP", &[(2, "n1"), (3, "n1")]);
+    both_pods_answer("10.96.0.72:80");
+    assert_eq!(world.outside.call("198.51.100.8:80", SILENCE).unwrap_err().kind(), ErrorKind::TimedOut);
+    load_balancer("");
+    both_pods_answer("198.51.100.8:80");
+    assert_eq!(world.node.run("nft", &["list", "tables"], ""), "table ip wheelhouse-proxy\n");
+    world.assert_no_patch_was_refused();
 }

@@ -81,8 +81,7 @@ pub async fn start(layout: &Layout, file: &NodeFile, network: &ClusterNetwork, t
 
 /// Removes the rules that upstream's kube-proxy leaves behind when it ends.
 pub async fn remove_rules() -> Result<(), wheelhouse_net::nft::NftError> {
-    let tables = wheelhouse_net::Family::BOTH.iter().map(|family| format!("{} kube-proxy", family.keyword()));
-    wheelhouse_net::nft::apply(&tables.map(|table| wheelhouse_net::Ruleset::new(table).render_removal()).collect::<String>()).await
+    wheelhouse_net::nft::remove_tables(&["kube-proxy"]).await
 }
 
 fn folder(layout: &Layout) -> PathBuf {

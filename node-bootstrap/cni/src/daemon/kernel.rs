@@ -116,10 +116,7 @@ pub fn write_configuration(config: &Config, pod_cidrs: &[Cidr]) -> Result<(), Ne
 
 /// Removes what this crate ever writes to the kernel: tables, tunnel, routes, bridge and whatever still hangs on it.
 pub async fn remove() -> Result<(), NetworkError> {
-    let tables = [TABLE, crate::policy::TABLE, HOST_PORTS];
-    let removal: String =
-        Family::BOTH.iter().flat_map(|family| tables.map(|table| Ruleset::new(format!("{} {table}", family.keyword())).render_removal())).collect();
-    wheelhouse_net::nft::apply(&removal).await?;
+    wheelhouse_net::nft::remove_tables(&[TABLE, crate::policy::TABLE, HOST_PORTS]).await?;
     let done = tokio::task::spawn_blocking(remove_links).await;
     Ok(done.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))?)
 }

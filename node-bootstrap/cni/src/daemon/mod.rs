@@ -21,10 +21,11 @@ use tokio::sync::mpsc;
 use wheelhouse_client::informer::{Change, Resource, forward};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_net::nft::{LoadedTable, NftError};
-use wheelhouse_net::{Cidr, Family};
+use wheelhouse_net::{Cidr, Family, Feature, KernelSupport};
 use wheelhouse_runtime::{Stop, Tasks};
 
 pub use fabric::{Fabric, NodeNetwork, Routing, plan as plan_fabric};
+pub(crate) use kernel::masquerade;
 pub use kernel::remove;
 
 use crate::policy::{self, PodFacts, World};
@@ -86,14 +87,19 @@ enum Event {
 }
 
 /// Runs until it is told to stop. Interfaces, routes and rules stay, so that pods go on while the program is replaced.
-pub async fn run(client: Client, config: Config, mut stop: Stop) {
+pub async fn run(client: Client, config: Config, stop: Stop) {
+    run_on(KernelSupport::default(), client, config, stop).await;
+}
+
+/// Like [`run`], but leaves out the rules that the kernel does not support.
+pub async fn run_on(support: KernelSupport, client: Client, config: Config, mut stop: Stop) {
     let tasks = Tasks::new("network");
     let (sender, mut events) = mpsc::channel(CHANGES);
     spawn(&tasks, &client, NODES, sender.clone(), Event::Node);
     spawn(&tasks, &client, PODS, sender.clone(), Event::Pod);
     spawn(&tasks, &client, NAMESPACES, sender.clone(), Event::Namespace);
     spawn(&tasks, &client, POLICIES, sender, Event::Policy);
-    stop.or(Network::new(config).drive(&mut events)).await;
+    stop.or(Network::new(config, support).drive(&mut events)).await;
     tasks.stop(STOP_GRACE).await;
 }
 
@@ -116,6 +122,7 @@ type Known<T> = BTreeMap<(String, String), T>;
 
 struct Network {
     config: Config,
+    support: KernelSupport,
     nodes: Option<Known<NodeNetwork>>,
     pods: Option<Known<PodFacts>>,
     namespaces: Option<BTreeMap<String, Option<BTreeMap<String, String>>>>,
@@ -127,10 +134,11 @@ struct Network {
 }
 
 impl Network {
-    fn new(config: Config) -> Self {
+    fn new(config: Config, support: KernelSupport) -> Self {
         let unknown = || [LoadedTable::unknown(), LoadedTable::unknown()];
         Self {
             config,
+            support,
             nodes: None,
             pods: None,
             namespaces: None,
@@ -195,7 +203,9 @@ impl Network {
             return Ok(());
         };
         for (family, table) in Family::BOTH.into_iter().zip(&mut self.masquerade) {
-            table.load(kernel::masquerade(family, &me.pod_cidrs, &self.config.cluster_cidrs)).await?;
+            if self.support.features(family).has(Feature::Masquerade) {
+                table.load(kernel::masquerade(family, &me.pod_cidrs, &self.config.cluster_cidrs)).await?;
+            }
         }
         let others: Vec<NodeNetwork> = nodes.values().cloned().collect();
         let (config, own) = (self.config.clone(), me.clone());
@@ -214,10 +224,14 @@ impl Network {
             node: &self.config.node_name,
             dns: &self.config.dns,
         };
-        for (ruleset, table) in policy::plan(&world).into_iter().zip(&mut self.rules) {
-            table.load(ruleset).await?;
+        // A failure in one family must not leave the other unenforced.
+        let mut result = Ok(());
+        for ((family, planned), table) in Family::BOTH.into_iter().zip(policy::plan(&world)).zip(&mut self.rules) {
+            if let Some(ruleset) = policy::for_kernel(planned, family, self.support.features(family)) {
+                result = result.and(table.load(ruleset).await);
+            }
         }
-        Ok(())
+        result
     }
 
     fn learn(&mut self, event: Event) {

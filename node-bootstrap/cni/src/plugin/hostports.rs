@@ -8,7 +8,8 @@ use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
-use wheelhouse_net::{Chain, Family, Ruleset, Set};
+use wheelhouse_net::probe::probe;
+use wheelhouse_net::{Chain, Family, Feature, Features, KernelSupport, Ruleset, Set};
 
 use crate::BRIDGE;
 use crate::plugin::protocol::{Attachment, CniError, PortMapping, code};
@@ -30,8 +31,15 @@ struct Opening {
     value: String,
 }
 
+impl Opening {
+    fn needs(&self, family: Family, feature: Feature) -> bool {
+        let is_needed = matches!(feature, Feature::Tables | Feature::HostPorts) || (feature == Feature::LocalAddresses && self.map == ANY_ADDRESS);
+        self.family == family && is_needed
+    }
+}
+
 /// The table without openings. Its rules come after those of services: a service's address is never a host port.
-pub fn frame(family: Family) -> Ruleset {
+pub fn frame(family: Family, features: Features) -> Ruleset {
     let (ip, address) = (family.keyword(), family.address_type());
     let mut frame = Ruleset::new(format!("{ip} {TABLE}"));
     frame.sets.insert(WITH_ADDRESS.into(), Set::map(format!("type {address} . inet_proto . inet_service : {address} . inet_service;")));
@@ -40,10 +48,10 @@ pub fn frame(family: Family) -> Ruleset {
     let transports = "meta l4proto { tcp, udp, sctp }";
     // With IPv6 nothing that was sent to the loopback address can leave the node.
     let reachable = if family == Family::V6 { format!("{ip} daddr != {} ", family.loopback()) } else { String::new() };
-    let open = vec![
-        format!("{transports} dnat {ip} to {ip} daddr . meta l4proto . th dport map @{WITH_ADDRESS}"),
-        format!("fib daddr type local {reachable}{transports} dnat {ip} to meta l4proto . th dport map @{ANY_ADDRESS}"),
-    ];
+    let mut open = vec![format!("{transports} dnat {ip} to {ip} daddr . meta l4proto . th dport map @{WITH_ADDRESS}")];
+    if features.has(Feature::LocalAddresses) {
+        open.push(format!("fib daddr type local {reachable}{transports} dnat {ip} to meta l4proto . th dport map @{ANY_ADDRESS}"));
+    }
     let jump = || ["jump open".to_owned()];
     frame.chains.insert("open".into(), Chain::plain(open));
     frame.chains.insert("prerouting".into(), Chain::base("type nat hook prerouting priority -95; policy accept;", jump()));
@@ -56,13 +64,20 @@ pub fn frame(family: Family) -> Ruleset {
         let strangers = [format!("iifname \"{BRIDGE}\" ip daddr {} drop", family.loopback())];
         frame.chains.insert("guard".into(), Chain::base("type filter hook prerouting priority raw; policy accept;", strangers));
     }
-    frame.chains.insert("postrouting".into(), Chain::base("type nat hook postrouting priority srcnat; policy accept;", callers));
+    if features.has(Feature::Masquerade) {
+        frame.chains.insert("postrouting".into(), Chain::base("type nat hook postrouting priority srcnat; policy accept;", callers));
+    }
     frame
 }
 
+/// The table for a kernel with these features, if it supports host ports.
+pub fn sample_rules(family: Family, features: Features) -> Option<Ruleset> {
+    features.has(Feature::HostPorts).then(|| frame(family, features))
+}
+
 /// Text that makes the frame where it is missing and keeps the elements of a present one.
-fn frame_text(family: Family) -> String {
-    let frame = frame(family);
+fn frame_text(family: Family, features: Features) -> String {
+    let frame = frame(family, features);
     format!("add table {}\n{}", frame.table, frame.diff(&Ruleset::new(frame.table.clone())).render())
 }
 
@@ -104,9 +119,6 @@ pub fn open(attachment: &Attachment, addresses: &[IpAddr], mappings: &[PortMappi
     }
     let mut text = String::new();
     let families: BTreeSet<Family> = openings.iter().map(|opening| opening.family).collect();
-    for family in &families {
-        text.push_str(&frame_text(*family));
-    }
     let mut lines = String::new();
     for opening in &openings {
         let ip = opening.family.keyword();
@@ -120,7 +132,19 @@ pub fn open(attachment: &Attachment, addresses: &[IpAddr], mappings: &[PortMappi
     }
     let path = record(directory, attachment);
     fs::write(&path, lines).map_err(|error| CniError::new(code::IO, format!("cannot write {}", path.display()), error))?;
-    Programs::here().nft(&text).and_then(|()| reach_from_loopback()).map_err(to_cni)
+    let load = |kernel: &KernelSupport| {
+        let frames: String = families.iter().map(|family| frame_text(*family, kernel.features(*family))).collect();
+        Programs::here().nft(&format!("{frames}{text}")).map_err(to_cni)
+    };
+    // Each plugin call is a new process, so it probes the kernel only after a failure.
+    if let Err(error) = load(&KernelSupport::default()) {
+        let kernel = probe(|family, features| sample_rules(family, features).into_iter().collect()).map_err(|_| error)?;
+        if let Some(missing) = kernel.missing.iter().find(|missing| openings.iter().any(|opening| opening.needs(missing.family, missing.feature))) {
+            return Err(CniError::new(code::IO, "cannot open the host ports", missing));
+        }
+        load(&kernel)?;
+    }
+    reach_from_loopback().map_err(to_cni)
 }
 
 /// Lets packets from and to the node's loopback addresses pass the bridge, so that `localhost` on the node leads to host ports. The table's guard

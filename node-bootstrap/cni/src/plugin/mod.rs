@@ -15,7 +15,7 @@ use wheelhouse_net::{Cidr, alone};
 use crate::programs::{self, Programs};
 pub(crate) use attach::{HOST_PREFIX, derived_mac, ensure_bridge};
 use attach::{Wiring, host_interface};
-pub(crate) use hostports::TABLE as HOST_PORTS;
+pub(crate) use hostports::{TABLE as HOST_PORTS, sample_rules as host_port_rules};
 use ipam::{Ipam, IpamError};
 use protocol::{Attachment, CniError, Environment, NetworkConfig, code, names_families, versions};
 

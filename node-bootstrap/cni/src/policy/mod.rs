@@ -13,9 +13,11 @@
 //! host's network have no policies, and DNS on the node is always allowed: policies that allow the usual DNS pods would otherwise cut it off.
 
 mod facts;
+mod fallback;
 mod plan;
 
 pub use facts::{PodFacts, PortFacts};
+pub(crate) use fallback::for_kernel;
 pub use plan::{World, plan};
 
 /// The table's name, in both families.
