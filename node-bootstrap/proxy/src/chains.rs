@@ -121,18 +121,27 @@ fn slot(pool: Pool, count: u32) -> String {
     format!("meta priority . numgen random mod {count}{offset}")
 }
 
+/// The key of the `affinity` map: client address and port id.
+///
+/// nft 1.0.6 aborts on map updates with keys over 16 bytes, so IPv6 uses the last 96 bits of the address. Clients that share them share an endpoint.
+pub fn affinity_key(family: Family) -> &'static str {
+    match family {
+        Family::V4 => "ip saddr . meta priority",
+        Family::V6 => "@nh,96,32 . @nh,128,32 . @nh,160,32 . meta priority",
+    }
+}
+
 /// A client's endpoint is remembered as an id, not as an address: an endpoint that went away has no address under its id any more, so that lookup
 /// misses and the packet falls through to a fresh choice, for which the old memory goes first (an update alone keeps an element's value). Ids ride in the mark, which a later chain cleans before routing sees it.
 fn stick(family: Family, pool: Pool, count: u32, seconds: u32, masquerade: bool) -> Vec<String> {
-    let ip = family.keyword();
-    let remember = format!("update @affinity {{ {ip} saddr . meta priority timeout {seconds}s : meta mark }}");
+    let client = affinity_key(family);
+    let remember = format!("update @affinity {{ {client} timeout {seconds}s : meta mark }}");
     let with_mark = masquerade.then(|| format!("meta mark set meta mark | {MASQUERADE_BIT:#x}"));
     let go = dnat(family, "meta priority . meta mark map @affinity-endpoints");
-    let mut rules =
-        vec!["meta mark set 0".to_owned(), format!("meta mark set {ip} saddr . meta priority map @affinity"), format!("meta mark != 0 {remember}")];
+    let mut rules = vec!["meta mark set 0".to_owned(), format!("meta mark set {client} map @affinity"), format!("meta mark != 0 {remember}")];
     rules.extend(with_mark.clone());
     rules.push(go.clone());
-    rules.push(format!("delete @affinity {{ {ip} saddr . meta priority : meta mark }}"));
+    rules.push(format!("delete @affinity {{ {client} : meta mark }}"));
     rules.push(format!("meta mark set {} map @affinity-ids", slot(pool, count)));
     rules.push(remember);
     rules.extend(with_mark);

@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use wheelhouse_net::{Chain, Cidr, Family, Feature, Features, Ruleset, Set};
 
-use crate::chains::{LOCAL_BIT, LOCAL_SLOTS, MASQUERADE_BIT, Pool, SharedChain};
+use crate::chains::{LOCAL_BIT, LOCAL_SLOTS, MASQUERADE_BIT, Pool, SharedChain, affinity_key};
 use crate::facts::{Protocol, ServiceFacts};
 use crate::resolve::ResolvedPort;
 
@@ -46,7 +46,7 @@ pub fn frame(family: Family, features: Features, pods: &[String]) -> Ruleset {
         ("service-ids", Set::map(format!("type {address} . inet_proto . inet_service : classid;"))),
         ("node-ports", Set::map("type inet_proto . inet_service : verdict;")),
         ("node-port-ids", Set::map("type inet_proto . inet_service : classid;")),
-        ("affinity", Set::map(format!("type {address} . classid : mark; size {MAX_CLIENTS}; {flags}"))),
+        ("affinity", Set::map(format!("typeof {} : meta mark; size {MAX_CLIENTS}; {flags}", affinity_key(family)))),
         ("affinity-ids", Set::map("typeof meta priority . numgen random mod 2 : meta mark;")),
         ("affinity-endpoints", Set::map(format!("type classid . mark : {address} . inet_service;"))),
         ("cluster-ips", Set::plain(format!("type {address};"))),

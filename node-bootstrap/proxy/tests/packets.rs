@@ -281,14 +281,7 @@ fn ipv6_source_ranges_apply_behind_extension_headers() {
     if !can_run() {
         return;
     }
-    let world = World::new();
-    world.node.sysctl("net.ipv6.conf.all.forwarding", "1");
-    world.node.sysctl("net.ipv6.conf.default.accept_dad", "0");
-    world.node.join("eth1", "2001:db8::1/64", &world.outside, "eth1", "2001:db8::100/64");
-    world.node.join("pod6", "fd00:244::1/64", &world.a, "eth1", "fd00:244::2/64");
-    world.outside.ip("addr add 2001:db8::200/64 dev eth1 nodad");
-    world.outside.ip("route add 2001:db8:1::/64 via 2001:db8::1");
-    world.a.serve("a", "[fd00:244::2]:8080");
+    let world = ipv6_world();
     world.put(
         "{apiVersion: v1, kind: Service, metadata: {namespace: default, name: lb}, status: {loadBalancer: {ingress: [{ip: '2001:db8:1::8'}]}},
           spec: {type: LoadBalancer, clusterIP: 'fd00:96::8', loadBalancerSourceRanges: ['2001:db8::100/120'], ports: [{port: 53, protocol: UDP}]}}",
@@ -343,5 +336,36 @@ fn without_optional_features_cluster_ips_work_and_source_ranges_fail_closed() {
     load_balancer("");
     both_pods_answer("198.51.100.8:80");
     assert_eq!(world.node.run("nft", &["list", "tables"], ""), "table ip wheelhouse-proxy\n");
+    world.assert_no_patch_was_refused();
+}
+
+/// Adds IPv6 links from the node to the outside and to pod a.
+fn ipv6_world() -> World {
+    let world = World::new();
+    world.node.sysctl("net.ipv6.conf.all.forwarding", "1");
+    world.node.sysctl("net.ipv6.conf.default.accept_dad", "0");
+    world.node.join("eth1", "2001:db8::1/64", &world.outside, "eth1", "2001:db8::100/64");
+    world.node.join("pod6", "fd00:244::1/64", &world.a, "eth1", "fd00:244::2/64");
+    world.outside.ip("addr add 2001:db8::200/64 dev eth1 nodad");
+    world.outside.ip("route add 2001:db8:1::/64 via 2001:db8::1");
+    world.a.serve("a", "[fd00:244::2]:8080");
+    world
+}
+
+#[test]
+fn ipv6_clients_stay_with_their_endpoint() {
+    if !can_run() {
+        return;
+    }
+    let world = ipv6_world();
+    world.a.ip("addr add fd00:244::3/64 dev eth1 nodad");
+    world.a.serve("second", "[fd00:244::3]:8080");
+    world.service("sticky", "clusterIP: '2001:db8:1::9', sessionAffinity: ClientIP, ports: [{port: 80}]");
+    world.put(
+        "{apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, addressType: IPv6, endpoints: [{addresses: ['fd00:244::2']}, {addresses: ['fd00:244::3']}],
+          ports: [{name: '', port: 8080}], metadata: {namespace: default, name: sticky-1, labels: {kubernetes.io/service-name: sticky}}}",
+    );
+    let first = wait_for(|| world.outside.call("[2001:db8:1::9]:80", SILENCE), Result::is_ok).unwrap();
+    assert_eq!(World::calls(&world.outside, "[2001:db8:1::9]:80"), BTreeSet::from([first]));
     world.assert_no_patch_was_refused();
 }
