@@ -3,7 +3,10 @@
 use crate::quantity::canonical_quantity;
 use crate::time::{ApiTime, Layout};
 use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
+use base64::engine::general_purpose::{GeneralPurpose, PAD};
+
+/// Go's `base64.StdEncoding`, which ignores the unused bits of the last symbol.
+const STANDARD: GeneralPurpose = GeneralPurpose::new(&base64::alphabet::STANDARD, PAD.with_decode_allow_trailing_bits(true));
 
 /// The canonical text of a quantity.
 pub(crate) fn quantity(text: &str) -> Result<String, String> {

@@ -11,7 +11,7 @@ pub(super) fn null_item(list: &List) -> Value {
 /// Go's zero value where a null stands in a list or map.
 pub(super) fn zero(schema: &Schema) -> Value {
     match schema {
-        Schema::Scalar(Scalar::String) => Value::String(String::new()),
+        Schema::Scalar(Scalar::String | Scalar::Bytes) => Value::String(String::new()),
         Schema::Scalar(Scalar::Bool) => Value::Bool(false),
         Schema::Scalar(Scalar::Int32 | Scalar::Int64 | Scalar::IntOrString | Scalar::Float) => Value::from(0),
         Schema::Scalar(Scalar::Quantity) => Value::from("0"),

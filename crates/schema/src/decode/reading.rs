@@ -55,7 +55,7 @@ impl<'a> Reading<'a> {
 
     pub(super) fn note_unknown(&mut self, key: &str) {
         if self.watch_fields {
-            let text = format!("unknown field \"{}\"", self.path(key));
+            let text = format!("unknown field {}", Value::from(self.path(key)));
             if self.note(text.clone()) {
                 self.unknown.push(text);
             }
@@ -64,7 +64,7 @@ impl<'a> Reading<'a> {
 
     pub(super) fn note_duplicate(&mut self, key: &str) {
         if self.watch_fields {
-            let text = format!("duplicate field \"{}\"", self.path(key));
+            let text = format!("duplicate field {}", Value::from(self.path(key)));
             self.note(text);
         }
     }
