@@ -35,6 +35,12 @@ pub trait Server: Sync {
     /// The way back.
     fn object_from(&self, object: Value, place: Matched) -> Value;
 
+    /// Decodes and defaults an object that a policy or webhook has changed, in the version of `place`. The error is the decoder's message.
+    fn decode_mutated(&self, object: Value, place: Matched) -> Result<Value, String> {
+        let _ = place;
+        Ok(object)
+    }
+
     /// The request's own options object.
     fn options(&self) -> Value;
 

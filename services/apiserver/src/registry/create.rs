@@ -12,10 +12,11 @@ use wheelhouse_meta::field::{BadValue, ErrorList, FieldError};
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::Snapshot;
 
+use super::incoming::Incoming;
 use super::options::{OptionsKind, WriteOptions};
 use super::write::{Also, Step, Writer, Written};
 use super::{Call, cluster_quota, device_access, fields, meta, node_quota, object_reply, quotas, services};
-use crate::request::{Answer, decode, media};
+use crate::request::Answer;
 use crate::respond::Reply;
 
 /// Names tried for one `generateName`; upstream's number.
@@ -25,11 +26,7 @@ const NAME_ATTEMPTS: u64 = 8;
 pub async fn create(call: &Call<'_>) -> Answer<Reply> {
     let form = call.form()?;
     let options = WriteOptions::parse(call, OptionsKind::Create)?;
-    let encoding = media::body_encoding(call.headers)?;
-    let decoded = decode::body(call.body, encoding, call.expected(), options.validation)?;
-    call.warn(decoded.warnings);
-    let mut object = decoded.object;
-    default(call, &mut object);
+    let mut object = Incoming::from_body(call, options.validation)?;
     meta::place(&mut object, call.namespace())?;
     let generated = object.name().is_empty() && !object.meta_text("generateName").is_empty();
     let resource = call.resource();
@@ -107,16 +104,16 @@ pub fn as_sent(call: &Call<'_>, errors: ErrorList) -> ErrorList {
 }
 
 /// From a decoded, defaulted object of the served version to a validated one of the stored version.
-async fn prepare(call: &Call<'_>, mut object: Value, options: &WriteOptions, attempt: u64) -> Answer<Prepared> {
+async fn prepare(call: &Call<'_>, mut object: Incoming, options: &WriteOptions, attempt: u64) -> Answer<Prepared> {
     meta::wipe_system_fields(&mut object);
     fields::update(call, None, &mut object, &options.manager).await?;
     prepare_tracked(call, object, options, attempt).await
 }
 
 /// The same for an object whose managed fields are decided already (apply).
-pub async fn prepare_tracked(call: &Call<'_>, mut object: Value, options: &WriteOptions, attempt: u64) -> Answer<Prepared> {
+pub async fn prepare_tracked(call: &Call<'_>, object: Incoming, options: &WriteOptions, attempt: u64) -> Answer<Prepared> {
     let resource = call.resource();
-    resource.to_stored(&mut object);
+    let mut object = object.into_stored(resource);
     if meta::claimed_revision(&object)?.is_some() {
         return Err(Status::plain("resourceVersion should not be set on objects to be created").into());
     }

@@ -18,10 +18,12 @@ pub mod eviction;
 pub mod fields;
 pub mod get;
 mod heartbeats;
+mod incoming;
 pub mod meta;
 mod node_quota;
 pub mod options;
 pub mod patch;
+mod patcher;
 pub mod quotas;
 pub mod scale;
 pub mod scale_fields;
@@ -151,8 +153,7 @@ impl<'a> Call<'a> {
 
     /// What a body of this resource must be.
     pub fn expected(&self) -> decode::Expected<'a> {
-        let resource = self.resource();
-        decode::Expected { api_version: &resource.api_version, kind: resource.info().kind, schema: &resource.schema, custom: resource.is_custom() }
+        decode::Expected::of(self.resource())
     }
 
     /// The words of authorization, for admission. `name` is the object's, which the path of a create does not have.

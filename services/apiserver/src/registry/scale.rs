@@ -7,18 +7,19 @@ use wheelhouse_meta::duration::human_duration;
 use wheelhouse_meta::field::{FieldError, Path};
 use wheelhouse_meta::gvk::GroupKind;
 use wheelhouse_meta::object::Object;
-use wheelhouse_meta::patch::{json_patch, merge_patch, strategic_merge_patch};
 use wheelhouse_meta::selector::LabelSelector;
 use wheelhouse_meta::{Status, time};
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_schema::Schema;
 
+use super::incoming::{Incoming, decode_applied};
 use super::options::{OptionsKind, WriteOptions};
 use super::patch::applied_body;
+use super::patcher::Patcher;
 use super::write::{Current, Step, Writer, served};
 use super::{Call, fields, scale_fields, update};
 use crate::encode::{Item, encode_value, read};
-use crate::request::media::{self, APPLY_YAML, JSON_PATCH, MERGE_PATCH, STRATEGIC_PATCH, View};
+use crate::request::media::{self, APPLY_YAML, View};
 use crate::request::{Answer, decode};
 use crate::resource::Resource;
 use crate::respond::Reply;
@@ -60,7 +61,7 @@ pub async fn set(call: &Call<'_>, patch: bool) -> Answer<Reply> {
     let body = if applies {
         Body::Applied(applied_body(call, API_VERSION, "Scale", options.validation)?)
     } else if patch {
-        Body::Patch
+        Body::Patch(Patcher::of(call)?)
     } else {
         let decoded = decode::body(call.body, media::body_encoding(call.headers)?, expected, options.validation)?;
         call.warn(decoded.warnings);
@@ -87,7 +88,7 @@ enum Body {
     /// The Scale as it should be.
     Whole(Value),
     /// The request's body is a patch of the Scale as it is.
-    Patch,
+    Patch(Patcher),
     /// The fields that an apply wants to own.
     Applied(Value),
 }
@@ -106,12 +107,8 @@ async fn change(
     scale_fields::set_entries(&mut live, scale_fields::to_scale(&parent, &path));
     let scale = match body {
         Body::Whole(scale) => tracked(call, &live, scale.clone(), expected, options),
-        Body::Applied(applied) => fields::merge_in(call, &live, applied, API_VERSION, expected.schema, options)?,
-        Body::Patch => {
-            let scale = patched(call, &live, expected.schema)?;
-            let decoded = decode::prune(scale, expected, options.validation).map_err(Status::bad_request)?;
-            tracked(call, &live, decoded.object, expected, options)
-        }
+        Body::Applied(applied) => decode_applied(fields::merge_in(call, &live, applied, API_VERSION, expected.schema, options)?, expected)?,
+        Body::Patch(patcher) => tracked(call, &live, patcher.patch(call, &live, expected, options.validation)?, expected, options),
     };
     check_name(call, &scale)?;
     let managed = scale_fields::to_parent(&parent, &scale_fields::entries(&scale), &call.resource().api_version, &path);
@@ -155,7 +152,7 @@ async fn rescale(
     let mut new = update::served(call, current);
     put(&mut new, &replicas_path(resource), replicas.into());
     scale_fields::set_entries(&mut new, managed);
-    update::apply(call, new, current, options, snapshot).await
+    update::apply(call, Incoming::from_live(call, new)?, current, options, snapshot).await
 }
 
 fn check_name(call: &Call<'_>, scale: &Value) -> Answer<()> {
@@ -169,16 +166,6 @@ fn check_name(call: &Call<'_>, scale: &Value) -> Answer<()> {
 
 fn schema() -> Schema {
     wheelhouse_schema::catalog().kind("autoscaling", "v1", "Scale").map_or(Schema::Any, |kind| kind.schema.clone())
-}
-
-fn patched(call: &Call<'_>, scale: &Value, schema: &Schema) -> Answer<Value> {
-    let patched = match media::content_type(call.headers).as_str() {
-        JSON_PATCH => json_patch(scale, call.body),
-        MERGE_PATCH => merge_patch(scale, call.body),
-        STRATEGIC_PATCH => strategic_merge_patch(scale, call.body, schema),
-        other => return Err(Status::bad_request(format!("{other} is not supported for the scale subresource")).into()),
-    };
-    patched.map_err(|error| Box::new(error.into_status()))
 }
 
 /// The Scale as `kubectl get --subresource=scale` shows it.

@@ -11,7 +11,7 @@ use wheelhouse_access::admission::Operation;
 use wheelhouse_access::admission::server::{Matched, Place, Server};
 use wheelhouse_access::{Attributes, Decision};
 
-use super::{Call, delete};
+use super::{Call, delete, incoming};
 use crate::conversion;
 use crate::request::Answer;
 use crate::resource::Resource;
@@ -128,6 +128,10 @@ impl Server for Surroundings<'_> {
         let mut object = object;
         resource.to_stored(&mut object);
         object
+    }
+
+    fn decode_mutated(&self, object: Value, place: Matched) -> Result<Value, String> {
+        incoming::decode_mutated(self.resource_at(place), object)
     }
 
     fn options(&self) -> Value {

@@ -10,11 +10,12 @@ use wheelhouse_meta::gvk::GroupKind;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::{KeyValue, Snapshot};
 
+use super::incoming::Incoming;
 use super::options::{OptionsKind, WriteOptions};
 use super::write::{Also, Current, Step, Writer, Written};
 use super::{Call, create, fields, meta, node_quota, object_reply, quotas, services, wording};
 use crate::conversion;
-use crate::request::{Answer, decode, media};
+use crate::request::Answer;
 use crate::resource::Resource;
 use crate::respond::Reply;
 
@@ -22,11 +23,7 @@ use crate::respond::Reply;
 pub async fn update(call: &Call<'_>) -> Answer<Reply> {
     let form = call.form()?;
     let options = WriteOptions::parse(call, OptionsKind::Update)?;
-    let encoding = media::body_encoding(call.headers)?;
-    let decoded = decode::body(call.body, encoding, call.expected(), options.validation)?;
-    call.warn(decoded.warnings);
-    let mut object = decoded.object;
-    create::default(call, &mut object);
+    let mut object = Incoming::from_body(call, options.validation)?;
     check_names(call, &object)?;
     meta::place(&mut object, call.namespace())?;
     let resource = call.resource();
@@ -46,7 +43,7 @@ pub async fn update(call: &Call<'_>) -> Answer<Reply> {
     reply(&form, &written)
 }
 
-async fn replace(call: &Call<'_>, mut new: Value, current: &Current, options: &WriteOptions, snapshot: &Snapshot) -> Answer<Step> {
+async fn replace(call: &Call<'_>, mut new: Incoming, current: &Current, options: &WriteOptions, snapshot: &Snapshot) -> Answer<Step> {
     // A whole object that names another uid was meant for another object; in a patch a uid is only a field that cannot change.
     let (uid, known) = (new.meta_text("uid"), current.object.meta_text("uid"));
     if !uid.is_empty() && uid != known {
@@ -59,7 +56,7 @@ async fn replace(call: &Call<'_>, mut new: Value, current: &Current, options: &W
 }
 
 /// A PUT of something that is not there, for the kinds that allow it.
-async fn make(call: &Call<'_>, mut new: Value, options: &WriteOptions, snapshot: &Snapshot) -> Answer<Step> {
+async fn make(call: &Call<'_>, mut new: Incoming, options: &WriteOptions, snapshot: &Snapshot) -> Answer<Step> {
     meta::wipe_system_fields(&mut new);
     fields::update(call, None, &mut new, &options.manager).await?;
     let new = create::prepare_tracked(call, new, options, 0).await?;
@@ -101,10 +98,10 @@ pub fn check_names(call: &Call<'_>, object: &Value) -> Answer<()> {
 }
 
 /// From a new object of the served version, its managed fields tracked, to a step.
-pub async fn apply(call: &Call<'_>, mut new: Value, current: &Current, options: &WriteOptions, snapshot: &Snapshot) -> Answer<Step> {
+pub async fn apply(call: &Call<'_>, new: Incoming, current: &Current, options: &WriteOptions, snapshot: &Snapshot) -> Answer<Step> {
     let resource = call.resource();
     let old = &current.object;
-    resource.to_stored(&mut new);
+    let mut new = new.into_stored(resource);
     call.admit_mutating(Operation::Update, &mut new, Some(old), options.dry_run).await?;
     call.warn(meta::dedup_owners(&mut new));
     match meta::claimed_revision(&new)? {

@@ -13,6 +13,7 @@ use wheelhouse_schema::{FieldValidation, Schema, decode, decode_value, protobuf,
 
 use super::Answer;
 use super::media::Encoding;
+use crate::resource::Resource;
 
 /// What a body is expected to be.
 #[derive(Clone, Copy)]
@@ -22,6 +23,13 @@ pub struct Expected<'a> {
     pub schema: &'a Schema,
     /// Whether it is a custom resource, of whose kinds upstream's decoder knows none.
     pub custom: bool,
+}
+
+impl<'a> Expected<'a> {
+    /// An object of the resource, in its served version.
+    pub fn of(resource: &'a Resource) -> Self {
+        Self { api_version: &resource.api_version, kind: resource.info().kind, schema: &resource.schema, custom: resource.is_custom() }
+    }
 }
 
 /// An object as sent, unknown fields gone, apiVersion and kind set.

@@ -5,6 +5,7 @@ pub mod gojson;
 pub mod media;
 pub mod path;
 pub mod query;
+pub mod strict;
 
 use http::{HeaderMap, Uri, header};
 use wheelhouse_meta::Status;

@@ -14,16 +14,15 @@ pub mod call;
 use std::collections::BTreeMap;
 
 use serde_json::Value;
-use wheelhouse_access::admission::server::Matched;
+use wheelhouse_access::admission::server::{Matched, Server};
 use wheelhouse_access::admission::webhooks::{Answered, Hook, Refusal, Seen, hooks};
 use wheelhouse_access::admission::{Notes, Request};
 use wheelhouse_meta::Status;
 use wheelhouse_meta::patch::json_patch;
-use wheelhouse_schema::FieldValidation;
 
 use crate::registry::Call;
 use crate::registry::surroundings::Surroundings;
-use crate::request::{Answer, decode};
+use crate::request::Answer;
 use crate::security::derived::{Derived, View};
 
 /// Every webhook of the cluster, configurations by name.
@@ -222,11 +221,7 @@ impl<'h> Asked<'h> {
         if before["kind"] != resource.info().kind {
             return Ok(patched);
         }
-        let decoded = wheelhouse_schema::decode_value(patched, &resource.schema, FieldValidation::Ignore);
-        let mut new = decoded.map_err(|error| Status::internal_error(error.to_string()))?.value;
-        resource.default(&mut new);
-        decode::set_type(&mut new, &resource.api_version, before["kind"].as_str().unwrap_or_default());
-        Ok(new)
+        admission.surroundings.decode_mutated(patched, self.matched).map_err(|why| Status::internal_error(why).into())
     }
 
     fn passed_over(&self, why: &str) -> Answer<()> {

@@ -23,7 +23,8 @@ pub fn mutate(request: &Request<'_>, object: &mut Value, lookups: &dyn Lookups) 
         for binding in bindings {
             let seen = request.server.object_at(object, *matched);
             let environment = Environment::new(request, *matched, Some(&seen), old.as_ref(), lookups);
-            match apply(policy, binding, request, &seen, &environment, lookups) {
+            let decode = |new: Value| if new == seen { Ok(new) } else { request.server.decode_mutated(new, *matched).map_err(Failure) };
+            match apply(policy, binding, request, &seen, &environment, lookups).and_then(decode) {
                 Ok(changed) if changed != seen => *object = request.server.object_from(changed, *matched),
                 Ok(_) => {}
                 Err(Failure(message)) if fails_closed(policy) => {

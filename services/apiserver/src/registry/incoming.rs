@@ -1,0 +1,100 @@
+//! The decoding step that every write shares.
+//!
+//! ```text
+//! request body ----.
+//! patch result ----+--> decode against the schema --> default --> Incoming --> create, update
+//! apply result ----'
+//! ```
+//!
+//! Decoding prunes unknown fields, turns nulls into zero values, and parses quantities, times and base64. The sources differ only in how they
+//! report a failure. Create and update accept only an [`Incoming`], which only this module constructs, so a verb cannot skip the step.
+
+use std::ops::{Deref, DerefMut};
+
+use serde_json::Value;
+use wheelhouse_meta::Status;
+use wheelhouse_meta::object::Object;
+use wheelhouse_schema::{ApiTime, FieldValidation, Layout};
+
+use super::patcher::Patcher;
+use super::{Call, create};
+use crate::request::decode::{self, Expected};
+use crate::request::{Answer, media};
+use crate::resource::Resource;
+
+/// A decoded and defaulted object in the served version.
+#[derive(Clone)]
+pub struct Incoming(Value);
+
+impl Incoming {
+    /// Decodes the body of a POST or PUT. Fails with 400.
+    pub fn from_body(call: &Call<'_>, validation: FieldValidation) -> Answer<Self> {
+        let decoded = decode::body(call.body, media::body_encoding(call.headers)?, call.expected(), validation)?;
+        call.warn(decoded.warnings);
+        Ok(Self::defaulted(call, decoded.object))
+    }
+
+    /// Patches the live object and decodes the result. Fails with 422.
+    pub fn from_patch(call: &Call<'_>, patcher: Patcher, live: &Value, validation: FieldValidation) -> Answer<Self> {
+        Ok(Self::defaulted(call, patcher.patch(call, live, call.expected(), validation)?))
+    }
+
+    /// Decodes the result of a server-side apply. Fails with 500, as kube-apiserver does.
+    pub fn from_apply(call: &Call<'_>, merged: Value) -> Answer<Self> {
+        Ok(Self::defaulted(call, decode_applied(merged, call.expected())?))
+    }
+
+    /// Decodes a live object that a subresource has edited. The object already has its defaults.
+    pub fn from_live(call: &Call<'_>, edited: Value) -> Answer<Self> {
+        Ok(Self(decode::prune(edited, call.expected(), FieldValidation::Ignore).map_err(Status::internal_error)?.object))
+    }
+
+    /// Converts the object to the version that the registry works in.
+    pub fn into_stored(mut self, resource: &Resource) -> Value {
+        resource.to_stored(&mut self.0);
+        self.0
+    }
+
+    fn defaulted(call: &Call<'_>, mut object: Value) -> Self {
+        create::default(call, &mut object);
+        Self(object)
+    }
+}
+
+impl Deref for Incoming {
+    type Target = Value;
+
+    fn deref(&self) -> &Value {
+        &self.0
+    }
+}
+
+impl DerefMut for Incoming {
+    fn deref_mut(&mut self) -> &mut Value {
+        &mut self.0
+    }
+}
+
+/// Decodes the result of a server-side apply to an object or to its Scale.
+pub fn decode_applied(mut merged: Value, expected: Expected<'_>) -> Answer<Value> {
+    // Kubernetes overwrites the creation time of an applied custom resource without parsing it.
+    if expected.custom && ApiTime::parse(merged.meta_text("creationTimestamp"), Layout::Seconds).is_err() {
+        merged.metadata_mut().remove("creationTimestamp");
+    }
+    let name = format!("{}/{}", merged.namespace(), merged.name());
+    let kind = merged.group_version_kind().unwrap_or_default();
+    let decoded = decode::prune(merged, expected, FieldValidation::Ignore).map_err(|why| {
+        let stage = if why.starts_with("illegal base64") { "error decoding from json: " } else { "" };
+        let cause = format!("unable to convert unstructured object to {kind}: {stage}{why}");
+        Status::plain(format!("failed to convert new object ({name}; {kind}) to proper version: {cause}"))
+    })?;
+    Ok(decoded.object)
+}
+
+/// Decodes and defaults an object that a mutating webhook or policy has changed.
+pub fn decode_mutated(resource: &Resource, mutated: Value) -> Result<Value, String> {
+    let mut object = decode::prune(mutated, Expected::of(resource), FieldValidation::Ignore)?.object;
+    resource.default(&mut object);
+    decode::set_type(&mut object, &resource.api_version, resource.info().kind);
+    Ok(object)
+}
