@@ -12,6 +12,7 @@ use wheelhouse_base::{Revision, Timestamp};
 use wheelhouse_meta::Status;
 use wheelhouse_schema::{catalog, protobuf};
 
+use crate::repair::Verified;
 use crate::request::Answer;
 use crate::request::media::{Encoding, Media, View};
 use crate::request::query::Query;
@@ -49,6 +50,7 @@ pub struct Form {
     pub media: Media,
     pub row_object: RowObject,
     pub now: Timestamp,
+    pub verified: Arc<Verified>,
 }
 
 /// A stored value with its revision; revision 0 is an object that was not stored (a dry run).

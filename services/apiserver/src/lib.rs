@@ -36,6 +36,7 @@ mod metrics;
 pub mod nodes;
 mod nonresource;
 mod registry;
+mod repair;
 mod request;
 pub mod resource;
 mod respond;

@@ -22,6 +22,7 @@ use wheelhouse_meta::gvk::GroupResource;
 use wheelhouse_mvcc::{Command, Fence, KeyRange, KeyValue, Op, OpOutcome, Outcome, Range, Refusal, Snapshot, Txn, TxnOutcome};
 use wheelhouse_store::{CommitError, ReadError, Store};
 
+use crate::repair::Verified;
 use crate::request::Answer;
 
 /// How long a read waits for this replica to reach the revision asked for; upstream's watch cache waits as long.
@@ -43,6 +44,7 @@ pub struct Storage {
     store: Arc<dyn Store>,
     remembered: Mutex<VecDeque<(Instant, Snapshot)>>,
     ages: Mutex<Ages>,
+    pub verified: Arc<Verified>,
 }
 
 /// The records of a range at one revision.
@@ -63,7 +65,7 @@ pub enum ExactError {
 
 impl Storage {
     pub fn new(store: Arc<dyn Store>) -> Self {
-        Self { store, remembered: Mutex::new(VecDeque::new()), ages: Mutex::default() }
+        Self { store, remembered: Mutex::new(VecDeque::new()), ages: Mutex::default(), verified: Arc::default() }
     }
 
     pub fn store(&self) -> &Arc<dyn Store> {

@@ -136,7 +136,8 @@ fn is_served_version(resource: &Resource, record: &KeyValue) -> bool {
 
 /// A stored object with its defaults, in the version that it lies in. What is sent carries no resource version.
 fn completed(resource: &Resource, record: &KeyValue) -> Answer<Value> {
-    let object = stored::decode(&record.value, &resource.stored_api_version, resource.info().kind, 0);
+    let value = crate::repair::readable(resource, &record.value)?.value;
+    let object = stored::decode(&value, &resource.stored_api_version, resource.info().kind, 0);
     let mut object = object.map_err(Status::internal_error)?;
     resource.kind().complete(&mut object);
     Ok(object)

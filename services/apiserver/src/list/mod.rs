@@ -223,7 +223,7 @@ pub fn respond(form: Form, page: Page) -> Answer<Reply> {
         Encoding::Protobuf => {
             let (revision, tail) = (page.revision, page.tail.clone());
             let records = page.into_records();
-            let items = records.iter().map(|kv| form.protobuf_item(Item { revision: kv.mod_revision, value: &kv.value }));
+            let items = records.iter().filter_map(|kv| encode_or_skip(&form, kv, |item| form.protobuf_item(item))).map(Ok);
             form.protobuf_list(revision, &tail, items)?.into()
         }
     };
@@ -235,6 +235,8 @@ struct Pieces {
     form: Form,
     page: Page,
     state: PiecesState,
+    /// Index of the next picked record. Ahead of the number written once a record was skipped.
+    next_picked: usize,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -249,7 +251,7 @@ enum PiecesState {
 
 impl Pieces {
     fn new(form: Form, page: Page) -> Self {
-        Self { form, page, state: PiecesState::Head }
+        Self { form, page, state: PiecesState::Head, next_picked: 0 }
     }
 
     /// Appends items until the piece is full; true when none is left.
@@ -257,10 +259,11 @@ impl Pieces {
         let form = &self.form;
         match &mut self.page.selected {
             Selected::Picked(picked) => {
-                while let Some(kv) = picked.get(*written) {
+                while let Some(kv) = picked.get(self.next_picked) {
+                    self.next_picked += 1;
                     push(form, out, kv, written);
                     if out.len() >= PIECE_BYTES {
-                        return *written >= picked.len();
+                        return self.next_picked >= picked.len();
                     }
                 }
                 true
@@ -291,14 +294,19 @@ fn push(form: &Form, out: &mut Vec<u8>, kv: &KeyValue, written: &mut usize) {
     if *written > 0 {
         out.push(b',');
     }
-    match form.push_list_item(out, Item { revision: kv.mod_revision, value: &kv.value }) {
-        Ok(()) => *written += 1,
-        Err(status) => {
-            // The list has begun, so it can only go on without the item.
-            out.truncate(before);
-            tracing::error!(key = %String::from_utf8_lossy(&kv.key), error = %status, "a stored value cannot be read and is left out of a list");
-        }
+    match encode_or_skip(form, kv, |item| form.push_list_item(out, item)) {
+        Some(()) => *written += 1,
+        None => out.truncate(before),
     }
+}
+
+/// Encodes one record of a list. A record that cannot be repaired is logged and skipped, so that it does not fail the list.
+fn encode_or_skip<T>(form: &Form, kv: &KeyValue, encode: impl FnOnce(Item<'_>) -> Answer<T>) -> Option<T> {
+    let encoded = form.verified.readable(&form.resource, kv).and_then(|value| encode(Item { revision: kv.mod_revision, value: &value }));
+    if let Err(status) = &encoded {
+        tracing::error!(key = %String::from_utf8_lossy(&kv.key), error = %status, "a stored value cannot be read and is left out of a list");
+    }
+    encoded.ok()
 }
 
 impl Iterator for Pieces {

@@ -6,6 +6,7 @@ use wheelhouse_meta::Status;
 use super::{Call, object_reply};
 use crate::conversion;
 use crate::list::options::revision_of;
+use crate::repair;
 use crate::request::Answer;
 use crate::respond::Reply;
 
@@ -22,5 +23,7 @@ pub async fn get(call: &Call<'_>) -> Answer<Reply> {
     let resource = call.resource();
     let record = snapshot.get(&call.key()).ok_or_else(|| Status::not_found(&resource.group_resource, call.name()))?;
     let record = conversion::record(call.server, resource, record).await?;
-    object_reply(&form, StatusCode::OK, record.mod_revision, &record.value)
+    let readable = repair::readable(resource, &record.value)?;
+    call.warn(readable.warnings);
+    object_reply(&form, StatusCode::OK, record.mod_revision, &readable.value)
 }

@@ -127,7 +127,7 @@ impl<'a> Call<'a> {
 
     pub fn form_in(&self, media: Media) -> Answer<Form> {
         let row_object = if matches!(media.view, media::View::Table { .. }) { RowObject::parse(self.query)? } else { RowObject::default() };
-        Ok(Form { resource: Arc::clone(self.resource()), media, row_object, now: self.now })
+        Ok(Form { resource: Arc::clone(self.resource()), media, row_object, now: self.now, verified: Arc::clone(&self.server.storage.verified) })
     }
 
     /// What a kind may know of this request.

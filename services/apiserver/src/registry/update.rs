@@ -133,7 +133,10 @@ pub async fn apply(call: &Call<'_>, new: Incoming, current: &Current, options: &
         None => new.metadata_mut().remove("managedFields"),
     };
     let mut errors = meta::check_update(resource, &new, old);
-    errors.extend(create::as_sent(call, verdict.errors));
+    // An object that an older build stored may be invalid by now. That must not block its deletion.
+    if resource.is_custom() || !only_removes_finalizers(&new, old) {
+        errors.extend(create::as_sent(call, verdict.errors));
+    }
     if !errors.is_empty() {
         return Err(Status::invalid(&resource.group_kind, new.name(), &errors).into());
     }
@@ -174,6 +177,16 @@ pub async fn apply(call: &Call<'_>, new: Incoming, current: &Current, options: &
 /// Clients see the new version.
 fn fills_in_a_phase(resource: &Resource, record: &KeyValue) -> bool {
     resource.is("", "persistentvolumeclaims") && record.version == 1
+}
+
+/// Whether an update of a terminating object removes finalizers and changes nothing else.
+fn only_removes_finalizers(new: &Value, old: &Value) -> bool {
+    fn rest(metadata: &Value) -> impl Iterator<Item = (&String, &Value)> {
+        metadata.as_object().into_iter().flatten().filter(|(key, _)| !matches!(key.as_str(), "finalizers" | "managedFields"))
+    }
+    !old.meta_text("deletionTimestamp").is_empty()
+        && new.meta_list("finalizers").len() < old.meta_list("finalizers").len()
+        && same_but(new, old, "metadata", |new, old| rest(new).eq(rest(old)))
 }
 
 /// Whether two objects are one but for when their managers last wrote: nobody changed anything, so there is nothing to write.

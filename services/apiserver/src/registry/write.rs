@@ -21,6 +21,7 @@ use super::turns::Turn;
 use super::{Call, heartbeats, wording};
 use crate::conversion;
 use crate::encode::{Item, read};
+use crate::repair;
 use crate::request::Answer;
 use crate::resource::Resource;
 
@@ -137,6 +138,8 @@ impl<'a> Writer<'a> {
             (None, conversion::show(&self.resource, &object, &wording))
         } else {
             let encoded = conversion::encode(self.call.server, &self.resource, &object, &wording).await?;
+            repair::check(&self.resource, &encoded.stored)
+                .map_err(|error| Status::bad_request(format!("the object cannot be stored because it could not be read back: {error}")))?;
             (Some(encoded.stored), encoded.shown)
         };
         let created = revision == 0;
@@ -176,8 +179,10 @@ pub fn current(resource: &Resource, snapshot: &Snapshot, key: &[u8]) -> Answer<O
 pub async fn served(call: &Call<'_>, resource: &Resource, snapshot: &Snapshot, key: &[u8]) -> Answer<Option<Current>> {
     let Some(record) = snapshot.get(key) else { return Ok(None) };
     let shown = conversion::record(call.server, resource, record).await?;
-    let object = read(resource, Item { revision: shown.mod_revision, value: &shown.value })?;
-    Ok(Some(Current { object, record: Arc::clone(record), shown: shown.value.clone() }))
+    let readable = repair::readable(resource, &shown.value)?;
+    call.warn(readable.warnings);
+    let object = read(resource, Item { revision: shown.mod_revision, value: &readable.value })?;
+    Ok(Some(Current { object, record: Arc::clone(record), shown: readable.value }))
 }
 
 fn transaction(key: &Bytes, revision: Revision, value: Option<Bytes>, also: Also, lease: i64) -> Txn {

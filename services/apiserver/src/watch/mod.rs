@@ -31,6 +31,7 @@ use crate::body::Body;
 use crate::conversion;
 use crate::encode::{Form, Item};
 use crate::list::options::{ListOptions, Selection};
+use crate::repair;
 use crate::request::Answer;
 use crate::request::media::{Encoding, View};
 use crate::respond::{Reply, encode_status};
@@ -234,7 +235,7 @@ impl State {
             if !self.selection.matches_record(kv) {
                 continue;
             }
-            if let Some(frame) = self.frame("ADDED", Item { revision: kv.mod_revision, value: &kv.value }) {
+            if let Some(frame) = self.frame("ADDED", kv.mod_revision, self.form.verified.readable(&self.form.resource, kv)) {
                 piece.extend_from_slice(&frame);
             }
             if piece.len() >= PIECE_BYTES {
@@ -301,12 +302,15 @@ impl State {
             (Some(_), true) => ("MODIFIED", &event.kv.value),
             (Some(prev), false) => ("DELETED", &prev.value),
         };
-        let item = Item { revision, value };
-        let frame = if self.is_table() { self.frame(name, item) } else { self.shared_frame(name, item) };
+        let frame = if self.is_table() { self.frame(name, revision, self.readable(value)) } else { self.shared_frame(name, revision, value) };
         if let Some(frame) = frame {
             self.sent.increment();
             self.pending.push_back(frame);
         }
+    }
+
+    fn readable(&self, value: &Bytes) -> Answer<Bytes> {
+        Ok(repair::readable(&self.form.resource, value)?.value)
     }
 
     fn is_table(&self) -> bool {
@@ -314,18 +318,18 @@ impl State {
     }
 
     /// A frame that every watch of the same form shares. Tables are not shared: their cells hold ages.
-    fn shared_frame(&mut self, name: &'static str, item: Item<'_>) -> Option<Bytes> {
-        let key = EventKey { revision: item.revision, resource: self.form.resource.index, media: self.form.media, name };
+    fn shared_frame(&mut self, name: &'static str, revision: Revision, value: &Bytes) -> Option<Bytes> {
+        let key = EventKey { revision, resource: self.form.resource.index, media: self.form.media, name };
         if let Some(frame) = self.shared.get(&key) {
             return Some(frame);
         }
-        let frame = self.frame(name, item)?;
+        let frame = self.frame(name, revision, self.readable(value))?;
         self.shared.put(key, frame.clone());
         Some(frame)
     }
 
-    fn frame(&mut self, name: &str, item: Item<'_>) -> Option<Bytes> {
-        match self.form.event_object(item, self.first_row) {
+    fn frame(&mut self, name: &str, revision: Revision, value: Answer<Bytes>) -> Option<Bytes> {
+        match value.and_then(|value| self.form.event_object(Item { revision, value: &value }, self.first_row)) {
             Ok(object) => {
                 self.first_row = false;
                 Some(frame(name, &object, self.form.media.encoding))
@@ -339,7 +343,7 @@ impl State {
 
     fn push_bookmark(&mut self, revision: Revision, ends_initial: bool) {
         let value = self.bookmark_value(ends_initial);
-        if let Some(frame) = self.frame("BOOKMARK", Item { revision, value: &value }) {
+        if let Some(frame) = self.frame("BOOKMARK", revision, Ok(value)) {
             self.pending.push_back(frame);
         }
     }

@@ -7,6 +7,7 @@
 mod common;
 
 mod decoding;
+mod old_records;
 
 use common::{Answer, Harness, Options};
 use serde_json::{Value, json};

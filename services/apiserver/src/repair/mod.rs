@@ -1,0 +1,168 @@
+//! Keeps values that clients cannot decode out of the store and out of responses.
+//!
+//! Older builds stored invalid quantities and times, and objects nested too deeply to parse. A Go client fails a whole list over one such value,
+//! in JSON as in protobuf. So [`check`] guards every commit, and reads serve an old record without its invalid values. The next write of the
+//! object stores that repaired form.
+//!
+//! An invalid value is dropped and not set to zero, because a quota of zero would block a namespace. Records are repaired on read and not
+//! migrated once, because an older host can still write them during an upgrade.
+
+mod check;
+
+use std::collections::HashMap;
+use std::fmt::Write;
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use serde::de::DeserializeSeed;
+use serde_json::Value;
+use wheelhouse_base::Revision;
+use wheelhouse_meta::Status;
+use wheelhouse_mvcc::KeyValue;
+use wheelhouse_schema::{MAX_PROBLEMS, Schema, catalog};
+
+use crate::request::Answer;
+use crate::resource::Resource;
+use crate::stored;
+use check::Check;
+
+/// The deepest nesting that serde_json parses.
+const MAX_NESTING: usize = 127;
+
+/// Size at which [`Verified`] starts over. Covers at least this many objects in under 2 MB.
+const MAX_VERIFIED_WORDS: usize = 50_000;
+
+/// A stored value that every client can decode.
+pub struct Readable {
+    pub value: Bytes,
+    /// Describes what was dropped. Empty if the record is intact.
+    pub warnings: Vec<String>,
+}
+
+/// Checks that a stored value parses and fits its type.
+pub fn check(resource: &Resource, value: &[u8]) -> Result<(), serde_json::Error> {
+    let mut json = Vec::new();
+    stored::push_item(&mut json, 0, value);
+    let mut deserializer = serde_json::Deserializer::from_slice(&json);
+    Check(typed_part(resource)).deserialize(&mut deserializer)?;
+    deserializer.end()
+}
+
+/// Returns a stored value, repaired if necessary. Fails only if it is not JSON.
+pub fn readable(resource: &Resource, value: &Bytes) -> Answer<Readable> {
+    if check(resource, value).is_ok() { Ok(Readable { value: value.clone(), warnings: Vec::new() }) } else { repair(resource, value) }
+}
+
+/// The records of one cluster that passed [`check`], so that repeated lists only copy bytes.
+///
+/// A sparse bitmap of revisions for each resource. A transaction writes at most one object of a resource, so the pair identifies a record.
+#[derive(Default)]
+pub struct Verified(Mutex<HashMap<(usize, Revision), u64>>);
+
+impl Verified {
+    /// Like [`readable`], but checks an intact record only once.
+    pub fn readable(&self, resource: &Resource, record: &KeyValue) -> Answer<Bytes> {
+        let word = (resource.index, record.mod_revision / 64);
+        let bit = 1_u64 << (record.mod_revision % 64);
+        if self.0.lock().get(&word).is_some_and(|bits| bits & bit != 0) {
+            return Ok(record.value.clone());
+        }
+        if check(resource, &record.value).is_err() {
+            return Ok(repair(resource, &record.value)?.value);
+        }
+        let mut words = self.0.lock();
+        if words.len() >= MAX_VERIFIED_WORDS {
+            words.clear();
+        }
+        *words.entry(word).or_default() |= bit;
+        Ok(record.value.clone())
+    }
+}
+
+/// The schema that clients decode into Go types: all of a built-in kind, and the metadata of any other.
+fn typed_part(resource: &Resource) -> &Schema {
+    if resource.protobuf && !resource.is_custom() { &resource.stored_schema } else { catalog().partial_object() }
+}
+
+fn repair(resource: &Resource, value: &[u8]) -> Answer<Readable> {
+    let mut warnings = Vec::new();
+    let shallow = limit_nesting(value);
+    if shallow != value {
+        warnings.push(format!("stored values nested deeper than {MAX_NESTING} levels are omitted"));
+    }
+    let mut object = stored::decode(&shallow, &resource.stored_api_version, resource.info().kind, 0).map_err(Status::internal_error)?;
+    retain_valid(&mut object, typed_part(resource), &mut String::new(), &mut warnings);
+    let value = if !resource.is_custom() {
+        // Otherwise the next update would default a dropped field, and be refused if the field is immutable.
+        resource.kind().default(&mut object);
+        stored::encode_worded(&object, &resource.wording(&shallow), &resource.stored_schema)
+    } else if stored::is_whole(value) {
+        stored::encode_whole(&object)
+    } else {
+        stored::encode_versioned(&object)
+    };
+    Ok(Readable { value, warnings })
+}
+
+/// Removes the invalid values inside `value`. Returns false if `value` itself is invalid.
+fn retain_valid(value: &mut Value, schema: &Schema, path: &mut String, warnings: &mut Vec<String>) -> bool {
+    let parent = path.len();
+    match (value, schema) {
+        (Value::Object(fields), Schema::Struct(_) | Schema::Map(_)) => fields.retain(|key, field| {
+            path.truncate(parent);
+            let _ = write!(path, ".{key}");
+            schema.child(key).is_none_or(|schema| retain_valid(field, schema, path, warnings))
+        }),
+        (Value::Array(items), Schema::List(list)) => {
+            let mut index = 0;
+            items.retain_mut(|item| {
+                path.truncate(parent);
+                let _ = write!(path, "[{index}]");
+                index += 1;
+                retain_valid(item, &list.items, path, warnings)
+            });
+        }
+        (value, _) => {
+            let valid = Check(schema).deserialize(&*value).is_ok();
+            if !valid && warnings.len() < MAX_PROBLEMS {
+                warnings.push(format!("{}: the stored value {value} is invalid and is omitted; set a valid value", path.trim_start_matches('.')));
+            }
+            return valid;
+        }
+    }
+    true
+}
+
+/// Empties the collections of a stored value that are at the deepest level, if they have collections inside.
+fn limit_nesting(value: &[u8]) -> Vec<u8> {
+    let mut out = Vec::with_capacity(value.len());
+    // A stored value starts inside the object and its metadata.
+    let mut depth = 2_usize;
+    let mut in_string = false;
+    let mut escaped = false;
+    let mut contents_start = 0;
+    let mut too_deep = false;
+    for &byte in value {
+        match byte {
+            _ if escaped => escaped = false,
+            b'\\' => escaped = true,
+            b'"' => in_string = !in_string,
+            b'{' | b'[' if !in_string => {
+                depth += 1;
+                too_deep |= depth > MAX_NESTING;
+                if depth == MAX_NESTING {
+                    contents_start = out.len() + 1;
+                }
+            }
+            b'}' | b']' if !in_string => {
+                if depth == MAX_NESTING && std::mem::take(&mut too_deep) {
+                    out.truncate(contents_start);
+                }
+                depth = depth.saturating_sub(1);
+            }
+            _ => {}
+        }
+        out.push(byte);
+    }
+    out
+}
