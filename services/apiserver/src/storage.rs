@@ -10,6 +10,8 @@
 //! Pages of a limited list read one revision. The snapshot of a list that was cut is remembered for a while, so that its later pages cost
 //! nothing; another replica, or this one after it forgot, reads history instead.
 
+mod unknown_outcome;
+
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,6 +26,8 @@ use wheelhouse_store::{CommitError, ReadError, Store};
 
 use crate::repair::Verified;
 use crate::request::Answer;
+
+pub use unknown_outcome::Receipt;
 
 /// How long a read waits for this replica to reach the revision asked for; upstream's watch cache waits as long.
 const CATCH_UP: Duration = Duration::from_secs(3);
@@ -146,18 +150,26 @@ impl Storage {
     }
 
     /// One all-or-nothing transaction. `resource` is what messages name.
-    #[tracing::instrument(level = "debug", name = "commit", skip_all, fields(resource = %resource))]
     pub async fn commit(&self, txn: Txn, fence: Option<Fence>, resource: &GroupResource) -> Answer<TxnOutcome> {
-        match self.store.commit(Command::Txn { txn, fence }).await {
-            Ok(Outcome::Txn(outcome)) => Ok(outcome),
-            Ok(Outcome::Fenced { term }) => {
-                let why = format!("the leadership under which this was decided has ended; the term is now {term}");
-                Err(Status::conflict(resource, "", why).into())
-            }
-            Ok(Outcome::Failed(refusal)) => Err(Status::internal_error(refusal).into()),
-            Ok(_) => Err(Status::internal_error("the store answered a transaction with something else").into()),
-            Err(error) => Err(commit_status(&error, resource).into()),
+        txn_outcome(self.propose(txn, fence, resource).await, resource)
+    }
+
+    #[tracing::instrument(level = "debug", name = "commit", skip_all, fields(resource = %resource))]
+    async fn propose(&self, txn: Txn, fence: Option<Fence>, resource: &GroupResource) -> Result<Outcome, CommitError> {
+        self.store.commit(Command::Txn { txn, fence }).await
+    }
+}
+
+fn txn_outcome(committed: Result<Outcome, CommitError>, resource: &GroupResource) -> Answer<TxnOutcome> {
+    match committed {
+        Ok(Outcome::Txn(outcome)) => Ok(outcome),
+        Ok(Outcome::Fenced { term }) => {
+            let why = format!("the leadership under which this was decided has ended; the term is now {term}");
+            Err(Status::conflict(resource, "", why).into())
         }
+        Ok(Outcome::Failed(refusal)) => Err(Status::internal_error(refusal).into()),
+        Ok(_) => Err(Status::internal_error("the store answered a transaction with something else").into()),
+        Err(error) => Err(commit_status(&error, resource).into()),
     }
 }
 

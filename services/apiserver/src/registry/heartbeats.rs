@@ -24,9 +24,14 @@ const DEPARTURES: Duration = Duration::from_millis(100);
 
 /// Waits for the next departure, if the object is a node's lease.
 pub async fn gather(clock: &dyn Clock, resource: &Resource, namespace: &str) {
-    if namespace == NAMESPACE && resource.is("coordination.k8s.io", "leases") {
+    if is_heartbeat(resource, namespace) {
         tokio::time::sleep(until_departure(clock.now())).await;
     }
+}
+
+/// Whether objects of this resource and namespace are node leases.
+pub fn is_heartbeat(resource: &Resource, namespace: &str) -> bool {
+    namespace == NAMESPACE && resource.is("coordination.k8s.io", "leases")
 }
 
 fn until_departure(now: Timestamp) -> Duration {

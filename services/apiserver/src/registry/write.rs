@@ -24,6 +24,7 @@ use crate::encode::{Item, read};
 use crate::repair;
 use crate::request::Answer;
 use crate::resource::Resource;
+use crate::storage::Receipt;
 
 /// Attempts before a write gives up with a conflict. Each lost attempt means that another write won.
 const MAX_ATTEMPTS: usize = 32;
@@ -152,8 +153,14 @@ impl<'a> Writer<'a> {
         let lease = lease(self.call, &self.resource).await?;
         // A quota or a range of addresses is what writers of many objects meet over.
         let contended = also.compare.first().map_or_else(|| self.key.clone(), |shared| shared.range.start.clone());
+        let unique = stored.clone().filter(|_| created).map(|value| Receipt { key: self.key.clone(), value });
         let txn = transaction(&self.key, revision, stored, also, lease);
-        let outcome = storage.commit(txn, self.call.fence, &self.resource.group_resource).await?;
+        // Controllers and kubelets retry by themselves, so their frequent writes do not pay for a receipt.
+        let outcome = if self.call.fence.is_some() || heartbeats::is_heartbeat(&self.resource, self.call.namespace()) {
+            storage.commit(txn, self.call.fence, &self.resource.group_resource).await?
+        } else {
+            storage.commit_resolving(txn, &self.snapshot, unique, &self.resource.group_resource).await?
+        };
         if outcome.succeeded {
             return Ok(Some(Written { revision: outcome.revision, replaced: revision, value, created, removed }));
         }
