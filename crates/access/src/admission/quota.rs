@@ -6,8 +6,8 @@
 //!
 //! Upstream charges a quota before the write and corrects it later. Here what every quota of a namespace has used is one record, its
 //! [`settle`]d ledger, compared and written in the object's own transaction: usage is exact and two writes cannot take the last place
-//! together. A deletion gives back what it used in the same way and is never refused. The quotas' `status.used` is published from a recount
-//! by the `resourcequota-controller`, so that no transaction writes two quotas.
+//! together. A deletion gives back what it used in the same way and is never refused. The quotas' `status.used` is published after the
+//! commit, so that no transaction writes two quotas, and recounted by the `resourcequota-controller`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -53,7 +53,8 @@ pub fn concerns(request: &Request<'_>, new: Option<&Value>) -> bool {
         Operation::Create | Operation::Delete => request.subresource().is_empty(),
         Operation::Update => {
             let used = |object: &Value| usage(request.group(), request.resource(), object);
-            is_charged(request) && request.old.map(used) != new.map(used)
+            let scoped = |object: &Value| scope_inputs(request.group(), request.resource(), object);
+            is_charged(request) && (request.old.map(used) != new.map(used) || request.old.map(scoped) != new.map(scoped))
         }
         Operation::Connect => false,
     }
@@ -94,7 +95,8 @@ pub fn counted_resources<'a>(limits: impl Iterator<Item = &'a str>) -> BTreeSet<
 fn is_charged(request: &Request<'_>) -> bool {
     // A pod that has finished gives back what it used, which its status tells.
     let of_pod = request.group().is_empty() && request.resource() == "pods" && matches!(request.subresource(), "resize" | "status");
-    request.subresource().is_empty() || of_pod
+    let of_claim = request.group().is_empty() && request.resource() == "persistentvolumeclaims";
+    request.subresource().is_empty() || of_pod || of_claim
 }
 
 /// The quotas of the namespace that change, or the refusal. `new` is `None` for deletes; `quotas` are all of the namespace.
@@ -142,7 +144,8 @@ fn charge_one(request: &Request<'_>, quota: &Value, new: Option<&Value>, before:
         })
         .map(|(key, _)| key)
         .collect();
-    if !exceeded.is_empty() {
+    // A status update reports what has already happened, so it is charged but never refused.
+    if !exceeded.is_empty() && request.subresource() != "status" {
         let print = |list: &Resources| exceeded.iter().map(|key| format!("{key}={}", list.get(*key).unwrap_or(&zero))).collect::<Vec<_>>().join(",");
         let why = format!("exceeded quota: {name}, requested: {}, used: {}, limited: {}", print(&delta), print(&used), print(&hard));
         return Err(request.forbidden(new, why));
@@ -289,12 +292,47 @@ fn unstated(request: &Request<'_>, pod: &Value, hard: &Resources) -> Option<Stri
     (!parts.is_empty()).then(|| format!("must specify {}", parts.join("; ")))
 }
 
-/// Whether the quota's scopes select the object. Scopes speak of pods; a quota that has one selects nothing else.
+/// Whether the quota's scopes select the object. Scopes speak of pods and claims; a quota that has one selects nothing else.
 fn matches(group: &str, resource: &str, quota: &Value, object: &Value) -> bool {
     let plain = quota["spec"]["scopes"].as_array().into_iter().flatten().map(|scope| json!({"scopeName": scope, "operator": "Exists"}));
     let selectors = quota["spec"]["scopeSelector"]["matchExpressions"].as_array().into_iter().flatten().cloned();
-    let pods = group.is_empty() && resource == "pods";
-    plain.chain(selectors).all(|selector| pods && scope_matches(&selector, object))
+    plain.chain(selectors).all(|selector| match (group, resource) {
+        ("", "pods") => scope_matches(&selector, object),
+        ("", "persistentvolumeclaims") => selector["scopeName"] == "VolumeAttributesClass" && class_matches(&selector, &attributes_classes(object)),
+        _ => false,
+    })
+}
+
+/// Everything that scopes select by. An update that changes it can move the object from one quota to another.
+fn scope_inputs(group: &str, resource: &str, object: &Value) -> Value {
+    let spec = &object["spec"];
+    match (group, resource) {
+        ("", "pods") => json!([spec["activeDeadlineSeconds"], spec["priorityClassName"], is_best_effort(object), crosses_namespaces(spec)]),
+        ("", "persistentvolumeclaims") => json!(attributes_classes(object)),
+        _ => Value::Null,
+    }
+}
+
+/// The requested, current and target VolumeAttributesClass of a claim; empty where unset.
+fn attributes_classes(claim: &Value) -> [&str; 3] {
+    [
+        text(&claim["spec"], "volumeAttributesClassName"),
+        text(&claim["status"], "currentVolumeAttributesClassName"),
+        text(&claim["status"]["modifyVolumeStatus"], "targetVolumeAttributesClassName"),
+    ]
+}
+
+/// Whether a scope selector matches any of the classes that an object names.
+fn class_matches(selector: &Value, classes: &[&str]) -> bool {
+    let mut named = classes.iter().copied().filter(|class| !class.is_empty()).peekable();
+    let listed = |class: &str| selector["values"].as_array().is_some_and(|values| values.iter().any(|v| v == class));
+    match text(selector, "operator") {
+        "In" => named.any(listed),
+        "NotIn" => named.peek().is_none() || !named.all(listed),
+        "Exists" => named.peek().is_some(),
+        "DoesNotExist" => named.peek().is_none(),
+        _ => false,
+    }
 }
 
 fn scope_matches(selector: &Value, pod: &Value) -> bool {
@@ -306,17 +344,7 @@ fn scope_matches(selector: &Value, pod: &Value) -> bool {
         "BestEffort" => is_best_effort(pod),
         "NotBestEffort" => !is_best_effort(pod),
         "CrossNamespacePodAffinity" => crosses_namespaces(spec),
-        "PriorityClass" => {
-            let class = text(spec, "priorityClassName");
-            let listed = selector["values"].as_array().is_some_and(|values| values.iter().any(|v| v == class));
-            match text(selector, "operator") {
-                "In" => listed,
-                "NotIn" => !listed,
-                "Exists" => !class.is_empty(),
-                "DoesNotExist" => class.is_empty(),
-                _ => false,
-            }
-        }
+        "PriorityClass" => class_matches(selector, &[text(spec, "priorityClassName")]),
         _ => false,
     }
 }

@@ -24,6 +24,7 @@ mod node_quota;
 pub mod options;
 pub mod patch;
 mod patcher;
+mod quota_status;
 pub mod quotas;
 pub mod scale;
 pub mod scale_fields;

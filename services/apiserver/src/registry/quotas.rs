@@ -7,7 +7,7 @@
 use bytes::Bytes;
 use serde_json::Value;
 use wheelhouse_access::admission::server::Alone;
-use wheelhouse_access::admission::{Operation, Request, quota};
+use wheelhouse_access::admission::{Operation, Request, quota, resources};
 use wheelhouse_access::{Lookups, Target};
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::{Compare, CompareTarget, Comparison, DeleteRange, KeyRange, Op, Put, Snapshot};
@@ -17,7 +17,7 @@ use super::write::Also;
 use crate::request::Answer;
 use crate::security::SnapshotLookups;
 
-const LEDGERS: &str = "/registry/ranges/quotas/";
+pub const LEDGERS: &str = "/registry/ranges/quotas/";
 
 /// What must hold and be written with a write in a namespace, or the refusal. `new` is `None` when the object goes.
 pub fn charge(call: &Call<'_>, operation: Operation, new: Option<&Value>, old: Option<&Value>, snapshot: &Snapshot) -> Answer<Also> {
@@ -31,7 +31,7 @@ pub fn charge(call: &Call<'_>, operation: Operation, new: Option<&Value>, old: O
     if namespace.is_empty() || !call.resource().is_stored() {
         return Ok(Also::default());
     }
-    let is_quota = call.resource().is("", "resourcequotas") && call.subresource().is_empty() && operation != Operation::Delete;
+    let is_quota = call.resource().is("", "resourcequotas") && operation != Operation::Delete;
     if !is_quota && !quota::concerns(&request, new) {
         return Ok(Also::default());
     }
@@ -48,8 +48,16 @@ pub fn charge(call: &Call<'_>, operation: Operation, new: Option<&Value>, old: O
         return Ok(also);
     }
     let before: Value = record.and_then(|record| serde_json::from_slice(&record.value).ok()).unwrap_or_default();
-    let after = if quotas.is_empty() { Value::Object(Default::default()) } else { quota::settle(&request, new, &quotas, &before, &lookups)? };
-    if is_quota || after != before {
+    let mut after = if quotas.is_empty() { Value::Object(Default::default()) } else { quota::settle(&request, new, &quotas, &before, &lookups)? };
+    if let (true, Some(new), Some(old), Some(entries)) = (is_quota, new, old, after.as_object_mut()) {
+        // Count again at the next write if the quota now selects other objects, or if the controller's recount disagrees with the ledger.
+        let uid = new.meta_text("uid");
+        let disagrees = |entry: &Value| call.subresource() == "status" && resources::read(entry) != resources::read(&new["status"]["used"]);
+        if new["spec"]["scopeSelector"] != old["spec"]["scopeSelector"] || entries.get(uid).is_some_and(disagrees) {
+            entries.remove(uid);
+        }
+    }
+    if (is_quota && call.subresource().is_empty()) || after != before {
         let value = Bytes::from(after.to_string());
         also.operations.push(Op::Put(Put { key, value, lease: 0, prev_kv: false, ignore_value: false, ignore_lease: false }));
     }

@@ -18,7 +18,7 @@ use wheelhouse_meta::Status;
 use wheelhouse_mvcc::{Compare, KeyValue, Op, Put, Snapshot, Txn};
 
 use super::turns::Turn;
-use super::{Call, heartbeats, wording};
+use super::{Call, heartbeats, quota_status, wording};
 use crate::conversion;
 use crate::encode::{Item, read};
 use crate::repair;
@@ -153,6 +153,7 @@ impl<'a> Writer<'a> {
         let lease = lease(self.call, &self.resource).await?;
         // A quota or a range of addresses is what writers of many objects meet over.
         let contended = also.compare.first().map_or_else(|| self.key.clone(), |shared| shared.range.start.clone());
+        let ledger = quota_status::charged_ledger(&self.resource, &also);
         let unique = stored.clone().filter(|_| created).map(|value| Receipt { key: self.key.clone(), value });
         let txn = transaction(&self.key, revision, stored, also, lease);
         // Controllers and kubelets retry by themselves, so their frequent writes do not pay for a receipt.
@@ -162,6 +163,11 @@ impl<'a> Writer<'a> {
             storage.commit_resolving(txn, &self.snapshot, unique, &self.resource.group_resource).await?
         };
         if outcome.succeeded {
+            if let Some(ledger) = ledger {
+                // Let the next writer commit while the status is published.
+                self.turn = None;
+                quota_status::publish(self.call, &ledger, outcome.revision).await;
+            }
             return Ok(Some(Written { revision: outcome.revision, replaced: revision, value, created, removed }));
         }
         if self.attempts >= MAX_ATTEMPTS {

@@ -8,6 +8,7 @@ mod common;
 
 mod decoding;
 mod old_records;
+mod quotas;
 mod unknown_outcomes;
 
 use common::{Answer, Harness, Options};

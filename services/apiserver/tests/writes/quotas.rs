@@ -1,0 +1,72 @@
+//! Scoped quotas hold on updates, and their status is current when a write returns.
+
+use super::*;
+
+const QUOTAS: &str = "/api/v1/namespaces/default/resourcequotas";
+
+/// Creates a quota and publishes its first status, as the controller does.
+async fn add_quota(h: &Harness, name: &str, resource: &str, limit: &str, scope: Value) {
+    let spec = json!({"hard": {resource: limit}, "scopeSelector": {"matchExpressions": [scope]}});
+    h.post(QUOTAS, &json!({"metadata": {"name": name}, "spec": spec})).await.expect(201);
+    h.merge(&format!("{QUOTAS}/{name}/status"), &json!({"status": {"hard": {resource: limit}, "used": {resource: "0"}}})).await.expect(200);
+}
+
+fn scope(name: &str) -> Value {
+    json!({"scopeName": name, "operator": "Exists"})
+}
+
+async fn used(h: &Harness, resource: &str) -> Vec<Value> {
+    h.get(QUOTAS).await.body["items"].as_array().unwrap().iter().map(|quota| quota["status"]["used"][resource].clone()).collect()
+}
+
+#[tokio::test]
+async fn a_deadline_moves_a_pod_between_quotas() {
+    let h = Harness::for_pods().await;
+    add_quota(&h, "long", "pods", "5", scope("NotTerminating")).await;
+    add_quota(&h, "short", "pods", "1", scope("Terminating")).await;
+    for name in ["a", "b"] {
+        h.post(PODS, &pod(name, "1Mi")).await.expect(201);
+    }
+    assert_eq!(used(&h, "pods").await, ["2", "0"]);
+    let deadline = json!({"spec": {"activeDeadlineSeconds": 60}});
+    h.merge(&format!("{PODS}/a"), &deadline).await.expect(200);
+    h.merge(&format!("{PODS}/b"), &deadline).await.expect_error(403, "exceeded quota: short, requested: pods=1, used: pods=1, limited: pods=1");
+    assert_eq!(used(&h, "pods").await, ["1", "1"]);
+    h.delete(&format!("{PODS}/a")).await.expect(200);
+    assert_eq!(used(&h, "pods").await, ["1", "0"]);
+}
+
+#[tokio::test]
+async fn a_changed_scope_selector_is_counted_again() {
+    let h = Harness::for_pods().await;
+    add_quota(&h, "q", "pods", "1", scope("Terminating")).await;
+    h.post(PODS, &pod("a", "1Mi")).await.expect(201);
+    h.merge(&format!("{QUOTAS}/q"), &json!({"spec": {"scopeSelector": null}})).await.expect(200);
+    h.post(PODS, &pod("b", "1Mi")).await.expect_error(403, "exceeded quota: q");
+}
+
+#[tokio::test]
+async fn a_recount_by_the_controller_corrects_a_wrong_ledger() {
+    let h = Harness::for_pods().await;
+    add_quota(&h, "q", "pods", "5", scope("NotTerminating")).await;
+    let quota = h.get(&format!("{QUOTAS}/q")).await.body;
+    let uid = quota["metadata"]["uid"].as_str().unwrap();
+    old_records::store(&h, "ranges/quotas/default", json!({uid: {"pods": "4"}}).to_string().into()).await;
+    h.post(PODS, &pod("a", "1Mi")).await.expect(201);
+    h.merge(&format!("{QUOTAS}/q/status"), &json!({"status": {"used": {"pods": "1"}}})).await.expect(200);
+    h.post(PODS, &pod("b", "1Mi")).await.expect(201);
+    assert_eq!(used(&h, "pods").await, ["2"]);
+}
+
+#[tokio::test]
+async fn claims_are_scoped_by_volume_attributes_class() {
+    let h = Harness::start().await;
+    add_quota(&h, "q", "requests.storage", "1G", json!({"scopeName": "VolumeAttributesClass", "operator": "In", "values": ["gold"]})).await;
+    let claims = format!("{CORE}/persistentvolumeclaims");
+    for (name, class, code) in [("a", "gold", 201), ("b", "silver", 201), ("c", "gold", 403)] {
+        let spec = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1G"}}, "volumeAttributesClassName": class});
+        h.post(&claims, &json!({"metadata": {"name": name}, "spec": spec})).await.expect(code);
+    }
+    h.merge(&format!("{claims}/b/status"), &json!({"status": {"currentVolumeAttributesClassName": "gold"}})).await.expect(200);
+    assert_eq!(used(&h, "requests.storage").await, ["2G"]);
+}
