@@ -102,6 +102,10 @@ pub fn applied_body(call: &Call<'_>, api_version: &str, kind: &str, validation: 
     let document = crate::yaml::parse(call.body)
         .map_err(|error| Status::bad_request(format!("error decoding YAML: error converting YAML to JSON: yaml: {error}")))?;
     let value = document.value;
+    if !value.is_object() && !value.is_null() {
+        let why = format!("json: cannot unmarshal {} into Go value of type map[string]interface {{}}", decode::json_type(&value));
+        return Err(Status::bad_request(format!("error decoding YAML: error unmarshaling JSON: while decoding JSON: {why}")).into());
+    }
     let sent = value.group_version_kind().unwrap_or_default();
     if !value.is_object() || sent.kind.is_empty() {
         return Err(Status::bad_request(format!("invalid object type: {sent}")).into());

@@ -45,13 +45,8 @@ pub fn body(bytes: &Bytes, encoding: Encoding, expected: Expected<'_>, validatio
     match encoding {
         Encoding::Json => json(bytes, bytes, expected, validation),
         Encoding::Yaml => {
-            let document = crate::yaml::parse(bytes).map_err(|error| {
-                Status::bad_request(unrecognized(
-                    expected,
-                    bytes,
-                    &format!("couldn't get version/kind; json parse error: error converting YAML to JSON: yaml: {error}"),
-                ))
-            })?;
+            let document =
+                crate::yaml::parse(bytes).map_err(|error| Status::bad_request(unrecognized(expected, bytes, &format!("yaml: {error}"))))?;
             let text = serde_json::to_vec(&document.value).unwrap_or_default();
             if validation == FieldValidation::Strict
                 && let Some(why) = repeated_keys(&document.repeated)
@@ -82,6 +77,13 @@ pub fn repeated_keys(repeated: &[String]) -> Option<String> {
 
 /// `sent` is what the client wrote, for messages; `text` is its JSON.
 fn json(text: &Bytes, sent: &Bytes, expected: Expected<'_>, validation: FieldValidation) -> Answer<Decoded> {
+    // Go decodes null, and so an empty YAML document, as an empty object.
+    let is_null = text.trim_ascii() == b"null";
+    if is_null && expected.custom {
+        let why = format!("Object 'Kind' is missing in '{}'", String::from_utf8_lossy(sent));
+        return Err(Status::bad_request(unrecognized(expected, sent, &why)).into());
+    }
+    let text: &[u8] = if is_null { b"{}" } else { text };
     let (api_version, kind) = match type_of(text) {
         Ok(found) => found,
         Err(why) => {
@@ -139,6 +141,8 @@ fn type_of(text: &[u8]) -> Result<(String, String), String> {
         return Err("unexpected end of JSON input".into());
     }
     match serde_json::from_slice::<TypeMeta>(text) {
+        // serde also reads a struct from a list.
+        Ok(_) if text.trim_ascii_start().starts_with(b"[") => Err(format!("json: cannot unmarshal array into Go value of type {go_struct}")),
         Ok(found) => Ok((found.api_version.unwrap_or_default(), found.kind.unwrap_or_default())),
         Err(error) => match serde_json::from_slice::<Value>(text) {
             Ok(Value::Object(fields)) => {
@@ -221,14 +225,15 @@ fn unrecognized(expected: Expected<'_>, bytes: &[u8], why: &str) -> String {
     format!("the object provided is unrecognized (must be of type {}): {why} ({})", expected.kind, summary(bytes))
 }
 
-/// The first bytes in hex, as upstream shows them.
+/// The first bytes, in hex unless they begin a JSON object, as upstream shows them.
 fn summary(bytes: &[u8]) -> String {
     const SHOWN: usize = 30;
     if bytes.is_empty() {
         return "<empty>".into();
     }
-    let hex: String = bytes.iter().take(SHOWN).map(|b| format!("{b:02x}")).collect();
-    if bytes.len() > SHOWN { format!("{hex} ...") } else { hex }
+    let head = &bytes[..bytes.len().min(SHOWN)];
+    let shown = if bytes[0] == b'{' { String::from_utf8_lossy(head).into_owned() } else { head.iter().map(|b| format!("{b:02x}")).collect() };
+    if bytes.len() > SHOWN { format!("{shown} ...") } else { shown }
 }
 
 pub fn set_type(object: &mut Value, api_version: &str, kind: &str) {

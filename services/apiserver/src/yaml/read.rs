@@ -27,11 +27,18 @@ pub struct Document {
 
 /// Reads the first document of a text. The error is what follows `yaml: ` in upstream's messages.
 pub fn parse(text: &[u8]) -> Result<Document, String> {
+    let decoded = super::encoding::decode(text)?;
+    let text = decoded.as_bytes();
     // Clients mostly send JSON under this name, which is YAML too and faster to read as what it is.
     if text.iter().find(|b| !b.is_ascii_whitespace()).is_some_and(|b| *b == b'{')
-        && let Ok(value) = serde_json::from_slice(text)
+        && let Ok(mut value) = serde_json::from_slice(text)
+        && crate::request::strict::duplicate_fields(text).is_empty()
     {
+        whole_floats_to_integers(&mut value);
         return Ok(Document { value, repeated: Vec::new() });
+    }
+    if decoded.contains(|c: char| c.is_control() && !matches!(c, '\t' | '\n' | '\r' | '\u{85}')) {
+        return Err("control characters are not allowed".into());
     }
     let mut depth = 0usize;
     for byte in text {
@@ -44,13 +51,23 @@ pub fn parse(text: &[u8]) -> Result<Document, String> {
             return Err("exceeded max depth".into());
         }
     }
-    let events = std::str::from_utf8(text).ok().and_then(|text| Reader::default().read(text).transpose());
+    let events = Reader::default().read(&decoded).transpose();
     match events {
         Some(read) => read,
         None => match serde_norway::from_slice(text) {
             Ok(value) => Ok(Document { value, repeated: Vec::new() }),
             Err(error) => Err(complaint(&error.to_string())),
         },
+    }
+}
+
+/// Reads `2.0` as `2`, as [`number`] does for a document that is not JSON.
+fn whole_floats_to_integers(value: &mut Value) {
+    match value {
+        Value::Number(float) if float.is_f64() => *value = plain(&float.to_string()),
+        Value::Array(items) => items.iter_mut().for_each(whole_floats_to_integers),
+        Value::Object(fields) => fields.values_mut().for_each(whole_floats_to_integers),
+        _ => {}
     }
 }
 
@@ -90,8 +107,11 @@ impl Reader {
             let line = span.start.line();
             let value = match event {
                 Event::Scalar(text, style, anchor, tag) => {
-                    let is_text = style != ScalarStyle::Plain || tag.is_some_and(|tag| tag.suffix == "str");
-                    let value = if is_text { Value::from(text.as_ref()) } else { plain(&text) };
+                    let value = match tag {
+                        Some(tag) => super::tags::resolve(&tag, &text)?,
+                        None if style == ScalarStyle::Plain => plain(&text),
+                        None => Value::from(text.as_ref()),
+                    };
                     self.count(1)?;
                     self.remember(anchor, &value, 1)?;
                     value
@@ -121,6 +141,10 @@ impl Reader {
             };
             match self.open.last_mut() {
                 None => return Ok(Some(Document { value, repeated: self.repeated })),
+                // An unrendered template such as `{{ name }}` is a map in the place of a key.
+                Some(Pending { open: Open::Map { key: None, .. }, .. }) if matches!(value, Value::Null | Value::Array(_) | Value::Object(_)) => {
+                    return Err(format!("invalid map key: {value}"));
+                }
                 Some(Pending { open, .. }) => {
                     if let Some(repeated) = put(open, value) {
                         self.repeated.push(format!("line {line}: key {} already set in map", wheelhouse_meta::gotext::quote(&repeated)));
@@ -198,7 +222,7 @@ fn put(open: &mut Open, value: Value) -> Option<String> {
 }
 
 /// What YAML 1.1 makes of a text without quotes.
-fn plain(text: &str) -> Value {
+pub(super) fn plain(text: &str) -> Value {
     match text {
         "" | "~" | "null" | "Null" | "NULL" => return Value::Null,
         "y" | "Y" | "yes" | "Yes" | "YES" | "true" | "True" | "TRUE" | "on" | "On" | "ON" => return true.into(),
@@ -257,7 +281,7 @@ fn complaint(text: &str) -> String {
     if line == 0 {
         return what;
     }
-    let line = if context.starts_with("scanning") { line + 1 } else { line };
+    let line = if context.starts_with("scanning") || what.ends_with("in this context") { line + 1 } else { line };
     format!("line {line}: {what}")
 }
 

@@ -6,6 +6,7 @@
 #[path = "../common/mod.rs"]
 mod common;
 
+mod bodies;
 mod decoding;
 mod old_records;
 mod quotas;
