@@ -45,6 +45,7 @@ pub mod security;
 pub mod server;
 mod storage;
 pub mod stored;
+mod warnings;
 mod watch;
 mod webhooks;
 mod yaml;

@@ -3,12 +3,13 @@
 //! A handler returns a [`Reply`] or a Status; only this file knows headers. Every API answer carries `Cache-Control: no-cache, private`.
 
 use bytes::Bytes;
-use http::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderName, HeaderValue, RETRY_AFTER, WARNING};
+use http::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderName, HeaderValue, RETRY_AFTER};
 use http::{HeaderMap, Response, StatusCode};
 use wheelhouse_meta::Status;
 
 use crate::body::Body;
 use crate::request::media::Encoding;
+use crate::warnings::add_warnings;
 
 /// A successful answer.
 pub struct Reply {
@@ -106,75 +107,4 @@ pub fn encode_status(status: &Status, encoding: Encoding) -> Bytes {
 pub fn yaml(json: &[u8]) -> Bytes {
     let value: serde_json::Value = serde_json::from_slice(json).unwrap_or_default();
     crate::yaml::to_string(&value).into()
-}
-
-/// All warnings of one answer together hold at most this many bytes; upstream's limit for the header block.
-const MAX_WARNING_BYTES: usize = 4 * 1024;
-/// Longer texts are cut when the total is exceeded.
-const TRUNCATED_WARNING_BYTES: usize = 256;
-
-/// `299 - "text"`, each text once, cut like upstream's when there is too much.
-fn add_warnings(headers: &mut HeaderMap, warnings: &[String]) {
-    let mut seen: Vec<&str> = Vec::new();
-    for warning in warnings {
-        if !warning.is_empty() && !seen.contains(&warning.as_str()) {
-            seen.push(warning);
-        }
-    }
-    let total: usize = seen.iter().map(|w| w.len()).sum();
-    let mut written = 0;
-    for text in seen {
-        let mut text = text;
-        if total > MAX_WARNING_BYTES {
-            text = truncate(text, TRUNCATED_WARNING_BYTES);
-            if written + text.len() > MAX_WARNING_BYTES {
-                break;
-            }
-        }
-        written += text.len();
-        let quoted: String = text
-            .chars()
-            .filter(|c| !c.is_control() || *c == '\n')
-            .flat_map(|c| match c {
-                '"' => vec!['\\', '"'],
-                '\\' => vec!['\\', '\\'],
-                '\n' => vec![' '],
-                c => vec![c],
-            })
-            .collect();
-        if let Ok(value) = HeaderValue::from_bytes(format!("299 - \"{quoted}\"").as_bytes()) {
-            headers.append(WARNING, value);
-        }
-    }
-}
-
-fn truncate(text: &str, most: usize) -> &str {
-    let mut end = text.len().min(most);
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
-    &text[..end]
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn warnings_are_said_once_and_quoted() {
-        let texts = ["a \"b\"".to_owned(), "a \"b\"".to_owned(), "c\\".to_owned(), String::new()];
-        let mut headers = HeaderMap::new();
-        add_warnings(&mut headers, &texts);
-        let values: Vec<_> = headers.get_all(WARNING).iter().map(|v| v.to_str().unwrap()).collect();
-        assert_eq!(values, ["299 - \"a \\\"b\\\"\"", "299 - \"c\\\\\""]);
-    }
-
-    #[test]
-    fn too_many_warnings_are_cut() {
-        let texts: Vec<String> = (0..100).map(|i| format!("{i}{}", "é".repeat(300))).collect();
-        let mut headers = HeaderMap::new();
-        add_warnings(&mut headers, &texts);
-        let total: usize = headers.get_all(WARNING).iter().map(|v| v.len()).sum();
-        assert!(total < MAX_WARNING_BYTES + 1024, "{total}");
-    }
 }

@@ -275,6 +275,7 @@ impl ApiServer {
     {
         let authenticated = self.authenticate(incoming).await;
         self.metrics.authenticated(authenticated.is_ok());
+        incoming.warnings.lock().extend(crate::warnings::ignored_bearer_token(&incoming.parts.headers, authenticated.as_ref().ok()));
         let authenticated = authenticated?;
         incoming.trail.authenticated(&authenticated);
         let user = self.impersonate(incoming, authenticated)?;

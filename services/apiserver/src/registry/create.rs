@@ -28,6 +28,7 @@ pub async fn create(call: &Call<'_>) -> Answer<Reply> {
     let options = WriteOptions::parse(call, OptionsKind::Create)?;
     let mut object = Incoming::from_body(call, options.validation)?;
     meta::place(&mut object, call.namespace())?;
+    call.warn(meta::dedup_owners(&mut object, false));
     let generated = object.name().is_empty() && !object.meta_text("generateName").is_empty();
     let resource = call.resource();
     for attempt in 0..NAME_ATTEMPTS {
@@ -50,7 +51,7 @@ pub async fn create(call: &Call<'_>) -> Answer<Reply> {
 #[derive(Clone)]
 pub struct Prepared {
     pub object: Value,
-    /// The kind's warnings, given once nothing can refuse the object any more.
+    /// The kind's warnings, sent once allocation has succeeded, even if admission then refuses the object.
     warnings: Vec<String>,
 }
 
@@ -119,7 +120,7 @@ pub async fn prepare_tracked(call: &Call<'_>, object: Incoming, options: &WriteO
     }
     object.metadata_mut().remove("resourceVersion");
     call.admit_mutating(Operation::Create, &mut object, None, options.dry_run).await?;
-    call.warn(meta::dedup_owners(&mut object));
+    call.warn(meta::dedup_owners(&mut object, true));
     meta::fill_new(call, resource, &mut object, attempt);
     let errors_of_meta = |object: &Value| meta::check_new(resource, object);
     let context = RequestContext { subresource: "", ..call.context() };
@@ -150,8 +151,8 @@ pub async fn finish(call: &Call<'_>, prepared: Prepared, options: &WriteOptions,
     } else {
         Also::default()
     };
+    call.warn(warnings);
     call.admit_validating(Operation::Create, Some(&object), None, options.dry_run).await?;
     also.extend(quotas::charge(call, Operation::Create, Some(&object), None, snapshot)?);
-    call.warn(warnings);
     Ok(Step::Put { object, also })
 }

@@ -1,5 +1,7 @@
 //! Object metadata on its way into the store: what the server fills in, keeps and checks.
 
+use std::collections::HashSet;
+
 use serde_json::{Map, Value, json};
 use wheelhouse_kinds::kind::NameRule;
 use wheelhouse_meta::Status;
@@ -120,22 +122,19 @@ pub fn keep_system_fields(new: &mut Value, old: &Value) {
 }
 
 /// Removes repeated owner references, which upstream forgives with a warning.
-pub fn dedup_owners(object: &mut Value) -> Vec<String> {
-    let Some(Value::Array(owners)) = object.metadata_mut().get_mut("ownerReferences") else { return Vec::new() };
-    let mut seen: Vec<Value> = Vec::new();
-    let mut warnings = Vec::new();
-    owners.retain(|owner| {
-        if seen.contains(owner) {
-            let uid = owner["uid"].as_str().unwrap_or("");
-            warnings.push(format!(
-                ".metadata.ownerReferences contains duplicate entries; API server dedups owner references in 1.20+, and may reject such requests as early as 1.24; please fix your requests; duplicate UID(s) observed: {uid}"
-            ));
-            return false;
-        }
-        seen.push(owner.clone());
-        true
-    });
-    warnings
+pub fn dedup_owners(object: &mut Value, after_admission: bool) -> Option<String> {
+    let owners = object.metadata_mut().get_mut("ownerReferences")?.as_array_mut().filter(|owners| owners.len() > 1)?;
+    let mut seen = HashSet::new();
+    let duplicates: Vec<Value> = owners.extract_if(.., |owner| !seen.insert(owner.to_string())).collect();
+    let uids: Vec<&str> = duplicates.iter().map(|owner| owner["uid"].as_str().unwrap_or("")).collect();
+    let when = if after_admission { " after mutating admission happens" } else { "" };
+    (!uids.is_empty()).then(|| {
+        format!(
+            ".metadata.ownerReferences contains duplicate entries{when}; API server dedups owner references in 1.20+, and may reject such \
+             requests as early as 1.24; please fix your requests; duplicate UID(s) observed: {}",
+            uids.join(", ")
+        )
+    })
 }
 
 /// The revision that a body claims to be based on; `None` when it claims none. A bad one is an error that upstream never wrapped.

@@ -211,8 +211,8 @@ impl<'a> Call<'a> {
             }
         };
         self.trail.annotated(notes.annotations);
-        admitted?;
         self.warn(notes.warnings);
+        admitted?;
         webhooks::validate(admission, object).await
     }
 

@@ -26,6 +26,7 @@ pub async fn update(call: &Call<'_>) -> Answer<Reply> {
     let mut object = Incoming::from_body(call, options.validation)?;
     check_names(call, &object)?;
     meta::place(&mut object, call.namespace())?;
+    call.warn(meta::dedup_owners(&mut object, false));
     let resource = call.resource();
     let creates = resource.info().create_on_update && call.subresource().is_empty();
     let mut writer = Writer::begin(call, resource, call.key(), options.dry_run);
@@ -103,7 +104,7 @@ pub async fn apply(call: &Call<'_>, new: Incoming, current: &Current, options: &
     let old = &current.object;
     let mut new = new.into_stored(resource);
     call.admit_mutating(Operation::Update, &mut new, Some(old), options.dry_run).await?;
-    call.warn(meta::dedup_owners(&mut new));
+    call.warn(meta::dedup_owners(&mut new, true));
     match meta::claimed_revision(&new)? {
         None if resource.info().unconditional_update => {
             new.metadata_mut().insert("resourceVersion".into(), old.meta_text("resourceVersion").into());

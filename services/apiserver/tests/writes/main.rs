@@ -11,6 +11,7 @@ mod decoding;
 mod old_records;
 mod quotas;
 mod unknown_outcomes;
+mod warnings;
 
 use common::{Answer, Harness, Options};
 use serde_json::{Value, json};
