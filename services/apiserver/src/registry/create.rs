@@ -4,6 +4,7 @@ use std::sync::atomic::Ordering;
 
 use http::StatusCode;
 use serde_json::{Map, Value};
+use wheelhouse_access::Attributes;
 use wheelhouse_access::admission::Operation;
 use wheelhouse_kinds::RequestContext;
 use wheelhouse_kinds::fleet;
@@ -33,10 +34,13 @@ pub async fn create(call: &Call<'_>) -> Answer<Reply> {
     let resource = call.resource();
     for attempt in 0..NAME_ATTEMPTS {
         let prepared = prepare(call, object.clone(), &options, attempt).await?;
+        if !options.dry_run && matches!(meta::claimed_revision(&object), Ok(Some(_))) {
+            return Err(Status::plain("resourceVersion should not be set on objects to be created").into());
+        }
         let name = prepared.object.name().to_owned();
         let written = store(call, prepared, &name, &options).await;
         match written {
-            Ok(written) => return object_reply(&form, StatusCode::CREATED, written.revision, &written.value),
+            Ok(written) => return object_reply(&form, StatusCode::CREATED, written.shown_revision(&object), &written.value),
             Err(status) if generated && status.is(wheelhouse_meta::Reason::AlreadyExists) && attempt + 1 < NAME_ATTEMPTS => {}
             Err(status) if generated && status.is(wheelhouse_meta::Reason::AlreadyExists) => {
                 return Err(Status::generate_name_conflict(&resource.group_resource, &name, 1).into());
@@ -63,13 +67,13 @@ async fn store(call: &Call<'_>, prepared: Prepared, name: &str, options: &WriteO
         let current = writer.current().await?;
         let decided = match &current {
             // Upstream allocates first, so a fixed address that is taken is the error, even by the Service of this name.
-            Some(_) if resource.is("", "services") => match finish(call, prepared.clone(), options, writer.snapshot()).await {
+            Some(current) if resource.is("", "services") => match finish(call, prepared.clone(), options, writer.snapshot()).await {
                 Err(status) if status.is(wheelhouse_meta::Reason::Invalid) => Err(status),
-                _ => Err(Status::already_exists(&resource.group_resource, name).into()),
+                _ => Err(already_exists(call, &current.object)),
             },
-            Some(_) => {
+            Some(current) => {
                 call.warn(prepared.warnings.clone());
-                Err(Status::already_exists(&resource.group_resource, name).into())
+                Err(already_exists(call, &current.object))
             }
             None => finish(call, prepared.clone(), options, writer.snapshot()).await,
         };
@@ -77,6 +81,23 @@ async fn store(call: &Call<'_>, prepared: Prepared, name: &str, options: &WriteO
             return Ok(written);
         }
     }
+}
+
+fn already_exists(call: &Call<'_>, existing: &Value) -> Box<Status> {
+    let mut status = Status::already_exists(&call.resource().group_resource, existing.name());
+    if !existing.meta_text("deletionTimestamp").is_empty() {
+        status.message.insert_str(0, "object is being deleted: ");
+    }
+    status.into()
+}
+
+/// Creates the object of a PUT or an apply. The request was authorized only for its own verb, so this also requires `create`.
+pub async fn on_update(call: &Call<'_>, object: Incoming, options: &WriteOptions, snapshot: &Snapshot) -> Answer<Step> {
+    // The resource version is ignored, but it must be a number.
+    meta::claimed_revision(&object)?;
+    let prepared = prepare_tracked(call, object, options, 0).await?;
+    call.server.security.require(&Attributes { verb: "create", ..call.attributes() })?;
+    finish(call, prepared, options, snapshot).await
 }
 
 /// Defaults of the served version.
@@ -112,12 +133,9 @@ async fn prepare(call: &Call<'_>, mut object: Incoming, options: &WriteOptions, 
 }
 
 /// The same for an object whose managed fields are decided already (apply).
-pub async fn prepare_tracked(call: &Call<'_>, object: Incoming, options: &WriteOptions, attempt: u64) -> Answer<Prepared> {
+async fn prepare_tracked(call: &Call<'_>, object: Incoming, options: &WriteOptions, attempt: u64) -> Answer<Prepared> {
     let resource = call.resource();
     let mut object = object.into_stored(resource);
-    if meta::claimed_revision(&object)?.is_some() {
-        return Err(Status::plain("resourceVersion should not be set on objects to be created").into());
-    }
     object.metadata_mut().remove("resourceVersion");
     call.admit_mutating(Operation::Create, &mut object, None, options.dry_run).await?;
     call.warn(meta::dedup_owners(&mut object, true));
@@ -139,7 +157,7 @@ pub async fn prepare_tracked(call: &Call<'_>, object: Incoming, options: &WriteO
 }
 
 /// What needs the state of the store: allocations, then validating admission.
-pub async fn finish(call: &Call<'_>, prepared: Prepared, options: &WriteOptions, snapshot: &Snapshot) -> Answer<Step> {
+async fn finish(call: &Call<'_>, prepared: Prepared, options: &WriteOptions, snapshot: &Snapshot) -> Answer<Step> {
     let Prepared { mut object, warnings } = prepared;
     let resource = call.resource();
     let mut also = if resource.is("", "services") {

@@ -9,7 +9,7 @@ use wheelhouse_schema::FieldValidation;
 use super::incoming::Incoming;
 use super::options::{OptionsKind, WriteOptions};
 use super::patcher::Patcher;
-use super::write::{Current, Step, Writer};
+use super::write::{Current, Step, Writer, Written};
 use super::{Call, create, fields, meta, update};
 use crate::request::media::{self, APPLY_YAML, JSON_PATCH, MERGE_PATCH, STRATEGIC_PATCH};
 use crate::request::{Answer, decode};
@@ -62,7 +62,7 @@ async fn apply(call: &Call<'_>) -> Answer<Reply> {
         let current = writer.current().await?;
         let decided = merge(call, &applied, current.as_ref(), &options, writer.snapshot()).await;
         if let Some(written) = writer.conclude(current, decided).await? {
-            break written;
+            break Written { revision: written.shown_revision(&applied), ..written };
         }
     };
     update::reply(&form, &written)
@@ -81,9 +81,7 @@ async fn merge(call: &Call<'_>, applied: &Value, current: Option<&Current>, opti
             return Err(Status::conflict(&call.resource().group_resource, call.name(), why).into());
         }
         meta::wipe_system_fields(&mut new);
-        new.metadata_mut().remove("resourceVersion");
-        let new = create::prepare_tracked(call, new, options, 0).await?;
-        return create::finish(call, new, options, snapshot).await;
+        return create::on_update(call, new, options, snapshot).await;
     };
     let live = update::served(call, current);
     let mut new = Incoming::from_apply(call, fields::merge(call, Some(&live), applied, options).await?)?;

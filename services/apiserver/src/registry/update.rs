@@ -38,30 +38,34 @@ pub async fn update(call: &Call<'_>) -> Answer<Reply> {
             None => Err(Status::not_found(&resource.group_resource, call.name()).into()),
         };
         if let Some(written) = writer.conclude(current, decided).await? {
-            break written;
+            break Written { revision: written.shown_revision(&object), ..written };
         }
     };
     reply(&form, &written)
 }
 
 async fn replace(call: &Call<'_>, mut new: Incoming, current: &Current, options: &WriteOptions, snapshot: &Snapshot) -> Answer<Step> {
-    // A whole object that names another uid was meant for another object; in a patch a uid is only a field that cannot change.
-    let (uid, known) = (new.meta_text("uid"), current.object.meta_text("uid"));
-    if !uid.is_empty() && uid != known {
-        let key = upstream_key(call);
-        return Err(Status::uid_precondition(&call.resource().group_resource, call.name(), &key, uid, known).into());
-    }
+    check_uid(call, &new, current.object.meta_text("uid"))?;
     let live = served(call, current);
     fields::update(call, Some(&live), &mut new, &options.manager).await?;
     apply(call, new, current, options, snapshot).await
 }
 
+/// A whole object that names another uid was meant for another object; in a patch a uid is only a field that cannot change.
+fn check_uid(call: &Call<'_>, new: &Value, known: &str) -> Answer<()> {
+    let uid = new.meta_text("uid");
+    if !uid.is_empty() && uid != known {
+        return Err(Status::uid_precondition(&call.resource().group_resource, call.name(), &upstream_key(call), uid, known).into());
+    }
+    Ok(())
+}
+
 /// A PUT of something that is not there, for the kinds that allow it.
 async fn make(call: &Call<'_>, mut new: Incoming, options: &WriteOptions, snapshot: &Snapshot) -> Answer<Step> {
+    check_uid(call, &new, "")?;
     meta::wipe_system_fields(&mut new);
     fields::update(call, None, &mut new, &options.manager).await?;
-    let new = create::prepare_tracked(call, new, options, 0).await?;
-    create::finish(call, new, options, snapshot).await
+    create::on_update(call, new, options, snapshot).await
 }
 
 /// 201 for what was made, 200 otherwise.
@@ -219,10 +223,12 @@ fn goes_with(call: &Call<'_>, new: &Value) -> bool {
     !call.resource().is("", "namespaces") || new["spec"]["finalizers"].as_array().is_none_or(Vec::is_empty)
 }
 
-/// The key that upstream's store names in its messages, which has no group in it.
+/// The key that upstream's store names in its messages, which has a group in it only for custom resources.
 pub fn upstream_key(call: &Call<'_>) -> String {
     let resource = call.resource();
+    let grouped = format!("{}/{}", resource.info().group, resource.info().plural);
     let folder = match resource.info().plural {
+        _ if resource.is_custom() => grouped.as_str(),
         "replicationcontrollers" => "controllers",
         "services" => "services/specs",
         "endpoints" => "services/endpoints",

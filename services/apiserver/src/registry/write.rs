@@ -18,7 +18,7 @@ use wheelhouse_meta::Status;
 use wheelhouse_mvcc::{Compare, KeyValue, Op, Put, Snapshot, Txn};
 
 use super::turns::Turn;
-use super::{Call, heartbeats, quota_status, wording};
+use super::{Call, heartbeats, meta, quota_status, wording};
 use crate::conversion;
 use crate::encode::{Item, read};
 use crate::repair;
@@ -76,6 +76,16 @@ pub struct Written {
     pub value: Bytes,
     pub created: bool,
     pub removed: bool,
+}
+
+impl Written {
+    /// The resource version in the response to a create. A dry run has none of its own and echoes that of the request.
+    pub fn shown_revision(&self, sent: &Value) -> Revision {
+        match self.revision {
+            0 => meta::claimed_revision(sent).ok().flatten().unwrap_or(0),
+            revision => revision,
+        }
+    }
 }
 
 /// One write on its way: hand out the record, take the decision, say whether it is done.

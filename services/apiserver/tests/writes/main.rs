@@ -7,6 +7,7 @@
 mod common;
 
 mod bodies;
+mod creates;
 mod decoding;
 mod old_records;
 mod quotas;
