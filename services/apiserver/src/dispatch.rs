@@ -19,7 +19,8 @@ use crate::watch::{WatchContext, watch};
 pub async fn dispatch(call: &Call<'_>, method: &Method) -> Answer<Reply> {
     let watchable = call.route.target == Target::Collection && *method == Method::GET;
     // A stream has a form of its own, and what is behind a proxy is asked with any type.
-    if !matches!(call.route.target, Target::Subresource(sub) if sub.action == Action::Connect) {
+    // Custom resources bypass the router of Kubernetes, and so its checks.
+    if !call.resource().is_custom() && !matches!(call.route.target, Target::Subresource(sub) if sub.action == Action::Connect) {
         if *method == Method::PATCH && !patch::is_patch_type(&media::content_type(call.headers)) {
             return Err(Status::unsupported_media_type_by_router().into());
         }

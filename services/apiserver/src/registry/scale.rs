@@ -29,6 +29,9 @@ const API_VERSION: &str = "autoscaling/v1";
 /// Upstream's defaults for a count that is not there.
 const DEFAULT_REPLICAS: i64 = 1;
 
+/// Stands in for the missing replicas field of a custom resource during a write, so that a JSON patch can replace it. Kubernetes' value.
+const UNSET_REPLICAS: i64 = i32::MIN as i64;
+
 /// `GET` of the Scale.
 pub async fn get(call: &Call<'_>) -> Answer<Reply> {
     let media = media::negotiate(call.headers, true)?;
@@ -102,7 +105,11 @@ async fn change(
     snapshot: &Snapshot,
 ) -> Answer<Step> {
     let parent = scale_fields::entries(&current.object);
-    let mut live = shown(call.resource(), &current.object)?;
+    let mut live = shown_or(call.resource(), &current.object, Some(UNSET_REPLICAS))?;
+    // An apply would conflict with the placeholder, and does not need it if it sets the count.
+    if live["spec"]["replicas"] == UNSET_REPLICAS && matches!(body, Body::Applied(applied) if applied["spec"]["replicas"].is_number()) {
+        live["spec"] = json!({});
+    }
     let path = replicas_path(call.resource());
     scale_fields::set_entries(&mut live, scale_fields::to_scale(&parent, &path));
     let scale = match body {
@@ -132,6 +139,10 @@ async fn rescale(
     let resource = call.resource();
     let replicas = scale["spec"]["replicas"].as_i64().unwrap_or(0);
     if let Some(paths) = resource.kind().scale().filter(|_| replicas < 0) {
+        if replicas == UNSET_REPLICAS {
+            let field = wheelhouse_meta::gotext::quote(&paths.spec_text);
+            return Err(Status::bad_request(format!("the spec replicas field {field} cannot be empty")).into());
+        }
         let errors = vec![FieldError::invalid(&Path::new(&paths.spec_text), replicas, "should be a non-negative integer")].into();
         return Err(Status::invalid(&resource.group_kind, call.name(), &errors).into());
     }
@@ -193,10 +204,15 @@ fn table(scale: &Value, now: Timestamp) -> Value {
 
 /// The Scale that stands for an object of a resource. A custom resource keeps its counts where its definition says.
 fn shown(resource: &Resource, object: &Value) -> Answer<Value> {
+    shown_or(resource, object, None)
+}
+
+/// Like [`shown`], with a count to use if a custom resource has no replicas field.
+fn shown_or(resource: &Resource, object: &Value, missing: Option<i64>) -> Answer<Value> {
     let mut scale = scale_of(object);
     let Some(paths) = resource.kind().scale() else { return Ok(scale) };
     let at = |path: &[String]| path.iter().try_fold(object, |value, name| value.get(name));
-    let Some(replicas) = at(&paths.spec).and_then(Value::as_i64) else {
+    let Some(replicas) = at(&paths.spec).and_then(Value::as_i64).or(missing) else {
         let why = format!("the spec replicas field {} does not exist", wheelhouse_meta::gotext::quote(&paths.spec_text));
         return Err(Status::internal_error(why).into());
     };

@@ -14,7 +14,7 @@ pub mod cache;
 
 use std::collections::VecDeque;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -25,7 +25,7 @@ use wheelhouse_base::Revision;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::{Event, EventKind, KeyRange, KeyValue, Snapshot};
 use wheelhouse_runtime::metrics::Counter;
-use wheelhouse_store::{Watch as Cursor, WatchError};
+use wheelhouse_store::{Store, Watch as Cursor, WatchError};
 
 use crate::body::Body;
 use crate::conversion;
@@ -80,19 +80,25 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
         Some(key) => storage.store().watch(KeyRange::key(key), storage.local().revision()).ok(),
         None => None,
     };
-    let start = Start::choose(storage, &options).await?;
-    let range = range_of(&form, namespace, &options.selection);
-    let life = options.timeout_seconds.map_or_else(random_life, Duration::from_secs).min(MAX_LIFE);
-    let end = Instant::now() + life;
-    let content_type = match form.media.encoding {
+    let encoding = form.media.encoding;
+    let content_type = match encoding {
         Encoding::Protobuf => "application/vnd.kubernetes.protobuf;stream=watch",
         _ => "application/json",
     };
+    let start = match Start::choose(storage, &options).await {
+        // Kubernetes reports a revision that it did not reach in time as an event.
+        Err(status) if status.code == 504 => return Ok(Reply::ok(content_type, frame("ERROR", &encode_status(&status, encoding), encoding))),
+        start => start?,
+    };
+    let range = range_of(&form, namespace, &options.selection);
+    let life = options.timeout_seconds.map_or_else(random_life, Duration::from_secs).min(MAX_LIFE);
+    let end = Instant::now() + life;
     let mut state = State {
         shared: cx.server.events.open(form.resource.storage_index),
         converting: conversion::is_needed(&form.resource).then(|| Arc::clone(cx.server)),
         form,
         selection: options.selection,
+        store: Arc::downgrade(storage.store()),
         cursor: None,
         definition,
         initial: None,
@@ -175,6 +181,7 @@ struct State {
     shared: cache::Watching,
     /// Who asks the webhook, where objects have to be converted.
     converting: Option<Arc<ApiServer>>,
+    store: Weak<dyn Store>,
     cursor: Option<Box<dyn Cursor>>,
     definition: Option<Box<dyn Cursor>>,
     initial: Option<Initial>,
@@ -265,7 +272,10 @@ impl State {
         if self.bookmarks && now >= self.next_bookmark {
             let position = cursor.position().max(self.after);
             self.next_bookmark = next_bookmark(now, self.end);
-            self.push_bookmark(position, false);
+            // A bookmark must not confirm a revision that the store has not reached.
+            if self.store.upgrade().is_some_and(|store| store.snapshot().revision() >= position) {
+                self.push_bookmark(position, false);
+            }
             return;
         }
         let deadline = if self.bookmarks { self.next_bookmark.min(self.end) } else { self.end };

@@ -139,8 +139,8 @@ fn refusal(code: StatusCode, body: &[u8]) -> String {
 
 async fn through_tunnel(server: &ApiServer, namespace: &str, name: &str, port: u16) -> Result<Box<dyn Stream>, String> {
     let snapshot = server.storage.local();
-    let (node, destination) =
-        endpoint_of_service(server, &snapshot, namespace, name, &port.to_string(), rand::random()).map_err(|status| status.message.clone())?;
+    let (node, destination) = endpoint_of_service(server, &snapshot, namespace, name, &port.to_string(), rand::random())
+        .map_err(|status| if status.code == 404 { format!("service {name:?} not found") } else { status.message })?;
     server.nodes().dial(&node, &destination).await.map_err(|error: DialError| error.to_string())
 }
 

@@ -11,6 +11,7 @@ mod creates;
 mod decoding;
 mod old_records;
 mod quotas;
+mod responses;
 mod unknown_outcomes;
 mod warnings;
 
