@@ -148,6 +148,9 @@ pub enum EffectKind {
     ReadMetrics,
     /// A GET of the discovery of a server behind this one. Input: `path`; the answer is null.
     CheckApi,
+    /// Resolves an owner reference through discovery and a GET. Input: its `apiVersion`, `kind`, `name` and `uid`, and the dependent's
+    /// `namespace`. Returns the owner's state.
+    LookUpOwner,
 }
 
 fn key_of(meta: &ObjectMeta) -> Key {

@@ -1,15 +1,20 @@
 //! The shells of effects.
 
 mod certificates;
+mod discovery;
+mod owner;
 
 pub use certificates::CertificateEffects;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
-use serde_json::Value;
-use wheelhouse_client::Client;
+use serde_json::{Value, json};
+use wheelhouse_client::{Client, ClientError};
 use wheelhouse_kinds::plan::{Effect, EffectKind};
+
+use discovery::LookupError;
 
 /// Executes the closed list of effects. An implementation answers for the kinds it knows.
 #[async_trait]
@@ -31,6 +36,9 @@ impl EffectHandler for NoEffects {
 
 const NOT_SERVED: &str = "the server could not find the requested resource";
 
+/// Frees a controller's worker when an aggregated API hangs. Equal to the longest timeout of an admission webhook.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
 /// Executes what asks the API server, as the controller's own user, and leaves the rest to `others`.
 pub struct ApiEffects {
     pub client: Client,
@@ -42,6 +50,7 @@ impl EffectHandler for ApiEffects {
     async fn run(&self, effect: &Effect) -> Result<Value, String> {
         let path = match effect.kind {
             EffectKind::ReadMetrics | EffectKind::CheckApi => effect.input["path"].as_str().ok_or("a reading without a path")?,
+            EffectKind::LookUpOwner => return with_timeout(owner::look_up(&self.client, &effect.input)).await.map(|state| json!(state)),
             _ => return self.others.run(effect).await,
         };
         let answer: Result<Value, _> = self.client.read(path).await;
@@ -51,4 +60,12 @@ impl EffectHandler for ApiEffects {
         // A metrics API that nobody serves answers with a bare 404; the words are client-go's.
         answer.map_err(|error| if error.code() == 404 { NOT_SERVED.to_owned() } else { error.to_string() })
     }
+}
+
+async fn with_timeout<T>(requests: impl Future<Output = Result<T, LookupError>>) -> Result<T, String> {
+    let result = tokio::time::timeout(TIMEOUT, requests).await.map_err(|_| format!("the request timed out after {TIMEOUT:?}"))?;
+    result.map_err(|error| match error {
+        LookupError::Request(ClientError::Foreign { code: 404, .. }) => NOT_SERVED.to_owned(),
+        error => error.to_string(),
+    })
 }

@@ -1,15 +1,20 @@
 //! `garbage-collector-controller`: deletes what has lost its last owner, and carries foreground and orphan deletion through.
 //!
-//! Keyed by uid (as a cluster-scoped key), since it spans every resource. The view holds all objects at one revision, so an owner's absence is a
-//! fact and needs no live look-up. Rules: <https://kubernetes.io/docs/concepts/architecture/garbage-collection/>.
+//! Keyed by uid (as a cluster-scoped key), since it spans every resource. As in Kubernetes, an object stays untouched while any of its
+//! owner references cannot be resolved (see `owners`). Rules: <https://kubernetes.io/docs/concepts/architecture/garbage-collection/>.
+
+mod owners;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use serde_json::{Value, json};
 use wheelhouse_kinds::plan::{DeleteOptions, EventNote, EventType, MAX_OPERATIONS, Operation, PatchStrategy, Plan, Propagation};
-use wheelhouse_kinds::reconciler::{ANY, Context, Reconciler, Trigger, group_of};
+use wheelhouse_kinds::reconciler::{ANY, Context, Reconciler, Trigger};
 use wheelhouse_kinds::view::{Key, Record, View};
 
-const FOREGROUND: &str = "foregroundDeletion";
+use owners::OwnerCache;
+pub(crate) use owners::OwnerState;
+
+pub(crate) const FOREGROUND: &str = "foregroundDeletion";
 const ORPHAN: &str = "orphan";
 
 /// Kinds that upstream never collects: events come and go by the thousand and own nothing.
@@ -17,16 +22,8 @@ const IGNORED: &[(&str, &str)] = &[("", "events"), ("events.k8s.io", "events")];
 
 pub struct GarbageCollector;
 
-/// An owner reference, as it stands in the view.
-enum Owner<'a> {
-    Present,
-    /// It waits until its dependents are gone.
-    Waiting(&'a OwnerReference),
-    Absent(&'a OwnerReference),
-}
-
 impl Reconciler for GarbageCollector {
-    type Memory = ();
+    type Memory = OwnerCache;
 
     fn name(&self) -> &'static str {
         "garbage-collector-controller"
@@ -55,6 +52,7 @@ impl Reconciler for GarbageCollector {
                         }
                     }
                     (Some(old), None) => {
+                        keys.extend(owners::tombstones(old, view));
                         keys.extend(view.dependents(old.uid()).map(|record| key(record)));
                         keys.extend(old.owners().iter().map(|owner| Key::cluster(owner.uid.as_str())));
                     }
@@ -66,9 +64,10 @@ impl Reconciler for GarbageCollector {
         vec![all]
     }
 
-    fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, _: &mut ()) -> Plan {
+    fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, cache: &mut OwnerCache) -> Plan {
+        cache.observe(key, view);
         let Some(record) = view.by_uid(&key.name) else { return Plan::default() };
-        if IGNORED.contains(&(&*record.resource.group, &*record.resource.plural)) {
+        if is_ignored(record) {
             return Plan::default();
         }
         let has = |finalizer: &str| record.deleting() && record.finalizers().iter().any(|f| f == finalizer);
@@ -79,7 +78,7 @@ impl Reconciler for GarbageCollector {
         } else if record.deleting() {
             Plan::default()
         } else {
-            collect(record, view)
+            collect(record, view, cx, cache)
         };
         if plan.operations.len() > MAX_OPERATIONS {
             plan.operations.truncate(MAX_OPERATIONS);
@@ -87,6 +86,10 @@ impl Reconciler for GarbageCollector {
         }
         plan
     }
+}
+
+fn is_ignored(record: &Record) -> bool {
+    IGNORED.contains(&(&*record.resource.group, &*record.resource.plural))
 }
 
 /// Takes the owner out of its dependents, then lets it go.
@@ -105,28 +108,26 @@ fn orphan_dependents(owner: &Record, view: &View) -> Plan {
 fn await_dependents(owner: &Record, view: &View) -> Plan {
     let mut plan = Plan::default();
     let blocks = |dependent: &Record| dependent.owners().iter().any(|o| o.uid == owner.uid() && o.block_owner_deletion == Some(true));
-    if !view.dependents(owner.uid()).any(|dependent| blocks(dependent)) {
+    if !view.dependents(owner.uid()).any(|dependent| blocks(dependent) && !is_ignored(dependent)) {
         plan.operations.push(without_finalizer(owner, FOREGROUND));
     }
     plan
 }
 
 /// Deletes an object that no owner keeps; drops the references to owners that are gone or wait for it.
-fn collect(record: &Record, view: &View) -> Plan {
+fn collect(record: &Record, view: &View, cx: &Context<'_>, cache: &mut OwnerCache) -> Plan {
     let mut plan = Plan::default();
-    let owners: Vec<Owner<'_>> = record.owners().iter().map(|owner| standing(owner, record, view, &mut plan)).collect();
-    if owners.is_empty() {
+    if cx.effects.is_empty() {
+        plan.events.extend(record.owners().iter().filter_map(|owner| invalid_namespace(owner, record, view)));
+    }
+    let states: Vec<OwnerState> = record.owners().iter().map(|owner| cache.resolve(owner, record, view, cx, &mut plan)).collect();
+    if states.is_empty() || states.iter().any(|state| matches!(state, OwnerState::Unknown | OwnerState::WrongScope)) {
         return plan;
     }
-    let waiting = owners.iter().any(|owner| matches!(owner, Owner::Waiting(_)));
-    if owners.iter().any(|owner| matches!(owner, Owner::Present)) {
-        let gone: Vec<&str> = owners
-            .iter()
-            .filter_map(|owner| match owner {
-                Owner::Present => None,
-                Owner::Waiting(o) | Owner::Absent(o) => Some(o.uid.as_str()),
-            })
-            .collect();
+    let waiting = states.contains(&OwnerState::Waiting);
+    if states.contains(&OwnerState::Present) {
+        let owners = record.owners().iter().zip(&states);
+        let gone: Vec<&str> = owners.filter(|(_, state)| **state != OwnerState::Present).map(|(owner, _)| owner.uid.as_str()).collect();
         if !gone.is_empty() {
             plan.operations.push(without_owners(record, &gone));
         }
@@ -172,27 +173,21 @@ fn unblocking(owner: &OwnerReference) -> Value {
     serde_json::to_value(owner).expect("an owner reference is plain data")
 }
 
-fn standing<'a>(owner: &'a OwnerReference, dependent: &Record, view: &View, plan: &mut Plan) -> Owner<'a> {
-    let Some(found) = view.by_uid(&owner.uid) else { return Owner::Absent(owner) };
-    let same_name = *found.key.name == *owner.name && found.kind == owner.kind && group_of(&found.api_version) == group_of(&owner.api_version);
-    let same_place = found.key.namespace.is_empty() || found.key.namespace == dependent.key.namespace;
-    if !same_name || !same_place {
-        plan.events.push(EventNote {
-            api_version: dependent.api_version.to_string(),
-            kind: dependent.kind.to_string(),
-            key: dependent.key.clone(),
-            uid: dependent.uid().to_owned(),
-            kind_of_event: EventType::Warning,
-            reason: "OwnerRefInvalidNamespace".into(),
-            message: format!(
-                "ownerRef [{}/{}, namespace: {}, name: {}, uid: {}] does not exist in namespace {:?}",
-                owner.api_version, owner.kind, dependent.key.namespace, owner.name, owner.uid, dependent.key.namespace
-            ),
-        });
-        return Owner::Absent(owner);
-    }
-    let waits = found.deleting() && found.finalizers().iter().any(|f| f == FOREGROUND);
-    if waits { Owner::Waiting(owner) } else { Owner::Present }
+/// The warning for a reference to a namespaced object from outside its namespace.
+fn invalid_namespace(owner: &OwnerReference, dependent: &Record, view: &View) -> Option<EventNote> {
+    let namespace = &view.by_uid(&owner.uid)?.key.namespace;
+    (!namespace.is_empty() && *namespace != dependent.key.namespace).then(|| EventNote {
+        api_version: dependent.api_version.to_string(),
+        kind: dependent.kind.to_string(),
+        key: dependent.key.clone(),
+        uid: dependent.uid().to_owned(),
+        kind_of_event: EventType::Warning,
+        reason: "OwnerRefInvalidNamespace".into(),
+        message: format!(
+            "ownerRef [{}/{}, namespace: {}, name: {}, uid: {}] does not exist in namespace {:?}",
+            owner.api_version, owner.kind, dependent.key.namespace, owner.name, owner.uid, dependent.key.namespace
+        ),
+    })
 }
 
 fn without_owners(record: &Record, uids: &[&str]) -> Operation {
@@ -244,8 +239,14 @@ mod tests {
         object(name, &format!(r#","deletionTimestamp":"2026-01-01T00:00:00Z","finalizers":["{finalizer}"]"#))
     }
 
+    /// Reconciles, and answers every lookup with "absent".
     fn plan(world: &World, name: &str) -> Vec<String> {
-        let plan = GarbageCollector.reconcile(&Key::cluster(format!("u-{name}")), world.view(), &context(), &mut ());
+        let key = Key::cluster(format!("u-{name}"));
+        let mut cache = OwnerCache::default();
+        let first = GarbageCollector.reconcile(&key, world.view(), &context(), &mut cache);
+        assert!(first.effects.is_empty() || first.operations.is_empty(), "acted before the lookup: {first:?}");
+        let effects = first.effects.into_iter().map(|effect| ((effect.kind, effect.id), Ok(json!(OwnerState::Absent)))).collect();
+        let plan = GarbageCollector.reconcile(&key, world.view(), &Context { effects: &effects, ..context() }, &mut cache);
         let lines = plan.operations.iter().map(|operation| match operation {
             Operation::Delete { key, options, .. } => format!("delete {key} {}", options.propagation.unwrap().as_str()),
             Operation::Patch { key, patch, .. } => {
@@ -289,6 +290,12 @@ mod tests {
     }
 
     #[test]
+    fn an_event_does_not_block_foreground_deletion() {
+        let world = World::new().with(&ending("root", FOREGROUND)).with(&owned("event", "root").replacen("ConfigMap", "Event", 1));
+        assert_eq!(plan(&world, "root"), [r#"patch a/root {"finalizers":null}"#]);
+    }
+
+    #[test]
     fn a_circle_is_opened_where_it_closes() {
         let reference = r#","ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"last","uid":"u-last","blockOwnerDeletion":true}]"#;
         let first = ending("first", FOREGROUND).replacen(r#","deletionTimestamp""#, &format!(r#"{reference},"deletionTimestamp""#), 1);
@@ -317,8 +324,8 @@ mod tests {
     fn an_owner_in_another_namespace_is_no_owner() {
         let stranger = r#"{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"gone","namespace":"b","uid":"u-gone"}}"#;
         let world = World::new().with(stranger).with(&owned("child", "gone"));
-        let plan = GarbageCollector.reconcile(&Key::cluster("u-child"), world.view(), &context(), &mut ());
-        assert!(matches!(&plan.operations[..], [Operation::Delete { .. }]), "{plan:?}");
+        assert_eq!(plan(&world, "child"), ["delete a/child Background"]);
+        let plan = GarbageCollector.reconcile(&Key::cluster("u-child"), world.view(), &context(), &mut OwnerCache::default());
         assert_eq!(plan.events[0].reason, "OwnerRefInvalidNamespace");
     }
 

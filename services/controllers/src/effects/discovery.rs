@@ -1,0 +1,87 @@
+//! Maps kinds to resources through API discovery, which covers built-in, custom and aggregated APIs alike.
+
+use serde::Deserialize;
+use serde_json::Value;
+use wheelhouse_client::{Client, ClientError};
+use wheelhouse_meta::uri::escape;
+
+#[derive(Debug, thiserror::Error)]
+pub enum LookupError {
+    #[error("no matches for kind {kind:?} in group {group:?}")]
+    NoMatch { group: String, kind: String },
+    #[error("{0:?} is not a valid path segment")]
+    InvalidSegment(String),
+    #[error("the response from {0} is not an API object")]
+    NotAnObject(String),
+    #[error(transparent)]
+    Request(#[from] ClientError),
+}
+
+/// A served resource.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct Mapping {
+    /// Path of the group version, such as `/apis/apps/v1`.
+    #[serde(skip)]
+    prefix: String,
+    name: String,
+    kind: String,
+    pub namespaced: bool,
+}
+
+#[derive(Deserialize)]
+struct ResourceList {
+    resources: Option<Vec<Mapping>>,
+}
+
+impl Mapping {
+    /// Finds the kind in exactly this version. Like client-go's RESTMapper, it also accepts the kind in lower case.
+    pub async fn in_version(client: &Client, group: &str, version: &str, kind: &str) -> Result<Self, LookupError> {
+        let prefix =
+            if group.is_empty() { format!("/api/{}", segment(version)?) } else { format!("/apis/{}/{}", segment(group)?, segment(version)?) };
+        let resources = match client.read::<ResourceList>(&prefix).await {
+            Err(error) if error.is_not_found() => None,
+            list => list?.resources,
+        };
+        let matches = |resource: &Self| !resource.name.contains('/') && (resource.kind == kind || resource.kind.to_lowercase() == kind);
+        resources.into_iter().flatten().find(matches).map(|resource| Self { prefix, ..resource }).ok_or_else(|| no_match(group, kind))
+    }
+
+    /// Finds the kind in the most preferred version of the group that serves it.
+    pub async fn in_group(client: &Client, group: &str, kind: &str) -> Result<Self, LookupError> {
+        if group.is_empty() {
+            return Self::in_version(client, group, "v1", kind).await;
+        }
+        let document = match client.read::<Value>(&format!("/apis/{}", segment(group)?)).await {
+            Err(error) if error.is_not_found() => Value::Null,
+            document => document?,
+        };
+        let mut failure = no_match(group, kind);
+        for version in document["versions"].as_array().map(Vec::as_slice).unwrap_or_default() {
+            match Self::in_version(client, group, version["version"].as_str().unwrap_or_default(), kind).await {
+                Ok(mapping) => return Ok(mapping),
+                Err(LookupError::NoMatch { .. }) => {}
+                Err(error) => failure = error,
+            }
+        }
+        Err(failure)
+    }
+
+    /// The path of an object. An empty namespace addresses a cluster-scoped one.
+    pub fn path(&self, namespace: &str, name: &str) -> Result<String, LookupError> {
+        let scope = if namespace.is_empty() { String::new() } else { format!("/namespaces/{}", segment(namespace)?) };
+        Ok(format!("{}{scope}/{}/{}", self.prefix, segment(&self.name)?, segment(name)?))
+    }
+}
+
+fn no_match(group: &str, kind: &str) -> LookupError {
+    LookupError::NoMatch { group: group.to_owned(), kind: kind.to_owned() }
+}
+
+/// Escapes one path segment. References are user input and must not steer a controller's request to another path.
+fn segment(value: &str) -> Result<String, LookupError> {
+    if matches!(value, "" | "." | "..") || value.contains(['/', '%']) {
+        return Err(LookupError::InvalidSegment(value.to_owned()));
+    }
+    Ok(escape(value).to_string())
+}
