@@ -121,6 +121,9 @@ impl Driver {
                 let plan = self.decide(&key, &view, &mut running);
                 plans.spawn(execute(hands.clone(), key, plan));
             }
+            // Keys of deleted objects never come back, so entries are dropped as soon as the view has caught up with them.
+            let current = views.borrow().revision();
+            running.seen.retain(|_, revision| *revision > current);
             let due = self.queue.lock().next_due();
             let timer = async {
                 match due {
