@@ -296,6 +296,14 @@ impl View {
         self.record(&ResourceName::of::<T>(), &Key::new(namespace, name))?.typed::<T>()
     }
 
+    /// Whether the object exists but does not decode as `T`. [`View::get`] returns `None` for it, which must not be taken for a deletion.
+    pub fn is_undecodable<T>(&self, namespace: &str, name: &str) -> bool
+    where
+        T: k8s_openapi::Resource + k8s_openapi::Metadata<Ty = ObjectMeta> + DeserializeOwned + Send + Sync + 'static,
+    {
+        self.record(&ResourceName::of::<T>(), &Key::new(namespace, name)).is_some_and(|record| record.typed::<T>().is_none())
+    }
+
     pub fn list<'a, T>(&'a self, namespace: Option<&str>) -> impl Iterator<Item = Arc<T>> + 'a
     where
         T: k8s_openapi::Resource + k8s_openapi::Metadata<Ty = ObjectMeta> + DeserializeOwned + Send + Sync + 'static,

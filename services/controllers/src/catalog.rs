@@ -119,6 +119,30 @@ mod tests {
     use super::*;
 
     #[test]
+    fn no_controller_takes_an_undecodable_service_for_a_deleted_one() {
+        use wheelhouse_kinds::plan::Operation;
+        use wheelhouse_kinds::reconciler::testing::{World, context};
+        use wheelhouse_kinds::view::Key;
+
+        let deletions = |world: &World| {
+            let mut operations = Vec::new();
+            for controller in all("") {
+                for key in [Key::new("n", "s"), Key::cluster("10.96.0.5")] {
+                    operations.extend(controller.reconcile(&key, world.view(), &context(), controller.new_memory().as_mut()).operations);
+                }
+            }
+            operations.iter().filter(|operation| matches!(operation, Operation::Delete { .. })).count()
+        };
+        let world = World::new().with(r#"{"apiVersion":"v1","kind":"Endpoints","metadata":{"namespace":"n","name":"s","uid":"e"}}"#).with(
+            r#"{"apiVersion":"networking.k8s.io/v1","kind":"IPAddress","spec":{"parentRef":{"resource":"services","namespace":"n","name":"s"}},
+                "metadata":{"name":"10.96.0.5","uid":"i","labels":{"ipaddress.kubernetes.io/managed-by":"ipallocator.k8s.io"}}}"#,
+        );
+        assert_eq!(deletions(&world), 2);
+        let world = world.with(r#"{"apiVersion":"v1","kind":"Service","metadata":{"namespace":"n","name":"s","uid":"s"},"spec":{"ports":1}}"#);
+        assert_eq!(deletions(&world), 0);
+    }
+
+    #[test]
     fn selections_read_as_upstreams() {
         let known = ["a", "b", "c"];
         let runs = |list: &str| known.into_iter().filter(|name| Selection::parse(list, &known).unwrap().runs(name)).collect::<Vec<_>>();

@@ -54,6 +54,9 @@ impl Reconciler for EndpointsController {
     fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, memory: &mut TriggerTimes) -> Plan {
         let mut plan = Plan::default();
         let current = view.record(&ENDPOINTS, key);
+        if view.is_undecodable::<Service>(&key.namespace, &key.name) {
+            return plan;
+        }
         let Some(service) = view.get::<Service>(&key.namespace, &key.name) else {
             memory.forget(key);
             plan.operations.extend(current.filter(|record| !is_election(record) && !record.deleting()).map(|record| Operation::Delete {

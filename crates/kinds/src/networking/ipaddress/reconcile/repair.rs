@@ -57,6 +57,9 @@ impl Reconciler for AddressRepair {
         }
         let Some(taken) = record.typed::<IPAddress>() else { return plan };
         let parent = &taken.spec.parent_ref;
+        if view.is_undecodable::<Service>(text(&parent.namespace), &parent.name) {
+            return plan;
+        }
         let service = view.get::<Service>(text(&parent.namespace), &parent.name);
         if service.is_some_and(|service| addresses(&service).iter().any(|address| **address == *key.name)) {
             return plan;
