@@ -151,6 +151,10 @@ pub enum EffectKind {
     /// Resolves an owner reference through discovery and a GET. Input: its `apiVersion`, `kind`, `name` and `uid`, and the dependent's
     /// `namespace`. Returns the owner's state.
     LookUpOwner,
+    /// Gets a scale subresource. Input: `group`, `kind`, `namespace`, `name`. Returns its `path` and the `scale`.
+    ReadScale,
+    /// Updates a scale subresource, retrying on conflicts. Input: `path`, `replicas`. Returns the new Scale.
+    UpdateScale,
 }
 
 fn key_of(meta: &ObjectMeta) -> Key {

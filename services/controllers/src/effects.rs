@@ -3,6 +3,7 @@
 mod certificates;
 mod discovery;
 mod owner;
+mod scale;
 
 pub use certificates::CertificateEffects;
 
@@ -51,6 +52,8 @@ impl EffectHandler for ApiEffects {
         let path = match effect.kind {
             EffectKind::ReadMetrics | EffectKind::CheckApi => effect.input["path"].as_str().ok_or("a reading without a path")?,
             EffectKind::LookUpOwner => return with_timeout(owner::look_up(&self.client, &effect.input)).await.map(|state| json!(state)),
+            EffectKind::ReadScale => return with_timeout(scale::read(&self.client, &effect.input)).await,
+            EffectKind::UpdateScale => return with_timeout(scale::update(&self.client, &effect.input)).await,
             _ => return self.others.run(effect).await,
         };
         let answer: Result<Value, _> = self.client.read(path).await;

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "test helpers")]
 
+mod autoscaler;
 #[allow(dead_code, reason = "each test binary uses its part of the harness")]
 #[path = "../common/mod.rs"]
 mod common;

@@ -58,7 +58,7 @@ pub fn effects(autoscaler: &HorizontalPodAutoscaler, target: &Target, view: &Vie
 }
 
 fn path(namespace: &str, metric: &MetricSpec, target: &Target, view: &View) -> Option<String> {
-    let of_target = escape(&target.selector.to_string()).to_string();
+    let of_target = escape(&target.selector.as_ref().ok()?.to_string()).to_string();
     let query = |name: &str, metric: &MetricIdentifier| {
         let wanted =
             metric.selector.as_ref().map(|wanted| escape(&selector(Some(wanted)).to_string()).to_string()).filter(|wanted| !wanted.is_empty());

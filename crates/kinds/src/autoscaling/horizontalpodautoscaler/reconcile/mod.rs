@@ -1,8 +1,8 @@
 //! `horizontal-pod-autoscaler-controller`: sets a workload's replicas so that its metrics come near their targets.
 //!
 //! ```text
-//! every 15 s: effects read the metrics --> next call: a number for each metric, the largest counts --> held back by what was recommended lately
-//!             and by the rates of change --> the target's scale
+//! every 15 s: read the target's scale --> read the metrics --> take the largest proposal, apply stabilization and rate limits
+//!             --> update the scale --> write the status
 //! ```
 //!
 //! Samples are the effects' outcomes, so a call decides on one view and one reading of the metrics. Algorithm:
@@ -12,14 +12,16 @@ mod conditions;
 mod limits;
 mod metrics;
 mod replicas;
+mod selector;
 mod target;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::api::autoscaling::v2::{HorizontalPodAutoscaler, HorizontalPodAutoscalerStatus, MetricStatus};
-use serde_json::json;
 use wheelhouse_base::Timestamp;
+use wheelhouse_meta::selector::LabelSelector;
 
 use crate::plan::{EffectKind, EventNote, EventType, Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
@@ -42,6 +44,22 @@ pub struct Memory {
     /// When the metrics are to be read next.
     due: Timestamp,
     history: History,
+    /// The target's last known pod selector, for detecting autoscalers that overlap.
+    selector: Option<LabelSelector>,
+    pending: Option<Pending>,
+}
+
+/// A sync that waits for effects. It finishes with the spec that it started with.
+struct Pending {
+    autoscaler: Arc<HorizontalPodAutoscaler>,
+    status: HorizontalPodAutoscalerStatus,
+    step: Step,
+}
+
+enum Step {
+    ReadingScale,
+    ReadingMetrics(Target),
+    Scaling { from: i32, decision: Decision },
 }
 
 /// One look, and the status as it will be.
@@ -83,40 +101,76 @@ impl Reconciler for HorizontalPodAutoscalerController {
             memory.remove(key);
             return plan;
         };
-        let memory = memory.entry(key.clone()).or_default();
-        let answered = !cx.effects.is_empty();
-        if !answered && memory.due > cx.now {
-            plan.requeue_no_later_than(memory.due);
-            return plan;
-        }
-        let mut sync = Sync { autoscaler: &autoscaler, status: autoscaler.status.clone().unwrap_or_default(), now: cx.now };
-        let target = match Target::find(&autoscaler, view) {
-            Ok(target) => target,
-            Err(error) => {
-                plan.events.push(sync.note(EventType::Warning, "FailedGetScale", error.clone()));
-                let message = format!("the HPA controller was unable to get the target's current scale: {error}");
-                sync.condition("AbleToScale", "False", "FailedGetScale", &message);
-                sync.finish(memory, &mut plan);
-                return plan;
+        // Taken out of the map so that the sync can read the other autoscalers' selectors.
+        let mut own = memory.remove(key).unwrap_or_default();
+        match own.pending.take().filter(|pending| !cx.effects.is_empty() && pending.autoscaler.metadata.uid == autoscaler.metadata.uid) {
+            None if own.due > cx.now => plan.requeue_no_later_than(own.due),
+            None => {
+                plan.effects.push(Target::read(&autoscaler));
+                own.pending = Some(Pending { status: autoscaler.status.clone().unwrap_or_default(), autoscaler, step: Step::ReadingScale });
             }
-        };
-        if !answered && target.is_scaled(&autoscaler) {
-            plan.effects = metrics::effects(&autoscaler, &target, view);
-            if !plan.effects.is_empty() {
-                // What was read is handed to the next call; should it get lost, this asks again.
-                plan.requeue_no_later_than(cx.now.plus(PERIOD));
-                return plan;
+            Some(Pending { autoscaler: started, status, step }) => {
+                let mut sync = Sync { autoscaler: &started, status, now: cx.now };
+                let next = match step {
+                    Step::ReadingScale => sync.on_scale(key, view, cx, &mut own, memory, &mut plan),
+                    Step::ReadingMetrics(target) => sync.run(&target, view, cx, &mut own, &mut plan),
+                    Step::Scaling { from, decision } => {
+                        sync.on_update(from, &decision, cx, &mut own.history, &mut plan);
+                        None
+                    }
+                };
+                match next {
+                    Some(step) => own.pending = Some(Pending { status: sync.status, autoscaler: started.clone(), step }),
+                    None => sync.finish(&autoscaler, &mut own, &mut plan),
+                }
             }
         }
-        sync.run(&target, view, cx, memory, &mut plan);
-        sync.finish(memory, &mut plan);
+        // Starts again if the outcome of an effect gets lost.
+        plan.requeue_no_later_than(cx.now.plus(PERIOD));
+        memory.insert(key.clone(), own);
         plan
     }
 }
 
 impl Sync<'_> {
-    fn run(&mut self, target: &Target, view: &View, cx: &Context<'_>, memory: &mut Memory, plan: &mut Plan) {
+    /// Continues after the scale was read. Returns the step to wait for, or `None` when the status is final.
+    fn on_scale(
+        &mut self,
+        key: &Key,
+        view: &View,
+        cx: &Context<'_>,
+        memory: &mut Memory,
+        others: &BTreeMap<Key, Memory>,
+        plan: &mut Plan,
+    ) -> Option<Step> {
+        memory.selector = None;
+        let target = match cx.effects.get(&(EffectKind::ReadScale, String::new()))? {
+            Ok(outcome) => Target::parse(&key.namespace, outcome),
+            Err(error) => {
+                plan.events.push(self.note(EventType::Warning, "FailedGetScale", error.clone()));
+                let message = format!("the HPA controller was unable to get the target's current scale: {error}");
+                self.condition("AbleToScale", "False", "FailedGetScale", &message);
+                return None;
+            }
+        };
         self.condition("AbleToScale", "True", "SucceededGetScale", "the HPA controller was able to get the target's current scale");
+        self.status.current_replicas = Some(target.replicas);
+        if target.is_scaled(self.autoscaler) {
+            memory.selector = target.selector.clone().ok();
+            if let Err(error) = selector::check(key, &target, others, view) {
+                self.report_selector(&error, plan);
+                return None;
+            }
+            plan.effects = metrics::effects(self.autoscaler, &target, view);
+            if !plan.effects.is_empty() {
+                return Some(Step::ReadingMetrics(target));
+            }
+        }
+        self.run(&target, view, cx, memory, plan)
+    }
+
+    /// Decides the size, and starts the update if it differs from the current one.
+    fn run(&mut self, target: &Target, view: &View, cx: &Context<'_>, memory: &mut Memory, plan: &mut Plan) -> Option<Step> {
         let spec = &self.autoscaler.spec;
         let (least, most) = (spec.min_replicas.unwrap_or(1), spec.max_replicas);
         let current = target.replicas;
@@ -129,29 +183,35 @@ impl Sync<'_> {
         } else if current < least {
             Decision { replicas: least, reason: "Current number of replicas below Spec.MinReplicas".into() }
         } else {
-            match self.by_metrics(target, view, cx, plan) {
-                Some((wanted, metric, statuses)) => {
-                    self.status.current_metrics = Some(statuses);
-                    let reason = if wanted > current { format!("{metric} above target") } else { "All metrics below target".to_owned() };
-                    Decision { replicas: limits::apply(self, current, wanted, &mut memory.history), reason }
-                }
-                None => {
-                    self.status.current_replicas = Some(current);
-                    return;
-                }
-            }
+            let (wanted, metric, statuses) = self.by_metrics(target, view, cx, plan)?;
+            self.status.current_metrics = Some(statuses);
+            let reason = if wanted > current { format!("{metric} above target") } else { "All metrics below target".to_owned() };
+            Decision { replicas: limits::apply(self, current, wanted, &mut memory.history), reason }
         };
-        self.status.current_replicas = Some(current);
-        self.status.desired_replicas = decision.replicas;
-        if decision.replicas != current {
-            plan.operations.push(target.scaled_to(decision.replicas));
-            let message = format!("New size: {}; reason: {}", decision.replicas, decision.reason);
-            plan.events.push(self.note(EventType::Normal, "SuccessfulRescale", message));
-            let message = format!("the HPA controller was able to update the target scale to {}", decision.replicas);
-            self.condition("AbleToScale", "True", "SucceededRescale", &message);
-            self.status.last_scale_time = Some(api_time(self.now));
-            memory.history.scaled(decision.replicas - current, self.now);
+        if decision.replicas == current {
+            self.status.desired_replicas = current;
+            return None;
         }
+        plan.effects.push(target.update(decision.replicas));
+        Some(Step::Scaling { from: current, decision })
+    }
+
+    /// Reports the result of the update. A failed one does not count against the rate limits.
+    fn on_update(&mut self, from: i32, decision: &Decision, cx: &Context<'_>, history: &mut History, plan: &mut Plan) {
+        let Some(outcome) = cx.effects.get(&(EffectKind::UpdateScale, String::new())) else { return };
+        let summary = format!("New size: {}; reason: {}", decision.replicas, decision.reason);
+        if let Err(error) = outcome {
+            plan.events.push(self.note(EventType::Warning, "FailedRescale", format!("{summary}; error: {error}")));
+            let message = format!("the HPA controller was unable to update the target scale: {error}");
+            self.condition("AbleToScale", "False", "FailedUpdateScale", &message);
+            return;
+        }
+        plan.events.push(self.note(EventType::Normal, "SuccessfulRescale", summary));
+        let message = format!("the HPA controller was able to update the target scale to {}", decision.replicas);
+        self.condition("AbleToScale", "True", "SucceededRescale", &message);
+        self.status.desired_replicas = decision.replicas;
+        self.status.last_scale_time = Some(api_time(self.now));
+        history.scaled(decision.replicas - from, self.now);
     }
 
     /// The largest number that any metric asks for, with that metric's name. `None` if there is none to go by.
@@ -188,28 +248,17 @@ impl Sync<'_> {
         Some((replicas, name, statuses))
     }
 
-    fn finish(mut self, memory: &mut Memory, plan: &mut Plan) {
+    fn finish(mut self, latest: &HorizontalPodAutoscaler, memory: &mut Memory, plan: &mut Plan) {
         memory.due = self.now.plus(PERIOD);
         plan.requeue_no_later_than(memory.due);
         self.status.observed_generation = self.autoscaler.metadata.generation;
-        if self.autoscaler.status.as_ref() != Some(&self.status) {
-            plan.operations.push(Operation::status(self.autoscaler, &self.status));
+        if latest.status.as_ref() != Some(&self.status) {
+            plan.operations.push(Operation::status(latest, &self.status));
         }
     }
 
     fn note(&self, kind_of_event: EventType, reason: &str, message: String) -> EventNote {
         EventNote::about::<HorizontalPodAutoscaler>(&self.autoscaler.metadata, kind_of_event, reason, message)
-    }
-}
-
-impl Target {
-    fn scaled_to(&self, replicas: i32) -> Operation {
-        let object = json!({
-            "apiVersion": "autoscaling/v1", "kind": "Scale",
-            "metadata": {"name": &*self.key.name, "namespace": &*self.key.namespace, "resourceVersion": self.resource_version},
-            "spec": {"replicas": replicas},
-        });
-        Operation::Update { resource: self.resource.clone(), subresource: "scale", object }
     }
 }
 

@@ -4,23 +4,25 @@ use std::sync::Arc;
 
 use k8s_openapi::api::autoscaling::v2::HorizontalPodAutoscaler;
 use k8s_openapi::api::core::v1::Pod;
-use serde_json::Value;
+use serde_json::{Value, json};
 use wheelhouse_meta::selector::LabelSelector;
 
+use super::selector::SelectorError;
 use crate::owned::matches;
+use crate::plan::{Effect, EffectKind};
 use crate::reconciler::group_of;
 use crate::validation::text;
-use crate::view::{Key, ResourceName, View};
+use crate::view::{ResourceName, View};
 
 pub struct Target {
-    pub resource: ResourceName,
-    pub key: Key,
-    pub resource_version: Option<String>,
+    /// API path of the scale subresource.
+    path: String,
+    namespace: String,
     /// Wanted now.
     pub replicas: i32,
     /// As its own controller counts them.
     pub observed: i32,
-    pub selector: LabelSelector,
+    pub selector: Result<LabelSelector, SelectorError>,
 }
 
 /// The resource of a kind of which the view holds at least one object in this namespace.
@@ -30,37 +32,29 @@ pub fn resource_of(group: &str, kind: &str, namespace: &str, view: &View) -> Opt
 }
 
 impl Target {
-    pub fn find(autoscaler: &HorizontalPodAutoscaler, view: &View) -> Result<Self, String> {
+    /// The effect that reads the target's scale. As in Kubernetes, the version in the reference is ignored.
+    pub fn read(autoscaler: &HorizontalPodAutoscaler) -> Effect {
         let target = &autoscaler.spec.scale_target_ref;
-        let namespace = text(&autoscaler.metadata.namespace);
         let group = group_of(text(&target.api_version));
-        let key = Key::new(namespace, target.name.as_str());
-        let resource = resource_of(group, &target.kind, namespace, view);
-        let record = resource.and_then(|resource| view.record(&resource, &key));
-        let Some(record) = record else {
-            let plural = format!("{}s", target.kind.to_lowercase());
-            let resource = if group.is_empty() { plural } else { format!("{plural}.{group}") };
-            return Err(format!("{resource} {:?} not found", target.name));
+        let input = json!({"group": group, "kind": target.kind, "namespace": autoscaler.metadata.namespace, "name": target.name});
+        Effect { kind: EffectKind::ReadScale, id: String::new(), input }
+    }
+
+    /// Parses the outcome of [`Target::read`].
+    pub fn parse(namespace: &str, outcome: &Value) -> Self {
+        let scale = &outcome["scale"];
+        let replicas = |part: &str| scale[part]["replicas"].as_i64().and_then(|n| i32::try_from(n).ok()).unwrap_or(0).max(0);
+        let selector = match scale["status"]["selector"].as_str().unwrap_or_default() {
+            "" => Err(SelectorError::Missing),
+            selector => LabelSelector::parse(selector).map_err(|error| SelectorError::Invalid(error.to_string())),
         };
-        let object = record.value();
-        let number = |pointer: &str| object.pointer(pointer).and_then(Value::as_i64).and_then(|n| i32::try_from(n).ok());
-        let Some(replicas) = number("/spec/replicas") else {
-            return Err(format!("{} {:?} has no replicas to scale", record.resource, target.name));
-        };
-        // A ReplicationController has a plain map.
-        let selector = match &object["spec"]["selector"] {
-            Value::Object(map) if &*record.resource.plural == "replicationcontrollers" => LabelSelector::from_map(map),
-            Value::Null => LabelSelector::nothing(),
-            selector => LabelSelector::from_object(Some(selector)).unwrap_or_else(|_| LabelSelector::nothing()),
-        };
-        Ok(Self {
-            resource: record.resource.clone(),
-            key,
-            resource_version: record.meta.resource_version.clone(),
-            replicas,
-            observed: number("/status/replicas").unwrap_or(0),
-            selector,
-        })
+        let path = outcome["path"].as_str().unwrap_or_default().to_owned();
+        Self { path, namespace: namespace.to_owned(), replicas: replicas("spec"), observed: replicas("status"), selector }
+    }
+
+    /// The effect that sets the target's replicas.
+    pub fn update(&self, replicas: i32) -> Effect {
+        Effect { kind: EffectKind::UpdateScale, id: String::new(), input: json!({"path": self.path, "replicas": replicas}) }
     }
 
     /// Whether the size follows the metrics: not when it is switched off, or outside its bounds.
@@ -70,6 +64,7 @@ impl Target {
     }
 
     pub fn pods(&self, view: &View) -> Vec<Arc<Pod>> {
-        view.list::<Pod>(Some(&self.key.namespace)).filter(|pod| matches(&self.selector, pod.metadata.labels.as_ref())).collect()
+        let Ok(selector) = &self.selector else { return Vec::new() };
+        view.list::<Pod>(Some(&self.namespace)).filter(|pod| matches(selector, pod.metadata.labels.as_ref())).collect()
     }
 }

@@ -11,6 +11,8 @@ struct Run {
     world: World,
     memory: BTreeMap<Key, Memory>,
     now: Timestamp,
+    scale: Result<Value, String>,
+    update: Result<Value, String>,
 }
 
 const PODS: [&str; 4] = ["p0", "p1", "p2", "p3"];
@@ -36,19 +38,27 @@ impl Run {
                     "conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": "2025-12-31T00:01:00Z"}]},
             }));
         }
-        let mut run = Self { world, memory: BTreeMap::new(), now: NOW };
+        let mut run = Self { world, memory: BTreeMap::new(), now: NOW, scale: Ok(Value::Null), update: Ok(Value::Null) };
         run.size(replicas);
         run
     }
 
     fn size(&mut self, replicas: i64) {
-        self.world.put(json!({
-            "apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "d", "namespace": "a", "uid": "d"},
-            "spec": {"replicas": replicas, "selector": {"matchLabels": {"app": "d"}}, "template": {}}, "status": {"replicas": replicas},
-        }));
+        self.scale = Ok(json!({"scale": {"spec": {"replicas": replicas}, "status": {"replicas": replicas, "selector": "app=d"}}}));
     }
 
+    /// Reconciles and answers the scale effects. The returned plan keeps the update for [`size`].
     fn call(&mut self, effects: &Outcomes) -> Plan {
+        let plan = self.step(effects);
+        let answer = |kind, outcome: &Result<Value, String>| Outcomes::from([((kind, String::new()), outcome.clone())]);
+        match plan.effects.first().map(|effect| effect.kind) {
+            Some(kind @ EffectKind::ReadScale) => self.call(&answer(kind, &self.scale)),
+            Some(kind @ EffectKind::UpdateScale) => Plan { effects: plan.effects, ..self.step(&answer(kind, &self.update)) },
+            _ => plan,
+        }
+    }
+
+    fn step(&mut self, effects: &Outcomes) -> Plan {
         let cx = Context { now: self.now, failure: None, effects };
         HorizontalPodAutoscalerController.reconcile(&Key::new("a", "h"), self.world.view(), &cx, &mut self.memory)
     }
@@ -71,10 +81,7 @@ impl Run {
 
 /// The size that a plan sets; the target's own if it sets none.
 fn size(plan: &Plan) -> Option<i64> {
-    plan.operations.iter().find_map(|operation| match operation {
-        Operation::Update { subresource: "scale", object, .. } => object["spec"]["replicas"].as_i64(),
-        _ => None,
-    })
+    plan.effects.iter().find(|effect| effect.kind == EffectKind::UpdateScale)?.input["replicas"].as_i64()
 }
 
 fn status(plan: &Plan) -> Value {
@@ -171,6 +178,7 @@ fn what_cannot_be_read_is_told() {
     assert_eq!(reason(&plan, "ScalingActive"), "False FailedGetResourceMetric");
     assert!(plan.events[1].message.starts_with("invalid metrics (1 invalid out of 1), first error is: failed to get cpu resource metric value: "));
     let mut run = Run::new(2, json!({"scaleTargetRef": {"name": "none"}}));
+    run.scale = Err("deployments.apps \"none\" not found".into());
     let plan = run.call(&Outcomes::new());
     assert_eq!(
         (reason(&plan, "AbleToScale").as_str(), plan.events[0].message.as_str()),
@@ -192,4 +200,43 @@ fn other_metrics_share_the_same_way() {
     let mut run = Run::new(2, json!({"metrics": object}));
     assert_eq!(run.call(&Outcomes::new()).effects[0].input["path"], "/apis/custom.metrics.k8s.io/v1beta2/namespaces/a/services/s/rps");
     assert_eq!(size(&run.answer(Ok(json!({"items": [{"value": "200"}]})))), Some(4));
+}
+
+#[test]
+fn a_failed_update_is_reported_and_does_not_use_up_the_rate_limit() {
+    let policies = json!([{"type": "Pods", "value": 1, "periodSeconds": 60}]);
+    let mut run = Run::new(2, json!({"behavior": {"scaleUp": {"stabilizationWindowSeconds": 0, "selectPolicy": "Max", "policies": policies}}}));
+    run.update = Err("denied".into());
+    let plan = run.decide(&[5000, 5000]);
+    assert_eq!(reason(&plan, "AbleToScale"), "False FailedUpdateScale");
+    assert_eq!(plan.events[0].message, "New size: 3; reason: cpu resource utilization (percentage of request) above target; error: denied");
+    assert_eq!(status(&plan)["lastScaleTime"], Value::Null);
+    run.update = Ok(Value::Null);
+    assert_eq!(size(&run.decide(&[5000, 5000])), Some(3));
+}
+
+#[test]
+fn an_unusable_selector_stops_scaling() {
+    for (selector, event, condition) in [
+        ("", "SelectorRequired", "False InvalidSelector"),
+        ("app in", "InvalidSelector", "False InvalidSelector"),
+        ("app=d", "AmbiguousSelector", "False AmbiguousSelector"),
+    ] {
+        let mut run = Run::new(2, json!({}));
+        run.memory.insert(Key::new("a", "other"), Memory { selector: LabelSelector::parse("app").ok(), ..Memory::default() });
+        run.scale = Ok(json!({"scale": {"spec": {"replicas": 2}, "status": {"selector": selector}}}));
+        let plan = run.call(&Outcomes::new());
+        assert_eq!(reason(&plan, "ScalingActive"), condition);
+        assert_eq!(plan.events.iter().map(|event| event.reason.as_str()).collect::<Vec<_>>(), [event, "FailedComputeMetricsReplicas"]);
+        assert!(plan.effects.is_empty());
+    }
+}
+
+#[test]
+fn autoscalers_of_other_pods_or_namespaces_do_not_conflict() {
+    let mut run = Run::new(2, json!({}));
+    for (namespace, selector) in [("a", "app=other"), ("b", "app=d")] {
+        run.memory.insert(Key::new(namespace, "other"), Memory { selector: LabelSelector::parse(selector).ok(), ..Memory::default() });
+    }
+    assert_eq!(size(&run.decide(&[900, 700])), Some(4));
 }
