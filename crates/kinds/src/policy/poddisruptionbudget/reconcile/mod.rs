@@ -3,6 +3,8 @@
 //! The number is a statement about the past; an eviction compares and lowers it in its own transaction. What an eviction has promised to take
 //! down is not healthy from then on, for two minutes; a pod that is still there after that was not taken down.
 
+mod replicas;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -131,7 +133,7 @@ fn scale(pods: &[Arc<Pod>], view: &View) -> Result<(i32, Vec<String>), String> {
         };
         let workload = workload(owner, view).ok_or_else(|| format!("found no controllers for pod {:?}", text(&pod.metadata.name)))?;
         if seen.insert(workload.uid().to_owned()) {
-            let replicas = workload.value().pointer("/spec/replicas").and_then(serde_json::Value::as_i64);
+            let replicas = replicas::desired(workload, view);
             let replicas = replicas.ok_or_else(|| format!("{} does not implement the scale subresource", workload.resource))?;
             total = total.saturating_add(i32::try_from(replicas).unwrap_or(i32::MAX));
         }
