@@ -11,7 +11,7 @@ BIN := $(CARGO_TARGET_DIR)/release
 # The archive's directory is worked out once per make, after `setup` has brought the compiler.
 ROCKSDB = archive="$$(tools/rocksdb-archive)" && export ROCKSDB_LIB_DIR="$$archive" ROCKSDB_STATIC=1 &&
 
-.PHONY: help setup build up terraform test lint bench soak conformance clean
+.PHONY: help setup build up terraform test lint bench soak conformance compare clean
 
 help:
 	@echo "make up     build, start a whole service here, sign up a demo tenant, create cluster 'demo', write demo.kubeconfig"
@@ -21,6 +21,7 @@ help:
 	@echo "make bench  figures, one JSON line each"
 	@echo "make soak   the long runs of the tests that break things: an hour and a half"
 	@echo "make conformance  upstream's conformance suite, from the e2e.test that E2E_TEST names"
+	@echo "make compare  differences from the stock server that WHEELHOUSE_KUBE_APISERVER names"
 	@echo "make lint   rustfmt, clippy, shellcheck, ruff and mypy on new files"
 
 setup:
@@ -44,6 +45,12 @@ lint: setup
 
 bench: setup build
 	$(ROCKSDB) tools/bench
+
+compare:
+	@test -n "$$WHEELHOUSE_KUBE_APISERVER" || { echo "set WHEELHOUSE_KUBE_APISERVER to a kube-apiserver; see docs/compatibility.md" >&2; exit 2; }
+	@tools/setup build
+	$(ROCKSDB) cargo build --release --locked -p wheelhouse-apiserver --example local
+	@PYTHONPATH=tests python3 -m compare --ours "$(BIN)/examples/local" $(ARGS)
 
 conformance: build
 	@tools/conformance $(ARGS)

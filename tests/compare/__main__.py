@@ -1,0 +1,107 @@
+"""The command line. Exits with 0 if all differences are intended, 1 if not, and 2 if the comparison failed."""
+
+import argparse
+import itertools
+import json
+import math
+import os
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterable
+from pathlib import Path
+
+from . import catalog, generate, intended, sandbox, servers
+from .case import Case, Verb
+from .client import Client, Request
+from .report import Report
+from .run import Run
+from .sandbox import SetupError
+from .tree import Json
+
+
+def main() -> int:
+    options = _parser().parse_args()
+    try:
+        programs = _programs(options.ours)
+        bases = catalog.bases(options.kinds)
+        saved = _saved_cases(options.replay, bases) if options.replay else None
+        if not options.in_namespace:
+            sandbox.enter(sys.argv[1:])
+        with servers.running(programs) as (stock, ours):
+            return _compare(stock, ours, bases, saved, options)
+    except (SetupError, OSError, subprocess.CalledProcessError) as error:
+        print(f"compare: {error}", file=sys.stderr)
+        return 2
+    except KeyboardInterrupt:
+        return 130
+
+
+def _parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(prog="compare", description="Compare Wheelhouse with the kube-apiserver in WHEELHOUSE_KUBE_APISERVER.")
+    parser.add_argument("--ours", required=True, metavar="PROGRAM", help="the `local` example of wheelhouse-apiserver")
+    parser.add_argument("--seconds", type=float, help="generate cases for this long (default: one pass over all fields)")
+    parser.add_argument("--seed", type=int, default=1, help="selects values, verbs and order (default: 1)")
+    parser.add_argument("--kinds", type=lambda text: text.split(","), default=[], help="for example Service,Node (default: all)")
+    parser.add_argument("--shrink", type=int, default=40, metavar="N", help="attempts to reduce each reproduction (default: 40)")
+    parser.add_argument("--report", type=Path, metavar="FILE", help="also write the unexplained differences as JSON")
+    parser.add_argument("--replay", type=Path, metavar="FILE", help="play only the cases of an earlier JSON report")
+    parser.add_argument("--in-namespace", action="store_true", help=argparse.SUPPRESS)
+    return parser
+
+
+def _programs(ours: str) -> servers.Programs:
+    stock = shutil.which(os.environ.get("WHEELHOUSE_KUBE_APISERVER", ""))
+    if not stock:
+        raise SetupError("kube-apiserver not found; set WHEELHOUSE_KUBE_APISERVER to its path")
+    search = os.pathsep.join([str(Path(stock).parent), *os.get_exec_path()])
+    etcd = shutil.which(os.environ.get("WHEELHOUSE_ETCD", "etcd"), path=search)
+    if not etcd:
+        raise SetupError("etcd not found next to kube-apiserver or on PATH; set WHEELHOUSE_ETCD to its path")
+    return servers.Programs(etcd, stock, ours)
+
+
+def _saved_cases(file: Path, bases: list[Json]) -> list[Case]:
+    try:
+        cases = {str(finding["case"]): Case.from_json(finding["case"]) for finding in json.loads(file.read_text())}
+    except (KeyError, TypeError, ValueError) as error:
+        raise SetupError(f"{file} is not a file written by --report: {error}") from error
+    kinds = {base["kind"] for base in bases}
+    selected = (case for case in cases.values() if case.resource.kind in kinds)
+    return sorted(selected, key=lambda case: (str(case.base), not case.verb.creates))
+
+
+def _compare(stock: Client, ours: Client, bases: list[Json], saved: list[Case] | None, options: argparse.Namespace) -> int:
+    version = stock.require(Request("GET", "/version"))
+    print(f"kube-apiserver {version['gitVersion']}, seed {options.seed}")
+    for client in (stock, ours):
+        catalog.install(client, bases)
+    report = Report(intended.load(int(version["minor"].rstrip("+"))))
+    run = Run(stock, ours, report)
+    cases = _generated_cases(stock, run, bases, options) if saved is None else saved
+    try:
+        run.play(cases, math.inf if options.seconds is None else options.seconds)
+        run.shrink(options.shrink)
+    finally:
+        print(report.render())
+        if options.report:
+            options.report.write_text(json.dumps(report.to_json(), indent=1))
+    return 1 if report.findings else 0
+
+
+def _generated_cases(stock: Client, run: Run, bases: list[Json], options: argparse.Namespace) -> Iterable[Case]:
+    subjects = []
+    for base in bases:
+        if subject := catalog.subject(stock, base):
+            subjects.append(subject)
+        else:
+            print(f"skipped: kube-apiserver does not serve {base['apiVersion']} {base['kind']}")
+    if not subjects:
+        raise SetupError("kube-apiserver serves none of the selected kinds")
+    run.check_bases(Case(one.resource, one.base, verb=Verb.UPDATE if one.resource.stored else Verb.CREATE) for one in subjects)
+    passes = range(1) if options.seconds is None else itertools.count()
+    return (case for number in passes for case in generate.one_pass(subjects, options.seed, number))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

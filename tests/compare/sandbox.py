@@ -1,0 +1,34 @@
+"""The network namespace in which both servers run.
+
+A stock kube-apiserver resolves and dials the webhooks and APIServices that it is given, so it must have no route out.
+"""
+
+import os
+import socket
+import subprocess
+import sys
+from collections.abc import Iterable
+from typing import NoReturn
+
+
+class SetupError(Exception):
+    """The comparison cannot start or continue."""
+
+
+def enter(arguments: list[str]) -> NoReturn:
+    """Restarts this program in new network and PID namespaces. The kernel kills the servers when it exits."""
+    user = [] if os.geteuid() == 0 else ["--map-root-user"]
+    command = ["unshare", *user, "--net", "--pid", "--kill-child", sys.executable, "-m", str(__package__)]
+    os.execvp(command[0], [*command, "--in-namespace", *arguments])
+
+
+def require_loopback_only(interfaces: Iterable[str]) -> None:
+    """Raises SetupError if there is any interface but loopback."""
+    if others := sorted(set(interfaces) - {"lo"}):
+        raise SetupError(f"refusing to run: the network namespace has interfaces besides loopback: {', '.join(others)}")
+
+
+def prepare() -> None:
+    """Checks the current network namespace and brings loopback up."""
+    require_loopback_only(name for _, name in socket.if_nameindex())
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)

@@ -1,0 +1,134 @@
+"""Starts etcd, the stock kube-apiserver and Wheelhouse's API server, configured alike."""
+
+import base64
+import re
+import ssl
+import subprocess
+import tempfile
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+from . import sandbox
+from .client import Client, wait_for
+
+# The network namespace is private, so fixed ports cannot collide.
+OUR_PORT = 24600
+STOCK_PORT = 24601
+ETCD_URL = "http://127.0.0.1:24602"
+ETCD_PEER_URL = "http://127.0.0.1:24603"
+
+# Feature gates that change the API, are off by default in 1.34, and are on by default in 1.36.
+GATES = (
+    "ContainerRestartRules",
+    "DeploymentReplicaSetTerminatingReplicas",
+    "DRAConsumableCapacity",
+    "DRADeviceBindingConditions",
+    "DRADeviceTaints",
+    "DRAExtendedResource",
+    "DRAPartitionableDevices",
+    "EnvFiles",
+    "HostnameOverride",
+    "HPAConfigurableTolerance",
+    "ImageVolume",
+    "MutableCSINodeAllocatableCount",
+    "RelaxedServiceNameValidation",
+    "ResourceHealthStatus",
+    "StrictIPCIDRValidation",
+)
+
+
+@dataclass(frozen=True)
+class Programs:
+    etcd: str
+    stock: str
+    ours: str
+
+
+@contextmanager
+def running(programs: Programs) -> Iterator[tuple[Client, Client]]:
+    """Yields clients for the stock server and for ours. Both authenticate with the same certificate."""
+    sandbox.prepare()
+    with tempfile.TemporaryDirectory(prefix="wheelhouse-compare-") as name, ExitStack() as stack:
+        folder = Path(name)
+        processes = _Processes(folder, stack)
+        processes.start("etcd", _etcd_command(programs.etcd, folder))
+
+        kubeconfig = folder / "kubeconfig"
+        flags = ["--listen", f"127.0.0.1:{OUR_PORT}", "--kubeconfig", str(kubeconfig), "--controllers", ""]
+        processes.start("wheelhouse", [programs.ours, *flags])
+        processes.wait("Wheelhouse to start", lambda: kubeconfig.exists() and "current-context" in kubeconfig.read_text())
+        for key, data in re.findall(r"([a-z-]+)-data: (\S+)", kubeconfig.read_text()):
+            (folder / key).write_bytes(base64.b64decode(data))
+
+        processes.start("kube-apiserver", _stock_command(programs.stock, folder))
+        processes.wait("kube-apiserver's certificate", (folder / "apiserver.key").exists)
+        stock = Client("kube-apiserver", STOCK_PORT, _tls(folder, "apiserver.crt"))
+        processes.wait("kube-apiserver to start", lambda: stock.get("/readyz").ok)
+        yield stock, Client("Wheelhouse", OUR_PORT, _tls(folder, "certificate-authority"))
+
+
+class _Processes:
+    def __init__(self, folder: Path, stack: ExitStack) -> None:
+        self._folder = folder
+        self._stack = stack
+        self._started: dict[str, subprocess.Popen[bytes]] = {}
+
+    def start(self, name: str, command: list[str]) -> None:
+        with (self._folder / f"{name}.log").open("wb") as log:
+            process = self._stack.enter_context(subprocess.Popen(command, stdout=log, stderr=log))
+        self._stack.callback(process.kill)
+        self._started[name] = process
+
+    def wait(self, what: str, condition: Callable[[], bool]) -> None:
+        """Waits for the condition, and fails at once if a process exits."""
+
+        def ready() -> bool:
+            for name, process in self._started.items():
+                if process.poll() is not None:
+                    log = (self._folder / f"{name}.log").read_text(errors="replace")
+                    raise sandbox.SetupError(f"{name} exited with status {process.returncode}:\n{log[-2000:]}")
+            return condition()
+
+        wait_for(what, ready)
+
+
+def _tls(folder: Path, authority: str) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.load_verify_locations(folder / authority)
+    context.load_cert_chain(folder / "client-certificate", folder / "client-key")
+    return context
+
+
+def _etcd_command(program: str, folder: Path) -> list[str]:
+    return [
+        program,
+        f"--data-dir={folder}/etcd",
+        "--unsafe-no-fsync",
+        f"--listen-client-urls={ETCD_URL}",
+        f"--advertise-client-urls={ETCD_URL}",
+        f"--listen-peer-urls={ETCD_PEER_URL}",
+    ]
+
+
+def _stock_command(program: str, folder: Path) -> list[str]:
+    return [
+        program,
+        f"--etcd-servers={ETCD_URL}",
+        f"--cert-dir={folder}",
+        f"--secure-port={STOCK_PORT}",
+        "--bind-address=127.0.0.1",
+        "--advertise-address=127.0.0.1",
+        "--endpoint-reconciler-type=none",
+        f"--client-ca-file={folder}/certificate-authority",
+        "--authorization-mode=Node,RBAC",
+        "--allow-privileged",
+        # Without the cache a read follows a write at once, so the answers do not depend on timing.
+        "--watch-cache=false",
+        "--service-cluster-ip-range=10.96.0.0/16",
+        "--service-account-issuer=https://kubernetes.default.svc",
+        f"--service-account-key-file={folder}/apiserver.key",
+        f"--service-account-signing-key-file={folder}/apiserver.key",
+        "--feature-gates=" + ",".join(f"{gate}=true" for gate in GATES),
+    ]

@@ -1,0 +1,79 @@
+"""Tests of masking, comparing, grouping and the intended differences."""
+
+import unittest
+from dataclasses import replace
+from pathlib import Path
+
+from . import intended, protobuf
+from .case import Case, Resource, Verb
+from .differences import Aspect, Difference, Observation, compare
+from .normalize import normalize
+from .report import Report
+
+ACCEPTED = Observation("write", 201, {"spec": {"size": 1}})
+CASE = Case(Resource("Thing", "/things"), {"metadata": {"name": "a"}})
+
+
+def invalid(*messages: str) -> Observation:
+    return Observation("write", 422, {"details": {"causes": [{"field": "spec.size", "message": message} for message in messages]}})
+
+
+class CompareTest(unittest.TestCase):
+    def test_each_disagreement_gets_its_aspect(self) -> None:
+        for stock, ours, aspect in [
+            (ACCEPTED, Observation("write", 500, {}), Aspect.SERVER_ERROR),
+            (invalid("a"), Observation("write", 0, {}), Aspect.SERVER_ERROR),
+            (ACCEPTED, invalid("a"), Aspect.TOO_STRICT),
+            (invalid("a"), ACCEPTED, Aspect.TOO_LENIENT),
+            (ACCEPTED, replace(ACCEPTED, body={"spec": {"size": 1, "mode": None}}), Aspect.OBJECT),
+            (ACCEPTED, replace(ACCEPTED, code=200), Aspect.CODE),
+            (ACCEPTED, replace(ACCEPTED, warnings=('299 - "a"',)), Aspect.WARNING),
+            (invalid("a", "b"), invalid("a"), Aspect.CAUSE),
+            (Observation("write", 400, {"message": "a"}), Observation("write", 400, {"message": "b"}), Aspect.MESSAGE),
+        ]:
+            self.assertEqual([one.aspect for one in compare([stock], [ours])], [aspect])
+
+    def test_order_and_repetition_of_causes_do_not_count(self) -> None:
+        self.assertEqual(compare([invalid("a", "b", "a")], [invalid("b", "a")]), [])
+
+    def test_difference_in_a_later_step_is_found(self) -> None:
+        found = compare([ACCEPTED, Observation("list", 200, {})], [ACCEPTED, Observation("list", 500, {})])
+        self.assertEqual([(one.aspect, one.step) for one in found], [(Aspect.SERVER_ERROR, "list")])
+
+    def test_values_that_a_server_chooses_are_masked(self) -> None:
+        one = {"resourceVersion": "7", "time": "2031-01-01T00:00:00Z", "clusterIP": "10.96.3.4", "nodePort": 31000}
+        other = {"resourceVersion": "9", "time": "2031-01-01T00:00:01Z", "clusterIP": "10.96.5.6", "nodePort": 30500}
+        self.assertEqual(normalize(one), normalize(other))
+
+    def test_values_that_a_case_sends_are_not_masked(self) -> None:
+        sent = {"time": "2020-01-02T03:04:05Z", "clusterIP": "10.96.0.77", "nodePort": 30001}
+        self.assertEqual(normalize(sent), sent)
+
+    def test_protobuf_list_yields_names_unless_truncated(self) -> None:
+        content = b"k8s\0\x12\x09\x12\x07\x0a\x05\x0a\x01a\x38\x01"
+        self.assertEqual(protobuf.item_names(content), ["a"])
+        self.assertRaises(ValueError, protobuf.item_names, content[:-1])
+
+
+class ReportTest(unittest.TestCase):
+    def test_one_fault_with_two_values_is_one_class_with_the_smaller_case(self) -> None:
+        report = Report([])
+        report.add(replace(CASE, verb=Verb.UPDATE), compare([invalid("Invalid value: -1: must be positive")], [ACCEPTED]))
+        report.add(CASE, compare([invalid("Invalid value: 0: must be positive")], [ACCEPTED]))
+        self.assertEqual([(finding.count, finding.case) for finding in report.findings.values()], [(2, CASE)])
+        self.assertIn("2 cases, 2 with unexplained differences in 1 classes", report.render())
+
+    def test_rule_explains_only_a_full_match(self) -> None:
+        rule = intended.Rule("name", "reason", ["cause"], "Thing", "size", "old", "new")
+        known = Difference(Aspect.CAUSE, "write", "size", "old", "new")
+        others = [replace(known, ours="newer"), replace(known, field="sizes"), replace(known, aspect=Aspect.OBJECT)]
+        self.assertEqual(list(Report([rule]).unexplained(CASE, [known, *others]).values()), others)
+        self.assertFalse(replace(rule, kind="Other").explains(CASE, known))
+        self.assertFalse(replace(rule, request="update.*").explains(CASE, known))
+
+    def test_version_rules_do_not_apply_to_1_36(self) -> None:
+        self.assertEqual([rule.name for rule in intended.load(36) if rule.before], [])
+
+    def test_every_rule_is_documented(self) -> None:
+        page = (Path(__file__).parents[2] / "docs/compatibility.md").read_text()
+        self.assertEqual([rule.name for rule in intended.load(34) if f"`{rule.name}`" not in page], [])
