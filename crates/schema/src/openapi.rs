@@ -15,12 +15,14 @@ mod definitions;
 mod descriptions;
 mod hash;
 mod operations;
+mod parts;
 mod paths;
 mod upgrade;
 mod v2;
 mod v2_protobuf;
 mod v3;
 
+pub use parts::V3Part;
 pub use upgrade::upgrade;
 
 use std::collections::{BTreeMap, HashSet};
@@ -220,11 +222,11 @@ impl Documents {
         }
         let text = String::from_utf8_lossy(&self.v2().json);
         let mut out = text.into_owned();
-        for addition in additions {
-            for (key, entries) in [("\"paths\":{", &addition.paths), ("\"definitions\":{", &addition.definitions)] {
-                if let Some(at) = top_level(&out, key).filter(|_| !entries.is_empty()) {
-                    out.insert_str(at + key.len(), &format!("{entries},"));
-                }
+        let (paths, definitions): (Vec<&str>, Vec<&str>) = additions.iter().map(|more| (more.paths.as_str(), more.definitions.as_str())).unzip();
+        for (key, entries) in [("\"paths\":{", paths), ("\"definitions\":{", definitions)] {
+            let entries: String = entries.into_iter().rev().filter(|entries| !entries.is_empty()).flat_map(|entries| [entries, ","]).collect();
+            if let Some(at) = top_level(&out, key) {
+                out.insert_str(at + key.len(), &entries);
             }
         }
         out.into()

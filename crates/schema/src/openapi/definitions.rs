@@ -203,7 +203,9 @@ impl<'a> Definitions<'a> {
     fn embedded(&mut self, value: &mut Value) {
         match value {
             Value::Object(fields) => {
-                if fields.get("x-kubernetes-embedded-resource").is_some_and(|e| e == true) {
+                // Defaults and examples are visited too, and may have any value under `properties`.
+                let is_schema = fields.get("properties").is_none_or(Value::is_object);
+                if is_schema && fields.get("x-kubernetes-embedded-resource").is_some_and(|e| e == true) {
                     let metadata = match self.dialect {
                         Dialect::V3 => json!({ "allOf": [self.refer(OBJECT_META)] }),
                         Dialect::V2 => self.refer(OBJECT_META),

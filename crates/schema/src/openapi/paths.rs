@@ -190,7 +190,7 @@ impl<'a> Builder<'a> {
     }
 
     fn patched(&self, mut patch: Operation) -> Operation {
-        patch.body = Some(Body::Patch { strategic: self.resource.schema.is_none() });
+        patch.body = Some(Body::Patch { strategic: self.resource.schema.is_none() && !self.resource.is_custom() });
         patch.codes = if self.resource.is_custom() { &[200, 401] } else { &[200, 201, 401] };
         patch
     }
