@@ -217,7 +217,7 @@ fn builtin() -> Vec<Arc<dyn Kind>> {
         typed::<core::secret::SecretKind>(),
         typed::<core::service::ServiceKind>(),
         typed::<core::serviceaccount::ServiceAccountKind>(),
-        typed::<apiextensions::customresourcedefinition::CustomResourceDefinitionKind>(),
+        Arc::new(apiextensions::customresourcedefinition::DetachedSchemas),
         typed::<admissionregistration::mutatingadmissionpolicy::MutatingAdmissionPolicyKind>(),
         typed::<admissionregistration::mutatingadmissionpolicybinding::MutatingAdmissionPolicyBindingKind>(),
         typed::<admissionregistration::mutatingwebhookconfiguration::MutatingWebhookConfigurationKind>(),

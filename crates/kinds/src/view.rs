@@ -88,6 +88,7 @@ pub struct Record {
     /// The object as JSON without its type header and resourceVersion: what follows `"metadata":{`.
     body: Bytes,
     typed: OnceLock<Result<Arc<dyn Any + Send + Sync>, String>>,
+    partial: OnceLock<Option<Arc<dyn Any + Send + Sync>>>,
 }
 
 /// What makes a [`Record`] impossible.
@@ -119,7 +120,8 @@ impl Record {
         match serde_json::from_slice::<MetaOnly>(&joined(&body)) {
             Ok(MetaOnly { mut metadata }) => {
                 metadata.resource_version = Some(revision.to_string());
-                Ok(Self { resource, key, api_version: api_version.into(), kind: kind.into(), meta: metadata, revision, body, typed: OnceLock::new() })
+                let (api_version, kind) = (api_version.into(), kind.into());
+                Ok(Self { resource, key, api_version, kind, meta: metadata, revision, body, typed: OnceLock::new(), partial: OnceLock::new() })
             }
             Err(source) => Err(RecordError { resource, key, revision, source }),
         }
@@ -135,6 +137,12 @@ impl Record {
             Ok(Arc::new(object))
         });
         typed.as_ref().ok().cloned()?.downcast::<T>().ok()
+    }
+
+    /// Some fields of a large object, decoded once. All callers must use the same `T` for a resource.
+    pub(crate) fn partial<T: DeserializeOwned + Send + Sync + 'static>(&self) -> Option<Arc<T>> {
+        let partial = self.partial.get_or_init(|| Some(Arc::new(serde_json::from_slice::<T>(&joined(&self.body)).ok()?)));
+        partial.clone()?.downcast().ok()
     }
 
     /// The whole object as JSON, with type header and resourceVersion.

@@ -20,7 +20,19 @@ static KEPT: LazyLock<Mutex<Kept>> = LazyLock::new(Mutex::default);
 
 /// The text, kept for ever; `None` when no more fits.
 pub fn keep(text: &str) -> Option<&'static str> {
-    let mut kept = KEPT.lock().unwrap_or_else(PoisonError::into_inner);
+    keep_in(&KEPT, text)
+}
+
+/// Descriptions of columns have their own pool, so that they cannot use up the room for names.
+static DESCRIPTIONS: LazyLock<Mutex<Kept>> = LazyLock::new(Mutex::default);
+
+/// Like [`keep`], for a column's description. Returns an empty one when the pool is full.
+pub fn keep_description(text: &str) -> &'static str {
+    keep_in(&DESCRIPTIONS, text).unwrap_or_default()
+}
+
+fn keep_in(pool: &Mutex<Kept>, text: &str) -> Option<&'static str> {
+    let mut kept = pool.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(known) = kept.names.get(text) {
         return Some(known);
     }

@@ -30,6 +30,9 @@ pub fn apply(value: &mut Value, props: &Value) {
             let values = &props["additionalProperties"];
             if values.is_object() {
                 let declared = &props["properties"];
+                if values["nullable"] != true && values.get("default").is_none() {
+                    fields.retain(|name, field| !field.is_null() || declared.get(name).is_some());
+                }
                 for (_, field) in fields.iter_mut().filter(|(name, _)| declared.get(name.as_str()).is_none()) {
                     with_default(field, values);
                 }

@@ -1,5 +1,5 @@
-//! The JSON paths that a definition may contain, in the part of client-go's dialect that upstream lets through: fields, list positions and
-//! filters by equality, without wildcards, slices or scripts.
+//! Paths to a single value, for `scale` and `selectableFields`: fields, list positions and filters by equality. Printer columns use
+//! the whole JSONPath dialect instead.
 //!
 //! ```text
 //! .spec.replicas    .status.conditions[?(@.type=="Ready")].status    .metadata.annotations['a.b/c']    .spec.ports[0]

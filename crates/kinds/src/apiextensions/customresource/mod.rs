@@ -9,31 +9,35 @@
 //! once. Then it goes to the version that is asked for: by its apiVersion alone (`strategy: None`), or by the definition's webhook ([`conversion`]),
 //! and loses what that version does not know.
 
+mod columns;
 pub mod conversion;
-mod defaulting;
-mod format;
+pub(super) mod defaulting;
+pub(super) mod extensions;
 mod json_path;
+pub(super) mod patterns;
 pub mod rules;
+pub(super) mod scalars;
 mod schema;
 pub mod validate;
+mod version_schema;
+#[cfg(test)]
+mod write_tests;
 
 use std::sync::Arc;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use wheelhouse_base::Timestamp;
-use wheelhouse_meta::duration::human_duration;
-use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, FieldErrorKind, Path};
-use wheelhouse_meta::time;
+use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, FieldErrorKind};
 use wheelhouse_schema::{FieldValidation, Schema, decode_value, normalise};
 
+use columns::Columns;
 pub use json_path::JsonPath;
-use rules::Rules;
-use validate::Validator;
+pub use version_schema::VersionSchema;
 
 use super::names::{keep, keep_all};
 use crate::kind::{Column, Kind, KindInfo, OtherVersion, RequestContext, Scope, Subresource, Verb, Verdict};
 use crate::registry::{Behaviour, Entry};
-use crate::{subresource, table};
+use crate::subresource;
 
 /// In the order in which upstream's discovery lists them.
 const VERBS: &[Verb] = &[Verb::Delete, Verb::DeleteCollection, Verb::Get, Verb::List, Verb::Patch, Verb::Create, Verb::Update, Verb::Watch];
@@ -63,12 +67,9 @@ pub struct CustomResource {
     /// Group and version are those of storage.
     info: KindInfo,
     api_version: String,
-    schema: Schema,
-    validator: Validator,
-    rules: Rules,
+    schema: Arc<VersionSchema>,
     versions: Arc<Versions>,
-    columns: Vec<Column>,
-    cells: Vec<(String, JsonPath)>,
+    columns: Columns,
     selectable: Vec<(&'static str, JsonPath)>,
     selectable_names: Vec<&'static str>,
     scale: Option<ScalePaths>,
@@ -86,18 +87,15 @@ struct Versions {
 
 struct Version {
     api_version: String,
-    schema: Schema,
-    props: Value,
+    schema: Arc<VersionSchema>,
 }
 
 impl Versions {
-    fn read(definition: &Value, storage: &str) -> Self {
+    fn read(definition: &Value, storage: &str, schemas: &[Arc<VersionSchema>]) -> Self {
         let spec = &definition["spec"];
         let api_version = |name: &str| format!("{}/{name}", spec["group"].as_str().unwrap_or_default());
-        let all = spec["versions"].as_array().into_iter().flatten().map(|version| {
-            let props = version["schema"]["openAPIV3Schema"].clone();
-            Version { api_version: api_version(version["name"].as_str().unwrap_or_default()), schema: schema::of_object(&props), props }
-        });
+        let names = spec["versions"].as_array().into_iter().flatten().map(|version| version["name"].as_str().unwrap_or_default());
+        let all = names.zip(schemas).map(|(name, schema)| Version { api_version: api_version(name), schema: Arc::clone(schema) });
         Self { all: all.collect(), storage: api_version(storage), webhook: conversion::Webhook::of(&spec["conversion"]) }
     }
 
@@ -108,10 +106,17 @@ impl Versions {
 
 /// The entries of an accepted definition, one for each served version; empty for one that cannot be served. `definition` is the whole object.
 pub fn entries(definition: &Value) -> Vec<Entry> {
+    let versions = definition["spec"]["versions"].as_array().into_iter().flatten();
+    let schemas: Vec<_> = versions.map(|version| Arc::new(VersionSchema::new(&version["schema"]["openAPIV3Schema"].to_string()))).collect();
+    entries_with_schemas(definition, &schemas)
+}
+
+/// Like [`entries`], with one schema for each of `spec.versions`; `definition` need not contain them. Compiles nothing.
+pub fn entries_with_schemas(definition: &Value, schemas: &[Arc<VersionSchema>]) -> Vec<Entry> {
     let spec = &definition["spec"];
     let versions: Vec<&Value> = spec["versions"].as_array().into_iter().flatten().collect();
     let Some(storage) = versions.iter().find(|v| v["storage"] == true).and_then(|v| v["name"].as_str()) else { return Vec::new() };
-    let shared = Arc::new(Versions::read(definition, storage));
+    let shared = Arc::new(Versions::read(definition, storage, schemas));
     let served = versions.iter().filter(|v| v["served"] == true);
     served.filter_map(|version| entry(definition, version, storage, &shared)).collect()
 }
@@ -119,6 +124,9 @@ pub fn entries(definition: &Value) -> Vec<Entry> {
 fn entry(definition: &Value, version: &Value, storage: &str, shared: &Arc<Versions>) -> Option<Entry> {
     let (group, name) = (keep(definition["spec"]["group"].as_str()?)?, keep(version["name"].as_str()?)?);
     let kind = Arc::new(CustomResource::read(definition, version, storage, shared)?);
+    if super::builtin::hides(group, name, kind.info.plural) {
+        return None;
+    }
     // It only says that another version is the stored one: objects are converted where they leave and enter the store.
     let nothing: fn(&mut Value) = |_| {};
     let other = (name != storage).then_some(OtherVersion {
@@ -157,19 +165,14 @@ impl CustomResource {
             ..KindInfo::namespaced(group, keep(storage)?, keep(kind)?, keep(names["plural"].as_str()?)?, keep(names["singular"].as_str()?)?)
         };
         let name = version["name"].as_str()?;
-        let props = version["schema"]["openAPIV3Schema"].clone();
-        let (columns, cells) = columns(version);
+        let api_version = format!("{group}/{name}");
         let selectable: Vec<(&'static str, JsonPath)> =
             version["selectableFields"].as_array().into_iter().flatten().filter_map(|field| selectable(&field["jsonPath"])).collect();
         Some(Self {
-            api_version: format!("{group}/{name}"),
-            schema: schema::of_object(&props),
-            // What is wrong with a rule was told when the definition was written.
-            rules: rules::compile(&props, &Path::new("schema"), &mut ErrorList::new()),
-            validator: Validator::new(props),
+            schema: Arc::clone(&shared.find(&api_version)?.schema),
+            api_version,
             versions: Arc::clone(shared),
-            columns,
-            cells,
+            columns: Columns::new(&version["additionalPrinterColumns"]),
             selectable_names: selectable.iter().map(|(name, _)| *name).collect(),
             selectable,
             scale,
@@ -179,22 +182,25 @@ impl CustomResource {
         })
     }
 
-    /// Errors of an object; those that the old one has as well are let through, since nobody made them with this write.
-    fn check(&self, object: &Value, old: Option<&Value>) -> Verdict {
-        let mut errors: Vec<FieldError> = self.validator.check(object).iter().cloned().collect();
-        if let Some(old) = old.filter(|_| !errors.is_empty()) {
-            let known = self.validator.check(old);
-            errors.retain(|error| !known.iter().any(|k| k == error));
+    /// Validates a write to the object or to one of its subresources. `old` is the object that an update replaces.
+    fn check(&self, object: &Value, old: Option<&Value>, subresource: &str) -> Verdict {
+        let mut errors = match old {
+            Some(old) if subresource == "status" => self.schema.validator().check_status(object, old),
+            _ => self.schema.validator().check_write(object, old),
+        };
+        if let Some(scale) = &self.scale {
+            errors.extend(validate::new_errors(object, old, |object| extensions::scale_fields(object, scale)));
         }
         // Rules are about objects that are what their schema says.
         if errors.iter().any(|error| BLOCKING.contains(&error.kind)) {
-            if !self.rules.is_empty() {
+            if !self.schema.rules().is_empty() {
                 errors.push(FieldError { kind: FieldErrorKind::Invalid, field: "<nil>".into(), bad_value: BadValue::Null, detail: UNCHECKED.into() });
             }
             return ErrorList::from(errors).into();
         }
-        let findings = self.rules.check(object, old);
+        let mut findings = self.schema.rules().check(object, old);
         errors.extend(findings.errors);
+        findings.warnings.extend(extensions::finalizer_warnings(object, old));
         Verdict { errors: errors.into(), warnings: findings.warnings }
     }
 }
@@ -207,8 +213,11 @@ fn selectable(path: &Value) -> Option<(&'static str, JsonPath)> {
 
 fn scale_paths(scale: &Value) -> Option<ScalePaths> {
     let fields = |key: &str| {
-        let path = JsonPath::parse(scale[key].as_str()?)?;
-        Some(path.fields()?.into_iter().map(str::to_owned).collect::<Vec<_>>())
+        let text = scale[key].as_str().filter(|text| !text.is_empty())?;
+        let path = JsonPath::parse(text);
+        // Kubernetes accepts any text here and only splits it at dots.
+        let names = path.as_ref().and_then(JsonPath::fields).unwrap_or_else(|| text.split('.').skip(1).collect());
+        Some(names.into_iter().map(str::to_owned).collect::<Vec<_>>())
     };
     Some(ScalePaths {
         spec_text: scale["specReplicasPath"].as_str()?.to_owned(),
@@ -258,51 +267,19 @@ pub fn version_order(name: &str) -> (u8, u64, u64, std::cmp::Reverse<String>) {
     (stage, major, minor, std::cmp::Reverse(name.to_owned()))
 }
 
-/// The name, then what the definition asks for; the age where it asks for nothing.
-fn columns(version: &Value) -> (Vec<Column>, Vec<(String, JsonPath)>) {
-    let (mut columns, mut cells) = (vec![table::NAME], Vec::new());
-    let declared = version["additionalPrinterColumns"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let age = [json!({"name": "Age", "type": "date", "jsonPath": ".metadata.creationTimestamp"})];
-    for column in if declared.is_empty() { &age } else { declared } {
-        let text = |key: &str| column[key].as_str().unwrap_or_default();
-        let names = (keep(text("name")), keep(text("type")), keep(text("format")), JsonPath::parse(text("jsonPath")));
-        let (Some(name), Some(kind), Some(format), Some(path)) = names else { continue };
-        let priority = column["priority"].as_i64().and_then(|p| i32::try_from(p).ok()).unwrap_or_default();
-        columns.push(Column { name, kind, format, description: "A value of the object, by the definition's JSON path.", priority });
-        cells.push((kind.to_owned(), path));
-    }
-    (columns, cells)
-}
-
-/// A column's value of a type; null where it is another.
-fn cell(kind: &str, value: &Value, now: Timestamp) -> Value {
-    match (kind, value) {
-        (_, Value::Null) => Value::Null,
-        ("string", Value::String(_)) | ("boolean", Value::Bool(_)) => value.clone(),
-        ("string", other) => other.to_string().into(),
-        ("integer", Value::Number(n)) => n.as_i64().or_else(|| n.as_f64().map(|f| f as i64)).into(),
-        ("number", Value::Number(n)) => n.as_f64().into(),
-        ("date", Value::String(_)) => match time::from_json(Some(value)) {
-            Some(then) => human_duration(now.as_secs() - then.as_secs()).into(),
-            None => "<invalid>".into(),
-        },
-        _ => Value::Null,
-    }
-}
-
 impl Kind for CustomResource {
     fn info(&self) -> &KindInfo {
         &self.info
     }
 
     fn schema(&self) -> Option<Schema> {
-        Some(self.schema.clone())
+        Some(self.schema.structure().clone())
     }
 
     fn default(&self, object: &mut Value) {
         defaulting::whole_numbers(object);
-        defaulting::apply(object, self.validator.props());
-        normalise(object, &self.schema);
+        defaulting::apply(object, self.schema.props());
+        normalise(object, self.schema.structure());
     }
 
     fn prepare_create(&self, object: &mut Value, _: &RequestContext<'_>) -> Verdict {
@@ -311,7 +288,7 @@ impl Kind for CustomResource {
         {
             fields.remove("status");
         }
-        self.check(object, None)
+        self.check(object, None, "")
     }
 
     fn prepare_update(&self, new: &mut Value, old: &Value, cx: &RequestContext<'_>) -> Verdict {
@@ -327,7 +304,7 @@ impl Kind for CustomResource {
                 None => fields.remove("status"),
             };
         }
-        self.check(new, Some(old))
+        self.check(new, Some(old), cx.subresource)
     }
 
     fn spec_changed(&self, new: &Value, old: &Value) -> bool {
@@ -340,13 +317,11 @@ impl Kind for CustomResource {
     }
 
     fn columns(&self) -> &[Column] {
-        &self.columns
+        self.columns.headers()
     }
 
     fn row(&self, object: &Value, now: Timestamp) -> Vec<Value> {
-        let name = object["metadata"]["name"].clone();
-        let cells = self.cells.iter().map(|(kind, path)| path.find(object).map_or(Value::Null, |value| cell(kind, value, now)));
-        std::iter::once(name).chain(cells).collect()
+        self.columns.row(object, now)
     }
 
     fn selectable_fields(&self, object: &Value) -> Vec<(&'static str, String)> {
@@ -365,21 +340,21 @@ impl Kind for CustomResource {
     fn complete(&self, object: &mut Value) {
         let lies_in = object["apiVersion"].as_str().unwrap_or_default();
         let Some(version) = self.versions.find(lies_in) else { return };
-        prune(object, &version.schema);
-        defaulting::apply(object, &version.props);
+        prune(object, version.schema.structure());
+        defaulting::apply(object, version.schema.props());
     }
 
     fn to_stored(&self, object: &mut Value) {
         set_api_version(object, &self.versions.storage);
         if let Some(version) = self.versions.find(&self.versions.storage).filter(|version| version.api_version != self.api_version) {
-            prune(object, &version.schema);
+            prune(object, version.schema.structure());
         }
     }
 
     fn to_served(&self, object: &mut Value) {
         if object["apiVersion"] != self.api_version.as_str() {
             set_api_version(object, &self.api_version);
-            prune(object, &self.schema);
+            prune(object, self.schema.structure());
         }
     }
 
@@ -392,7 +367,7 @@ impl Kind for CustomResource {
     }
 
     fn props(&self) -> Option<&Value> {
-        Some(self.validator.props())
+        Some(self.schema.props())
     }
 
     fn deprecation(&self) -> Option<&str> {
@@ -417,6 +392,7 @@ fn prune(object: &mut Value, schema: &Schema) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     #[test]
     fn versions_are_preferred_as_upstreams() {

@@ -2,14 +2,18 @@
 //!
 //! The schema's expressions are [`super::rules`]'.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use regex::{Regex, RegexBuilder};
 use serde_json::Value;
-use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, FieldErrorKind};
-use wheelhouse_meta::gotext;
+use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, FieldErrorKind, Path};
+use wheelhouse_meta::{gotext, strfmt};
 
-use super::format;
+use super::patterns::Patterns;
+use super::{extensions, scalars};
+
+/// Validation stops after about this many errors: each can quote a long `enum` or `pattern`.
+const MAX_ERRORS: usize = 256;
 
 /// Bytes of a compiled pattern: enough for real ones, and a bound on what a definition can make the server keep.
 const MAX_PATTERN: usize = 1024 * 1024;
@@ -17,19 +21,17 @@ const MAX_PATTERN: usize = 1024 * 1024;
 /// A schema with its patterns compiled.
 pub struct Validator {
     props: Value,
-    patterns: HashMap<String, Regex>,
+    patterns: Patterns,
 }
 
-/// Compiles a pattern; the error is the compiler's text.
+/// Compiles a pattern in the syntax of the `regex` crate, which stored definitions may use; the error is the compiler's text.
 pub fn compile(pattern: &str) -> Result<Regex, String> {
     RegexBuilder::new(pattern).size_limit(MAX_PATTERN).build().map_err(|error| error.to_string())
 }
 
 impl Validator {
     pub fn new(props: Value) -> Self {
-        let mut patterns = HashMap::new();
-        collect_patterns(&props, &mut patterns);
-        Self { props, patterns }
+        Self { props, patterns: Patterns::default() }
     }
 
     pub fn props(&self) -> &Value {
@@ -38,35 +40,85 @@ impl Validator {
 
     /// Every error of a whole object.
     pub fn check(&self, object: &Value) -> ErrorList {
-        let mut errors = Vec::new();
-        self.value("", object, &self.props, &mut errors);
-        errors.into()
+        self.check_write(object, None).into()
     }
 
-    fn value(&self, path: &str, value: &Value, props: &Value, errors: &mut Vec<FieldError>) {
-        if value.is_null() && props["nullable"] == true {
+    /// The errors of an object that replaces `old`. Values that did not change are not validated again (ratcheting, KEP-4008).
+    pub(super) fn check_write(&self, object: &Value, old: Option<&Value>) -> Vec<FieldError> {
+        let mut errors = check_value(object, old, &self.props, &self.patterns);
+        errors.extend(new_errors(object, old, |object| extensions::embedded_resources(object, &self.props, &Path::root())));
+        errors.extend(self.duplicates(object, old));
+        errors
+    }
+
+    /// The same for a write to the `status` subresource.
+    pub(super) fn check_status(&self, object: &Value, old: &Value) -> Vec<FieldError> {
+        let errors = object.get("status").map(|status| check_value(status, old.get("status"), &self.props["properties"]["status"], &self.patterns));
+        let mut errors = nest(errors.unwrap_or_default(), &Path::new("status"));
+        errors.extend(self.duplicates(object, Some(old)));
+        errors
+    }
+
+    /// Kubernetes tolerates all duplicates in an object that already has one.
+    fn duplicates(&self, object: &Value, old: Option<&Value>) -> Vec<FieldError> {
+        let errors = extensions::duplicates(object, &self.props);
+        if errors.is_empty() || old.is_none_or(|old| extensions::duplicates(old, &self.props).is_empty()) { errors } else { Vec::new() }
+    }
+}
+
+/// Validates a value against the OpenAPI keywords of its schema. Paths in the errors are relative to the value.
+pub(crate) fn check_value(value: &Value, old: Option<&Value>, props: &Value, patterns: &Patterns) -> Vec<FieldError> {
+    let mut errors = Vec::new();
+    Walk { patterns }.value("", value, old, props, &mut errors);
+    let mut seen = HashSet::new();
+    errors.retain(|error| seen.insert(error.to_string()));
+    errors
+}
+
+/// The errors that `check` finds in `new` and not in `old`.
+pub(crate) fn new_errors<T>(new: T, old: Option<T>, check: impl Fn(T) -> Vec<FieldError>) -> Vec<FieldError> {
+    let mut errors = check(new);
+    if let Some(old) = old.filter(|_| !errors.is_empty()) {
+        let known: HashSet<String> = check(old).iter().map(ToString::to_string).collect();
+        errors.retain(|error| !known.contains(&error.to_string()));
+    }
+    errors
+}
+
+/// Puts errors with relative paths below `parent`.
+pub(crate) fn nest(mut errors: Vec<FieldError>, parent: &Path<'_>) -> Vec<FieldError> {
+    for error in &mut errors {
+        error.field = if error.field == "<nil>" { parent.to_string() } else { format!("{parent}.{}", error.field) };
+    }
+    errors
+}
+
+struct Walk<'a> {
+    patterns: &'a Patterns,
+}
+
+impl Walk<'_> {
+    fn value(&self, path: &str, value: &Value, old: Option<&Value>, props: &Value, errors: &mut Vec<FieldError>) {
+        if !props.is_object() || old == Some(value) || errors.len() >= MAX_ERRORS {
             return;
         }
-        let before = errors.len();
-        check_type(path, value, props, errors);
-        // A value of a wrong type has no other faults worth telling.
-        if errors.len() > before {
-            return;
+        errors.extend(scalars::check_type(path, value, props));
+        if !value.is_null() {
+            self.combined(path, value, props, errors);
         }
-        self.combined(path, value, props, errors);
         match value {
             Value::String(text) => self.text(path, text, props, errors),
-            Value::Number(number) => check_number(path, number.as_f64().unwrap_or_default(), value, props, errors),
-            Value::Array(items) => self.list(path, items, props, errors),
+            Value::Number(_) => scalars::check_number(path, value, props, errors),
+            Value::Array(items) => self.list(path, items, old, props, errors),
             _ => {}
         }
         check_enum(path, value, props, errors);
         if let Value::Object(fields) = value {
-            self.object(path, fields, props, errors);
+            self.object(path, fields, old, props, errors);
         }
     }
 
-    fn object(&self, path: &str, fields: &serde_json::Map<String, Value>, props: &Value, errors: &mut Vec<FieldError>) {
+    fn object(&self, path: &str, fields: &serde_json::Map<String, Value>, old: Option<&Value>, props: &Value, errors: &mut Vec<FieldError>) {
         let count = fields.len();
         if let Some(max) = number_of(props, "maxProperties").filter(|max| count > *max) {
             errors.push(error(FieldErrorKind::TooMany, path, count.into(), items_at_most(max)));
@@ -74,39 +126,40 @@ impl Validator {
         if let Some(min) = number_of(props, "minProperties").filter(|min| count < *min) {
             errors.push(error(FieldErrorKind::Invalid, path, count.into(), format!("{path} in body should have at least {min} properties")));
         }
+        for (name, field) in fields {
+            let declared = props["properties"].get(name).unwrap_or(&props["additionalProperties"]);
+            if declared == false && errors.len() < MAX_ERRORS {
+                errors.push(error(FieldErrorKind::Invalid, path, name.into(), format!("{path}.{name} in body is a forbidden property")));
+            }
+            self.value(&child(path, name), field, old.and_then(|old| old.get(name)), declared, errors);
+        }
         for name in props["required"].as_array().into_iter().flatten().filter_map(Value::as_str) {
             if !fields.contains_key(name) {
                 errors.push(error(FieldErrorKind::Required, &child(path, name), BadValue::Omitted, String::new()));
             }
         }
-        if props["x-kubernetes-embedded-resource"] == true {
-            for name in ["apiVersion", "kind"] {
-                if fields.get(name).and_then(Value::as_str).is_none_or(str::is_empty) {
-                    errors.push(error(FieldErrorKind::Required, &child(path, name), BadValue::Omitted, String::new()));
-                }
-            }
-        }
-        for (name, field) in fields {
-            let declared = &props["properties"][name.as_str()];
-            if declared.is_object() {
-                self.value(&child(path, name), field, declared, errors);
-            } else if props["additionalProperties"].is_object() {
-                self.value(&child(path, name), field, &props["additionalProperties"], errors);
-            }
-        }
     }
 
-    fn list(&self, path: &str, items: &[Value], props: &Value, errors: &mut Vec<FieldError>) {
+    fn list(&self, path: &str, items: &[Value], old: Option<&Value>, props: &Value, errors: &mut Vec<FieldError>) {
+        // Only a list of type `map` says which old item a new one replaces. In any other, one change validates all items.
+        let old = old.and_then(Value::as_array).filter(|_| props["x-kubernetes-list-type"] == "map");
+        let key = |item: &Value| extensions::list_key(item, props).to_string();
+        let by_key: Option<HashMap<String, &Value>> = old.map(|old| old.iter().rev().map(|item| (key(item), item)).collect());
+        let mut only_reordered = old.is_some_and(|old| old.len() == items.len());
+        for (at, item) in items.iter().enumerate() {
+            let replaced = by_key.as_ref().and_then(|by_key| by_key.get(&key(item)).copied());
+            only_reordered = only_reordered && replaced == Some(item);
+            self.value(&format!("{path}[{at}]"), item, replaced, &props["items"], errors);
+        }
+        if only_reordered {
+            return;
+        }
         if let Some(min) = number_of(props, "minItems").filter(|min| items.len() < *min) {
             errors.push(error(FieldErrorKind::Invalid, path, items.len().into(), format!("{path} in body should have at least {min} items")));
         }
         if let Some(max) = number_of(props, "maxItems").filter(|max| items.len() > *max) {
             errors.push(error(FieldErrorKind::TooMany, path, items.len().into(), items_at_most(max)));
         }
-        for (at, item) in items.iter().enumerate() {
-            self.value(&format!("{path}[{at}]"), item, &props["items"], errors);
-        }
-        check_duplicates(path, items, props, errors);
     }
 
     /// The first fault of a text.
@@ -119,12 +172,12 @@ impl Validator {
         } else if let Some(min) = number_of(props, "minLength").filter(|min| length < *min) {
             errors.push(invalid(format!("should be at least {min} chars long")));
         } else if let Some(pattern) = props["pattern"].as_str()
-            && self.patterns.get(pattern).is_some_and(|compiled| !compiled.is_match(text))
+            && !self.patterns.is_match(pattern, text)
         {
             errors.push(invalid(format!("should match '{pattern}'")));
         }
-        if let Some(format) = props["format"].as_str()
-            && !format::fits(format, text)
+        if let Some(format) = scalars::known_format(props)
+            && !strfmt::is_valid(format, text)
         {
             let why = format!("{path} in body must be of type {format}: {}", gotext::quote(text));
             errors.push(error(FieldErrorKind::TypeInvalid, path, text.into(), why));
@@ -135,7 +188,7 @@ impl Validator {
     fn combined(&self, path: &str, value: &Value, props: &Value, errors: &mut Vec<FieldError>) {
         let faults = |props: &Value| {
             let mut faults = Vec::new();
-            self.value(path, value, props, &mut faults);
+            self.value(path, value, None, props, &mut faults);
             faults
         };
         let each = |key: &str| props[key].as_array().map(|all| all.iter().map(faults).collect::<Vec<_>>()).filter(|all| !all.is_empty());
@@ -163,28 +216,12 @@ impl Validator {
         {
             let some = all.iter().any(Vec::is_empty);
             let why = if some { "must validate all the schemas (allOf)" } else { "must validate all the schemas (allOf). None validated" };
-            errors.push(whole(why.into()));
             errors.extend(all.into_iter().flatten());
+            errors.push(whole(why.into()));
         }
         if props["not"].is_object() && faults(&props["not"]).is_empty() {
             errors.push(whole("must not validate the schema (not)".into()));
         }
-    }
-}
-
-fn collect_patterns(props: &Value, into: &mut HashMap<String, Regex>) {
-    match props {
-        Value::Object(fields) => {
-            if let Some(pattern) = fields.get("pattern").and_then(Value::as_str)
-                && !into.contains_key(pattern)
-                && let Ok(compiled) = compile(pattern)
-            {
-                into.insert(pattern.to_owned(), compiled);
-            }
-            fields.values().for_each(|value| collect_patterns(value, into));
-        }
-        Value::Array(items) => items.iter().for_each(|item| collect_patterns(item, into)),
-        _ => {}
     }
 }
 
@@ -206,90 +243,13 @@ fn items_at_most(max: usize) -> String {
     format!("must have at most {max} {}", if max == 1 { "item" } else { "items" })
 }
 
-/// What OpenAPI calls a value's type.
-fn type_of(value: &Value) -> &'static str {
-    match value {
-        Value::Null => "null",
-        Value::Bool(_) => "boolean",
-        Value::Number(number) if number.is_f64() => "number",
-        Value::Number(_) => "integer",
-        Value::String(_) => "string",
-        Value::Array(_) => "array",
-        Value::Object(_) => "object",
-    }
-}
-
-fn check_type(path: &str, value: &Value, props: &Value, errors: &mut Vec<FieldError>) {
-    let found = type_of(value);
-    let int_or_string = props["x-kubernetes-int-or-string"] == true;
-    let (wanted, fits) = match props["type"].as_str() {
-        _ if int_or_string => ("integer,string", matches!(found, "integer" | "string")),
-        Some("number") => ("number", matches!(found, "integer" | "number")),
-        Some(wanted) => (wanted, wanted == found),
-        None => return,
-    };
-    if fits {
-        return;
-    }
-    let why = format!("{path} in body must be of type {wanted}: {}", gotext::quote(found));
-    errors.push(error(FieldErrorKind::TypeInvalid, path, found.into(), why));
-    if wanted == "integer" && found == "number" {
-        let why = format!("Checked value must be of type integer (default format) in {path}");
-        errors.push(error(FieldErrorKind::Invalid, "", BadValue::from(""), why));
-    }
-}
-
-fn check_number(path: &str, number: f64, value: &Value, props: &Value, errors: &mut Vec<FieldError>) {
-    let mut invalid = |why: String| errors.push(error(FieldErrorKind::Invalid, path, value.into(), format!("{path} in body should be {why}")));
-    let exclusive = |key: &str| props[key] == true;
-    if let Some(factor) = props["multipleOf"].as_f64().filter(|factor| *factor > 0.0) {
-        let quotient = number / factor;
-        if (quotient - quotient.round()).abs() > f64::EPSILON * quotient.abs().max(1.0) {
-            invalid(format!("a multiple of {}", gotext::float(factor)));
-        }
-    }
-    if let Some(max) = props["maximum"].as_f64() {
-        match exclusive("exclusiveMaximum") {
-            true if number >= max => invalid(format!("less than {}", gotext::float(max))),
-            false if number > max => invalid(format!("less than or equal to {}", gotext::float(max))),
-            _ => {}
-        }
-    }
-    if let Some(min) = props["minimum"].as_f64() {
-        match exclusive("exclusiveMinimum") {
-            true if number <= min => invalid(format!("greater than {}", gotext::float(min))),
-            false if number < min => invalid(format!("greater than or equal to {}", gotext::float(min))),
-            _ => {}
-        }
-    }
-}
-
 fn check_enum(path: &str, value: &Value, props: &Value, errors: &mut Vec<FieldError>) {
-    let Some(allowed) = props["enum"].as_array().filter(|allowed| !allowed.is_empty() && !allowed.contains(value)) else { return };
+    let matches = |allowed: &Value| allowed == value || (allowed.is_f64() && allowed.as_f64() == value.as_f64());
+    let Some(allowed) = props["enum"].as_array().filter(|allowed| !allowed.is_empty() && !allowed.iter().any(matches)) else { return };
     let shown: Vec<String> = allowed.iter().map(|a| a.as_str().map_or_else(|| a.to_string(), str::to_owned)).collect();
     let quoted: Vec<String> = shown.iter().map(|text| gotext::quote(text)).collect();
     let detail = format!("supported values: {}", quoted.join(", "));
     errors.push(error(FieldErrorKind::NotSupported, path, value.into(), detail));
-}
-
-/// Lists that are sets hold no value twice, lists that are maps no key.
-fn check_duplicates(path: &str, items: &[Value], props: &Value, errors: &mut Vec<FieldError>) {
-    let keys: Vec<&str> = props["x-kubernetes-list-map-keys"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-    let key_of = |item: &Value| -> Option<Value> {
-        match props["x-kubernetes-list-type"].as_str()? {
-            "set" => Some(item.clone()),
-            // A key that is left out counts with its default, which has been filled in.
-            "map" => Some(keys.iter().filter_map(|key| Some(((*key).to_owned(), item.get(key)?.clone()))).collect::<serde_json::Map<_, _>>().into()),
-            _ => None,
-        }
-    };
-    let mut met = std::collections::HashSet::new();
-    for (at, item) in items.iter().enumerate() {
-        let Some(key) = key_of(item) else { return };
-        if !met.insert(key.to_string()) {
-            errors.push(error(FieldErrorKind::Duplicate, &format!("{path}[{at}]"), key.into(), String::new()));
-        }
-    }
 }
 
 #[cfg(test)]

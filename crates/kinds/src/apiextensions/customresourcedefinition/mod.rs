@@ -6,10 +6,19 @@
 //!
 //! What it defines is served once its names are accepted, from the store's own state and on every replica.
 
+mod approval;
+mod default_values;
 mod defaults;
+mod detached;
+mod keywords;
 pub mod reconcile;
+mod schemas;
 mod structural;
+mod summary;
+#[cfg(test)]
+mod tests;
 mod validate;
+mod versions;
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{
@@ -19,6 +28,8 @@ use serde_json::json;
 use wheelhouse_meta::time::rfc3339;
 
 use crate::prelude::*;
+pub(crate) use detached::DetachedSchemas;
+pub use summary::{Summary, SummarySpec};
 
 pub struct CustomResourceDefinitionKind;
 
@@ -42,23 +53,13 @@ impl TypedKind for CustomResourceDefinitionKind {
     }
 
     fn prepare_create(object: &mut CustomResourceDefinition, _: &RequestContext<'_>) -> Verdict {
-        object.status = Some(CustomResourceDefinitionStatus { accepted_names: Some(no_names()), ..CustomResourceDefinitionStatus::default() });
-        keep_stored_versions(object);
-        validate::create(object).into()
+        let json = json!(object);
+        prepare_create(object, &detached::schemas(&json))
     }
 
     fn prepare_update(new: &mut CustomResourceDefinition, old: &CustomResourceDefinition, cx: &RequestContext<'_>) -> Verdict {
-        if cx.subresource == "status" {
-            new.spec.clone_from(&old.spec);
-            new.metadata.labels.clone_from(&old.metadata.labels);
-            new.metadata.annotations.clone_from(&old.metadata.annotations);
-            new.metadata.finalizers.clone_from(&old.metadata.finalizers);
-            new.metadata.owner_references.clone_from(&old.metadata.owner_references);
-            return validate::status(new).into();
-        }
-        new.status.clone_from(&old.status);
-        keep_stored_versions(new);
-        validate::update(new, old).into()
+        let (new_json, old_json) = (json!(new), json!(old));
+        prepare_update(new, &detached::schemas(&new_json), Definition { object: old, schemas: &detached::schemas(&old_json) }, cx)
     }
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::CREATED_AT];
@@ -66,6 +67,32 @@ impl TypedKind for CustomResourceDefinitionKind {
     fn row(object: &CustomResourceDefinition, _: Timestamp) -> Vec<Value> {
         vec![table::name(&object.metadata), table::created_at(&object.metadata)]
     }
+}
+
+/// A definition as validation reads it.
+#[derive(Clone, Copy)]
+struct Definition<'a> {
+    /// Its own schemas are ignored.
+    object: &'a CustomResourceDefinition,
+    /// The `openAPIV3Schema` of each version, in canonical form; null where it is missing.
+    schemas: &'a [&'a Value],
+}
+
+fn prepare_create(object: &mut CustomResourceDefinition, schemas: &[&Value]) -> Verdict {
+    object.status = Some(CustomResourceDefinitionStatus { accepted_names: Some(no_names()), ..CustomResourceDefinitionStatus::default() });
+    keep_stored_versions(object);
+    Verdict { errors: validate::create(Definition { object, schemas }), warnings: schemas::format_warnings(schemas, &[]) }
+}
+
+fn prepare_update(new: &mut CustomResourceDefinition, schemas: &[&Value], old: Definition<'_>, cx: &RequestContext<'_>) -> Verdict {
+    // Unlike for other kinds, Kubernetes lets a write to the status change the metadata.
+    if cx.subresource == "status" {
+        new.spec.clone_from(&old.object.spec);
+        return validate::accepted_names(new).into();
+    }
+    new.status.clone_from(&old.object.status);
+    keep_stored_versions(new);
+    Verdict { errors: validate::update(Definition { object: new, schemas }, old), warnings: schemas::format_warnings(schemas, old.schemas) }
 }
 
 /// What an object shows whose names nobody has looked at yet.

@@ -1,56 +1,46 @@
 //! What makes a schema structural: every value has a type, so that pruning and defaulting know what stands where.
 
-use serde_json::Value;
-use wheelhouse_meta::field::{ErrorList, FieldError, Path};
+use serde_json::{Value, json};
+use wheelhouse_meta::field::{FieldError, Path};
 
-use crate::apiextensions::customresource::rules;
-use crate::apiextensions::customresource::validate::{Validator, compile};
+use super::keywords::{EMBEDDED, INT_OR_STRING, LIST_KEYS, LIST_TYPE, MAP_TYPE, PRESERVE, RULES};
+use super::schemas::{for_each_alternative, properties, require};
+use crate::apiextensions::customresource::patterns::Patterns;
 
-const TYPES: [&str; 6] = ["array", "boolean", "integer", "number", "object", "string"];
-
-/// Schemas nest at most this deep; objects do as well.
-const MAX_DEPTH: usize = 100;
-
-/// Keywords that structural schemas do without.
-const FORBIDDEN: [(&str, &str); 7] = [
-    ("$ref", "$ref is not supported"),
-    ("additionalItems", "additionalItems is not supported"),
-    ("definitions", "definitions is not supported"),
-    ("dependencies", "dependencies is not supported"),
-    ("id", "id is not supported"),
-    ("patternProperties", "patternProperties is not supported"),
-    ("$schema", "$schema is not supported"),
+/// Keywords that alternatives may not use, by what the error says that they must be.
+const NOT_IN_ALTERNATIVES: [(&str, &[&str]); 3] = [
+    ("empty", &["type", "title", "description", LIST_KEYS, RULES]),
+    ("undefined", &["additionalProperties", "default", LIST_TYPE, MAP_TYPE]),
+    ("false", &["nullable", PRESERVE, EMBEDDED, INT_OR_STRING]),
 ];
 
-/// What alternatives may not say, since they say nothing about what is kept of an object.
-const NOT_IN_ALTERNATIVES: [&str; 7] =
-    ["type", "default", "title", "description", "nullable", "additionalProperties", "x-kubernetes-preserve-unknown-fields"];
+/// Where a schema is, as the error for a missing type says it.
+const ROOT: &str = "at the root";
+const FIELD: &str = "for specified object fields";
+const ITEM: &str = "for specified array items";
 
-/// The whole schema of an object.
-pub fn check(props: &Value, has_status: bool, path: &Path<'_>, errors: &mut ErrorList) {
-    let root = props["type"].as_str().unwrap_or_default();
-    if has_status && root != "object" && !root.is_empty() {
-        let why = "only \"object\" is allowed as the type at the root of the schema if the status subresource is enabled";
-        errors.push(FieldError::invalid(&path.child("type"), root, why));
+/// The whole schema of an object. The errors are sorted, as in Kubernetes.
+pub fn check(props: &Value, patterns: &Patterns, path: &Path<'_>) -> Vec<FieldError> {
+    let mut walk = Walk { patterns, int_or_string: json!([{"type": "integer"}, {"type": "string"}]), errors: Vec::new() };
+    walk.value(props, ROOT, path);
+    let mut errors = walk.errors;
+    if let Some(found) = props["type"].as_str().filter(|found| *found != "object") {
+        errors.push(FieldError::invalid(&path.child("type"), found, "must be object at the root"));
     }
-    match root {
-        "" => errors.push(FieldError::required(&path.child("type"), "must not be empty at the root")),
-        "object" => {}
-        other => errors.push(FieldError::invalid(&path.child("type"), other, "must be object at the root")),
+    if props.get("additionalProperties").is_some() {
+        errors.push(FieldError::forbidden(&path.child("additionalProperties"), "must not be used at the root"));
     }
-    if props["nullable"] == true {
-        errors.push(FieldError::forbidden(&path.child("nullable"), "nullable cannot be true at the root"));
-    }
-    metadata(&props["properties"]["metadata"], path, errors);
-    body(props, path, 0, errors);
-    rules::compile(props, path, errors);
+    metadata(&props["properties"]["metadata"], path, &mut errors);
+    for_each_alternative(props, path, |alternative, at| declared(alternative, at, props, path, &mut errors));
+    errors.sort_by_cached_key(ToString::to_string);
+    errors
 }
 
 /// Metadata is every object's own; a schema may only constrain names.
-fn metadata(props: &Value, path: &Path<'_>, errors: &mut ErrorList) {
+fn metadata(props: &Value, path: &Path<'_>, errors: &mut Vec<FieldError>) {
     let Some(fields) = props.as_object() else { return };
     let only_names = props["properties"].as_object().is_none_or(|p| p.keys().all(|name| name == "name" || name == "generateName"));
-    let known = fields.keys().all(|key| matches!(key.as_str(), "type" | "properties" | "description"));
+    let known = fields.keys().all(|key| matches!(key.as_str(), "type" | "properties" | "default" | "example" | "externalDocs"));
     if !only_names || !known {
         let properties = path.child("properties");
         let why = "must not specify anything other than name and generateName, but metadata is implicitly specified";
@@ -58,207 +48,107 @@ fn metadata(props: &Value, path: &Path<'_>, errors: &mut ErrorList) {
     }
 }
 
-fn value(props: &Value, path: &Path<'_>, depth: usize, errors: &mut ErrorList, place: &str) {
-    let int_or_string = props["x-kubernetes-int-or-string"] == true;
-    let preserves = props["x-kubernetes-preserve-unknown-fields"] == true;
-    match props["type"].as_str().unwrap_or_default() {
-        "" if int_or_string || preserves || !props["$ref"].is_null() => {}
-        "" => errors.push(FieldError::required(&path.child("type"), format!("must not be empty for specified {place}"))),
-        found if int_or_string => {
-            errors.push(FieldError::invalid(&path.child("type"), found, "must be empty if x-kubernetes-int-or-string is true"));
-        }
-        found if !TYPES.contains(&found) => errors.push(FieldError::not_supported(&path.child("type"), found, &TYPES)),
-        _ => {}
+/// Every field that an alternative of the root mentions must also be declared outside it.
+fn declared(alternative: &Value, at: &Path<'_>, props: &Value, path: &Path<'_>, errors: &mut Vec<FieldError>) {
+    if props.is_null() {
+        return errors.push(FieldError::required(path, format!("because it is defined in {at}")));
     }
-    body(props, path, depth, errors);
-}
-
-fn body(props: &Value, path: &Path<'_>, depth: usize, errors: &mut ErrorList) {
-    if depth > MAX_DEPTH {
-        errors.push(FieldError::forbidden(path, format!("schemas nest at most {MAX_DEPTH} deep")));
-        return;
+    for_each_alternative(alternative, at, |inner, at| declared(inner, at, props, path, errors));
+    if let Some(items) = alternative.get("items") {
+        declared(items, &at.child("items"), &props["items"], &path.child("items"), errors);
     }
-    for (key, why) in FORBIDDEN {
-        if !props[key].is_null() {
-            errors.push(FieldError::forbidden(&path.child(key), why));
-        }
-    }
-    if props["uniqueItems"] == true {
-        errors.push(FieldError::forbidden(
-            &path.child("uniqueItems"),
-            "uniqueItems cannot be set to true since the runtime complexity becomes quadratic",
-        ));
-    }
-    if let Some(pattern) = props["pattern"].as_str()
-        && let Err(why) = compile(pattern)
-    {
-        errors.push(FieldError::invalid(
-            &path.child("pattern"),
-            pattern,
-            format!("must be a valid regular expression, but isn't: {}", go_regex(pattern, &why)),
-        ));
-    }
-    let kind = props["type"].as_str().unwrap_or_default();
-    let has_properties = props["properties"].as_object().is_some_and(|p| !p.is_empty());
-    let more = &props["additionalProperties"];
-    if has_properties && !more.is_null() {
-        errors.push(FieldError::forbidden(&path.child("additionalProperties"), "additionalProperties and properties are mutual exclusive"));
-    } else if *more == false {
-        errors.push(FieldError::forbidden(&path.child("additionalProperties"), "additionalProperties cannot be set to false"));
-    }
-    lists(props, kind, path, errors);
-    let properties = path.child("properties");
-    for (name, field) in props["properties"].as_object().into_iter().flatten() {
-        // Metadata has been looked at, and type headers are every object's own.
-        if depth == 0 && name == "metadata" {
-            continue;
-        }
-        value(field, &properties.key(name), depth + 1, errors, "object fields");
-    }
-    if props["items"].is_array() {
-        errors.push(FieldError::forbidden(&path.child("items"), "items must be a schema object and not an array"));
-    } else if props["items"].is_object() {
-        value(&props["items"], &path.child("items"), depth + 1, errors, "array items");
-    }
-    if props["additionalProperties"].is_object() {
-        value(&props["additionalProperties"], &path.child("additionalProperties"), depth + 1, errors, "object fields");
-    }
-    for key in ["allOf", "anyOf", "oneOf"] {
-        let of = path.child(key);
-        // An integer or a string may be written with the alternatives that this means.
-        if props["x-kubernetes-int-or-string"] == true {
-            continue;
-        }
-        for (at, alternative) in props[key].as_array().into_iter().flatten().enumerate() {
-            self::alternative(alternative, &of.index(at), depth + 1, errors);
-        }
-    }
-    if props["not"].is_object() {
-        alternative(&props["not"], &path.child("not"), depth + 1, errors);
-    }
-    default(props, path, errors);
-}
-
-fn alternative(props: &Value, path: &Path<'_>, depth: usize, errors: &mut ErrorList) {
-    if depth > MAX_DEPTH {
-        errors.push(FieldError::forbidden(path, format!("schemas nest at most {MAX_DEPTH} deep")));
-        return;
-    }
-    for key in NOT_IN_ALTERNATIVES {
-        if !props[key].is_null() && props[key] != "" && props[key] != false {
-            errors.push(FieldError::forbidden(&path.child(key), "must be empty to be structural"));
-        }
-    }
-    let properties = path.child("properties");
-    for (name, field) in props["properties"].as_object().into_iter().flatten() {
-        alternative(field, &properties.key(name), depth + 1, errors);
-    }
-    if props["items"].is_object() {
-        alternative(&props["items"], &path.child("items"), depth + 1, errors);
-    }
-    for key in ["allOf", "anyOf", "oneOf"] {
-        let of = path.child(key);
-        for (at, inner) in props[key].as_array().into_iter().flatten().enumerate() {
-            alternative(inner, &of.index(at), depth + 1, errors);
-        }
+    for (name, field) in properties(alternative) {
+        declared(field, &at.child("properties").key(name), &props["properties"][name], &path.child("properties").key(name), errors);
     }
 }
 
-fn lists(props: &Value, kind: &str, path: &Path<'_>, errors: &mut ErrorList) {
-    if kind == "array" && props["items"].is_null() {
-        errors.push(FieldError::required(&path.child("items"), "must be specified"));
-    }
-    let list_type = props["x-kubernetes-list-type"].as_str();
-    let type_path = path.child("x-kubernetes-list-type");
-    if let Some(found) = list_type {
-        if !matches!(found, "atomic" | "set" | "map") {
-            errors.push(FieldError::not_supported(&type_path, found, &["atomic", "map", "set"]));
+struct Walk<'a> {
+    patterns: &'a Patterns,
+    /// The only `anyOf` that may name types, directly or in the first item of `allOf`.
+    int_or_string: Value,
+    errors: Vec<FieldError>,
+}
+
+impl Walk<'_> {
+    fn value(&mut self, props: &Value, place: &str, path: &Path<'_>) {
+        if !props.is_object() {
+            return;
         }
-        if kind != "array" {
-            let why = "must be array if x-kubernetes-list-type is specified";
-            errors.push(FieldError::invalid(&path.child("type"), kind, why));
+        if props[EMBEDDED] == true {
+            self.embedded(props, path);
+        } else if props["type"].is_null() && props[INT_OR_STRING] != true && props[PRESERVE] != true {
+            self.errors.push(FieldError::required(&path.child("type"), format!("must not be empty {place}")));
+        }
+        if props["type"] == "array" && props["items"].is_null() {
+            self.errors.push(FieldError::required(&path.child("items"), "must be specified"));
+        }
+        for key in [PRESERVE, EMBEDDED].into_iter().filter(|key| props[INT_OR_STRING] == true && props[key] == true) {
+            self.errors.push(FieldError::invalid(&path.child(key), true, "must be false if x-kubernetes-int-or-string is true"));
+        }
+        if place == ROOT || props[EMBEDDED] == true {
+            self.resource_fields(props, path);
+        }
+        self.value(&props["items"], ITEM, &path.child("items"));
+        self.value(&props["additionalProperties"], FIELD, &path.child("additionalProperties"));
+        for (name, field) in properties(props) {
+            self.value(field, FIELD, &path.child("properties").key(name));
+        }
+        let typed = [&props["anyOf"], &props["allOf"][0]["anyOf"]].into_iter().filter(|any_of| **any_of == self.int_or_string);
+        let exempt: Vec<&Value> = typed.filter_map(Value::as_array).flatten().collect();
+        self.constraints(props, &exempt, path);
+    }
+
+    fn embedded(&mut self, props: &Value, path: &Path<'_>) {
+        self.errors.extend(require(props, "type", "object", path, "must be object if x-kubernetes-embedded-resource is true"));
+        if props.get("additionalProperties").is_some() {
+            self.errors.push(FieldError::forbidden(&path.child("additionalProperties"), "must not be used if x-kubernetes-embedded-resource is set"));
+        }
+        if props[PRESERVE] != true && properties(props).next().is_none() {
+            let why = "must not be empty if x-kubernetes-embedded-resource is true without x-kubernetes-preserve-unknown-fields";
+            self.errors.push(FieldError::required(&path.child("properties"), why));
         }
     }
-    let keys = props["x-kubernetes-list-map-keys"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let keys_path = path.child("x-kubernetes-list-map-keys");
-    match list_type {
-        Some("map") if keys.is_empty() => errors.push(FieldError::required(&keys_path, "must not be empty if x-kubernetes-list-type is map")),
-        Some("map") => {
-            let items = path.child("items");
-            let properties = items.child("properties");
-            for key in keys.iter().filter_map(Value::as_str) {
-                let field = &props["items"]["properties"][key];
-                let required = props["items"]["required"].as_array().is_some_and(|r| r.iter().any(|r| r == key));
-                if !field.is_object() {
-                    errors.push(FieldError::invalid(&keys_path, key, "entries must all be names of item properties"));
-                } else if !required && field["default"].is_null() {
-                    let why = "this property is in x-kubernetes-list-map-keys, so it must have a default or be a required property";
-                    errors.push(FieldError::required(&properties.key(key).child("default"), why));
-                }
+
+    fn resource_fields(&mut self, props: &Value, path: &Path<'_>) {
+        for (name, wanted) in [("apiVersion", "string"), ("kind", "string"), ("metadata", "object")] {
+            let found = props["properties"].get(name).map_or(wanted, |field| field["type"].as_str().unwrap_or_default());
+            if found != wanted {
+                self.errors.push(FieldError::invalid(&path.child("properties").key(name).child("type"), found, format!("must be {wanted}")));
             }
         }
-        _ if !keys.is_empty() => {
-            let why = "must not be specified if x-kubernetes-list-type is not map";
-            errors.push(FieldError::invalid(&keys_path, Value::from(keys.to_vec()), why));
+    }
+
+    /// Checks the pattern and all alternatives but the `exempt` ones.
+    fn constraints(&mut self, props: &Value, exempt: &[&Value], path: &Path<'_>) {
+        if let Some(pattern) = props["pattern"].as_str() {
+            self.errors.extend(self.patterns.problem(pattern).map(|why| FieldError::invalid(&path.child("pattern"), pattern, why)));
         }
-        _ => {}
+        for_each_alternative(props, path, |alternative, path| self.alternative(alternative, exempt, path));
     }
-    if list_type == Some("set") {
-        items_of_set(&props["items"], &path.child("items"), errors);
-    }
-    if let Some(found) = props["x-kubernetes-map-type"].as_str()
-        && !matches!(found, "atomic" | "granular")
-    {
-        errors.push(FieldError::not_supported(&path.child("x-kubernetes-map-type"), found, &["atomic", "granular"]));
-    }
-}
 
-/// What is in a set counts as a whole, which an object has to say, and a list unless it says otherwise.
-fn items_of_set(items: &Value, path: &Path<'_>, errors: &mut ErrorList) {
-    let (key, unsaid) = match items["type"].as_str() {
-        Some("object") => ("x-kubernetes-map-type", false),
-        Some("array") => ("x-kubernetes-list-type", true),
-        _ => return,
-    };
-    let said = &items[key];
-    if *said != "atomic" && !(unsaid && said.is_null()) {
-        errors.push(FieldError::invalid(&path.child(key), said, "must be atomic as item of a list with x-kubernetes-list-type=set"));
+    fn alternative(&mut self, props: &Value, exempt: &[&Value], path: &Path<'_>) {
+        if !props.is_object() || exempt.iter().any(|exempt| std::ptr::eq(*exempt, props)) {
+            return;
+        }
+        for (state, keys) in NOT_IN_ALTERNATIVES {
+            let used = keys.iter().filter(|key| !props[key].is_null() && (**key != "additionalProperties" || props[key] != false));
+            self.errors.extend(used.map(|key| FieldError::forbidden(&path.child(key), format!("must be {state} to be structural"))));
+        }
+        self.constraints(props, exempt, path);
+        self.alternative(&props["items"], &[], &path.child("items"));
+        for (name, field) in properties(props) {
+            if name == "metadata" {
+                self.errors.push(FieldError::forbidden(&path.child("properties").key(name), "must not be specified in a nested context"));
+            }
+            self.alternative(field, &[], &path.child("properties").key(name));
+        }
     }
-}
-
-/// A default must be valid, and complete without pruning; it must also obey the rules of its own part of the schema.
-fn default(props: &Value, path: &Path<'_>, errors: &mut ErrorList) {
-    let Some(default) = props.get("default").filter(|default| !default.is_null()) else { return };
-    let mut found: Vec<FieldError> = Validator::new(props.clone()).check(default).iter().cloned().collect();
-    if found.is_empty() {
-        // Faults of the rules themselves are told where they stand.
-        found = rules::compile(props, path, &mut ErrorList::new()).check(default, None).errors;
-    }
-    let at = path.child("default").to_string();
-    for mut error in found {
-        error.field = if error.field == "<nil>" { at.clone() } else { format!("{at}.{}", error.field) };
-        errors.push(error);
-    }
-}
-
-/// The refusal of a pattern in the words of Go's compiler, where there is one for it.
-fn go_regex(pattern: &str, why: &str) -> String {
-    if why.contains("unclosed group") {
-        return format!("error parsing regexp: missing closing ): `{pattern}`");
-    }
-    if why.contains("unopened group") {
-        return format!("error parsing regexp: unexpected ): `{pattern}`");
-    }
-    if why.contains("unclosed character class") {
-        return format!("error parsing regexp: missing closing ]: `{pattern}`");
-    }
-    format!("error parsing regexp: {}", why.lines().last().unwrap_or_default().trim_start_matches("error: "))
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::schemas;
     use super::*;
-    use serde_json::json;
 
     #[test]
     fn defaults_obey_their_schema_and_its_rules() {
@@ -266,8 +156,7 @@ mod tests {
             let rule = json!([{"rule": "self.startsWith('a')", "message": "wants an a"}]);
             let props = json!({"type": "object", "properties": {
                 "x": {"type": "string", "maxLength": 9, "default": default, "x-kubernetes-validations": rule}}});
-            let mut errors = ErrorList::new();
-            check(&props, false, &Path::new("s"), &mut errors);
+            let errors = schemas::check(&props, None, &Patterns::default(), &Path::new("s"));
             errors.iter().map(|e| format!("{}: {}", e.field, e.body())).collect::<Vec<_>>()
         };
         assert!(faults(json!("abc")).is_empty());
@@ -280,8 +169,7 @@ mod tests {
     fn what_is_in_a_set_counts_as_a_whole() {
         let faults = |items: Value| {
             let props = json!({"type": "object", "properties": {"a": {"type": "array", "x-kubernetes-list-type": "set", "items": items}}});
-            let mut errors = ErrorList::new();
-            check(&props, false, &Path::new("s"), &mut errors);
+            let errors = schemas::check(&props, None, &Patterns::default(), &Path::new("s"));
             errors.iter().map(ToString::to_string).collect::<Vec<_>>()
         };
         let why = "Invalid value: null: must be atomic as item of a list with x-kubernetes-list-type=set";

@@ -1,11 +1,11 @@
 //! `crd-finalizer`: deletes the objects of a deleted definition, then lets it go.
 
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use serde_json::{Value, json};
 use wheelhouse_meta::time::rfc3339;
 
-use super::super::CLEANUP_FINALIZER;
+use super::super::{CLEANUP_FINALIZER, Summary};
 use super::DEFINITIONS;
+use crate::apiextensions::builtin;
 use crate::plan::{DeleteOptions, MAX_OPERATIONS, Operation, Plan};
 use crate::reconciler::{ANY, Context, Reconciler, Trigger};
 use crate::view::{Key, Record, ResourceName, View};
@@ -44,10 +44,13 @@ impl Reconciler for CrdFinalizer {
         if !record.deleting() || !record.finalizers().iter().any(|f| f == CLEANUP_FINALIZER) {
             return plan;
         }
-        let Some(definition) = record.typed::<CustomResourceDefinition>() else { return plan };
+        let Some(definition) = Summary::of(record) else { return plan };
         let resource = ResourceName { group: definition.spec.group.clone().into(), plural: definition.spec.names.plural.clone().into() };
-        let objects: Vec<_> = view.records(&resource, None).collect();
-        let progress = if objects.is_empty() {
+        let overlaps = builtin::owns_storage(&resource.group, &resource.plural);
+        let objects: Vec<_> = if overlaps { Vec::new() } else { view.records(&resource, None).collect() };
+        let progress = if overlaps {
+            ("False", "OverlappingBuiltInResource", "instances overlap with built-in resources in storage")
+        } else if objects.is_empty() {
             ("False", "InstanceDeletionCompleted", "removed all instances")
         } else {
             ("True", "InstanceDeletionInProgress", "CustomResource deletion is in progress")
@@ -101,6 +104,24 @@ fn with_progress(record: &Record, (status, reason, message): (&str, &str, &str),
 mod tests {
     use super::*;
     use crate::reconciler::testing::{World, context};
+
+    #[test]
+    fn definition_named_like_a_builtin_resource_deletes_no_objects() {
+        let name = "clusterroles.rbac.authorization.k8s.io";
+        let mut world = World::new();
+        world.put(json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "metadata": {"name": "admin", "uid": "r"}}));
+        world.put(json!({
+            "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+            "metadata": {"name": name, "uid": "d", "deletionTimestamp": "2026-01-01T00:00:00Z", "finalizers": [CLEANUP_FINALIZER]},
+            "spec": {"group": "rbac.authorization.k8s.io", "names": {"plural": "clusterroles", "kind": "ClusterRole"}},
+        }));
+        for expected in ["status", ""] {
+            let plan = CrdFinalizer.reconcile(&Key::cluster(name), world.view(), &context(), &mut ());
+            let [Operation::Update { subresource, object, .. }] = &plan.operations[..] else { panic!("{:?}", plan.operations) };
+            assert_eq!(*subresource, expected);
+            world.put(object.clone());
+        }
+    }
 
     #[test]
     fn a_definition_goes_when_its_objects_are_gone() {

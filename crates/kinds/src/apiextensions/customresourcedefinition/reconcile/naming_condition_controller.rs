@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{
-    CustomResourceDefinition, CustomResourceDefinitionCondition, CustomResourceDefinitionNames,
-};
+use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{CustomResourceDefinitionCondition, CustomResourceDefinitionNames};
 use wheelhouse_meta::gotext::quote;
 
+use super::super::Summary;
+use super::super::approval::Approval;
 use super::DEFINITIONS;
 use crate::plan::{Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
@@ -33,11 +33,10 @@ impl Reconciler for NamingConditionController {
             resource: DEFINITIONS,
             keys: |view, change| {
                 let sides = [&change.old, &change.new].into_iter().flatten();
-                let groups: BTreeSet<String> =
-                    sides.filter_map(|record| Some(record.typed::<CustomResourceDefinition>()?.spec.group.clone())).collect();
-                let all = view.list::<CustomResourceDefinition>(None);
-                let of_group = all.filter(|definition| groups.contains(&definition.spec.group));
-                of_group.map(|definition| Key::cluster(text(&definition.metadata.name))).collect()
+                let groups: BTreeSet<String> = sides.filter_map(|record| Some(Summary::of(record)?.spec.group.clone())).collect();
+                let all = view.records(&DEFINITIONS, None);
+                let of_group = all.filter(|record| Summary::of(record).is_some_and(|definition| groups.contains(&definition.spec.group)));
+                of_group.map(|record| record.key.clone()).collect()
             },
         };
         vec![group]
@@ -45,13 +44,10 @@ impl Reconciler for NamingConditionController {
 
     fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, _: &mut ()) -> Plan {
         let mut plan = Plan::default();
-        let Some(definition) = view.get::<CustomResourceDefinition>("", &key.name) else { return plan };
-        if definition.metadata.deletion_timestamp.is_some() {
-            return plan;
-        }
-        let taken = Taken::by_others(&definition, view);
-        let mut new = (*definition).clone();
-        let status = new.status.get_or_insert_default();
+        let Some(record) = view.record(&DEFINITIONS, key).filter(|record| !record.deleting()) else { return plan };
+        let Some(definition) = Summary::of(record) else { return plan };
+        let taken = Taken::by_others(key, &definition.spec.group, view);
+        let mut status = definition.status.clone();
         let accepted = status.accepted_names.clone().unwrap_or_default();
         let (names, conflict) = accept(&definition.spec.names, &accepted, &taken);
         let accepted = conflict.is_none();
@@ -65,10 +61,14 @@ impl Reconciler for NamingConditionController {
             message: Some(message),
             observed_generation: None,
         };
+        if let Some(approval) = Approval::of(&definition.spec.group, &record.meta) {
+            let (conforms, reason, message) = approval.condition();
+            set(conditions, condition("KubernetesAPIApprovalPolicyConformant", conforms, reason, message));
+        }
         let (reason, message) = conflict.unwrap_or(("NoConflicts", "no conflicts found".to_owned()));
         set(conditions, condition("NamesAccepted", accepted, reason, message));
         // What is established once stays so.
-        if !super::super::is_true(&definition, "Established") {
+        if !conditions.iter().any(|c| c.type_ == "Established" && c.status == "True") {
             let (reason, message) = if accepted {
                 ("InitialNamesAccepted", "the initial names have been accepted")
             } else {
@@ -76,8 +76,9 @@ impl Reconciler for NamingConditionController {
             };
             set(conditions, condition("Established", accepted, reason, message.to_owned()));
         }
-        if new.status != definition.status {
-            let object = serde_json::to_value(&new).expect("a definition is plain data");
+        if status != definition.status {
+            let mut object = record.value();
+            object["status"] = serde_json::to_value(&status).expect("a status is plain data");
             plan.operations.push(Operation::Update { resource: DEFINITIONS, subresource: "status", object });
         }
         plan
@@ -104,11 +105,11 @@ struct Taken {
 }
 
 impl Taken {
-    fn by_others(definition: &CustomResourceDefinition, view: &View) -> Self {
+    fn by_others(key: &Key, group: &str, view: &View) -> Self {
         let mut taken = Self::default();
-        let all = view.list::<CustomResourceDefinition>(None);
-        for other in all.filter(|other| other.spec.group == definition.spec.group && other.metadata.name != definition.metadata.name) {
-            let Some(names) = other.status.as_ref().and_then(|s| s.accepted_names.as_ref()) else { continue };
+        let others = view.records(&DEFINITIONS, None).filter(|record| record.key != *key).filter_map(|record| Summary::of(record));
+        for other in others.filter(|other| other.spec.group == group) {
+            let Some(names) = &other.status.accepted_names else { continue };
             let resources =
                 std::iter::once(names.plural.as_str()).chain(names.singular.as_deref()).chain(items(&names.short_names).iter().map(String::as_str));
             taken.resources.extend(resources.filter(|name| !name.is_empty()).map(str::to_owned));

@@ -1,0 +1,106 @@
+//! The registry's kind for CustomResourceDefinition, which keeps schemas out of the typed struct.
+//!
+//! Schemas are nearly all of a definition, and their typed form takes about a kilobyte for each property. So each hook detaches them,
+//! converts only the rest, and validates them as the JSON that they already are.
+
+use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
+use serde_json::{Value, json};
+use wheelhouse_base::Timestamp;
+use wheelhouse_meta::field::{ErrorList, FieldError, Path};
+use wheelhouse_schema::normalise;
+
+use super::{CustomResourceDefinitionKind, Definition};
+use crate::kind::{Column, Kind, KindInfo, RequestContext, Typed, TypedKind, Verdict};
+use crate::typed;
+
+const TYPED: Typed<CustomResourceDefinitionKind> = Typed::new();
+const SCHEMA: &str = "/schema/openAPIV3Schema";
+
+/// Behaves as `Typed<CustomResourceDefinitionKind>` does.
+pub struct DetachedSchemas;
+
+impl Kind for DetachedSchemas {
+    fn info(&self) -> &KindInfo {
+        &CustomResourceDefinitionKind::INFO
+    }
+
+    fn default(&self, object: &mut Value) {
+        if let (Some(spec), Some(schema)) = (object.get_mut("spec"), self.schema().as_ref().and_then(|schema| schema.child("spec"))) {
+            normalise(spec, schema);
+        }
+        with_schemas_detached(object, |outline, _| TYPED.default(outline));
+    }
+
+    fn prepare_create(&self, object: &mut Value, _: &RequestContext<'_>) -> Verdict {
+        self.prepare(object, super::prepare_create).unwrap_or_else(internal_error)
+    }
+
+    fn prepare_update(&self, new: &mut Value, old: &Value, cx: &RequestContext<'_>) -> Verdict {
+        if cx.subresource == "status" && new["spec"] != old["spec"] {
+            new["spec"] = old["spec"].clone();
+        }
+        let verdict = typed::from_value(&outline(old)).and_then(|object| {
+            let old = Definition { object: &object, schemas: &schemas(old) };
+            self.prepare(new, |new, schemas| super::prepare_update(new, schemas, old, cx))
+        });
+        verdict.unwrap_or_else(internal_error)
+    }
+
+    fn columns(&self) -> &[Column] {
+        CustomResourceDefinitionKind::COLUMNS
+    }
+
+    fn row(&self, object: &Value, now: Timestamp) -> Vec<Value> {
+        TYPED.row(&outline(object), now)
+    }
+}
+
+impl DetachedSchemas {
+    fn prepare(&self, object: &mut Value, hook: impl FnOnce(&mut CustomResourceDefinition, &[&Value]) -> Verdict) -> serde_json::Result<Verdict> {
+        with_schemas_detached(object, |outline, schemas| {
+            let mut typed = typed::from_value(outline)?;
+            let verdict = hook(&mut typed, schemas);
+            *outline = serde_json::to_value(&typed)?;
+            if let Some(schema) = self.schema() {
+                normalise(outline, &schema);
+            }
+            Ok(verdict)
+        })
+    }
+}
+
+fn internal_error(error: serde_json::Error) -> Verdict {
+    ErrorList::from(vec![FieldError::internal(&Path::root(), error)]).into()
+}
+
+/// The schema of each version; null where it is missing.
+pub fn schemas(definition: &Value) -> Vec<&Value> {
+    definition["spec"]["versions"].as_array().into_iter().flatten().map(|version| &version["schema"]["openAPIV3Schema"]).collect()
+}
+
+/// Calls `edit` while the definition's schemas are replaced with empty ones. It must not add, remove or reorder versions.
+fn with_schemas_detached<T>(definition: &mut Value, edit: impl FnOnce(&mut Value, &[&Value]) -> T) -> T {
+    let schemas: Vec<Value> = schema_slots(definition).map(|slot| slot.map(|slot| std::mem::replace(slot, json!({}))).unwrap_or_default()).collect();
+    let result = edit(definition, &schemas.iter().collect::<Vec<_>>());
+    for (slot, schema) in schema_slots(definition).zip(schemas) {
+        if let Some(slot) = slot {
+            *slot = schema;
+        }
+    }
+    result
+}
+
+fn schema_slots(definition: &mut Value) -> impl Iterator<Item = Option<&mut Value>> {
+    let versions = definition.pointer_mut("/spec/versions").and_then(Value::as_array_mut).into_iter().flatten();
+    versions.map(|version| version.pointer_mut(SCHEMA).filter(|schema| schema.is_object()))
+}
+
+/// Copies a definition with empty schemas.
+fn outline(value: &Value) -> Value {
+    let field = |name: &str, value: &Value| if name == "openAPIV3Schema" && value.is_object() { json!({}) } else { outline(value) };
+    match value {
+        Value::Object(fields) => Value::Object(fields.iter().map(|(name, value)| (name.clone(), field(name, value))).collect()),
+        Value::Array(items) => items.iter().map(outline).collect(),
+        scalar => scalar.clone(),
+    }
+}

@@ -1,0 +1,96 @@
+use super::*;
+use crate::kind::{Kind, Typed};
+
+/// A defaulted definition with two equal versions, whose `spec` has the schema `props`.
+fn definition(props: Value) -> Value {
+    let schema = json!({"openAPIV3Schema": {"type": "object", "properties": {"spec": props}}});
+    let columns = json!([{"name": "C", "type": "string", "jsonPath": ".status.conditions[*].type"}]);
+    let version = |name| json!({"name": name, "served": true, "storage": name == "v1", "schema": schema, "additionalPrinterColumns": columns});
+    let names = json!({"plural": "things", "kind": "Thing"});
+    let mut definition = json!({
+        "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "things.example.com"},
+        "spec": {"group": "example.com", "scope": "Cluster", "names": names, "versions": [version("v1"), version("v2")]},
+    });
+    DetachedSchemas.default(&mut definition);
+    definition
+}
+
+fn create(props: Value) -> Verdict {
+    DetachedSchemas.prepare_create(&mut definition(props), &RequestContext::default())
+}
+
+fn update(old: &Value, new: Value) -> Verdict {
+    DetachedSchemas.prepare_update(&mut definition(new), &definition(old.clone()), &RequestContext::default())
+}
+
+#[test]
+fn schemas_that_kubernetes_accepts_are_accepted() {
+    for props in [
+        json!({"type": "string", "pattern": r"^{{[\w-.]{1,512}}}$"}),
+        json!({"type": "string", "x-kubernetes-int-or-string": true}),
+        json!({"x-kubernetes-int-or-string": true, "allOf": [{"anyOf": [{"type": "integer"}, {"type": "string"}]}]}),
+        json!({"type": "object", "additionalProperties": false}),
+        json!({"type": "object", "additionalProperties": true, "properties": {"a": {"type": "string"}}}),
+        json!({"type": "integer", "default": 1.0}),
+    ] {
+        assert_eq!(create(props).errors.aggregate(), "");
+    }
+}
+
+#[test]
+fn invalid_schema_of_all_versions_is_reported_once() {
+    for (props, expected) in [
+        (
+            json!({"type": "string", "not": {"pattern": "("}}),
+            "not.pattern: Invalid value: \"(\": must be a valid regular expression, but isn't: error parsing regexp: missing closing ): `(`",
+        ),
+        (json!({"type": "string", "anyOf": [{"nullable": true}]}), "anyOf[0].nullable: Forbidden: must be false to be structural"),
+        (json!({"type": "object", "default": {"a": 1}}), "default: Invalid value: {\"a\":1}: must not have unknown fields"),
+        (
+            json!({"type": "string", "x-kubernetes-map-type": "atomic"}),
+            "type: Invalid value: \"string\": must be object if x-kubernetes-map-type is specified",
+        ),
+        (json!({"$ref": "#/a"}), "$ref: Forbidden: $ref is not supported"),
+    ] {
+        assert_eq!(create(props).errors.aggregate(), format!("spec.validation.openAPIV3Schema.properties[spec].{expected}"));
+    }
+}
+
+#[test]
+fn stored_definition_with_an_invalid_pattern_can_be_changed() {
+    let stored = json!({"type": "string", "pattern": "(?x) a"});
+    assert_eq!(create(stored.clone()).errors.len(), 1);
+    assert_eq!(update(&stored, stored.clone()).errors.len(), 0);
+    assert_eq!(update(&stored, json!({"type": "string", "pattern": "(?x) a", "maxLength": 5})).errors.len(), 0);
+    assert_eq!(update(&stored, json!({"type": "string", "pattern": "(?x) b"})).errors.len(), 1);
+    assert_eq!(update(&stored, json!({"type": "string", "pattern": "(?x) a", "default": "b"})).errors.len(), 1);
+}
+
+#[test]
+fn new_unrecognized_format_gets_a_warning() {
+    let bogus = json!({"type": "string", "format": "bogus"});
+    assert_eq!(create(bogus.clone()).warnings, ["unrecognized format \"bogus\""]);
+    assert!(create(json!({"type": "integer", "format": "int32"})).warnings.is_empty());
+    assert!(update(&bogus, json!({"type": "array", "items": bogus})).warnings.is_empty());
+    assert_eq!(update(&bogus, json!({"type": "string", "format": "int32"})).warnings, ["unrecognized format \"int32\""]);
+}
+
+#[test]
+fn status_write_changes_labels_but_not_the_spec() {
+    let old = definition(json!({"type": "string"}));
+    let mut new = definition(json!({"type": "integer"}));
+    new["metadata"]["labels"] = json!({"a": "b"});
+    let verdict = DetachedSchemas.prepare_update(&mut new, &old, &RequestContext { subresource: "status", ..RequestContext::default() });
+    assert!(verdict.errors.is_empty());
+    assert_eq!(new["spec"], old["spec"]);
+    assert_eq!(new["metadata"]["labels"], json!({"a": "b"}));
+}
+
+#[test]
+fn detached_schemas_are_stored_as_the_typed_struct_stores_them() {
+    let mut detached = definition(json!({"type": "array", "nullable": false, "items": {"type": "number", "maximum": 9.0, "enum": [], "title": ""}}));
+    let mut typed = detached.clone();
+    assert!(DetachedSchemas.prepare_create(&mut detached, &RequestContext::default()).errors.is_empty());
+    assert!(Typed::<CustomResourceDefinitionKind>::new().prepare_create(&mut typed, &RequestContext::default()).errors.is_empty());
+    assert_eq!(detached, typed);
+}
