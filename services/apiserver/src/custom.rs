@@ -6,103 +6,102 @@
 //!
 //! The built-in catalogue is shared by all clusters of a process; this one belongs to one cluster's replica and follows the store, so a
 //! definition is served on every replica as soon as that replica has applied it. A built-in group and version hides a custom one.
+//!
+//! Following the store only records bytes. A request takes a snapshot, and parses or compiles what it needs outside the view's lock.
 
-use std::collections::{BTreeMap, HashMap};
+mod cache;
+mod definition;
+mod openapi;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use serde_json::{Value, json};
-use wheelhouse_kinds::apiextensions::customresource::{self, version_order};
+use wheelhouse_kinds::apiextensions::customresource::version_order;
 use wheelhouse_meta::Status;
-use wheelhouse_schema::openapi;
+use wheelhouse_mvcc::KeyValue;
 
-use crate::discovery;
+use crate::registry::Call;
 use crate::request::Answer;
 use crate::request::path::RequestInfo;
 use crate::resource::{Resource, Route};
 use crate::security::derived::Derived;
+use crate::{discovery, stored};
+pub use cache::Cache;
+use definition::{Definition, ServedVersion, Stored};
 
-/// Where indexes of custom resources begin, far behind those of built-in ones.
-const FIRST_INDEX: usize = 1 << 32;
-
-/// What is served of one definition.
-struct Definition {
-    resources: Vec<Arc<Resource>>,
-    /// `CustomResourceDefinition.metadata.deletionTimestamp` is set: its objects go, and no new ones come.
-    terminating: bool,
-}
-
-/// Every definition that is served, by the name of the definition.
-#[derive(Default)]
+/// Every stored definition, by name. A clone is a cheap snapshot.
+#[derive(Clone, Default)]
 pub struct CustomResources {
-    definitions: BTreeMap<String, Definition>,
-    by_path: HashMap<(String, String, String), Arc<Resource>>,
-    /// Resources get a new index whenever their definition changes, so that nothing cached under an old one is found again.
-    made: usize,
-    /// By group, and under no group those of all. Made when first asked for after a change.
-    openapi: parking_lot::Mutex<HashMap<String, Arc<openapi::Documents>>>,
+    definitions: Arc<BTreeMap<Arc<str>, Arc<Stored>>>,
+    cache: Arc<Cache>,
 }
 
 impl Derived for CustomResources {
     const PREFIX: &'static str = "/registry/apiextensions.k8s.io/customresourcedefinitions/";
 
     fn put(&mut self, key: &str, object: Option<Value>) {
-        self.delete(key);
-        let Some(definition) = object.filter(is_established) else { return };
-        let storage_index = FIRST_INDEX + self.made;
-        let resources: Vec<Arc<Resource>> = customresource::entries(&definition)
-            .iter()
-            .map(|entry| {
-                let index = FIRST_INDEX + self.made;
-                self.made += 1;
-                Arc::new(Resource::custom(index, storage_index, entry))
-            })
-            .collect();
-        for resource in &resources {
-            self.by_path.insert(path_of(resource), Arc::clone(resource));
+        match object {
+            Some(object) => self.insert(key, stored::encode(&object)),
+            None => self.delete(key),
         }
-        let terminating = !definition["metadata"]["deletionTimestamp"].is_null();
-        self.definitions.insert(key.to_owned(), Definition { resources, terminating });
+    }
+
+    fn put_record(&mut self, key: &str, record: &KeyValue) {
+        self.insert(key, record.value.clone());
     }
 
     fn delete(&mut self, key: &str) {
-        self.openapi.get_mut().clear();
-        let Some(gone) = self.definitions.remove(key) else { return };
-        for resource in gone.resources {
-            self.by_path.remove(&path_of(&resource));
-        }
+        Arc::make_mut(&mut self.definitions).remove(key);
     }
 }
 
-fn path_of(resource: &Resource) -> (String, String, String) {
-    (resource.entry.group.to_owned(), resource.entry.version.to_owned(), resource.info().plural.to_owned())
-}
-
-fn is_established(definition: &Value) -> bool {
-    let conditions = definition["status"]["conditions"].as_array();
-    conditions.into_iter().flatten().any(|c| c["type"] == "Established" && c["status"] == "True")
+/// Refuses to create the object `name` while its definition is being deleted.
+pub fn check_create(call: &Call<'_>, name: &str) -> Answer<()> {
+    let resource = call.resource();
+    let info = resource.info();
+    if resource.is_custom() && call.server.custom().definition(info.group, info.plural).is_none_or(|definition| definition.terminating) {
+        return Err(Status::forbidden(&resource.group_resource, name, "create not allowed while custom resource definition is terminating").into());
+    }
+    Ok(())
 }
 
 impl CustomResources {
+    pub fn new(cache: Arc<Cache>) -> Self {
+        Self { definitions: Arc::default(), cache }
+    }
+
+    fn insert(&mut self, name: &str, value: Bytes) {
+        let stored = Stored::new(value, self.definitions.get(name).map(Arc::as_ref));
+        Arc::make_mut(&mut self.definitions).insert(name.into(), Arc::new(stored));
+    }
+
+    fn definition(&self, group: &str, plural: &str) -> Option<&Definition> {
+        self.definitions.get(format!("{plural}.{group}").as_str())?.definition(&self.cache)
+    }
+
     /// Where the definition of a resource lies in the store.
     pub fn definition_key(plural: &str, group: &str) -> Bytes {
         format!("{}{plural}.{group}", Self::PREFIX).into()
     }
 
     pub fn find(&self, group: &str, version: &str, plural: &str) -> Option<&Arc<Resource>> {
-        self.by_path.get(&(group.to_owned(), version.to_owned(), plural.to_owned()))
+        let mut versions = self.definition(group, plural)?.versions.iter();
+        versions.find(|served| (served.entry.group, served.entry.version) == (group, version)).map(ServedVersion::resource)
     }
 
     /// Every served version of a resource.
     pub fn versions(&self, group: &str, plural: &str) -> Vec<Arc<Resource>> {
-        let named = self.definitions.get(&format!("{plural}.{group}"));
-        named.map(|definition| definition.resources.clone()).unwrap_or_default()
+        let versions = self.definition(group, plural).into_iter().flat_map(|definition| &definition.versions);
+        versions.map(|served| Arc::clone(served.resource())).collect()
     }
 
     /// `None` for a path that names no custom resource: upstream's mux answers those.
     pub fn route(&self, info: &RequestInfo, method: &http::Method) -> Option<Answer<Route>> {
         let resource = self.find(&info.group, &info.version, &info.resource)?;
-        let definition = self.definitions.get(&format!("{}.{}", resource.info().plural, info.group))?;
         // Namespaced objects have namespaced paths, but for lists of all of them.
         let across = resource.namespaced() && !info.namespaced_path && info.parts.len() == 1;
         if info.namespaced_path != resource.namespaced() && !across {
@@ -111,21 +110,17 @@ impl CustomResources {
         if info.parts.len() == 3 && resource.subresource(&info.subresource).is_none() {
             return Some(Err(Status::not_found(&resource.group_resource, info.path_name()).into()));
         }
-        if definition.terminating && *method == http::Method::POST {
-            let why = "create not allowed while custom resource definition is terminating";
-            return Some(Err(Status { message: why.into(), ..Status::method_not_allowed() }.into()));
-        }
         Some(Route::to(resource, info, method))
     }
 
-    fn resources(&self) -> impl Iterator<Item = &Arc<Resource>> {
-        self.definitions.values().flat_map(|definition| &definition.resources)
+    fn served(&self) -> impl Iterator<Item = &ServedVersion> {
+        self.definitions.values().filter_map(|stored| stored.definition(&self.cache)).flat_map(|definition| &definition.versions)
     }
 
     /// The groups by name, each with its versions, the preferred first, and their resources by name.
-    fn groups(&self) -> BTreeMap<&'static str, Vec<(&'static str, Vec<&Resource>)>> {
-        let mut groups: BTreeMap<&'static str, Vec<(&'static str, Vec<&Resource>)>> = BTreeMap::new();
-        for resource in self.resources() {
+    fn groups(&self) -> BTreeMap<&'static str, Vec<(&'static str, Vec<&ServedVersion>)>> {
+        let mut groups: BTreeMap<&'static str, Vec<(&'static str, Vec<&ServedVersion>)>> = BTreeMap::new();
+        for resource in self.served() {
             let versions = groups.entry(resource.entry.group).or_default();
             match versions.iter_mut().find(|(version, _)| *version == resource.entry.version) {
                 Some((_, resources)) => resources.push(resource),
@@ -134,7 +129,7 @@ impl CustomResources {
         }
         for versions in groups.values_mut() {
             versions.sort_by_key(|(version, _)| std::cmp::Reverse(version_order(version)));
-            versions.iter_mut().for_each(|(_, resources)| resources.sort_by_key(|resource| resource.info().plural));
+            versions.iter_mut().for_each(|(_, resources)| resources.sort_by_key(|resource| resource.entry.info().plural));
         }
         groups
     }
@@ -151,7 +146,7 @@ impl CustomResources {
             let versions: Vec<Value> = versions
                 .into_iter()
                 .map(|(version, resources)| {
-                    let resources: Vec<Value> = resources.into_iter().map(discovery::aggregated::resource_of).collect();
+                    let resources: Vec<Value> = resources.into_iter().map(|served| discovery::aggregated::resource_of(&served.entry)).collect();
                     json!({"version": version, "resources": resources, "freshness": "Current"})
                 })
                 .collect();
@@ -172,7 +167,7 @@ impl CustomResources {
             return Some(own);
         }
         let (_, resources) = versions.iter().find(|(v, _)| *v == version)?;
-        Some(discovery::legacy::resource_list(resources.iter().copied(), group, version))
+        Some(discovery::legacy::resource_list(resources.iter().map(|served| &served.entry), group, version))
     }
 
     /// Paths of discovery, as `/` lists them.
@@ -185,51 +180,12 @@ impl CustomResources {
         paths
     }
 
-    /// The documents of the group that a path below `/openapi/v3/` is about.
-    pub fn openapi(&self, path: &str) -> Option<Arc<openapi::Documents>> {
-        let group = path.strip_prefix("apis/")?.split('/').next()?;
-        let resources: Vec<openapi::Resource> =
-            self.resources().filter(|resource| resource.entry.group == group).map(|resource| discovery::openapi_resource(resource)).collect();
-        if resources.is_empty() {
-            return None;
-        }
-        let mut made = self.openapi.lock();
-        let documents = made.entry(group.to_owned()).or_insert_with(|| Arc::new(openapi::Documents::new(discovery::GIT_VERSION, resources)));
-        Some(Arc::clone(documents))
-    }
-
-    /// The documents of all groups together; `None` if there are none.
-    pub fn all_openapi(&self) -> Option<Arc<openapi::Documents>> {
-        let resources: Vec<openapi::Resource> = self.resources().map(|resource| discovery::openapi_resource(resource)).collect();
-        if resources.is_empty() {
-            return None;
-        }
-        let mut made = self.openapi.lock();
-        let documents = made.entry(String::new()).or_insert_with(|| Arc::new(openapi::Documents::new(discovery::GIT_VERSION, resources)));
-        Some(Arc::clone(documents))
-    }
-
-    /// The documents' entries in the index, by their paths below `/openapi/v3/`.
-    pub fn openapi_index(&self) -> Vec<(String, Value)> {
-        let mut index = Vec::new();
-        for (group, versions) in self.groups() {
-            let paths = versions.iter().map(|(version, _)| format!("apis/{group}/{version}")).chain([format!("apis/{group}")]);
-            for path in paths {
-                if let Some(hash) = self.openapi(&path).and_then(|documents| documents.v3_hash(&path).map(str::to_owned)) {
-                    let address = format!("/openapi/v3/{path}?hash={hash}");
-                    index.push((path, json!({ "serverRelativeURL": address })));
-                }
-            }
-        }
-        index
-    }
-
     pub fn is_empty(&self) -> bool {
         self.definitions.is_empty()
     }
 }
 
-fn describe(group: &str, versions: &[(&str, Vec<&Resource>)]) -> Value {
+fn describe(group: &str, versions: &[(&str, Vec<&ServedVersion>)]) -> Value {
     let versions: Vec<Value> =
         versions.iter().map(|(version, _)| json!({"groupVersion": format!("{group}/{version}"), "version": version})).collect();
     json!({"name": group, "preferredVersion": versions.first(), "versions": versions})

@@ -55,7 +55,7 @@ pub async fn serve(server: &ApiServer, parts: &request::Parts, info: &RequestInf
         "/openapi/v3" => Others { index: aggregation::openapi::index(server).await, ..Others::default() },
         _ => Others::default(),
     };
-    if let Some(reply) = documents.openapi(path, query, headers, &server.custom(), &others) {
+    if let Some(reply) = documents.openapi(path, query, headers, &server.custom(), &others).await {
         return Ok(reply);
     }
     let extra = if path.starts_with("/apis") { server.extra_groups().await } else { ExtraGroups::default() };

@@ -46,12 +46,18 @@ pub struct Resource {
     pub stored_schema: Schema,
     /// `/registry/apps/deployments/`
     prefix: String,
+    /// Set where a definition names it.
+    list_kind: Option<String>,
 }
 
 impl Resource {
     /// A custom resource's version. `index` is one that no other resource of the cluster has had, `storage_index` the same for all versions.
     pub fn custom(index: usize, storage_index: usize, entry: &Entry) -> Self {
         Self { storage_index, ..Self::new(index, entry) }
+    }
+
+    pub(crate) fn with_list_kind(self, list_kind: Option<String>) -> Self {
+        Self { list_kind, ..self }
     }
 
     fn new(index: usize, entry: &Entry) -> Self {
@@ -78,6 +84,7 @@ impl Resource {
             schema: schema(entry.group, entry.version),
             stored_schema,
             prefix: format!("{ROOT}{folder}/{}/", info.plural),
+            list_kind: None,
             entry: entry.clone(),
         }
     }
@@ -159,7 +166,7 @@ impl Resource {
 
     /// `ConfigMapList`
     pub fn list_kind(&self) -> String {
-        format!("{}List", self.info().kind)
+        self.list_kind.clone().unwrap_or_else(|| format!("{}List", self.info().kind))
     }
 
     pub fn is(&self, group: &str, plural: &str) -> bool {

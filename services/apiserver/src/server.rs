@@ -56,7 +56,7 @@ use crate::request::path::{RequestInfo, is_mutating};
 use crate::request::query::Query;
 use crate::resource::Catalogue;
 use crate::respond::{Reply, status_response};
-use crate::security::derived::{Current, View};
+use crate::security::derived::View;
 use crate::security::{AuditTrail, Exchange, Security};
 use crate::storage::Storage;
 use crate::watch::cache::EventCache;
@@ -123,10 +123,10 @@ impl ApiServer {
             streams: Arc::new(Semaphore::new(config.limits.long_running)),
             config,
             catalogue: Arc::clone(&shared.catalogue),
+            custom: View::starting_from(CustomResources::new(Arc::clone(&shared.documents.custom))),
             shared,
             storage: Storage::new(store),
             security,
-            custom: View::new(),
             webhooks: View::new(),
             backends: View::new(),
             answers: Answers::default(),
@@ -182,9 +182,9 @@ impl ApiServer {
         &self.answers
     }
 
-    /// The kinds that the cluster defined. Not to be held across an await.
-    pub(crate) fn custom(&self) -> Current<'_, CustomResources> {
-        self.custom.current(&**self.store())
+    /// A snapshot of the kinds that the cluster defined.
+    pub(crate) fn custom(&self) -> CustomResources {
+        self.custom.current(&**self.store()).clone()
     }
 
     pub fn store(&self) -> &Arc<dyn Store> {

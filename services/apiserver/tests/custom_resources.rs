@@ -106,7 +106,15 @@ async fn a_deleted_definition_waits_for_its_finalizer() {
     let path = format!("{DEFINITIONS}/things.k.example.com");
     let going = h.delete(&path).await.body;
     assert_eq!(going["metadata"]["finalizers"], json!(["customresourcecleanup.apiextensions.k8s.io"]));
-    assert_eq!(h.post(THINGS, &thing("b", json!({"size": 2}))).await.code, 405, "no new objects come");
+    assert_eq!(h.post(THINGS, &thing("b", json!({"size": 2}))).await.code, 403, "no new objects come");
+    let apply = async |name: &str| {
+        let body = thing(name, json!({"size": 2})).to_string();
+        let options = Options { content_type: "application/apply-patch+yaml", body: body.as_bytes(), ..Options::default() };
+        h.call("PATCH", &format!("{THINGS}/{name}?fieldManager=test"), options).await
+    };
+    let refusal = "things.k.example.com \"b\" is forbidden: create not allowed while custom resource definition is terminating";
+    assert_eq!(apply("b").await.body["message"], refusal);
+    assert_eq!(apply("a").await.code, 200, "existing objects can still be changed");
     assert_eq!(h.delete(&format!("{THINGS}/a")).await.code, 200);
     assert_eq!(h.merge(&path, &json!({"metadata": {"finalizers": null}})).await.code, 200);
     assert_eq!((h.get(&path).await.code, h.get(THINGS).await.code), (404, 404));
@@ -134,4 +142,26 @@ async fn watches_end_when_their_definition_changes_or_goes() {
     assert_eq!(h.merge(&path, &json!({"metadata": {"finalizers": null}})).await.code, 200);
     assert_eq!(events.summary().await, summary("DELETED"));
     assert_eq!(events.next().await, None);
+}
+
+#[tokio::test]
+async fn definitions_add_versions_to_a_builtin_group_but_replace_nothing() {
+    const GROUP: &str = "rbac.authorization.k8s.io";
+    let h = Harness::start().await;
+    for (plural, version, code) in [("things", "v1", 404), ("roles", "v9", 404), ("others", "v1alpha9", 200)] {
+        let mut definition = definition();
+        definition["metadata"] = json!({"name": format!("{plural}.{GROUP}"), "annotations": {"api-approved.kubernetes.io": "unapproved"}});
+        definition["spec"]["group"] = GROUP.into();
+        definition["spec"]["names"]["plural"] = plural.into();
+        definition["spec"]["versions"][0]["name"] = version.into();
+        let created = h.post(DEFINITIONS, &definition).await.body;
+        let status = json!({"status": {"acceptedNames": created["spec"]["names"], "conditions": [{"type": "Established", "status": "True"}]}});
+        assert_eq!(h.merge(&format!("{DEFINITIONS}/{plural}.{GROUP}/status"), &status).await.code, 200);
+        assert_eq!(h.get(&format!("/apis/{GROUP}/{version}/{plural}")).await.code, code, "{plural}");
+    }
+    let versions = json!(["v1", "v1alpha9"].map(|version| json!({"groupVersion": format!("{GROUP}/{version}"), "version": version})));
+    assert_eq!(h.get(&format!("/apis/{GROUP}")).await.body["versions"], versions);
+    let all = h.get("/apis").await.body;
+    let listed: Vec<&Value> = all["groups"].as_array().unwrap().iter().filter(|g| g["name"] == GROUP).map(|g| &g["versions"]).collect();
+    assert_eq!(listed, [&versions]);
 }

@@ -1,6 +1,7 @@
 //! Aggregated discovery (`apidiscovery.k8s.io`, KEP-3352): every group in one document.
 
 use serde_json::{Value, json};
+use wheelhouse_kinds::registry::Entry;
 
 use crate::resource::{Catalogue, Resource};
 
@@ -27,18 +28,18 @@ fn version_of(catalogue: &Catalogue, group: &str, version: &str) -> Value {
     let mut resources: Vec<&Resource> =
         catalogue.resources().iter().map(AsRef::as_ref).filter(|r| r.entry.group == group && r.entry.version == version).collect();
     resources.sort_by_key(|r| r.info().plural);
-    let resources: Vec<Value> = resources.into_iter().map(resource_of).collect();
+    let resources: Vec<Value> = resources.into_iter().map(|r| resource_of(&r.entry)).collect();
     json!({"version": version, "resources": resources, "freshness": "Current"})
 }
 
 /// One resource with its subresources.
-pub fn resource_of(resource: &Resource) -> Value {
+pub fn resource_of(resource: &Entry) -> Value {
     let info = resource.info();
     let texts = |verbs: &[wheelhouse_kinds::Verb]| -> Vec<&str> { verbs.iter().map(|verb| verb.as_str()).collect() };
     let mut value = json!({
         "resource": info.plural,
         "responseKind": {"group": "", "version": "", "kind": info.kind},
-        "scope": if resource.namespaced() { "Namespaced" } else { "Cluster" },
+        "scope": if super::is_namespaced(resource) { "Namespaced" } else { "Cluster" },
         "singularResource": info.singular,
         "verbs": texts(info.verbs),
     });
@@ -54,7 +55,7 @@ pub fn resource_of(resource: &Resource) -> Value {
         .into_iter()
         .map(|sub| {
             // A kind of the same group and version is named without them.
-            let own = (resource.entry.group, resource.entry.version);
+            let own = (resource.group, resource.version);
             let (group, version, kind) = sub.body.unwrap_or((own.0, own.1, info.kind));
             let (group, version) = if (group, version) == own { ("", "") } else { (group, version) };
             json!({"subresource": sub.name, "responseKind": {"group": group, "version": version, "kind": kind}, "verbs": texts(sub.verbs)})

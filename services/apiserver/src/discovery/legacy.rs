@@ -2,10 +2,11 @@
 
 use serde_json::{Value, json};
 use wheelhouse_kinds::Subresource;
+use wheelhouse_kinds::registry::Entry;
 
 use super::storage_version_hash;
 use crate::config::{API_ADDRESS, API_PORT};
-use crate::resource::{Catalogue, Resource};
+use crate::resource::Catalogue;
 
 /// Every document with its path.
 pub fn documents(catalogue: &Catalogue) -> Vec<(String, Value)> {
@@ -38,15 +39,15 @@ fn describe(group: &wheelhouse_kinds::Group) -> Value {
 
 fn resources(catalogue: &Catalogue, group: &str, version: &str) -> Value {
     let here = catalogue.resources().iter().filter(|r| r.entry.group == group && r.entry.version == version);
-    resource_list(here.map(AsRef::as_ref), group, version)
+    resource_list(here.map(|r| &r.entry), group, version)
 }
 
 /// The list of one group and version's resources.
-pub fn resource_list<'a>(here: impl Iterator<Item = &'a Resource>, group: &str, version: &str) -> Value {
+pub fn resource_list<'a>(here: impl Iterator<Item = &'a Entry>, group: &str, version: &str) -> Value {
     let mut list = Vec::new();
     let mut custom = false;
     for resource in here {
-        custom |= resource.is_custom();
+        custom |= super::is_custom(resource);
         list.push((resource.info().plural.to_owned(), describe_resource(resource)));
         for sub in resource.info().subresources {
             list.push((format!("{}/{}", resource.info().plural, sub.name), describe_subresource(resource, sub)));
@@ -66,11 +67,11 @@ pub fn resource_list<'a>(here: impl Iterator<Item = &'a Resource>, group: &str, 
     }
 }
 
-fn describe_resource(resource: &Resource) -> Value {
+fn describe_resource(resource: &Entry) -> Value {
     let info = resource.info();
     let verbs: Vec<&str> = info.verbs.iter().map(|verb| verb.as_str()).collect();
     let mut value = json!({
-        "name": info.plural, "singularName": info.singular, "namespaced": resource.namespaced(), "kind": info.kind, "verbs": verbs,
+        "name": info.plural, "singularName": info.singular, "namespaced": super::is_namespaced(resource), "kind": info.kind, "verbs": verbs,
     });
     if !info.short_names.is_empty() {
         value["shortNames"] = json!(info.short_names);
@@ -78,20 +79,21 @@ fn describe_resource(resource: &Resource) -> Value {
     if !info.categories.is_empty() {
         value["categories"] = json!(info.categories);
     }
-    if resource.is_stored() {
+    if resource.kind().is_some() {
         value["storageVersionHash"] = storage_version_hash(resource).into();
     }
     value
 }
 
-fn describe_subresource(resource: &Resource, sub: &Subresource) -> Value {
+fn describe_subresource(resource: &Entry, sub: &Subresource) -> Value {
     let info = resource.info();
     let verbs: Vec<&str> = sub.verbs.iter().map(|verb| verb.as_str()).collect();
     let kind = sub.body.map_or(info.kind, |(_, _, kind)| kind);
     let mut value = json!({
-        "name": format!("{}/{}", info.plural, sub.name), "singularName": "", "namespaced": resource.namespaced(), "kind": kind, "verbs": verbs,
+        "name": format!("{}/{}", info.plural, sub.name), "singularName": "", "namespaced": super::is_namespaced(resource),
+        "kind": kind, "verbs": verbs,
     });
-    if let Some((group, version, _)) = sub.body.filter(|(group, version, _)| (*group, *version) != (resource.entry.group, resource.entry.version)) {
+    if let Some((group, version, _)) = sub.body.filter(|(group, version, _)| (*group, *version) != (resource.group, resource.version)) {
         value["group"] = group.into();
         value["version"] = version.into();
     }

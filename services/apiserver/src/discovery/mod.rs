@@ -5,6 +5,7 @@ pub mod extra;
 pub mod legacy;
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -13,10 +14,12 @@ use http::HeaderMap;
 use http::header::{ETAG, HeaderName, HeaderValue, IF_NONE_MATCH};
 use http::{StatusCode, header};
 use serde_json::{Value, json};
+use wheelhouse_kinds::Scope;
+use wheelhouse_kinds::registry::Entry;
 use wheelhouse_schema::openapi;
 
 use crate::body::Body;
-use crate::custom::CustomResources;
+use crate::custom::{self, CustomResources};
 use crate::discovery::extra::ExtraGroups;
 use crate::encode::encode_value;
 use crate::request::media::{self, Encoding, JSON, PROTOBUF};
@@ -33,6 +36,8 @@ pub struct Documents {
     aggregated_core: Aggregated,
     aggregated_groups: Aggregated,
     openapi: openapi::Documents,
+    /// The schemas and OpenAPI parts of custom resources.
+    pub(crate) custom: Arc<custom::Cache>,
     /// Every path that `/` lists.
     pub paths: Vec<String>,
 }
@@ -68,6 +73,7 @@ impl Documents {
             aggregated_core: Aggregated::new(aggregated::core(catalogue)),
             aggregated_groups: Aggregated::new(aggregated::groups(catalogue)),
             openapi: openapi::Documents::new(GIT_VERSION, openapi_resources(catalogue)),
+            custom: Arc::default(),
             legacy,
             paths,
         }
@@ -78,6 +84,11 @@ impl Documents {
         let trimmed = path.trim_end_matches('/');
         let value = match self.legacy.iter().find(|(known, _)| known == trimmed) {
             Some((_, value)) if trimmed == "/apis" => Cow::Owned(with_groups(value, custom, extra)),
+            Some((_, value)) if value["kind"] == "APIGroup" => {
+                let mut group = vec![value.clone()];
+                add_groups(&mut group, Vec::from_iter(custom.discovery(trimmed)), "/name");
+                Cow::Owned(group.swap_remove(0))
+            }
             Some((_, value)) => Cow::Borrowed(value),
             None => match custom.discovery(trimmed).or_else(|| extra.discovery(trimmed)) {
                 Some(value) => Cow::Owned(value),
@@ -105,16 +116,15 @@ impl Documents {
     }
 
     /// `/openapi/v2`, `/openapi/v3` and what is below it; `None` for other paths and groups that are not served.
-    pub fn openapi(&self, path: &str, query: &Query, headers: &HeaderMap, custom: &CustomResources, others: &Others) -> Option<Reply> {
+    pub async fn openapi(&self, path: &str, query: &Query, headers: &HeaderMap, custom: &CustomResources, others: &Others) -> Option<Reply> {
         let path = path.trim_end_matches('/');
         if path == "/openapi/v2" {
             let media_type = |clause: &str| clause.split(';').next().unwrap_or("").trim().to_owned();
             let protobuf = media::accept(headers).split(',').any(|clause| openapi::V2_PROTOBUF_ACCEPTED.contains(&media_type(clause).as_str()));
             let (content_type, document) =
                 if protobuf { (openapi::V2_PROTOBUF_CONTENT_TYPE, self.openapi.v2_protobuf()) } else { (JSON, self.openapi.v2()) };
-            let custom = custom.all_openapi();
-            let own = custom.as_ref().map(|custom| custom.addition(&self.openapi));
-            let additions: Vec<&openapi::Addition> = own.into_iter().chain(&others.swagger).collect();
+            let mut additions = custom.openapi_v2(&self.openapi).await;
+            additions.extend(&others.swagger);
             if additions.is_empty() {
                 return Some(hashed(content_type, &document.json, &document.hash, headers));
             }
@@ -124,7 +134,7 @@ impl Documents {
         }
         if path == "/openapi/v3" {
             let document = self.openapi.index();
-            let more: Vec<(String, Value)> = others.index.iter().cloned().chain(custom.openapi_index()).collect();
+            let more: Vec<(String, Value)> = others.index.iter().cloned().chain(custom.openapi_index(&self.openapi)).collect();
             if more.is_empty() {
                 return Some(hashed(JSON, &document.json, &document.hash, headers));
             }
@@ -134,8 +144,10 @@ impl Documents {
             return Some(hashed(JSON, &index, &digest(&index), headers));
         }
         let below = path.strip_prefix("/openapi/v3/")?;
-        let of_custom = if self.openapi.v3_hash(below).is_none() { custom.openapi(below) } else { None };
-        let document = of_custom.as_deref().unwrap_or(&self.openapi).v3(below)?;
+        let document = match self.openapi.v3(below) {
+            Some(builtin) => builtin.clone(),
+            None => custom.openapi_v3(below, &self.openapi, |hash| has_tag(headers, hash)).await?,
+        };
         let mut reply = hashed(JSON, &document.json, &document.hash, headers);
         // An address that names the document's hash may be kept for ever.
         if query.first("hash").is_some_and(|hash| hash == document.hash) {
@@ -163,7 +175,9 @@ impl Aggregated {
 
     /// The same document and more groups.
     fn with(&self, more: Vec<Value>) -> Self {
-        Self::new(self.items.iter().cloned().chain(more).collect())
+        let mut items = self.items.clone();
+        add_groups(&mut items, more, "/metadata/name");
+        Self::new(items)
     }
 
     /// The document, if the client's first acceptable clause asks for one.
@@ -221,9 +235,9 @@ pub fn digest(bytes: &[u8]) -> String {
 const HASHED_AS_V1BETA1: &[&str] = &["CustomResourceDefinition", "MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding"];
 
 /// What clients compare to learn whether the stored form of a resource changed.
-fn storage_version_hash(resource: &Resource) -> String {
+fn storage_version_hash(resource: &Entry) -> String {
     let info = resource.info();
-    let version = if HASHED_AS_V1BETA1.contains(&info.kind) && !resource.is_custom() { "v1beta1" } else { info.version };
+    let version = if HASHED_AS_V1BETA1.contains(&info.kind) && !is_custom(resource) { "v1beta1" } else { info.version };
     let text = format!("{}/{version}/{}", info.group, info.kind);
     let digest = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, text.as_bytes());
     STANDARD.encode(&digest.as_ref()[..8])
@@ -234,42 +248,62 @@ fn openapi_resources(catalogue: &Catalogue) -> Vec<openapi::Resource> {
 }
 
 /// A resource as OpenAPI describes it.
-pub fn openapi_resource(r: &Resource) -> openapi::Resource {
+fn openapi_resource(r: &Resource) -> openapi::Resource {
+    // A kind that is in the table is described from there.
+    let kind = r.entry.kind().filter(|_| wheelhouse_schema::catalog().kind(r.entry.group, r.entry.version, r.info().kind).is_none());
+    openapi::Resource { schema: kind.and_then(|kind| kind.schema()), props: kind.and_then(|kind| kind.props()).cloned(), ..openapi_names(&r.entry) }
+}
+
+/// The same without its schema.
+pub fn openapi_names(entry: &Entry) -> openapi::Resource {
     let texts = |verbs: &[wheelhouse_kinds::Verb]| verbs.iter().map(|verb| verb.as_str().to_owned()).collect();
-    {
-        let info = r.info();
-        let own = (r.entry.group, r.entry.version, info.kind);
-        let subresources = info.subresources.iter().map(|sub| {
-            let (group, version, kind) = sub.body.unwrap_or(own);
-            openapi::Subresource { name: sub.name.into(), group: group.into(), version: version.into(), kind: kind.into(), verbs: texts(sub.verbs) }
-        });
-        openapi::Resource {
-            group: r.entry.group.into(),
-            version: r.entry.version.into(),
-            kind: info.kind.into(),
-            plural: info.plural.into(),
-            namespaced: r.namespaced(),
-            verbs: texts(info.verbs),
-            subresources: subresources.collect(),
-            // A kind that is in the table is described from there.
-            schema: r
-                .entry
-                .kind()
-                .and_then(|kind| kind.schema())
-                .filter(|_| wheelhouse_schema::catalog().kind(r.entry.group, r.entry.version, info.kind).is_none()),
-            props: r.entry.kind().and_then(|kind| kind.props()).cloned(),
-        }
+    let info = entry.info();
+    let own = (entry.group, entry.version, info.kind);
+    let subresources = info.subresources.iter().map(|sub| {
+        let (group, version, kind) = sub.body.unwrap_or(own);
+        openapi::Subresource { name: sub.name.into(), group: group.into(), version: version.into(), kind: kind.into(), verbs: texts(sub.verbs) }
+    });
+    openapi::Resource {
+        group: entry.group.into(),
+        version: entry.version.into(),
+        kind: info.kind.into(),
+        plural: info.plural.into(),
+        namespaced: is_namespaced(entry),
+        verbs: texts(info.verbs),
+        subresources: subresources.collect(),
+        schema: None,
+        props: None,
     }
+}
+
+fn is_namespaced(entry: &Entry) -> bool {
+    entry.info().scope == Scope::Namespaced
+}
+
+fn is_custom(entry: &Entry) -> bool {
+    entry.kind().is_some_and(|kind| kind.is_custom())
 }
 
 /// The list of groups, those of custom resources, and others.
 fn with_groups(list: &Value, custom: &CustomResources, extra: &ExtraGroups) -> Value {
     let mut list = list.clone();
     if let Some(groups) = list["groups"].as_array_mut() {
-        groups.extend(custom.group_list());
+        add_groups(groups, custom.group_list(), "/name");
         groups.extend(extra.group_list());
     }
     list
+}
+
+/// Appends groups to the built-in ones. Further versions of a built-in group join its entry. `name` is the JSON pointer of a group's name.
+fn add_groups(groups: &mut Vec<Value>, more: Vec<Value>, name: &str) {
+    let builtin = groups.len();
+    for group in more {
+        let same = groups[..builtin].iter_mut().find(|known| known.pointer(name) == group.pointer(name));
+        match same.and_then(|known| known["versions"].as_array_mut()) {
+            Some(versions) => versions.extend(group["versions"].as_array().into_iter().flatten().cloned()),
+            None => groups.push(group),
+        }
+    }
 }
 
 /// The answer of `/version`.

@@ -134,6 +134,7 @@ async fn prepare(call: &Call<'_>, mut object: Incoming, options: &WriteOptions, 
 
 /// The same for an object whose managed fields are decided already (apply).
 async fn prepare_tracked(call: &Call<'_>, object: Incoming, options: &WriteOptions, attempt: u64) -> Answer<Prepared> {
+    crate::custom::check_create(call, object.name())?;
     let resource = call.resource();
     let mut object = object.into_stored(resource);
     object.metadata_mut().remove("resourceVersion");

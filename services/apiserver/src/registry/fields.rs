@@ -114,7 +114,7 @@ fn reset_fields(resource: &Resource, subresource: &str) -> &'static [&'static [&
     match subresource {
         "" if resource.subresource("status").is_some() => STATUS,
         "status" if resource.is("apps", "deployments") => SPEC_AND_LABELS,
-        "status" if resource.is_custom() || resource.is("apiextensions.k8s.io", "customresourcedefinitions") => METADATA_AND_SPEC,
+        "status" if resource.is_custom() => METADATA_AND_SPEC,
         "status" => SPEC,
         "resize" | "ephemeralcontainers" => STATUS,
         _ => &[],

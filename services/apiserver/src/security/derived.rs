@@ -34,6 +34,11 @@ pub(crate) trait Derived: Default + Send + Sync {
     /// `None` for an object that cannot be read.
     fn put(&mut self, key: &str, object: Option<Value>);
 
+    /// Takes in a stored record. It runs under the view's exclusive lock, so a view of large objects overrides it to decode later.
+    fn put_record(&mut self, key: &str, record: &KeyValue) {
+        self.put(key, decode(record));
+    }
+
     fn delete(&mut self, key: &str);
 }
 
@@ -119,6 +124,11 @@ impl<D: Derived> View<D> {
         Self(RwLock::default())
     }
 
+    /// Like [`View::new`], with a given empty value.
+    pub(crate) fn starting_from(derived: D) -> Self {
+        Self(RwLock::new(State { derived, ..State::default() }))
+    }
+
     /// The value at or after the newest state this replica has applied.
     pub(crate) fn current(&self, store: &dyn Store) -> Current<'_, D> {
         let snapshot = store.snapshot();
@@ -195,7 +205,7 @@ impl<D: Derived> State<D> {
         }
         self.known.insert(kv.key.clone(), kv.mod_revision);
         if let Some(key) = rest::<D>(&kv.key) {
-            self.derived.put(key, decode(kv));
+            self.derived.put_record(key, kv);
         }
     }
 

@@ -1,0 +1,136 @@
+//! One stored definition, read as late and as little as possible.
+//!
+//! ```text
+//! stored bytes --discovery--> names, and schemas as shared text --first request to a version--> Resource with a compiled schema
+//! ```
+
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+use serde_json::{Map, Value, json};
+use wheelhouse_kinds::apiextensions::customresource::{VersionSchema, entries_with_schemas};
+use wheelhouse_kinds::registry::Entry;
+
+use super::cache::Cache;
+use super::openapi::Description;
+use crate::discovery::digest;
+use crate::resource::Resource;
+use crate::stored;
+
+/// One revision of a definition. Creating it parses nothing.
+pub struct Stored {
+    value: Bytes,
+    parsed: OnceLock<Option<Arc<Definition>>>,
+    /// Keeps the shared schemas of an earlier revision alive until this one is parsed, so that a status write compiles nothing.
+    earlier: Mutex<Option<Arc<Definition>>>,
+}
+
+impl Stored {
+    pub fn new(value: Bytes, replaced: Option<&Self>) -> Self {
+        let earlier = replaced.and_then(|replaced| replaced.parsed.get().cloned().unwrap_or_else(|| replaced.earlier.lock().clone()));
+        Self { value, parsed: OnceLock::new(), earlier: Mutex::new(earlier) }
+    }
+
+    /// `None` if the definition is not established or cannot be read.
+    pub fn definition(&self, cache: &Cache) -> Option<&Definition> {
+        let parse = || {
+            let definition = Definition::parse(&self.value, cache);
+            let _earlier = self.earlier.lock().take();
+            definition.map(Arc::new)
+        };
+        self.parsed.get_or_init(parse).as_deref()
+    }
+}
+
+pub struct Definition {
+    pub versions: Vec<ServedVersion>,
+    /// The definition is being deleted, so no objects may be created.
+    pub terminating: bool,
+}
+
+pub struct ServedVersion {
+    pub entry: Entry,
+    pub description: Arc<Description>,
+    list_kind: Option<String>,
+    index: usize,
+    storage_index: usize,
+    resource: OnceLock<Arc<Resource>>,
+}
+
+impl ServedVersion {
+    /// Compiles the schema, unless a version or cluster with the same schema already has.
+    pub fn resource(&self) -> &Arc<Resource> {
+        self.resource.get_or_init(|| Arc::new(Resource::custom(self.index, self.storage_index, &self.entry).with_list_kind(self.list_kind.clone())))
+    }
+}
+
+impl Definition {
+    fn parse(value: &[u8], cache: &Cache) -> Option<Self> {
+        let mut text = Vec::new();
+        stored::push_item(&mut text, 0, value);
+        let parsed = serde_json::from_slice(&text).inspect_err(|error| tracing::error!(%error, "failed to read a stored CustomResourceDefinition"));
+        let Outline { metadata, spec, status } = parsed.ok()?;
+        status["conditions"].as_array()?.iter().find(|condition| condition["type"] == "Established" && condition["status"] == "True")?;
+        let share = |version: &VersionOutline<'_>| {
+            let json = version.schema.as_ref().and_then(|schema| schema.json).map_or("null", RawValue::get);
+            let digest = digest(json.as_bytes());
+            (cache.schemas.share(&digest, VersionSchema::new(json)), digest)
+        };
+        let (schemas, digests): (Vec<_>, Vec<_>) = spec.versions.iter().map(share).unzip();
+        let storage_index = cache.reserve_indexes(schemas.len());
+        let versions = entries_with_schemas(&json!({"spec": spec, "status": status}), &schemas).into_iter().filter_map(|entry| {
+            let at = spec.versions.iter().position(|version| version.name == entry.version)?;
+            Some(ServedVersion {
+                description: Description::shared(&entry, &schemas[at], &digests[at], cache),
+                list_kind: status["acceptedNames"]["listKind"].as_str().map(str::to_owned),
+                index: storage_index + at,
+                storage_index,
+                resource: OnceLock::new(),
+                entry,
+            })
+        });
+        Some(Self { versions: versions.collect(), terminating: metadata.deletion_timestamp.is_some() })
+    }
+}
+
+/// A definition whose schemas stay text.
+#[derive(Deserialize)]
+struct Outline<'a> {
+    metadata: Metadata,
+    #[serde(borrow)]
+    spec: SpecOutline<'a>,
+    #[serde(default)]
+    status: Value,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Metadata {
+    deletion_timestamp: Option<String>,
+}
+
+#[derive(Deserialize, Serialize)]
+struct SpecOutline<'a> {
+    #[serde(borrow)]
+    versions: Vec<VersionOutline<'a>>,
+    #[serde(flatten)]
+    rest: Map<String, Value>,
+}
+
+#[derive(Deserialize, Serialize)]
+struct VersionOutline<'a> {
+    name: String,
+    #[serde(borrow, skip_serializing)]
+    schema: Option<SchemaText<'a>>,
+    #[serde(flatten)]
+    rest: Map<String, Value>,
+}
+
+#[derive(Deserialize)]
+struct SchemaText<'a> {
+    #[serde(borrow, rename = "openAPIV3Schema")]
+    json: Option<&'a RawValue>,
+}

@@ -1,0 +1,84 @@
+use std::sync::Weak;
+
+use wheelhouse_kinds::apiextensions::customresource::VersionSchema;
+use wheelhouse_schema::openapi::Documents;
+
+use super::*;
+
+const NAME: &str = "things.example.com";
+const PATH: &str = "apis/example.com/v1";
+
+fn props(title: &str) -> Value {
+    json!({"type": "object", "title": title})
+}
+
+fn define(cluster: &mut CustomResources, title: &str) {
+    let version = json!({"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": props(title)}});
+    let names = json!({"plural": "things", "singular": "thing", "kind": "Thing", "listKind": "Things"});
+    let definition = json!({
+        "metadata": {"name": NAME},
+        "spec": {"group": "example.com", "scope": "Cluster", "versions": [version]},
+        "status": {"acceptedNames": names, "conditions": [{"type": "Established", "status": "True"}]},
+    });
+    cluster.put(NAME, Some(definition));
+}
+
+fn cluster(cache: &Arc<Cache>, title: &str) -> CustomResources {
+    let mut cluster = CustomResources::new(Arc::clone(cache));
+    define(&mut cluster, title);
+    assert_eq!(cluster.paths(), ["/apis/example.com", "/apis/example.com/v1"]);
+    cluster
+}
+
+fn shared_schema(cache: &Cache, title: &str) -> Weak<VersionSchema> {
+    Arc::downgrade(&cache.schemas.share(&discovery::digest(props(title).to_string().as_bytes()), VersionSchema::default()))
+}
+
+fn resource(cluster: &CustomResources) -> Arc<Resource> {
+    cluster.versions("example.com", "things").remove(0)
+}
+
+#[tokio::test]
+async fn discovery_and_openapi_compile_nothing() {
+    let cache = Arc::default();
+    let cluster = cluster(&cache, "a");
+    let builtin = Documents::new(discovery::GIT_VERSION, Vec::new());
+    assert_eq!(cluster.aggregated().len(), 1);
+    assert!(cluster.discovery("/apis/example.com/v1").is_some());
+    assert!(cluster.openapi_v3(PATH, &builtin, |_| false).await.is_some());
+    let schema = shared_schema(&cache, "a").upgrade().unwrap();
+    assert!(!schema.is_compiled());
+    assert_eq!(resource(&cluster).list_kind(), "Things");
+    assert!(schema.is_compiled());
+}
+
+#[tokio::test]
+async fn clusters_share_a_schema_until_the_last_one_deletes_it() {
+    let cache = Arc::default();
+    let [mut first, mut second, other] = ["a", "a", "b"].map(|title| cluster(&cache, title));
+    assert!(std::ptr::eq(resource(&first).kind().props().unwrap(), resource(&second).kind().props().unwrap()));
+    assert_eq!(resource(&other).kind().props(), Some(&props("b")));
+    let builtin = Documents::new(discovery::GIT_VERSION, Vec::new());
+    assert!(std::ptr::eq(first.openapi_v2(&builtin).await[0], second.openapi_v2(&builtin).await[0]));
+    assert_ne!(first.openapi_index(&builtin), other.openapi_index(&builtin));
+    let schema = shared_schema(&cache, "a");
+    first.delete(NAME);
+    assert!(schema.upgrade().is_some());
+    second.delete(NAME);
+    assert!(schema.upgrade().is_none());
+}
+
+#[test]
+fn schema_survives_writes_until_it_changes() {
+    let cache = Arc::default();
+    let mut cluster = cluster(&cache, "a");
+    let schema = shared_schema(&cache, "a");
+    let index = resource(&cluster).index;
+    define(&mut cluster, "a");
+    define(&mut cluster, "a");
+    assert_ne!(resource(&cluster).index, index);
+    assert!(schema.upgrade().is_some());
+    define(&mut cluster, "b");
+    assert_eq!(resource(&cluster).kind().props(), Some(&props("b")));
+    assert!(schema.upgrade().is_none());
+}
