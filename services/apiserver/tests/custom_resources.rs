@@ -165,3 +165,17 @@ async fn definitions_add_versions_to_a_builtin_group_but_replace_nothing() {
     let listed: Vec<&Value> = all["groups"].as_array().unwrap().iter().filter(|g| g["name"] == GROUP).map(|g| &g["versions"]).collect();
     assert_eq!(listed, [&versions]);
 }
+
+#[tokio::test]
+async fn applying_a_definition_again_writes_only_if_it_changed() {
+    let h = Harness::start().await;
+    let apply = async |maximum: i64| {
+        let body = definition().to_string().replace("9.0", &maximum.to_string());
+        let options = Options { content_type: "application/apply-patch+yaml", body: body.as_bytes(), ..Options::default() };
+        h.call("PATCH", &format!("{DEFINITIONS}/things.k.example.com?fieldManager=test"), options).await.body
+    };
+    let created = apply(9).await;
+    assert_eq!(created["metadata"]["generation"], 1);
+    assert_eq!(apply(9).await, created);
+    assert_eq!(apply(8).await["metadata"]["generation"], 2);
+}

@@ -44,6 +44,17 @@ impl Incoming {
         Ok(Self::defaulted(call, decode_applied(merged, call.expected())?))
     }
 
+    /// The same for an existing object. Unchanged versions of a CustomResourceDefinition, often hundreds of kilobytes, are not decoded again.
+    pub fn from_reapply(call: &Call<'_>, live: &Value, mut merged: Value) -> Answer<Self> {
+        let is_definition = call.resource().is("apiextensions.k8s.io", "customresourcedefinitions");
+        let unchanged = merged.pointer_mut("/spec/versions").filter(|new| is_definition && **new == live["spec"]["versions"]).map(Value::take);
+        let mut incoming = Self::from_apply(call, merged)?;
+        if let Some(versions) = unchanged {
+            incoming.0["spec"]["versions"] = versions;
+        }
+        Ok(incoming)
+    }
+
     /// Decodes a live object that a subresource has edited. The object already has its defaults.
     pub fn from_live(call: &Call<'_>, edited: Value) -> Answer<Self> {
         Ok(Self(decode::prune(edited, call.expected(), FieldValidation::Ignore).map_err(Status::internal_error)?.object))

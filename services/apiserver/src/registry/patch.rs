@@ -84,7 +84,7 @@ async fn merge(call: &Call<'_>, applied: &Value, current: Option<&Current>, opti
         return create::on_update(call, new, options, snapshot).await;
     };
     let live = update::served(call, current);
-    let mut new = Incoming::from_apply(call, fields::merge(call, Some(&live), applied, options).await?)?;
+    let mut new = Incoming::from_reapply(call, &live, fields::merge(call, Some(&live), applied, options).await?)?;
     place_merged(call, &mut new)?;
     update::apply(call, new, current, options, snapshot).await
 }
