@@ -111,6 +111,17 @@ impl<'a> Asking<'a> {
         }
     }
 
+    /// The bytes of string data that each step copies.
+    pub(crate) fn byte_len(&self) -> usize {
+        match &self.step {
+            Step::Authorizer(_) => 0,
+            Step::Group(text) | Step::Target(Target::Path(text)) | Step::Ruling(Ruling { reason: text, .. }) => text.len(),
+            Step::Target(Target::Resource(Resource { group, resource, subresource, namespace, name, field_selector, label_selector })) => {
+                [group, resource, subresource, namespace, name, field_selector, label_selector].into_iter().map(String::len).sum()
+            }
+        }
+    }
+
     fn then(&self, step: Step) -> Value<'a> {
         Self { step, ..self.clone() }.into()
     }

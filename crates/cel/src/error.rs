@@ -35,3 +35,19 @@ pub enum EvalError {
     #[error("this kind of expression is not supported")]
     Unsupported,
 }
+
+impl EvalError {
+    pub(crate) fn other(message: impl Into<String>) -> Self {
+        Self::Conversion(shortened(message.into()))
+    }
+
+    pub(crate) fn no_such_key(key: String) -> Self {
+        Self::NoSuchKey(shortened(key))
+    }
+}
+
+/// Messages quote input of any size, and are cached and copied outside the budget.
+fn shortened(message: String) -> String {
+    const MAX_BYTES: usize = 4096;
+    if message.len() <= MAX_BYTES { message } else { format!("{}...", &message[..message.floor_char_boundary(MAX_BYTES)]) }
+}

@@ -1,16 +1,21 @@
 //! The walk over the syntax tree.
 
+mod macros;
+
 use std::cell::RefCell;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use cel::common::ast::operators::{CONDITIONAL, EQUALS, INDEX, LOGICAL_AND, LOGICAL_OR, NOT_EQUALS, OPT_INDEX, OPT_SELECT};
-use cel::common::ast::{CallExpr, ComprehensionExpr, EntryExpr, Expr, IdedExpr, LiteralValue, SelectExpr, StructExpr};
+use wheelhouse_meta::gotext::quote;
 
+use crate::budget::Usage;
 use crate::error::EvalError;
-use crate::functions;
+use crate::syntax::{AND, Access, CONDITIONAL, Call, Element, Expr, Field, IN, INDEX, Node, OPTIONAL_INDEX, OR, Select};
 use crate::value::{Key, Value};
-use crate::{Budget, MAX_NESTING, Program, namespaced};
+use crate::{Budget, MAX_NESTING, Program, call_cost, conversions, functions};
+
+/// Values that the smallest allocation of a map has room for, counting its keys.
+const MAP_NODE: usize = 20;
 
 type Outcome<'a> = Result<Value<'a>, EvalError>;
 
@@ -18,6 +23,8 @@ type Outcome<'a> = Result<Value<'a>, EvalError>;
 #[derive(Default)]
 pub struct Bindings<'a> {
     values: HashMap<&'a str, Value<'a>>,
+    /// Whether any name contains a dot.
+    has_qualified: bool,
     /// `variables.NAME`: evaluated when first used, and once.
     variables: Vec<(&'a str, &'a Program)>,
     known: RefCell<HashMap<&'a str, Outcome<'a>>>,
@@ -26,6 +33,7 @@ pub struct Bindings<'a> {
 impl<'a> Bindings<'a> {
     #[must_use]
     pub fn with(mut self, name: &'a str, value: Value<'a>) -> Self {
+        self.has_qualified |= name.contains('.');
         self.values.insert(name, value);
         self
     }
@@ -38,8 +46,13 @@ impl<'a> Bindings<'a> {
     }
 }
 
-pub(crate) fn run<'a>(expression: &IdedExpr, bindings: &Bindings<'a>, budget: &mut Budget) -> Outcome<'a> {
-    Evaluation { bindings, visible: bindings.variables.len(), scope: Vec::new(), depth: 0, budget }.eval(expression)
+pub(crate) fn run<'a>(expression: &Expr, bindings: &Bindings<'a>, budget: &mut Budget) -> Outcome<'a> {
+    budget.expression = Usage::default();
+    let visible = bindings.variables.len();
+    let value = Evaluation { bindings, visible, scope: Vec::new(), depth: 0, free_variable: false, budget }.eval(expression)?;
+    // The caller may convert the result to JSON.
+    value.pay_for_copy(budget)?;
+    Ok(value)
 }
 
 struct Evaluation<'e, 'p, 'a> {
@@ -49,264 +62,229 @@ struct Evaluation<'e, 'p, 'a> {
     /// Variables of comprehensions, innermost last.
     scope: Vec<(&'p str, Value<'a>)>,
     depth: usize,
+    /// Whether reading the next variable costs nothing; see [`Evaluation::attribute`].
+    free_variable: bool,
     budget: &'e mut Budget,
 }
 
 impl<'p, 'a> Evaluation<'_, 'p, 'a> {
-    fn eval(&mut self, expression: &'p IdedExpr) -> Outcome<'a> {
-        self.budget.pay(1)?;
+    fn eval(&mut self, expression: &'p Expr) -> Outcome<'a> {
+        self.budget.work(1)?;
         if self.depth >= MAX_NESTING {
             return Err(EvalError::TooDeep);
         }
+        let memory = self.budget.expression.memory;
         self.depth += 1;
         let value = self.node(expression);
         self.depth -= 1;
+        // These results cannot refer to anything that was allocated for them.
+        if matches!(value, Ok(Value::Bool(_) | Value::Int(_) | Value::Text(_) | Value::JsonMap(_)) | Err(EvalError::Budget)) {
+            self.budget.expression.memory = memory;
+        }
         value
     }
 
-    fn node(&mut self, expression: &'p IdedExpr) -> Outcome<'a> {
-        match &expression.expr {
-            Expr::Literal(literal) => Ok(constant(literal)),
-            Expr::Ident(name) => self.variable(name),
-            Expr::Select(select) => self.select(select),
-            Expr::Call(call) => self.call(call),
-            Expr::List(list) => {
-                let mut items = Vec::with_capacity(list.elements.len());
-                for (at, element) in list.elements.iter().enumerate() {
-                    match (self.eval(element)?, list.optional_indices.contains(&at)) {
-                        (Value::Optional(value), true) => items.extend(value.map(|value| (*value).clone())),
-                        (_, true) => return Err(EvalError::NoOverload),
-                        (value, false) => items.push(value),
-                    }
-                }
-                Ok(Value::list(items))
-            }
-            Expr::Map(map) => {
-                let mut entries = BTreeMap::new();
-                for entry in &map.entries {
-                    let EntryExpr::MapEntry(entry) = &entry.expr else { return Err(EvalError::Unsupported) };
-                    let key = self.eval(&entry.key)?.key()?;
-                    if let Some(value) = self.maybe(&entry.value, entry.optional)? {
-                        entries.insert(key, value);
-                    }
-                }
-                Ok(Value::Map(Arc::new(entries)))
-            }
-            Expr::Struct(made) => self.structure(made),
-            Expr::Comprehension(comprehension) => self.comprehension(comprehension),
-            Expr::Unspecified => Err(EvalError::Unsupported),
+    fn node(&mut self, expression: &'p Expr) -> Outcome<'a> {
+        match &expression.node {
+            Node::Literal(value) => Ok(value.clone()),
+            Node::Ident(name) => self.variable(name),
+            Node::Select(select) => self.select(expression, select),
+            Node::Call(call) => self.call(call, expression.constant),
+            Node::List(elements) => self.list(elements, expression.constant),
+            Node::Map(entries) => self.map(entries, expression.constant),
+            Node::Struct(name, fields) => self.structure(name, fields),
+            Node::Loop(each) => self.comprehension(each),
+            Node::Bind(bind) => self.bind(bind),
         }
     }
 
-    fn variable(&mut self, name: &'p str) -> Outcome<'a> {
-        if let Some((_, value)) = self.scope.iter().rev().find(|(known, _)| *known == name) {
-            return Ok(value.clone());
-        }
-        if let Some(value) = self.bindings.values.get(name) {
-            return Ok(value.clone());
-        }
-        functions::type_named(name).ok_or_else(|| EvalError::NoSuchVariable(name.to_owned()))
+    /// Evaluates an index or a branch of a conditional. If it is a path like `a.b[0]`, cel-go does not charge for `a`.
+    fn attribute(&mut self, expression: &'p Expr) -> Outcome<'a> {
+        self.free_variable = match &expression.node {
+            Node::Call(call) => matches!(&*call.name, INDEX | OPTIONAL_INDEX),
+            node => matches!(node, Node::Ident(_) | Node::Select(_)),
+        };
+        self.eval(expression)
     }
 
-    /// Whether a name is a variable here.
-    fn is_bound(&self, expression: &IdedExpr) -> bool {
-        let Expr::Ident(name) = &expression.expr else { return false };
-        self.scope.iter().any(|(known, _)| known == name) || self.bindings.values.contains_key(name.as_str())
+    fn condition(&mut self, expression: &'p Expr) -> Result<bool, EvalError> {
+        self.eval(expression)?.as_bool().ok_or(EvalError::NoOverload)
     }
 
-    fn composed(&mut self, name: &'p str) -> Outcome<'a> {
-        if let Some(known) = self.bindings.known.borrow().get(name) {
-            return known.clone();
+    fn local(&self, name: &str) -> Option<&Value<'a>> {
+        self.scope.iter().rev().find(|(known, _)| *known == name).map(|(_, value)| value)
+    }
+
+    fn variable(&mut self, name: &str) -> Outcome<'a> {
+        let is_free = std::mem::take(&mut self.free_variable);
+        self.budget.scan(name.len())?;
+        let global = name.trim_start_matches('.');
+        match self.local(name).or_else(|| self.bindings.values.get(global)).cloned() {
+            Some(value) => self.budget.pay(u64::from(!is_free)).map(|()| value),
+            None => functions::type_named(global).ok_or_else(|| EvalError::NoSuchVariable(global.to_owned())),
         }
-        let found = self.bindings.variables[..self.visible].iter().position(|(known, _)| *known == name);
-        let Some(at) = found else { return Err(EvalError::NoSuchKey(name.to_owned())) };
-        let (name, program) = self.bindings.variables[at];
-        let value = Evaluation { bindings: self.bindings, visible: at, scope: Vec::new(), depth: self.depth, budget: self.budget }.eval(&program.0);
-        self.bindings.known.borrow_mut().insert(name, value.clone());
-        value
     }
 
-    fn select(&mut self, select: &'p SelectExpr) -> Outcome<'a> {
-        if let Expr::Ident(name) = &select.operand.expr
-            && name == "variables"
-            && !self.scope.iter().any(|(known, _)| *known == name)
+    /// The variable or type that has the whole of `a.b.c` as its name.
+    fn qualified(&self, expression: &Expr) -> Option<Value<'a>> {
+        let name = expression.qualified_name(|root| self.local(root).is_some())?;
+        self.bindings.values.get(name.as_str()).cloned().or_else(|| functions::type_named(&name))
+    }
+
+    fn composed(&mut self, name: &str) -> Result<Option<Value<'a>>, EvalError> {
+        let Evaluation { bindings, depth, .. } = *self;
+        if let Some(known) = bindings.known.borrow().get(name) {
+            return known.clone().map(Some);
+        }
+        self.budget.work(self.visible)?;
+        let Some(visible) = bindings.variables[..self.visible].iter().position(|(known, _)| *known == name) else { return Ok(None) };
+        let (name, program) = bindings.variables[visible];
+        let value =
+            self.budget.variable(|budget| Evaluation { bindings, visible, scope: Vec::new(), depth, free_variable: false, budget }.eval(&program.0));
+        if self.budget.is_exhausted() {
+            return Err(EvalError::Budget);
+        }
+        let value = value.map_err(|error| EvalError::other(format!("composited variable {} fails to evaluate: {error}", quote(name))));
+        bindings.known.borrow_mut().insert(name, value.clone());
+        value.map(Some)
+    }
+
+    fn select(&mut self, expression: &'p Expr, select: &'p Select) -> Outcome<'a> {
+        self.budget.scan(select.field.len())?;
+        if self.bindings.has_qualified
+            && let Some(value) = self.qualified(expression)
         {
-            return self.composed(&select.field).map(|value| if select.test { Value::Bool(true) } else { value });
+            return Ok(value);
         }
-        let operand = self.eval(&select.operand)?;
-        let found = operand.field(&select.field)?;
-        if select.test {
-            return Ok(Value::Bool(found.is_some_and(|value| !matches!(value, Value::Null | Value::Optional(None)))));
+        let (found, chained) = if select.operand.ident() == Some("variables") && self.local("variables").is_none() {
+            (self.composed(&select.field)?, false)
+        } else {
+            match self.eval(&select.operand) {
+                Ok(Value::Optional(inner)) => (inner.and_then(|inner| inner.field(&select.field).ok().flatten()), true),
+                Ok(operand) => (operand.field(&select.field).ok().flatten(), false),
+                Err(error @ EvalError::NoSuchVariable(_)) => return self.qualified(expression).ok_or(error),
+                Err(error) => return Err(error),
+            }
+        };
+        if select.access == Access::Test {
+            return Ok(Value::Bool(found.is_some()));
         }
-        match (found, operand) {
-            (Some(value), _) => Ok(value),
-            (None, Value::Optional(_)) => Ok(Value::Optional(None)),
-            (None, _) => Err(EvalError::NoSuchKey(select.field.clone())),
+        self.budget.pay(u64::from(found.is_some()))?;
+        if chained || select.access == Access::Optional {
+            return Ok(Value::optional(found));
         }
+        found.ok_or_else(|| EvalError::NoSuchKey(select.field.to_string()))
     }
 
-    fn call(&mut self, call: &'p CallExpr) -> Outcome<'a> {
-        match (call.func_name.as_str(), call.args.as_slice()) {
-            (LOGICAL_AND, args) => self.junction(args, false),
-            (LOGICAL_OR, args) => self.junction(args, true),
-            (CONDITIONAL, [condition, yes, no]) => match self.eval(condition)? {
-                Value::Bool(true) => self.eval(yes),
-                Value::Bool(false) => self.eval(no),
+    fn index(&mut self, operand: &'p Expr, index: &'p Expr, optional: bool) -> Outcome<'a> {
+        let (operand, optional) = match self.eval(operand)? {
+            Value::Optional(None) => return Ok(Value::Optional(None)),
+            Value::Optional(Some(inner)) => (Arc::unwrap_or_clone(inner), true),
+            operand => (operand, optional),
+        };
+        let index = self.attribute(index)?;
+        self.budget.scan(index.byte_len())?;
+        let found = if operand.is_list() {
+            let unsupported = || EvalError::other(format!("unsupported index type '{}' in list", index.type_name()));
+            let at = index.whole_number().and_then(|at| i64::try_from(at).ok()).ok_or_else(unsupported)?;
+            usize::try_from(at).ok().and_then(|at| operand.element(at)).ok_or(EvalError::OutOfBounds(at))
+        } else {
+            operand.lookup(&index).ok_or_else(|| EvalError::no_such_key(conversions::to_string(&index).unwrap_or_default()))
+        };
+        self.budget.pay(u64::from(found.is_ok()))?;
+        if optional { Ok(Value::optional(found.ok())) } else { found }
+    }
+
+    fn call(&mut self, call: &'p Call, constant: bool) -> Outcome<'a> {
+        match (&*call.name, call.args.as_slice()) {
+            (AND, args) => junction(args.iter().map(|arg| self.condition(arg)), false),
+            (OR, args) => junction(args.iter().map(|arg| self.condition(arg)), true),
+            // cel-go does not evaluate the left side of this.
+            (IN, [_, Expr { node: Node::List(elements), .. }]) if elements.is_empty() => Ok(Value::Bool(false)),
+            (CONDITIONAL, [condition, yes, no]) => {
+                let branch = if self.condition(condition)? { yes } else { no };
+                self.attribute(branch)
+            }
+            (name @ (INDEX | OPTIONAL_INDEX), [operand, index]) => self.index(operand, index, name == OPTIONAL_INDEX),
+            (name @ ("or" | "orValue"), [optional, fallback]) if call.receiver => match self.eval(optional)? {
+                Value::Optional(None) => self.eval(fallback),
+                Value::Optional(Some(value)) if name == "orValue" => Ok(Arc::unwrap_or_clone(value)),
+                present @ Value::Optional(_) => Ok(present),
                 _ => Err(EvalError::NoOverload),
             },
-            (EQUALS, [a, b]) => self.equality(a, b).map(Value::Bool),
-            (NOT_EQUALS, [a, b]) => self.equality(a, b).map(|equal| Value::Bool(!equal)),
-            ("@not_strictly_false", [condition]) => Ok(Value::Bool(!matches!(self.eval(condition), Ok(Value::Bool(false))))),
-            (INDEX, [of, index]) => {
-                let (of, index) = (self.eval(of)?, self.eval(index)?);
-                functions::index(&of, &index)?.ok_or_else(|| EvalError::NoSuchKey(index.key().map(|key| key.print()).unwrap_or_default()))
-            }
-            (OPT_INDEX, [of, index]) => {
-                let (of, index) = (self.eval(of)?, self.eval(index)?);
-                let of = if let Value::Optional(Some(value)) = of { (*value).clone() } else { of };
-                if matches!(of, Value::Optional(None)) {
-                    return Ok(of);
-                }
-                Ok(Value::Optional(functions::index(&of, &index).or_else(absent)?.map(Arc::new)))
-            }
-            (OPT_SELECT, [of, field]) => {
-                let (of, field) = (self.eval(of)?, self.eval(field)?);
-                match of.field(field.str()?)? {
-                    Some(Value::Optional(value)) => Ok(Value::Optional(value)),
-                    found => Ok(Value::Optional(found.map(Arc::new))),
-                }
-            }
-            (name, args) => {
-                let mut values = Vec::with_capacity(args.len() + 1);
-                if let Some(target) = &call.target {
-                    if let Some(function) = namespaced(target, name).filter(|_| !self.is_bound(target)) {
-                        for arg in args {
-                            values.push(self.eval(arg)?);
-                        }
-                        return functions::call(&function, false, &values, self.budget);
-                    }
-                    values.push(self.eval(target)?);
-                }
-                if let Some(value) = self.lazy(name, call, &values)? {
-                    return Ok(value);
-                }
+            (_, args) => {
+                let mut values = Vec::with_capacity(args.len());
                 for arg in args {
                     values.push(self.eval(arg)?);
                 }
-                functions::call(name, call.target.is_some(), &values, self.budget)
+                if !constant {
+                    let cost = call_cost::of_arguments(call, &values, self.budget)?;
+                    self.budget.pay(cost)?;
+                }
+                let result = functions::call(call, &values, self.budget)?;
+                self.budget.pay(call_cost::of_result(call, &result))?;
+                Ok(result)
             }
         }
     }
 
-    /// Functions of optionals, whose argument is evaluated only if it is needed.
-    fn lazy(&mut self, name: &str, call: &'p CallExpr, target: &[Value<'a>]) -> Result<Option<Value<'a>>, EvalError> {
-        let ([Value::Optional(optional)], [other]) = (target, call.args.as_slice()) else { return Ok(None) };
-        match (name, optional) {
-            ("orValue", Some(value)) => Ok(Some((**value).clone())),
-            ("or", Some(_)) => Ok(Some(target[0].clone())),
-            ("orValue" | "or", None) => self.eval(other).map(Some),
-            _ => Ok(None),
-        }
-    }
-
-    /// `&&` and `||`: what decides wins over an error on either side.
-    fn junction(&mut self, args: &'p [IdedExpr], decides: bool) -> Outcome<'a> {
-        let mut failed = None;
-        for arg in args {
-            match self.eval(arg) {
-                Ok(Value::Bool(b)) if b == decides => return Ok(Value::Bool(decides)),
-                Ok(Value::Bool(_)) => {}
-                Ok(_) => failed = failed.or(Some(EvalError::NoOverload)),
-                Err(EvalError::Budget) => return Err(EvalError::Budget),
-                Err(error) => failed = failed.or(Some(error)),
-            }
-        }
-        failed.map_or(Ok(Value::Bool(!decides)), Err)
-    }
-
-    fn equality(&mut self, a: &'p IdedExpr, b: &'p IdedExpr) -> Result<bool, EvalError> {
-        let (a, b) = (self.eval(a)?, self.eval(b)?);
-        self.budget.pay(a.size().unwrap_or(1).min(b.size().unwrap_or(1)))?;
-        Ok(a.equals(&b))
-    }
-
-    fn maybe(&mut self, value: &'p IdedExpr, optional: bool) -> Result<Option<Value<'a>>, EvalError> {
-        match (self.eval(value)?, optional) {
-            (Value::Optional(value), true) => Ok(value.map(|value| (*value).clone())),
+    /// `None` for an optional element without a value.
+    fn element(&mut self, element: &'p Element) -> Result<Option<Value<'a>>, EvalError> {
+        match (self.eval(&element.value)?.nested(self.budget)?, element.optional) {
+            (Value::Optional(value), true) => Ok(value.map(Arc::unwrap_or_clone)),
             (_, true) => Err(EvalError::NoOverload),
             (value, false) => Ok(Some(value)),
         }
     }
 
-    fn structure(&mut self, made: &'p StructExpr) -> Outcome<'a> {
-        let mut fields = BTreeMap::new();
-        for entry in &made.entries {
-            let EntryExpr::StructField(field) = &entry.expr else { return Err(EvalError::Unsupported) };
-            if let Some(value) = self.maybe(&field.value, field.optional)? {
-                fields.insert(Key::String(field.field.as_str().into()), value);
-            }
+    fn list(&mut self, elements: &'p [Element], constant: bool) -> Outcome<'a> {
+        self.budget.pay(if constant { 0 } else { call_cost::LIST })?;
+        let mut items = Vec::new();
+        for element in elements {
+            items.extend(self.element(element)?);
         }
-        Ok(Value::Object(made.type_name.as_str().into(), Arc::new(fields)))
+        Ok(Value::list(items))
     }
 
-    fn comprehension(&mut self, comprehension: &'p ComprehensionExpr) -> Outcome<'a> {
-        let range = self.eval(&comprehension.iter_range)?;
-        let keys = range.keys();
-        let items = match &keys {
-            Some(keys) => keys.clone(),
-            None => range.items()?,
-        };
-        self.budget.pay(items.len())?;
-        let depth = self.scope.len();
-        let accumulated = self.eval(&comprehension.accu_init)?;
-        self.scope.push((&comprehension.accu_var, accumulated));
-        let result = self.iterate(comprehension, &range, keys.is_some(), items, depth);
-        self.scope.truncate(depth);
-        result
+    fn map(&mut self, entries: &'p [(Expr, Element)], constant: bool) -> Outcome<'a> {
+        self.budget.pay(if constant { 0 } else { call_cost::MAP })?;
+        self.budget.allocate_values(MAP_NODE)?;
+        let mut map = BTreeMap::new();
+        for (key, element) in entries {
+            let key = self.eval(key)?;
+            self.budget.allocate(key.byte_len())?;
+            match self.element(element)? {
+                Some(value) => map.insert(key.key()?, value),
+                None => map.remove(&key.key()?),
+            };
+        }
+        Ok(Value::Map(Arc::new(map)))
     }
 
-    fn iterate(&mut self, c: &'p ComprehensionExpr, range: &Value<'a>, is_map: bool, items: Vec<Value<'a>>, depth: usize) -> Outcome<'a> {
-        for (at, item) in items.into_iter().enumerate() {
-            match &c.iter_var2 {
-                None => self.scope.push((&c.iter_var, item)),
-                Some(second) => {
-                    let (first, value) = if is_map {
-                        let value = range.entry(&item.key()?)?.unwrap_or(Value::Null);
-                        (item, value)
-                    } else {
-                        (Value::Int(i64::try_from(at).unwrap_or(i64::MAX)), item)
-                    };
-                    self.scope.push((&c.iter_var, first));
-                    self.scope.push((second, value));
-                }
+    fn structure(&mut self, name: &str, fields: &'p [Field]) -> Outcome<'a> {
+        self.budget.pay(call_cost::OBJECT)?;
+        self.budget.allocate(name.len())?;
+        let mut map = BTreeMap::new();
+        for field in fields {
+            self.budget.allocate(field.name.len())?;
+            if let Some(value) = self.element(&field.element)? {
+                map.insert(Key::String((*field.name).into()), value);
             }
-            if !matches!(self.eval(&c.loop_cond)?, Value::Bool(true)) {
-                break;
-            }
-            let next = self.eval(&c.loop_step)?;
-            self.scope.truncate(depth + 1);
-            self.scope[depth].1 = next;
         }
-        self.scope.truncate(depth + 1);
-        self.eval(&c.result)
+        Ok(Value::Object(name.into(), Arc::new(map)))
     }
 }
 
-fn absent<'a>(error: EvalError) -> Result<Option<Value<'a>>, EvalError> {
-    match error {
-        EvalError::OutOfBounds(_) | EvalError::NoSuchKey(_) => Ok(None),
-        error => Err(error),
+/// `&&`, `||`, `all` and `exists`: a deciding operand wins over errors in the others.
+fn junction<'a>(operands: impl Iterator<Item = Result<bool, EvalError>>, decides: bool) -> Outcome<'a> {
+    let mut failed = None;
+    for operand in operands {
+        match operand {
+            Ok(value) if value == decides => return Ok(Value::Bool(decides)),
+            Ok(_) => {}
+            Err(EvalError::Budget) => return Err(EvalError::Budget),
+            Err(error) => failed = failed.or(Some(error)),
+        }
     }
-}
-
-fn constant<'a>(literal: &LiteralValue) -> Value<'a> {
-    match literal {
-        LiteralValue::Boolean(b) => Value::Bool(*b.inner()),
-        LiteralValue::Bytes(bytes) => Value::Bytes(bytes.inner().into()),
-        LiteralValue::Double(double) => Value::Double(*double.inner()),
-        LiteralValue::Int(int) => Value::Int(*int.inner()),
-        LiteralValue::Null => Value::Null,
-        LiteralValue::String(text) => Value::text(text.inner()),
-        LiteralValue::UInt(uint) => Value::Uint(*uint.inner()),
-    }
+    failed.map_or(Ok(Value::Bool(!decides)), Err)
 }

@@ -1,13 +1,14 @@
 //! Kubernetes' libraries of addresses, URLs, versions and named formats.
 
-use std::cmp::Ordering;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use wheelhouse_meta::validation;
+use wheelhouse_meta::{strfmt, validation};
 
 use crate::error::EvalError;
-use crate::value::{Key, Value};
+use crate::semver::Version;
+use crate::url::Url;
+use crate::value::Value;
 
 type Outcome<'a> = Result<Value<'a>, EvalError>;
 
@@ -16,23 +17,6 @@ type Outcome<'a> = Result<Value<'a>, EvalError>;
 pub struct Network {
     pub address: IpAddr,
     pub bits: u8,
-}
-
-/// The parts of a URL that functions give.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Url {
-    text: String,
-    scheme: String,
-    host: String,
-    path: String,
-    query: String,
-}
-
-/// A semantic version.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Version {
-    numbers: [u64; 3],
-    pre: Vec<String>,
 }
 
 /// Functions whose first argument is a text; `None` if it is none of these.
@@ -45,7 +29,7 @@ pub fn make<'a>(name: &str, args: &[Value<'a>]) -> Option<Outcome<'a>> {
         "ip.isCanonical" => truth(text().and_then(|text| Ok(address(text)?.to_string() == text))),
         "isCIDR" => truth(text().map(|text| network(text).is_ok())),
         "cidr" => Some(text().and_then(network).map(Value::Network)),
-        "isURL" => truth(text().map(|text| url(text).is_ok())),
+        "isURL" => truth(text().map(|text| Url::validate(text).is_ok())),
         "url" => Some(text().and_then(url).map(|url| Value::Url(Arc::new(url)))),
         "isSemver" => truth(text().map(|text| version(text, lenient(args)).is_ok())),
         "semver" => Some(text().and_then(|text| version(text, lenient(args))).map(|version| Value::Version(Arc::new(version)))),
@@ -65,8 +49,7 @@ pub fn method<'a>(name: &str, args: &[Value<'a>]) -> Outcome<'a> {
     match &args[0] {
         Value::Ip(ip) => of_address(name, *ip),
         Value::Network(network) => of_network(name, *network, &args[1..]),
-        Value::Url(url) => of_url(name, url),
-        Value::Version(version) => of_version(name, version, &args[1..]),
+        Value::Version(version) => version.call(name, &args[1..]),
         Value::Format(format) if name == "validate" => {
             let found = faults(format, args.get(1).ok_or(EvalError::NoOverload)?.str()?);
             let found: Vec<Value<'a>> = found.into_iter().map(Value::text).collect();
@@ -77,10 +60,11 @@ pub fn method<'a>(name: &str, args: &[Value<'a>]) -> Outcome<'a> {
 }
 
 fn address(text: &str) -> Result<IpAddr, EvalError> {
-    let found = text.parse::<IpAddr>().ok();
-    found.filter(|ip| !matches!(ip, IpAddr::V6(v6) if v6.to_ipv4_mapped().is_some())).ok_or_else(|| {
-        EvalError::Conversion(format!("IP Address {} parse error during conversion from string", wheelhouse_meta::gotext::quote(text)))
-    })
+    let quoted = || wheelhouse_meta::gotext::quote(text);
+    match text.parse() {
+        Ok(IpAddr::V6(v6)) if v6.to_ipv4_mapped().is_some() => Err(EvalError::other(format!("IPv4-mapped IPv6 address {} is not allowed", quoted()))),
+        parsed => parsed.map_err(|_| EvalError::other(format!("IP Address {} parse error during conversion from string", quoted()))),
+    }
 }
 
 fn network(text: &str) -> Result<Network, EvalError> {
@@ -90,7 +74,7 @@ fn network(text: &str) -> Result<Network, EvalError> {
         let network = Network { address: address(ip).ok()?, bits: bits.parse().ok().filter(|_| digits)? };
         (network.bits <= width(network.address)).then_some(network)
     };
-    parsed().ok_or_else(|| EvalError::Conversion(format!("network address parse error during conversion from string: {text}")))
+    parsed().ok_or_else(|| EvalError::other(format!("network address parse error during conversion from string: {text}")))
 }
 
 fn width(ip: IpAddr) -> u8 {
@@ -164,65 +148,7 @@ fn of_network<'a>(name: &str, of: Network, args: &[Value<'a>]) -> Outcome<'a> {
 
 /// An absolute URL or an absolute path, as the library requires.
 fn url(text: &str) -> Result<Url, EvalError> {
-    let failed = || {
-        EvalError::Conversion(format!(
-            "URL parse error during conversion from string: parse {}: invalid URI for request",
-            wheelhouse_meta::gotext::quote(text)
-        ))
-    };
-    if text.bytes().any(|b| b <= b' ' || b == 0x7f) {
-        return Err(failed());
-    }
-    let scheme_end = text.find(|c: char| !(c.is_ascii_alphanumeric() || matches!(c, '+' | '-' | '.')));
-    let (scheme, rest) = match scheme_end {
-        Some(at) if at > 0 && text[at..].starts_with(':') && text.starts_with(|c: char| c.is_ascii_alphabetic()) => (&text[..at], &text[at + 1..]),
-        _ => ("", text),
-    };
-    if scheme.is_empty() && !rest.starts_with('/') {
-        return Err(failed());
-    }
-    let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
-    let (host, path) = match rest.strip_prefix("//") {
-        Some(rest) => rest.find('/').map_or((rest, ""), |at| rest.split_at(at)),
-        None => ("", rest),
-    };
-    let host = host.rsplit_once('@').map_or(host, |(_, host)| host);
-    let port = port_of(host);
-    if !port.bytes().all(|b| b.is_ascii_digit())
-        || host.starts_with('[') && !host.contains(']')
-        || host.contains(['<', '>', '"', '{', '}', '\\', '^'])
-    {
-        return Err(failed());
-    }
-    Ok(Url { text: text.to_owned(), scheme: scheme.to_ascii_lowercase(), host: host.to_owned(), path: path.to_owned(), query: query.to_owned() })
-}
-
-fn port_of(host: &str) -> &str {
-    host.rfind(']').map_or(host, |at| &host[at + 1..]).rsplit_once(':').map_or("", |(_, port)| port)
-}
-
-fn of_url<'a>(name: &str, url: &Url) -> Outcome<'a> {
-    let port = port_of(&url.host);
-    let text = match name {
-        "getScheme" => url.scheme.as_str(),
-        "getHost" => url.host.as_str(),
-        "getHostname" => {
-            let host = if port.is_empty() { url.host.trim_end_matches(':') } else { &url.host[..url.host.len() - port.len() - 1] };
-            host.trim_start_matches('[').trim_end_matches(']')
-        }
-        "getPort" => port,
-        "getEscapedPath" => url.path.as_str(),
-        "getQuery" => {
-            let mut all: std::collections::BTreeMap<Key, Vec<Value<'a>>> = std::collections::BTreeMap::new();
-            for pair in url.query.split('&').filter(|pair| !pair.is_empty()) {
-                let (key, value) = pair.split_once('=').unwrap_or((pair, ""));
-                all.entry(Key::String(key.into())).or_default().push(Value::text(value));
-            }
-            return Ok(Value::Map(Arc::new(all.into_iter().map(|(key, values)| (key, Value::list(values))).collect())));
-        }
-        _ => return Err(EvalError::NoOverload),
-    };
-    Ok(Value::text(text))
+    Url::parse(text).map_err(|reason| EvalError::other(format!("URL parse error during conversion from string: {reason}")))
 }
 
 /// Whether a version may be written short, or with a `v`.
@@ -231,54 +157,7 @@ fn lenient(args: &[Value<'_>]) -> bool {
 }
 
 fn version(text: &str, lenient: bool) -> Result<Version, EvalError> {
-    let parsed = || {
-        let text = if lenient { text.trim_start_matches('v') } else { text };
-        let (text, build) = text.split_once('+').map_or((text, None), |(text, build)| (text, Some(build)));
-        let (core, pre) = text.split_once('-').map_or((text, None), |(core, pre)| (core, Some(pre)));
-        let plain = |part: &str| !part.is_empty() && part.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
-        let mut parts: Vec<&str> = core.split('.').collect();
-        while lenient && parts.len() < 3 {
-            parts.push("0");
-        }
-        let number = |part: &str| part.parse::<u64>().ok().filter(|_| part == "0" || lenient || !part.starts_with('0') && !part.starts_with('+'));
-        let [major, minor, patch] = parts.as_slice() else { return None };
-        let pre: Vec<String> = pre.map(|pre| pre.split('.').map(str::to_owned).collect()).unwrap_or_default();
-        let good = pre.iter().all(|part| plain(part)) && build.is_none_or(|build| build.split('.').all(plain));
-        good.then_some(Version { numbers: [number(major)?, number(minor)?, number(patch)?], pre })
-    };
-    parsed().ok_or_else(|| EvalError::Conversion(format!("semantic version parse error: {text}")))
-}
-
-impl Version {
-    /// <https://semver.org/#spec-item-11>
-    fn order(&self, other: &Self) -> Ordering {
-        let part = |a: &String, b: &String| match (a.parse::<u64>(), b.parse::<u64>()) {
-            (Ok(a), Ok(b)) => a.cmp(&b),
-            (Ok(_), Err(_)) => Ordering::Less,
-            (Err(_), Ok(_)) => Ordering::Greater,
-            _ => a.cmp(b),
-        };
-        let pre = || match (self.pre.is_empty(), other.pre.is_empty()) {
-            (true, true) => Ordering::Equal,
-            (true, false) => Ordering::Greater,
-            (false, true) => Ordering::Less,
-            _ => self.pre.iter().zip(&other.pre).map(|(a, b)| part(a, b)).find(|o| o.is_ne()).unwrap_or(self.pre.len().cmp(&other.pre.len())),
-        };
-        self.numbers.cmp(&other.numbers).then_with(pre)
-    }
-}
-
-fn of_version<'a>(name: &str, version: &Version, args: &[Value<'a>]) -> Outcome<'a> {
-    let number = |at: usize| Ok(Value::Int(i64::try_from(version.numbers[at]).unwrap_or(i64::MAX)));
-    match (name, args) {
-        ("major", []) => number(0),
-        ("minor", []) => number(1),
-        ("patch", []) => number(2),
-        ("isGreaterThan", [Value::Version(other)]) => Ok(Value::Bool(version.order(other).is_gt())),
-        ("isLessThan", [Value::Version(other)]) => Ok(Value::Bool(version.order(other).is_lt())),
-        ("compareTo", [Value::Version(other)]) => Ok(Value::Int(version.order(other) as i64)),
-        _ => Err(EvalError::NoOverload),
-    }
+    Version::parse(text, lenient).map_err(EvalError::other)
 }
 
 const FORMATS: [&str; 13] = [
@@ -300,7 +179,11 @@ const FORMATS: [&str; 13] = [
 /// What keeps a text from having a format.
 fn faults(format: &str, text: &str) -> Vec<String> {
     // A prefix may end with a dash, which what follows it ends well.
-    let prefix = || text.strip_suffix('-').map_or_else(|| text.to_owned(), |rest| format!("{rest}a"));
+    let prefix = || match text.strip_suffix('-') {
+        // Kubernetes replaces the character before the dash as well.
+        Some(rest) if !rest.is_empty() => format!("{}a", rest.get(..rest.len() - 1).unwrap_or(rest)),
+        _ => text.to_owned(),
+    };
     let unless = |good: bool, why: &str| if good { Vec::new() } else { vec![why.to_owned()] };
     match format {
         "dns1123Label" => validation::dns1123_label(text),
@@ -311,26 +194,11 @@ fn faults(format: &str, text: &str) -> Vec<String> {
         "dns1123SubdomainPrefix" => validation::dns1123_subdomain(&prefix()),
         "dns1035LabelPrefix" => validation::dns1035_label(&prefix()),
         "labelValue" => validation::label_value(text),
-        "uri" => unless(url(text).is_ok(), "invalid URI"),
-        "uuid" => {
-            let shape =
-                text.len() == 36 && text.char_indices().all(|(at, c)| if matches!(at, 8 | 13 | 18 | 23) { c == '-' } else { c.is_ascii_hexdigit() });
-            unless(shape, "does not match the UUID format")
-        }
-        "byte" => {
-            let letters = text.trim_end_matches('=');
-            let good = text.len().is_multiple_of(4)
-                && text.len() - letters.len() <= 2
-                && letters.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'+' | b'/'));
-            unless(good, "invalid base64")
-        }
-        "date" => unless(text.parse::<jiff::civil::Date>().is_ok(), "invalid date"),
-        _ => unless(text.parse::<jiff::Timestamp>().is_ok(), "invalid datetime"),
+        "uri" => Url::validate(text).err().into_iter().collect(),
+        "uuid" => unless(strfmt::is_valid(format, text), "does not match the UUID format"),
+        "byte" => unless(strfmt::is_valid(format, text), "invalid base64"),
+        _ => unless(strfmt::is_valid(format, text), &format!("invalid {format}")),
     }
-}
-
-pub fn print_url(url: &Url) -> &str {
-    &url.text
 }
 
 #[cfg(test)]

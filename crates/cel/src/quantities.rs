@@ -41,9 +41,9 @@ pub fn call<'a>(name: &str, quantity: &Arc<Quantity>, args: &[Value<'a>]) -> Res
             }
             Ok(Value::Quantity(Arc::new(total)))
         }
-        ("asInteger", []) => Ok(Value::Int(quantity.value())),
-        ("isInteger", []) => Ok(Value::Bool(quantity.milli_value() % 1000 == 0)),
-        ("asApproximateFloat", []) => Ok(Value::Double(quantity.milli_value() as f64 / 1000.0)),
+        ("asInteger", []) => quantity.as_i64().map(Value::Int).ok_or_else(|| EvalError::other("cannot convert value to integer")),
+        ("isInteger", []) => Ok(Value::Bool(quantity.as_i64().is_some())),
+        ("asApproximateFloat", []) => Ok(Value::Double(quantity.as_f64())),
         _ => Err(EvalError::NoOverload),
     }
 }

@@ -5,15 +5,19 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use base64::Engine as _;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Map, Number, Value as Json, json};
 use wheelhouse_meta::quantity::Quantity;
 
 use crate::authorization::Asking;
+use crate::date_time::DateTime;
 use crate::error::EvalError;
-use crate::libraries::{Network, Url, Version, print_url};
+use crate::libraries::Network;
 use crate::lists::Unordered;
 use crate::names;
+use crate::semver::Version;
+use crate::url::Url;
 
 #[derive(Clone, Debug)]
 pub enum Value<'a> {
@@ -46,6 +50,8 @@ pub enum Value<'a> {
     Optional(Option<Arc<Value<'a>>>),
     /// The authorizer, and what it is asked and answers.
     Asking(Arc<Asking<'a>>),
+    /// A timestamp that has a UTC offset or is too late for [`Value::Timestamp`].
+    DateTime(DateTime),
 }
 
 /// Keys of maps. Numbers of different kinds are equal if their values are.
@@ -146,19 +152,7 @@ impl<'a> Value<'a> {
                 let escaped = || if name.contains("__") { get(&names::unescape(name)) } else { None };
                 Ok(get(name).or_else(escaped).cloned())
             }
-            Value::Optional(Some(value)) => Ok(value.field(name)?.map(|found| Value::Optional(Some(Arc::new(found))))),
-            Value::Optional(None) => Ok(Some(Value::Optional(None))),
             Value::Asking(asking) => Ok(asking.field(name)),
-            Value::Null => Err(EvalError::NoSuchKey(name.to_owned())),
-            _ => Err(EvalError::NoOverload),
-        }
-    }
-
-    pub(crate) fn entry(&self, key: &Key) -> Result<Option<Value<'a>>, EvalError> {
-        match (self, key) {
-            (Value::JsonMap(map), Key::String(name)) => Ok(map.get(&**name).map(Value::json)),
-            (Value::JsonMap(_), _) => Ok(None),
-            (Value::Map(map), key) => Ok(map.get(key).cloned()),
             _ => Err(EvalError::NoOverload),
         }
     }
@@ -167,64 +161,10 @@ impl<'a> Value<'a> {
         match self {
             Value::Bool(b) => Ok(Key::Bool(*b)),
             Value::Int(int) => Ok(Key::Int(*int)),
-            // One key for one number.
-            Value::Uint(uint) => Ok(i64::try_from(*uint).map_or(Key::Uint(*uint), Key::Int)),
+            Value::Uint(uint) => Ok(Key::Uint(*uint)),
             Value::String(text) => Ok(Key::String(text.clone())),
             Value::Text(text) => Ok(Key::String((*text).into())),
             _ => Err(EvalError::NoOverload),
-        }
-    }
-
-    /// The keys of a map.
-    pub(crate) fn keys(&self) -> Option<Vec<Value<'a>>> {
-        match self {
-            Value::JsonMap(map) => Some(map.keys().map(|key| Value::Text(key)).collect()),
-            Value::Map(map) => Some(map.keys().map(Key::value).collect()),
-            _ => None,
-        }
-    }
-
-    pub(crate) fn equals(&self, other: &Self) -> bool {
-        if let (Some(a), Some(b)) = (self.as_str(), other.as_str()) {
-            return a == b;
-        }
-        if let Some(ordering) = self.number_order(other) {
-            return ordering == Some(Ordering::Equal);
-        }
-        if let (Value::Unordered(own), Ok(others)) = (self, other.items()) {
-            return own.equals(&others);
-        }
-        if let (Ok(a), Ok(b)) = (self.items(), other.items()) {
-            return a.len() == b.len() && a.iter().zip(&b).all(|(a, b)| a.equals(b));
-        }
-        if let (Some(keys), Some(others)) = (self.keys(), other.keys()) {
-            let same = |key: &Value<'a>| {
-                let key = key.key().ok()?;
-                Some(self.entry(&key).ok()??.equals(&other.entry(&key).ok()??))
-            };
-            return keys.len() == others.len() && keys.iter().all(|key| same(key) == Some(true));
-        }
-        match (self, other) {
-            (Value::Null, Value::Null) => true,
-            (Value::Bool(a), Value::Bool(b)) => a == b,
-            (Value::Bytes(a), Value::Bytes(b)) => a == b,
-            (Value::Timestamp(a), Value::Timestamp(b)) => a == b,
-            (Value::Duration(a), Value::Duration(b)) => a == b,
-            (Value::Quantity(a), Value::Quantity(b)) => a == b,
-            (Value::Type(a), Value::Type(b)) | (Value::Format(a), Value::Format(b)) => a == b,
-            (Value::Ip(a), Value::Ip(b)) => a == b,
-            (Value::Network(a), Value::Network(b)) => a == b,
-            (Value::Url(a), Value::Url(b)) => a == b,
-            (Value::Version(a), Value::Version(b)) => a == b,
-            (Value::Object(of, a), Value::Object(as_, b)) => {
-                of == as_ && a.len() == b.len() && a.iter().zip(b.iter()).all(|((k, v), (l, w))| k == l && v.equals(w))
-            }
-            (Value::Optional(a), Value::Optional(b)) => match (a, b) {
-                (Some(a), Some(b)) => a.equals(b),
-                (None, None) => true,
-                _ => false,
-            },
-            _ => false,
         }
     }
 
@@ -247,7 +187,7 @@ impl<'a> Value<'a> {
 
     pub(crate) fn compare(&self, other: &Self) -> Result<Ordering, EvalError> {
         if let Some(ordering) = self.number_order(other) {
-            return ordering.ok_or(EvalError::NoOverload);
+            return ordering.ok_or_else(|| EvalError::other("NaN values cannot be ordered"));
         }
         if let (Some(a), Some(b)) = (self.as_str(), other.as_str()) {
             return Ok(a.cmp(b));
@@ -255,10 +195,9 @@ impl<'a> Value<'a> {
         match (self, other) {
             (Value::Bool(a), Value::Bool(b)) => Ok(a.cmp(b)),
             (Value::Bytes(a), Value::Bytes(b)) => Ok(a.cmp(b)),
-            (Value::Timestamp(a), Value::Timestamp(b)) => Ok(a.cmp(b)),
             (Value::Duration(a), Value::Duration(b)) => Ok(a.cmp(b)),
             (Value::Quantity(a), Value::Quantity(b)) => Ok(a.cmp(b)),
-            _ => Err(EvalError::NoOverload),
+            _ => self.date_time().zip(other.date_time()).map(|(a, b)| a.unix_nanos().cmp(&b.unix_nanos())).ok_or(EvalError::NoOverload),
         }
     }
 
@@ -273,7 +212,7 @@ impl<'a> Value<'a> {
             Value::Bytes(_) => "bytes",
             Value::List(_) | Value::JsonList(_) | Value::Unordered(_) => "list",
             Value::Map(_) | Value::JsonMap(_) | Value::Object(..) => "map",
-            Value::Timestamp(_) => "google.protobuf.Timestamp",
+            Value::Timestamp(_) | Value::DateTime(_) => "google.protobuf.Timestamp",
             Value::Duration(_) => "google.protobuf.Duration",
             Value::Quantity(_) => "kubernetes.Quantity",
             Value::Ip(_) => "net.IP",
@@ -313,14 +252,16 @@ impl<'a> Value<'a> {
             Value::Optional(Some(value)) => value.to_json()?,
             Value::Ip(ip) => json!(ip.to_string()),
             Value::Network(network) => json!(format!("{}/{}", network.address, network.bits)),
-            Value::Url(url) => json!(print_url(url)),
-            Value::Bytes(_) | Value::Type(_) | Value::Version(_) | Value::Format(_) | Value::Optional(None) | Value::Asking(_) => return None,
+            Value::Url(url) => json!(url.as_str()),
+            Value::DateTime(at) => json!(at.to_string()),
+            Value::Bytes(bytes) => json!(base64::engine::general_purpose::STANDARD.encode(bytes)),
+            Value::Type(_) | Value::Version(_) | Value::Format(_) | Value::Optional(None) | Value::Asking(_) => return None,
         })
     }
 }
 
 impl Key {
-    fn value<'a>(&self) -> Value<'a> {
+    pub(crate) fn value<'a>(&self) -> Value<'a> {
         match self {
             Key::Bool(b) => Value::Bool(*b),
             Key::Int(int) => Value::Int(*int),

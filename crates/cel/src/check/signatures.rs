@@ -8,6 +8,7 @@ use std::sync::{Arc, OnceLock};
 
 use super::types::{Size, Type};
 
+#[derive(Debug)]
 pub struct Signature {
     pub receiver: bool,
     /// Parameters are unknowns from 0 on, which a call renames.
@@ -57,7 +58,7 @@ _[?_]: list(A), int -> optional(A)
 _[?_]: map(A, B), A -> optional(B)
 _[?_]: optional(list(A)), int -> optional(A)
 _[?_]: optional(map(A, B)), A -> optional(B)
-@not_strictly_false: bool -> bool
+_?_:_: bool, A, A -> A
 size: string -> int
 size: bytes -> int
 size: list(A) -> int
@@ -88,14 +89,25 @@ split: string. string -> list(string)
 split: string. string, int -> list(string)
 substring: string. int -> string
 substring: string. int, int -> string
+format: string. list(dyn) -> string
 strings.quote: string -> string
 find: string. string -> string
 findAll: string. string -> list(string)
 findAll: string. string, int -> list(string)
-isSorted: list(A). -> bool
-sum: list(A). -> A
-min: list(A). -> A
-max: list(A). -> A
+sum: list(int). -> int
+sum: list(uint). -> uint
+sum: list(double). -> double
+sum: list(duration). -> duration
+slice: list(A). int, int -> list(A)
+flatten: list(list(A)). -> list(A)
+flatten: list(dyn). int -> list(dyn)
+reverse: list(A). -> list(A)
+distinct: list(A). -> list(A)
+lists.range: int -> list(int)
+first: list(A). -> optional(A)
+last: list(A). -> optional(A)
+unwrapOpt: list(optional(A)). -> list(A)
+optional.unwrap: list(optional(A)) -> list(A)
 indexOf: list(A). A -> int
 lastIndexOf: list(A). A -> int
 join: list(string). -> string
@@ -117,6 +129,7 @@ int: uint -> int
 int: double -> int
 int: string -> int
 int: timestamp -> int
+int: duration -> int
 uint: uint -> uint
 uint: int -> uint
 uint: double -> uint
@@ -168,6 +181,7 @@ getSeconds: duration. -> int
 getMilliseconds: duration. -> int
 quantity: string -> kubernetes.Quantity
 isQuantity: string -> bool
+sign: kubernetes.Quantity -> int
 sign: kubernetes.Quantity. -> int
 isInteger: kubernetes.Quantity. -> bool
 asInteger: kubernetes.Quantity. -> int
@@ -259,7 +273,7 @@ pub fn of(name: &str) -> &'static [Signature] {
     ALL.get_or_init(read).get(name).map(Vec::as_slice).unwrap_or_default()
 }
 
-fn read() -> HashMap<&'static str, Vec<Signature>> {
+pub fn read() -> HashMap<&'static str, Vec<Signature>> {
     let mut all: HashMap<&'static str, Vec<Signature>> = HashMap::new();
     for line in TABLE.lines().filter(|line| !line.is_empty()) {
         let (name, rest) = line.split_once(": ").expect("a line of the table has a name");
@@ -276,6 +290,13 @@ fn read() -> HashMap<&'static str, Vec<Signature>> {
         let mixed = NUMBERS.iter().flat_map(|a| NUMBERS.iter().filter(move |b| a != *b).map(move |b| (*a, *b)));
         let signatures = same.chain(mixed).map(|(a, b)| Signature { receiver: false, arguments: vec![type_of(a), type_of(b)], result: Type::Bool });
         all.entry(name).or_default().extend(signatures);
+    }
+    for element in ORDERED.into_iter().chain(["duration", "kubernetes.Quantity"]).map(type_of) {
+        let list = Type::list(element.clone());
+        let sort = (!matches!(element, Type::Named(_))).then(|| ("sort", list.clone()));
+        for (name, result) in [("isSorted", Type::Bool), ("min", element.clone()), ("max", element)].into_iter().chain(sort) {
+            all.entry(name).or_default().push(Signature { receiver: true, arguments: vec![list.clone()], result });
+        }
     }
     all
 }

@@ -30,6 +30,8 @@ pub enum Type {
     Kind,
     /// Not known yet.
     Var(usize),
+    /// Gives a size to a type that has none of its own, such as an int-or-string. Only cost estimates see the difference.
+    Bounded(Arc<Type>, Size),
 }
 
 /// The most characters, bytes, elements or entries.
@@ -70,12 +72,23 @@ impl Type {
         Self::Object(Arc::new(ObjectType { name: name.to_owned(), fields, open: false }))
     }
 
-    /// The most elements; one for a scalar.
+    /// The declared size. Kubernetes declares 0 for numbers, booleans and objects.
     pub(super) fn size(&self) -> u64 {
         match self {
-            Type::String(size) | Type::Bytes(size) | Type::List(_, size) | Type::Map(_, _, size) => size.0,
-            Type::Dyn | Type::Var(_) | Type::Object(_) => Size::UNKNOWN.0,
-            _ => 1,
+            Type::String(size) | Type::Bytes(size) | Type::List(_, size) | Type::Map(_, _, size) | Type::Bounded(_, size) => size.0,
+            Type::Dyn | Type::Var(_) => Size::UNKNOWN.0,
+            Type::Optional(inner) => inner.size(),
+            _ => 0,
+        }
+    }
+
+    /// Replaces the type parameters of a list, a map or an optional.
+    pub(super) fn map_parameters(&self, mut replace: impl FnMut(&Type) -> Type) -> Type {
+        match self {
+            Type::List(element, size) => Type::List(Arc::new(replace(element)), *size),
+            Type::Map(key, value, size) => Type::Map(Arc::new(replace(key)), Arc::new(replace(value)), *size),
+            Type::Optional(inner) => Type::optional(replace(inner)),
+            other => other.clone(),
         }
     }
 }
@@ -99,82 +112,8 @@ impl fmt::Display for Type {
             Type::Object(object) => f.write_str(&object.name),
             Type::Optional(of) => write!(f, "optional_type({of})"),
             Type::Named(name) => f.write_str(name),
+            Type::Bounded(of, _) => write!(f, "{of}"),
             Type::Kind => f.write_str("type"),
-        }
-    }
-}
-
-/// Types that are being found out.
-#[derive(Clone, Default)]
-pub(super) struct Unknowns(Vec<Option<Type>>);
-
-impl Unknowns {
-    pub fn fresh(&mut self) -> Type {
-        self.0.push(None);
-        Type::Var(self.0.len() - 1)
-    }
-
-    /// What is known of a type so far, at its outermost.
-    pub fn resolve(&self, of: &Type) -> Type {
-        let mut of = of.clone();
-        while let Type::Var(at) = of {
-            match &self.0[at] {
-                Some(known) => of = known.clone(),
-                None => break,
-            }
-        }
-        of
-    }
-
-    /// The same all the way down; what never became known is dynamic.
-    pub fn settle(&self, of: &Type) -> Type {
-        match self.resolve(of) {
-            Type::Var(_) => Type::Dyn,
-            Type::List(of, size) => Type::List(Arc::new(self.settle(&of)), size),
-            Type::Map(key, value, size) => Type::Map(Arc::new(self.settle(&key)), Arc::new(self.settle(&value)), size),
-            Type::Optional(of) => Type::Optional(Arc::new(self.settle(&of))),
-            known => known,
-        }
-    }
-
-    /// Whether a value of type `a` can stand where `b` is wanted; learns what that says of the unknown ones.
-    pub fn fits(&mut self, a: &Type, b: &Type) -> bool {
-        match (self.resolve(a), self.resolve(b)) {
-            (Type::Var(a), Type::Var(b)) if a == b => true,
-            (Type::Var(at), other) | (other, Type::Var(at)) => {
-                if self.mentions(&other, at) {
-                    return false;
-                }
-                self.0[at] = Some(other);
-                true
-            }
-            (Type::Dyn, _) | (_, Type::Dyn) => true,
-            (Type::List(a, _), Type::List(b, _)) | (Type::Optional(a), Type::Optional(b)) => self.fits(&a, &b),
-            (Type::Map(ak, av, _), Type::Map(bk, bv, _)) => self.fits(&ak, &bk) && self.fits(&av, &bv),
-            (Type::Object(a), Type::Object(b)) => a.name == b.name,
-            (Type::Null, Type::Object(_) | Type::Timestamp | Type::Duration | Type::Null)
-            | (Type::Object(_) | Type::Timestamp | Type::Duration, Type::Null) => true,
-            (Type::Named(a), Type::Named(b)) => a == b,
-            (Type::Bool, Type::Bool)
-            | (Type::Int, Type::Int)
-            | (Type::Uint, Type::Uint)
-            | (Type::Double, Type::Double)
-            | (Type::Timestamp, Type::Timestamp)
-            | (Type::Duration, Type::Duration)
-            | (Type::String(_), Type::String(_))
-            | (Type::Bytes(_), Type::Bytes(_))
-            | (Type::Kind, Type::Kind) => true,
-            _ => false,
-        }
-    }
-
-    /// A type that would hold itself is none.
-    fn mentions(&self, of: &Type, at: usize) -> bool {
-        match self.resolve(of) {
-            Type::Var(other) => other == at,
-            Type::List(of, _) | Type::Optional(of) => self.mentions(&of, at),
-            Type::Map(key, value, _) => self.mentions(&key, at) || self.mentions(&value, at),
-            _ => false,
         }
     }
 }

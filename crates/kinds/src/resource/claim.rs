@@ -26,6 +26,7 @@ const MAX_SELECTOR_COST: u64 = 1_000_000;
 /// Characters of a domain and of an attribute's name, and attributes of one device.
 const MAX_DOMAIN: u64 = 63;
 const MAX_ATTRIBUTE_NAME: u64 = 32;
+const MAX_ATTRIBUTE_VALUE: u64 = 64;
 const MAX_ATTRIBUTES: u64 = 32;
 
 /// In bytes.
@@ -146,11 +147,11 @@ fn device() -> Environment {
     };
     let fields = [
         ("driver", Type::String(Size(MAX_DOMAIN))),
-        ("attributes", by_domain(Type::Dyn)),
+        ("attributes", by_domain(Type::Bounded(Arc::new(Type::Dyn), Size(MAX_ATTRIBUTE_VALUE)))),
         ("capacity", by_domain(Type::Named("kubernetes.Quantity"))),
         ("allowMultipleAllocations", Type::Bool),
     ];
-    Environment::default().with("device", Type::object("kubernetes.DRADevice", fields))
+    Environment::default().with("device", Type::object("kubernetes.DRADevice", fields)).with_bind()
 }
 
 fn constraint(constraint: &DeviceConstraint, requests: &[DeviceRequest], path: &Path<'_>, errors: &mut ErrorList) {

@@ -1,12 +1,12 @@
 //! From a schema to its rules, and what is wrong with them.
 
 use serde_json::{Value, json};
-use wheelhouse_cel::check::{Checked, Environment, Type, check};
+use wheelhouse_cel::check::{Checked, Environment, Type, check, check_stored};
 use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, Path};
 use wheelhouse_meta::gotext::escape_html;
 
-use super::types::{is_typed, occurrences, type_of};
-use super::{Node, Reason, Rule, Rules};
+use super::types::{Declaration, limit};
+use super::{Node, Reason, Rule, Rules, field_path};
 
 /// The most that one rule, and all rules of a schema, may cost by estimate; upstream's limits.
 const MAX_RULE_COST: u64 = 10_000_000;
@@ -23,11 +23,12 @@ const REASONS: [(&str, Reason); 4] = [
     ("FieldValueRequired", Reason::Required),
 ];
 
-/// Compiles the rules of a whole schema. `path` is where the definition has it. Rules with errors are left out.
+/// Compiles the rules of a whole schema. `path` is where the definition has it. A rule with a type or cost error is reported and
+/// still compiled, so that it stays in force in a stored definition.
 pub fn compile(props: &Value, path: &Path<'_>, errors: &mut ErrorList) -> Rules {
     let mut compiler = Compiler { total: 0, costs: Vec::new() };
     let place = Place { is_root: true, cardinality: Some(1), fixed: None };
-    let node = compiler.node(props, path, &place, errors);
+    let node = compiler.node(props, None, path, &place, errors);
     if compiler.total > MAX_SCHEMA_COST {
         compiler.costs.sort_by_key(|(cost, _)| std::cmp::Reverse(*cost));
         for (_, at) in compiler.costs.iter().take(NAMED_CULPRITS) {
@@ -41,13 +42,13 @@ pub fn compile(props: &Value, path: &Path<'_>, errors: &mut ErrorList) -> Rules 
 }
 
 /// Where a part of the schema stands.
-struct Place {
+struct Place<'p> {
     /// Of the object, or of an object inside.
     is_root: bool,
     /// How often it can occur, as far as the schema says.
     cardinality: Option<u64>,
     /// The path of the list whose items are not known again from one version to the next.
-    fixed: Option<String>,
+    fixed: Option<&'p Path<'p>>,
 }
 
 struct Compiler {
@@ -56,43 +57,60 @@ struct Compiler {
 }
 
 impl Compiler {
-    fn node(&mut self, props: &Value, path: &Path<'_>, place: &Place, errors: &mut ErrorList) -> Option<Node> {
-        let kind = props["type"].as_str().unwrap_or_default().to_owned();
-        let mut node = Node { kind, ..Node::default() };
-        let declared = props[RULES].as_array().map(Vec::as_slice).unwrap_or_default();
-        if !declared.is_empty() {
-            let rules = path.child(RULES);
-            let is_object = place.is_root || props["x-kubernetes-embedded-resource"] == true;
-            let of = type_of(props, is_object);
-            for (at, rule) in declared.iter().enumerate() {
-                node.rules.extend(self.rule(rule, of.as_ref(), props, &rules.index(at), place, errors));
-            }
-            node.typed = is_typed(props).then(|| props.clone());
+    /// `declared` is the type of `props`, if a rule above has already needed it.
+    fn node(
+        &mut self,
+        props: &Value,
+        declared: Option<&Declaration<'_>>,
+        path: &Path<'_>,
+        place: &Place<'_>,
+        errors: &mut ErrorList,
+    ) -> Option<Node> {
+        let mut node = Node::default();
+        let rules = props[RULES].as_array().map(Vec::as_slice).unwrap_or_default();
+        let own = if declared.is_none() && !rules.is_empty() { Declaration::new(props, place.is_root) } else { None };
+        let declared = declared.or(own.as_ref());
+        if !rules.is_empty() {
+            let path = path.child(RULES);
+            node.rules = rules.iter().enumerate().filter_map(|(at, rule)| self.rule(rule, declared, props, &path.index(at), place, errors)).collect();
+            node.rules.shrink_to_fit();
+            node.kind = props["type"].as_str().unwrap_or_default().to_owned();
+            node.shape = declared.and_then(|declared| declared.shape.clone());
         }
-        let below = |cardinality: Option<u64>, fixed: Option<String>| Place { is_root: false, cardinality, fixed };
-        let times = |most: &str| place.cardinality.and_then(|c| Some(c.saturating_mul(props[most].as_u64()?)));
+        let below = |cardinality: Option<u64>| Place { is_root: false, cardinality, fixed: place.fixed };
+        let times = |most: &str| place.cardinality.and_then(|c| Some(c.saturating_mul(limit(props, most)?)));
         let properties = path.child("properties");
         for (name, field) in props["properties"].as_object().into_iter().flatten() {
-            if let Some(child) = self.node(field, &properties.key(name), &below(place.cardinality, place.fixed.clone()), errors) {
-                node.properties.insert(name.clone(), child);
+            let declared = declared.and_then(|declared| declared.properties.get(name.as_str()));
+            if let Some(child) = self.node(field, declared, &properties.key(name), &below(place.cardinality), errors) {
+                node.properties.insert(name.clone(), Box::new(child));
             }
         }
+        let elements = declared.and_then(|declared| declared.elements.as_deref());
         if props["additionalProperties"].is_object() {
             let at = path.child("additionalProperties");
-            node.values = self.node(&props["additionalProperties"], &at, &below(times("maxProperties"), place.fixed.clone()), errors).map(Box::new);
+            node.values = self.node(&props["additionalProperties"], elements, &at, &below(times("maxProperties")), errors).map(Box::new);
         }
         if props["items"].is_object() {
             let is_map = props["x-kubernetes-list-type"] == "map";
             let keys = props["x-kubernetes-list-map-keys"].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned);
             node.keys = is_map.then(|| keys.collect());
-            let fixed = place.fixed.clone().or_else(|| (!is_map).then(|| path.to_string()));
-            node.items = self.node(&props["items"], &path.child("items"), &below(times("maxItems"), fixed), errors).map(Box::new);
+            let place = Place { fixed: place.fixed.or((!is_map).then_some(path)), ..below(times("maxItems")) };
+            node.items = self.node(&props["items"], elements, &path.child("items"), &place, errors).map(Box::new);
         }
         let has_any = !node.rules.is_empty() || !node.properties.is_empty() || node.values.is_some() || node.items.is_some();
         has_any.then_some(node)
     }
 
-    fn rule(&mut self, rule: &Value, of: Option<&Type>, props: &Value, path: &Path<'_>, place: &Place, errors: &mut ErrorList) -> Option<Rule> {
+    fn rule(
+        &mut self,
+        rule: &Value,
+        declared: Option<&Declaration<'_>>,
+        props: &Value,
+        path: &Path<'_>,
+        place: &Place<'_>,
+        errors: &mut ErrorList,
+    ) -> Option<Rule> {
         let before = errors.len();
         let given = |key: &str| rule[key].as_str().unwrap_or_default();
         let text = given("rule").trim();
@@ -104,19 +122,21 @@ impl Compiler {
         if !rule["reason"].is_null() && reason.is_none() {
             errors.push(FieldError::not_supported(&path.child("reason"), given("reason"), &REASONS.map(|(name, _)| name)));
         }
-        let field = given("fieldPath");
-        if !field.is_empty() && !leads_somewhere(field, props) {
-            errors.push(FieldError::invalid(&path.child("fieldPath"), field, "must be a valid path"));
+        let field = field_path::normalize(given("fieldPath"), props);
+        if field.is_none() {
+            errors.push(FieldError::invalid(&path.child("fieldPath"), given("fieldPath"), "must be a valid path"));
         }
         // What else is wrong is told alone.
         if errors.len() > before || text.is_empty() {
             return None;
         }
         let optional_old = rule["optionalOldSelf"] == true;
-        let of = of?;
+        let declared = declared?;
+        let of = &declared.of;
         let old = if optional_old { Type::optional(of.clone()) } else { of.clone() };
-        let environment = Environment::default().with("self", of.clone()).with("oldSelf", old);
-        let checked = self.expression(text, "rule", rule, &environment, props, path, place, errors);
+        let environment = Environment::default().with("self", of.clone()).with("oldSelf", old).with_schema(of.clone());
+        let cardinality = place.cardinality.unwrap_or_else(|| declared.occurrences());
+        let checked = self.expression("rule", rule, &environment, cardinality, path, errors);
         let uses_old = checked.as_ref().is_some_and(|checked| checked.uses.contains("oldSelf"));
         if optional_old && !uses_old {
             errors.push(FieldError::invalid(&path.child("optionalOldSelf"), true, "may not be set if oldSelf is not used in rule"));
@@ -126,42 +146,36 @@ impl Compiler {
             errors.push(FieldError::invalid(&path.child("rule"), text, why));
         }
         let message_expression = given("messageExpression");
-        let composed = if message_expression.is_empty() {
-            None
-        } else {
-            self.expression(message_expression, "messageExpression", rule, &environment, props, path, place, errors)
-        };
-        if errors.len() > before {
-            return None;
-        }
+        // Kubernetes counts the cost of a message once, however often the rule runs.
+        let composed = checked.as_ref().filter(|_| !message_expression.is_empty());
+        let composed = composed.and_then(|_| self.expression("messageExpression", rule, &environment, 1, path, errors));
+        let composed = composed.or_else(|| check_stored(Some(message_expression).filter(|text| !text.is_empty())?, &environment));
+        let checked = checked.or_else(|| check_stored(text, &environment))?;
         Some(Rule {
             text: text.to_owned(),
-            program: checked?.program,
-            uses_old,
+            program: checked.program,
+            uses_old: checked.uses.contains("oldSelf"),
             optional_old,
             message: given("message").trim().to_owned(),
-            message_program: composed.map(|checked| checked.program),
+            message_program: composed.map(|checked| (message_expression.to_owned(), checked.program)),
             reason: reason.unwrap_or(Reason::Invalid),
-            field: field.to_owned(),
+            field: field?,
         })
     }
 
-    #[allow(clippy::too_many_arguments, reason = "an expression's errors need the rule, the schema and both places")]
     fn expression(
         &mut self,
-        text: &str,
         field: &'static str,
         rule: &Value,
         environment: &Environment,
-        props: &Value,
+        cardinality: u64,
         path: &Path<'_>,
-        place: &Place,
         errors: &mut ErrorList,
     ) -> Option<Checked> {
         let path = path.child(field);
         let wrong = |why: String| FieldError::invalid(&path, BadValue::Text(shown(rule)), why);
         let is_rule = field == "rule";
-        let checked = match check(text, environment) {
+        let checked = match check(rule[field].as_str().unwrap_or_default(), environment) {
             Ok(checked) => checked,
             Err(why) if is_rule => {
                 errors.push(wrong(format!("compilation failed: {why}")));
@@ -172,18 +186,20 @@ impl Compiler {
                 return None;
             }
         };
-        match (&checked.result, is_rule) {
-            (Type::Bool, true) | (Type::String(_), false) => {}
-            (_, true) => errors.push(wrong("cel expression must evaluate to a bool".to_owned())),
-            (_, false) => errors.push(wrong("messageExpression must evaluate to a string".to_owned())),
+        if !matches!((&checked.result, is_rule), (Type::Bool, true) | (Type::String(_), false)) {
+            let why = if is_rule { "cel expression must evaluate to a bool" } else { "messageExpression must evaluate to a string" };
+            errors.push(wrong(why.to_owned()));
+            return None;
         }
-        let cost = checked.cost.saturating_mul(place.cardinality.unwrap_or_else(|| occurrences(props)));
+        let cost = checked.cost.saturating_mul(cardinality);
         if cost > MAX_RULE_COST {
             let what = if is_rule { "estimated rule cost" } else { "estimated messageExpression cost" };
             errors.push(FieldError::forbidden(&path, too_costly(what, cost, MAX_RULE_COST)));
         }
         self.total = self.total.saturating_add(cost);
-        self.costs.push((cost, path.to_string()));
+        if cost >= MAX_SCHEMA_COST / 100 {
+            self.costs.push((cost, path.to_string()));
+        }
         Some(checked)
     }
 }
@@ -199,31 +215,8 @@ fn message(rule: &Value, path: &Path<'_>, errors: &mut ErrorList) {
     }
     let composed = rule["messageExpression"].as_str().unwrap_or_default();
     if !composed.is_empty() && composed.trim().is_empty() {
-        errors.push(FieldError::required(&path.child("messageExpression"), "must be non-empty if specified"));
+        errors.push(FieldError::required(&path.child("messageExpression"), "messageExpression must be non-empty if specified"));
     }
-}
-
-/// Whether a field path (`.a.b`, `.a['b.c']`) names a field of the schema.
-fn leads_somewhere(field: &str, props: &Value) -> bool {
-    let (mut rest, mut at) = (field, props);
-    while !rest.is_empty() {
-        let name;
-        if let Some(after) = rest.strip_prefix("['") {
-            let Some((inside, after)) = after.split_once("']") else { return false };
-            (name, rest) = (inside, after);
-        } else if let Some(after) = rest.strip_prefix('.') {
-            let end = after.find(['.', '[']).unwrap_or(after.len());
-            (name, rest) = after.split_at(end);
-        } else {
-            return false;
-        }
-        at = match (&at["properties"][name], &at["additionalProperties"]) {
-            (field, _) if field.is_object() => field,
-            (_, values) if values.is_object() => values,
-            _ => return false,
-        };
-    }
-    true
 }
 
 /// The rule as upstream's internal struct shows it.

@@ -1,15 +1,25 @@
 //! An object, and what it was before, against the rules.
 
+use std::cell::LazyCell;
+use std::collections::HashMap;
+
 use serde_json::Value;
 use wheelhouse_cel::{Bindings, Budget, EvalError, Value as Cel};
 use wheelhouse_meta::field::{BadValue, FieldError, FieldErrorKind};
+use wheelhouse_meta::gotext::quote;
 
 use super::super::validate::{child, error};
-use super::types::value;
+use super::shape::value;
 use super::{Node, Reason, Rule, Rules};
 
 /// What all rules may cost for one object; upstream's limit.
 const OBJECT_BUDGET: u64 = 10 * Budget::EXPRESSION;
+
+/// Bytes of the result of a `messageExpression`; Kubernetes' limit.
+const MAX_MESSAGE: usize = 5 * 1024;
+
+const OUT_OF_BUDGET: &str = "failed due to running out of cost budget, no further validation rules will be run";
+const OVER_LIMIT: &str = "no further validation rules will be run due to call cost exceeds limit";
 
 /// What the rules say of an object.
 #[derive(Debug, Default)]
@@ -22,7 +32,7 @@ pub struct Findings {
 impl Rules {
     /// `old` is what an update replaces.
     pub fn check(&self, new: &Value, old: Option<&Value>) -> Findings {
-        let mut walk = Walk { budget: Budget::new(OBJECT_BUDGET), exhausted: false, findings: Findings::default() };
+        let mut walk = Walk { budget: Budget::shared(OBJECT_BUDGET), exhausted: false, findings: Findings::default() };
         if let Some(node) = &self.0 {
             walk.node(node, "", new, old);
         }
@@ -38,27 +48,30 @@ struct Walk {
 
 impl Walk {
     fn node(&mut self, node: &Node, path: &str, new: &Value, old: Option<&Value>) {
-        if new.is_null() {
+        if new.is_null() || self.exhausted {
             return;
         }
-        let unchanged = old == Some(new);
-        for rule in &node.rules {
-            self.rule(rule, node, path, new, old, unchanged);
-        }
+        let old = old.filter(|old| !old.is_null());
+        self.rules(node, path, new, old);
         match new {
             Value::Object(fields) => {
                 for (name, field) in fields {
-                    if let Some(below) = node.properties.get(name).or(node.values.as_deref()) {
-                        self.node(below, &child(path, name), field, old.and_then(|old| old.get(name)));
+                    let before = || old.and_then(|old| old.get(name));
+                    if let Some(below) = node.properties.get(name) {
+                        self.node(below, &child(path, name), field, before());
+                    } else if let Some(below) = &node.values {
+                        self.node(below, &format!("{path}[{name}]"), field, before());
                     }
                 }
             }
             Value::Array(items) => {
                 let Some(below) = node.items.as_deref() else { return };
+                let keyed = node.keys.as_deref().zip(old.and_then(Value::as_array));
+                let by_key: HashMap<_, _> = keyed.iter().flat_map(|(keys, old)| old.iter().rev().map(|item| (identity(item, keys), item))).collect();
+                // Without keys, an item that was there before is still one that nobody changed.
+                let unchanged = node.keys.is_none() && old == Some(new);
                 for (at, item) in items.iter().enumerate() {
-                    let before = node.keys.as_ref().and_then(|keys| same_item(old?, item, keys));
-                    // Without keys, an item that was there before is still one that nobody changed.
-                    let before = before.or_else(|| if node.keys.is_none() && unchanged { Some(item) } else { None });
+                    let before = keyed.and_then(|(keys, _)| by_key.get(&identity(item, keys)).copied()).or(unchanged.then_some(item));
                     self.node(below, &format!("{path}[{at}]"), item, before);
                 }
             }
@@ -66,43 +79,69 @@ impl Walk {
         }
     }
 
-    fn rule(&mut self, rule: &Rule, node: &Node, path: &str, new: &Value, old: Option<&Value>, unchanged: bool) {
-        if self.exhausted || (rule.uses_old && !rule.optional_old && old.is_none()) {
-            return;
-        }
-        let typed = |json| node.typed.as_ref().map_or_else(|| Cel::json(json), |props| value(json, props));
-        let mut bindings = Bindings::default().with("self", typed(new));
-        if rule.uses_old {
-            let before = old.map(typed);
-            let before = if rule.optional_old { Cel::optional(before) } else { before.unwrap_or(Cel::Null) };
-            bindings = bindings.with("oldSelf", before);
-        }
-        let found = match rule.program.run(&bindings, &mut self.budget).map(|value| value.as_bool()) {
-            Ok(Some(true)) => return,
-            Ok(_) => self.refusal(rule, node, path, new, &bindings),
-            Err(EvalError::Budget) => {
-                self.exhausted = true;
-                let why = "validation failed due to running out of cost budget, no further validation rules will be run";
-                error(FieldErrorKind::Invalid, path, node.kind.as_str().into(), why.to_owned())
+    fn rules(&mut self, node: &Node, path: &str, new: &Value, old: Option<&Value>) {
+        let current = LazyCell::new(|| value(new, node.shape.as_deref()));
+        let previous = LazyCell::new(|| old.map(|old| value(old, node.shape.as_deref())));
+        let unchanged = LazyCell::new(|| old == Some(new));
+        for rule in &node.rules {
+            if self.exhausted || (rule.uses_old && !rule.optional_old && old.is_none()) {
+                continue;
             }
-            Err(why) => error(FieldErrorKind::Invalid, path, node.kind.as_str().into(), format!("{why} evaluating rule: {}", rule.text)),
-        };
-        if unchanged && !rule.uses_old {
-            self.findings.warnings.push(format!("{}: {}", found.field, found.body()));
-        } else {
-            self.findings.errors.push(found);
+            let mut bindings = Bindings::default().with("self", current.clone());
+            if rule.optional_old {
+                bindings = bindings.with("oldSelf", Cel::optional(previous.clone()));
+            } else if (rule.uses_old || rule.message_program.is_some())
+                && let Some(previous) = previous.clone()
+            {
+                bindings = bindings.with("oldSelf", previous);
+            }
+            let found = match rule.program.run(&bindings, &mut self.budget).map(|value| value.as_bool()) {
+                Ok(Some(true)) => continue,
+                Ok(_) => self.refusal(rule, node, path, new, &bindings),
+                Err(why) => error(FieldErrorKind::Invalid, path, node.kind.as_str().into(), self.failure(rule, &why)),
+            };
+            // Once the whole budget is used up, changed values go unchecked too, so that is never only a warning.
+            if !rule.uses_old && *unchanged && !self.budget.is_exhausted() {
+                self.exhausted = false;
+                self.findings.warnings.push(format!("{}: {}", found.field, found.body()));
+            } else {
+                self.findings.errors.push(found);
+            }
+        }
+    }
+
+    /// The message for a rule that could not be evaluated.
+    fn failure(&mut self, rule: &Rule, why: &EvalError) -> String {
+        let name = if rule.message.is_empty() { &rule.text } else { &rule.message };
+        self.exhausted = *why == EvalError::Budget;
+        match why {
+            EvalError::Budget if self.budget.is_exhausted() => format!("validation {OUT_OF_BUDGET}"),
+            EvalError::Budget => format!("'{why}': {OVER_LIMIT} for rule: {name}"),
+            EvalError::NoOverload => {
+                format!("'{why}': call arguments did not match a supported operator, function or macro signature for rule: {name}")
+            }
+            _ => format!("{why} evaluating rule: {name}"),
         }
     }
 
     fn refusal(&mut self, rule: &Rule, node: &Node, path: &str, new: &Value, bindings: &Bindings<'_>) -> FieldError {
-        let composed = rule.message_program.as_ref().and_then(|program| {
-            let value = program.run(bindings, &mut self.budget).ok()?;
-            value.as_str().map(|text| text.trim().to_owned()).filter(|text| !text.is_empty() && !text.contains('\n'))
-        });
+        let at = if rule.field.is_empty() { path } else { &child(path, &rule.field) };
+        let composed = match rule.message_program.as_ref().map(|(text, program)| (text, program.run(bindings, &mut self.budget))) {
+            Some((text, Err(EvalError::Budget))) => {
+                self.exhausted = true;
+                let why = if self.budget.is_exhausted() {
+                    format!("messageExpression evaluation {OUT_OF_BUDGET}")
+                } else {
+                    format!("{OVER_LIMIT} for messageExpression: {}", quote(text))
+                };
+                return error(FieldErrorKind::Invalid, at, node.kind.as_str().into(), why);
+            }
+            Some((_, Ok(value))) => value.as_str().map(|text| text.trim().to_owned()),
+            _ => None,
+        };
+        let composed = composed.filter(|text| (1..=MAX_MESSAGE).contains(&text.len()) && !text.contains('\n'));
         let fixed = || if rule.message.is_empty() { format!("failed rule: {}", rule.text) } else { rule.message.clone() };
         let detail = composed.unwrap_or_else(fixed);
-        let at = format!("{path}{}", rule.field);
-        let at = at.strip_prefix('.').unwrap_or(&at);
         let is_whole = matches!(node.kind.as_str(), "object" | "array");
         let shown = || if is_whole { BadValue::Omitted } else { new.into() };
         match rule.reason {
@@ -114,7 +153,7 @@ impl Walk {
     }
 }
 
-/// The item of the old list with the same keys.
-fn same_item<'a>(old: &'a Value, item: &Value, keys: &[String]) -> Option<&'a Value> {
-    old.as_array()?.iter().find(|other| keys.iter().all(|key| other.get(key) == item.get(key)))
+/// The values of the keys of an item in a list of type `map`.
+fn identity<'a>(item: &'a Value, keys: &[String]) -> Vec<Option<&'a Value>> {
+    keys.iter().map(|key| item.get(key)).collect()
 }

@@ -11,9 +11,12 @@
 
 mod compile;
 mod evaluate;
+mod field_path;
+mod shape;
 mod types;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use wheelhouse_cel::Program;
 
@@ -27,7 +30,7 @@ pub struct Rules(Option<Node>);
 #[derive(Debug, Default)]
 struct Node {
     rules: Vec<Rule>,
-    properties: BTreeMap<String, Node>,
+    properties: BTreeMap<String, Box<Node>>,
     /// Of a map's values.
     values: Option<Box<Node>>,
     /// Of a list's items.
@@ -35,7 +38,7 @@ struct Node {
     /// The keys by which items are known again; `None` if they are not.
     keys: Option<Vec<String>>,
     /// The part of the schema, where values have other types than JSON's.
-    typed: Option<serde_json::Value>,
+    shape: Option<Arc<shape::Shape>>,
     kind: String,
 }
 
@@ -47,7 +50,8 @@ struct Rule {
     /// Whether it is asked also where there is no old value.
     optional_old: bool,
     message: String,
-    message_program: Option<Program>,
+    /// The `messageExpression`, as written and compiled.
+    message_program: Option<(String, Program)>,
     reason: Reason,
     /// Below the value, as it is appended to its path.
     field: String,
@@ -67,5 +71,7 @@ impl Rules {
     }
 }
 
+#[cfg(test)]
+mod schema_tests;
 #[cfg(test)]
 mod tests;

@@ -1,158 +1,132 @@
-//! A schema's types in the expression language, and values in those types.
+//! The CEL types of a schema, with the sizes that Kubernetes derives for cost estimates.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::Value;
 use wheelhouse_cel::check::{ObjectType, Size, Type};
-use wheelhouse_cel::{Key, Unordered, Value as Cel, names};
+use wheelhouse_cel::names;
+
+use super::shape::Shape;
 
 /// The largest request, in bytes: no value can be longer.
 const MAX_REQUEST: u64 = 3 * 1024 * 1024;
 
+/// The largest request without a pair of quotes or brackets.
+const MAX_CONTENT: u64 = MAX_REQUEST - 2;
+
 /// Bytes that one character may take.
 const MAX_CHARACTER: u64 = 4;
 
-/// The type of a part of a schema; `None` for what rules cannot see.
-pub fn type_of(props: &Value, is_object_root: bool) -> Option<Type> {
-    if props["x-kubernetes-int-or-string"] == true {
-        return Some(Type::Dyn);
-    }
-    match props["type"].as_str().unwrap_or_default() {
-        "array" => {
-            let items = type_of(&props["items"], props["items"]["x-kubernetes-embedded-resource"] == true)?;
-            Some(Type::List(Arc::new(items), Size(most(props, "maxItems").unwrap_or_else(|| room_for(smallest(&props["items"]), 1)))))
+/// A part of a schema as rules see it. It is built for the outermost part that has rules, and shared with the rules below.
+pub struct Declaration<'s> {
+    pub of: Type,
+    /// `None` if rules can read the JSON as it is.
+    pub shape: Option<Arc<Shape>>,
+    pub properties: BTreeMap<&'s str, Declaration<'s>>,
+    /// The items of a list or the values of a map.
+    pub elements: Option<Box<Declaration<'s>>>,
+    /// The fewest bytes that a value takes in a request.
+    min_bytes: u64,
+}
+
+impl<'s> Declaration<'s> {
+    /// `None` for a schema without a type, which rules cannot see.
+    pub fn new(props: &'s Value, is_root: bool) -> Option<Self> {
+        if props["x-kubernetes-int-or-string"] == true {
+            return Some(Self::leaf(Type::Bounded(Arc::new(Type::Dyn), Size(max_length(props).unwrap_or(MAX_CONTENT))), 1, None));
         }
-        "object" => {
-            let values = &props["additionalProperties"];
-            if values.is_object() {
-                let of = type_of(values, values["x-kubernetes-embedded-resource"] == true)?;
-                // A key with its quotes, the colon and the comma.
-                let size = most(props, "maxProperties").unwrap_or_else(|| room_for(smallest(values), 6));
-                return Some(Type::Map(Arc::new(Type::String(Size(MAX_REQUEST - 2))), Arc::new(of), Size(size)));
+        match props["type"].as_str()? {
+            "array" => Self::list(props),
+            "object" if props["additionalProperties"].is_object() => Self::map(props),
+            "object" => Some(Self::object(props, is_root || props["x-kubernetes-embedded-resource"] == true)),
+            "string" => Some(Self::string(props)),
+            "boolean" => Some(Self::leaf(Type::Bool, 4, None)),
+            "number" => Some(Self::leaf(Type::Double, 1, Some(Shape::Double))),
+            "integer" => Some(Self::leaf(Type::Int, 1, None)),
+            _ => None,
+        }
+    }
+
+    /// How often a value can occur in a request.
+    pub fn occurrences(&self) -> u64 {
+        MAX_REQUEST / (self.min_bytes + 1)
+    }
+
+    fn leaf(of: Type, min_bytes: u64, shape: Option<Shape>) -> Self {
+        Self { of, shape: shape.map(Arc::new), properties: BTreeMap::new(), elements: None, min_bytes }
+    }
+
+    fn string(props: &Value) -> Self {
+        let bounded = |of: Type, size: u64| Type::Bounded(Arc::new(of), Size(size));
+        let longest_allowed = || props["enum"].as_array()?.iter().map(|allowed| allowed.as_str().map_or(0, str::len) as u64).max();
+        match props["format"].as_str() {
+            Some("byte") => Self::leaf(Type::Bytes(Size(limit(props, "maxLength").unwrap_or(MAX_CONTENT))), 2, Some(Shape::Bytes)),
+            Some("duration") => Self::leaf(bounded(Type::Duration, 32), 3, Some(Shape::Duration)),
+            Some("date") => Self::leaf(bounded(Type::Timestamp, 12), 12, Some(Shape::Date)),
+            Some("date-time") => Self::leaf(bounded(Type::Timestamp, 32), 21, Some(Shape::DateTime)),
+            _ => Self::leaf(Type::String(Size(max_length(props).or_else(longest_allowed).unwrap_or(MAX_CONTENT))), 2, None),
+        }
+    }
+
+    fn list(props: &'s Value) -> Option<Self> {
+        let items = Self::new(&props["items"], false)?;
+        let size = limit(props, "maxItems").unwrap_or(MAX_CONTENT / (items.min_bytes + 1));
+        let shape = match props["x-kubernetes-list-type"].as_str() {
+            Some("set" | "map") => {
+                let keys = strings(&props["x-kubernetes-list-map-keys"]).map(str::to_owned).collect();
+                Some(Shape::Unordered { items: items.shape.clone(), keys })
             }
-            Some(Type::Object(Arc::new(ObjectType { name: "object".to_owned(), fields: fields(props, is_object_root), open: false })))
+            _ => items.shape.clone().map(Shape::Elements),
+        };
+        let list = Self::leaf(Type::List(Arc::new(items.of.clone()), Size(size)), 2, shape);
+        Some(Self { elements: Some(Box::new(items)), ..list })
+    }
+
+    fn map(props: &'s Value) -> Option<Self> {
+        let values = Self::new(&props["additionalProperties"], false)?;
+        // A key with its quotes, the colon and the comma.
+        let size = limit(props, "maxProperties").unwrap_or(MAX_CONTENT / (values.min_bytes + 6));
+        // A schema cannot limit the length of keys, and Kubernetes counts them as empty.
+        let of = Type::Map(Arc::new(Type::String(Size(0))), Arc::new(values.of.clone()), Size(size));
+        let map = Self::leaf(of, 2, values.shape.clone().map(Shape::Elements));
+        Some(Self { elements: Some(Box::new(values)), ..map })
+    }
+
+    fn object(props: &'s Value, is_resource: bool) -> Self {
+        let declared = || props["properties"].as_object().into_iter().flatten();
+        let properties: BTreeMap<_, _> = declared().filter_map(|(name, field)| Some((name.as_str(), Self::new(field, false)?))).collect();
+        let mut fields: BTreeMap<_, _> = properties.iter().filter_map(|(name, field)| Some((names::escape(name)?, field.of.clone()))).collect();
+        if is_resource && !declares_resource_fields(&props["properties"]) {
+            let text = || Type::String(Size(MAX_CONTENT));
+            let metadata = Type::object("object", [("name", text()), ("generateName", text())]);
+            fields.extend([("apiVersion".to_owned(), text()), ("kind".to_owned(), text()), ("metadata".to_owned(), metadata)]);
         }
-        "string" => Some(match props["format"].as_str().unwrap_or_default() {
-            "byte" => Type::Bytes(text_size(props)),
-            "duration" => Type::Duration,
-            "date" | "date-time" => Type::Timestamp,
-            _ => Type::String(text_size(props)),
-        }),
-        "boolean" => Some(Type::Bool),
-        "number" => Some(Type::Double),
-        "integer" => Some(Type::Int),
-        _ => None,
+        let required = strings(&props["required"]).filter(|name| props["properties"][*name]["default"].is_null());
+        let required: BTreeMap<_, _> = required.filter_map(|name| properties.get_key_value(name)).collect();
+        let min_bytes = 2 + required.iter().map(|(name, field)| name.len() as u64 + 4 + field.min_bytes).sum::<u64>();
+        let shapes: Box<[_]> = properties.iter().filter_map(|(name, field)| Some((Box::from(*name), field.shape.clone()?))).collect();
+        let shape = (!shapes.is_empty() || declared().any(|(_, field)| field["nullable"] == true)).then_some(Shape::Object(shapes));
+        let of = Type::Object(Arc::new(ObjectType { name: "object".to_owned(), fields, open: false }));
+        Self { properties, ..Self::leaf(of, min_bytes, shape) }
     }
 }
 
-fn fields(props: &Value, is_object_root: bool) -> BTreeMap<String, Type> {
-    let declared = props["properties"].as_object().into_iter().flatten();
-    let mut fields: BTreeMap<String, Type> =
-        declared.filter_map(|(name, field)| Some((names::escape(name)?, type_of(field, field["x-kubernetes-embedded-resource"] == true)?))).collect();
-    if is_object_root {
-        let text = || Type::String(Size(MAX_REQUEST - 2));
-        let metadata = [("name", text()), ("generateName", text())];
-        fields.extend([("apiVersion".to_owned(), text()), ("kind".to_owned(), text()), ("metadata".to_owned(), Type::object("object", metadata))]);
-    }
-    fields
+/// Kubernetes uses a schema's own declarations of these fields only if it has all of them.
+fn declares_resource_fields(properties: &Value) -> bool {
+    let metadata = &properties["metadata"]["properties"];
+    [&properties["apiVersion"], &properties["kind"], &metadata["name"], &metadata["generateName"]].iter().all(|field| field["type"] == "string")
 }
 
-fn most(props: &Value, key: &str) -> Option<u64> {
-    props[key].as_u64()
+fn strings(list: &Value) -> impl Iterator<Item = &str> {
+    list.as_array().into_iter().flatten().filter_map(Value::as_str)
 }
 
-fn text_size(props: &Value) -> Size {
-    if let Some(allowed) = props["enum"].as_array().filter(|allowed| !allowed.is_empty()) {
-        return Size(allowed.iter().filter_map(Value::as_str).map(|text| text.len() as u64).max().unwrap_or(0));
-    }
-    Size(most(props, "maxLength").map_or(MAX_REQUEST - 2, |length| length.saturating_mul(MAX_CHARACTER)))
+/// `maxItems`, `maxProperties` or `maxLength`. A negative limit counts as 0.
+pub fn limit(props: &Value, key: &str) -> Option<u64> {
+    props[key].as_i64().map(|limit| u64::try_from(limit).unwrap_or(0))
 }
 
-/// How many things of a size fit a request, with what stands between two.
-fn room_for(size: u64, between: u64) -> u64 {
-    (MAX_REQUEST - 2) / (size + between)
-}
-
-/// How often a value can occur in a request.
-pub fn occurrences(props: &Value) -> u64 {
-    (MAX_REQUEST / (smallest(props) + 1)).max(1)
-}
-
-/// The fewest bytes that a value takes in a request.
-fn smallest(props: &Value) -> u64 {
-    if props["x-kubernetes-int-or-string"] == true {
-        return 1;
-    }
-    match props["type"].as_str().unwrap_or_default() {
-        "object" => {
-            let needed = props["required"].as_array().into_iter().flatten().filter_map(Value::as_str);
-            let fields = needed.filter(|name| props["properties"][*name]["default"].is_null());
-            2 + fields.map(|name| name.len() as u64 + 4 + smallest(&props["properties"][name])).sum::<u64>()
-        }
-        "array" => 2,
-        "boolean" => 4,
-        "integer" | "number" => 1,
-        "string" => match props["format"].as_str().unwrap_or_default() {
-            "date-time" => 22,
-            "date" => 12,
-            "duration" => 4,
-            _ => 2,
-        },
-        _ => 1,
-    }
-}
-
-/// Whether a value's types are others than its JSON shows.
-pub fn is_typed(props: &Value) -> bool {
-    match props["type"].as_str().unwrap_or_default() {
-        "number" => true,
-        "string" => matches!(props["format"].as_str(), Some("byte" | "duration" | "date" | "date-time")),
-        "array" => is_unordered(props) || is_typed(&props["items"]),
-        "object" => {
-            let below = props["properties"].as_object().into_iter().flat_map(|fields| fields.values());
-            is_typed(&props["additionalProperties"]) || below.into_iter().any(is_typed)
-        }
-        _ => false,
-    }
-}
-
-/// Whether a list's order means nothing.
-fn is_unordered(props: &Value) -> bool {
-    matches!(props["x-kubernetes-list-type"].as_str(), Some("set" | "map"))
-}
-
-/// A value in the types of its schema.
-pub fn value<'a>(json: &'a Value, props: &Value) -> Cel<'a> {
-    if !is_typed(props) {
-        return Cel::json(json);
-    }
-    match json {
-        Value::Number(number) => Cel::Double(number.as_f64().unwrap_or(f64::NAN)),
-        Value::String(text) => scalar(text, props["format"].as_str().unwrap_or_default()).unwrap_or(Cel::Text(text)),
-        Value::Array(items) => {
-            let items = items.iter().map(|item| value(item, &props["items"])).collect();
-            let keys = props["x-kubernetes-list-map-keys"].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned);
-            if is_unordered(props) { Cel::Unordered(Arc::new(Unordered::new(items, keys))) } else { Cel::list(items) }
-        }
-        Value::Object(map) => {
-            let of = |name: &str| if props["additionalProperties"].is_object() { &props["additionalProperties"] } else { &props["properties"][name] };
-            let entries = map.iter().map(|(name, field)| (Key::String(name.as_str().into()), value(field, of(name))));
-            Cel::Map(Arc::new(entries.collect()))
-        }
-        other => Cel::json(other),
-    }
-}
-
-fn scalar<'a>(text: &str, format: &str) -> Option<Cel<'a>> {
-    match format {
-        "byte" => {
-            use base64::Engine as _;
-            base64::engine::general_purpose::STANDARD.decode(text).ok().map(|bytes| Cel::Bytes(bytes.into()))
-        }
-        "date-time" => text.parse().ok().map(Cel::Timestamp),
-        "date" => format!("{text}T00:00:00Z").parse().ok().map(Cel::Timestamp),
-        "duration" => Cel::duration(text),
-        _ => None,
-    }
+fn max_length(props: &Value) -> Option<u64> {
+    limit(props, "maxLength").map(|length| length.saturating_mul(MAX_CHARACTER))
 }
