@@ -41,6 +41,11 @@ pub trait Server: Sync {
         Ok(object)
     }
 
+    /// The plural of a served kind, and whether it is namespaced.
+    fn resource_of_kind(&self, _group: &str, _version: &str, _kind: &str) -> Option<(String, bool)> {
+        None
+    }
+
     /// The request's own options object.
     fn options(&self) -> Value;
 

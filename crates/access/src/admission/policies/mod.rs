@@ -30,8 +30,11 @@ pub(super) use validating::validate;
 
 const GROUP: &str = "admissionregistration.k8s.io";
 
-/// What all evaluations of one policy for one request may cost together; upstream's limit.
+/// What the validations of a policy, or one mutation, may cost for one parameter; upstream's limit.
 const POLICY_BUDGET: u64 = 10 * Budget::EXPRESSION;
+
+/// What all match conditions of a policy may cost; Kubernetes' limit.
+const CONDITIONS_BUDGET: u64 = 2_500_000;
 
 /// A policy's expressions that hold for every parameter.
 struct Rules {
@@ -45,7 +48,10 @@ struct Rules {
 pub(super) struct Failure(pub(super) String);
 
 impl Failure {
-    fn of(expression: &str, error: &EvalError) -> Self {
+    fn of(expression: &str, error: &EvalError, budget: &Budget) -> Self {
+        if budget.is_exhausted() {
+            return Self("validation failed due to running out of cost budget, no further validation rules will be run".to_owned());
+        }
         Self(format!("expression '{expression}' resulted in error: {error}"))
     }
 }
@@ -76,6 +82,7 @@ impl Rules {
 
     /// Whether every match condition holds.
     fn hold(&self, bindings: &Bindings<'_>, budget: &mut Budget) -> Result<bool, Failure> {
+        budget.renew(CONDITIONS_BUDGET);
         conditions_hold(&self.conditions, bindings, budget)
     }
 }
@@ -87,7 +94,8 @@ pub(super) fn conditions_hold(conditions: &[(String, Program)], bindings: &Bindi
         match program.run(bindings, budget).map(|value| value.as_bool()) {
             Ok(Some(true)) => {}
             Ok(_) => return Ok(false),
-            Err(error) => failures.push(Failure::of(expression, &error).0),
+            Err(error) if budget.is_exhausted() => return Err(Failure::of(expression, &error, budget)),
+            Err(error) => failures.push(Failure::of(expression, &error, budget).0),
         }
     }
     match failures.len() {

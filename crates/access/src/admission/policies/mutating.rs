@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use wheelhouse_cel::Budget;
-use wheelhouse_meta::patch::{json_patch, strategic_merge_patch};
+use wheelhouse_meta::patch::{PatchError, json_patch, strategic_merge_patch};
 use wheelhouse_schema::Schema;
 
 use super::{Concerned, Environment, Failure, POLICY_BUDGET, Rules, compile, concerned, each, fails_closed, parameters};
@@ -20,11 +20,19 @@ pub fn mutate(request: &Request<'_>, object: &mut Value, lookups: &dyn Lookups) 
     }
     for Concerned { policy, matched, bindings } in &policies {
         let old = request.old.map(|old| request.server.object_at(old, *matched));
+        let source = match parameters::source(policy, request, lookups) {
+            Ok(source) => source,
+            Err(_) if !fails_closed(policy) => continue,
+            Err(Failure(message)) => {
+                return Err(request.forbidden(Some(object), format!("policy \"{}\" denied request: {message}", text(&policy["metadata"], "name"))));
+            }
+        };
         for binding in bindings {
             let seen = request.server.object_at(object, *matched);
             let environment = Environment::new(request, *matched, Some(&seen), old.as_ref(), lookups);
             let decode = |new: Value| if new == seen { Ok(new) } else { request.server.decode_mutated(new, *matched).map_err(Failure) };
-            match apply(policy, binding, request, &seen, &environment, lookups).and_then(decode) {
+            let params = parameters::of(source.as_ref(), binding, request, lookups);
+            match params.and_then(|params| apply(policy, params, request, &seen, &environment)).and_then(decode) {
                 Ok(changed) if changed != seen => *object = request.server.object_from(changed, *matched),
                 Ok(_) => {}
                 Err(Failure(message)) if fails_closed(policy) => {
@@ -39,18 +47,11 @@ pub fn mutate(request: &Request<'_>, object: &mut Value, lookups: &dyn Lookups) 
     Ok(())
 }
 
-fn apply(
-    policy: &Value,
-    binding: &Value,
-    request: &Request<'_>,
-    object: &Value,
-    environment: &Environment<'_>,
-    lookups: &dyn Lookups,
-) -> Result<Value, Failure> {
+fn apply(policy: &Value, parameters: Vec<Value>, request: &Request<'_>, object: &Value, environment: &Environment<'_>) -> Result<Value, Failure> {
     let rules = Rules::read(policy)?;
-    let mut budget = Budget::new(POLICY_BUDGET);
+    let mut budget = Budget::shared(POLICY_BUDGET);
     let mut object = object.clone();
-    for params in parameters::of(policy, binding, request, lookups)? {
+    for params in parameters {
         if !rules.hold(&rules.bindings(environment, &object, &params), &mut budget)? {
             continue;
         }
@@ -59,14 +60,20 @@ fn apply(
             let expression = text(&mutation[if is_patch { "jsonPatch" } else { "applyConfiguration" }], "expression");
             let program = compile(expression)?;
             let bindings = rules.bindings(environment, &object, &params);
-            let value = program.run(&bindings, &mut budget).map_err(|error| Failure::of(expression, &error))?;
+            budget.renew(POLICY_BUDGET);
+            let value = program.run(&bindings, &mut budget).map_err(|error| Failure::of(expression, &error, &budget))?;
             let patch = value.to_json().ok_or_else(|| Failure(format!("expression '{expression}' made no object")))?.to_string();
             let changed = if is_patch {
                 json_patch(&object, patch.as_bytes())
             } else {
                 strategic_merge_patch(&object, patch.as_bytes(), &schema(request, &object))
             };
-            object = changed.map_err(|error| Failure(error.to_string()))?;
+            match changed {
+                Ok(changed) => object = changed,
+                // A failed `test` operation skips the patch.
+                Err(PatchError::NotApplicable(why)) if why.starts_with("testing value") => {}
+                Err(error) => return Err(Failure(error.to_string())),
+            }
         }
     }
     Ok(object)

@@ -8,32 +8,58 @@ use crate::admission::Request;
 use crate::admission::pod::text;
 use crate::lookups::Lookups;
 
+/// Where the objects of a `paramKind` are.
+pub(super) struct Source<'p> {
+    group: &'p str,
+    plural: String,
+    namespaced: bool,
+}
+
+/// Resolves the `paramKind` of a policy, if it has one.
+pub(super) fn source<'p>(policy: &'p Value, request: &Request<'_>, lookups: &dyn Lookups) -> Result<Option<Source<'p>>, Failure> {
+    let declared = &policy["spec"]["paramKind"];
+    if declared.is_null() {
+        return Ok(None);
+    }
+    let api_version = text(declared, "apiVersion");
+    let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
+    let kind = text(declared, "kind");
+    // Stored objects show that a kind exists even if the server does not serve it yet.
+    let by_convention = || {
+        let stored = lookups.list(group, &plural(kind), "");
+        let is_built_in = wheelhouse_schema::catalog().kind(group, version, kind).is_some();
+        let namespaced = stored.first().map(|object| object["metadata"]["namespace"].is_string()).or(is_built_in.then_some(true))?;
+        Some((plural(kind), namespaced))
+    };
+    match request.server.resource_of_kind(group, version, kind).or_else(by_convention) {
+        Some((plural, namespaced)) => Ok(Some(Source { group, plural, namespaced })),
+        None => {
+            Err(Failure(format!("failed to configure policy: failed to find resource referenced by paramKind: '{group}/{version}, Kind={kind}'")))
+        }
+    }
+}
+
 /// The parameters of a binding; one null for a policy that takes none. None at all: the binding does nothing here.
-pub(super) fn of(policy: &Value, binding: &Value, request: &Request<'_>, lookups: &dyn Lookups) -> Result<Vec<Value>, Failure> {
-    let (kind, reference) = (&policy["spec"]["paramKind"], &binding["spec"]["paramRef"]);
-    if kind.is_null() {
-        return Ok(vec![Value::Null]);
-    }
-    if reference.is_null() {
-        return Ok(vec![Value::Null]);
-    }
-    let (group, _) = text(kind, "apiVersion").split_once('/').unwrap_or_default();
-    let plural = plural(text(kind, "kind"));
+pub(super) fn of(source: Option<&Source<'_>>, binding: &Value, request: &Request<'_>, lookups: &dyn Lookups) -> Result<Vec<Value>, Failure> {
+    let reference = &binding["spec"]["paramRef"];
+    let Some(Source { group, plural, namespaced }) = source.filter(|_| !reference.is_null()) else { return Ok(vec![Value::Null]) };
     // Unless the binding says where, parameters lie beside the object.
     let namespace = match text(reference, "namespace") {
+        _ if !namespaced => "",
         "" => request.attributes.namespace(),
         namespace => namespace,
     };
+    if *namespaced && namespace.is_empty() {
+        let why = "cannot use namespaced paramRef in policy binding that matches cluster-scoped resources";
+        return Err(Failure(format!("failed to configure binding: {why}")));
+    }
     let found = match text(reference, "name") {
         "" => {
             let selector = LabelSelector::from_object(reference.get("selector")).map_err(|error| Failure(error.to_string()))?;
-            let all = lookups.list(group, &plural, namespace);
+            let all = lookups.list(group, plural, namespace);
             all.into_iter().filter(|object| selector.matches(object["metadata"]["labels"].as_object())).collect()
         }
-        name => {
-            let there = lookups.get(group, &plural, namespace, name).or_else(|| lookups.get(group, &plural, "", name));
-            there.into_iter().collect::<Vec<_>>()
-        }
+        name => Vec::from_iter(lookups.get(group, plural, namespace, name)),
     };
     if found.is_empty() && reference["parameterNotFoundAction"] == "Deny" {
         return Err(Failure("failed to configure binding: no params found for policy binding with `Deny` parameterNotFoundAction".to_owned()));

@@ -113,3 +113,53 @@ fn other_requests_are_left_alone_and_a_broken_policy_fails_as_it_says() {
     );
     assert_eq!(refused(policy(rule("*", "*"), "this is no expression", "Ignore")), None);
 }
+
+/// A policy `p` for ConfigMaps and its binding `b`. `family` is `validating` or `mutating`.
+fn world_with(family: &str, mut spec: Value, param_ref: Value) -> MemoryLookups {
+    let rule = json!({"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["configmaps"], "scope": "*"});
+    spec["matchConstraints"] = json!({"resourceRules": [rule], "namespaceSelector": {}, "objectSelector": {}});
+    let binding = json!({"metadata": {"name": "b"}, "spec": {"policyName": "p", "validationActions": ["Deny"], "paramRef": param_ref}});
+    MemoryLookups::default()
+        .with("", "namespaces", json!({"metadata": {"name": "n"}}))
+        .with(GROUP, &format!("{family}admissionpolicies"), json!({"metadata": {"name": "p"}, "spec": spec}))
+        .with(GROUP, &format!("{family}admissionpolicybindings"), binding)
+}
+
+fn admit(world: &MemoryLookups) -> Result<Value, String> {
+    let object = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}, "data": {"a": "1"}});
+    create(&object, "n", world).0.map_err(|(_, message)| message)
+}
+
+#[test]
+fn unknown_param_kind_is_named_unless_failures_are_ignored() {
+    let cause = "denied request: failed to configure policy: failed to find resource referenced by paramKind: 'nope.example.org/v1, Kind=Nope'";
+    for (family, subject) in [("validating", "ValidatingAdmissionPolicy 'p'"), ("mutating", "policy \"p\"")] {
+        let outcome = |failure_policy: &str| {
+            let spec = json!({"paramKind": {"apiVersion": "nope.example.org/v1", "kind": "Nope"}, "failurePolicy": failure_policy});
+            admit(&world_with(family, spec, json!({"name": "x", "parameterNotFoundAction": "Deny"})))
+        };
+        assert_eq!(outcome("Fail"), Err(format!("configmaps \"c\" is forbidden: {subject} {cause}")));
+        assert!(outcome("Ignore").is_ok());
+    }
+}
+
+#[test]
+fn policy_uses_optionals_format_and_selected_cluster_scoped_params() {
+    let spec = json!({
+        "paramKind": {"apiVersion": "v1", "kind": "Namespace"},
+        "matchConditions": [{"name": "unlabelled", "expression": "object.metadata.?labels['app'].orValue('') == ''"}],
+        "variables": [{"name": "pairs", "expression": "object.data.transformList(k, v, k + v)"}],
+        "validations": [{"expression": "variables.pairs == []", "messageExpression": "'%s in %s'.format([variables.pairs, params.metadata.name])"}],
+    });
+    let message = admit(&world_with("validating", spec, json!({"selector": {}}))).unwrap_err();
+    assert!(message.ends_with("denied request: [\"a1\"] in n"), "{message}");
+}
+
+#[test]
+fn failed_test_operation_skips_the_patch() {
+    for (tested, expected) in [("1", json!({})), ("2", json!({"a": "1"}))] {
+        let expression = format!("[JSONPatch{{op: 'test', path: '/data/a', value: '{tested}'}}, JSONPatch{{op: 'remove', path: '/data/a'}}]");
+        let spec = json!({"mutations": [{"patchType": "JSONPatch", "jsonPatch": {"expression": expression}}]});
+        assert_eq!(admit(&world_with("mutating", spec, Value::Null)).unwrap()["data"], expected);
+    }
+}

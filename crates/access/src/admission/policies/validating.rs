@@ -13,6 +13,12 @@ use crate::lookups::{Answer, Lookups};
 /// Where violations that are only noted go.
 const AUDIT_KEY: &str = "validation.policy.admission.k8s.io/validation_failure";
 
+/// Bytes of the result of a `messageExpression`; Kubernetes' limit.
+const MAX_MESSAGE: usize = 5 * 1024;
+
+/// Bytes of an audit annotation; Kubernetes cuts longer values off.
+const MAX_ANNOTATION: usize = 10 * 1024;
+
 /// What a binding makes of a violation.
 struct Violation {
     policy: String,
@@ -33,8 +39,19 @@ pub fn validate(request: &Request<'_>, object: Option<&Value>, lookups: &dyn Loo
     for Concerned { policy, matched, bindings } in &policies {
         let [seen, old] = [object, request.old].map(|object| object.map(|object| request.server.object_at(object, *matched)));
         let environment = Environment::new(request, *matched, seen.as_ref(), old.as_ref(), lookups);
+        let source = match parameters::source(policy, request, lookups) {
+            Ok(source) => source,
+            Err(failure) => {
+                violations.extend(Violation::misconfigured(policy, &Value::Null, failure));
+                continue;
+            }
+        };
         for binding in bindings {
-            if let Err(Failure(message)) = evaluate(policy, binding, request, seen.as_ref(), &environment, lookups, &mut violations, notes)
+            let params = parameters::of(source.as_ref(), binding, request, lookups).unwrap_or_else(|failure| {
+                violations.extend(Violation::misconfigured(policy, binding, failure));
+                Vec::new()
+            });
+            if let Err(Failure(message)) = evaluate(policy, binding, &params, seen.as_ref(), &environment, &mut violations, notes)
                 && fails_closed(policy)
             {
                 violations.push(Violation::new(policy, binding, message, String::new(), 0));
@@ -55,37 +72,39 @@ pub fn validate(request: &Request<'_>, object: Option<&Value>, lookups: &dyn Loo
     }
 }
 
-#[allow(clippy::too_many_arguments, reason = "one policy's evaluation needs the request, the world and where its findings go")]
 fn evaluate(
     policy: &Value,
     binding: &Value,
-    request: &Request<'_>,
+    parameters: &[Value],
     object: Option<&Value>,
     environment: &Environment<'_>,
-    lookups: &dyn Lookups,
     violations: &mut Vec<Violation>,
     notes: &mut Notes,
 ) -> Result<(), Failure> {
     let rules = Rules::read(policy)?;
-    let mut budget = Budget::new(POLICY_BUDGET);
-    for params in parameters::of(policy, binding, request, lookups)? {
-        let bindings = rules.bindings(environment, object.unwrap_or(&Value::Null), &params);
+    let mut budget = Budget::shared(POLICY_BUDGET);
+    for params in parameters {
+        let bindings = rules.bindings(environment, object.unwrap_or(&Value::Null), params);
         if !rules.hold(&bindings, &mut budget)? {
             continue;
         }
+        budget.renew(POLICY_BUDGET);
         for (at, validation) in each(&policy["spec"], "validations").enumerate() {
             let (message, reason) = match check(validation, &bindings, &mut budget) {
                 Ok(None) => continue,
                 Ok(Some(message)) => (message, text(validation, "reason")),
+                Err(failure) if budget.is_exhausted() => return Err(failure),
                 Err(_) if !fails_closed(policy) => continue,
                 Err(Failure(message)) => (message, ""),
             };
             violations.push(Violation::new(policy, binding, message, reason.to_owned(), at));
         }
+        budget.renew(POLICY_BUDGET);
         for annotation in each(&policy["spec"], "auditAnnotations") {
-            let value = compile(text(annotation, "valueExpression"))?;
-            let failed = |error| Failure::of(text(annotation, "valueExpression"), &error);
-            if let Some(note) = value.run(&bindings, &mut budget).map_err(failed)?.as_str() {
+            let expression = text(annotation, "valueExpression");
+            let value = compile(expression)?.run(&bindings, &mut budget).map_err(|error| Failure::of(expression, &error, &budget))?;
+            if let Some(note) = value.as_str().map(str::trim).filter(|note| !note.is_empty()) {
+                let note = &note[..note.floor_char_boundary(MAX_ANNOTATION)];
                 notes.annotate(format!("{}/{}", text(&policy["metadata"], "name"), text(annotation, "key")), note);
             }
         }
@@ -97,7 +116,7 @@ fn evaluate(
 fn check(validation: &Value, bindings: &Bindings<'_>, budget: &mut Budget) -> Result<Option<String>, Failure> {
     let expression = text(validation, "expression").trim();
     let program = compile(expression)?;
-    let holds = program.run(bindings, budget).map_err(|error| Failure::of(expression, &error))?.as_bool();
+    let holds = program.run(bindings, budget).map_err(|error| Failure::of(expression, &error, budget))?.as_bool();
     if holds == Some(true) {
         return Ok(None);
     }
@@ -109,7 +128,7 @@ fn check(validation: &Value, bindings: &Bindings<'_>, budget: &mut Budget) -> Re
             program.run(bindings, budget).ok().and_then(|value| value.as_str().map(|text| text.trim().to_owned()))
         }
     };
-    let composed = composed.filter(|message| !message.is_empty() && !message.contains('\n'));
+    let composed = composed.filter(|message| (1..=MAX_MESSAGE).contains(&message.len()) && !message.contains('\n'));
     let fixed = text(validation, "message").trim();
     Ok(Some(composed.unwrap_or_else(|| if fixed.is_empty() { format!("failed expression: {expression}") } else { fixed.to_owned() })))
 }
@@ -119,6 +138,11 @@ impl Violation {
         let name = |object: &Value| text(&object["metadata"], "name").to_owned();
         let actions = each(&binding["spec"], "validationActions").filter_map(Value::as_str).map(str::to_owned).collect();
         Self { policy: name(policy), binding: name(binding), message, reason, expression, actions }
+    }
+
+    /// An error in the configuration denies the request whatever the actions of the binding are, unless the policy ignores failures.
+    fn misconfigured(policy: &Value, binding: &Value, Failure(message): Failure) -> Option<Self> {
+        fails_closed(policy).then(|| Self { actions: vec!["Deny".to_owned()], ..Self::new(policy, binding, message, String::new(), 0) })
     }
 
     fn is(&self, action: &str) -> bool {
@@ -133,7 +157,8 @@ impl Violation {
     }
 
     fn refusal(&self, request: &Request<'_>, object: Option<&Value>) -> Box<Status> {
-        let why = format!("ValidatingAdmissionPolicy '{}' with binding '{}' denied request: {}", self.policy, self.binding, self.message);
+        let binding = if self.binding.is_empty() { String::new() } else { format!(" with binding '{}'", self.binding) };
+        let why = format!("ValidatingAdmissionPolicy '{}'{binding} denied request: {}", self.policy, self.message);
         let mut status = request.forbidden(object, &why);
         let (reason, code) = match self.reason.as_str() {
             "Unauthorized" => ("Unauthorized", 401),
