@@ -18,7 +18,7 @@ pub fn row(metadata: &ObjectMeta, policy: &str, parameters: &Option<ParamRef>, n
     vec![table::name(metadata), policy.into(), params::cell(parameters), table::age(metadata, now)]
 }
 
-/// `resources` and the name of their field, which upstream writes in two ways.
+/// `resources` and the name of their field.
 pub fn validate(policy: &str, parameters: &Option<ParamRef>, resources: (&str, &Option<MatchResources>)) -> ErrorList {
     let mut errors = ErrorList::new();
     let path = Path::new("spec");

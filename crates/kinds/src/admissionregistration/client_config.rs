@@ -61,7 +61,7 @@ fn steps(http_path: &str, path: &Path<'_>, errors: &mut ErrorList) {
     if !http_path.starts_with('/') {
         errors.push(FieldError::invalid(path, http_path, "must start with a '/'"));
     }
-    let inner = &http_path[1..];
+    let inner = &http_path[http_path.ceil_char_boundary(1)..];
     let inner = inner.strip_suffix('/').unwrap_or(inner);
     for (at, step) in inner.split('/').enumerate() {
         if step.is_empty() {
@@ -90,6 +90,13 @@ mod tests {
         assert!(fault("https:///p").contains("host must be specified"));
         assert!(fault("https://a:b@x/p").contains("\"a:b\": user information"));
         assert!(fault("https://x/p?q=1#f").contains("\"f\": fragments"));
+    }
+
+    #[test]
+    fn path_that_starts_outside_ascii_is_invalid() {
+        let mut errors = ErrorList::new();
+        service("s", "n", Some("éa"), 443, &Path::new("service"), &mut errors);
+        assert_eq!(errors.aggregate(), "service.path: Invalid value: \"éa\": must start with a '/'");
     }
 
     #[test]

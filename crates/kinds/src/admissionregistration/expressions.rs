@@ -2,6 +2,8 @@
 //!
 //! The objects that they are about have no type here: a policy can be about many kinds. Names, functions and results have.
 
+use std::collections::BTreeSet;
+
 use wheelhouse_cel::check::{Environment, Type, check};
 
 use crate::prelude::*;
@@ -73,6 +75,17 @@ pub fn compile(expression: &str, environment: &Environment, wanted: &Wanted, pat
     None
 }
 
+/// Validates an update. Expressions that the stored object already has may stay, even if they would be refused as new ones.
+pub fn validate_update<T>(new: &T, old: &T, validate: fn(&T) -> ErrorList) -> ErrorList {
+    let errors = validate(new);
+    if errors.is_empty() {
+        return errors;
+    }
+    let stored: BTreeSet<String> =
+        validate(old).iter().filter(|error| error.detail.starts_with("compilation failed")).map(FieldError::body).collect();
+    errors.into_iter().filter(|error| !stored.contains(&error.body())).collect()
+}
+
 impl Wanted {
     fn refuses(&self, found: &Type) -> Option<String> {
         let is_object = |of: &Type, name: &str| matches!(of, Type::Object(object) if object.name == name);
@@ -86,7 +99,7 @@ impl Wanted {
             (Wanted::Patches, Type::List(of, _)) if is_object(of, "JSONPatch") || matches!(**of, Type::Dyn) => return None,
             (Wanted::Bool, _) => "bool",
             (Wanted::Text, _) => "string",
-            (Wanted::Note, _) => return Some("must evaluate to one of [string null_type]".to_owned()),
+            (Wanted::Note, _) => "one of [string null_type]",
             (Wanted::Object, _) => "Object",
             (Wanted::Patches, _) => "list(JSONPatch)",
         };
@@ -102,6 +115,18 @@ mod tests {
         let mut errors = ErrorList::new();
         compile(expression, &environment(false).with_variable("v", Type::Int), &wanted, &Path::new("e"), &mut errors);
         errors.iter().next().map(FieldError::body)
+    }
+
+    #[test]
+    fn update_may_keep_a_stored_expression_that_no_longer_compiles() {
+        fn validate(expression: &&str) -> ErrorList {
+            let mut errors = ErrorList::new();
+            compile(expression, &environment(false), &Wanted::Bool, &Path::new("e"), &mut errors);
+            errors
+        }
+        let stored = "object.kind.matches('(?x) a')";
+        assert!(validate_update(&stored, &stored, validate).is_empty());
+        assert_eq!(validate_update(&stored, &"true", validate).len(), 1);
     }
 
     #[test]

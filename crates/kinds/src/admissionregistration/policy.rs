@@ -20,7 +20,7 @@ pub struct Common<'a> {
 
 /// Validates them; gives the names that the policy's own expressions may use.
 pub fn validate(policy: &Common<'_>, path: &Path<'_>, errors: &mut ErrorList) -> Environment {
-    rules::required_policy(policy.failure_policy, rules::FAILURE_POLICIES, &path.child("failurePolicy"), errors);
+    rules::policy(policy.failure_policy, rules::FAILURE_POLICIES, &path.child("failurePolicy"), errors);
     if let Some(kind) = policy.param_kind {
         param_kind(kind, &path.child("paramKind"), errors);
     }
@@ -89,7 +89,7 @@ fn variable(variable: &Variable, path: &Path<'_>, errors: &mut ErrorList) {
     if name.trim().is_empty() {
         errors.push(FieldError::required(&here, "name is not specified"));
     } else if !is_identifier(name) {
-        errors.push(FieldError::invalid(&here, name, "name is not a valid CEL identifier"));
+        errors.push(FieldError::invalid(&here, name, "must be a valid CEL identifier"));
     }
     expression(&variable.expression, &path.child("expression"), errors);
 }

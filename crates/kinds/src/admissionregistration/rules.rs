@@ -5,7 +5,6 @@ use wheelhouse_cel::check::Environment;
 use wheelhouse_meta::validation as names;
 
 use super::expressions::{self, Wanted};
-use crate::core::pod::defaults::or_text;
 use crate::prelude::*;
 
 pub const FAILURE_POLICIES: &[&str] = &["Fail", "Ignore"];
@@ -19,16 +18,16 @@ const MAX_CONDITIONS: usize = 64;
 
 pub fn default_rules(rules: &mut Option<Vec<RuleWithOperations>>) {
     for rule in rules.iter_mut().flatten() {
-        or_text(&mut rule.scope, "*");
+        rule.scope.get_or_insert_with(|| "*".to_owned());
     }
 }
 
 pub fn default_match(resources: &mut MatchResources) {
-    or_text(&mut resources.match_policy, "Equivalent");
+    resources.match_policy.get_or_insert_with(|| "Equivalent".to_owned());
     resources.namespace_selector.get_or_insert_default();
     resources.object_selector.get_or_insert_default();
     for rule in resources.resource_rules.iter_mut().chain(resources.exclude_resource_rules.iter_mut()).flatten() {
-        or_text(&mut rule.scope, "*");
+        rule.scope.get_or_insert_with(|| "*".to_owned());
     }
 }
 
@@ -118,7 +117,7 @@ fn resources(list: &[String], path: &Path<'_>, errors: &mut ErrorList) {
 }
 
 pub fn match_resources(resources: &MatchResources, path: &Path<'_>, errors: &mut ErrorList) {
-    required_policy(&resources.match_policy, MATCH_POLICIES, &path.child("matchPolicy"), errors);
+    policy(&resources.match_policy, MATCH_POLICIES, &path.child("matchPolicy"), errors);
     for (field, selector) in [("namespaceSelector", &resources.namespace_selector), ("objectSelector", &resources.object_selector)] {
         match selector {
             Some(selector) => validation::label_selector(selector, &path.child(field), errors),
@@ -161,7 +160,7 @@ pub fn match_conditions(conditions: &[MatchCondition], environment: &Environment
         if condition.expression.trim().is_empty() {
             errors.push(FieldError::required(&path.child("expression"), ""));
         }
-        expressions::compile(&condition.expression, environment, &Wanted::Bool, &path.child("expression"), errors);
+        expressions::compile(condition.expression.trim(), environment, &Wanted::Bool, &path.child("expression"), errors);
         let (name, here) = (&condition.name, path.child("name"));
         if name.is_empty() {
             errors.push(FieldError::required(&here, ""));

@@ -5,7 +5,6 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use wheelhouse_meta::validation as names;
 
 use super::{client_config, expressions, review_versions, rules};
-use crate::core::pod::defaults::or_text;
 use crate::prelude::*;
 
 /// The port of a Service that names none.
@@ -68,8 +67,8 @@ impl<'a> From<&'a MutatingWebhook> for Hook<'a> {
 
 macro_rules! default_hook {
     ($hook:expr) => {
-        or_text(&mut $hook.failure_policy, "Fail");
-        or_text(&mut $hook.match_policy, "Equivalent");
+        $hook.failure_policy.get_or_insert_with(|| "Fail".to_owned());
+        $hook.match_policy.get_or_insert_with(|| "Equivalent".to_owned());
         $hook.namespace_selector.get_or_insert_default();
         $hook.object_selector.get_or_insert_default();
         $hook.timeout_seconds.get_or_insert(TIMEOUT);
@@ -86,7 +85,7 @@ pub fn default_validating(hook: &mut ValidatingWebhook) {
 
 pub fn default_mutating(hook: &mut MutatingWebhook) {
     default_hook!(hook);
-    or_text(&mut hook.reinvocation_policy, "Never");
+    hook.reinvocation_policy.get_or_insert_with(|| "Never".to_owned());
 }
 
 /// Every webhook of a configuration, no two of one name.

@@ -4,8 +4,7 @@ mod validate;
 
 use k8s_openapi::api::admissionregistration::v1::MutatingAdmissionPolicy;
 
-use super::{GROUP, policy, rules};
-use crate::core::pod::defaults::or_text;
+use super::{GROUP, expressions, policy, rules};
 use crate::prelude::*;
 
 pub struct MutatingAdmissionPolicyKind;
@@ -22,7 +21,7 @@ impl TypedKind for MutatingAdmissionPolicyKind {
 
     fn default(object: &mut MutatingAdmissionPolicy) {
         let spec = object.spec.get_or_insert_default();
-        or_text(&mut spec.failure_policy, "Fail");
+        spec.failure_policy.get_or_insert_with(|| "Fail".to_owned());
         spec.match_constraints.iter_mut().for_each(rules::default_match);
     }
 
@@ -30,8 +29,8 @@ impl TypedKind for MutatingAdmissionPolicyKind {
         validate::policy(object).into()
     }
 
-    fn prepare_update(new: &mut MutatingAdmissionPolicy, _: &MutatingAdmissionPolicy, _: &RequestContext<'_>) -> Verdict {
-        validate::policy(new).into()
+    fn prepare_update(new: &mut MutatingAdmissionPolicy, old: &MutatingAdmissionPolicy, _: &RequestContext<'_>) -> Verdict {
+        expressions::validate_update(new, old, validate::policy).into()
     }
 
     const COLUMNS: &'static [Column] = &[

@@ -2,7 +2,7 @@
 
 use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 
-use super::{GROUP, webhook};
+use super::{GROUP, expressions, webhook};
 use crate::prelude::*;
 
 pub struct MutatingWebhookConfigurationKind;
@@ -25,8 +25,8 @@ impl TypedKind for MutatingWebhookConfigurationKind {
         validate(object).into()
     }
 
-    fn prepare_update(new: &mut MutatingWebhookConfiguration, _: &MutatingWebhookConfiguration, _: &RequestContext<'_>) -> Verdict {
-        validate(new).into()
+    fn prepare_update(new: &mut MutatingWebhookConfiguration, old: &MutatingWebhookConfiguration, _: &RequestContext<'_>) -> Verdict {
+        expressions::validate_update(new, old, validate).into()
     }
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::integer("Webhooks", "How many webhooks it has."), table::AGE];

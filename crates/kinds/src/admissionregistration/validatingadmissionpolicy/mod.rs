@@ -5,8 +5,7 @@ mod validate;
 
 use k8s_openapi::api::admissionregistration::v1::{ValidatingAdmissionPolicy, ValidatingAdmissionPolicyStatus};
 
-use super::{GROUP, policy, rules};
-use crate::core::pod::defaults::or_text;
+use super::{GROUP, expressions, policy, rules};
 use crate::prelude::*;
 
 pub struct ValidatingAdmissionPolicyKind;
@@ -24,7 +23,7 @@ impl TypedKind for ValidatingAdmissionPolicyKind {
 
     fn default(object: &mut ValidatingAdmissionPolicy) {
         let spec = object.spec.get_or_insert_default();
-        or_text(&mut spec.failure_policy, "Fail");
+        spec.failure_policy.get_or_insert_with(|| "Fail".to_owned());
         spec.match_constraints.iter_mut().for_each(rules::default_match);
     }
 
@@ -39,7 +38,7 @@ impl TypedKind for ValidatingAdmissionPolicyKind {
             return validate::status(new).into();
         }
         new.status.clone_from(&old.status);
-        validate::policy(new).into()
+        expressions::validate_update(new, old, validate::policy).into()
     }
 
     const COLUMNS: &'static [Column] = &[

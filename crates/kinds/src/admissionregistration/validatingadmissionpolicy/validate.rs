@@ -63,9 +63,9 @@ fn rule(rule: &Validation, environment: &Environment, path: &Path<'_>, errors: &
     expressions::compile(text(&rule.message_expression), environment, &Wanted::Text, &path.child("messageExpression"), errors);
     let (message, here) = (text(&rule.message), path.child("message"));
     if !message.is_empty() && message.trim().is_empty() {
-        errors.push(FieldError::invalid(&here, message, "message must be non-empty if specified"));
+        errors.push(FieldError::invalid(&here, message, "must be non-empty if specified"));
     } else if message.trim().contains(['\n', '\r']) {
-        errors.push(FieldError::invalid(&here, message, "message must not contain line breaks"));
+        errors.push(FieldError::invalid(&here, message, "must not contain line breaks"));
     }
     if let Some(reason) = rule.reason.as_ref().filter(|r| !REASONS.contains(&r.as_str())) {
         errors.push(FieldError::not_supported(&path.child("reason"), reason, REASONS));
@@ -87,7 +87,7 @@ fn annotation(policy: &str, annotation: &AuditAnnotation, environment: &Environm
         length if length > MAX_VALUE_EXPRESSION => {
             errors.push(FieldError::required(&here, format!("must not exceed {MAX_VALUE_EXPRESSION} bytes in length")));
         }
-        _ => drop(expressions::compile(&annotation.value_expression, environment, &Wanted::Note, &here, errors)),
+        _ => drop(expressions::compile(annotation.value_expression.trim(), environment, &Wanted::Note, &here, errors)),
     }
 }
 

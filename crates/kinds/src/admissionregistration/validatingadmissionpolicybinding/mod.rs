@@ -42,8 +42,7 @@ impl TypedKind for ValidatingAdmissionPolicyBindingKind {
 
 fn validate(object: &ValidatingAdmissionPolicyBinding) -> ErrorList {
     let spec = &object.spec;
-    // The field's name is upstream's slip.
-    let mut errors = binding::validate(&spec.policy_name, &spec.param_ref, ("matchResouces", &spec.match_resources));
+    let mut errors = binding::validate(&spec.policy_name, &spec.param_ref, ("matchResources", &spec.match_resources));
     let path = Path::new("spec");
     actions(&spec.validation_actions, &path.child("validationActions"), &mut errors);
     errors

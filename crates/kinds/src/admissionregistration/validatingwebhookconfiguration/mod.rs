@@ -2,7 +2,7 @@
 
 use k8s_openapi::api::admissionregistration::v1::ValidatingWebhookConfiguration;
 
-use super::{GROUP, webhook};
+use super::{GROUP, expressions, webhook};
 use crate::prelude::*;
 
 pub struct ValidatingWebhookConfigurationKind;
@@ -25,8 +25,8 @@ impl TypedKind for ValidatingWebhookConfigurationKind {
         validate(object).into()
     }
 
-    fn prepare_update(new: &mut ValidatingWebhookConfiguration, _: &ValidatingWebhookConfiguration, _: &RequestContext<'_>) -> Verdict {
-        validate(new).into()
+    fn prepare_update(new: &mut ValidatingWebhookConfiguration, old: &ValidatingWebhookConfiguration, _: &RequestContext<'_>) -> Verdict {
+        expressions::validate_update(new, old, validate).into()
     }
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::integer("Webhooks", "How many webhooks it has."), table::AGE];
