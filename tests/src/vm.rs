@@ -108,6 +108,11 @@ impl Vm {
         self.folder.path().join(path)
     }
 
+    /// Programs in the machine's `bin` directory override the installed ones.
+    fn path(&self) -> String {
+        format!("{}:{}", self.at("bin").display(), std::env::var("PATH").unwrap_or_default())
+    }
+
     fn place(&self) -> Vec<String> {
         let at = |path: &str| self.at(path).display().to_string();
         vec!["--state-dir".to_owned(), at("state"), "--run-dir".to_owned(), at("run")]
@@ -170,7 +175,7 @@ impl Vm {
         let log = OpenOptions::new().create(true).append(true).open(self.at("agent.log")).expect("a log file");
         let errors = log.try_clone().expect("a log file");
         let mut command = Command::new(binary("wheelhouse-node"));
-        command.args(words).stdin(Stdio::null()).stdout(log).stderr(errors);
+        command.args(words).env("PATH", self.path()).stdin(Stdio::null()).stdout(log).stderr(errors);
         self.agent = Some(self.namespace.enter(|| command.spawn()).expect("wheelhouse-node starts"));
     }
 
@@ -207,7 +212,7 @@ impl Vm {
     /// Runs one of the project's programs on the machine.
     pub fn run(&self, name: &str, words: &[String]) -> Ran {
         let mut command = Command::new(binary(name));
-        command.args(words).stdin(Stdio::null());
+        command.args(words).env("PATH", self.path()).stdin(Stdio::null());
         Ran::of_output(self.namespace.enter(|| command.output()).expect("the program runs"))
     }
 

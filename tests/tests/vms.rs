@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
+use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -166,6 +167,8 @@ fn three_machines_are_one_cluster() {
     lap("joins that must fail");
     loss.make_good(&cluster);
     lap("the lost node's pods are replaced, and it is back");
+    a_missing_kernel_feature_is_reported_and_the_rest_works(&mut cluster);
+    lap("missing kernel feature");
     nodes_leave_cleanly(&mut cluster);
     lap("leave");
 }
@@ -383,7 +386,7 @@ fn joins_that_must_fail(cluster: &Cluster, taken: &str) {
     let table = vm.run("wheelhouse-node", &words);
     let line =
         |what: &str| table.out.lines().find(|line| line.starts_with(what)).unwrap_or_else(|| panic!("no line for {what}: {}", table.out)).to_owned();
-    for good in ["root", "containerd", "nft", "endpoint", "cluster's CA", "clock"] {
+    for good in ["root", "containerd", "nft", "network rules", "endpoint", "cluster's CA", "clock"] {
         assert!(line(good).ends_with(" ok"), "{}", line(good));
     }
     assert!(line("kubelet's port").contains("is in use by"), "{}", table.out);
@@ -467,4 +470,49 @@ fn nodes_leave_cleanly(cluster: &mut Cluster) {
     let again = cluster.vm_mut("vm-3").leave(&[]);
     assert!(again.err.contains("has not joined a cluster"), "{}", again.err);
     let _ = &cluster.tenant;
+}
+
+/// Wraps `nft` and rejects transactions as a kernel without the `fib` expression does.
+const NFT_WITHOUT_FIB: &str = r#"#!/bin/sh
+input=$(cat)
+case $input in *" fib "*) echo "Error: Could not process rule: No such file or directory" >&2; exit 1 ;; esac
+printf '%s\n' "$input" | PATH=${PATH#*:} nft "$@"
+"#;
+
+fn a_missing_kernel_feature_is_reported_and_the_rest_works(cluster: &mut Cluster) {
+    let kubectl = &cluster.kubectl;
+    let vm = &mut cluster.vms[0];
+    let name = vm.name.clone();
+    let is_degraded = || holds(&kubectl.object(&["node", &name]), "NetworkDegraded");
+    let is_reported = |object: &str| {
+        let events = kubectl.object(&["events", "--field-selector", &format!("involvedObject.name={object}")]);
+        events.to_string().contains("no kernel support for IPv4 fib lookups")
+    };
+    assert!(!is_degraded());
+    vm.kill_agent();
+    std::fs::create_dir(vm.at("bin")).expect("the directory is created");
+    std::fs::write(vm.at("bin/nft"), NFT_WITHOUT_FIB).expect("the wrapper is written");
+    std::fs::set_permissions(vm.at("bin/nft"), std::fs::Permissions::from_mode(0o755)).expect("the wrapper is made executable");
+    let check = vm.run("wheelhouse-node", &["check", "--state-dir", "/tmp"].map(str::to_owned));
+    assert!(check.code == 1 && check.out.contains("no kernel support for IPv4 fib lookups: node ports do not work"), "{}", check.out);
+    vm.start();
+    until("the node has the condition and the event", SOON, || (is_degraded() && is_reported(&name)).then_some(()));
+
+    for (pod, port, host_ip) in [("one-address", 8081, vm.address.as_str()), ("any-address", 8082, "")] {
+        let container = json!({"name": "c", "image": POD, "ports": [{"containerPort": 8080, "hostPort": port, "hostIP": host_ip}]});
+        kubectl.apply(&json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": pod, "labels": {"app": pod}},
+            "spec": {"nodeName": name, "terminationGracePeriodSeconds": 1, "containers": [container]}}));
+    }
+    kubectl.run(&["expose", "pod", "one-address", "--port=80", "--target-port=8080"]).ok();
+    let service = kubectl.object(&["service", "one-address"]);
+    let cluster_ip = service["spec"]["clusterIP"].as_str().expect("a cluster IP");
+    until("the host port with a hostIP answers", SOON, || vm.fetch(&format!("{}:8081", vm.address), "/").ok());
+    until("a new Service answers", SOON, || vm.fetch(&format!("{cluster_ip}:80"), "/").ok());
+    until("the pod that needs the feature has an event", SOON, || is_reported("any-address").then_some(()));
+    kubectl.run(&["delete", "pod", "one-address", "any-address", "--timeout=60s"]).ok();
+
+    vm.kill_agent();
+    std::fs::remove_dir_all(vm.at("bin")).expect("the wrapper is removed");
+    vm.start();
+    until("the condition is cleared", SOON, || (!is_degraded()).then_some(()));
 }
