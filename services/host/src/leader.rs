@@ -49,6 +49,7 @@ pub struct LeaderContext {
 /// so that a full disk does not keep them from their deletions.
 pub async fn run(cx: LeaderContext) {
     tracing::info!(cluster = %cx.replica.id.cluster, term = cx.term, "leading");
+    cx.host.metrics.counter("wheelhouse_host_leadership_starts_total", "Starts of a cluster's controllers and scheduler.", &[]).increment();
     if has_first_objects(&cx.replica.store.snapshot(), &cx.replica.id.cluster) {
         tokio::join!(cx.first_objects(), cx.control());
     } else {

@@ -18,7 +18,7 @@ use wheelhouse_fleet::host::Patience;
 use wheelhouse_kinds::fleet::{GROUP, Host as HostObject, VERSION};
 use wheelhouse_replication::{GroupManager, HostDisk, HostParts as ReplicationParts, Limits};
 use wheelhouse_runtime::status_server::{self, Page};
-use wheelhouse_runtime::{Metrics, Stop, Tasks, shutdown, tls};
+use wheelhouse_runtime::{Metrics, Stop, Tasks, delay, shutdown, tls};
 
 use crate::config::Run;
 use crate::directory::{Directory, KeptHosts};
@@ -58,6 +58,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     let incarnation = incarnation();
     let metrics = Metrics::default();
     let tasks = Tasks::new(format!("host {}", file.name));
+    tasks.spawn("runtime-delay", delay::measure(metrics.clone(), "api", tasks.stop_signal()));
 
     let listen = |address| async move { TcpListener::bind(address).await.with_context(|| format!("listening on {address}")) };
     let (clients_listener, peers_listener, status_listener) =
@@ -171,7 +172,7 @@ fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>) {
             let tasks = tokio::runtime::Handle::current().metrics().num_alive_tasks();
             host.metrics.gauge("wheelhouse_host_tasks", "Tasks of this process that have not ended.", &[]).set(tasks as f64);
             let clusters: Vec<_> = host.running().into_values().map(|replica| (replica.id.cluster.to_string(), replica.server.metrics())).collect();
-            Some(Page::ok(host.metrics.render_with(&clusters)))
+            Some(Page::ok(host.metrics.render_with(&clusters) + host.groups.metrics().render().as_str()))
         }
         "/healthz" | "/livez" | "/readyz" if host.vitals.borrow().draining => Some(Page::unavailable("draining\n")),
         "/healthz" | "/livez" | "/readyz" => Some(Page::ok("ok\n")),

@@ -72,7 +72,9 @@ impl Peers {
     pub(crate) fn judge(&self, verdicts: Vec<Verdict>) {
         for verdict in verdicts {
             tracing::debug!(?verdict, "the failure detector");
-            if let Verdict::Down { host, .. } = &verdict {
+            self.metrics.verdict(&verdict);
+            if let Verdict::Down { host, why } = &verdict {
+                tracing::info!(%host, reason = ?why, "peer host is down");
                 self.forget_calls(host, "the host is held dead");
             }
             if let Some(judged) = self.judged.get().and_then(Weak::upgrade) {

@@ -305,6 +305,7 @@ async fn observe(group: Arc<Group>, mut stop: wheelhouse_runtime::Stop) {
     let mut fault = group.machine.fault();
     let mut lapsed = group.lapsed.subscribe();
     let mut members = None;
+    let mut last_led_term = None;
     loop {
         let waits_for_own_term = {
             let metrics = metrics.borrow_watched();
@@ -317,6 +318,12 @@ async fn observe(group: Arc<Group>, mut stop: wheelhouse_runtime::Stop) {
             }
             let leader = metrics.current_leader.map(ReplicaId);
             let leads = metrics.state.is_leader() && leader == Some(group.id.replica);
+            if leader.is_some() && last_led_term != Some(term) {
+                if leads {
+                    group.peers.metrics.election_won();
+                }
+                last_led_term = Some(term);
+            }
             let lapsed = *lapsed.borrow_and_update();
             let here = leads && position.borrow_and_update().term == term && fault.borrow_and_update().is_none() && !lapsed;
             // A leader that this replica follows and does not hear may long be another one.

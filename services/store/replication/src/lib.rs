@@ -25,6 +25,7 @@ mod maintain;
 mod manager;
 mod membership;
 mod memory_network;
+mod metrics;
 mod network;
 mod outcome;
 mod parking;

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use wheelhouse_base::{Clock, ClusterId, HostName, ReplicaId};
 use wheelhouse_rocks::{DataKey, DiskError, Expect, GroupId, HostDisk, OpenGroupError};
-use wheelhouse_runtime::Tasks;
+use wheelhouse_runtime::{Metrics, Tasks};
 
 use crate::agenda::Agenda;
 use crate::beats::Judged;
@@ -248,6 +248,11 @@ impl GroupManager {
         }
         let hosts = self.all().into_iter().flat_map(|group| group.hosts()).filter(|host| *host != self.host).collect();
         self.peers.want(hosts);
+    }
+
+    /// Counters of verdicts, elections and wake-ups on this host.
+    pub fn metrics(&self) -> &Metrics {
+        self.peers.metrics.all()
     }
 
     pub fn host(&self) -> &HostName {

@@ -131,11 +131,13 @@ impl RaftNetworkV2<TypeConfig> for Link {
     }
 
     async fn vote(&mut self, rpc: VoteRequest, option: RPCOption) -> Result<VoteResponse, RpcError> {
+        self.peers.metrics.vote_requested("vote");
         let answer = self.call(Operation::Vote, &|w| encode::write_vote_request(w, &rpc), option.hard_ttl()).await?;
         encode::read_vote_response(answer).map_err(malformed)
     }
 
     async fn pre_vote(&mut self, rpc: VoteRequest, option: RPCOption) -> Result<VoteResponse, RpcError> {
+        self.peers.metrics.vote_requested("pre_vote");
         let answer = self.call(Operation::PreVote, &|w| encode::write_vote_request(w, &rpc), option.hard_ttl()).await?;
         encode::read_vote_response(answer).map_err(malformed)
     }

@@ -29,6 +29,7 @@ use wheelhouse_runtime::Tasks;
 
 use crate::beats::{self, Judged};
 use crate::liveness::{Beat, Detector};
+use crate::metrics::ConsensusMetrics;
 use crate::transport::{FrameReceiver, NotSent, PeerTransport};
 
 pub(crate) const VERSION: u8 = 1;
@@ -157,6 +158,7 @@ pub struct Peers {
     pub(crate) judged: OnceLock<Weak<dyn Judged>>,
     /// Some group's members may be others than when the detector was told last.
     pub members_changed: AtomicBool,
+    pub metrics: ConsensusMetrics,
     this: Weak<Self>,
 }
 
@@ -185,6 +187,7 @@ impl Peers {
             detector: Mutex::new(Detector::new(rand::random(), Instant::now())),
             judged: OnceLock::new(),
             members_changed: AtomicBool::new(false),
+            metrics: ConsensusMetrics::default(),
             this: this.clone(),
         });
         let receiver: Arc<dyn FrameReceiver> = peers.clone();

@@ -56,6 +56,7 @@ impl Group {
         });
         if woke {
             tracing::debug!(group = %self.id, why, "awake");
+            self.peers.metrics.woke();
             let raft = self.raft.clone();
             let spread = election::random(ELECT_AFTER_MILLIS.1);
             self.tasks.spawn("elect-again", async move {
