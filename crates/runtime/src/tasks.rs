@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 use tracing::Instrument;
 
@@ -19,7 +20,7 @@ const SWEEP_AT: usize = 256;
 
 /// A group of tasks with one owner. Clones share it.
 #[derive(Clone)]
-pub struct Tasks(Arc<Inner>);
+pub struct Tasks(Arc<Inner>, Option<Handle>);
 
 struct Inner {
     owner: String,
@@ -33,7 +34,13 @@ impl Tasks {
     /// `owner` appears in every log line of its tasks.
     pub fn new(owner: impl Into<String>) -> Self {
         let (handle, stop) = stop_pair();
-        Self(Arc::new(Inner { owner: owner.into(), handle, stop, running: Arc::default(), tasks: Mutex::default() }))
+        Self(Arc::new(Inner { owner: owner.into(), handle, stop, running: Arc::default(), tasks: Mutex::default() }), None)
+    }
+
+    /// The same group, but spawning on `runtime` instead of the caller's runtime.
+    #[must_use]
+    pub fn on(&self, runtime: &Handle) -> Self {
+        Self(Arc::clone(&self.0), Some(runtime.clone()))
     }
 
     /// What the tasks watch.
@@ -50,6 +57,7 @@ impl Tasks {
     pub fn spawn(&self, name: &str, work: impl Future<Output = ()> + Send + 'static) {
         let span = tracing::info_span!(parent: None, "task", owner = %self.0.owner, name);
         let running = Counted::new(Arc::clone(&self.0.running));
+        let _entered = self.1.as_ref().map(Handle::enter);
         let task = tokio::spawn(
             async move {
                 let _running = running;

@@ -16,6 +16,7 @@
 pub mod assignments;
 pub mod clients;
 pub mod config;
+mod consensus_runtime;
 pub mod directory;
 pub mod etcd;
 pub mod host;

@@ -18,7 +18,7 @@ use rustls::ServerConfig;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
-use wheelhouse_apiserver::{ConnectionInfo, serve_connection};
+use wheelhouse_apiserver::{ApiServer, ConnectionInfo, serve_connection};
 use wheelhouse_base::{ClusterId, routes};
 use wheelhouse_runtime::Tasks;
 use wheelhouse_runtime::tls::{self, CertificateSlot, TlsError};
@@ -67,19 +67,17 @@ impl PeersPort {
         Ok(Self { transport, routes, registrar, serving, joined, with_api, without_api })
     }
 
-    /// Accepts until stopped.
+    /// Accepts until stopped. Handshakes and Raft connections run on the runtime of `tasks`, all other protocols on the caller's.
     pub fn serve(self: Arc<Self>, tasks: &Tasks, listener: TcpListener) {
         let (mut stop, inner) = (tasks.stop_signal(), tasks.clone());
+        let api_tasks = tasks.on(&tokio::runtime::Handle::current());
         tasks.spawn("peers-port", async move {
             while let Some(accepted) = stop.or(listener.accept()).await {
                 match accepted {
                     Ok((stream, _)) => {
                         let port = Arc::clone(&self);
-                        inner.spawn("peer", async move {
-                            if let Err(error) = port.connection(stream).await {
-                                tracing::debug!(%error, "a peer's connection ended");
-                            }
-                        });
+                        let api_tasks = api_tasks.clone();
+                        inner.spawn("peer", async move { log_end(port.connection(stream, api_tasks).await) });
                     }
                     Err(error) => {
                         tracing::warn!(%error, "accepting a peer failed");
@@ -90,14 +88,22 @@ impl PeersPort {
         });
     }
 
-    async fn connection(&self, stream: TcpStream) -> io::Result<()> {
+    async fn connection(self: Arc<Self>, stream: TcpStream, api_tasks: Tasks) -> io::Result<()> {
         stream.set_nodelay(true)?;
-        let client = stream.peer_addr()?;
         let system = self.serving.ready_cluster(&ClusterId::system());
         let config = if system.is_some() { &self.with_api } else { &self.without_api };
         let accept = TlsAcceptor::from(Arc::clone(config)).accept(stream);
         let stream: TlsStream<TcpStream> = tokio::time::timeout(HANDSHAKE, accept).await.map_err(|_| io::ErrorKind::TimedOut)??;
-        let (_, session) = stream.get_ref();
+        if stream.get_ref().1.alpn_protocol() == Some(transport::ALPN) {
+            return self.dispatch(stream, None).await;
+        }
+        api_tasks.spawn("peer", async move { log_end(self.dispatch(stream, system).await) });
+        Ok(())
+    }
+
+    async fn dispatch(&self, stream: TlsStream<TcpStream>, system: Option<Arc<ApiServer>>) -> io::Result<()> {
+        let (tcp, session) = stream.get_ref();
+        let client = tcp.peer_addr()?;
         let peer = Peer::of(session.peer_certificates());
         let protocol = session.alpn_protocol().unwrap_or_default().to_vec();
         match (protocol.as_slice(), peer) {
@@ -116,5 +122,11 @@ impl PeersPort {
                 Ok(())
             }
         }
+    }
+}
+
+fn log_end(result: io::Result<()>) {
+    if let Err(error) = result {
+        tracing::debug!(%error, "a peer's connection ended");
     }
 }

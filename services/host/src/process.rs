@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::Context;
 use serde::de::DeserializeOwned;
 use tokio::net::TcpListener;
+use tokio::runtime::Handle;
 use tokio::sync::watch;
 use wheelhouse_base::routes::KnownHost;
 use wheelhouse_base::{Clock, HostName, SystemClock};
@@ -21,6 +22,7 @@ use wheelhouse_runtime::status_server::{self, Page};
 use wheelhouse_runtime::{Metrics, Stop, Tasks, delay, shutdown, tls};
 
 use crate::config::Run;
+use crate::consensus_runtime::ConsensusRuntime;
 use crate::directory::{Directory, KeptHosts};
 use crate::host::{Host, HostParts};
 use crate::identity;
@@ -59,6 +61,9 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     let metrics = Metrics::default();
     let tasks = Tasks::new(format!("host {}", file.name));
     tasks.spawn("runtime-delay", delay::measure(metrics.clone(), "api", tasks.stop_signal()));
+    let consensus = ConsensusRuntime::start().context("starting the consensus runtime")?;
+    let consensus_tasks = tasks.on(consensus.handle());
+    consensus_tasks.spawn("runtime-delay", delay::measure(metrics.clone(), "consensus", tasks.stop_signal()));
 
     let listen = |address| async move { TcpListener::bind(address).await.with_context(|| format!("listening on {address}")) };
     let (clients_listener, peers_listener, status_listener) =
@@ -70,7 +75,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     let routes = Routes::new(file.known(), incarnation.clone(), hosts);
     let peer_tls = tls::client_config(&authority.certificate_pem(), Some(certificate.clone()), &[transport::ALPN])?;
     let node_tls = tls::client_config(&authority.certificate_pem(), Some(certificate.clone()), &[node_peers::ALPN])?;
-    let transport = MtlsTransport::new(routes.clone(), file.base_domain.clone(), peer_tls, tasks.clone());
+    let transport = MtlsTransport::new(routes.clone(), file.base_domain.clone(), peer_tls, consensus_tasks.clone());
     let disk = HostDisk::open_reserving(&directory.path("db"), flags.disk_reserve_mib.map(|mib| mib << 20)).context("opening the disk")?;
     if disk.is_low_on_space() {
         tracing::warn!(
@@ -84,7 +89,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
         transport: Arc::new(Frames(Arc::clone(&transport))),
         clock: Arc::new(SystemClock),
     };
-    let groups = GroupManager::with_limits(parts, Limits { park_after: flags.park_after(), ..Limits::default() });
+    let groups = consensus.enter(|| GroupManager::with_limits(parts, Limits { park_after: flags.park_after(), ..Limits::default() }));
     let system = Client::new(SystemTransport::new(directory.clone(), routes.clone(), file.base_domain.clone())).user_agent("wheelhouse-host");
     let host = Host::new(HostParts {
         directory: directory.clone(),
@@ -109,9 +114,10 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     // On disk before the new host has its answer: from then on it may be one of a quorum that this host must find again after a restart.
     let joined = Box::new(move |known: KnownHost| keeping.keep(&learned.learn(known)));
     let port = PeersPort::new(Arc::clone(&transport), routes.clone(), registrar, host.serving.clone(), certificate.clone(), joined)?;
-    Arc::new(port).serve(&tasks, peers_listener);
+    let peers_listener = consensus.enter(|| TcpListener::from_std(peers_listener.into_std()?)).context("registering the peers port")?;
+    Arc::new(port).serve(&consensus_tasks, peers_listener);
     clients::serve(&tasks, clients_listener, host.serving.clone(), file.base_domain.clone());
-    serve_status(&tasks, status_listener, &host);
+    serve_status(&tasks, status_listener, &host, consensus.handle().clone());
 
     let (assigned_to, assigned) = watch::channel(None);
     tasks.spawn("replicas", Arc::clone(&host).reconcile(assigned, tasks.stop_signal()));
@@ -162,14 +168,14 @@ async fn drain(host: &Arc<Host>, limit: Duration) {
     }
 }
 
-fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>) {
+fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>, consensus: Handle) {
     let host = Arc::clone(host);
     status_server::serve(tasks, listener, move |path| match path {
         "/metrics" => {
             let vitals = *host.vitals.borrow();
             host.metrics.gauge("wheelhouse_host_replicas", "Replicas that run here.", &[]).set(vitals.replicas as f64);
             host.metrics.gauge("wheelhouse_host_leaders", "Groups led from here.", &[]).set(vitals.leaders as f64);
-            let tasks = tokio::runtime::Handle::current().metrics().num_alive_tasks();
+            let tasks = Handle::current().metrics().num_alive_tasks() + consensus.metrics().num_alive_tasks();
             host.metrics.gauge("wheelhouse_host_tasks", "Tasks of this process that have not ended.", &[]).set(tasks as f64);
             let clusters: Vec<_> = host.running().into_values().map(|replica| (replica.id.cluster.to_string(), replica.server.metrics())).collect();
             Some(Page::ok(host.metrics.render_with(&clusters) + host.groups.metrics().render().as_str()))

@@ -74,14 +74,15 @@ pub struct HostShares {
     pub peers: Arc<Peers>,
     pub parking: Arc<Parking>,
     pub agenda: Arc<Agenda>,
+    pub runtime: tokio::runtime::Handle,
 }
 
 impl Group {
     pub fn new(id: GroupId, raft: Raft, machine: Machine, log: Log, host: HostShares) -> (Arc<Self>, Queues) {
-        let HostShares { peers, parking, agenda } = host;
+        let HostShares { peers, parking, agenda, runtime } = host;
         let (proposals, proposed) = mpsc::channel(propose::WAITING_COMMANDS);
         let (reads, asked) = mpsc::channel(read_index::WAITING_READS);
-        let tasks = Tasks::new(format!("replica {id}"));
+        let tasks = Tasks::new(format!("replica {id}")).on(&runtime);
         let group = Arc::new_cyclic(|this| Self {
             this: this.clone(),
             id,

@@ -9,6 +9,7 @@ use futures::StreamExt;
 use openraft::errors::{InitializeError, RaftError};
 use openraft::{Config, SnapshotPolicy};
 use parking_lot::Mutex;
+use tokio::runtime::Handle;
 use tokio::time::Instant;
 use wheelhouse_base::{Clock, ClusterId, HostName, ReplicaId};
 use wheelhouse_rocks::{DataKey, DiskError, Expect, GroupId, HostDisk, OpenGroupError};
@@ -25,6 +26,7 @@ use crate::maintain::{self, LogLimits};
 use crate::network::Network;
 use crate::parking::{PARK_AFTER, Parking};
 use crate::peers::Peers;
+use crate::raft_runtime::spawning_on;
 use crate::raft_types::{Peer, Raft};
 use crate::store::ReplicatedStore;
 use crate::transport::PeerTransport;
@@ -121,20 +123,23 @@ pub struct GroupManager {
     agenda: Arc<Agenda>,
     groups: Mutex<BTreeMap<GroupId, Arc<Group>>>,
     tasks: Tasks,
+    /// Runs every task of Raft and of the failure detector, whichever runtime calls in.
+    runtime: Handle,
 }
 
 impl GroupManager {
-    /// Must be called inside a tokio runtime.
+    /// Must be called inside a tokio runtime, which then runs all consensus tasks.
     pub fn new(parts: HostParts) -> Arc<Self> {
         Self::with_limits(parts, Limits::default())
     }
 
     /// With other limits than usual. Must be called inside a tokio runtime.
     pub fn with_limits(parts: HostParts, limits: Limits) -> Arc<Self> {
-        let tasks = Tasks::new(format!("replication on {}", parts.host));
+        let runtime = Handle::current();
+        let tasks = Tasks::new(format!("replication on {}", parts.host)).on(&runtime);
         let peers = Peers::new(parts.transport, tasks.clone());
         let HostParts { host, disk, clock, .. } = parts;
-        let manager = Arc::new(Self { host, disk, peers, clock, limits, agenda: Arc::default(), groups: Mutex::default(), tasks });
+        let manager = Arc::new(Self { host, disk, peers, clock, limits, agenda: Arc::default(), groups: Mutex::default(), tasks, runtime });
         let judged: Arc<dyn Judged> = manager.clone();
         manager.peers.tell(Arc::downgrade(&judged));
         let (weak, mut stop) = (Arc::downgrade(&manager), manager.tasks.stop_signal());
@@ -164,11 +169,10 @@ impl GroupManager {
         let (machine, log) = blocking(|| self.open(&id, spec.key, expect))?;
         let parking = Arc::new(Parking::new(self.limits.park_after));
         let network = Network { peers: self.peers.clone(), cluster: id.cluster.clone(), replica: id.replica, parking: parking.clone() };
-        let raft = Raft::new(id.replica.0, config(&id, self.limits.log), network, log.clone(), machine.clone())
-            .await
-            .map_err(|e| StartError::Raft(e.to_string()))?;
-        let (group, queues) =
-            Group::new(id.clone(), raft, machine, log, HostShares { peers: self.peers.clone(), parking, agenda: self.agenda.clone() });
+        let starting = Raft::new(id.replica.0, config(&id, self.limits.log), network, log.clone(), machine.clone());
+        let raft = spawning_on(&self.runtime, starting).await.map_err(|e| StartError::Raft(e.to_string()))?;
+        let shares = HostShares { peers: self.peers.clone(), parking, agenda: self.agenda.clone(), runtime: self.runtime.clone() };
+        let (group, queues) = Group::new(id.clone(), raft, machine, log, shares);
         group.run(queues);
         if let Some(voters) = founding {
             match group.raft.initialize(voters).await {
