@@ -7,6 +7,9 @@
 //!
 //! Each host writes on the connection that it dialled and reads from those it accepted, so there are two per pair and no negotiation about which
 //! of two to keep. A frame is four bytes of length and its bytes. All groups share the connection.
+//!
+//! The failure detector's beats use a second connection of the same protocol ([`Lane`]). They never fill its receive window, so a TCP timeout there
+//! means that the machine or the network failed, not that the process is slow to read.
 
 use std::collections::HashMap;
 use std::io;
@@ -24,7 +27,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use wheelhouse_base::HostName;
 use wheelhouse_base::routes::host_server_name;
-use wheelhouse_replication::{FrameReceiver, MAX_FRAME_BYTES, NotSent, PeerTransport};
+use wheelhouse_replication::{BEAT_ACK_TIMEOUT, FrameReceiver, MAX_FRAME_BYTES, NotSent, PeerTransport};
 use wheelhouse_runtime::{Stop, Tasks};
 
 use crate::routes::Routes;
@@ -56,7 +59,23 @@ pub struct MtlsTransport {
     tls: Arc<ClientConfig>,
     tasks: Tasks,
     receiver: OnceLock<Weak<dyn FrameReceiver>>,
-    writers: Mutex<HashMap<HostName, Writer>>,
+    writers: Mutex<HashMap<(HostName, Lane), Writer>>,
+}
+
+/// One of the two connections that this host dials to another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Lane {
+    Raft,
+    Beats,
+}
+
+impl Lane {
+    fn ack_timeout(self) -> Duration {
+        match self {
+            Self::Raft => UNACKNOWLEDGED,
+            Self::Beats => BEAT_ACK_TIMEOUT,
+        }
+    }
 }
 
 enum Writer {
@@ -99,22 +118,22 @@ impl MtlsTransport {
         }
     }
 
-    async fn dial(&self, host: &HostName) -> io::Result<TlsStream<TcpStream>> {
+    async fn dial(&self, host: &HostName, lane: Lane) -> io::Result<TlsStream<TcpStream>> {
         let known = self.routes.hosts().into_iter().find(|h| h.name == *host);
         let address = known.ok_or_else(|| io::Error::other("the host is not known"))?.peers;
         let name = ServerName::try_from(host_server_name(host, &self.base_domain)).map_err(io::Error::other)?;
         let connecting = async {
             let tcp = TcpStream::connect(&address).await?;
             tcp.set_nodelay(true)?;
-            socket2::SockRef::from(&tcp).set_tcp_user_timeout(Some(UNACKNOWLEDGED))?;
+            socket2::SockRef::from(&tcp).set_tcp_user_timeout(Some(lane.ack_timeout()))?;
             TlsConnector::from(Arc::clone(&self.tls)).connect(name, tcp).await
         };
         tokio::time::timeout(CONNECT_TIME, connecting).await.map_err(|_| io::ErrorKind::TimedOut)?
     }
 
     /// Dials, then writes until the connection breaks or the transport stops. The queue goes with the connection.
-    async fn write_to(&self, host: &HostName, queue: &mut mpsc::Receiver<Bytes>) -> Ended {
-        let stream = match self.dial(host).await {
+    async fn write_to(&self, host: &HostName, lane: Lane, queue: &mut mpsc::Receiver<Bytes>) -> Ended {
+        let stream = match self.dial(host, lane).await {
             Ok(stream) => stream,
             Err(error) => return Ended::NotConnected(error),
         };
@@ -122,7 +141,7 @@ impl MtlsTransport {
         let mut nothing = [0; 1];
         Ended::Connection(tokio::select! {
             // The other side never writes here: anything readable is its end.
-            _ = reader.read(&mut nothing) => Err(io::ErrorKind::ConnectionReset.into()),
+            read = reader.read(&mut nothing) => Err(read.err().unwrap_or_else(|| io::ErrorKind::ConnectionReset.into())),
             written = write_frames(&mut writer, queue) => written,
         })
     }
@@ -176,33 +195,45 @@ impl PeerTransport for Frames {
     }
 
     fn send(&self, to: &HostName, frame: Bytes) -> Result<(), NotSent> {
+        self.enqueue(to, Lane::Raft, frame)
+    }
+
+    fn send_beat(&self, to: &HostName, frame: Bytes) -> Result<(), NotSent> {
+        self.enqueue(to, Lane::Beats, frame)
+    }
+}
+
+impl Frames {
+    fn enqueue(&self, to: &HostName, lane: Lane, frame: Bytes) -> Result<(), NotSent> {
+        let key = (to.clone(), lane);
         let mut writers = self.0.writers.lock();
-        match writers.get(to) {
+        match writers.get(&key) {
             Some(Writer::Open(queue)) => return queue.try_send(frame).map_err(|_| NotSent),
             Some(Writer::Failed(at)) if at.elapsed() < BACK_OFF => return Err(NotSent),
             _ => {}
         }
         let (queue, frames) = mpsc::channel(QUEUE);
         queue.try_send(frame).map_err(|_| NotSent)?;
-        writers.insert(to.clone(), Writer::Open(queue));
-        self.0.tasks.spawn("peer-writer", run_writer(Arc::clone(&self.0), to.clone(), frames, self.0.tasks.stop_signal()));
+        writers.insert(key, Writer::Open(queue));
+        self.0.tasks.spawn("peer-writer", run_writer(Arc::clone(&self.0), to.clone(), lane, frames, self.0.tasks.stop_signal()));
         Ok(())
     }
 }
 
-async fn run_writer(transport: Arc<MtlsTransport>, host: HostName, mut queue: mpsc::Receiver<Bytes>, mut stop: Stop) {
+async fn run_writer(transport: Arc<MtlsTransport>, host: HostName, lane: Lane, mut queue: mpsc::Receiver<Bytes>, mut stop: Stop) {
     let began = Instant::now();
-    let ended = stop.or(transport.write_to(&host, &mut queue)).await;
+    let ended = stop.or(transport.write_to(&host, lane, &mut queue)).await;
     // Later sends begin a new connection, at once if this one served for a while: whether the host is still there is known by dialling it. Frames
     // that were queued are lost, which their callers are told.
     {
         let mut writers = transport.writers.lock();
         match &ended {
-            Some(Ended::Connection(_)) if began.elapsed() > BACK_OFF => drop(writers.remove(&host)),
-            _ => drop(writers.insert(host.clone(), Writer::Failed(Instant::now()))),
+            Some(Ended::Connection(_)) if began.elapsed() > BACK_OFF => drop(writers.remove(&(host.clone(), lane))),
+            _ => drop(writers.insert((host.clone(), lane), Writer::Failed(Instant::now()))),
         }
     }
     drop(queue);
+    let unacknowledged = lane == Lane::Beats && matches!(&ended, Some(Ended::Connection(Err(error))) if is_ack_timeout(error));
     let (error, refused) = match ended {
         None => return,
         Some(Ended::NotConnected(error)) => (Some(error), true),
@@ -210,13 +241,21 @@ async fn run_writer(transport: Arc<MtlsTransport>, host: HostName, mut queue: mp
     };
     let refused = refused && error.as_ref().is_some_and(|error| error.kind() == io::ErrorKind::ConnectionRefused);
     if let Some(error) = error {
-        tracing::debug!(%host, %error, after = ?began.elapsed(), "a connection to a host ended");
+        tracing::debug!(%host, ?lane, %error, after = ?began.elapsed(), "a connection to a host ended");
     }
     let Some(receiver) = transport.receiver() else { return };
     if refused {
         receiver.refused(&host);
     }
+    if unacknowledged {
+        receiver.unacknowledged(&host);
+    }
     receiver.disconnected(&host);
+}
+
+/// Whether `TCP_USER_TIMEOUT` ended a connection. Linux reports the last routing error instead of the timeout if there was one.
+fn is_ack_timeout(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::TimedOut | io::ErrorKind::HostUnreachable | io::ErrorKind::NetworkUnreachable)
 }
 
 #[cfg(test)]

@@ -48,6 +48,16 @@ impl Peers {
         self.detector.lock().is_down(host)
     }
 
+    /// Whether `host` is late or down.
+    pub fn is_unresponsive(&self, host: &HostName) -> bool {
+        self.detector.lock().is_unresponsive(host)
+    }
+
+    /// Whether this process was recently paused for so long that other hosts may have found it late.
+    pub fn stalled_recently(&self) -> bool {
+        self.detector.lock().stalled_within(liveness::STALL_MEMORY, Instant::now())
+    }
+
     /// Whether `other` reaches each of `hosts` that this host reaches, and one more.
     pub fn outreaches(&self, other: &HostName, hosts: &BTreeSet<HostName>) -> bool {
         self.detector.lock().outreaches(other, hosts)
@@ -65,7 +75,7 @@ impl Peers {
         w.u8(BEAT);
         self.detector.lock().beat_for(host, Instant::now()).write(&mut w);
         // One that is not sent is missed at the other side, which is the point of it.
-        let _ = self.transport.send(host, w.finish());
+        let _ = self.transport.send_beat(host, w.finish());
     }
 
     /// Acts on what the detector concluded. Its lock must not be held.

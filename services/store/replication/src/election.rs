@@ -4,7 +4,7 @@
 //! verdict on the leader's host or replica --> give up its lease --> my turn --> pre-vote --> vote
 //! ```
 //!
-//! Left to itself, a follower waits until the leader's lease is over and an election timeout on top, 1.15 to 1.4 s. A verdict of the detector is
+//! Left to itself, a follower waits until the leader's lease is over and an election timeout on top, 4 to 5 s. A verdict of the detector is
 //! better evidence than silence, so the lease is given up at once and the voters stand in turns. The turns follow from the term and the members, so
 //! that the first candidate is another one each time and nobody stands against it; later ones stand only if it did not win, because it is dead too
 //! or lacks entries. Every try asks for pre-votes first: with a mistaken verdict nothing happens but the question, unless a quorum agrees. The lease
@@ -18,7 +18,7 @@ use openraft::async_runtime::watch::WatchReceiver;
 use rand::RngExt;
 use wheelhouse_base::{HostName, ReplicaId};
 
-use crate::group::Group;
+use crate::group::{Group, Leader};
 use crate::raft_runtime::Runtime;
 use crate::raft_types::{TransferRequest, Vote};
 
@@ -34,6 +34,12 @@ const PAUSE_MILLIS: (u64, u64) = (120, 160);
 
 /// Then Raft's own timers go on.
 const TRIES: usize = 5;
+
+/// Before each try of a replica that has just started: a minimum and a spread. An awake leader reaches it within about this time.
+const START_PAUSE_MILLIS: (u64, u64) = (450, 250);
+
+/// These tries cover the time until Raft's election timeout.
+const START_TRIES: usize = 3;
 
 /// Why a leader is held dead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,6 +58,27 @@ pub fn leader_is_gone(group: &Arc<Group>, host: &HostName, replica: Option<Repli
     let group = group.clone();
     let tasks = group.tasks.clone();
     tasks.spawn("election", async move { succession.run(&group).await });
+}
+
+/// Campaigns until a replica that has just started hears a leader, so that new and restarted groups do not wait for the election timeout.
+pub async fn after_start(group: Arc<Group>) {
+    let mut stop = group.tasks.stop_signal();
+    let vote = || group.raft.server_metrics().borrow_watched().vote;
+    for _ in 0..START_TRIES {
+        let before = vote();
+        let pause = Duration::from_millis(START_PAUSE_MILLIS.0 + random(START_PAUSE_MILLIS.1));
+        if stop.or(tokio::time::sleep(pause)).await.is_none() {
+            return;
+        }
+        if group.leader() == Leader::Here || group.parking.hears_leader() || group.parking.is_parked() {
+            return;
+        }
+        let now = vote();
+        let voted_for_another = now != before && now.leader_id.voted_for != group.id.replica.0;
+        if !voted_for_another && group.raft.trigger().elect(true).await.is_err() {
+            return;
+        }
+    }
 }
 
 struct Succession {
@@ -75,7 +102,9 @@ impl Succession {
         let others: Vec<u64> = membership.voter_ids().filter(|voter| *voter != former).collect();
         let mine = others.iter().position(|voter| *voter == metrics.id)? as u64;
         let count = others.len() as u64;
-        let turn = u32::try_from((mine + metrics.vote.leader_id.term) % count).unwrap_or(0);
+        // A host that stalled recently is likely to stall again, so it campaigns last.
+        let penalty = if group.peers.stalled_recently() { count } else { 0 };
+        let turn = u32::try_from((mine + metrics.vote.leader_id.term) % count + penalty).unwrap_or(0);
         Some(Self { evidence, host: host.clone(), former: ReplicaId(former), vote: metrics.vote, turn })
     }
 

@@ -41,6 +41,7 @@ mod snapshot;
 mod storage_suite;
 mod store;
 mod stream_transport;
+mod timing;
 mod transport;
 
 pub use maintain::LogLimits;
@@ -51,5 +52,5 @@ pub use parking::PARK_AFTER;
 pub use raft_runtime::seed;
 pub use store::{ReplicaState, ReplicatedStore};
 pub use stream_transport::{BoxedIo, Dial, Io, StreamTransport};
-pub use transport::{FrameReceiver, MAX_FRAME_BYTES, NotSent, PeerTransport};
+pub use transport::{BEAT_ACK_TIMEOUT, FrameReceiver, MAX_FRAME_BYTES, NotSent, PeerTransport};
 pub use wheelhouse_rocks::{DataKey, GroupId, HostDisk};

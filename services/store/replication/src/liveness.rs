@@ -5,12 +5,12 @@
 //!      | hosts that the sender should reach and does not
 //! ```
 //!
-//! Every host sends a beat to each host that it shares a group with, over the connection that carries everything else. A link is *up* while both
-//! directions work: the other host was heard within [`SILENCE`], and says that it hears this process. So a cut in one direction ends the link for
-//! both, and neither waits for answers that cannot come.
+//! Every host sends a beat to each host that it shares a group with. A link is *up* while both directions work: the other host is heard, and says
+//! that it hears this process. So a cut in one direction ends the link for both, and neither waits for answers that cannot come.
 //!
-//! A link goes down for one of four reasons ([`Why`]): silence; the other side does not hear us; its process is another one now, whose replicas
-//! know nothing of what was promised before; or nobody listens at its address, which proves within a round trip that the process is gone.
+//! A host that is silent for [`LATE`] while its kernel acknowledges our beats is only *late*: its process is starved or paused, and elections would
+//! add to the load. Its link stays up for [`SILENCE`] to [`MAX_SILENCE`], depending on how irregular its beats were. [`Why`] lists the reasons for
+//! which a link goes down.
 //!
 //! A replica that ends on a living host is a *loss*. Losses are numbered and repeated in every beat until the receiver has said that it saw them, so
 //! a lost beat loses nothing. They matter only to links that are up: a host that was down takes every group of the other one as lost anyway.
@@ -32,9 +32,19 @@ use wheelhouse_rocks::codec::{DecodeError, Reader, Writer};
 /// Between two beats. Five small messages a second between two hosts, however many groups they share.
 pub const BEAT: Duration = Duration::from_millis(200);
 
-/// A host that is silent for so long is held dead: four beats lost and some delay. A process that was killed is known far sooner; this is for hosts
-/// that vanish, and longer than a starved process on a busy machine usually stands still.
-pub const SILENCE: Duration = Duration::from_secs(1);
+/// A host that is silent for so long is late, or down if its kernel is silent too: four beats lost and some delay.
+const LATE: Duration = Duration::from_secs(1);
+
+/// A late host is down after `GAP_FACTOR` times the longest recent gap between its beats, within these limits.
+pub const SILENCE: Duration = Duration::from_secs(2);
+pub const MAX_SILENCE: Duration = Duration::from_secs(5);
+const GAP_FACTOR: u32 = 4;
+
+/// This process has stalled if it sent no beat for so long: three intervals.
+const STALL: Duration = Duration::from_millis(600);
+
+/// How long a stall of this process, or a gap between another host's beats, counts as recent.
+pub const STALL_MEMORY: Duration = Duration::from_secs(30);
 
 /// Losses in one beat at most; more follow in the next ones.
 const LOSSES_PER_BEAT: usize = 512;
@@ -45,7 +55,10 @@ const LOSS_MEMORY: Duration = Duration::from_secs(10);
 /// Why a link went down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Why {
+    /// Its process sends nothing.
     Silent,
+    /// It is silent, and its kernel does not acknowledge beats.
+    Unreachable,
     /// The other host lives and does not hear this one.
     Deaf,
     Restarted,
@@ -57,6 +70,10 @@ pub enum Why {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
     Up {
+        host: HostName,
+    },
+    /// Its beats are overdue, but the link stays up.
+    Late {
         host: HostName,
     },
     Down {
@@ -132,6 +149,8 @@ pub struct Detector {
     /// The newest loss.
     lost: u64,
     looked: Instant,
+    /// When the last stall of this process ended.
+    stalled: Option<Instant>,
 }
 
 #[derive(Default)]
@@ -146,6 +165,12 @@ struct Link {
 struct Peer {
     incarnation: u64,
     heard: Instant,
+    /// The longest recent gap between its beats, and when it ended.
+    longest_gap: (Duration, Instant),
+    /// Reported late since its last beat.
+    late: bool,
+    /// Its kernel failed to acknowledge a beat since its own last beat.
+    unacknowledged: bool,
     /// The newest loss seen of it.
     seen: u64,
     /// The newest loss that it has seen of this host.
@@ -155,9 +180,51 @@ struct Peer {
     unreached: BTreeSet<HostName>,
 }
 
+impl Peer {
+    fn new(incarnation: u64, acknowledged: u64, now: Instant) -> Self {
+        Self {
+            incarnation,
+            heard: now,
+            longest_gap: (Duration::ZERO, now),
+            late: false,
+            unacknowledged: false,
+            seen: 0,
+            acknowledged,
+            recent: VecDeque::new(),
+            unreached: BTreeSet::new(),
+        }
+    }
+
+    fn record_beat(&mut self, now: Instant) {
+        let gap = now.saturating_duration_since(self.heard);
+        let (longest, ended) = self.longest_gap;
+        if gap >= longest || now >= ended + STALL_MEMORY {
+            self.longest_gap = (gap, now);
+        }
+        self.heard = now;
+        self.late = false;
+        self.unacknowledged = false;
+    }
+
+    fn silence_limit(&self) -> Duration {
+        if self.unacknowledged { LATE } else { (self.longest_gap.0 * GAP_FACTOR).clamp(SILENCE, MAX_SILENCE) }
+    }
+}
+
 impl Link {
+    /// Marks a link that is up as late or down if its host has been silent for long enough.
+    fn check_silence(&mut self, host: &HostName, now: Instant) -> Option<Verdict> {
+        let peer = self.peer.as_mut().filter(|_| self.up)?;
+        if now >= peer.heard + peer.silence_limit() {
+            self.up = false;
+            let why = if peer.unacknowledged { Why::Unreachable } else { Why::Silent };
+            return Some(Verdict::Down { host: host.clone(), why });
+        }
+        (now >= peer.heard + LATE && !std::mem::replace(&mut peer.late, true)).then(|| Verdict::Late { host: host.clone() })
+    }
+
     fn hears(&self, now: Instant) -> Option<&Peer> {
-        self.peer.as_ref().filter(|peer| now < peer.heard + SILENCE)
+        self.peer.as_ref().filter(|peer| now < peer.heard + peer.silence_limit())
     }
 
     fn go_down(&mut self) -> bool {
@@ -169,7 +236,7 @@ impl Detector {
     /// `incarnation` names this process; no other of this host had it.
     pub fn new(incarnation: u64, now: Instant) -> Self {
         let (wanted, links, losses) = (BTreeSet::new(), BTreeMap::new(), VecDeque::new());
-        Self { incarnation, wanted, links, losses, lost: 0, looked: now }
+        Self { incarnation, wanted, links, losses, lost: 0, looked: now, stalled: None }
     }
 
     /// Names the hosts that share a group with this one. Others are forgotten as soon as they are down.
@@ -204,6 +271,8 @@ impl Detector {
     pub fn heard(&mut self, now: Instant, from: &HostName, beat: Beat) -> Vec<Verdict> {
         let mut verdicts = Vec::new();
         let (mine, lost) = (self.incarnation, self.lost);
+        // Beats that queued up during a stall of this process say that it was not heard. That is no fault of their sender or the link.
+        let just_stalled = self.stalled_within(LATE, now);
         let link = self.links.entry(from.clone()).or_default();
         if link.peer.as_ref().is_some_and(|peer| peer.incarnation != beat.incarnation) {
             // Whatever was promised was promised by another process, also if this one came before anybody missed that.
@@ -212,10 +281,8 @@ impl Detector {
             }
             *link = Link::default();
         }
-        let fresh =
-            || Peer { incarnation: beat.incarnation, heard: now, seen: 0, acknowledged: lost, recent: VecDeque::new(), unreached: BTreeSet::new() };
-        let peer = link.peer.get_or_insert_with(fresh);
-        peer.heard = now;
+        let peer = link.peer.get_or_insert_with(|| Peer::new(beat.incarnation, lost, now));
+        peer.record_beat(now);
         peer.unreached = beat.unreached;
         while peer.recent.front().is_some_and(|(at, _)| *at + LOSS_MEMORY <= now) {
             peer.recent.pop_front();
@@ -232,7 +299,7 @@ impl Detector {
             peer.acknowledged = peer.acknowledged.max(beat.seen);
         }
         match (link.up, hears_me) {
-            (true, false) => {
+            (true, false) if !just_stalled => {
                 link.up = false;
                 verdicts.push(Verdict::Down { host: from.clone(), why: Why::Deaf });
             }
@@ -250,16 +317,16 @@ impl Detector {
     pub fn look(&mut self, now: Instant) -> Vec<Verdict> {
         // If this process itself stood still, what arrived meanwhile was not read: the pause is nobody's silence.
         let late = now.saturating_duration_since(self.looked).saturating_sub(2 * BEAT);
+        if now >= self.looked + STALL {
+            self.stalled = Some(now);
+        }
         self.looked = now;
         let mut verdicts = Vec::new();
         for (host, link) in &mut self.links {
             if let Some(peer) = &mut link.peer {
                 peer.heard = (peer.heard + late).min(now);
             }
-            if link.up && link.hears(now).is_none() {
-                link.up = false;
-                verdicts.push(Verdict::Down { host: host.clone(), why: Why::Silent });
-            }
+            verdicts.extend(link.check_silence(host, now));
         }
         let wanted = &self.wanted;
         self.links.retain(|host, link| link.hears(now).is_some() || wanted.contains(host));
@@ -270,8 +337,32 @@ impl Detector {
     /// Nobody listens at the host's address.
     pub fn refused(&mut self, host: &HostName) -> Vec<Verdict> {
         let Some(link) = self.links.get_mut(host) else { return Vec::new() };
-        link.peer = None;
-        if link.go_down() { vec![Verdict::Down { host: host.clone(), why: Why::Refused }] } else { Vec::new() }
+        // Also if the link was not up yet: the process may already have led groups.
+        if link.peer.take().is_none() {
+            return Vec::new();
+        }
+        link.up = false;
+        link.was_up = true;
+        vec![Verdict::Down { host: host.clone(), why: Why::Refused }]
+    }
+
+    /// The host's kernel did not acknowledge a beat.
+    pub fn unacknowledged(&mut self, now: Instant, host: &HostName) -> Vec<Verdict> {
+        let Some(link) = self.links.get_mut(host) else { return Vec::new() };
+        if let Some(peer) = &mut link.peer {
+            peer.unacknowledged = true;
+        }
+        link.check_silence(host, now).into_iter().collect()
+    }
+
+    /// Whether a stall of this process ended less than `time` ago.
+    pub fn stalled_within(&self, time: Duration, now: Instant) -> bool {
+        now >= self.looked + STALL || self.stalled.is_some_and(|ended| now < ended + time)
+    }
+
+    /// Whether `host` is late or down.
+    pub fn is_unresponsive(&self, host: &HostName) -> bool {
+        self.is_down(host) || self.links.get(host).and_then(|link| link.peer.as_ref()).is_some_and(|peer| peer.late)
     }
 
     /// A replica has ended here while this host lives on.
@@ -388,14 +479,55 @@ mod tests {
         vec![Verdict::Down { host: host(name), why }]
     }
 
+    fn late_then_silent(name: &str) -> Vec<Verdict> {
+        [vec![Verdict::Late { host: host(name) }], down(name, Why::Silent)].concat()
+    }
+
+    #[test]
+    fn a_late_host_is_down_only_if_its_kernel_is_silent_too() {
+        let mut pair = Pair::new().up();
+        assert_eq!(pair.a.unacknowledged(pair.now, &host("b")), [], "its beats still arrive");
+        pair.turn(true, true);
+        let verdicts: Vec<_> = (0..6).flat_map(|_| pair.turn(true, false).0).collect();
+        assert_eq!(verdicts, [Verdict::Late { host: host("b") }]);
+        assert!(pair.a.is_unresponsive(&host("b")) && !pair.a.is_down(&host("b")));
+        assert_eq!(pair.a.unacknowledged(pair.now, &host("b")), down("b", Why::Unreachable));
+    }
+
+    #[test]
+    fn the_silence_limit_follows_recent_gaps() {
+        for (missed, regular, limit) in [(0, 1, SILENCE), (3, 1, 16 * BEAT), (8, 1, MAX_SILENCE), (8, 160, SILENCE)] {
+            let mut pair = Pair::new().up();
+            for turn in 0..missed + regular {
+                pair.turn(turn >= missed, turn >= missed);
+            }
+            assert_eq!(pair.until_down(false, false).0, limit, "{missed} beats missed, then {regular} on time");
+        }
+    }
+
+    #[test]
+    fn not_being_heard_during_an_own_stall_keeps_the_link_up() {
+        let mut pair = Pair::new().up();
+        pair.now += 2 * SILENCE;
+        let queued = pair.b.beat_for(&host("a"), pair.now);
+        assert_eq!(queued.hears, None);
+        assert_eq!(pair.a.heard(pair.now, &host("b"), queued.clone()), []);
+        for turn in 0..=5 {
+            let now = pair.now + turn * BEAT;
+            assert_eq!(pair.a.look(now), []);
+            let expected = if turn < 5 { Vec::new() } else { down("b", Why::Deaf) };
+            assert_eq!(pair.a.heard(now, &host("b"), queued.clone()), expected);
+        }
+    }
+
     #[test]
     fn a_cut_in_either_direction_ends_the_link_for_both() {
         let (took, at_a, at_b) = Pair::new().up().until_down(false, false);
-        assert_eq!((at_a, at_b), (down("b", Why::Silent), down("a", Why::Silent)));
+        assert_eq!((at_a, at_b), (late_then_silent("b"), late_then_silent("a")));
         assert!(took <= SILENCE + BEAT, "{took:?}");
         let mut pair = Pair::new().up();
         let (took, at_a, at_b) = pair.until_down(true, false);
-        assert_eq!((at_a, at_b), (down("b", Why::Silent), down("a", Why::Deaf)));
+        assert_eq!((at_a, at_b), (late_then_silent("b"), down("a", Why::Deaf)));
         assert!(took <= SILENCE + 2 * BEAT, "{took:?}");
         assert!(pair.a.is_down(&host("b")) && !pair.a.is_down(&host("c")));
         pair.turn(true, true);
@@ -443,8 +575,8 @@ mod tests {
         let resumed = pair.now + Duration::from_secs(5);
         assert_eq!(pair.a.look(resumed), []);
         assert_eq!(pair.a.look(resumed + BEAT), []);
-        let silent = (2..6).flat_map(|n| pair.a.look(resumed + n * BEAT)).collect::<Vec<_>>();
-        assert_eq!(silent, down("b", Why::Silent), "but real silence is");
+        let silent = (2..11).flat_map(|n| pair.a.look(resumed + n * BEAT)).collect::<Vec<_>>();
+        assert_eq!(silent, late_then_silent("b"), "but real silence is");
     }
 
     #[test]
@@ -466,7 +598,7 @@ mod tests {
         let mut pair = Pair::new().up();
         pair.a.want(BTreeSet::new());
         assert_eq!(pair.a.hosts(), [host("b")], "it answers while it is heard");
-        for _ in 0..6 {
+        for _ in 0..11 {
             pair.turn(false, false);
         }
         assert!(pair.a.hosts().is_empty());

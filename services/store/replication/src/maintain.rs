@@ -16,9 +16,10 @@ use wheelhouse_base::{Term, Timestamp};
 use wheelhouse_mvcc::Command;
 use wheelhouse_store::Retention;
 
-use crate::group::Group;
+use crate::group::{Group, Leader};
 use crate::hand_over;
 use crate::raft_types::LogId;
+use crate::timing::{QUORUM_SILENCE, QUORUM_SILENCE_WHEN_DOWN};
 
 /// How often each group is looked at. Leases have whole seconds, so they end at most this late.
 pub const INTERVAL: Duration = Duration::from_millis(500);
@@ -38,9 +39,6 @@ impl Default for LogLimits {
         Self { entries: 10_000, kept: 2_000 }
     }
 }
-
-/// A leader that has heard no quorum for this long is most likely no longer one: twice the longest election.
-const QUORUM_SILENCE: Duration = Duration::from_millis(1400);
 
 /// A proposal that takes longer is forgotten.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -101,20 +99,24 @@ async fn look_awake(group: &Group, limits: LogLimits) {
 
 /// Whether this replica leads and its quorum has not answered for longer than any election takes.
 fn quorum_is_silent(group: &Group) -> bool {
+    let limit = if group.has_live_quorum() { QUORUM_SILENCE } else { QUORUM_SILENCE_WHEN_DOWN };
+    // While it was parked nobody was asked.
+    if group.parking.awake_for() <= limit {
+        return false;
+    }
     let metrics = group.raft.metrics();
     let metrics = metrics.borrow_watched();
     let alone = metrics.membership_config.membership().voter_ids().count() < 2;
-    metrics.state.is_leader() && !alone && metrics.last_quorum_acked.as_ref().is_some_and(|acked| acked.elapsed() > QUORUM_SILENCE)
-        // While it was parked nobody was asked.
-        && group.parking.awake_for() > QUORUM_SILENCE
+    metrics.state.is_leader() && !alone && metrics.last_quorum_acked.as_ref().is_some_and(|acked| acked.elapsed() > limit)
 }
 
 /// Whether this replica follows and has heard nothing for longer than any election takes: it is cut off, or no member any more, which nobody tells
 /// it.
 fn leader_is_silent(group: &Group) -> bool {
-    !group.raft.server_metrics().borrow_watched().state.is_leader()
-        && !group.parking.heard_within(QUORUM_SILENCE)
-        && group.parking.awake_for() > QUORUM_SILENCE
+    let is_down = matches!(group.leader(), Leader::At { host, .. } if group.peers.is_down(&host));
+    let limit = if is_down { QUORUM_SILENCE_WHEN_DOWN } else { QUORUM_SILENCE };
+    let leads = group.raft.server_metrics().borrow_watched().state.is_leader();
+    !leads && !group.parking.heard_within(limit) && group.parking.awake_for() > limit
 }
 
 /// When a parked group is to be looked at; `None` if nothing will be due. Times are this leader's own, so others have none.

@@ -18,6 +18,7 @@ use wheelhouse_runtime::{Metrics, Tasks};
 use crate::agenda::Agenda;
 use crate::beats::Judged;
 use crate::blocking::blocking;
+use crate::election;
 use crate::group::{Group, HostShares};
 use crate::liveness::Verdict;
 use crate::log::Log;
@@ -29,11 +30,8 @@ use crate::peers::Peers;
 use crate::raft_runtime::spawning_on;
 use crate::raft_types::{Peer, Raft};
 use crate::store::ReplicatedStore;
+use crate::timing::{ELECTION_MILLIS, HEARTBEAT_MILLIS};
 use crate::transport::PeerTransport;
-
-/// Raft's clock. A leader is missed after three to five lost heartbeats; the spread keeps two voters from standing at once.
-const HEARTBEAT_MILLIS: u64 = 150;
-const ELECTION_MILLIS: (u64, u64) = (450, 700);
 
 /// Raft's inner queues. Far more than the proposals and appends that can wait at once.
 const RAFT_QUEUE: u64 = 4096;
@@ -184,6 +182,7 @@ impl GroupManager {
                 }
             }
         }
+        group.tasks.spawn("first-election", election::after_start(group.clone()));
         self.groups.lock().insert(id, group.clone());
         self.peers.members_changed.store(true, Ordering::Relaxed);
         Ok(ReplicatedStore { group })
@@ -287,7 +286,7 @@ impl GroupManager {
 impl Judged for GroupManager {
     fn judged(&self, verdict: Verdict) {
         match verdict {
-            Verdict::Up { .. } => {}
+            Verdict::Up { .. } | Verdict::Late { .. } => {}
             Verdict::Down { host, .. } => self.all().iter().for_each(|group| group.is_gone(&host, None)),
             Verdict::Lost { host, group: lost } => {
                 let groups = self.all().into_iter().filter(|group| group.id.cluster == lost.cluster);

@@ -126,7 +126,7 @@ impl ReplicatedStore {
         let others = group.members().into_iter().filter(|member| member.role == Role::Voter && member.replica != group.id.replica);
         let chosen = match to {
             Some(to) => others.into_iter().find(|member| member.replica == to),
-            None => others.max_by_key(|member| member.matched),
+            None => others.max_by_key(|member| (!group.peers.is_unresponsive(&member.host), member.matched)),
         };
         let chosen = chosen.filter(|member| member.matched.is_some()).ok_or(TransferError::NoCandidate)?.replica;
         group.parking.note();

@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use wheelhouse_base::HostName;
 
-use crate::transport::{FrameReceiver, NotSent, PeerTransport};
+use crate::transport::{BEAT_ACK_TIMEOUT, FrameReceiver, NotSent, PeerTransport};
 
 /// Frames under way between two hosts at most.
 const UNDER_WAY: usize = 16 * 1024;
@@ -24,6 +24,10 @@ struct Wires {
     receivers: BTreeMap<HostName, Weak<dyn FrameReceiver>>,
     wires: HashMap<(HostName, HostName), mpsc::Sender<(Instant, Bytes)>>,
     cut: HashSet<(HostName, HostName)>,
+    /// Since when beats from one host to another have not been acknowledged.
+    unacknowledged: HashMap<(HostName, HostName), Instant>,
+    /// Until when each host's frames are held back.
+    stalled: HashMap<HostName, Instant>,
     delay: Duration,
 }
 
@@ -46,6 +50,27 @@ impl MemoryNetwork {
     /// Loses every frame from `from` to `to`, in this direction only, until [`mend`](Self::mend).
     pub fn cut(&self, from: &HostName, to: &HostName) {
         self.0.lock().cut.insert((from.clone(), to.clone()));
+    }
+
+    /// Holds back frames from and to `host` for `time` without losing any, as the kernel does for a paused process. The host's timers keep running.
+    pub fn stall(&self, host: &HostName, time: Duration) {
+        self.0.lock().stalled.insert(host.clone(), Instant::now() + time);
+    }
+
+    /// Models TCP's timeout for a beat sent now. A cut in either direction loses the beat or its acknowledgement.
+    fn check_acknowledgement(&self, from: &HostName, to: &HostName) {
+        let mut wires = self.0.lock();
+        let key = (from.clone(), to.clone());
+        if !wires.cut.contains(&key) && !wires.cut.contains(&(to.clone(), from.clone())) {
+            wires.unacknowledged.remove(&key);
+            return;
+        }
+        let timed_out = wires.unacknowledged.entry(key).or_insert_with(Instant::now).elapsed() >= BEAT_ACK_TIMEOUT;
+        let sender = wires.receivers.get(from).and_then(Weak::upgrade);
+        drop(wires);
+        if timed_out && let Some(sender) = sender {
+            sender.unacknowledged(to);
+        }
     }
 
     pub fn mend(&self, from: &HostName, to: &HostName) {
@@ -103,6 +128,11 @@ impl PeerTransport for MemoryTransport {
         self.network.0.lock().receivers.insert(self.host.clone(), receiver);
     }
 
+    fn send_beat(&self, to: &HostName, frame: Bytes) -> Result<(), NotSent> {
+        self.network.check_acknowledgement(&self.host, to);
+        self.send(to, frame)
+    }
+
     fn send(&self, to: &HostName, frame: Bytes) -> Result<(), NotSent> {
         let due = {
             let wires = self.network.0.lock();
@@ -110,7 +140,8 @@ impl PeerTransport for MemoryTransport {
             if !wires.receivers.contains_key(to) || !wires.receivers.contains_key(&self.host) {
                 return Err(NotSent);
             }
-            Instant::now() + wires.delay
+            let stalls = [&self.host, to].into_iter().filter_map(|host| wires.stalled.get(host).copied());
+            stalls.fold(Instant::now(), Instant::max) + wires.delay
         };
         self.network.wire(&self.host, to).try_send((due, frame)).map_err(|_| NotSent)
     }

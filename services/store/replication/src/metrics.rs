@@ -15,8 +15,10 @@ impl ConsensusMetrics {
     pub fn verdict(&self, verdict: &Verdict) {
         let reason = match verdict {
             Verdict::Up { .. } => "up",
+            Verdict::Late { .. } => "late",
             Verdict::Lost { .. } => "replica_lost",
             Verdict::Down { why: Why::Silent, .. } => "silent",
+            Verdict::Down { why: Why::Unreachable, .. } => "unreachable",
             Verdict::Down { why: Why::Deaf, .. } => "deaf",
             Verdict::Down { why: Why::Restarted, .. } => "restarted",
             Verdict::Down { why: Why::Refused, .. } => "refused",

@@ -35,16 +35,13 @@ use tokio::time::Instant;
 use wheelhouse_base::{HostName, ReplicaId};
 
 use crate::raft_types::Vote;
+use crate::timing::LEASE;
 
 /// How long nothing is written before a group parks. Waking costs a round trip, so clusters that are in use do not park between two writes.
 pub const PARK_AFTER: Duration = Duration::from_secs(30);
 
 /// Between two tries to park, when a member was not ready.
 const RETRY: Duration = Duration::from_secs(5);
-
-/// How long a voter that heard its leader refuses pre-votes, and a leader that woke, until its quorum's acknowledgements do. Raft's own lease is as
-/// long, but once a voter has given it up it does not come back in the same term (`election`).
-const LEASE: Duration = Duration::from_millis(700);
 
 /// What a parked replica relies on.
 #[derive(Clone, Debug)]

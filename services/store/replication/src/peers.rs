@@ -240,7 +240,7 @@ impl Peers {
         self.waiting.lock().insert(call, Waiting { host: host.clone(), answer: tx });
         let is_request = matches!(operation, Operation::Propose | Operation::ReadIndex);
         // Raft's own messages go on trying; a client's request is answered sooner by another replica.
-        let sent = if is_request && self.detector.lock().is_down(host) { Err(NotSent) } else { self.transport.send(host, w.finish()) };
+        let sent = if is_request && self.is_unresponsive(host) { Err(NotSent) } else { self.transport.send(host, w.finish()) };
         let forget = Forget { peers: self.this.clone(), call };
         async move {
             let _forget = forget;
@@ -329,6 +329,11 @@ impl FrameReceiver for Peers {
         self.forget_calls(host, "the connection broke");
         // Connects again: if nobody listens there, this is how it is known at once.
         self.beat(host);
+    }
+
+    fn unacknowledged(&self, host: &HostName) {
+        let verdicts = self.detector.lock().unacknowledged(Instant::now(), host);
+        self.judge(verdicts);
     }
 
     fn refused(&self, host: &HostName) {

@@ -19,22 +19,23 @@ use wheelhouse_rocks::codec::{DecodeError, Reader, Writer};
 use crate::election::{self, Evidence};
 use crate::encode;
 use crate::group::{Group, Leader};
+use crate::liveness;
 use crate::maintain;
 use crate::parking::Rest;
 use crate::peers::Operation;
 use crate::raft_types::{Vote, VoteResponse};
 use crate::read_index;
+use crate::timing::ELECTION_MILLIS;
 
 /// One question to a member about to park.
 const PARK_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How long a leader has to confirm that it leads. A round trip; with what follows, a request at a group whose leader is stuck is answered within
-/// two seconds.
-const CONFIRM_TIMEOUT: Duration = Duration::from_millis(500);
+/// How long a leader has to confirm that it leads. A late host gets as long as the failure detector may give it; a verdict ends the call sooner.
+const CONFIRM_TIMEOUT: Duration = liveness::MAX_SILENCE;
 
 /// When Raft's own timers may begin elections again after a group woke: not before a living leader's heartbeats have come or the turns of `election`
 /// are through, and at different times, a least one and a spread.
-const ELECT_AFTER_MILLIS: (u64, u64) = (500, 400);
+const ELECT_AFTER_MILLIS: (u64, u64) = (ELECTION_MILLIS.0, ELECTION_MILLIS.1 - ELECTION_MILLIS.0);
 
 struct Plan {
     vote: Vote,
@@ -59,8 +60,9 @@ impl Group {
             self.peers.metrics.woke();
             let raft = self.raft.clone();
             let spread = election::random(ELECT_AFTER_MILLIS.1);
+            let mut stop = self.tasks.stop_signal();
             self.tasks.spawn("elect-again", async move {
-                tokio::time::sleep(Duration::from_millis(ELECT_AFTER_MILLIS.0 + spread)).await;
+                stop.or(tokio::time::sleep(Duration::from_millis(ELECT_AFTER_MILLIS.0 + spread))).await;
                 raft.runtime_config().elect(true);
             });
         }
@@ -171,7 +173,7 @@ impl Group {
         Some(Plan { vote: metrics.vote, index, voters: voters.len(), votes_here: voters.contains(&metrics.id), live })
     }
 
-    fn has_live_quorum(&self) -> bool {
+    pub fn has_live_quorum(&self) -> bool {
         let metrics = self.raft.server_metrics();
         let metrics = metrics.borrow_watched();
         let membership = metrics.membership_config.membership();

@@ -1,5 +1,7 @@
 //! Frames between hosts: what a transport must do, whatever carries it.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use wheelhouse_base::HostName;
 
@@ -15,6 +17,11 @@ pub trait PeerTransport: Send + Sync + 'static {
 
     /// Queues a frame and connects if there is no connection yet.
     fn send(&self, to: &HostName, frame: Bytes) -> Result<(), NotSent>;
+
+    /// Queues a beat of the failure detector. Beats keep their order among themselves, but may overtake other frames.
+    fn send_beat(&self, to: &HostName, frame: Bytes) -> Result<(), NotSent> {
+        self.send(to, frame)
+    }
 }
 
 /// Takes what arrives. No method blocks.
@@ -26,7 +33,14 @@ pub trait FrameReceiver: Send + Sync + 'static {
 
     /// Nobody listens at the host's address: its process is gone. Only where that is certain; a host that does not answer is not refused.
     fn refused(&self, host: &HostName);
+
+    /// The host's kernel did not acknowledge a beat within [`BEAT_ACK_TIMEOUT`]: the machine or the network failed, not just its process.
+    /// With a transport that cannot tell, a lost host is detected as slowly as a frozen process.
+    fn unacknowledged(&self, _host: &HostName) {}
 }
+
+/// How long a beat may stay unacknowledged by the receiver's kernel. Allows for two TCP retransmissions.
+pub const BEAT_ACK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// One frame at most: a value of the largest size in a forwarded transaction, or a snapshot's part, with room for what surrounds it.
 pub const MAX_FRAME_BYTES: usize = 64 << 20;

@@ -389,7 +389,7 @@ async fn a_founder_that_was_stopped_at_once_founds_later_and_only_once() {
     assert!(matches!(refused, Err(StartError::Lost(_))));
 }
 
-/// The leader sends a heartbeat every 150 ms, which is under way for 5 ms: each of these seeds finds another moment between two of them.
+/// The leader sends a heartbeat every 500 ms, which is under way for 5 ms: each of these seeds finds another moment between two of them.
 const MOMENTS: std::ops::Range<u64> = 0..30;
 
 /// A group whose hosts have come to know each other, and its leader. What is under way when this returns differs with the seed.

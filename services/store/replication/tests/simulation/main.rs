@@ -6,6 +6,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod oracle;
+mod overload;
 mod parking;
 mod world;
 

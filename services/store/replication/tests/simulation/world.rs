@@ -242,7 +242,7 @@ async fn trouble(world: &Rc<World>, rng: &mut StdRng) -> Result<(), String> {
             relieve(world, rng).await?;
             continue;
         }
-        match rng.random_range(0..8) {
+        match rng.random_range(0..9) {
             0 | 1 => world.kill(i, rng.random_range(0..4)),
             2 => world.network.cut(&a, &b),
             3 => {
@@ -259,6 +259,7 @@ async fn trouble(world: &Rc<World>, rng: &mut StdRng) -> Result<(), String> {
                     world.network.cut(&other, &a);
                 }
             }
+            7 => world.network.stall(&a, Duration::from_millis(rng.random_range(300..6000))),
             _ => disk.set_failing(rng.random_bool(0.3)),
         }
     }

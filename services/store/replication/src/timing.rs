@@ -1,0 +1,24 @@
+//! Raft's timers and the timeouts derived from them.
+//!
+//! The failure detector starts elections when a host or replica fails. These timers are the backstop for what it cannot see, such as a stuck
+//! replica on a healthy host, so they are long enough to outlast an overload. Safety does not depend on any of them.
+
+use std::time::Duration;
+
+/// Interval of a leader's heartbeats. openraft also discards a heartbeat response that takes longer.
+///
+/// Must stay below 700 ms, the lease of followers on older builds, so that both work together during an upgrade.
+pub const HEARTBEAT_MILLIS: u64 = 500;
+
+/// Range of the election timeout. openraft also discards a vote that takes longer than the minimum, disk sync included.
+pub const ELECTION_MILLIS: (u64, u64) = (1500, 2500);
+
+/// How long a voter that heard its leader refuses pre-votes, and a leader that woke, until its quorum's acknowledgements do. Raft's own lease is as
+/// long, but once a voter has given it up it does not come back in the same term.
+pub const LEASE: Duration = Duration::from_millis(ELECTION_MILLIS.1);
+
+/// Silence between a leader and its followers after which their timers may have elected another leader.
+pub const QUORUM_SILENCE: Duration = Duration::from_millis(ELECTION_MILLIS.1 + ELECTION_MILLIS.0);
+
+/// The same if the failure detector reports the other side down: its verdict and one election.
+pub const QUORUM_SILENCE_WHEN_DOWN: Duration = Duration::from_millis(1400);
