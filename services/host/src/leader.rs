@@ -1,5 +1,6 @@
 //! What runs where a cluster's leader is, for the length of one leadership.
 
+use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -31,6 +32,10 @@ use crate::replica::Replica;
 const RETRY: Duration = Duration::from_millis(200);
 const RETRY_AT_MOST: Duration = Duration::from_secs(10);
 
+/// Delay before a new leader of an existing cluster checks the bootstrap objects and writes its Leases: a minimum and a spread. That takes about
+/// 70 requests per cluster, which must not compete with the elections after a host failed.
+const REFRESH_DELAY_MILLIS: (u64, u64) = (1000, 2000);
+
 /// On those Leases: the term under which the holder leads, so that two leaderships of one host are told apart.
 const TERM_ANNOTATION: &str = "control-plane.wheelhouse.dev/term";
 
@@ -51,7 +56,12 @@ pub async fn run(cx: LeaderContext) {
     tracing::info!(cluster = %cx.replica.id.cluster, term = cx.term, "leading");
     cx.host.metrics.counter("wheelhouse_host_leadership_starts_total", "Starts of a cluster's controllers and scheduler.", &[]).increment();
     if has_first_objects(&cx.replica.store.snapshot(), &cx.replica.id.cluster) {
-        tokio::join!(cx.first_objects(), cx.control());
+        let refresh = async {
+            let jitter = RandomState::new().hash_one(&cx.replica.id.cluster) % REFRESH_DELAY_MILLIS.1;
+            tokio::time::sleep(Duration::from_millis(REFRESH_DELAY_MILLIS.0 + jitter)).await;
+            cx.first_objects().await;
+        };
+        tokio::join!(refresh, cx.control());
     } else {
         cx.first_objects().await;
         cx.control().await;

@@ -19,8 +19,10 @@ use rand::RngExt;
 use wheelhouse_base::{HostName, ReplicaId};
 
 use crate::group::{Group, Leader};
+use crate::liveness::Why;
 use crate::raft_runtime::Runtime;
 use crate::raft_types::{TransferRequest, Vote};
+use crate::timing::HEARTBEAT_MILLIS;
 
 /// One voter's turn before the next stands. An election takes two round trips and two syncs: a few milliseconds, tens on a busy machine.
 const TURN: Duration = Duration::from_millis(60);
@@ -32,8 +34,8 @@ const SPREAD_MILLIS: u64 = 20;
 /// with a fixed pause two that stand at once would do so with every try.
 const PAUSE_MILLIS: (u64, u64) = (120, 160);
 
-/// Then Raft's own timers go on.
-const TRIES: usize = 5;
+/// Multiplies the pause after each try, so that slow disks get the time to finish a vote. Then Raft's own timers go on.
+const PAUSE_FACTORS: [u32; 6] = [1, 1, 2, 2, 4, 4];
 
 /// Before each try of a replica that has just started: a minimum and a spread. An awake leader reaches it within about this time.
 const START_PAUSE_MILLIS: (u64, u64) = (450, 250);
@@ -45,11 +47,18 @@ const START_TRIES: usize = 3;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Evidence {
     /// Its host is down.
-    Host,
+    Host(Why),
     /// Its replica ended on a host that lives.
     Loss,
     /// Its replica does not confirm that it leads.
     Unconfirmed,
+}
+
+impl Evidence {
+    /// Whether overload alone can produce it.
+    fn is_suspicion(self) -> bool {
+        matches!(self, Self::Host(Why::Silent | Why::Deaf) | Self::Unconfirmed)
+    }
 }
 
 /// The leader's host, or the leader's replica there, is held dead: elects another leader if it was this group's.
@@ -57,7 +66,31 @@ pub fn leader_is_gone(group: &Arc<Group>, host: &HostName, replica: Option<Repli
     let Some(succession) = Succession::of(group, host, replica, evidence) else { return };
     let group = group.clone();
     let tasks = group.tasks.clone();
-    tasks.spawn("election", async move { succession.run(&group).await });
+    let mut stop = tasks.stop_signal();
+    let mut superseded = group.pacing.begin_campaign(succession.vote);
+    tasks.spawn("election", async move {
+        stop.or(superseded.or(succession.run(&group))).await;
+    });
+}
+
+/// Starts the election that a verdict missed because this replica learned of its leader only afterwards.
+pub fn check_leader(group: &Arc<Group>) {
+    let Leader::At { host, .. } = group.leader() else { return };
+    let vote = group.raft.server_metrics().borrow_watched().vote;
+    // A host that has just come back sends Raft messages before its link is up.
+    let heard = group.parking.heard_within(Duration::from_millis(2 * HEARTBEAT_MILLIS));
+    if !heard && group.peers.is_down(&host) && !group.pacing.has_campaigned_against(vote) {
+        leader_is_gone(group, &host, None, Evidence::Host(Why::Unreachable));
+    }
+}
+
+/// Gives up a leader that asks for pre-votes for a later term: it has restarted or stepped down, so its lease would only delay the election.
+pub fn check_candidate(group: &Arc<Group>, candidate: ReplicaId, proposed: Vote) {
+    let Leader::At { host, replica } = group.leader() else { return };
+    let term = group.raft.server_metrics().borrow_watched().vote.leader_id.term;
+    if replica == candidate && proposed.leader_id.term > term && group.parking.hears_leader() {
+        group.is_gone(&host, Some(replica), Evidence::Loss);
+    }
 }
 
 /// Campaigns until a replica that has just started hears a leader, so that new and restarted groups do not wait for the election timeout.
@@ -109,31 +142,54 @@ impl Succession {
     }
 
     async fn run(self, group: &Group) {
+        let backoff = if self.evidence.is_suspicion() { group.pacing.backoff() } else { Duration::ZERO };
+        if !backoff.is_zero() {
+            tokio::time::sleep(backoff).await;
+            if self.is_over(group) {
+                return;
+            }
+        }
         group.parking.lost_leader();
         // A transfer to a replica that does not take it: ends this follower's lease of exactly this leadership, and nothing else.
         let ended = TransferRequest::new(self.vote, self.former.0, None);
         if group.raft.handle_transfer_leader(ended).await.is_err() {
             return;
         }
-        let mut wait = TURN * self.turn + Duration::from_millis(random(SPREAD_MILLIS));
-        for _ in 0..TRIES {
-            tokio::time::sleep(wait).await;
-            wait = Duration::from_millis(PAUSE_MILLIS.0 + random(PAUSE_MILLIS.1));
-            if self.is_over(group) || group.raft.trigger().elect(true).await.is_err() {
+        tokio::time::sleep(TURN * self.turn + Duration::from_millis(random(SPREAD_MILLIS))).await;
+        let mut permit = group.pacing.admit().await;
+        for (attempt, factor) in PAUSE_FACTORS.into_iter().enumerate() {
+            // Only the first try holds a place in the queue: groups without a quorum must not hold up the others.
+            let _permit = permit.take();
+            // A candidate whose turn came earlier gets one pause to finish its election.
+            let defers = attempt == 0 && group.raft.server_metrics().borrow_watched().vote != self.vote;
+            if self.is_over(group) || (!defers && group.raft.trigger().elect(true).await.is_err()) {
+                return;
+            }
+            let pause = Duration::from_millis(PAUSE_MILLIS.0 + random(PAUSE_MILLIS.1)) * factor;
+            if tokio::time::timeout(pause, self.until_over(group)).await.is_ok() {
                 return;
             }
         }
     }
 
+    async fn until_over(&self, group: &Group) {
+        let mut metrics = group.raft.server_metrics();
+        while !self.is_over(group) && metrics.changed().await.is_ok() {}
+    }
+
     /// Another leader is there, or the former one is after all.
     fn is_over(&self, group: &Group) -> bool {
+        if group.parking.is_parked() {
+            return true;
+        }
+        let link_failed = matches!(self.evidence, Evidence::Host(Why::Silent | Why::Deaf | Why::Unreachable));
         let metrics = group.raft.server_metrics();
         let metrics = metrics.borrow_watched();
         match metrics.current_leader {
             None => false,
             Some(leader) if leader != self.former.0 || metrics.vote != self.vote => true,
             // A link that is up again was only broken; about the others a host says nothing.
-            Some(_) => self.evidence == Evidence::Host && group.peers.alive(&self.host).is_some(),
+            Some(_) => link_failed && group.peers.alive(&self.host).is_some(),
         }
     }
 }

@@ -16,10 +16,12 @@ use wheelhouse_runtime::Tasks;
 use wheelhouse_store::{CommitError, Leadership, check_size};
 
 use crate::agenda::Agenda;
+use crate::election;
 use crate::encode;
 use crate::log::Log;
 use crate::machine::{Machine, SnapshotData};
 use crate::outcome::{self, ProposeError};
+use crate::pacing::Pacing;
 use crate::parking::Parking;
 use crate::peers::{Operation, Peers, Refused, Route, Service};
 use crate::propose::{self, Pending};
@@ -54,6 +56,7 @@ pub struct Group {
     pub maintenance: parking_lot::Mutex<crate::maintain::Memory>,
     pub parking: Arc<Parking>,
     pub agenda: Arc<Agenda>,
+    pub pacing: Pacing,
     incoming: Mutex<Receiving>,
 }
 
@@ -74,12 +77,13 @@ pub struct HostShares {
     pub peers: Arc<Peers>,
     pub parking: Arc<Parking>,
     pub agenda: Arc<Agenda>,
+    pub pacing: Pacing,
     pub runtime: tokio::runtime::Handle,
 }
 
 impl Group {
     pub fn new(id: GroupId, raft: Raft, machine: Machine, log: Log, host: HostShares) -> (Arc<Self>, Queues) {
-        let HostShares { peers, parking, agenda, runtime } = host;
+        let HostShares { peers, parking, agenda, pacing, runtime } = host;
         let (proposals, proposed) = mpsc::channel(propose::WAITING_COMMANDS);
         let (reads, asked) = mpsc::channel(read_index::WAITING_READS);
         let tasks = Tasks::new(format!("replica {id}")).on(&runtime);
@@ -98,6 +102,7 @@ impl Group {
             maintenance: parking_lot::Mutex::default(),
             parking,
             agenda,
+            pacing,
             incoming: Mutex::default(),
         });
         (group, Queues { proposals: proposed, reads: asked })
@@ -129,7 +134,7 @@ impl Group {
         self.machine.disk().close();
     }
 
-    fn this(&self) -> Option<Arc<Self>> {
+    pub fn this(&self) -> Option<Arc<Self>> {
         self.this.upgrade()
     }
 
@@ -253,6 +258,9 @@ impl Service for Group {
             }
             Operation::PreVote => {
                 let request = encode::read_vote_request(body).map_err(malformed)?;
+                if let Some(group) = self.this() {
+                    election::check_candidate(&group, from, request.vote);
+                }
                 let response = match self.this().and_then(|group| group.refuse_pre_vote()) {
                     Some(refusal) => refusal,
                     None => self.raft.pre_vote(request).await.map_err(stopped)?,
@@ -323,7 +331,9 @@ async fn observe(group: Arc<Group>, mut stop: wheelhouse_runtime::Stop) {
                 if leads {
                     group.peers.metrics.election_won();
                 }
-                last_led_term = Some(term);
+                if last_led_term.replace(term).is_some() {
+                    group.pacing.record_leader_change();
+                }
             }
             let lapsed = *lapsed.borrow_and_update();
             let here = leads && position.borrow_and_update().term == term && fault.borrow_and_update().is_none() && !lapsed;

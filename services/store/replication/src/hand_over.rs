@@ -43,6 +43,11 @@ pub struct Memory {
 }
 
 impl Memory {
+    /// Keeps the pause, so that leadership cannot bounce between two replicas.
+    pub fn for_next_term(&self) -> Self {
+        Self { after: self.after, outreached: None }
+    }
+
     fn may_try(&mut self, now: Instant) -> bool {
         let may = self.after.is_none_or(|after| now >= after);
         if may {

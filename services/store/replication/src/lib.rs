@@ -28,6 +28,7 @@ mod memory_network;
 mod metrics;
 mod network;
 mod outcome;
+mod pacing;
 mod parking;
 mod peers;
 mod proposal;

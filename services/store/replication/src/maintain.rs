@@ -16,6 +16,7 @@ use wheelhouse_base::{Term, Timestamp};
 use wheelhouse_mvcc::Command;
 use wheelhouse_store::Retention;
 
+use crate::election;
 use crate::group::{Group, Leader};
 use crate::hand_over;
 use crate::raft_types::LogId;
@@ -70,6 +71,7 @@ pub async fn look(group: &Arc<Group>, limits: LogLimits, now: Timestamp) {
     }
     if !group.parking.is_parked() {
         look_awake(group, limits).await;
+        election::check_leader(group);
     }
     let Some(term) = group.leads() else {
         group.maintenance.lock().led = None;
@@ -145,7 +147,7 @@ fn due(group: &Group, term: Term, now: Timestamp) -> Vec<Command> {
     let root = group.machine.hub().snapshot();
     let mut memory = group.maintenance.lock();
     if memory.led != Some(term) {
-        *memory = Memory { led: Some(term), ..Memory::default() };
+        *memory = Memory { led: Some(term), hand_over: memory.hand_over.for_next_term(), ..Memory::default() };
     }
     let mut commands = Vec::new();
     if let Some(revision) = memory.retention.advance(now, root.revision(), root.compacted()) {

@@ -18,13 +18,14 @@ use wheelhouse_runtime::{Metrics, Tasks};
 use crate::agenda::Agenda;
 use crate::beats::Judged;
 use crate::blocking::blocking;
-use crate::election;
+use crate::election::{self, Evidence};
 use crate::group::{Group, HostShares};
 use crate::liveness::Verdict;
 use crate::log::Log;
 use crate::machine::Machine;
 use crate::maintain::{self, LogLimits};
 use crate::network::Network;
+use crate::pacing::{ElectionQueue, Pacing};
 use crate::parking::{PARK_AFTER, Parking};
 use crate::peers::Peers;
 use crate::raft_runtime::spawning_on;
@@ -119,6 +120,7 @@ pub struct GroupManager {
     clock: Arc<dyn Clock>,
     limits: Limits,
     agenda: Arc<Agenda>,
+    elections: ElectionQueue,
     groups: Mutex<BTreeMap<GroupId, Arc<Group>>>,
     tasks: Tasks,
     /// Runs every task of Raft and of the failure detector, whichever runtime calls in.
@@ -137,7 +139,9 @@ impl GroupManager {
         let tasks = Tasks::new(format!("replication on {}", parts.host)).on(&runtime);
         let peers = Peers::new(parts.transport, tasks.clone());
         let HostParts { host, disk, clock, .. } = parts;
-        let manager = Arc::new(Self { host, disk, peers, clock, limits, agenda: Arc::default(), groups: Mutex::default(), tasks, runtime });
+        let elections = ElectionQueue::default();
+        let manager =
+            Arc::new(Self { host, disk, peers, clock, limits, agenda: Arc::default(), elections, groups: Mutex::default(), tasks, runtime });
         let judged: Arc<dyn Judged> = manager.clone();
         manager.peers.tell(Arc::downgrade(&judged));
         let (weak, mut stop) = (Arc::downgrade(&manager), manager.tasks.stop_signal());
@@ -169,7 +173,8 @@ impl GroupManager {
         let network = Network { peers: self.peers.clone(), cluster: id.cluster.clone(), replica: id.replica, parking: parking.clone() };
         let starting = Raft::new(id.replica.0, config(&id, self.limits.log), network, log.clone(), machine.clone());
         let raft = spawning_on(&self.runtime, starting).await.map_err(|e| StartError::Raft(e.to_string()))?;
-        let shares = HostShares { peers: self.peers.clone(), parking, agenda: self.agenda.clone(), runtime: self.runtime.clone() };
+        let pacing = Pacing::new(self.elections.clone());
+        let shares = HostShares { peers: self.peers.clone(), parking, agenda: self.agenda.clone(), pacing, runtime: self.runtime.clone() };
         let (group, queues) = Group::new(id.clone(), raft, machine, log, shares);
         group.run(queues);
         if let Some(voters) = founding {
@@ -287,10 +292,10 @@ impl Judged for GroupManager {
     fn judged(&self, verdict: Verdict) {
         match verdict {
             Verdict::Up { .. } | Verdict::Late { .. } => {}
-            Verdict::Down { host, .. } => self.all().iter().for_each(|group| group.is_gone(&host, None)),
+            Verdict::Down { host, why } => self.all().iter().for_each(|group| group.is_gone(&host, None, Evidence::Host(why))),
             Verdict::Lost { host, group: lost } => {
                 let groups = self.all().into_iter().filter(|group| group.id.cluster == lost.cluster);
-                groups.for_each(|group| group.is_gone(&host, Some(lost.replica)));
+                groups.for_each(|group| group.is_gone(&host, Some(lost.replica), Evidence::Loss));
             }
         }
     }

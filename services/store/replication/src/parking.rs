@@ -17,13 +17,13 @@
 //! **Why nobody stands for election.** A parked voter's lease on its leader runs out, and nothing renews it. Instead the voter refuses pre-votes
 //! while its host's detector holds the link to the leader's host up, to the same process, which has not lost the leader's replica. A refusal is not
 //! the last word: the voter asks its leader to confirm, through the leader's Raft, that it leads ([`Operation::Wake`](crate::peers::Operation)). A
-//! leader that does wakes, and its heartbeats put the candidate to rest. One that does not, though its host lives, is given up, and the next pre-vote
+//! leader that does parks the candidate again, or wakes if it cannot. One that does not, though its host lives, is given up, and the next pre-vote
 //! is granted. No term grows either way until a quorum agrees.
 //!
 //! **Why nobody sleeps for ever.** Each promise is checked against a level, not an edge: an awake leader's heartbeats wake parked voters; an awake
-//! voter's pre-votes wake a parked leader; the detector repeats what a host has lost until it is seen; and a request whose leader does not answer
-//! wakes the replica that it came to. A group whose members disagree about being parked is therefore awake within an election timeout, and parks
-//! again later.
+//! voter's pre-votes reach a parked leader; the detector repeats what a host has lost until it is seen; and a request whose leader does not answer
+//! wakes the replica that it came to. A group whose members disagree about being parked therefore agrees again within an election
+//! timeout.
 //!
 //! Being parked is neither stored nor replicated. A restarted process knows nothing of it, which its new incarnation tells the others.
 

@@ -62,7 +62,7 @@ pub enum Operation {
     Probe,
     /// A leader asks a member to park with it (`rest`).
     Park,
-    /// A member asks its leader to wake and confirm that it leads (`rest`).
+    /// A member asks its leader to confirm that it leads (`rest`).
     Wake,
 }
 

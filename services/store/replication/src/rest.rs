@@ -84,6 +84,7 @@ impl Group {
 
     /// A request did not reach the leader: whoever relies on the leader without hearing of it asks it, or stands.
     pub fn leader_unreachable(self: &Arc<Self>) {
+        self.pacing.set_idle(false);
         let Some(rest) = self.parking.rest() else { return };
         if self.wake("a request did not reach the leader") {
             self.confirm(rest);
@@ -91,7 +92,8 @@ impl Group {
     }
 
     /// The detector holds a host, or one replica on it, dead.
-    pub fn is_gone(self: &Arc<Self>, host: &HostName, replica: Option<ReplicaId>) {
+    pub fn is_gone(self: &Arc<Self>, host: &HostName, replica: Option<ReplicaId>, evidence: Evidence) {
+        self.pacing.set_idle(self.parking.is_parked());
         if let Some(rest) = self.parking.rest() {
             match &rest.at {
                 Some((at, _)) if at == host && replica.is_none_or(|replica| replica == rest.leader) => drop(self.wake("the leader is held dead")),
@@ -99,7 +101,6 @@ impl Group {
                 _ => {}
             }
         }
-        let evidence = if replica.is_some() { Evidence::Loss } else { Evidence::Host };
         election::leader_is_gone(self, host, replica, evidence);
     }
 
@@ -117,8 +118,22 @@ impl Group {
         });
     }
 
-    async fn park(&self, activities: u64) -> bool {
-        let Some(plan) = self.plan_rest() else { return false };
+    /// Asks all members of a hibernated leader to hibernate again, because one of them is awake. Wakes the group unless all agree.
+    fn park_again(self: &Arc<Self>) {
+        let group = self.clone();
+        self.tasks.spawn("park-again", async move {
+            // A member that this leader cannot reach may need a leadership transfer, which only an awake leader starts.
+            if let Some(plan) = group.plan_rest().filter(|plan| plan.live.len() + 1 == group.hosts().len())
+                && group.ask_to_park(&plan).await
+            {
+                return;
+            }
+            group.wake("a member is awake");
+        });
+    }
+
+    /// Whether every live member agreed.
+    async fn ask_to_park(&self, plan: &Plan) -> bool {
         let mut body = Writer::default();
         encode::write_vote(&mut body, &plan.vote);
         body.u64(plan.index);
@@ -126,8 +141,13 @@ impl Group {
             let answer = self.peers.call(host, &self.route(*replica), Operation::Park, &body.0, PARK_TIMEOUT);
             async move { answer.await.is_ok_and(|answer| Reader::new(answer).bool() == Ok(true)) }
         });
+        !futures::future::join_all(asked).await.contains(&false)
+    }
+
+    async fn park(&self, activities: u64) -> bool {
+        let Some(plan) = self.plan_rest() else { return false };
         // Who agreed and need not have is woken by the next heartbeat.
-        if futures::future::join_all(asked).await.contains(&false) {
+        if !self.ask_to_park(&plan).await {
             return false;
         }
         let agreed = plan.live.iter().filter(|(_, _, votes)| *votes).count() + usize::from(plan.votes_here);
@@ -241,7 +261,7 @@ impl Group {
             return (if leads { self.parking.woke_just_now() } else { self.hears_leader() }).then(refusal);
         };
         if rest.at.is_none() {
-            self.wake("a member is awake");
+            self.park_again();
             return Some(refusal());
         }
         if self.is_carried(&rest) {
@@ -259,7 +279,7 @@ impl Group {
         self.parking.hears_leader() && !self.peers.is_down(&host) && !self.peers.has_lost(&host, &self.sibling(replica))
     }
 
-    /// Asks the leader to confirm that it leads, which wakes it; gives it up if it does not.
+    /// Asks the leader to confirm that it leads; gives it up if it does not.
     fn confirm(self: &Arc<Self>, rest: Rest) {
         let Some((host, _)) = rest.at.clone() else { return };
         let group = self.clone();
@@ -267,18 +287,24 @@ impl Group {
             let mut body = Writer::default();
             encode::write_vote(&mut body, &rest.vote);
             let answer = group.peers.call(&host, &group.route(rest.leader), Operation::Wake, &body.0, CONFIRM_TIMEOUT).await;
-            if answer.is_ok_and(|answer| Reader::new(answer).bool() == Ok(true)) {
-                return;
-            }
+            let evidence = match answer.map(|answer| Reader::new(answer).bool()) {
+                Ok(Ok(true)) => return,
+                Ok(_) => Evidence::Loss,
+                // The failure detector's verdict has started the election.
+                Err(_) if !group.is_carried(&rest) => return,
+                Err(_) => Evidence::Unconfirmed,
+            };
             group.wake("the leader does not confirm that it leads");
-            election::leader_is_gone(&group, &host, Some(rest.leader), Evidence::Unconfirmed);
+            election::leader_is_gone(&group, &host, Some(rest.leader), evidence);
         });
     }
 
     /// The leader's answer to a member that would know whether it still leads. It goes through Raft, so that a Raft that hangs answers nothing.
     pub async fn answer_wake(&self, body: Bytes) -> Result<bool, DecodeError> {
         let vote = encode::read_vote(&mut Reader::new(body))?;
-        self.wake("a member asks");
+        if let Some(group) = self.this().filter(|group| group.parking.is_parked()) {
+            group.park_again();
+        }
         let id = self.id.replica.0;
         let leads = self.raft.with_raft_state(move |state| *state.vote_ref() == vote && vote.committed && vote.leader_id.voted_for == id);
         Ok(leads.await.unwrap_or(false) && self.machine.fault().borrow().is_none())

@@ -134,3 +134,43 @@ async fn a_frozen_host_is_replaced_after_the_silence_limit() {
     time_until(|| hosts.groups.iter().all(|stores| stores[0].leadership().borrow().leader.is_some_and(|leader| leader.0 != 0))).await;
     assert_eq!(hosts.count(ELECTIONS), 10, "the host follows when it is back");
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_killed_host_with_100_leaders_is_replaced_within_a_second_and_requests_go_first() {
+    let hosts = Hosts::hibernated(100).await;
+    hosts.disks.iter().for_each(|disk| disk.set_sync_delay(Duration::from_millis(5)));
+    let last_in_queue = hosts.groups.iter().map(|stores| &stores[1]).max_by_key(|store| store.id().clone()).unwrap();
+    let killed = Instant::now();
+    hosts.network.down(&name(0));
+    write(last_in_queue).await;
+    assert!(killed.elapsed() < Duration::from_millis(200), "{:?}", killed.elapsed());
+    assert!(!hosts.all_led_from(&[1, 2]), "idle groups take turns");
+    time_until(|| hosts.all_led_from(&[1, 2])).await;
+    assert!(killed.elapsed() < Duration::from_secs(1), "{:?}", killed.elapsed());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_that_was_cut_off_hibernates_again_without_waking_its_group() {
+    let hosts = Hosts::hibernated(5).await;
+    hosts.network.stall(&name(2), Duration::from_millis(1500));
+    hosts.groups[0][2].barrier().await.unwrap();
+    sleep(SETTLE).await;
+    assert!(hosts.all_hibernate());
+    assert_eq!(hosts.count(WAKEUPS), 1, "only the replica whose read timed out");
+    assert_eq!(hosts.count(ELECTIONS), 5);
+}
+
+#[tokio::test(start_paused = true)]
+async fn recent_leader_changes_delay_an_election_on_silence_but_not_on_a_kill() {
+    let hosts = Hosts::hibernated(1).await;
+    for (from, to) in [(0, 1), (1, 2), (2, 0)] {
+        hosts.groups[0][from].transfer_leadership(Some(ReplicaId(to))).await.unwrap();
+        sleep(Duration::from_secs(1)).await;
+    }
+    hosts.network.stall(&name(0), Duration::from_secs(3));
+    sleep(SETTLE).await;
+    assert_eq!(hosts.count(ELECTIONS), 4);
+    hosts.network.down(&name(0));
+    let took = time_until(|| hosts.all_led_from(&[1, 2])).await;
+    assert!(took < Duration::from_millis(200), "{took:?}");
+}
