@@ -1,5 +1,7 @@
 //! From sign-up to kubectl, and with hosts dying underneath. One service for a whole story: starting one is the expensive part.
 
+mod frozen_host;
+
 use std::time::{Duration, Instant};
 
 use wheelhouse_tests::{Kubectl, Service, Tenant, until};
@@ -37,6 +39,14 @@ fn acknowledged_writes_survive_a_killed_leader_and_a_restart() {
     let resumed =
         until("the restarted service answers", SOON, || Some(kubectl.run(&["get", "configmap", "w0", "-o", "name"])).filter(|ran| ran.code == 0));
     assert_eq!(resumed.ok().trim(), "configmap/w0");
+}
+
+#[test]
+fn watches_on_a_frozen_host_end() {
+    let service = Service::start();
+    let tenant = service.tenant("first");
+    tenant.run(&["cluster", "create", "demo", "--wait=3m"]).ok();
+    tokio::runtime::Runtime::new().unwrap().block_on(frozen_host::watches_end(&service, &tenant.kubectl("demo"))).unwrap();
 }
 
 fn stock_kubectl_works(kubectl: &Kubectl) {

@@ -3,6 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -10,7 +11,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tracing::Instrument;
-use wheelhouse_runtime::metrics::Counter;
+use wheelhouse_base::HostName;
 use wheelhouse_runtime::{proxy, trace_context};
 
 use crate::hello::{self, Hello, MAX_HELLO};
@@ -107,8 +108,9 @@ async fn pass_on(
             Ok((replica, answer)) => {
                 tracing::Span::current().record("host", tracing::field::display(&candidate.host));
                 admitted.enter_host(&candidate.host);
+                endpoint.silent.set(&candidate.host, false);
                 if client.write_all(&answer).await.is_ok() {
-                    splice(endpoint, route, &client, &replica).await;
+                    return splice(endpoint, route, &candidate.host, &client, &replica).await;
                 }
                 return "ok";
             }
@@ -136,16 +138,24 @@ async fn reach(candidate: &Candidate, client: &TcpStream, address: SocketAddr, h
     }
 }
 
-/// Both directions until both have ended; an error in one ends both.
-async fn splice(endpoint: &Endpoint, route: &Route, client: &TcpStream, replica: &TcpStream) {
+/// Both directions until both have ended or the host is silent; an error in one ends both.
+async fn splice(endpoint: &Endpoint, route: &Route, host: &HostName, client: &TcpStream, replica: &TcpStream) -> &'static str {
     let (inbound, outbound) = endpoint.metrics.bytes(&route.cluster);
-    let both = async { tokio::try_join!(one_way(client, replica, &inbound), one_way(replica, client, &outbound)) };
-    // How a connection broke is the two ends' affair.
-    let _ = both.await;
+    let received = AtomicBool::new(false);
+    let from_replica = |bytes: u64| {
+        outbound.add(bytes);
+        received.store(true, Ordering::Relaxed);
+    };
+    let both = async { tokio::try_join!(one_way(client, replica, |bytes| inbound.add(bytes)), one_way(replica, client, from_replica)) };
+    tokio::select! {
+        // How a connection broke is the two ends' affair.
+        _ = both => "ok",
+        () = endpoint.silent.until_dead(host, &received) => "silent_host",
+    }
 }
 
 /// Copies until the source ends, then says so to the sink. A buffer is held only while bytes are on their way, so an idle connection costs none.
-async fn one_way(from: &TcpStream, to: &TcpStream, bytes: &Counter) -> io::Result<()> {
+async fn one_way(from: &TcpStream, to: &TcpStream, on_read: impl Fn(u64)) -> io::Result<()> {
     loop {
         timeout(IDLE_TIME, from.readable()).await.map_err(|_| io::ErrorKind::TimedOut)??;
         let mut buffer = Buffer::take();
@@ -155,7 +165,7 @@ async fn one_way(from: &TcpStream, to: &TcpStream, bytes: &Counter) -> io::Resul
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => continue,
             Err(error) => return Err(error),
         };
-        bytes.add(read as u64);
+        on_read(read as u64);
         let mut rest = &buffer.0[..read];
         while !rest.is_empty() {
             match to.try_write(rest) {

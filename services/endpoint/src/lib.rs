@@ -17,5 +17,6 @@ pub mod connection;
 pub mod hello;
 pub mod listener;
 pub mod metrics;
+mod silence;
 pub mod streams;
 pub mod table;

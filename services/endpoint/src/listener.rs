@@ -12,6 +12,7 @@ use wheelhouse_runtime::Tasks;
 
 use crate::connection;
 use crate::metrics::EndpointMetrics;
+use crate::silence::SilentHosts;
 use crate::table::{Candidate, Route, Table};
 
 /// How long a host is avoided after a connection to it failed. Its stream or the next attempt says sooner if it is back.
@@ -25,6 +26,7 @@ pub struct Endpoint {
     pub base_domain: String,
     pub metrics: EndpointMetrics,
     pub table: RwLock<Table>,
+    pub(crate) silent: SilentHosts,
     limits: Limits,
     counts: Mutex<Counts>,
     turn: AtomicUsize,
@@ -47,7 +49,8 @@ struct Counts {
 
 impl Endpoint {
     pub fn new(base_domain: String, table: Table, limits: Limits, metrics: EndpointMetrics) -> Arc<Self> {
-        Arc::new(Self { base_domain, metrics, table: RwLock::new(table), limits, counts: Mutex::default(), turn: AtomicUsize::new(0) })
+        let silent = SilentHosts::default();
+        Arc::new(Self { base_domain, metrics, table: RwLock::new(table), silent, limits, counts: Mutex::default(), turn: AtomicUsize::new(0) })
     }
 
     /// Replicas to try for a connection, best first.

@@ -28,7 +28,7 @@ impl EndpointMetrics {
         self.metrics.render()
     }
 
-    /// A connection ended with this result: `ok`, `unknown_name`, `no_replica`, `limit`, `slow`, `plain_http`, `malformed`.
+    /// A connection ended with this result: `ok`, `unknown_name`, `no_replica`, `limit`, `slow`, `plain_http`, `malformed`, `silent_host`.
     pub fn ended(&self, result: &'static str) {
         let help = "Client connections by how they ended.";
         self.metrics.counter("wheelhouse_endpoint_connections_total", help, &[("result", result)]).increment();

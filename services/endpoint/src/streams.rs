@@ -132,6 +132,7 @@ impl Follow {
             let Some(ended) = stop.or(self.stream(&address, &mut host)).await else { return };
             if let Some(host) = host {
                 self.endpoint.table.write().lost(&host);
+                self.endpoint.silent.set(&host, ended.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::TimedOut));
                 self.count();
                 last_error.clear();
             }
@@ -180,6 +181,7 @@ impl Follow {
 
     async fn take(&self, routes: HostRoutes) {
         self.endpoint.readmit(&routes.host.name);
+        self.endpoint.silent.set(&routes.host.name, false);
         let addresses: Vec<String> = {
             let mut table = self.endpoint.table.write();
             if table.report(routes) {
