@@ -104,7 +104,15 @@ async fn pass_on(
     hello: &[u8],
 ) -> &'static str {
     for candidate in endpoint.candidates(route) {
-        match reach(&candidate, &client, address, hello).await {
+        let replica = match connect(&candidate).await {
+            Ok(replica) => replica,
+            Err(error) => {
+                tracing::info!(cluster = %route.cluster, host = %candidate.host, %error, "failed to connect to host");
+                endpoint.eject(&candidate.host);
+                continue;
+            }
+        };
+        match reach(replica, &client, address, hello).await {
             Ok((replica, answer)) => {
                 tracing::Span::current().record("host", tracing::field::display(&candidate.host));
                 admitted.enter_host(&candidate.host);
@@ -116,16 +124,19 @@ async fn pass_on(
             }
             Err(error) => {
                 tracing::info!(cluster = %route.cluster, host = %candidate.host, %error, "a replica did not answer");
-                endpoint.eject(&candidate.host);
+                endpoint.eject_replica(&route.cluster, &candidate.host);
             }
         }
     }
     refuse(&mut client, &hello::INTERNAL_ERROR, "no_replica").await
 }
 
-/// Connects, hands over the hello, and waits for the first bytes of the answer: a replica that closes before has done nothing.
-async fn reach(candidate: &Candidate, client: &TcpStream, address: SocketAddr, hello: &[u8]) -> io::Result<(TcpStream, Vec<u8>)> {
-    let mut replica = timeout(CONNECT_TIME, TcpStream::connect(&candidate.address)).await.map_err(|_| io::ErrorKind::TimedOut)??;
+async fn connect(candidate: &Candidate) -> io::Result<TcpStream> {
+    timeout(CONNECT_TIME, TcpStream::connect(&candidate.address)).await.map_err(|_| io::ErrorKind::TimedOut)?
+}
+
+/// Hands over the hello and waits for the first bytes of the answer: a replica that closes before has done nothing.
+async fn reach(mut replica: TcpStream, client: &TcpStream, address: SocketAddr, hello: &[u8]) -> io::Result<(TcpStream, Vec<u8>)> {
     tune(&replica);
     let mut first = proxy::header(address, client.local_addr()?, trace_context::current().as_deref());
     first.extend_from_slice(hello);

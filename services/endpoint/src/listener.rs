@@ -45,6 +45,8 @@ struct Counts {
     by_cluster: HashMap<ClusterId, usize>,
     by_host: HashMap<HostName, usize>,
     ejected: HashMap<HostName, Instant>,
+    /// Hosts that accepted a connection but failed the handshake of one cluster.
+    ejected_replicas: HashMap<(ClusterId, HostName), Instant>,
 }
 
 impl Endpoint {
@@ -58,13 +60,24 @@ impl Endpoint {
         let turn = self.turn.fetch_add(1, Ordering::Relaxed);
         let counts = self.counts.lock();
         let load = |host: &HostName| counts.by_host.get(host).copied().unwrap_or(0);
-        let ejected = |host: &HostName| counts.ejected.get(host).is_some_and(|since| since.elapsed() < EJECTION);
+        let ejected = |host: &HostName| {
+            let replica = counts.ejected_replicas.get(&(route.cluster.clone(), host.clone()));
+            counts.ejected.get(host).into_iter().chain(replica).any(|since| since.elapsed() < EJECTION)
+        };
         self.table.read().candidates(route, load, ejected, turn)
     }
 
     pub fn eject(&self, host: &HostName) {
         self.metrics.ejections.increment();
         self.counts.lock().ejected.insert(host.clone(), Instant::now());
+    }
+
+    /// Avoids `host` for one cluster only.
+    pub(crate) fn eject_replica(&self, cluster: &ClusterId, host: &HostName) {
+        self.metrics.ejections.increment();
+        let ejected = &mut self.counts.lock().ejected_replicas;
+        ejected.retain(|_, since| since.elapsed() < EJECTION);
+        ejected.insert((cluster.clone(), host.clone()), Instant::now());
     }
 
     /// A host's stream says that it is there.

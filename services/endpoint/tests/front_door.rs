@@ -170,6 +170,31 @@ async fn connections_find_a_ready_replica_and_survive_its_loss() {
 }
 
 #[tokio::test]
+async fn a_failed_handshake_ejects_the_host_for_that_cluster_only() {
+    let world = World::new();
+    let data = tempfile::tempdir().unwrap();
+    let closing = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let a = world.host("a", closing.local_addr().unwrap()).await;
+    world.tasks.spawn("closing", async move { while closing.accept().await.is_ok() {} });
+    let b = world.host("b", world.replica("b").await).await;
+    let other = ClusterId::from_random(2);
+    // Only `a` is ready, so it comes first unless it is ejected.
+    for (host, ready) in [(&a, true), (&b, false)] {
+        let mut routes = report(&host.known, ready, vec![a.known.clone(), b.known.clone()]);
+        routes.replicas.push(ReplicaRoute { cluster: other.clone(), ..routes.replicas[0].clone() });
+        host.push.send_replace(routes);
+    }
+    let (endpoint, address) = world.endpoint(&a, data.path()).await;
+    until("both hosts are known", || endpoint.table.read().fresh_hosts() == 2).await;
+
+    assert_eq!(world.greet(address, &format!("{}.{BASE}", cluster())).await.unwrap(), "b");
+    let first = |cluster| endpoint.candidates(&wheelhouse_endpoint::table::Route { cluster, replica: None })[0].host.to_string();
+    assert_eq!(first(cluster()), "b");
+    assert_eq!(first(other), "a");
+    world.tasks.stop(Duration::ZERO).await;
+}
+
+#[tokio::test]
 async fn what_cannot_be_routed_is_answered() {
     let world = World::new();
     let data = tempfile::tempdir().unwrap();
