@@ -7,6 +7,7 @@
 //! Nothing here is global but the log subscriber, which the `tracing` crate wants to be.
 
 pub mod certificate_files;
+pub mod cpu;
 pub mod delay;
 pub mod first_bytes;
 pub mod gather;

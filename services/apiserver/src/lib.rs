@@ -30,6 +30,7 @@ mod dispatch;
 mod encode;
 mod flow;
 mod health;
+mod heavy;
 mod leases;
 mod list;
 mod metrics;

@@ -31,6 +31,7 @@ use wheelhouse_meta::Status;
 use wheelhouse_meta::duration::GoDuration;
 use wheelhouse_mvcc::Fence;
 use wheelhouse_runtime::Metrics;
+use wheelhouse_runtime::cpu::{CpuPool, CpuShare};
 use wheelhouse_runtime::trace_context::{self, TRACEPARENT};
 use wheelhouse_store::Store;
 
@@ -61,7 +62,7 @@ use crate::security::{AuditTrail, Exchange, Security};
 use crate::storage::Storage;
 use crate::watch::cache::EventCache;
 use crate::webhooks::Webhooks;
-use crate::{dispatch, nonresource};
+use crate::{dispatch, heavy, nonresource};
 
 /// Seconds after which a refused client should try again; upstream's value.
 const RETRY_AFTER_REFUSAL: u32 = 1;
@@ -74,17 +75,18 @@ const MAX_LIST_SEATS: usize = 10;
 const MAX_DRAINED: usize = 256 * 1024;
 const DRAIN_TIME: Duration = Duration::from_secs(1);
 
-/// What every cluster of a process shares: resources, discovery and OpenAPI.
+/// What every cluster of a process shares: resources, discovery, OpenAPI and CPU slots.
 pub struct Shared {
     pub catalogue: Arc<Catalogue>,
     pub documents: Documents,
+    cpu: CpuPool,
 }
 
 impl Shared {
     /// Builds every document once.
     pub fn new(catalogue: Catalogue) -> Arc<Self> {
         let documents = Documents::new(&catalogue);
-        Arc::new(Self { catalogue: Arc::new(catalogue), documents })
+        Arc::new(Self { catalogue: Arc::new(catalogue), documents, cpu: CpuPool::default() })
     }
 }
 
@@ -109,6 +111,7 @@ pub struct ApiServer {
     flow: FlowControl,
     streams: Arc<Semaphore>,
     nodes: Nodes,
+    cpu: CpuShare,
 }
 
 impl ApiServer {
@@ -118,7 +121,9 @@ impl ApiServer {
 
     /// The same on another clock, for tests.
     pub fn with_clock(config: Config, store: Arc<dyn Store>, shared: Arc<Shared>, security: Security, clock: Arc<dyn Clock>) -> Arc<Self> {
+        let metrics = ServerMetrics::default();
         Arc::new(Self {
+            cpu: shared.cpu.share(metrics.all()),
             flow: FlowControl::new(config.limits.in_flight),
             streams: Arc::new(Semaphore::new(config.limits.long_running)),
             config,
@@ -134,7 +139,7 @@ impl ApiServer {
             event_leases: EventLeases::default(),
             turns: Turns::default(),
             converted: conversion::Cache::default(),
-            metrics: ServerMetrics::default(),
+            metrics,
             clock,
             draining: watch::Sender::new(false),
             nodes: Nodes::default(),
@@ -153,6 +158,11 @@ impl ApiServer {
 
     pub fn draining(&self) -> watch::Receiver<bool> {
         self.draining.subscribe()
+    }
+
+    /// The cluster's share of the process's CPU slots.
+    pub fn cpu(&self) -> &CpuShare {
+        &self.cpu
     }
 
     /// What this server reaches of the cluster's nodes.
@@ -411,6 +421,15 @@ impl ApiServer {
     }
 
     async fn serve(self: &Arc<Self>, incoming: &Incoming<'_>, user: &User, body: &Bytes, streaming: Option<&Streaming>) -> Answer<Reply> {
+        // Pinned here, so that this large future is not stored a second time.
+        let work = std::pin::pin!(self.route(incoming, user, body, streaming));
+        match heavy::reason(&self.catalogue, incoming.info, body.len(), || heavy::has_definitions(&self.storage.local())) {
+            Some(reason) => self.cpu.run(reason, work).await,
+            None => work.await,
+        }
+    }
+
+    async fn route(self: &Arc<Self>, incoming: &Incoming<'_>, user: &User, body: &Bytes, streaming: Option<&Streaming>) -> Answer<Reply> {
         let (info, parts) = (incoming.info, incoming.parts);
         if info.path.starts_with("//") {
             return Ok(nonresource::page_not_found());

@@ -16,13 +16,17 @@ use tracing::{error, warn};
 use wheelhouse_client::resources::Resources;
 use wheelhouse_kinds::view::{Key, ObjectChange, ObjectRef, Record, ResourceName, View};
 use wheelhouse_mvcc::{EventKind, KeyRange, KeyValue, Snapshot};
-use wheelhouse_store::{Store, WatchError};
+use wheelhouse_runtime::cpu::{CpuShare, HEAVY_BYTES};
+use wheelhouse_store::{Changes, Store, WatchError};
 
 /// Where API objects live in the store.
 pub const REGISTRY_PREFIX: &str = "/registry/";
 
 const DEFINITIONS: ResourceName = ResourceName::new("apiextensions.k8s.io", "customresourcedefinitions");
 const DEFINITIONS_PREFIX: &str = "/registry/apiextensions.k8s.io/customresourcedefinitions/";
+
+/// More than an empty cluster holds, so that its controllers start without waiting for a CPU slot.
+const HEAVY_SNAPSHOT_BYTES: usize = 512 * 1024;
 
 /// Told of every change after the view that holds it is published. Must not block: it notes keys and returns.
 pub trait Consumer: Send + Sync + 'static {
@@ -36,11 +40,17 @@ pub struct Feed {
     consumers: Vec<Arc<dyn Consumer>>,
     published: watch::Sender<Arc<View>>,
     view: View,
+    cpu: Option<CpuShare>,
 }
 
 impl Feed {
     pub fn new(store: Arc<dyn Store>, resources: Arc<Resources>, consumers: Vec<Arc<dyn Consumer>>) -> Self {
-        Self { store, resources, consumers, published: watch::Sender::new(Arc::new(View::default())), view: View::default() }
+        Self { store, resources, consumers, published: watch::Sender::new(Arc::new(View::default())), view: View::default(), cpu: None }
+    }
+
+    /// Decodes large snapshots and batches in the cluster's CPU slots.
+    pub(crate) fn with_cpu(self, cpu: Option<CpuShare>) -> Self {
+        Self { cpu, ..self }
     }
 
     /// The newest view. Its revision is 0 until the first load.
@@ -52,7 +62,11 @@ impl Feed {
     pub async fn run(mut self) {
         loop {
             let snapshot = self.store.snapshot();
-            self.load(&snapshot);
+            let slots = self.slots_for(snapshot.range(REGISTRY_PREFIX.as_bytes(), None).map(|kv| &**kv), HEAVY_SNAPSHOT_BYTES);
+            match slots {
+                Some(cpu) => cpu.compute("feed", || self.load(&snapshot)).await,
+                None => self.load(&snapshot),
+            }
             match self.follow(snapshot.revision()).await {
                 WatchError::Stopped => return,
                 error => warn!(%error, "the view lost its place in the event history and loads the state again"),
@@ -96,26 +110,44 @@ impl Feed {
                 Ok(batch) => batch,
                 Err(error) => return error,
             };
-            let mut changes = Vec::with_capacity(batch.events.len());
-            for event in &batch.events {
-                let Some((resource, key)) = parse_key(&self.resources, &event.kv.key) else { continue };
-                let record = match event.kind {
-                    EventKind::Delete => {
-                        if resource == DEFINITIONS {
-                            self.resources.forget(&key.name);
-                        }
-                        None
-                    }
-                    EventKind::Put => match self.record(&event.kv) {
-                        Some(record) => Some(record),
-                        None => continue,
-                    },
-                };
-                changes.push(self.view.apply(ObjectRef { resource, key }, record));
+            let slots = self.slots_for(batch.events.iter().map(|event| &*event.kv), HEAVY_BYTES);
+            match slots {
+                Some(cpu) => cpu.compute("feed", || self.apply(&batch)).await,
+                None => self.apply(&batch),
             }
-            self.view.advance(batch.revision);
-            self.publish(&changes);
         }
+    }
+
+    /// The CPU slots, if `records` include a definition or add up to `limit` bytes.
+    fn slots_for<'a>(&self, mut records: impl Iterator<Item = &'a KeyValue>, limit: usize) -> Option<CpuShare> {
+        let mut bytes = 0;
+        let is_heavy = records.any(|kv| {
+            bytes += kv.value.len();
+            bytes >= limit || kv.key.starts_with(DEFINITIONS_PREFIX.as_bytes())
+        });
+        self.cpu.as_ref().filter(|_| is_heavy).cloned()
+    }
+
+    fn apply(&mut self, batch: &Changes) {
+        let mut changes = Vec::with_capacity(batch.events.len());
+        for event in &batch.events {
+            let Some((resource, key)) = parse_key(&self.resources, &event.kv.key) else { continue };
+            let record = match event.kind {
+                EventKind::Delete => {
+                    if resource == DEFINITIONS {
+                        self.resources.forget(&key.name);
+                    }
+                    None
+                }
+                EventKind::Put => match self.record(&event.kv) {
+                    Some(record) => Some(record),
+                    None => continue,
+                },
+            };
+            changes.push(self.view.apply(ObjectRef { resource, key }, record));
+        }
+        self.view.advance(batch.revision);
+        self.publish(&changes);
     }
 
     fn publish(&self, changes: &[ObjectChange]) {

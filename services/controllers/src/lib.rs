@@ -25,6 +25,8 @@ use wheelhouse_client::resources::Resources;
 use wheelhouse_client::{Client, Identity};
 use wheelhouse_kinds::reconciler::AnyReconciler;
 use wheelhouse_kinds::registry::Registry;
+use wheelhouse_kinds::view::View;
+use wheelhouse_runtime::cpu::CpuShare;
 use wheelhouse_store::Store;
 
 pub use catalog::{Selection, SelectionError};
@@ -52,6 +54,11 @@ pub struct Controllers {
 impl Controllers {
     /// The feed, and a future that runs it and every controller until the store stops. Subscribe to the feed's view before awaiting.
     pub fn prepare(self) -> (tokio::sync::watch::Receiver<Arc<wheelhouse_kinds::view::View>>, impl Future<Output = ()> + Send) {
+        self.prepare_with(None)
+    }
+
+    /// As [`prepare`](Self::prepare), with the CPU slots in which the feed decodes large input.
+    pub fn prepare_with(self, cpu: Option<CpuShare>) -> (tokio::sync::watch::Receiver<Arc<View>>, impl Future<Output = ()> + Send) {
         let mut drivers = Vec::new();
         let resources = Resources::new(self.registry);
         for reconciler in self.reconcilers {
@@ -72,7 +79,7 @@ impl Controllers {
         }
         let mut consumers = self.consumers;
         consumers.extend(drivers.iter().map(|(driver, _)| driver.clone() as Arc<dyn Consumer>));
-        let feed = Feed::new(self.store, resources, consumers);
+        let feed = Feed::new(self.store, resources, consumers).with_cpu(cpu);
         let views = feed.subscribe();
         let subscription = views.clone();
         let running = async move {

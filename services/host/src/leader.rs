@@ -109,7 +109,7 @@ impl LeaderContext {
         let scheduler =
             self.host.scheduler.then(|| Scheduler::new(self.client(), Arc::new(SystemClock), SchedulerMetrics::new(self.replica.server.metrics())));
         controllers.consumers.extend(scheduler.iter().map(|s| Arc::clone(s) as Arc<dyn Consumer>));
-        let (views, running) = controllers.prepare();
+        let (views, running) = controllers.prepare_with(Some(self.replica.server.cpu().clone()));
         let scheduling = async {
             match scheduler {
                 Some(scheduler) => scheduler.run(views).await,
