@@ -4,6 +4,7 @@
 //! ```text
 //!   clusters   a service of its own: making clusters, memory and processor time while they idle
 //!   api        a service of its own: one cluster through HTTPS and the endpoint, then its leader's host killed and stopped
+//!   elections  a service of its own, twice: leader changes and a neighbour's writes while tenants apply large definitions
 //!   console    a service of its own: the console's pages in Chromium
 //!   nodes      a service of its own: machines that join, pods that start on one of them, what the agent holds, commands in a pod, names
 //!   rules      no service: from a changed EndpointSlice to a rule in the kernel, among ten thousand services
@@ -20,6 +21,7 @@ mod account;
 mod api;
 mod clusters;
 mod console;
+mod elections;
 mod faults;
 mod figure;
 mod hollow;
@@ -44,9 +46,10 @@ use crate::upstream::Upstream;
 
 type Part = fn(&Runtime) -> Result<()>;
 
-const PARTS: [(&str, Part); 8] = [
+const PARTS: [(&str, Part); 9] = [
     ("clusters", clusters::run),
     ("api", through_the_endpoint),
+    ("elections", elections::run),
     ("console", console::run),
     ("nodes", nodes::run),
     ("rules", rules::run),
