@@ -23,10 +23,11 @@ use wheelhouse_client::queue::WorkQueue;
 use wheelhouse_kinds::plan::{EffectKind, EventType, MAX_OPERATIONS, Plan};
 use wheelhouse_kinds::reconciler::{ANY, AnyReconciler, Context, Failure, Trigger};
 use wheelhouse_kinds::view::{Key, ObjectChange, View};
+use wheelhouse_runtime::cpu::CpuShare;
 use wheelhouse_store::Store;
 
 use crate::effects::EffectHandler;
-use crate::feed::Consumer;
+use crate::feed::{Consumer, DEFINITIONS};
 
 /// Keys of one controller in flight at once: upstream's five workers, and some more since ours do not block on reads.
 const MAX_IN_FLIGHT: usize = 16;
@@ -102,7 +103,12 @@ impl Driver {
 
     /// Runs until it is dropped, and sleeps through every change that is none of its own: most are, to most controllers. Plans under way when it is
     /// dropped stay fenced to the leadership they were made under.
-    pub async fn run(self: Arc<Self>, hands: Arc<Hands>, mut views: watch::Receiver<Arc<View>>) {
+    pub async fn run(self: Arc<Self>, hands: Arc<Hands>, views: watch::Receiver<Arc<View>>) {
+        self.run_with(hands, views, None).await;
+    }
+
+    /// As [`run`](Self::run), but reconciles CustomResourceDefinitions in CPU slots: they are far larger than other objects.
+    pub(crate) async fn run_with(self: Arc<Self>, hands: Arc<Hands>, mut views: watch::Receiver<Arc<View>>, cpu: Option<CpuShare>) {
         if views.wait_for(|view| view.revision() > 0).await.is_err() {
             return;
         }
@@ -118,6 +124,13 @@ impl Driver {
                     return;
                 }
                 let view = views.borrow().clone();
+                if let Some(cpu) = cpu.as_ref().filter(|_| view.record(&DEFINITIONS, &key).is_some()).cloned() {
+                    let plan = cpu.compute("controller", || self.decide(&key, &view, &mut running)).await;
+                    let writes = !plan.operations.is_empty();
+                    let work = Box::pin(execute(hands.clone(), key, plan));
+                    plans.spawn(async move { if writes { cpu.run("controller", work).await } else { work.await } });
+                    continue;
+                }
                 let plan = self.decide(&key, &view, &mut running);
                 plans.spawn(execute(hands.clone(), key, plan));
             }

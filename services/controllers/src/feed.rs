@@ -22,7 +22,7 @@ use wheelhouse_store::{Changes, Store, WatchError};
 /// Where API objects live in the store.
 pub const REGISTRY_PREFIX: &str = "/registry/";
 
-const DEFINITIONS: ResourceName = ResourceName::new("apiextensions.k8s.io", "customresourcedefinitions");
+pub(crate) const DEFINITIONS: ResourceName = ResourceName::new("apiextensions.k8s.io", "customresourcedefinitions");
 const DEFINITIONS_PREFIX: &str = "/registry/apiextensions.k8s.io/customresourcedefinitions/";
 
 /// More than an empty cluster holds, so that its controllers start without waiting for a CPU slot.

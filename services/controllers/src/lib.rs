@@ -57,7 +57,7 @@ impl Controllers {
         self.prepare_with(None)
     }
 
-    /// As [`prepare`](Self::prepare), with the CPU slots in which the feed decodes large input.
+    /// As [`prepare`](Self::prepare), with the CPU slots for decoding and reconciling large objects.
     pub fn prepare_with(self, cpu: Option<CpuShare>) -> (tokio::sync::watch::Receiver<Arc<View>>, impl Future<Output = ()> + Send) {
         let mut drivers = Vec::new();
         let resources = Resources::new(self.registry);
@@ -79,14 +79,14 @@ impl Controllers {
         }
         let mut consumers = self.consumers;
         consumers.extend(drivers.iter().map(|(driver, _)| driver.clone() as Arc<dyn Consumer>));
-        let feed = Feed::new(self.store, resources, consumers).with_cpu(cpu);
+        let feed = Feed::new(self.store, resources, consumers).with_cpu(cpu.clone());
         let views = feed.subscribe();
         let subscription = views.clone();
         let running = async move {
             // Dropping the sets aborts the tasks: a lost leadership ends them all at once, and so does the end of the feed.
             let (mut controllers, mut feeding) = (JoinSet::new(), JoinSet::new());
             for (driver, hands) in drivers {
-                controllers.spawn(driver.run(hands, subscription.clone()));
+                controllers.spawn(driver.run_with(hands, subscription.clone(), cpu.clone()));
             }
             feeding.spawn(feed.run());
             feeding.join_next().await;
