@@ -17,6 +17,7 @@ pub mod fleet;
 pub mod flowcontrol;
 mod internal;
 pub mod kind;
+mod legacy_ip;
 mod line_difference;
 pub mod networking;
 pub mod node;

@@ -115,6 +115,13 @@ fn pull_policy(image: &str) -> &'static str {
     let without_digest = image.split_once('@');
     let name = without_digest.map_or(image, |(name, _)| name);
     let last = name.rsplit('/').next().unwrap_or(name);
+    // A placeholder that is not a valid reference, such as an empty string, does not imply the tag `latest`.
+    let repository = last.split(':').next().unwrap_or_default();
+    let alphanumeric = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
+    let valid = repository.starts_with(alphanumeric) && repository.ends_with(alphanumeric);
+    if !valid || !repository.chars().all(|c| alphanumeric(c) || "._-".contains(c)) {
+        return "IfNotPresent";
+    }
     match (last.split_once(':'), without_digest) {
         (Some((_, "latest")), _) | (None, None) => "Always",
         _ => "IfNotPresent",

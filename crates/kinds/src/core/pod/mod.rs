@@ -4,12 +4,17 @@
 //! their own: `binding` picks the node, `ephemeralcontainers` adds containers for debugging, `resize` changes resources, `status` is the
 //! kubelet's. The defaults and the validation of the spec are shared by every kind with a pod template ([`template`]).
 
+pub(crate) mod annotations;
 mod columns;
 pub mod defaults;
+mod label_keys;
+pub(crate) mod node_affinity;
+mod pod_resources;
 pub mod qos;
 pub mod reconcile;
 mod resize;
 pub mod state;
+mod status;
 mod strategy;
 pub mod template;
 #[cfg(test)]
@@ -59,15 +64,16 @@ impl TypedKind for PodKind {
 
     fn prepare_create(object: &mut Pod, cx: &RequestContext<'_>) -> Verdict {
         strategy::create(object, cx);
+        let warnings = annotations::copy_app_armor_to_fields(object);
         let mut errors = ErrorList::new();
         validate::pod_create(object, &mut errors);
-        errors.into()
+        Verdict { errors, warnings }
     }
 
     fn prepare_update(new: &mut Pod, old: &Pod, cx: &RequestContext<'_>) -> Verdict {
         strategy::update(new, old, cx.subresource);
         match cx.subresource {
-            "status" => update::status(new, old),
+            "status" => status::validate(new, old),
             "ephemeralcontainers" => update::ephemeral_containers(new, old),
             "resize" => resize::validate(new, old),
             _ => update::pod(new, old),

@@ -40,7 +40,11 @@ fn names(containers: &[Container]) -> impl Iterator<Item = &str> {
 pub fn validate(new: &Pod, old: &Pod) -> ErrorList {
     let mut errors = ErrorList::new();
     if update::is_static(old) {
-        errors.push(FieldError::forbidden(&Path::new(""), "static pods cannot be resized"));
+        errors.push(FieldError::forbidden(&validate::EMPTY_PATH, "static pods cannot be resized"));
+        return errors;
+    }
+    if old.spec.as_ref().is_some_and(validate::os::is_windows) {
+        errors.push(FieldError::forbidden(&validate::EMPTY_PATH, "windows pods cannot be resized"));
         return errors;
     }
     validate::pod(new, &mut errors);

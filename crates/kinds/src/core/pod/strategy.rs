@@ -2,11 +2,13 @@
 
 use k8s_openapi::api::core::v1::{Pod, PodCondition, PodStatus};
 
-use super::{qos_class, resize};
+use super::{label_keys, pod_resources, qos_class, resize};
 use crate::prelude::*;
 
 pub fn create(object: &mut Pod, cx: &RequestContext<'_>) {
+    label_keys::merge_into_selectors(object);
     let spec = object.spec.get_or_insert_default();
+    pod_resources::apply_defaults(spec);
     // Upstream takes a negative period for the shortest one.
     spec.termination_grace_period_seconds = spec.termination_grace_period_seconds.map(|seconds| if seconds < 0 { 1 } else { seconds });
     let mut status = PodStatus { phase: Some("Pending".to_owned()), qos_class: Some(qos_class(spec).to_owned()), ..PodStatus::default() };
@@ -24,6 +26,15 @@ pub fn create(object: &mut Pod, cx: &RequestContext<'_>) {
 }
 
 pub fn update(new: &mut Pod, old: &Pod, subresource: &str) {
+    if let (Some(spec), Some(stored)) = (&mut new.spec, &old.spec) {
+        // A pod that was stored without these defaults keeps its resources, which are immutable.
+        if spec.resources != stored.resources {
+            pod_resources::apply_defaults(spec);
+        }
+        if spec.termination_grace_period_seconds.is_some_and(|seconds| seconds < 0) {
+            spec.termination_grace_period_seconds = Some(1);
+        }
+    }
     match subresource {
         "status" => {
             new.spec.clone_from(&old.spec);

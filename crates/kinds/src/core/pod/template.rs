@@ -3,7 +3,7 @@
 use k8s_openapi::api::core::v1::PodTemplateSpec;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
-use super::{defaults, validate};
+use super::{annotations, defaults, validate};
 use wheelhouse_meta::validation as names;
 
 use crate::prelude::*;
@@ -19,7 +19,9 @@ pub fn validate(template: &PodTemplateSpec, path: &Path<'_>, errors: &mut ErrorL
         self::metadata(metadata, path, errors);
     }
     let spec = template.spec.clone().unwrap_or_default();
+    template.metadata.iter().for_each(|metadata| annotations::validate(metadata, &spec, &path.child("annotations"), errors));
     validate::pod_spec(&spec, None, &path.child("spec"), errors);
+    template.metadata.iter().for_each(|metadata| annotations::match_fields(metadata, &spec, &path.child("spec"), errors));
     if !items(&spec.ephemeral_containers).is_empty() {
         let why = "ephemeral containers not allowed in pod template";
         errors.push(FieldError::forbidden(&path.child("spec").child("ephemeralContainers"), why));

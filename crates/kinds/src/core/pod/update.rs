@@ -1,10 +1,12 @@
 //! What may change of a Pod, request by request.
 
-use k8s_openapi::api::core::v1::{Container, ContainerStatus, EphemeralContainer, Pod, PodSpec, Toleration};
+use std::collections::BTreeSet;
+
+use k8s_openapi::api::core::v1::{Container, EphemeralContainer, Pod, PodSpec, Toleration};
 use wheelhouse_meta::gotext::quote;
 use wheelhouse_meta::validation as names;
 
-use super::validate;
+use super::{annotations, node_affinity, validate};
 use crate::internal;
 use crate::prelude::*;
 
@@ -17,6 +19,7 @@ const UPDATABLE: &str = "`spec.containers[*].image`,`spec.initContainers[*].imag
 pub fn pod(new: &Pod, old: &Pod) -> ErrorList {
     let mut errors = ErrorList::new();
     validate::pod(new, &mut errors);
+    annotations::validate_update(new, old, &mut errors);
     let (Some(new), Some(old)) = (&new.spec, &old.spec) else { return errors };
     let path = Path::new("spec");
     if !same_count(&new.containers, &old.containers, &path.child("containers"), &mut errors)
@@ -27,8 +30,9 @@ pub fn pod(new: &Pod, old: &Pod) -> ErrorList {
     }
     added_tolerations(items(&new.tolerations), items(&old.tolerations), &path.child("tolerations"), &mut errors);
     let gates = path.child("schedulingGates");
+    let old_gates: BTreeSet<&String> = items(&old.scheduling_gates).iter().map(|gate| &gate.name).collect();
     for (at, gate) in items(&new.scheduling_gates).iter().enumerate() {
-        if !items(&old.scheduling_gates).iter().any(|g| g.name == gate.name) {
+        if !old_gates.contains(&gate.name) {
             let why = format!("only deletion is allowed, but found new scheduling gate '{}'", gate.name);
             errors.push(FieldError::forbidden(&gates.index(at).child("name"), why));
         }
@@ -71,9 +75,10 @@ fn deadline(new: &PodSpec, old: &PodSpec, path: &Path<'_>, errors: &mut ErrorLis
 }
 
 fn added_tolerations(new: &[Toleration], old: &[Toleration], path: &Path<'_>, errors: &mut ErrorList) {
-    let timeless = |t: &Toleration| Toleration { toleration_seconds: None, ..t.clone() };
+    let timeless = |t: &Toleration| [&t.key, &t.operator, &t.value, &t.effect].map(Clone::clone);
+    let kept: BTreeSet<_> = new.iter().map(timeless).collect();
     for old in old {
-        if !new.iter().any(|new| timeless(new) == timeless(old)) {
+        if !kept.contains(&timeless(old)) {
             errors.push(FieldError::forbidden(path, "existing toleration can not be modified except its tolerationSeconds"));
             return;
         }
@@ -109,6 +114,10 @@ fn munge(new: &PodSpec, old: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) 
             munged.node_selector.clone_from(&old.node_selector);
         }
     }
+    if !items(&old.scheduling_gates).is_empty() && munged.affinity != old.affinity {
+        node_affinity::validate_narrowing(new, old, errors);
+        node_affinity::copy(old, &mut munged);
+    }
     munged
 }
 
@@ -120,7 +129,7 @@ pub fn is_static(pod: &Pod) -> bool {
 pub fn ephemeral_containers(new: &Pod, old: &Pod) -> ErrorList {
     let mut errors = ErrorList::new();
     if is_static(old) {
-        errors.push(FieldError::forbidden(&Path::new(""), "static pods do not support ephemeral containers"));
+        errors.push(FieldError::forbidden(&validate::EMPTY_PATH, "static pods do not support ephemeral containers"));
         return errors;
     }
     validate::pod(new, &mut errors);
@@ -144,52 +153,4 @@ pub fn ephemeral_containers(new: &Pod, old: &Pod) -> ErrorList {
         }
     }
     errors
-}
-
-pub fn status(new: &Pod, old: &Pod) -> ErrorList {
-    let mut errors = ErrorList::new();
-    let (Some(status), Some(old_status)) = (&new.status, &old.status) else { return errors };
-    let path = Path::new("status");
-    let conditions = path.child("conditions");
-    for (at, condition) in items(&status.conditions).iter().enumerate() {
-        let system = ["PodScheduled", "Ready", "Initialized", "ContainersReady", "DisruptionTarget"];
-        if !system.contains(&condition.type_.as_str()) {
-            let path = conditions.index(at);
-            validation::texts(names::qualified_name(&condition.type_), &condition.type_, &path.child("Type"), &mut errors);
-        }
-    }
-    let nominated = text(&status.nominated_node_name);
-    if !nominated.is_empty() {
-        validation::texts(names::dns1123_subdomain(nominated), nominated, &path.child("nominatedNodeName"), &mut errors);
-    }
-    if status.qos_class != old_status.qos_class {
-        errors.push(FieldError::immutable(&path.child("qosClass"), text(&status.qos_class)));
-    }
-    let restart = old.spec.as_ref().map(|s| text(&s.restart_policy)).unwrap_or_default();
-    let (new_list, old_list) = (items(&status.container_statuses), items(&old_status.container_statuses));
-    state_transition(new_list, old_list, restart, &path.child("containerStatuses"), &mut errors);
-    let ips = path.child("podIPs");
-    for (at, ip) in items(&status.pod_ips).iter().enumerate() {
-        errors.extend(names::ip(&ip.ip, &ips.index(at)));
-    }
-    errors
-}
-
-/// A container that is done and is not to be restarted stays done.
-fn state_transition(new: &[ContainerStatus], old: &[ContainerStatus], restart: &str, path: &Path<'_>, errors: &mut ErrorList) {
-    if restart == "Always" {
-        return;
-    }
-    for old in old {
-        let Some(ended) = old.state.as_ref().and_then(|s| s.terminated.as_ref()) else { continue };
-        if ended.exit_code != 0 && restart == "OnFailure" {
-            continue;
-        }
-        for (at, new) in new.iter().enumerate() {
-            if new.name == old.name && new.state.as_ref().is_none_or(|s| s.terminated.is_none()) {
-                let why = "may not be transitioned to non-terminated state";
-                errors.push(FieldError::forbidden(&path.index(at).child("state"), why));
-            }
-        }
-    }
 }

@@ -1,5 +1,7 @@
 //! Containers of the three sorts.
 
+use std::collections::BTreeSet;
+
 use k8s_openapi::api::core::v1::{
     Container, ContainerPort, EnvFromSource, EnvVar, EphemeralContainer, Lifecycle, PodSpec, Probe, ResourceRequirements, SecurityContext,
     VolumeDevice, VolumeMount,
@@ -7,7 +9,7 @@ use k8s_openapi::api::core::v1::{
 use wheelhouse_meta::validation as names;
 
 use super::volumes::{ByName, local_descending_path, no_backsteps};
-use super::{env, one_of, probes, resources, security};
+use super::{env, one_of, probes, resources, security, supported};
 use crate::prelude::*;
 
 /// What of the pod a container may refer to.
@@ -54,23 +56,23 @@ pub fn regular(list: &[Container], around: &Around<'_>, path: &Path<'_>, errors:
         errors.push(FieldError::required(path, ""));
         return;
     }
-    let mut taken: Vec<&str> = Vec::new();
+    let mut taken: BTreeSet<&str> = BTreeSet::new();
     for (at, container) in list.iter().enumerate() {
         let path = path.index(at);
         common(&common_of!(container), around, &path, errors);
         unique(&container.name, &mut taken, &path, errors);
         lifecycle_and_probes(container, &path, errors);
-        restart_rules(container, &["Always", "OnFailure", "Never"], &path, errors);
+        restart_rules(container, &["Always", "Never", "OnFailure"], &path, errors);
     }
     host_port_conflicts(list, 0, path, errors);
 }
 
 pub fn init(spec: &PodSpec, around: &Around<'_>, path: &Path<'_>, errors: &mut ErrorList) {
-    let mut taken: Vec<&str> = spec.containers.iter().map(|c| c.name.as_str()).collect();
+    let mut taken: BTreeSet<&str> = spec.containers.iter().map(|c| c.name.as_str()).collect();
     for (at, container) in items(&spec.init_containers).iter().enumerate() {
         let here = path.index(at);
         common(&common_of!(container), around, &here, errors);
-        restart_rules(container, &["Always", "OnFailure", "Never"], &here, errors);
+        restart_rules(container, &["Always", "Never", "OnFailure"], &here, errors);
         unique(&container.name, &mut taken, &here, errors);
         // They run one by one, so only ports of one and the same container collide.
         host_port_conflicts(std::slice::from_ref(container), at, path, errors);
@@ -97,7 +99,7 @@ pub fn is_sidecar(container: &Container) -> bool {
 }
 
 pub fn ephemeral(spec: &PodSpec, around: &Around<'_>, path: &Path<'_>, errors: &mut ErrorList) {
-    let others: Vec<&str> = spec.containers.iter().chain(items(&spec.init_containers)).map(|c| c.name.as_str()).collect();
+    let others: BTreeSet<&str> = spec.containers.iter().chain(items(&spec.init_containers)).map(|c| c.name.as_str()).collect();
     let mut taken = others.clone();
     for (at, container) in items(&spec.ephemeral_containers).iter().enumerate() {
         let path = path.index(at);
@@ -135,6 +137,7 @@ fn not_for_ephemeral(container: &EphemeralContainer) -> impl Iterator<Item = &'s
         ("resources", has_resources),
         ("resizePolicy", !items(&container.resize_policy).is_empty()),
         ("restartPolicy", container.restart_policy.is_some()),
+        ("restartPolicyRules", !items(&container.restart_policy_rules).is_empty()),
         ("livenessProbe", container.liveness_probe.is_some()),
         ("readinessProbe", container.readiness_probe.is_some()),
         ("startupProbe", container.startup_probe.is_some()),
@@ -143,11 +146,11 @@ fn not_for_ephemeral(container: &EphemeralContainer) -> impl Iterator<Item = &'s
     set.into_iter().filter(|(_, set)| *set).map(|(field, _)| field)
 }
 
-fn unique<'a>(name: &'a str, taken: &mut Vec<&'a str>, path: &Path<'_>, errors: &mut ErrorList) {
+fn unique<'a>(name: &'a str, taken: &mut BTreeSet<&'a str>, path: &Path<'_>, errors: &mut ErrorList) {
     if taken.contains(&name) {
         errors.push(FieldError::duplicate(&path.child("name"), name));
     } else if !name.is_empty() {
-        taken.push(name);
+        taken.insert(name);
     }
 }
 
@@ -160,7 +163,7 @@ fn common(container: &Common<'_>, around: &Around<'_>, path: &Path<'_>, errors: 
     if container.image.is_empty() {
         errors.push(FieldError::required(&path.child("image"), ""));
     }
-    let policies = ["FallbackToLogsOnError", "File"];
+    let policies = ["File", "FallbackToLogsOnError"];
     one_of(container.termination_message_policy, &policies, &path.child("terminationMessagePolicy"), errors);
     ports(container.ports, &path.child("ports"), errors);
     env::validate(container.env, &path.child("env"), errors);
@@ -183,24 +186,28 @@ pub fn pull_policy(policy: &str, path: &Path<'_>, errors: &mut ErrorList) {
 fn restart_rules(container: &Container, allowed: &[&str], path: &Path<'_>, errors: &mut ErrorList) {
     /// Rules of one container.
     const MAX_RULES: usize = 20;
+    const MAX_EXIT_CODES: usize = 255;
     let rules = items(&container.restart_policy_rules);
     let here = path.child("restartPolicyRules");
     match &container.restart_policy {
-        Some(policy) => one_of(policy, allowed, &path.child("restartPolicy"), errors),
+        Some(policy) => supported(policy, allowed, &path.child("restartPolicy"), errors),
         None if !rules.is_empty() => {
             errors.push(FieldError::required(&path.child("restartPolicy"), "must specify restartPolicy when restart rules are used"));
         }
         None => {}
     }
     if rules.len() > MAX_RULES {
-        errors.push(FieldError::too_long(&here, MAX_RULES));
+        errors.push(FieldError::too_many(&here, rules.len(), MAX_RULES));
     }
     for (at, rule) in rules.iter().enumerate() {
         let path = here.index(at);
-        one_of(&rule.action, &["Restart", "RestartAllContainers"], &path.child("action"), errors);
+        supported(&rule.action, &["Restart", "RestartAllContainers"], &path.child("action"), errors);
         match &rule.exit_codes {
             None => errors.push(FieldError::required(&path.child("exitCodes"), "must be specified")),
-            Some(codes) => one_of(&codes.operator, &["In", "NotIn"], &path.child("exitCodes").child("operator"), errors),
+            Some(codes) => supported(&codes.operator, &["In", "NotIn"], &path.child("exitCodes").child("operator"), errors),
+        }
+        if let Some(count) = rule.exit_codes.as_ref().map(|codes| items(&codes.values).len()).filter(|count| *count > MAX_EXIT_CODES) {
+            errors.push(FieldError::too_many(&path.child("exitCodes.values"), count, MAX_EXIT_CODES));
         }
     }
 }
@@ -223,7 +230,7 @@ fn lifecycle_and_probes(container: &Container, path: &Path<'_>, errors: &mut Err
 }
 
 fn ports(list: &[ContainerPort], path: &Path<'_>, errors: &mut ErrorList) {
-    let mut taken: Vec<&str> = Vec::new();
+    let mut taken: BTreeSet<&str> = BTreeSet::new();
     for (at, port) in list.iter().enumerate() {
         let path = path.index(at);
         let name = text(&port.name);
@@ -234,7 +241,7 @@ fn ports(list: &[ContainerPort], path: &Path<'_>, errors: &mut ErrorList) {
             } else if taken.contains(&name) {
                 errors.push(FieldError::duplicate(&path.child("name"), name));
             } else {
-                taken.push(name);
+                taken.insert(name);
             }
         }
         if port.container_port == 0 {
@@ -251,7 +258,7 @@ fn ports(list: &[ContainerPort], path: &Path<'_>, errors: &mut ErrorList) {
 
 /// Two containers cannot have the same port of the node. `offset` is where the list begins under `path`.
 fn host_port_conflicts(list: &[Container], offset: usize, path: &Path<'_>, errors: &mut ErrorList) {
-    let mut taken: Vec<String> = Vec::new();
+    let mut taken: BTreeSet<String> = BTreeSet::new();
     for (at, container) in list.iter().enumerate() {
         let path = path.index(at + offset);
         let path = path.child("ports");
@@ -261,14 +268,16 @@ fn host_port_conflicts(list: &[Container], offset: usize, path: &Path<'_>, error
             if taken.contains(&key) {
                 errors.push(FieldError::duplicate(&path.index(at).child("hostPort"), key));
             } else {
-                taken.push(key);
+                taken.insert(key);
             }
         }
     }
 }
 
 fn volume_mounts(container: &Common<'_>, volumes: &ByName<'_>, path: &Path<'_>, errors: &mut ErrorList) {
-    let mut taken: Vec<&str> = Vec::new();
+    let mut taken: BTreeSet<&str> = BTreeSet::new();
+    let device_names: BTreeSet<&String> = container.volume_devices.iter().map(|device| &device.name).collect();
+    let device_paths: BTreeSet<&String> = container.volume_devices.iter().map(|device| &device.device_path).collect();
     for (at, mount) in container.volume_mounts.iter().enumerate() {
         let here = path.index(at);
         if mount.name.is_empty() {
@@ -283,12 +292,11 @@ fn volume_mounts(container: &Common<'_>, volumes: &ByName<'_>, path: &Path<'_>, 
         if taken.contains(&mount.mount_path.as_str()) {
             errors.push(FieldError::invalid(&here.child("mountPath"), &mount.mount_path, "must be unique"));
         }
-        taken.push(&mount.mount_path);
-        let devices = container.volume_devices;
-        if devices.iter().any(|d| d.name == mount.name) {
+        taken.insert(&mount.mount_path);
+        if device_names.contains(&mount.name) {
             errors.push(FieldError::invalid(&here.child("name"), &mount.name, "must not already exist in volumeDevices"));
         }
-        if devices.iter().any(|d| d.device_path == mount.mount_path) {
+        if device_paths.contains(&mount.mount_path) {
             let why = "must not already exist as a path in volumeDevices";
             errors.push(FieldError::invalid(&here.child("mountPath"), &mount.mount_path, why));
         }
@@ -337,7 +345,9 @@ fn recursive_read_only(mount: &VolumeMount, mode: &str, path: &Path<'_>, errors:
 }
 
 fn volume_devices(container: &Common<'_>, volumes: &ByName<'_>, path: &Path<'_>, errors: &mut ErrorList) {
-    let (mut taken_names, mut taken_paths): (Vec<&str>, Vec<&str>) = (Vec::new(), Vec::new());
+    let (mut taken_names, mut taken_paths): (BTreeSet<&str>, BTreeSet<&str>) = Default::default();
+    let mount_names: BTreeSet<&str> = container.volume_mounts.iter().map(|mount| mount.name.as_str()).collect();
+    let mount_paths: BTreeSet<&str> = container.volume_mounts.iter().map(|mount| mount.mount_path.as_str()).collect();
     for (at, device) in container.volume_devices.iter().enumerate() {
         let path = path.index(at);
         let (name, device_path) = (device.name.as_str(), device.device_path.as_str());
@@ -364,19 +374,19 @@ fn volume_devices(container: &Common<'_>, volumes: &ByName<'_>, path: &Path<'_>,
         let mut backsteps = ErrorList::new();
         no_backsteps(device_path, &path, &mut backsteps);
         if backsteps.is_empty() {
-            taken_paths.push(device_path);
+            taken_paths.insert(device_path);
         } else {
             errors.push(FieldError::invalid(&path.child("devicePath"), device_path, "can not contain backsteps ('..')"));
         }
-        if container.volume_mounts.iter().any(|m| m.name == name) {
+        if mount_names.contains(name) {
             errors.push(FieldError::invalid(&path.child("name"), name, "must not already exist in volumeMounts"));
         }
-        if container.volume_mounts.iter().any(|m| m.mount_path == device_path) {
+        if mount_paths.contains(device_path) {
             let why = "must not already exist as a path in volumeMounts";
             errors.push(FieldError::invalid(&path.child("devicePath"), device_path, why));
         }
         if !name.is_empty() {
-            taken_names.push(name);
+            taken_names.insert(name);
         }
     }
 }

@@ -3,7 +3,7 @@
 use k8s_openapi::api::core::v1::{EnvFromSource, EnvVar, EnvVarSource, ObjectFieldSelector, ResourceFieldSelector};
 use wheelhouse_meta::validation as names;
 
-use super::quantity;
+use super::{optional_name, quantity, volumes};
 use crate::prelude::*;
 
 /// What a variable may take from the pod.
@@ -78,11 +78,14 @@ fn value_from(source: &EnvVarSource, value: &str, path: &Path<'_>, errors: &mut 
     if let Some(file) = &source.file_key_ref {
         count += 1;
         let path = path.child("fileKeyRef");
-        for (field, value) in [("volumeName", &file.volume_name), ("path", &file.path), ("key", &file.key)] {
+        for (field, value) in [("key", &file.key), ("volumeName", &file.volume_name), ("path", &file.path)] {
             if value.is_empty() {
                 errors.push(FieldError::required(&path.child(field), ""));
             }
         }
+        optional_name(&file.key, names::relaxed_env_var_name, &path.child("key"), errors);
+        optional_name(&file.volume_name, names::dns1123_label, &path.child("volumeName"), errors);
+        volumes::no_backsteps(&file.path, &path.child("path"), errors);
     }
     let why = match count {
         0 => "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`, `secretKeyRef` or `fileKeyRef`",
@@ -94,9 +97,7 @@ fn value_from(source: &EnvVarSource, value: &str, path: &Path<'_>, errors: &mut 
 }
 
 fn key_selector(name: &str, key: &str, path: &Path<'_>, errors: &mut ErrorList) {
-    if name.is_empty() {
-        errors.push(FieldError::required(&path.child("name"), ""));
-    }
+    validation::texts(names::dns1123_subdomain(name), name, &path.child("name"), errors);
     if key.is_empty() {
         errors.push(FieldError::required(&path.child("key"), ""));
     } else {
@@ -115,15 +116,18 @@ pub fn field_selector(field: &ObjectFieldSelector, allowed: &[&str], path: &Path
         return;
     }
     let subscripted = label.strip_suffix("']").and_then(|l| l.split_once("['"));
-    let unknown = || FieldError::invalid(&path.child("fieldPath"), label, format!("error converting fieldPath: field label not supported: {label}"));
-    if let Some((of, key)) = subscripted {
+    let unconvertible = |why: String| FieldError::invalid(&path.child("fieldPath"), label, format!("error converting fieldPath: {why}"));
+    let label = if label == "spec.host" { "spec.nodeName" } else { label };
+    if text(&field.api_version) != "v1" {
+        errors.push(unconvertible(format!("unsupported pod version: {}", text(&field.api_version))));
+    } else if let Some((of, key)) = subscripted {
         match of {
             "metadata.annotations" => validation::texts(names::qualified_name(&key.to_lowercase()), key, path, errors),
             "metadata.labels" => validation::texts(names::qualified_name(key), key, path, errors),
-            _ => errors.push(unknown()),
+            _ => errors.push(unconvertible(format!("field label does not support subscript: {label}"))),
         }
-    } else if !KNOWN_FIELDS.contains(&label) && label != "spec.host" {
-        errors.push(unknown());
+    } else if !KNOWN_FIELDS.contains(&label) {
+        errors.push(unconvertible(format!("field label not supported: {label}")));
     } else if !allowed.contains(&label) {
         errors.push(FieldError::not_supported(&path.child("fieldPath"), label, allowed));
     }
@@ -152,6 +156,8 @@ pub fn resource_selector(selector: &ResourceFieldSelector, in_file: bool, path: 
             BYTES,
             "only divisor's values 1, 1k, 1M, 1G, 1T, 1P, 1E, 1Ki, 1Mi, 1Gi, 1Ti, 1Pi, 1Ei are supported with the local ephemeral storage resource",
         )
+    } else if resource.contains(".hugepages-") {
+        (BYTES, "only divisor's values 1, 1k, 1M, 1G, 1T, 1P, 1E, 1Ki, 1Mi, 1Gi, 1Ti, 1Pi, 1Ei are supported with the hugepages resource")
     } else {
         return;
     };
@@ -180,6 +186,7 @@ pub fn from(sources: &[EnvFromSource], path: &Path<'_>, errors: &mut ErrorList) 
             if name.is_empty() {
                 errors.push(FieldError::required(&here.child(field).child("name"), ""));
             }
+            optional_name(name, |name| names::dns1123_subdomain(&names::mask_trailing_dash(name)), &here.child(field).child("name"), errors);
         }
         match count {
             0 => errors.push(FieldError::invalid(path, "", "must specify one of: `configMapRef` or `secretRef`")),

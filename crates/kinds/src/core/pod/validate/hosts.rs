@@ -3,6 +3,7 @@
 use k8s_openapi::api::core::v1::{HostAlias, PodSpec};
 use wheelhouse_meta::validation as names;
 
+use crate::legacy_ip;
 use crate::prelude::*;
 
 /// On the node's own network a port of the node is the container's port.
@@ -48,7 +49,7 @@ pub fn dns_config(spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) {
         errors.push(FieldError::invalid(&servers_path, BadValue::typed(&servers), why));
     }
     for (at, server) in servers.iter().enumerate() {
-        errors.extend(names::ip(server, &servers_path.index(at)));
+        errors.extend(legacy_ip::ip(server, &servers_path.index(at)));
     }
     let searches = items(&config.searches);
     let searches_path = path.child("searches");
@@ -76,9 +77,9 @@ pub fn dns_config(spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) {
 pub fn aliases(list: &[HostAlias], path: &Path<'_>, errors: &mut ErrorList) {
     for (at, alias) in list.iter().enumerate() {
         let here = path.index(at);
-        errors.extend(names::ip(&alias.ip, &here.child("ip")));
-        for hostname in items(&alias.hostnames) {
-            validation::texts(names::dns1123_subdomain(hostname), hostname, &here.child("hostnames"), errors);
+        errors.extend(legacy_ip::ip(&alias.ip, &here.child("ip")));
+        for (at, hostname) in items(&alias.hostnames).iter().enumerate() {
+            validation::texts(names::dns1123_subdomain(hostname), hostname, &here.child("hostnames").index(at), errors);
         }
     }
 }

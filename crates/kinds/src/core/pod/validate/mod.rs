@@ -1,21 +1,33 @@
 //! What a pod's spec must be, for pods and for the templates of every workload.
 
 pub mod containers;
+mod cross_field;
 mod env;
 mod hosts;
+pub(super) mod os;
 mod probes;
 pub mod resources;
 pub mod scheduling;
 mod security;
+mod volume_plugins;
 pub mod volumes;
 
-use k8s_openapi::api::core::v1::{Pod, PodSpec};
+use std::collections::BTreeSet;
+
+use k8s_openapi::api::core::v1::{Container, Pod, PodSpec, ResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity as TypedQuantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use serde::Serialize;
 use wheelhouse_meta::Quantity;
 use wheelhouse_meta::validation as names;
 
+use super::{annotations, pod_resources};
 use crate::prelude::*;
+
+/// Linux's `PATH_MAX` without the terminating zero.
+pub(super) const MAX_APP_ARMOR_PROFILE: usize = 4095;
+/// How Kubernetes prints a field path with an empty name.
+pub(super) const EMPTY_PATH: Path<'static> = Path::new("[]");
 
 /// The amount behind a quantity's text. The schema has refused texts that are none.
 pub fn quantity(text: &TypedQuantity) -> Quantity {
@@ -25,15 +37,18 @@ pub fn quantity(text: &TypedQuantity) -> Quantity {
 /// Everything that pods and templates must be alike. `metadata` is the pod's own, and unset where a template will be given a name later.
 pub fn pod_spec(spec: &PodSpec, metadata: Option<&ObjectMeta>, path: &Path<'_>, errors: &mut ErrorList) {
     let volumes = volumes::validate(items(&spec.volumes), metadata, &path.child("volumes"), errors);
-    let claims: Vec<&str> = items(&spec.resource_claims).iter().map(|c| c.name.as_str()).collect();
+    let mut claims: Vec<&str> = items(&spec.resource_claims).iter().map(|c| c.name.as_str()).collect();
+    claims.sort_unstable();
+    if !claims.is_empty() && metadata.and_then(|m| m.annotations.as_ref()).is_some_and(|all| all.contains_key(annotations::MIRROR)) {
+        errors.push(FieldError::forbidden(&EMPTY_PATH, "static pods do not support resource claims"));
+    }
     resource_claims(spec, &path.child("resourceClaims"), errors);
     let around = containers::Around { volumes: &volumes, claims: &claims };
     containers::regular(&spec.containers, &around, &path.child("containers"), errors);
     containers::init(spec, &around, &path.child("initContainers"), errors);
     containers::ephemeral(spec, &around, &path.child("ephemeralContainers"), errors);
-    if let Some(resources) = &spec.resources {
-        resources::validate(resources, &claims, &path.child("resources"), errors);
-    }
+    cross_field::containers(spec, path, errors);
+    pod_resources::validate(spec, &claims, &path.child("resources"), errors);
     hosts::network_ports(spec, &path.child("containers"), errors);
     let restart = ["Always", "OnFailure", "Never"];
     one_of(text(&spec.restart_policy), &restart, &path.child("restartPolicy"), errors);
@@ -41,11 +56,6 @@ pub fn pod_spec(spec: &PodSpec, metadata: Option<&ObjectMeta>, path: &Path<'_>, 
     one_of(text(&spec.dns_policy), &dns, &path.child("dnsPolicy"), errors);
     validation::labels(&spec.node_selector, &path.child("nodeSelector"), errors);
     security::pod(spec, path, errors);
-    for (at, secret) in items(&spec.image_pull_secrets).iter().enumerate() {
-        if secret.name.is_empty() {
-            errors.push(FieldError::required(&path.child("imagePullSecrets").index(at).child("name"), ""));
-        }
-    }
     if let Some(affinity) = &spec.affinity {
         scheduling::affinity(affinity, &path.child("affinity"), errors);
     }
@@ -57,6 +67,9 @@ pub fn pod_spec(spec: &PodSpec, metadata: Option<&ObjectMeta>, path: &Path<'_>, 
     }
     scheduling::gates(spec, &path.child("schedulingGates"), errors);
     scheduling::topology_spread(items(&spec.topology_spread_constraints), &path.child("topologySpreadConstraints"), errors);
+    os::host_process(spec, path, errors);
+    cross_field::user_namespace(spec, path, errors);
+    cross_field::hostname_override(spec, path, errors);
     let name = text(&spec.service_account_name);
     optional_name(name, names::dns1123_subdomain, &path.child("serviceAccountName"), errors);
     optional_name(text(&spec.node_name), names::dns1123_subdomain, &path.child("nodeName"), errors);
@@ -75,15 +88,29 @@ pub fn pod_spec(spec: &PodSpec, metadata: Option<&ObjectMeta>, path: &Path<'_>, 
     if let Some(policy) = &spec.preemption_policy {
         one_of(policy, &["PreemptLowerPriority", "Never"], &path.child("preemptionPolicy"), errors);
     }
-    for (name, amount) in spec.overhead.iter().flatten() {
-        let path = path.child("overhead");
-        let path = path.key(name);
-        resources::name_is_sound(name, &path, errors);
-        resources::value_is_sound(name, amount, &path, errors);
+    let overhead = ResourceRequirements { limits: spec.overhead.clone(), ..ResourceRequirements::default() };
+    resources::validate(&overhead, &[], &path.child("overhead"), errors);
+    os::validate(spec, path, errors);
+    cross_field::env_files(spec, path, errors);
+}
+
+/// Calls `visit` for the init, regular and ephemeral containers, each with its path below the spec's.
+pub(super) fn visit_containers(spec: &PodSpec, path: &Path<'_>, mut visit: impl FnMut(&Container, &Path<'_>)) {
+    // An ephemeral container has all the fields of a container.
+    let convert = |container| serde_json::to_value(container).and_then(serde_json::from_value).unwrap_or_default();
+    let ephemeral: Vec<Container> = items(&spec.ephemeral_containers).iter().map(convert).collect();
+    let lists: [&[Container]; 3] = [items(&spec.init_containers), &spec.containers, &ephemeral];
+    for (field, list) in ["initContainers", "containers", "ephemeralContainers"].into_iter().zip(lists) {
+        for (index, container) in list.iter().enumerate() {
+            visit(container, &path.child(field).index(index));
+        }
     }
-    if let Some(os) = &spec.os {
-        one_of(&os.name, &["linux", "windows"], &path.child("os").child("name"), errors);
-    }
+}
+
+/// A list of structs as Kubernetes prints it in an error.
+pub(super) fn untagged_list<T: Serialize>(list: &[T], definition: &str) -> BadValue {
+    let shown: Vec<String> = list.iter().map(|item| validation::untagged(item, definition).to_string()).collect();
+    BadValue::Text(if list.is_empty() { "null".to_owned() } else { format!("[{}]", shown.join(",")) })
 }
 
 /// What only a pod must be, when it is made: upstream lets templates pass with it.
@@ -97,12 +124,14 @@ pub fn pod_create(object: &Pod, errors: &mut ErrorList) {
     if !text(&spec.node_name).is_empty() && !items(&spec.scheduling_gates).is_empty() {
         errors.push(FieldError::forbidden(&path.child("nodeName"), "cannot be set until all schedulingGates have been cleared"));
     }
+    annotations::match_fields(&object.metadata, spec, &path, errors);
 }
 
 /// What a pod must be at any time.
 pub fn pod(object: &Pod, errors: &mut ErrorList) {
     let path = Path::new("spec");
     let Some(spec) = &object.spec else { return };
+    annotations::validate(&object.metadata, spec, &Path::new("metadata.annotations"), errors);
     pod_spec(spec, Some(&object.metadata), &path, errors);
     if text(&spec.service_account_name).is_empty() {
         token_needs_account(spec, &path, errors);
@@ -118,6 +147,7 @@ pub fn pod(object: &Pod, errors: &mut ErrorList) {
     };
     images(&regular, &mut spec.containers.iter().map(|c| &c.image), errors);
     images(&init, &mut items(&spec.init_containers).iter().map(|c| &c.image), errors);
+    images(&path.child("ephemeralContainers"), &mut items(&spec.ephemeral_containers).iter().map(|c| &c.image), errors);
 }
 
 fn token_needs_account(spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) {
@@ -138,14 +168,14 @@ fn token_needs_account(spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) 
 }
 
 fn resource_claims(spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) {
-    let mut taken: Vec<&str> = Vec::new();
+    let mut taken: BTreeSet<&str> = BTreeSet::new();
     for (at, claim) in items(&spec.resource_claims).iter().enumerate() {
         let path = path.index(at);
         let name = claim.name.as_str();
         if taken.contains(&name) {
             errors.push(FieldError::duplicate(&path.child("name"), name));
         } else {
-            taken.push(name);
+            taken.insert(name);
         }
         if name.is_empty() {
             errors.push(FieldError::required(&path.child("name"), ""));
@@ -155,11 +185,11 @@ fn resource_claims(spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) {
         match (&claim.resource_claim_name, &claim.resource_claim_template_name) {
             (Some(_), Some(_)) => {
                 let why = "at most one of `resourceClaimName` or `resourceClaimTemplateName` may be specified";
-                errors.push(FieldError::invalid(&path, BadValue::typed(claim), why));
+                errors.push(FieldError::invalid(&path, validation::untagged(claim, "io.k8s.api.core.v1.PodResourceClaim"), why));
             }
             (None, None) => {
                 let why = "must specify one of: `resourceClaimName`, `resourceClaimTemplateName`";
-                errors.push(FieldError::invalid(&path, BadValue::typed(claim), why));
+                errors.push(FieldError::invalid(&path, validation::untagged(claim, "io.k8s.api.core.v1.PodResourceClaim"), why));
             }
             (Some(claim), None) => validation::texts(names::dns1123_subdomain(claim), claim, &path.child("resourceClaimName"), errors),
             (None, Some(template)) => {
@@ -174,6 +204,13 @@ pub fn one_of(value: &str, allowed: &[&str], path: &Path<'_>, errors: &mut Error
     if value.is_empty() && !allowed.contains(&"") {
         errors.push(FieldError::required(path, ""));
     } else if !allowed.contains(&value) {
+        errors.push(FieldError::not_supported(path, value, allowed));
+    }
+}
+
+/// Like [`one_of`], but an empty value is unsupported and not missing.
+pub(crate) fn supported(value: &str, allowed: &[&str], path: &Path<'_>, errors: &mut ErrorList) {
+    if !allowed.contains(&value) {
         errors.push(FieldError::not_supported(path, value, allowed));
     }
 }

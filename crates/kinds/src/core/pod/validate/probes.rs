@@ -99,12 +99,8 @@ fn handler(handler: &Handler<'_>, path: &Path<'_>, errors: &mut ErrorList) {
     {
         validation::port(grpc.port, &path.child("grpc").child("port"), errors);
     }
-    if let Some(sleep) = handler.sleep
-        && first("sleep", errors)
-        && sleep.seconds < 0
-    {
-        let why = "must be non-negative and not exceed the pod's terminationGracePeriodSeconds";
-        errors.push(FieldError::invalid(&path.child("sleep").child("seconds"), sleep.seconds, why));
+    if handler.sleep.is_some() {
+        first("sleep", errors);
     }
     if count == 0 {
         errors.push(FieldError::required(path, "must specify a handler type"));

@@ -1,10 +1,12 @@
 //! Requests and limits.
 
-use k8s_openapi::api::core::v1::ResourceRequirements;
+use std::collections::{BTreeMap, BTreeSet};
+
+use k8s_openapi::api::core::v1::{ResourceClaim, ResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use wheelhouse_meta::validation as names;
 
-use super::quantity;
+use super::{optional_name, quantity};
 use crate::prelude::*;
 
 /// Names without a domain that mean something somewhere.
@@ -93,19 +95,32 @@ pub fn value_is_sound(name: &str, value: &Quantity, path: &Path<'_>, errors: &mu
 }
 
 pub fn validate(resources: &ResourceRequirements, claims: &[&str], path: &Path<'_>, errors: &mut ErrorList) {
+    validate_with(resources, container_resource_name, claims, path, errors);
+}
+
+/// Pods and containers differ only in the resource names that they allow.
+pub(crate) fn validate_with(
+    resources: &ResourceRequirements,
+    check_name: fn(&str, &Path<'_>, &mut ErrorList),
+    claims: &[&str],
+    path: &Path<'_>,
+    errors: &mut ErrorList,
+) {
     let (limits_path, requests_path) = (path.child("limits"), path.child("requests"));
     let (mut computes, mut huge) = (false, false);
     for (name, limit) in resources.limits.iter().flatten() {
         let path = limits_path.key(name);
-        container_resource_name(name, &path, errors);
+        check_name(name, &path, errors);
         value_is_sound(name, limit, &path, errors);
+        whole_pages(name, limit, &path, errors);
         computes |= matches!(name.as_str(), "cpu" | "memory");
         huge |= is_huge_pages(name);
     }
     for (name, request) in resources.requests.iter().flatten() {
         let path = requests_path.key(name);
-        container_resource_name(name, &path, errors);
+        check_name(name, &path, errors);
         value_is_sound(name, request, &path, errors);
+        whole_pages(name, request, &path, errors);
         computes |= matches!(name.as_str(), "cpu" | "memory");
         huge |= is_huge_pages(name);
         let overcommits = is_native(name) && !is_huge_pages(name);
@@ -129,17 +144,42 @@ pub fn validate(resources: &ResourceRequirements, claims: &[&str], path: &Path<'
     if huge && !computes {
         errors.push(FieldError::forbidden(path, "HugePages require cpu or memory"));
     }
-    let claims_path = path.child("claims");
-    let mut taken = Vec::new();
-    for (at, claim) in items(&resources.claims).iter().enumerate() {
-        let path = claims_path.index(at);
-        if claim.name.is_empty() {
-            errors.push(FieldError::required(&path.child("name"), ""));
-        } else if taken.contains(&(claim.name.as_str(), text(&claim.request))) {
-            errors.push(FieldError::duplicate(&path, claim.name.as_str()));
-        } else if !claims.contains(&claim.name.as_str()) {
-            errors.push(FieldError::not_found(&path.child("name"), &claim.name));
+    claim_names(items(&resources.claims), claims, &path.child("claims"), errors);
+}
+
+fn whole_pages(name: &str, value: &Quantity, path: &Path<'_>, errors: &mut ErrorList) {
+    let Some(size) = name.strip_prefix("hugepages-") else { return };
+    let mut size = wheelhouse_meta::Quantity::parse(size).unwrap_or_default();
+    if size.sign() <= 0 || !size.round_up(0) || quantity(value).value().checked_rem(size.value()) != Some(0) {
+        errors.push(FieldError::invalid(path, &value.0, format!("{} is not positive integer multiple of {name}", value.0)));
+    }
+}
+
+/// A container uses a claim of its pod either whole or by distinct requests.
+fn claim_names(used: &[ResourceClaim], declared: &[&str], path: &Path<'_>, errors: &mut ErrorList) {
+    /// Bounds the names that each error repeats.
+    const MAX_LISTED: usize = 32;
+    const MAX_NAME: usize = 63;
+    let mut requests: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for (index, claim) in used.iter().enumerate() {
+        let path = path.index(index);
+        let name = claim.name.as_str();
+        let request = text(&claim.request);
+        if name.is_empty() {
+            errors.push(FieldError::required(&path, ""));
+            continue;
         }
-        taken.push((&claim.name, text(&claim.request)));
+        optional_name(request, names::dns1123_label, &path.child("request"), errors);
+        let seen = requests.entry(name).or_default();
+        if seen.contains("") || (request.is_empty() && !seen.is_empty()) {
+            errors.push(FieldError::duplicate(&path, name));
+        } else if !seen.insert(request) {
+            errors.push(FieldError::duplicate(&path, format!("{name}/{request}")));
+        }
+        if !declared.contains(&name) {
+            let listed: Vec<&str> = declared.iter().copied().take(MAX_LISTED).filter(|name| (1..=MAX_NAME).contains(&name.len())).collect();
+            let listed = if listed.is_empty() { " which is empty".to_owned() } else { format!(": {}", listed.join(", ")) };
+            errors.push(FieldError::not_found(&path, name).with_detail(format!("must be one of the names in pod.spec.resourceClaims{listed}")));
+        }
     }
 }

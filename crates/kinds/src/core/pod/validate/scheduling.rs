@@ -1,11 +1,14 @@
 //! Where a pod may run: affinity, tolerations, spread, gates.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use k8s_openapi::api::core::v1::{
     Affinity, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm, PodAffinityTerm, PodSpec, Toleration, TopologySpreadConstraint,
     WeightedPodAffinityTerm,
 };
 use wheelhouse_meta::validation as names;
 
+use crate::core::pod::label_keys;
 use crate::prelude::*;
 
 fn label_name(value: &str, path: &Path<'_>, errors: &mut ErrorList) {
@@ -24,7 +27,8 @@ pub fn affinity(affinity: &Affinity, path: &Path<'_>, errors: &mut ErrorList) {
         for (at, term) in items(&node.preferred_during_scheduling_ignored_during_execution).iter().enumerate() {
             let path = path.index(at);
             weight(term.weight, &path, errors);
-            node_selector_term(&term.preference, &path.child("preference"), errors);
+            // An invalid label value in a preference only causes a warning.
+            node_term(&term.preference, false, &path.child("preference"), errors);
         }
     }
     let mut pods = |field: &str, required: &[PodAffinityTerm], preferred: &[WeightedPodAffinityTerm]| {
@@ -67,9 +71,13 @@ pub fn node_selector(selector: &NodeSelector, path: &Path<'_>, errors: &mut Erro
 }
 
 pub fn node_selector_term(term: &NodeSelectorTerm, path: &Path<'_>, errors: &mut ErrorList) {
+    node_term(term, true, path, errors);
+}
+
+fn node_term(term: &NodeSelectorTerm, check_values: bool, path: &Path<'_>, errors: &mut ErrorList) {
     let expressions = path.child("matchExpressions");
     for (at, requirement) in items(&term.match_expressions).iter().enumerate() {
-        node_requirement(requirement, &expressions.index(at), errors);
+        node_requirement(requirement, check_values, &expressions.index(at), errors);
     }
     let fields = path.child("matchFields");
     for (at, requirement) in items(&term.match_fields).iter().enumerate() {
@@ -77,7 +85,7 @@ pub fn node_selector_term(term: &NodeSelectorTerm, path: &Path<'_>, errors: &mut
     }
 }
 
-fn node_requirement(requirement: &NodeSelectorRequirement, path: &Path<'_>, errors: &mut ErrorList) {
+fn node_requirement(requirement: &NodeSelectorRequirement, check_values: bool, path: &Path<'_>, errors: &mut ErrorList) {
     let values = items(&requirement.values);
     let here = path.child("values");
     match requirement.operator.as_str() {
@@ -94,7 +102,7 @@ fn node_requirement(requirement: &NodeSelectorRequirement, path: &Path<'_>, erro
         operator => errors.push(FieldError::invalid(&path.child("operator"), operator, "not a valid selector operator")),
     }
     label_name(&requirement.key, &path.child("key"), errors);
-    for (at, value) in values.iter().enumerate() {
+    for (at, value) in values.iter().enumerate().filter(|_| check_values) {
         validation::texts(names::label_value(value), value, &here.index(at), errors);
     }
 }
@@ -129,6 +137,7 @@ fn pod_affinity_term(term: &PodAffinityTerm, path: &Path<'_>, errors: &mut Error
     for namespace in items(&term.namespaces) {
         validation::texts(names::dns1123_label(namespace), namespace, &path.child("namespace"), errors);
     }
+    label_keys::validate(items(&term.match_label_keys), items(&term.mismatch_label_keys), term.label_selector.as_ref(), path, errors);
     let topology = path.child("topologyKey");
     if term.topology_key.is_empty() {
         errors.push(FieldError::required(&topology, "can not be empty"));
@@ -137,18 +146,19 @@ fn pod_affinity_term(term: &PodAffinityTerm, path: &Path<'_>, errors: &mut Error
 }
 
 pub fn gates(spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) {
-    let mut taken: Vec<&str> = Vec::new();
+    let mut taken: BTreeSet<&str> = BTreeSet::new();
     for (at, gate) in items(&spec.scheduling_gates).iter().enumerate() {
         let path = path.index(at);
         label_name(&gate.name, &path, errors);
         if taken.contains(&gate.name.as_str()) {
             errors.push(FieldError::duplicate(&path, &gate.name));
         }
-        taken.push(&gate.name);
+        taken.insert(&gate.name);
     }
 }
 
 pub fn topology_spread(list: &[TopologySpreadConstraint], path: &Path<'_>, errors: &mut ErrorList) {
+    let last_use: BTreeMap<_, usize> = list.iter().map(|item| (&item.topology_key, item.when_unsatisfiable.as_str())).zip(0..).collect();
     for (at, constraint) in list.iter().enumerate() {
         let path = path.index(at);
         if constraint.max_skew <= 0 {
@@ -156,24 +166,21 @@ pub fn topology_spread(list: &[TopologySpreadConstraint], path: &Path<'_>, error
         }
         if constraint.topology_key.is_empty() {
             errors.push(FieldError::required(&path.child("topologyKey"), "can not be empty"));
-        } else {
-            label_name(&constraint.topology_key, &path.child("topologyKey"), errors);
         }
         let action = constraint.when_unsatisfiable.as_str();
         if !matches!(action, "DoNotSchedule" | "ScheduleAnyway") {
             errors.push(FieldError::not_supported(&path.child("whenUnsatisfiable"), action, &["DoNotSchedule", "ScheduleAnyway"]));
         }
-        let same = |other: &TopologySpreadConstraint| other.topology_key == constraint.topology_key && other.when_unsatisfiable == action;
-        if list[at + 1..].iter().any(same) {
+        if last_use.get(&(&constraint.topology_key, action)) != Some(&at) {
             let pair = format!("{{{}, {action}}}", constraint.topology_key);
             errors.push(FieldError::duplicate(&path.child("{topologyKey, whenUnsatisfiable}"), pair));
         }
         if let Some(domains) = constraint.min_domains {
             let path = path.child("minDomains");
             if domains <= 0 {
-                errors.push(FieldError::invalid(&path, domains, "must be greater than 0"));
+                errors.push(FieldError::invalid(&path, domains, "must be greater than zero"));
             }
-            if action == "ScheduleAnyway" {
+            if action != "DoNotSchedule" {
                 let why = format!("can only use minDomains if whenUnsatisfiable=DoNotSchedule, not {action}");
                 errors.push(FieldError::invalid(&path, domains, why));
             }
@@ -185,13 +192,7 @@ pub fn topology_spread(list: &[TopologySpreadConstraint], path: &Path<'_>, error
                 errors.push(FieldError::not_supported(&path.child(field), policy, &["Honor", "Ignore"]));
             }
         }
-        let keys = path.child("matchLabelKeys");
-        if constraint.label_selector.is_none() && !items(&constraint.match_label_keys).is_empty() {
-            errors.push(FieldError::forbidden(&keys, "must not be specified when labelSelector is not set"));
-        }
-        for (at, key) in items(&constraint.match_label_keys).iter().enumerate() {
-            label_name(key, &keys.index(at), errors);
-        }
+        label_keys::validate(items(&constraint.match_label_keys), &[], constraint.label_selector.as_ref(), &path, errors);
         if let Some(selector) = &constraint.label_selector {
             validation::label_selector(selector, &path.child("labelSelector"), errors);
         }

@@ -1,9 +1,11 @@
 //! Security contexts of pods and containers.
 
+use std::collections::BTreeSet;
+
 use k8s_openapi::api::core::v1::{AppArmorProfile, PodSpec, SeccompProfile, SecurityContext};
 use wheelhouse_meta::validation as names;
 
-use super::one_of;
+use super::{MAX_APP_ARMOR_PROFILE, os, supported};
 use crate::prelude::*;
 
 fn id(value: Option<i64>, path: &Path<'_>, errors: &mut ErrorList) {
@@ -24,14 +26,15 @@ pub fn container(context: &SecurityContext, path: &Path<'_>, errors: &mut ErrorL
     if context.allow_privilege_escalation == Some(false) {
         if context.privileged == Some(true) {
             let why = "cannot set `allowPrivilegeEscalation` to false and `privileged` to true";
-            errors.push(FieldError::invalid(path, BadValue::typed(context), why));
+            errors.push(FieldError::invalid(path, validation::untagged(context, "io.k8s.api.core.v1.SecurityContext"), why));
         }
         let added = context.capabilities.as_ref().map(|c| items(&c.add)).unwrap_or_default();
         if added.iter().any(|c| c == "CAP_SYS_ADMIN") {
             let why = "cannot set `allowPrivilegeEscalation` to false and `capabilities.Add` CAP_SYS_ADMIN";
-            errors.push(FieldError::invalid(path, BadValue::typed(context), why));
+            errors.push(FieldError::invalid(path, validation::untagged(context, "io.k8s.api.core.v1.SecurityContext"), why));
         }
     }
+    os::windows_options(context.windows_options.as_ref(), &path.child("windowsOptions"), errors);
     app_armor(context.app_armor_profile.as_ref(), &path.child("appArmorProfile"), errors);
 }
 
@@ -52,24 +55,25 @@ pub fn pod(spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) {
     }
     sysctls(spec, &path.child("sysctls"), errors);
     if let Some(policy) = &context.fs_group_change_policy {
-        one_of(policy, &["Always", "OnRootMismatch"], &path.child("fsGroupChangePolicy"), errors);
+        supported(policy, &["Always", "OnRootMismatch"], &path.child("fsGroupChangePolicy"), errors);
     }
     seccomp(context.seccomp_profile.as_ref(), &path.child("seccompProfile"), errors);
     if let Some(policy) = &context.supplemental_groups_policy {
-        one_of(policy, &["Merge", "Strict"], &path.child("supplementalGroupsPolicy"), errors);
+        supported(policy, &["Merge", "Strict"], &path.child("supplementalGroupsPolicy"), errors);
     }
     if let Some(policy) = &context.se_linux_change_policy {
-        one_of(policy, &["MountOption", "Recursive"], &path.child("seLinuxChangePolicy"), errors);
+        supported(policy, &["Recursive"], &path.child("seLinuxChangePolicy"), errors);
     }
+    os::windows_options(context.windows_options.as_ref(), &path.child("windowsOptions"), errors);
     app_armor(context.app_armor_profile.as_ref(), &path.child("appArmorProfile"), errors);
 }
 
 fn sysctls(spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) {
     /// In bytes.
     const MAX: usize = 253;
-    const SHAPE: &str = "[a-z0-9]([-_a-z0-9]*[a-z0-9])?([\\./][a-z0-9]([-_a-z0-9]*[a-z0-9])?)*";
+    const SHAPE: &str = "([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?";
     let list = spec.security_context.as_ref().map(|c| items(&c.sysctls)).unwrap_or_default();
-    let mut taken: Vec<&str> = Vec::new();
+    let mut taken: BTreeSet<&str> = BTreeSet::new();
     for (at, sysctl) in list.iter().enumerate() {
         let (name, path) = (sysctl.name.as_str(), path.index(at));
         let path = path.child("name");
@@ -89,7 +93,7 @@ fn sysctls(spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) {
         if spec.host_ipc == Some(true) && ipc {
             errors.push(FieldError::invalid(&path, name, "may not be specified when 'hostIPC' is true"));
         }
-        taken.push(name);
+        taken.insert(name);
     }
 }
 
@@ -104,31 +108,24 @@ fn is_sysctl_name(name: &str) -> bool {
 fn seccomp(profile: Option<&SeccompProfile>, path: &Path<'_>, errors: &mut ErrorList) {
     let Some(profile) = profile else { return };
     let here = path.child("type");
-    let local = profile.localhost_profile.as_deref();
-    local_profile(&profile.type_, local, "seccomp", path, errors);
     if profile.type_.is_empty() {
         errors.push(FieldError::required(&here, "type is required when seccompProfile is set"));
     } else if !PROFILE_TYPES.contains(&profile.type_.as_str()) {
         errors.push(FieldError::not_supported(&here, &profile.type_, PROFILE_TYPES));
     }
-}
-
-const PROFILE_TYPES: &[&str] = &["Localhost", "RuntimeDefault", "Unconfined"];
-
-fn local_profile(type_: &str, local: Option<&str>, what: &str, path: &Path<'_>, errors: &mut ErrorList) {
     let here = path.child("localhostProfile");
-    match (type_, local) {
-        ("Localhost", None) => errors.push(FieldError::required(&here, format!("must be set when {what} type is Localhost"))),
-        ("Localhost", Some(profile)) => {
-            super::volumes::local_descending_path(profile, &here, errors);
+    match (profile.type_.as_str(), &profile.localhost_profile) {
+        ("Localhost", None) => errors.push(FieldError::required(&here, "must be set when seccomp type is Localhost")),
+        ("Localhost", Some(file)) => super::volumes::local_descending_path(file, &here, errors),
+        (_, Some(_)) => {
+            let shown = validation::untagged(profile, "io.k8s.api.core.v1.SeccompProfile");
+            errors.push(FieldError::invalid(&here, shown, "can only be set when seccomp type is Localhost"));
         }
-        (_, Some(profile)) if what == "seccomp" => {
-            errors.push(FieldError::invalid(&here, profile, "can only be set when seccomp type is Localhost"));
-        }
-        (_, Some(profile)) => errors.push(FieldError::invalid(&here, profile, "can only be set when type is Localhost")),
         (_, None) => {}
     }
 }
+
+const PROFILE_TYPES: &[&str] = &["Localhost", "RuntimeDefault", "Unconfined"];
 
 fn app_armor(profile: Option<&AppArmorProfile>, path: &Path<'_>, errors: &mut ErrorList) {
     let Some(profile) = profile else { return };
@@ -142,6 +139,9 @@ fn app_armor(profile: Option<&AppArmorProfile>, path: &Path<'_>, errors: &mut Er
                 errors.push(FieldError::invalid(&here, local, "must not be padded with whitespace"));
             } else if trimmed.is_empty() {
                 errors.push(FieldError::required(&here, "must be set when AppArmor type is Localhost"));
+            }
+            if local.len() > MAX_APP_ARMOR_PROFILE {
+                errors.push(FieldError::too_long(&here, MAX_APP_ARMOR_PROFILE));
             }
         }
         ("RuntimeDefault" | "Unconfined", Some(local)) => {

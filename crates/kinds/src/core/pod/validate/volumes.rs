@@ -1,13 +1,14 @@
 //! A pod's volumes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::core::v1::{DownwardAPIVolumeFile, KeyToPath, ProjectedVolumeSource, Volume, VolumeProjection};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use wheelhouse_meta::validation as names;
 
 use super::env;
-use super::quantity;
+use super::{optional_name, quantity, volume_plugins};
+use crate::core::pod::template;
 use crate::prelude::*;
 
 /// The sound volumes by name; mounts may refer to these only.
@@ -57,6 +58,8 @@ pub fn has_source(volume: &Volume) -> bool {
 
 pub fn validate<'a>(volumes: &'a [Volume], metadata: Option<&ObjectMeta>, path: &Path<'_>, errors: &mut ErrorList) -> ByName<'a> {
     let mut sound = ByName::new();
+    let pod = metadata.and_then(|m| m.name.as_deref());
+    let ephemeral: BTreeSet<&str> = volumes.iter().filter(|volume| volume.ephemeral.is_some()).map(|volume| volume.name.as_str()).collect();
     for (at, volume) in volumes.iter().enumerate() {
         let path = path.index(at);
         let name = path.child("name");
@@ -74,6 +77,12 @@ pub fn validate<'a>(volumes: &'a [Volume], metadata: Option<&ObjectMeta>, path: 
             sound.insert(&volume.name, volume);
         }
         errors.extend(own);
+        if let Some(claim) = &volume.persistent_volume_claim
+            && pod.and_then(|pod| claim.claim_name.strip_prefix(pod)?.strip_prefix('-')).is_some_and(|volume| ephemeral.contains(volume))
+        {
+            let why = "must not reference a PVC that gets created for an ephemeral volume";
+            errors.push(FieldError::invalid(&path.child("persistentVolumeClaim.claimName"), &claim.claim_name, why));
+        }
     }
     sound
 }
@@ -137,16 +146,20 @@ fn one_source(volume: &Volume, which: &str, metadata: Option<&ObjectMeta>, path:
         file_mode(config_map.default_mode, &here.child("defaultMode"), errors);
         keys_to_paths(items(&config_map.items), &here.child("items"), errors);
     } else if let Some(projected) = &volume.projected {
-        projected_sources(projected, &here, errors);
         file_mode(projected.default_mode, &here.child("defaultMode"), errors);
+        projected_sources(projected, &here, errors);
     } else if let Some(csi) = &volume.csi {
         csi_driver_name(&csi.driver, &here.child("driver"), errors);
         if let Some(secret) = &csi.node_publish_secret_ref {
             let secret_ref = here.child("nodePublishSecretRef");
             require(&secret.name, &secret_ref.child("name"), errors);
+            optional_name(&secret.name, names::dns1123_subdomain, &here.child("name"), errors);
         }
     } else if let Some(ephemeral) = &volume.ephemeral {
         let template = here.child("volumeClaimTemplate");
+        if let Some(metadata) = ephemeral.volume_claim_template.as_ref().and_then(|claim| claim.metadata.as_ref()) {
+            claim_metadata(metadata, &template.child("metadata"), errors);
+        }
         match &ephemeral.volume_claim_template {
             None => errors.push(FieldError::required(&template, "")),
             Some(claim) => crate::core::persistentvolumeclaim::validate::spec(&claim.spec, &template.child("spec"), errors),
@@ -160,8 +173,22 @@ fn one_source(volume: &Volume, which: &str, metadata: Option<&ObjectMeta>, path:
             }
         }
     } else if let Some(image) = &volume.image {
-        require(text(&image.reference), &here.child("reference"), errors);
+        // A template may leave the reference for an admission webhook to fill in.
+        if metadata.is_some() {
+            require(text(&image.reference), &here.child("reference"), errors);
+        }
         super::containers::pull_policy(text(&image.pull_policy), &here.child("pullPolicy"), errors);
+    } else {
+        volume_plugins::validate(volume, which, path, errors);
+    }
+}
+
+/// The template of an ephemeral claim may only have labels and annotations.
+fn claim_metadata(metadata: &ObjectMeta, path: &Path<'_>, errors: &mut ErrorList) {
+    template::metadata(metadata, path, errors);
+    let fields = serde_json::to_value(metadata).unwrap_or_default();
+    for (field, _) in fields.as_object().into_iter().flatten().filter(|(field, _)| !matches!(field.as_str(), "labels" | "annotations")) {
+        errors.push(FieldError::forbidden(&path.child(field), "cannot be set"));
     }
 }
 
@@ -220,18 +247,18 @@ const TOKEN_SECONDS_MAX: i64 = 1 << 32;
 
 fn projected_sources(projected: &ProjectedVolumeSource, path: &Path<'_>, errors: &mut ErrorList) {
     let list = path.child("sources");
-    let mut taken: Vec<&str> = Vec::new();
+    let mut taken: BTreeSet<&str> = BTreeSet::new();
     for (at, source) in items(&projected.sources).iter().enumerate() {
         projected_source(source, &list.index(at), path, &mut taken, errors);
     }
 }
 
-fn projected_source<'a>(source: &'a VolumeProjection, path: &Path<'_>, volume: &Path<'_>, taken: &mut Vec<&'a str>, errors: &mut ErrorList) {
+fn projected_source<'a>(source: &'a VolumeProjection, path: &Path<'_>, volume: &Path<'_>, taken: &mut BTreeSet<&'a str>, errors: &mut ErrorList) {
     let mut count = 0;
-    let mut first = |at: &Path<'_>, errors: &mut ErrorList| {
+    let mut first = |errors: &mut ErrorList| {
         count += 1;
-        if count > 1 {
-            errors.push(FieldError::forbidden(at, "may not specify more than 1 volume type per source"));
+        if count == 2 {
+            errors.push(FieldError::forbidden(path, "may not specify more than 1 volume type per source"));
         }
         count == 1
     };
@@ -242,12 +269,12 @@ fn projected_source<'a>(source: &'a VolumeProjection, path: &Path<'_>, volume: &
         if taken.contains(&file) {
             errors.push(FieldError::invalid(volume, owner, "conflicting duplicate paths"));
         } else {
-            taken.push(file);
+            taken.insert(file);
         }
     };
     if let Some(secret) = &source.secret {
         let here = path.child("secret");
-        if first(&here, errors) {
+        if first(errors) {
             require(&secret.name, &here.child("name"), errors);
             for (at, item) in items(&secret.items).iter().enumerate() {
                 key_to_path(item, &here.child("items").index(at), errors);
@@ -257,7 +284,7 @@ fn projected_source<'a>(source: &'a VolumeProjection, path: &Path<'_>, volume: &
     }
     if let Some(config_map) = &source.config_map {
         let here = path.child("configMap");
-        if first(&here, errors) {
+        if first(errors) {
             require(&config_map.name, &here.child("name"), errors);
             for (at, item) in items(&config_map.items).iter().enumerate() {
                 key_to_path(item, &here.child("items").index(at), errors);
@@ -267,7 +294,7 @@ fn projected_source<'a>(source: &'a VolumeProjection, path: &Path<'_>, volume: &
     }
     if let Some(downward) = &source.downward_api {
         let here = path.child("downwardAPI");
-        if first(&here, errors) {
+        if first(errors) {
             for file in items(&downward.items) {
                 downward_file(file, &here, errors);
                 take(&file.path, &file.path, errors);
@@ -276,7 +303,7 @@ fn projected_source<'a>(source: &'a VolumeProjection, path: &Path<'_>, volume: &
     }
     if let Some(token) = &source.service_account_token {
         let here = path.child("serviceAccountToken");
-        if first(&here, errors) {
+        if first(errors) {
             let seconds = token.expiration_seconds.unwrap_or_default();
             if seconds < TOKEN_SECONDS_MIN {
                 let why = "may not specify a duration less than 10 minutes";
@@ -292,12 +319,11 @@ fn projected_source<'a>(source: &'a VolumeProjection, path: &Path<'_>, volume: &
             } else {
                 local_non_reserved_path(&token.path, &volume.child("path"), errors);
             }
-            take(&token.path, &token.path, errors);
         }
     }
     if let Some(bundle) = &source.cluster_trust_bundle {
         let here = path.child("clusterTrustBundle");
-        if first(&here, errors) {
+        if first(errors) {
             require(&bundle.path, &here.child("path"), errors);
             local_non_reserved_path(&bundle.path, &here.child("path"), errors);
             take(&bundle.path, &bundle.path, errors);
@@ -314,7 +340,7 @@ pub fn local_descending_path(value: &str, path: &Path<'_>, errors: &mut ErrorLis
 }
 
 pub fn no_backsteps(value: &str, path: &Path<'_>, errors: &mut ErrorList) {
-    if value.split(['/', '\\']).any(|part| part == "..") {
+    if value.split('/').any(|part| part == "..") {
         errors.push(FieldError::invalid(path, value, "must not contain '..'"));
     }
 }
@@ -322,7 +348,7 @@ pub fn no_backsteps(value: &str, path: &Path<'_>, errors: &mut ErrorList) {
 /// The same, and no name that the kubelet uses itself.
 fn local_non_reserved_path(value: &str, path: &Path<'_>, errors: &mut ErrorList) {
     local_descending_path(value, path, errors);
-    if value.starts_with("..") && !value.starts_with("../") && value != ".." {
+    if value.starts_with("..") && !value.starts_with("../") {
         errors.push(FieldError::invalid(path, value, "must not start with '..'"));
     }
 }

@@ -1,0 +1,105 @@
+//! Validation of updates to a pod's status.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use k8s_openapi::api::core::v1::{Container, ContainerStatus, Pod, PodSpec, PodStatus};
+use wheelhouse_meta::validation as names;
+
+use super::annotations;
+use crate::legacy_ip;
+use crate::prelude::*;
+
+pub fn validate(new: &Pod, old: &Pod) -> ErrorList {
+    let mut errors = ErrorList::new();
+    annotations::validate_update(new, old, &mut errors);
+    let (Some(status), Some(old_status), Some(spec)) = (&new.status, &old.status, &old.spec) else { return errors };
+    let path = Path::new("status");
+    let conditions = path.child("conditions");
+    for (index, condition) in items(&status.conditions).iter().enumerate() {
+        let path = conditions.index(index);
+        observed_generation(condition.observed_generation, &path, &mut errors);
+        validation::texts(names::qualified_name(&condition.type_), &condition.type_, &path.child("Type"), &mut errors);
+    }
+    let nominated = text(&status.nominated_node_name);
+    if !nominated.is_empty() && nominated != text(&old_status.nominated_node_name) {
+        let path = path.child("nominatedNodeName");
+        validation::texts(names::dns1123_subdomain(nominated), nominated, &path, &mut errors);
+        if !text(&spec.node_name).is_empty() {
+            errors.push(FieldError::forbidden(&path, "may not be set on pods that are already bound to a node"));
+        }
+    }
+    observed_generation(status.observed_generation, &path, &mut errors);
+    if status.qos_class != old_status.qos_class {
+        errors.push(FieldError::immutable(&path.child("qosClass"), text(&status.qos_class)));
+    }
+    restarts(items(&status.container_statuses), items(&old_status.container_statuses), spec, &path.child("containerStatuses"), &mut errors);
+    resource_claims(status, spec, &path.child("resourceClaimStatuses"), &mut errors);
+    addresses(status, &path, &mut errors);
+    errors
+}
+
+fn observed_generation(generation: Option<i64>, parent: &Path<'_>, errors: &mut ErrorList) {
+    if let Some(generation) = generation.filter(|generation| *generation < 0) {
+        errors.push(FieldError::invalid(&parent.child("observedGeneration"), generation, "must be a non-negative integer"));
+    }
+}
+
+/// A terminated container stays terminated unless a restart policy or rule restarts it.
+fn restarts(new: &[ContainerStatus], old: &[ContainerStatus], spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) {
+    let mut rules = spec.containers.iter().chain(items(&spec.init_containers)).flat_map(|container| items(&container.restart_policy_rules));
+    if rules.any(|rule| rule.action == "RestartAllContainers") {
+        return;
+    }
+    let exit_code = |status: &ContainerStatus| Some(status.state.as_ref()?.terminated.as_ref()?.exit_code);
+    let live: BTreeSet<&String> = new.iter().filter(|status| exit_code(status).is_none()).map(|status| &status.name).collect();
+    let containers: BTreeMap<&String, &Container> = spec.containers.iter().map(|container| (&container.name, container)).collect();
+    for (index, status) in old.iter().enumerate().filter(|(_, status)| live.contains(&status.name)) {
+        if let Some(code) = exit_code(status)
+            && !containers.get(&status.name).is_some_and(|container| should_restart(container, spec, code))
+        {
+            errors.push(FieldError::forbidden(&path.index(index).child("state"), "may not be transitioned to non-terminated state"));
+        }
+    }
+}
+
+fn should_restart(container: &Container, spec: &PodSpec, exit_code: i32) -> bool {
+    let mut rules = items(&container.restart_policy_rules).iter().filter_map(|rule| rule.exit_codes.as_ref());
+    if rules.any(|codes| items(&codes.values).contains(&exit_code) == (codes.operator == "In")) {
+        return true;
+    }
+    match container.restart_policy.as_deref().unwrap_or(text(&spec.restart_policy)) {
+        "Never" => false,
+        "OnFailure" => exit_code != 0,
+        _ => true,
+    }
+}
+
+fn resource_claims(status: &PodStatus, spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) {
+    let declared: BTreeSet<&String> = items(&spec.resource_claims).iter().map(|claim| &claim.name).collect();
+    let mut seen = BTreeSet::new();
+    for (index, claim) in items(&status.resource_claim_statuses).iter().enumerate() {
+        let path = path.index(index);
+        if !declared.contains(&claim.name) {
+            errors.push(FieldError::invalid(&path.child("name"), &claim.name, "must match the name of an entry in `spec.resourceClaims`"));
+        }
+        if !seen.insert(&claim.name) {
+            errors.push(FieldError::duplicate(&path.child("name"), &claim.name));
+        }
+        if let Some(name) = &claim.resource_claim_name {
+            validation::texts(names::dns1123_subdomain(name), name, &path.child("resourceClaimName"), errors);
+        }
+    }
+}
+
+fn addresses(status: &PodStatus, path: &Path<'_>, errors: &mut ErrorList) {
+    for (index, address) in items(&status.pod_ips).iter().enumerate() {
+        errors.extend(legacy_ip::ip(&address.ip, &path.child("podIPs").index(index)));
+    }
+    let path = path.child("hostIPs");
+    if let Some(first) = items(&status.host_ips).first().filter(|first| first.ip != text(&status.host_ip)) {
+        errors.push(FieldError::invalid(&path.index(0).child("ip"), &first.ip, "must be equal to `hostIP`"));
+    }
+    for (index, address) in items(&status.host_ips).iter().enumerate() {
+        errors.extend(legacy_ip::ip(&address.ip, &path.index(index)));
+    }
+}
