@@ -19,7 +19,7 @@ use wheelhouse_meta::field::{ErrorList, FieldError, Path};
 use wheelhouse_schema::{Schema, catalog, normalise};
 
 use crate::apiextensions::customresource::{ScalePaths, conversion};
-use crate::typed;
+use crate::{ratchet, semantic, typed, warnings};
 
 /// Names and shape: all that discovery, routing and storage need.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -446,26 +446,31 @@ impl<T: TypedKind> Kind for Typed<T> {
     }
 
     fn prepare_create(&self, object: &mut Value, cx: &RequestContext<'_>) -> Verdict {
+        semantic::canonicalize(&T::INFO, object, &Value::Null);
         let mut typed = match Self::read(object) {
             Ok(typed) => typed,
             Err(verdict) => return verdict,
         };
         let verdict = T::prepare_create(&mut typed, &RequestContext { raw: Some(object), ..*cx });
         Self::write(&typed, object);
-        verdict.silenced()
+        warnings::add(verdict.silenced(), &T::INFO, object, None, cx.subresource)
     }
 
     fn prepare_update(&self, new: &mut Value, old: &Value, cx: &RequestContext<'_>) -> Verdict {
-        let (mut typed, old) = match (Self::read(new), Self::read(old)) {
+        semantic::canonicalize(&T::INFO, new, old);
+        let stored = semantic::comparable(&T::INFO, new, old, cx.subresource);
+        let (mut typed, old) = match (Self::read(new), Self::read(&stored)) {
             (Ok(new), Ok(old)) => (new, old),
             (Err(verdict), _) | (_, Err(verdict)) => return verdict,
         };
         let verdict = T::prepare_update(&mut typed, &old, &RequestContext { raw: Some(new), ..*cx });
         Self::write(&typed, new);
-        verdict.silenced()
+        let verdict = ratchet::tolerate_stored::<T>(verdict, &stored, cx);
+        warnings::add(verdict.silenced(), &T::INFO, new, Some(&stored), cx.subresource)
     }
 
     fn spec_changed(&self, new: &Value, old: &Value) -> bool {
+        let old = &*semantic::comparable(&T::INFO, new, old, "");
         let typed = Self::read(new).ok().zip(Self::read(old).ok());
         typed.and_then(|(new, old)| T::spec_changed(&new, &old)).unwrap_or_else(|| differs_outside_metadata_and_status(new, old))
     }

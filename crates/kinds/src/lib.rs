@@ -26,12 +26,14 @@ pub mod plan;
 pub mod policy;
 mod prelude;
 mod protection;
+mod ratchet;
 pub mod rbac;
 pub mod reconciler;
 pub mod registry;
 pub mod resource;
 pub mod scale;
 pub mod scheduling;
+mod semantic;
 pub mod storage;
 pub mod subresource;
 pub mod table;
@@ -40,6 +42,7 @@ pub mod typed;
 pub mod validation;
 pub mod view;
 pub mod virtuals;
+mod warnings;
 
 pub use kind::{
     Action, Column, Kind, KindInfo, NameRule, OtherVersion, RequestContext, Requester, Scope, Subresource, Typed, TypedKind, Verb, Verdict,

@@ -37,12 +37,12 @@ impl TypedKind for SecretKind {
     }
 
     fn prepare_create(object: &mut Secret, _: &RequestContext<'_>) -> Verdict {
-        Verdict { errors: validate::create(object), warnings: validate::warnings(object) }
+        validate::create(object).into()
     }
 
     fn prepare_update(new: &mut Secret, old: &Secret, _: &RequestContext<'_>) -> Verdict {
         strategy::update(new, old);
-        Verdict { errors: validate::update(new, old), warnings: validate::warnings(new) }
+        validate::update(new, old).into()
     }
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;

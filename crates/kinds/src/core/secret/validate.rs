@@ -71,23 +71,6 @@ pub fn update(new: &Secret, old: &Secret) -> ErrorList {
     errors
 }
 
-/// A certificate or key that is no PEM is stored all the same, but said.
-pub fn warnings(object: &Secret) -> Vec<String> {
-    if text(&object.type_) != types::TLS {
-        return Vec::new();
-    }
-    let lacks_pem = |key: &str| value(object, key).is_none_or(|bytes| !bytes.windows(PEM_START.len()).any(|w| w == PEM_START));
-    if lacks_pem("tls.crt") {
-        return vec!["tls: failed to find any PEM data in certificate input".to_owned()];
-    }
-    if lacks_pem("tls.key") {
-        return vec!["tls: failed to find any PEM data in key input".to_owned()];
-    }
-    Vec::new()
-}
-
-const PEM_START: &[u8] = b"-----BEGIN ";
-
 fn value<'a>(object: &'a Secret, key: &str) -> Option<&'a [u8]> {
     object.data.as_ref()?.get(key).map(|v| v.0.as_slice())
 }

@@ -79,7 +79,7 @@ impl TypedKind for ServiceKind {
 
     fn prepare_create(object: &mut Service, _: &RequestContext<'_>) -> Verdict {
         strategy::create(object);
-        Verdict { errors: validate::create(object), warnings: validate::warnings(object) }
+        validate::create(object).into()
     }
 
     fn prepare_update(new: &mut Service, old: &Service, cx: &RequestContext<'_>) -> Verdict {
@@ -88,7 +88,7 @@ impl TypedKind for ServiceKind {
             return validate::status(new).into();
         }
         strategy::update(new, old);
-        Verdict { errors: validate::update(new, old), warnings: validate::warnings(new) }
+        validate::update(new, old).into()
     }
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;

@@ -323,25 +323,3 @@ pub fn status(object: &Service) -> ErrorList {
     }
     errors
 }
-
-pub fn warnings(object: &Service) -> Vec<String> {
-    let Some(spec) = &object.spec else { return Vec::new() };
-    let mut out = Vec::new();
-    if text(&spec.type_) == "ExternalName" && !items(&spec.external_ips).is_empty() {
-        out.push("spec.externalIPs is ignored when spec.type is \"ExternalName\"".to_owned());
-    }
-    if is_headless(spec) {
-        if !items(&spec.external_ips).is_empty() {
-            out.push("spec.externalIPs is ignored when spec.clusterIP is \"None\"".to_owned());
-        }
-        if text(&spec.session_affinity) != "None" {
-            out.push("spec.SessionAffinity is ignored for headless services".to_owned());
-        }
-    } else if !items(&spec.external_ips).is_empty() {
-        out.push("spec.externalIPs is deprecated and may no longer be implemented in some clusters".to_owned());
-    }
-    if spec.traffic_distribution.as_deref() == Some("PreferClose") {
-        out.push("spec.trafficDistribution: \"PreferClose\" is deprecated; use \"PreferSameZone\"".to_owned());
-    }
-    out
-}

@@ -32,7 +32,7 @@ impl TypedKind for CSIDriverKind {
     }
 
     fn prepare_create(object: &mut CSIDriver, _: &RequestContext<'_>) -> Verdict {
-        Verdict { errors: validate::create(object), warnings: warnings(object) }
+        validate::create(object).into()
     }
 
     fn prepare_update(new: &mut CSIDriver, old: &CSIDriver, _: &RequestContext<'_>) -> Verdict {
@@ -47,12 +47,4 @@ impl TypedKind for CSIDriverKind {
     fn row(object: &CSIDriver, now: Timestamp) -> Vec<Value> {
         columns::row(object, now)
     }
-}
-
-fn warnings(object: &CSIDriver) -> Vec<String> {
-    if items(&object.spec.token_requests).is_empty() || object.spec.service_account_token_in_secrets.is_some() {
-        return Vec::new();
-    }
-    let text = "spec.serviceAccountTokenInSecrets is unset; if supported by this CSI driver, set to true to prevent possible logging of tokens in volume attributes";
-    vec![text.to_owned()]
 }
