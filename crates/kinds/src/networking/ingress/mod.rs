@@ -32,7 +32,7 @@ impl TypedKind for IngressKind {
     fn prepare_update(new: &mut Ingress, old: &Ingress, cx: &RequestContext<'_>) -> Verdict {
         if cx.subresource == "status" {
             new.spec.clone_from(&old.spec);
-            return Verdict::default();
+            return validate::status(new).into();
         }
         new.status.clone_from(&old.status);
         validate::update(new).into()

@@ -5,6 +5,7 @@ use k8s_openapi::api::networking::v1::{HTTPIngressPath, Ingress, IngressBackend,
 use wheelhouse_meta::validation as names;
 
 use super::CLASS_ANNOTATION;
+use crate::legacy_ip;
 use crate::prelude::*;
 
 /// What no path may hold, or end with: controllers would read it each in its own way.
@@ -16,9 +17,9 @@ pub fn create(object: &Ingress) -> ErrorList {
     let annotated = object.metadata.annotations.as_ref().and_then(|a| a.get(CLASS_ANNOTATION));
     let class = object.spec.as_ref().and_then(|s| s.ingress_class_name.as_ref());
     spec(object, &mut errors);
-    if let (Some(value), Some(_)) = (annotated, class) {
+    if let Some((value, _)) = annotated.zip(class).filter(|(value, class)| value != class) {
         let path = Path::new("annotations");
-        errors.push(FieldError::invalid(&path.child(CLASS_ANNOTATION), value, "can not be set when the class field is also set"));
+        errors.push(FieldError::invalid(&path.child(CLASS_ANNOTATION), value, "must match `ingressClassName` when both are specified"));
     }
     errors
 }
@@ -26,6 +27,24 @@ pub fn create(object: &Ingress) -> ErrorList {
 pub fn update(object: &Ingress) -> ErrorList {
     let mut errors = ErrorList::new();
     spec(object, &mut errors);
+    errors
+}
+
+pub fn status(object: &Ingress) -> ErrorList {
+    let mut errors = ErrorList::new();
+    let path = Path::new("status.loadBalancer.ingress");
+    let entries = object.status.as_ref().and_then(|status| status.load_balancer.as_ref()?.ingress.as_deref());
+    for (index, entry) in entries.unwrap_or_default().iter().enumerate() {
+        let path = path.index(index);
+        if !text(&entry.ip).is_empty() {
+            errors.extend(legacy_ip::ip(text(&entry.ip), &path.child("ip")));
+        }
+        let Some(name) = entry.hostname.as_ref().filter(|name| !name.is_empty()) else { continue };
+        validation::texts(names::dns1123_subdomain(name), name, &path.child("hostname"), &mut errors);
+        if names::parse_ip(name).is_some() {
+            errors.push(FieldError::invalid(&path.child("hostname"), name, "must be a DNS name, not an IP address"));
+        }
+    }
     errors
 }
 
@@ -90,7 +109,7 @@ fn http_path(rule: &HTTPIngressPath, path: &Path<'_>, errors: &mut ErrorList) {
     let value = text(&rule.path);
     let here = path.child("path");
     match rule.path_type.as_str() {
-        "" => errors.push(FieldError::required(&path.child("pathType"), "pathType must be specified")),
+        "" => return errors.push(FieldError::required(&path.child("pathType"), "pathType must be specified")),
         "Exact" | "Prefix" => {
             if !value.starts_with('/') {
                 errors.push(FieldError::invalid(&here, value, "must be an absolute path"));
