@@ -15,6 +15,9 @@ pub struct EventKind;
 impl TypedKind for EventKind {
     type Object = Event;
 
+    /// Core events are named after any object, such as `system:node`. Only `events.k8s.io` requires a DNS subdomain.
+    const NAME_RULE: NameRule = NameRule::PathSegment;
+
     const INFO: KindInfo = KindInfo { short_names: &["ev"], create_on_update: true, ..KindInfo::namespaced("", "v1", "Event", "events", "event") };
 
     const OTHER_VERSIONS: &'static [OtherVersion] = &[versions::EVENTS_V1];

@@ -21,6 +21,11 @@ pub fn create(object: &Event, cx: &RequestContext<'_>) -> ErrorList {
     if !is_newer_api(cx) {
         return errors;
     }
+    let name = text(&object.metadata.name);
+    if !name.is_empty() {
+        validation::texts(names::dns1123_subdomain(name), name, &Path::new("metadata.name"), &mut errors);
+    }
+    series(object, &mut errors);
     if object.event_time.is_none() {
         errors.push(FieldError::required(&Path::new("eventTime"), ""));
     }
@@ -45,6 +50,9 @@ pub fn create(object: &Event, cx: &RequestContext<'_>) -> ErrorList {
 pub fn update(new: &Event, old: &Event, cx: &RequestContext<'_>) -> ErrorList {
     let mut errors = common(new, cx);
     if is_newer_api(cx) {
+        if new.series != old.series {
+            series(new, &mut errors);
+        }
         immutable("involvedObject", &new.involved_object, &old.involved_object, &mut errors);
         immutable("reason", text(&new.reason), text(&old.reason), &mut errors);
         immutable("message", text(&new.message), text(&old.message), &mut errors);
@@ -62,6 +70,16 @@ pub fn update(new: &Event, old: &Event, cx: &RequestContext<'_>) -> ErrorList {
         immutable("reportingInstance", text(&new.reporting_instance), text(&old.reporting_instance), &mut errors);
     }
     errors
+}
+
+fn series(object: &Event, errors: &mut ErrorList) {
+    let Some(series) = &object.series else { return };
+    if series.count.unwrap_or_default() < 2 {
+        errors.push(FieldError::invalid(&Path::new("series.count"), "", "should be at least 2"));
+    }
+    if series.last_observed_time.is_none() {
+        errors.push(FieldError::required(&Path::new("series.lastObservedTime"), ""));
+    }
 }
 
 fn immutable<T: PartialEq + Serialize + ?Sized>(field: &str, new: &T, old: &T, errors: &mut ErrorList) {
