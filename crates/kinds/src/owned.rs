@@ -171,6 +171,12 @@ pub fn generated_name(base: &str, seed: &[&str]) -> String {
     name
 }
 
+/// Joins `base` and `suffix` with a dash, after truncating `base` to `max_base` characters. A dot before the dash would make the name invalid.
+pub(crate) fn suffixed_name(base: &str, max_base: usize, suffix: &str) -> String {
+    let base: String = base.chars().take(max_base).collect();
+    format!("{}-{suffix}", base.trim_end_matches('.'))
+}
+
 /// Text in upstream's alphabet from a number's decimal digits, as `rand.SafeEncodeString` makes the pod-template-hash.
 pub fn safe_encode(number: u32) -> String {
     number.to_string().bytes().map(|digit| char::from(ALPHABET[usize::from(digit) % 27])).collect()

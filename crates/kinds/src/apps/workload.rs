@@ -80,6 +80,19 @@ pub fn replica_counts(total: i32, ready: Option<i32>, available: Option<i32>, pa
     }
 }
 
+pub(crate) fn observed_generation(generation: Option<i64>, errors: &mut ErrorList) {
+    errors.extend(wheelhouse_meta::validation::nonnegative(generation.unwrap_or(0), &Path::new("status.observedGeneration")));
+}
+
+/// The collision count is part of the template hash, so lowering it would reuse names.
+pub(crate) fn collision_count(new: Option<i32>, old: Option<i32>, errors: &mut ErrorList) {
+    let path = Path::new("status");
+    validation::nonnegative(&[("collisionCount", new)], &path, errors);
+    if new < old {
+        errors.push(FieldError::invalid(&path.child("collisionCount"), new.unwrap_or(0), "cannot be decremented"));
+    }
+}
+
 /// A number or a percentage of `total`. Surges round up and unavailability down, so that together they never allow nothing.
 pub fn resolve(value: Option<&IntOrString>, total: i32, round_up: bool) -> i32 {
     match value {

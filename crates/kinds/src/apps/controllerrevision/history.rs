@@ -10,8 +10,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::{Value, json};
 use wheelhouse_meta::selector::LabelSelector;
 
-use crate::owned::{Claim, claim, controller_reference, safe_encode};
+use crate::owned::{Claim, claim, controller_reference, safe_encode, suffixed_name};
 use crate::plan::Operation;
+use crate::semantic;
 use crate::validation::text;
 use crate::view::{Key, ResourceName, View};
 
@@ -97,7 +98,8 @@ impl<'a> History<'a> {
     fn present<K: k8s_openapi::Resource>(&self, view: &View, template: &PodTemplateSpec, hash_label: &str, collisions: i32) -> Present {
         let data = data_of(template);
         let next = self.revisions.last().map_or(0, |last| last.revision) + 1;
-        let equal = self.revisions.iter().rev().find(|revision| revision.data.as_ref().is_some_and(|kept| kept.0 == data));
+        let same = |kept: &Value| semantic::same_template(&kept["spec"]["template"], &data["spec"]["template"]);
+        let equal = self.revisions.iter().rev().find(|revision| revision.data.as_ref().is_some_and(|kept| same(&kept.0)));
         if let Some(equal) = equal {
             if equal.revision + 1 == next {
                 return Present::Found(equal.clone());
@@ -106,7 +108,7 @@ impl<'a> History<'a> {
         }
         let hash = hash(&data, collisions);
         let owner = self.owner;
-        let name = format!("{}-{hash}", text(&owner.name).chars().take(223).collect::<String>());
+        let name = suffixed_name(text(&owner.name), 223, &hash);
         if view.record(&REVISIONS, &Key::new(text(&owner.namespace), name.as_str())).is_some() {
             return Present::Collision;
         }
@@ -127,10 +129,10 @@ impl<'a> History<'a> {
         self.revisions.iter().find(|revision| text(&revision.metadata.name) == name)
     }
 
-    /// Deletes the oldest that nobody is of, beyond `limit`.
+    /// Deletes the oldest that nobody is of, beyond `limit`. A negative limit keeps all revisions.
     pub fn clean_up(&self, limit: i32, is_live: impl Fn(&ControllerRevision) -> bool) -> Vec<Operation> {
         let unused: Vec<&Arc<ControllerRevision>> = self.revisions.iter().filter(|revision| !is_live(revision)).collect();
-        let surplus = unused.len().saturating_sub(usize::try_from(limit).unwrap_or(0));
+        let surplus = unused.len().saturating_sub(usize::try_from(limit).unwrap_or(usize::MAX));
         unused.into_iter().take(surplus).map(|revision| Operation::delete::<ControllerRevision>(&revision.metadata)).collect()
     }
 }

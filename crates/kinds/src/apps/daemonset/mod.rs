@@ -48,7 +48,7 @@ impl TypedKind for DaemonSetKind {
     fn prepare_update(new: &mut DaemonSet, old: &DaemonSet, cx: &RequestContext<'_>) -> Verdict {
         if cx.subresource == "status" {
             new.spec.clone_from(&old.spec);
-            return validate::status(new).into();
+            return validate::status(new, old).into();
         }
         new.status.clone_from(&old.status);
         let template = |object: &DaemonSet| object.spec.as_ref().map(|s| s.template.clone());

@@ -76,7 +76,7 @@ pub fn update(new: &DaemonSet, old: &DaemonSet, cx: &RequestContext<'_>) -> Erro
     errors
 }
 
-pub fn status(object: &DaemonSet) -> ErrorList {
+pub fn status(object: &DaemonSet, old: &DaemonSet) -> ErrorList {
     let mut errors = ErrorList::new();
     let status = object.status.clone().unwrap_or_default();
     let counts = [
@@ -87,8 +87,9 @@ pub fn status(object: &DaemonSet) -> ErrorList {
         ("updatedNumberScheduled", status.updated_number_scheduled),
         ("numberAvailable", status.number_available),
         ("numberUnavailable", status.number_unavailable),
-        ("collisionCount", status.collision_count),
     ];
     validation::nonnegative(&counts, &Path::new("status"), &mut errors);
+    workload::observed_generation(status.observed_generation, &mut errors);
+    workload::collision_count(status.collision_count, old.status.as_ref().and_then(|old| old.collision_count), &mut errors);
     errors
 }

@@ -79,18 +79,9 @@ pub fn status(new: &Deployment, old: &Deployment) -> ErrorList {
     let path = Path::new("status");
     let parts = [("updatedReplicas", new.updated_replicas), ("readyReplicas", new.ready_replicas), ("availableReplicas", new.available_replicas)];
     workload::replica_counts(new.replicas.unwrap_or_default(), new.ready_replicas, new.available_replicas, &parts, &mut errors);
-    let further = [("unavailableReplicas", new.unavailable_replicas), ("collisionCount", new.collision_count)];
+    let further = [("unavailableReplicas", new.unavailable_replicas), ("terminatingReplicas", new.terminating_replicas)];
     validation::nonnegative(&further, &path, &mut errors);
-    if let Some(count) = new.observed_generation {
-        errors.extend(wheelhouse_meta::validation::nonnegative(count, &path.child("observedGeneration")));
-    }
-    // Names of ReplicaSets would come round again.
-    match (new.collision_count, old.collision_count) {
-        (None, Some(_)) => errors.push(FieldError::invalid(&path.child("collisionCount"), BadValue::Null, "cannot be decremented")),
-        (Some(new), Some(old)) if new < old => {
-            errors.push(FieldError::invalid(&path.child("collisionCount"), new, "cannot be decremented"));
-        }
-        _ => {}
-    }
+    workload::observed_generation(new.observed_generation, &mut errors);
+    workload::collision_count(new.collision_count, old.collision_count, &mut errors);
     errors
 }

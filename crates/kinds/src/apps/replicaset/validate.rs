@@ -34,5 +34,7 @@ pub fn status(object: &ReplicaSet) -> ErrorList {
         ("availableReplicas", status.available_replicas),
     ];
     workload::replica_counts(status.replicas, status.ready_replicas, status.available_replicas, &parts, &mut errors);
+    workload::observed_generation(status.observed_generation, &mut errors);
+    validation::nonnegative(&[("terminatingReplicas", status.terminating_replicas)], &Path::new("status"), &mut errors);
     errors
 }

@@ -41,7 +41,7 @@ impl TypedKind for StatefulSetKind {
     fn prepare_update(new: &mut StatefulSet, old: &StatefulSet, cx: &RequestContext<'_>) -> Verdict {
         if cx.subresource == "status" {
             new.spec.clone_from(&old.spec);
-            return validate::status(new).into();
+            return validate::status(new, old).into();
         }
         new.status.clone_from(&old.status);
         validate::update(new, old, cx).into()

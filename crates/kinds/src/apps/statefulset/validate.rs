@@ -1,11 +1,14 @@
 //! What a StatefulSet must be.
 
+use std::collections::BTreeSet;
+
 use k8s_openapi::api::apps::v1::{StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaimVolumeSource, PodTemplateSpec, Volume};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use wheelhouse_meta::validation as names;
 
 use crate::apps::workload;
+use crate::core::persistentvolumeclaim;
 use crate::core::pod::template;
 use crate::core::pod::validate::one_of;
 use crate::prelude::*;
@@ -14,6 +17,10 @@ pub fn create(object: &StatefulSet, cx: &RequestContext<'_>) -> ErrorList {
     let mut errors = ErrorList::new();
     let spec_path = Path::new("spec");
     let spec = object.spec.clone().unwrap_or_default();
+    for (index, claim) in items(&spec.volume_claim_templates).iter().enumerate() {
+        let claim = claim.spec.clone().unwrap_or_default();
+        persistentvolumeclaim::validate::spec(&claim, &spec_path.child("volumeClaimTemplates").index(index).child("spec"), &mut errors);
+    }
     self::spec(&spec, cx, &spec_path, &mut errors);
     if let Some(service) = spec.service_name.as_ref().filter(|n| !n.is_empty()) {
         validation::texts(names::dns1123_label(service), service, &spec_path.child("serviceName"), &mut errors);
@@ -33,7 +40,7 @@ fn spec(spec: &StatefulSetSpec, cx: &RequestContext<'_>, path: &Path<'_>, errors
         one_of(text(&retention.when_deleted), &["Retain", "Delete"], &path.child("whenDeleted"), errors);
         one_of(text(&retention.when_scaled), &["Retain", "Delete"], &path.child("whenScaled"), errors);
     }
-    let counts = [("replicas", spec.replicas), ("minReadySeconds", spec.min_ready_seconds), ("revisionHistoryLimit", spec.revision_history_limit)];
+    let counts = [("replicas", spec.replicas), ("minReadySeconds", spec.min_ready_seconds)];
     validation::nonnegative(&counts, path, errors);
     if let Some(start) = spec.ordinals.as_ref().and_then(|o| o.start) {
         errors.extend(names::nonnegative(i64::from(start), &path.child("ordinals").child("start")));
@@ -57,18 +64,20 @@ fn spec(spec: &StatefulSetSpec, cx: &RequestContext<'_>, path: &Path<'_>, errors
 /// The template as its pods will have it: each claim is a volume of the same name.
 fn with_claims(spec: &StatefulSetSpec) -> PodTemplateSpec {
     let mut template = spec.template.clone();
-    let claims = items(&spec.volume_claim_templates).iter().filter_map(|c| c.metadata.name.clone());
-    let claims: Vec<String> = claims.collect();
-    if claims.is_empty() {
-        return template;
-    }
-    let volumes = template.spec.get_or_insert_default().volumes.get_or_insert_default();
+    let pod = template.spec.get_or_insert_default();
+    // The controller overwrites both.
+    pod.hostname = None;
+    pod.subdomain = None;
+    let claims: BTreeSet<String> = items(&spec.volume_claim_templates).iter().map(|claim| text(&claim.metadata.name).to_owned()).collect();
+    let volumes = pod.volumes.get_or_insert_default();
     volumes.retain(|v| !claims.contains(&v.name));
+    let count = claims.len();
     volumes.extend(claims.into_iter().map(|name| Volume {
         persistent_volume_claim: Some(PersistentVolumeClaimVolumeSource { claim_name: name.clone(), read_only: None }),
         name,
         ..Volume::default()
     }));
+    volumes.rotate_right(count);
     template
 }
 
@@ -123,7 +132,7 @@ pub fn update(new: &StatefulSet, old: &StatefulSet, cx: &RequestContext<'_>) -> 
     errors
 }
 
-pub fn status(object: &StatefulSet) -> ErrorList {
+pub fn status(object: &StatefulSet, old: &StatefulSet) -> ErrorList {
     let mut errors = ErrorList::new();
     let status = object.status.clone().unwrap_or_default();
     let parts = [
@@ -132,6 +141,12 @@ pub fn status(object: &StatefulSet) -> ErrorList {
         ("updatedReplicas", status.updated_replicas),
         ("availableReplicas", status.available_replicas),
     ];
-    workload::replica_counts(status.replicas, status.ready_replicas, status.available_replicas, &parts, &mut errors);
+    workload::replica_counts(status.replicas, None, None, &parts, &mut errors);
+    let available = status.available_replicas.unwrap_or(0);
+    if available > status.ready_replicas.unwrap_or(0) {
+        errors.push(FieldError::invalid(&Path::new("status.availableReplicas"), available, "cannot be greater than status.readyReplicas"));
+    }
+    workload::observed_generation(status.observed_generation, &mut errors);
+    workload::collision_count(status.collision_count, old.status.as_ref().and_then(|old| old.collision_count), &mut errors);
     errors
 }

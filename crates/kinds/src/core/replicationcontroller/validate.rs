@@ -45,5 +45,6 @@ pub fn status(object: &ReplicationController) -> ErrorList {
         ("availableReplicas", status.available_replicas),
     ];
     workload::replica_counts(status.replicas, status.ready_replicas, status.available_replicas, &parts, &mut errors);
+    workload::observed_generation(status.observed_generation, &mut errors);
     errors
 }

@@ -137,7 +137,10 @@ impl<'a> Rollout<'a> {
     fn sort_out(deployment: &'a Deployment, mut owned: Vec<Arc<ReplicaSet>>) -> Self {
         let created = |set: &ReplicaSet| (set.metadata.creation_timestamp.as_ref().map(|time| time.0), set.metadata.name.clone());
         owned.sort_by_key(|set| created(set));
-        let new = owned.iter().position(|set| sets::same_template(deployment, set)).map(|at| owned.remove(at));
+        // Stored ReplicaSets may differ only in how they spell a quantity. The highest revision runs the pods; the oldest wins a tie.
+        let matching = owned.iter().enumerate().filter(|(_, set)| sets::same_template(deployment, set));
+        let current = matching.rev().max_by_key(|(_, set)| sets::revision(set)).map(|(at, _)| at);
+        let new = current.map(|at| owned.remove(at));
         let replicas = deployment.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(1);
         Self { deployment, new, old: owned, replicas }
     }

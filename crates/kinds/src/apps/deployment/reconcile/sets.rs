@@ -7,9 +7,10 @@ use k8s_openapi::api::apps::v1::{Deployment, ReplicaSet};
 use serde_json::{Value, json};
 
 use super::{REPLICA_SETS, Rollout, note, patch_set, rolling};
-use crate::owned::{controller_reference, safe_encode};
+use crate::owned::{controller_reference, safe_encode, suffixed_name};
 use crate::plan::{DeleteOptions, EventType, Operation, Plan};
 use crate::reconciler::Context;
+use crate::semantic;
 use crate::view::{Key, View};
 
 pub const HASH_LABEL: &str = "pod-template-hash";
@@ -17,6 +18,8 @@ pub const REVISION: &str = "deployment.kubernetes.io/revision";
 pub const REVISION_HISTORY: &str = "deployment.kubernetes.io/revision-history";
 pub const DESIRED_REPLICAS: &str = "deployment.kubernetes.io/desired-replicas";
 pub const MAX_REPLICAS: &str = "deployment.kubernetes.io/max-replicas";
+/// The length limit of a DNS subdomain.
+const MAX_NAME: usize = 253;
 /// Annotations of a Deployment that its sets do not take over.
 const KEPT_BACK: &[&str] = &[
     "kubectl.kubernetes.io/last-applied-configuration",
@@ -56,7 +59,7 @@ pub fn same_template(deployment: &Deployment, set: &ReplicaSet) -> bool {
     if let Some(labels) = of_deployment.pointer_mut("/metadata/labels").and_then(Value::as_object_mut) {
         labels.remove(HASH_LABEL);
     }
-    of_set == of_deployment
+    semantic::same_template(&of_set, &of_deployment)
 }
 
 /// FNV-1a over the template's canonical JSON and the collision count, in upstream's alphabet.
@@ -84,7 +87,7 @@ pub fn create_new(rollout: &Rollout<'_>, view: &View, cx: &Context<'_>, plan: &m
     let deployment = rollout.deployment;
     let collisions = deployment.status.as_ref().and_then(|status| status.collision_count).unwrap_or(0);
     let hash = template_hash(deployment, collisions);
-    let name = format!("{}-{hash}", rollout.name());
+    let name = suffixed_name(rollout.name(), MAX_NAME - 1 - hash.len(), &hash);
     if view.get::<ReplicaSet>(rollout.namespace(), &name).is_some() {
         let mut object = serde_json::to_value(deployment).expect("a Deployment is plain data");
         object["status"]["collisionCount"] = json!(collisions + 1);

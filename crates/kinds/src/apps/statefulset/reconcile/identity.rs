@@ -35,10 +35,7 @@ fn is_of_current(sync: &Sync<'_>, ordinal: i32) -> bool {
     if strategy.type_.as_deref() != Some("RollingUpdate") {
         return false;
     }
-    let kept = match strategy.rolling_update.and_then(|rolling| rolling.partition) {
-        Some(partition) => partition,
-        None => sync.set.status.as_ref().and_then(|status| status.current_replicas).unwrap_or(0),
-    };
+    let kept = strategy.rolling_update.and_then(|rolling| rolling.partition).unwrap_or(0);
     ordinal < sync.start().saturating_add(kept)
 }
 

@@ -9,6 +9,7 @@
 //! Rules: <https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/>. A call makes every step that the observed state allows.
 
 mod claims;
+mod failure;
 mod identity;
 mod rollout;
 mod status;
@@ -108,17 +109,12 @@ impl Reconciler for StatefulSetController {
         let current = set.status.as_ref().and_then(|status| history.named(status.current_revision.as_deref()?)).unwrap_or(&update).clone();
         let pods = pods.into_iter().filter(|pod| identity::ordinal(&set, text(&pod.metadata.name)).is_some()).collect();
         let sync = Sync { set: &set, spec, view, pods, history, current, update };
-        if let Some(failure) = cx.failure.filter(|failure| matches!(failure.code, 400 | 403 | 422 | 500..)) {
-            let reason = if failure.resource == PODS || failure.resource == CLAIMS { "FailedCreate" } else { "FailedUpdate" };
-            let what = if failure.resource == CLAIMS { "Claim" } else { "Pod" };
-            let message = format!("create {what} in StatefulSet {} failed error: {}", text(&set.metadata.name), failure.message);
-            plan.events.push(note(&set, EventType::Warning, reason, message));
-        }
         status::write(&sync, cx.now, &mut plan);
         if set.metadata.deletion_timestamp.is_none() {
             rollout::step(&sync, cx.now, &mut plan);
             sync.clean_up(&mut plan);
         }
+        plan.events.extend(cx.failure.and_then(|failure| failure::event(&set, failure, &plan.operations)));
         plan.operations.truncate(MAX_OPERATIONS);
         plan
     }

@@ -1,0 +1,33 @@
+//! The warning event for a request that the API server rejected.
+
+use k8s_openapi::api::apps::v1::StatefulSet;
+
+use super::{CLAIMS, PODS, identity, note};
+use crate::plan::{EventNote, EventType, Operation};
+use crate::reconciler::Failure;
+use crate::validation::text;
+
+/// A failure does not carry the object's name. A plan stops at its first failure, so the first operation on that resource in `retry` does.
+pub fn event(set: &StatefulSet, failure: &Failure, retry: &[Operation]) -> Option<EventNote> {
+    if !matches!(failure.code, 400 | 403 | 422 | 500..) {
+        return None;
+    }
+    let (reason, verb, name) = retry.iter().find_map(|operation| {
+        let (resource, found) = match operation {
+            Operation::Create { resource, object, .. } => (resource, ("FailedCreate", "create", object["metadata"]["name"].as_str()?)),
+            Operation::Update { resource, object, .. } => (resource, ("FailedUpdate", "update", object["metadata"]["name"].as_str()?)),
+            Operation::Patch { resource, key, .. } | Operation::Post { resource, key, .. } => (resource, ("FailedUpdate", "update", &*key.name)),
+            Operation::Delete { resource, key, .. } => (resource, ("FailedDelete", "delete", &*key.name)),
+        };
+        (*resource == failure.resource).then_some(found)
+    })?;
+    let subject = if failure.resource == CLAIMS {
+        format!("Claim {name} for Pod {}", identity::pod_name(set, identity::parse(name)?.1))
+    } else if failure.resource == PODS {
+        format!("Pod {name}")
+    } else {
+        format!("{} {name}", failure.resource)
+    };
+    let message = format!("{verb} {subject} in StatefulSet {} failed error: {}", text(&set.metadata.name), failure.message);
+    Some(note(set, EventType::Warning, reason, message))
+}
