@@ -10,7 +10,6 @@ pub mod reconcile;
 use k8s_openapi::api::batch::v1::{CronJob, CronJobStatus};
 
 use crate::core::pod::defaults::or_text;
-use crate::core::pod::template;
 use crate::prelude::*;
 
 pub struct CronJobKind;
@@ -32,7 +31,7 @@ impl TypedKind for CronJobKind {
         spec.suspend.get_or_insert(false);
         spec.successful_jobs_history_limit.get_or_insert(3);
         spec.failed_jobs_history_limit.get_or_insert(1);
-        template::apply_defaults(&mut spec.job_template.spec.get_or_insert_default().template);
+        super::job::defaults::nested(spec.job_template.spec.get_or_insert_default());
     }
 
     fn prepare_create(object: &mut CronJob, _: &RequestContext<'_>) -> Verdict {

@@ -45,7 +45,7 @@ pub fn check(text: &str) -> Result<(), String> {
         return Err(format!("expected exactly 5 fields, found {}: [{}]", fields.len(), fields.join(" ")));
     }
     for (text, field) in fields.iter().zip(&FIELDS) {
-        for part in text.split(',') {
+        for part in text.split(',').filter(|part| !part.is_empty()) {
             range(part, field)?;
         }
     }
@@ -61,7 +61,7 @@ pub fn range(text: &str, field: &Field) -> Result<(u32, u32, u32), String> {
     };
     let ends: Vec<&str> = bounds.split('-').collect();
     let (start, end) = match ends[..] {
-        ["*" | "?"] => (field.min, field.max),
+        ["*" | "?", ..] => (field.min, field.max),
         [one] => {
             let start = number(one, field)?;
             (start, if step.is_some() { field.max } else { start })

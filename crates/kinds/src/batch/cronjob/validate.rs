@@ -40,8 +40,8 @@ fn spec(object: &CronJob, old: Option<&CronJob>, errors: &mut ErrorList) {
         }
         // A zone in the schedule itself was never meant to work; what has one already may keep it.
         let zoned = spec.schedule.contains("TZ");
-        let kept = old.is_some_and(|o| o.spec.schedule == spec.schedule);
-        if zoned && spec.time_zone.is_some() {
+        let kept = old.is_some_and(|o| o.spec.schedule.contains("TZ"));
+        if zoned && kept && spec.time_zone.is_some() {
             let why = "cannot use both timeZone field and TZ or CRON_TZ in schedule";
             errors.push(FieldError::invalid(&here, &spec.schedule, why));
         } else if zoned && !kept {
@@ -68,6 +68,10 @@ fn spec(object: &CronJob, old: Option<&CronJob>, errors: &mut ErrorList) {
     let jobs = jobs.child("spec");
     let job_spec = spec.job_template.spec.clone().unwrap_or_default();
     job::validate::spec(&job_spec, &jobs, errors);
+    if let Some(selector) = &job_spec.selector {
+        let shown = validation::ordered(selector, validation::LABEL_SELECTOR);
+        errors.push(FieldError::invalid(&jobs.child("selector"), shown, "`selector` will be auto-generated"));
+    }
     if job_spec.manual_selector == Some(true) {
         errors.push(FieldError::not_supported(&jobs.child("manualSelector"), true, &["nil", "false"]));
     }

@@ -1,12 +1,12 @@
 //! Defaults of a Job.
 
-use k8s_openapi::api::batch::v1::Job;
+use k8s_openapi::api::batch::v1::{Job, JobSpec};
 
 use crate::core::pod::template;
 
 pub fn apply(object: &mut Job) {
     let spec = object.spec.get_or_insert_default();
-    template::apply_defaults(&mut spec.template);
+    nested(spec);
     // One pod that must succeed once, unless either is said.
     if spec.completions.is_none() && spec.parallelism.is_none() {
         spec.completions = Some(1);
@@ -20,11 +20,16 @@ pub fn apply(object: &mut Job) {
     spec.completion_mode.get_or_insert_with(|| "NonIndexed".to_owned());
     spec.suspend.get_or_insert(false);
     spec.manual_selector.get_or_insert(false);
+    let replacement = if spec.pod_failure_policy.is_some() { "Failed" } else { "TerminatingOrFailed" };
+    spec.pod_replacement_policy.get_or_insert_with(|| replacement.to_owned());
+}
+
+/// The defaults that a CronJob's job template gets too.
+pub fn nested(spec: &mut JobSpec) {
+    template::apply_defaults(&mut spec.template);
     for rule in spec.pod_failure_policy.iter_mut().flat_map(|p| p.rules.iter_mut()) {
         for condition in rule.on_pod_conditions.iter_mut().flatten() {
             crate::core::pod::defaults::or_text(&mut condition.status, "True");
         }
     }
-    let replacement = if spec.pod_failure_policy.is_some() { "Failed" } else { "TerminatingOrFailed" };
-    spec.pod_replacement_policy.get_or_insert_with(|| replacement.to_owned());
 }

@@ -1,9 +1,11 @@
 //! How a Job counts failed pods.
 
+use std::collections::BTreeSet;
+
 use k8s_openapi::api::batch::v1::{JobSpec, PodFailurePolicy, PodFailurePolicyOnExitCodesRequirement, PodFailurePolicyRule};
 use wheelhouse_meta::validation as names;
 
-use crate::core::pod::validate::one_of;
+use crate::core::pod::validate::supported;
 use crate::prelude::*;
 
 /// Limits of one policy and of one rule.
@@ -41,11 +43,10 @@ fn rule(spec: &JobSpec, rule: &PodFailurePolicyRule, path: &Path<'_>, errors: &m
         validation::texts(names::qualified_name(&pattern.type_), &pattern.type_, &path.child("type"), errors);
         one_of(text(&pattern.status), &["False", "True", "Unknown"], &path.child("status"), errors);
     }
-    let shown = || validation::untagged(rule, "io.k8s.api.batch.v1.PodFailurePolicyRule");
     match (rule.on_exit_codes.is_some(), !patterns.is_empty()) {
-        (true, true) => errors.push(FieldError::invalid(path, shown(), "specifying both OnExitCodes and OnPodConditions is not supported")),
+        (true, true) => errors.push(FieldError::invalid(path, BadValue::Omitted, "specifying both OnExitCodes and OnPodConditions is not supported")),
         (false, false) => {
-            errors.push(FieldError::invalid(path, shown(), "specifying one of OnExitCodes and OnPodConditions is required"));
+            errors.push(FieldError::invalid(path, BadValue::Omitted, "specifying one of OnExitCodes and OnPodConditions is required"));
         }
         _ => {}
     }
@@ -54,8 +55,7 @@ fn rule(spec: &JobSpec, rule: &PodFailurePolicyRule, path: &Path<'_>, errors: &m
 fn exit_codes(spec: &JobSpec, codes: &PodFailurePolicyOnExitCodesRequirement, path: &Path<'_>, errors: &mut ErrorList) {
     one_of(&codes.operator, &["In", "NotIn"], &path.child("operator"), errors);
     if let Some(name) = &codes.container_name {
-        let pods = spec.template.spec.clone().unwrap_or_default();
-        let mut containers = pods.containers.iter().chain(items(&pods.init_containers));
+        let mut containers = spec.template.spec.iter().flat_map(|pod| pod.containers.iter().chain(items(&pod.init_containers)));
         if !containers.any(|c| c.name == *name) {
             let why = "must be one of the container or initContainer names in the pod template";
             errors.push(FieldError::invalid(&path.child("containerName"), name, why));
@@ -68,15 +68,24 @@ fn exit_codes(spec: &JobSpec, codes: &PodFailurePolicyOnExitCodesRequirement, pa
     } else if values.len() > MAX_CODES {
         errors.push(FieldError::too_many(&here, values.len(), MAX_CODES));
     }
+    let mut seen = BTreeSet::new();
     for (at, code) in values.iter().enumerate() {
         if codes.operator == "In" && *code == 0 {
             errors.push(FieldError::invalid(&here.index(at), 0, "must not be 0 for the In operator"));
         }
-        if values[..at].contains(code) {
+        if !seen.insert(code) {
             errors.push(FieldError::duplicate(&here.index(at), *code));
         }
     }
     if !values.is_sorted() {
         errors.push(FieldError::invalid(&here, BadValue::typed(&values), "must be ordered"));
+    }
+}
+
+fn one_of(value: &str, allowed: &[&str], path: &Path<'_>, errors: &mut ErrorList) {
+    if value.is_empty() {
+        errors.push(FieldError::required(path, format!(r#"valid values: ["{}"]"#, allowed.join(r#"" ""#))));
+    } else {
+        supported(value, allowed, path, errors);
     }
 }

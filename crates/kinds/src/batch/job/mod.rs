@@ -3,11 +3,13 @@
 //! Unless asked otherwise a job makes its own selector out of its uid, so that no two jobs ever share pods.
 
 mod columns;
-mod defaults;
+pub(super) mod defaults;
 mod failure_policy;
 pub mod reconcile;
+mod status;
 pub mod strategy;
 mod success_policy;
+mod template_update;
 pub mod validate;
 
 use k8s_openapi::api::batch::v1::Job;
@@ -38,7 +40,7 @@ impl TypedKind for JobKind {
     fn prepare_update(new: &mut Job, old: &Job, cx: &RequestContext<'_>) -> Verdict {
         if cx.subresource == "status" {
             new.spec.clone_from(&old.spec);
-            return validate::status(new).into();
+            return status::validate_update(new, old).into();
         }
         new.status.clone_from(&old.status);
         validate::update(new, old).into()

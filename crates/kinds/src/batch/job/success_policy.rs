@@ -6,6 +6,7 @@ use crate::prelude::*;
 
 /// Rules of one policy.
 const MAX_RULES: usize = 20;
+const MAX_INDEXES_BYTES: usize = 64 * 1024;
 
 pub fn validate(spec: &JobSpec, policy: &SuccessPolicy, path: &Path<'_>, errors: &mut ErrorList) {
     let path = path.child("rules");
@@ -23,6 +24,9 @@ pub fn validate(spec: &JobSpec, policy: &SuccessPolicy, path: &Path<'_>, errors:
         }
         let mut listed = 0;
         if let Some(indexes) = &rule.succeeded_indexes {
+            if indexes.len() > MAX_INDEXES_BYTES {
+                errors.push(FieldError::too_long(&path.child("succeededIndexes"), MAX_INDEXES_BYTES));
+            }
             match count_indexes(indexes, completions) {
                 Ok(count) => listed = count,
                 Err(why) => {
@@ -47,8 +51,13 @@ pub fn validate(spec: &JobSpec, policy: &SuccessPolicy, path: &Path<'_>, errors:
 
 /// How many indexes `0-1,3` holds; each is below `completions` and above the one before.
 fn count_indexes(text: &str, completions: i32) -> Result<i32, String> {
+    Ok(parse_indexes(text, completions)?.iter().map(|(first, last)| last - first + 1).sum())
+}
+
+/// The first and last index of each interval, in ascending order.
+pub fn parse_indexes(text: &str, completions: i32) -> Result<Vec<(i32, i32)>, String> {
     if text.is_empty() {
-        return Ok(0);
+        return Ok(Vec::new());
     }
     let number = |text: &str| text.parse::<i32>().map_err(|_| format!("cannot convert string to integer for index: {text:?}"));
     let bounded = |text: &str| {
@@ -56,7 +65,7 @@ fn count_indexes(text: &str, completions: i32) -> Result<i32, String> {
         if index >= completions { Err(format!("too large index: {text:?}")) } else { Ok(index) }
     };
     let mut last: Option<i32> = None;
-    let mut count = 0;
+    let mut intervals = Vec::new();
     for part in text.split(',') {
         let ends: Vec<&str> = part.split('-').collect();
         if ends.len() > 2 {
@@ -74,10 +83,10 @@ fn count_indexes(text: &str, completions: i32) -> Result<i32, String> {
         if ends.len() == 2 && first >= end {
             return Err(format!("non-increasing order, previous: {first}, current: {end}"));
         }
-        count += end - first + 1;
+        intervals.push((first, end));
         last = Some(end);
     }
-    Ok(count)
+    Ok(intervals)
 }
 
 #[cfg(test)]

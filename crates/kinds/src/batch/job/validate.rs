@@ -1,14 +1,12 @@
 //! What a Job must be.
 
 use k8s_openapi::api::batch::v1::{Job, JobSpec};
-use k8s_openapi::api::core::v1::PodTemplateSpec;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use wheelhouse_meta::validation as names;
 
-use super::strategy::{CONTROLLER_UID, pod_labels};
-use super::{failure_policy, success_policy};
+use super::strategy::pod_labels;
+use super::{failure_policy, success_policy, template_update};
 use crate::core::pod::template;
-use crate::core::pod::validate::one_of;
+use crate::core::pod::validate::supported;
 use crate::prelude::*;
 
 /// What an indexed job may have at once, and may see fail.
@@ -16,8 +14,6 @@ const MAX_INDEXED_PARALLELISM: i32 = 100_000;
 const MAX_FAILED_INDEXES: i32 = 100_000;
 /// In bytes.
 const MAX_MANAGED_BY: usize = 63;
-
-const TEMPLATE: &str = "io.k8s.api.core.v1.PodTemplateSpec";
 
 pub fn create(object: &Job) -> ErrorList {
     let mut errors = ErrorList::new();
@@ -30,7 +26,7 @@ pub fn create(object: &Job) -> ErrorList {
     {
         // The last pod has the longest name.
         let pod = format!("{}-{}", text(&object.metadata.name), last - 1);
-        for _ in names::dns1123_label(&pod) {
+        if !names::dns1123_label(&pod).is_empty() {
             let why = format!("will not able to create pod with invalid DNS label: {pod}");
             errors.push(FieldError::invalid(&Path::new("metadata").child("name"), text(&object.metadata.name), why));
         }
@@ -47,16 +43,15 @@ fn generated_selector(object: &Job, job: &JobSpec, path: &Path<'_>, errors: &mut
     let here = here.child("labels");
     for (key, expected) in pod_labels(object) {
         match of_pods.get(key) {
-            None => errors.push(FieldError::required(&here, format!("must be '{expected}'"))),
+            None => errors.push(FieldError::required(&here.key(key), format!("must be '{expected}'"))),
             Some(value) if *value != expected => {
-                errors.push(FieldError::invalid(&here.key(key), value, format!("must be '{expected}'")));
+                errors.push(FieldError::invalid(&here.key(key), BadValue::typed(&of_pods), format!("must be '{expected}'")));
             }
             Some(_) => {}
         }
     }
-    let own =
-        LabelSelector { match_labels: Some([(CONTROLLER_UID.to_owned(), text(&object.metadata.uid).to_owned())].into()), match_expressions: None };
-    if *selector != own {
+    let generated = pod_labels(object).map(|(key, value)| (key.to_owned(), value));
+    if !validation::selects(selector, &Some(generated.into())) {
         let shown = validation::ordered(selector, validation::LABEL_SELECTOR);
         errors.push(FieldError::invalid(&path.child("selector"), shown, "`selector` not auto-generated"));
     }
@@ -93,9 +88,8 @@ pub fn spec(job: &JobSpec, path: &Path<'_>, errors: &mut ErrorList) {
         ("maxFailedIndexes", job.max_failed_indexes),
     ];
     validation::nonnegative(&counts, path, errors);
-    if let Some(most) = job.max_failed_indexes.filter(|m| *m > MAX_FAILED_INDEXES) {
-        let why = format!("must be less than or equal to {MAX_FAILED_INDEXES}");
-        errors.push(FieldError::invalid(&path.child("maxFailedIndexes"), most, why));
+    if job.max_failed_indexes.is_some() && job.backoff_limit_per_index.is_none() {
+        errors.push(FieldError::required(&path.child("backoffLimitPerIndex"), "when maxFailedIndexes is specified"));
     }
     if let Some(manager) = &job.managed_by {
         managed_by(manager, &path.child("managedBy"), errors);
@@ -115,7 +109,7 @@ pub fn spec(job: &JobSpec, path: &Path<'_>, errors: &mut ErrorList) {
     }
     if let Some(policy) = &job.pod_replacement_policy {
         let allowed: &[&str] = if job.pod_failure_policy.is_some() { &["Failed"] } else { &["Failed", "TerminatingOrFailed"] };
-        one_of(policy, allowed, &path.child("podReplacementPolicy"), errors);
+        supported(policy, allowed, &path.child("podReplacementPolicy"), errors);
     }
     let here = path.child("template");
     template::validate(&job.template, &here, errors);
@@ -127,14 +121,15 @@ pub fn spec(job: &JobSpec, path: &Path<'_>, errors: &mut ErrorList) {
         "OnFailure" => {
             errors.push(FieldError::invalid(&here, "OnFailure", "only \"Never\" is supported when podFailurePolicy is specified"));
         }
-        _ => errors.push(FieldError::required(&here, "valid values: \"OnFailure\", \"Never\"")),
+        "" | "Always" => errors.push(FieldError::required(&here, "valid values: \"OnFailure\", \"Never\"")),
+        other => errors.push(FieldError::not_supported(&here, other, &["OnFailure", "Never"])),
     }
 }
 
 fn completion_mode(job: &JobSpec, path: &Path<'_>, errors: &mut ErrorList) {
     let mode = job.completion_mode.as_deref();
     if let Some(mode) = mode {
-        one_of(mode, &["NonIndexed", "Indexed"], &path.child("completionMode"), errors);
+        supported(mode, &["NonIndexed", "Indexed"], &path.child("completionMode"), errors);
     }
     if mode == Some("Indexed") {
         if job.completions.is_none() {
@@ -149,6 +144,11 @@ fn completion_mode(job: &JobSpec, path: &Path<'_>, errors: &mut ErrorList) {
         {
             errors.push(FieldError::invalid(&path.child("maxFailedIndexes"), failed, "must be less than or equal to completions"));
         }
+        if let Some(most) = job.max_failed_indexes.filter(|m| *m > MAX_FAILED_INDEXES) {
+            let why = format!("must be less than or equal to {MAX_FAILED_INDEXES}");
+            errors.push(FieldError::invalid(&path.child("maxFailedIndexes"), most, why));
+        }
+        many_completions(job, path, errors);
     }
     if matches!(mode, None | Some("NonIndexed")) {
         for (field, value) in [("backoffLimitPerIndex", job.backoff_limit_per_index), ("maxFailedIndexes", job.max_failed_indexes)] {
@@ -157,39 +157,50 @@ fn completion_mode(job: &JobSpec, path: &Path<'_>, errors: &mut ErrorList) {
             }
         }
     }
-    if job.max_failed_indexes.is_some() && job.backoff_limit_per_index.is_none() {
-        errors.push(FieldError::required(&path.child("backoffLimitPerIndex"), "when maxFailedIndexes is specified"));
+}
+
+/// Bounds the size of `status.failedIndexes` for very large Jobs.
+fn many_completions(job: &JobSpec, path: &Path<'_>, errors: &mut ErrorList) {
+    const MANY: i32 = 100_000;
+    const LIMIT: i32 = 10_000;
+    if job.completions.unwrap_or(0) <= MANY || job.backoff_limit_per_index.is_none() {
+        return;
+    }
+    if job.max_failed_indexes.is_none() {
+        errors.push(FieldError::required(&path.child("maxFailedIndexes"), format!("must be specified when completions is above {MANY}")));
+    }
+    for (field, value) in [("parallelism", job.parallelism), ("maxFailedIndexes", job.max_failed_indexes)] {
+        if let Some(value) = value.filter(|value| *value > LIMIT) {
+            let why = format!("must be less than or equal to {LIMIT} when completions are above {MANY} and used with backoff limit per index");
+            errors.push(FieldError::invalid(&path.child(field), value, why));
+        }
     }
 }
 
 /// `domain/path`.
 fn managed_by(manager: &str, path: &Path<'_>, errors: &mut ErrorList) {
-    let sound = manager.split_once('/').is_some_and(|(domain, rest)| names::dns1123_subdomain(domain).is_empty() && !rest.is_empty());
-    if !sound {
-        errors.push(FieldError::invalid(path, manager, "must be a domain-prefixed path (such as \"acme.io/foo\")"));
-    } else if manager.len() > MAX_MANAGED_BY {
+    match manager.split_once('/').filter(|(domain, rest)| !domain.is_empty() && !rest.is_empty()) {
+        None if manager.is_empty() => errors.push(FieldError::required(path, "")),
+        None => errors.push(FieldError::invalid(path, manager, "must be a domain-prefixed path (such as \"acme.io/foo\")")),
+        Some((domain, _)) => validation::texts(names::dns1123_subdomain(domain), domain, path, errors),
+    }
+    if manager.len() > MAX_MANAGED_BY {
         errors.push(FieldError::too_long(path, MAX_MANAGED_BY));
     }
 }
 
-pub fn update(new: &Job, old: &Job) -> ErrorList {
-    let mut errors = ErrorList::new();
+pub fn update(new_job: &Job, old_job: &Job) -> ErrorList {
     let path = Path::new("spec");
-    // A job that was stopped before it started may still be sent elsewhere.
-    let unstarted = old.spec.as_ref().and_then(|s| s.suspend) == Some(true) && old.status.as_ref().is_none_or(|s| s.start_time.is_none());
-    let (new, old) = (new.spec.clone().unwrap_or_default(), old.spec.clone().unwrap_or_default());
+    let (new, old) = (new_job.spec.clone().unwrap_or_default(), old_job.spec.clone().unwrap_or_default());
     // Upstream validates the new object once for itself and once more as part of the update, and clients see both.
-    with_selector(&new, &path, &mut errors);
+    let mut errors = create(new_job);
     with_selector(&new, &path, &mut errors);
     completions(&new, &old, &path.child("completions"), &mut errors);
     if new.selector != old.selector {
         let selector = new.selector.clone().unwrap_or_default();
         errors.push(FieldError::immutable(&path.child("selector"), validation::ordered(&selector, validation::LABEL_SELECTOR)));
     }
-    let before = if unstarted { redirected(&old.template, &new.template) } else { old.template.clone() };
-    if new.template != before {
-        errors.push(FieldError::immutable(&path.child("template"), validation::untagged(&new.template, TEMPLATE)));
-    }
+    template_update::validate(new_job, old_job, &mut errors);
     if new.completion_mode != old.completion_mode {
         errors.push(FieldError::immutable(&path.child("completionMode"), new.completion_mode.clone()));
     }
@@ -210,24 +221,6 @@ pub fn update(new: &Job, old: &Job) -> ErrorList {
     errors
 }
 
-/// The old template with what says where its pods go taken from the new.
-fn redirected(old: &PodTemplateSpec, new: &PodTemplateSpec) -> PodTemplateSpec {
-    let mut out = old.clone();
-    let (metadata, given) = (out.metadata.get_or_insert_default(), new.metadata.clone().unwrap_or_default());
-    metadata.labels = given.labels;
-    metadata.annotations = given.annotations;
-    let (spec, given) = (out.spec.get_or_insert_default(), new.spec.clone().unwrap_or_default());
-    spec.node_selector = given.node_selector;
-    spec.tolerations = given.tolerations;
-    spec.scheduling_gates = given.scheduling_gates;
-    match (spec.affinity.as_mut(), given.affinity) {
-        (Some(affinity), Some(given)) => affinity.node_affinity = given.node_affinity,
-        (None, given) => spec.affinity = given,
-        (Some(_), None) => {}
-    }
-    out
-}
-
 /// The number of indexes changes only together with the parallelism.
 fn completions(new: &JobSpec, old: &JobSpec, path: &Path<'_>, errors: &mut ErrorList) {
     if new.completions == old.completions {
@@ -240,36 +233,11 @@ fn completions(new: &JobSpec, old: &JobSpec, path: &Path<'_>, errors: &mut Error
                 errors.push(FieldError::invalid(path, completions, "can only be modified in tandem with spec.parallelism"));
             }
         }
+        (None, _) if indexed => {}
         (completions, _) => errors.push(FieldError::immutable(path, completions)),
     }
 }
 
 pub fn status(object: &Job) -> ErrorList {
-    let mut errors = ErrorList::new();
-    let status = object.status.clone().unwrap_or_default();
-    let path = Path::new("status");
-    let counts = [("active", status.active), ("succeeded", status.succeeded), ("failed", status.failed)];
-    validation::nonnegative(&counts, &path, &mut errors);
-    validation::nonnegative(&[("ready", status.ready), ("terminating", status.terminating)], &path, &mut errors);
-    let holds = |type_: &str| items(&status.conditions).iter().any(|c| c.type_ == type_ && c.status == "True");
-    let (complete, failed) = (holds("Complete"), holds("Failed"));
-    let conditions = path.child("conditions");
-    let mut refuse = |why: &str| errors.push(FieldError::invalid(&conditions, BadValue::Omitted, why));
-    if complete && failed {
-        refuse("cannot set Complete=True and Failed=true conditions");
-    }
-    if complete && status.completion_time.is_none() {
-        errors.push(FieldError::required(&path.child("completionTime"), "completionTime is required for Complete jobs"));
-    }
-    let mut refuse = |why: &str| errors.push(FieldError::invalid(&conditions, BadValue::Omitted, why));
-    if complete && !holds("SuccessCriteriaMet") {
-        refuse("cannot set Complete=True condition without the SuccessCriteriaMet=true condition");
-    }
-    if failed && !holds("FailureTarget") {
-        refuse("cannot set Failed=True condition without the FailureTarget=true condition");
-    }
-    if let Some(active) = status.active.filter(|a| *a > 0 && (complete || failed)) {
-        errors.push(FieldError::invalid(&path.child("active"), active, "active>0 is invalid for finished job"));
-    }
-    errors
+    super::status::validate(object)
 }

@@ -185,6 +185,12 @@ impl Sync<'_> {
             }
         };
         let ticks = self.ticks(&table, &zone, true);
+        if table.next(ticks.earliest, &zone).is_none() {
+            // A date that does not exist, such as February 31.
+            let message = format!("invalid schedule: {} : time difference between two schedules is less than 1 second", spec.schedule);
+            plan.events.push(self.note(EventType::Warning, "InvalidSchedule", message));
+            return Vec::new();
+        }
         if ticks.missed > MANY_MISSED {
             let message = "too many missed start times. Set or decrease .spec.startingDeadlineSeconds or check clock skew";
             plan.events.push(self.note(EventType::Warning, "TooManyMissedTimes", message.into()));

@@ -42,7 +42,7 @@ impl Timetable {
         let mut sets = [0u64; 5];
         let mut any = [false; 5];
         for (at, (text, field)) in text.split_whitespace().zip(&FIELDS).enumerate() {
-            for part in text.split(',') {
+            for part in text.split(',').filter(|part| !part.is_empty()) {
                 let (first, last, step) = range(part, field)?;
                 let mut value = first;
                 while value <= last {

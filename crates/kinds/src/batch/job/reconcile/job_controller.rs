@@ -289,11 +289,12 @@ impl<'a> Sync<'a> {
         let mut indexes = IndexState { completions, succeeded, ..IndexState::default() };
         let tracked = || self.pods.iter().filter(|pod| is_tracked(pod));
         let valid = |pod: &Pod| pods::index_of(pod).filter(|index| *index < completions);
-        for index in tracked().filter(|pod| state::phase(pod) == "Succeeded").filter_map(|pod| valid(pod)) {
+        // An index keeps its first outcome: the API rejects one that is both completed and failed.
+        let mut failed = Indexes::parse(text(&self.status.failed_indexes), completions);
+        for index in tracked().filter(|pod| state::phase(pod) == "Succeeded").filter_map(|pod| valid(pod)).filter(|index| !failed.contains(*index)) {
             indexes.succeeded.insert(index, index);
         }
         if let Some(limit) = self.per_index() {
-            let mut failed = Indexes::parse(text(&self.status.failed_indexes), completions);
             for pod in tracked().filter(|pod| self.is_failed(pod)) {
                 let Some(index) = valid(pod) else { continue };
                 let over = match policies::on_failure(self.job, pod) {
@@ -301,7 +302,7 @@ impl<'a> Sync<'a> {
                     Some(Verdict::Ignore) => false,
                     _ => pods::failures(pod).0 >= limit,
                 };
-                if over {
+                if over && !indexes.succeeded.contains(index) {
                     failed.insert(index, index);
                 }
             }
@@ -358,6 +359,7 @@ impl<'a> Sync<'a> {
         if self.is_suspended() {
             if tracking::set_condition(&mut self.status, "Suspended", "True", "JobSuspended", "Job suspended", self.now) {
                 plan.events.push(self.note(EventType::Normal, "Suspended", "Job suspended"));
+                self.status.start_time = None;
             }
         } else if items(&self.status.conditions).iter().any(|condition| condition.type_ == "Suspended")
             && tracking::set_condition(&mut self.status, "Suspended", "False", "JobResumed", "Job resumed", self.now)

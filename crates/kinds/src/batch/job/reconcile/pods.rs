@@ -11,7 +11,7 @@ use super::backoff::Backoff;
 use super::job_controller::{MAX_CHANGES, Sync, TRACKING, is_terminating};
 use super::{PODS, policies};
 use crate::apps::replicaset::reconcile::ranking::first_to_go;
-use crate::owned::{generated_name, pod_from_template};
+use crate::owned::{generated_name, pod_from_template, suffixed_name};
 use crate::plan::{EventType, Operation, Plan};
 use crate::validation::text;
 use crate::view::View;
@@ -145,10 +145,17 @@ pub fn carry_out(sync: &Sync<'_>, view: &View, changes: &Changes, plan: &mut Pla
     }
 }
 
+/// Shortens the Job's name, not the index, to leave room for the five generated characters.
+fn indexed_prefix(job: &str, index: u32) -> String {
+    const MAX_PREFIX: usize = 58;
+    let suffix = format!("{index}-");
+    suffixed_name(job, MAX_PREFIX - 1 - suffix.len(), &suffix)
+}
+
 fn pod(sync: &Sync<'_>, index: Option<u32>, seed: &[&str; 2]) -> Value {
     let meta = &sync.job.metadata;
     let job = text(&meta.name);
-    let base = index.map_or_else(|| format!("{job}-"), |index| format!("{job}-{index}-"));
+    let base = index.map_or_else(|| format!("{job}-"), |index| indexed_prefix(job, index));
     let name = generated_name(&base, &[text(&meta.uid), seed[0], seed[1]]);
     let mut object = pod_from_template::<Job>(&sync.spec.template, meta, &name);
     object["metadata"]["generateName"] = json!(base);

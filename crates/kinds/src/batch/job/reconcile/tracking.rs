@@ -12,7 +12,7 @@ use super::{condition, pods, policies};
 use crate::core::pod::state;
 use crate::owned::without_finalizer;
 use crate::plan::{EventType, Operation, Plan};
-use crate::time::api_time;
+use crate::time::{api_time, timestamp};
 use crate::validation::{items, text};
 use crate::view::View;
 
@@ -128,11 +128,17 @@ fn end(sync: &mut Sync<'_>, plan: &mut Plan) {
     let Some(finish) = sync.finish.clone() else { return };
     let kind = if finish.success { "Complete" } else { "Failed" };
     set_condition(&mut sync.status, kind, "True", &finish.reason, &finish.message, sync.now);
+    // A Job can finish while it is suspended, and a finished Job that ran needs a start time.
+    if sync.spec.completions != Some(0) {
+        sync.status.start_time.get_or_insert_with(|| api_time(sync.now));
+    }
     if !finish.success {
         plan.events.push(sync.note(EventType::Warning, &finish.reason, finish.message.as_str()));
         return;
     }
-    sync.status.completion_time = Some(api_time(sync.now));
+    // The start time may come from a previous leader whose clock was ahead.
+    let started = sync.status.start_time.as_ref().map_or(sync.now, timestamp);
+    sync.status.completion_time = Some(api_time(sync.now.max(started)));
     if sync.spec.completions.is_some_and(|completions| sync.status.succeeded.unwrap_or(0) > completions) {
         plan.events.push(sync.note(EventType::Warning, "TooManySucceededPods", "Too many succeeded pods running after completion count reached"));
     }
