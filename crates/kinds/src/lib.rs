@@ -31,6 +31,8 @@ pub mod rbac;
 pub mod reconciler;
 pub mod registry;
 pub mod resource;
+#[cfg(test)]
+mod rule_tests;
 pub mod scale;
 pub mod scheduling;
 mod semantic;

@@ -181,6 +181,9 @@ impl Cluster {
                 if *subresource == "status" {
                     new = old.clone();
                     new["status"] = object["status"].clone();
+                    if let Some(annotations) = object["metadata"].get("annotations") {
+                        new["metadata"]["annotations"] = annotations.clone();
+                    }
                 }
                 self.store(old, new, Some(subresource));
             }
