@@ -30,7 +30,9 @@ impl Validity {
 
     /// When it is to be replaced: two thirds of its life have passed.
     pub fn renew_at(&self) -> Timestamp {
-        self.not_before.plus(self.not_after.since(self.not_before) * 2 / 3)
+        // Backdating is not part of the life: counting it would make a short-lived certificate due as soon as it is issued.
+        let issued = Some(self.not_before.plus(CLOCK_SKEW)).filter(|issued| *issued < self.not_after).unwrap_or(self.not_before);
+        issued.plus(self.not_after.since(issued) * 2 / 3)
     }
 
     pub fn is_due(&self, now: Timestamp) -> bool {
@@ -155,5 +157,10 @@ mod tests {
     fn a_new_certificate_holds_on_a_slow_clock() {
         let now = Timestamp::from_secs(10_000);
         assert!(Validity::lasting(now, Duration::from_secs(60)).holds_at(Timestamp::from_secs(9_800)));
+    }
+
+    #[test]
+    fn backdating_does_not_advance_renewal() {
+        assert_eq!(Validity::lasting(Timestamp::from_secs(10_000), Duration::from_secs(60)).renew_at(), Timestamp::from_secs(10_040));
     }
 }
