@@ -14,7 +14,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde::Deserialize;
 
-use crate::{Client, HttpsTransport, ResponseBody, Target, TlsOptions, Transport, TransportError};
+use crate::{Client, HttpsTransport, ResponseBody, Target, TlsOptions, Transport, TransportError, text_file};
 
 /// How long a file is taken to be what it was: a renewed certificate has a third of its life to be noticed.
 const LOOK_AGAIN: Duration = Duration::from_secs(5);
@@ -96,20 +96,20 @@ pub struct Connection {
 
 impl Connection {
     pub fn parse(text: &str) -> Result<Self, KubeconfigError> {
-        let file: File = serde_norway::from_str(text)?;
+        let file: File = serde_norway::from_str(text.trim_start_matches('\u{feff}'))?;
         let context = named(file.contexts, "context", &file.current_context, |entry| entry.context)?;
         let cluster = named(file.clusters, "cluster", &context.cluster, |entry| entry.cluster)?;
         let user = named(file.users, "user", &context.user, |entry| entry.user)?;
         let address = cluster.server.strip_prefix("https://").ok_or(KubeconfigError::Field("server"))?.trim_end_matches('/').to_owned();
-        let host = address.rsplit_once(':').map_or(address.as_str(), |(host, _)| host);
+        let address = if address.contains(':') && !address.ends_with(']') { address } else { format!("{address}:443") };
+        let host = address.rsplit_once(':').map_or(address.as_str(), |(host, _)| host).trim_matches(['[', ']']);
         let server_name = if cluster.tls_server_name.is_empty() { host.to_owned() } else { cluster.tls_server_name };
-        let address = if address.contains(':') { address } else { format!("{address}:443") };
         let roots = certificates(&cluster.certificate_authority_data).ok_or(KubeconfigError::Field("certificate-authority-data"))?;
         let identity = if user.client_certificate_data.is_empty() {
             None
         } else {
             let chain = certificates(&user.client_certificate_data).ok_or(KubeconfigError::Field("client-certificate-data"))?;
-            let key = STANDARD.decode(&user.client_key_data).ok().and_then(|pem| PrivateKeyDer::from_pem_slice(&pem).ok());
+            let key = decode_data(&user.client_key_data).and_then(|pem| PrivateKeyDer::from_pem_slice(&pem).ok());
             Some((chain, key.ok_or(KubeconfigError::Field("client-key-data"))?))
         };
         Ok(Self { target: Target { address, server_name }, roots, identity, token: user.token })
@@ -159,7 +159,7 @@ impl FileTransport {
         if state.looked.elapsed() >= LOOK_AGAIN {
             state.looked = Instant::now();
             // One that is being written does not parse, or not yet: the former one may do for some time.
-            if let Ok(text) = std::fs::read_to_string(&self.path)
+            if let Ok(text) = text_file::read(&self.path)
                 && text != state.text
                 && let Ok(fresh) = client(&text)
             {
@@ -180,7 +180,7 @@ impl Transport for FileTransport {
 
 /// A client for the kubeconfig in a file. It is read again when it changes, e.g. for a renewed certificate; the server should stay the same.
 pub fn client_of_file(path: &Path) -> Result<Client, KubeconfigError> {
-    let text = std::fs::read_to_string(path).map_err(|source| KubeconfigError::Read { path: path.to_owned(), source })?;
+    let text = text_file::read(path).map_err(|source| KubeconfigError::Read { path: path.to_owned(), source })?;
     let state = FileState { looked: Instant::now(), client: client(&text)?, text };
     Ok(Client::new(Arc::new(FileTransport { path: path.to_owned(), state: Mutex::new(state) })))
 }
@@ -190,8 +190,13 @@ pub fn client(text: &str) -> Result<Client, KubeconfigError> {
     Connection::parse(text)?.client()
 }
 
+/// Decodes a `-data` field. `base64` wraps its output, and YAML turns the line breaks into newlines or spaces.
+fn decode_data(data: &str) -> Option<Vec<u8>> {
+    STANDARD.decode(data.split_ascii_whitespace().collect::<String>()).ok()
+}
+
 fn certificates(data: &str) -> Option<Vec<CertificateDer<'static>>> {
-    let pem = STANDARD.decode(data).ok()?;
+    let pem = decode_data(data)?;
     let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&pem).collect();
     certificates.ok().filter(|list| !list.is_empty())
 }
@@ -206,5 +211,20 @@ mod tests {
         assert_eq!(client(text).err().unwrap().to_string(), "the kubeconfig has no cluster named \"b\"");
         let text = format!("{text}clusters: [{{name: b, cluster: {{server: 'http://x'}}}}]\nusers: [{{name: c, user: {{}}}}]\n");
         assert_eq!(client(&text).err().unwrap().to_string(), "the kubeconfig's server is not usable");
+    }
+
+    #[test]
+    fn a_byte_order_mark_wrapped_base64_and_an_ipv6_server_are_accepted() {
+        let data = STANDARD.encode("-----BEGIN CERTIFICATE-----\nAQID\n-----END CERTIFICATE-----\n");
+        let (first, second) = data.split_at(38);
+        for style in ["|", ">-", ""] {
+            let text = format!(
+                "\u{feff}kind: Config\ncurrent-context: a\ncontexts: [{{name: a, context: {{cluster: b, user: c}}}}]\nusers: [{{name: c, user: {{}}}}]\n\
+                 clusters:\n- name: b\n  cluster:\n    server: https://[::1]\n    certificate-authority-data: {style}\n      {first}\r\n      {second}\n"
+            );
+            let connection = Connection::parse(&text).unwrap();
+            assert_eq!(connection.authority(), Some(&[1, 2, 3][..]));
+            assert_eq!((connection.target.address.as_str(), connection.target.server_name.as_str()), ("[::1]:443", "::1"));
+        }
     }
 }

@@ -20,6 +20,7 @@ pub mod kubeconfig;
 mod patient;
 pub mod queue;
 pub mod resources;
+pub mod text_file;
 mod watch;
 
 pub use body::{ResponseBody, empty_body, full_body};
