@@ -444,8 +444,11 @@ fn names_that_nobody_serves(alpha: &Https, beta: &Https) {
         "kubernetes.default.svc".into(),
         "127.0.0.1".into(),
     ];
+    // On the cluster's own address, a client without SNI reaches that cluster.
+    let (_, port) = alpha.address.rsplit_once(':').expect("a port");
+    let shared_address = Https { address: format!("127.0.0.1:{port}"), ..alpha.clone() };
     for name in names {
-        let answer = alpha.named(&name).get("/version");
+        let answer = shared_address.named(&name).get("/version");
         assert_eq!((answer.status, answer.exit), (0, 35), "{name}: {answer:?}");
     }
     let etcd = Https { http2: true, ..alpha.named(&format!("etcd.{}", alpha.server_name)) };

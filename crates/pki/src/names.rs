@@ -21,6 +21,6 @@ pub fn server_names(cluster: &ClusterId, base_domain: &str, service_address: IpA
         "kubernetes.default.svc.cluster.local".to_owned(),
         "localhost".to_owned(),
     ];
-    let ips = [service_address, IpAddr::V4(API_SERVICE_ADDRESS), IpAddr::V4(Ipv4Addr::LOCALHOST)];
+    let ips = [service_address, IpAddr::V4(API_SERVICE_ADDRESS), IpAddr::V4(Ipv4Addr::LOCALHOST), IpAddr::V4(crate::loopback_address(cluster))];
     dns.into_iter().map(AltName::Dns).chain(ips.into_iter().map(AltName::Ip)).collect()
 }

@@ -84,6 +84,11 @@ pub fn local_header() -> Vec<u8> {
 
 /// Reads the header and nothing behind it. Set a deadline around it.
 pub async fn read_header(stream: &mut (impl AsyncRead + Unpin)) -> Result<Header, ProxyError> {
+    read_header_with_destination(stream).await.map(|(header, _)| header)
+}
+
+/// Like [`read_header`], and also returns the address that the client connected to, if the connection is IPv4.
+pub async fn read_header_with_destination(stream: &mut (impl AsyncRead + Unpin)) -> Result<(Header, Option<IpAddr>), ProxyError> {
     let mut fixed = [0; FIXED];
     stream.read_exact(&mut fixed).await.map_err(ProxyError::Read)?;
     if fixed[..12] != SIGNATURE {
@@ -96,7 +101,11 @@ pub async fn read_header(stream: &mut (impl AsyncRead + Unpin)) -> Result<Header
     let mut rest = vec![0; length];
     stream.read_exact(&mut rest).await.map_err(ProxyError::Read)?;
     let (client, addresses) = client_of(fixed[12], fixed[13], &rest)?;
-    Ok(Header { client, traceparent: traceparent_in(&rest[addresses..]) })
+    let destination = match (fixed[12], fixed[13], rest.as_slice()) {
+        (PROXY, TCP4, &[_, _, _, _, a, b, c, d, ..]) => Some(IpAddr::from([a, b, c, d])),
+        _ => None,
+    };
+    Ok((Header { client, traceparent: traceparent_in(&rest[addresses..]) }, destination))
 }
 
 /// Extensions are a type, two bytes of length, and so many bytes. What is cut short ends the search.

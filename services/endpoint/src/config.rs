@@ -29,6 +29,9 @@ pub struct Config {
     /// What clusters' server names end with.
     #[arg(long, default_value = "wheelhouse.internal")]
     pub base_domain: String,
+    /// Also listen on each cluster's own loopback address (127.x.y.z), for clients on this machine that send no TLS server name.
+    #[arg(long)]
+    pub cluster_addresses: bool,
     /// Connections of one cluster at a time.
     #[arg(long, default_value_t = 10_000)]
     pub cluster_connections: usize,

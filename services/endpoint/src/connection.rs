@@ -51,7 +51,10 @@ pub(crate) async fn carry(endpoint: Arc<Endpoint>, mut admitted: Admitted, mut c
         Ok(Ok((Hello::PlainHttp, _))) => refuse(&mut client, hello::PLAIN_HTTP_ANSWER, "plain_http").await,
         Ok(Ok((Hello::Malformed | Hello::Incomplete, _))) => refuse(&mut client, &hello::DECODE_ERROR, "malformed").await,
         Ok(Ok((Hello::ServerName(name), received))) => {
-            let route = name.and_then(|name| Route::of(&name, &endpoint.base_domain)).filter(|r| endpoint.table.read().knows(&r.cluster));
+            let route = match name {
+                Some(name) => Route::of(&name, &endpoint.base_domain).filter(|r| endpoint.table.read().knows(&r.cluster)),
+                None => crate::cluster_addresses::route(&endpoint, &client),
+            };
             match route {
                 None => refuse(&mut client, &hello::UNRECOGNIZED_NAME, "unknown_name").await,
                 Some(route) if !admitted.enter_cluster(&route.cluster) => refuse(&mut client, &hello::INTERNAL_ERROR, "limit").await,

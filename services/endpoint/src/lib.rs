@@ -12,6 +12,7 @@
 //!
 //! Not chosen: health checks of its own. A host's stream says at once what changed, and its end says that the host is gone.
 
+pub mod cluster_addresses;
 pub mod config;
 pub mod connection;
 pub mod hello;

@@ -27,6 +27,7 @@ pub struct Endpoint {
     pub metrics: EndpointMetrics,
     pub table: RwLock<Table>,
     pub(crate) silent: SilentHosts,
+    pub(crate) table_changed: tokio::sync::Notify,
     limits: Limits,
     counts: Mutex<Counts>,
     turn: AtomicUsize,
@@ -52,7 +53,17 @@ struct Counts {
 impl Endpoint {
     pub fn new(base_domain: String, table: Table, limits: Limits, metrics: EndpointMetrics) -> Arc<Self> {
         let silent = SilentHosts::default();
-        Arc::new(Self { base_domain, metrics, table: RwLock::new(table), silent, limits, counts: Mutex::default(), turn: AtomicUsize::new(0) })
+        let table_changed = tokio::sync::Notify::new();
+        Arc::new(Self {
+            base_domain,
+            metrics,
+            table: RwLock::new(table),
+            silent,
+            table_changed,
+            limits,
+            counts: Mutex::default(),
+            turn: AtomicUsize::new(0),
+        })
     }
 
     /// Replicas to try for a connection, best first.

@@ -50,6 +50,9 @@ async fn main() -> anyhow::Result<()> {
         "/healthz" | "/livez" | "/readyz" => Some(Page::ok("ok\n")),
         _ => None,
     });
+    if config.cluster_addresses {
+        wheelhouse_endpoint::cluster_addresses::serve(&accepting, &connections, Arc::clone(&endpoint), clients.local_addr()?);
+    }
     listener::serve(&accepting, &connections, Arc::clone(&endpoint), clients);
     tracing::info!(listen = %config.listen, metrics = %config.metrics_listen, "the endpoint is up");
 

@@ -185,6 +185,7 @@ impl Follow {
         let addresses: Vec<String> = {
             let mut table = self.endpoint.table.write();
             if table.report(routes) {
+                self.endpoint.table_changed.notify_one();
                 self.changed.notify_one();
             }
             table.hosts().map(|h| h.peers.clone()).collect()

@@ -105,6 +105,11 @@ impl Table {
         self.reports.values().filter(|r| r.fresh).count()
     }
 
+    /// The cluster of every known replica; a cluster appears once for each of its replicas.
+    pub fn clusters(&self) -> impl Iterator<Item = &ClusterId> {
+        self.reports.values().flat_map(|report| &report.routes.replicas).map(|replica| &replica.cluster)
+    }
+
     /// Whether any host has the cluster.
     pub fn knows(&self, cluster: &ClusterId) -> bool {
         self.replicas(cluster).next().is_some()

@@ -142,11 +142,13 @@ struct Connection {
 async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> io::Result<Connection> {
     stream.set_nodelay(true)?;
     let here = stream.peer_addr()?;
-    let header = proxy::read_header(&mut stream).await.map_err(io::Error::other)?;
+    let (header, destination) = proxy::read_header_with_destination(&mut stream).await.map_err(io::Error::other)?;
     let client: SocketAddr = header.client.unwrap_or(here);
     let hello = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
     let name = hello.client_hello().server_name().unwrap_or_default().to_ascii_lowercase();
-    let wanted = target(&name, base_domain).and_then(|(cluster, service)| Some((serving.get(&cluster)?, service)));
+    let by_address = destination.filter(|_| name.is_empty()).and_then(|address| wheelhouse_pki::cluster_at(address, serving.0.read().keys()));
+    let wanted = target(&name, base_domain).or(by_address.map(|cluster| (cluster, Service::Api)));
+    let wanted = wanted.and_then(|(cluster, service)| Some((serving.get(&cluster)?, service)));
     let (served, service) = wanted.ok_or_else(|| io::Error::other(format!("{name:?} is not served here")))?;
     let tls = match service {
         Service::Api => Arc::clone(&served.tls),

@@ -1,0 +1,81 @@
+//! Serves each cluster on its own loopback address (see [`loopback_address`]), for local clients that send no SNI.
+//!
+//! Each address has its own socket, because a wildcard socket would open the port to the network.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use tokio::net::{TcpListener, TcpStream};
+use wheelhouse_pki::{cluster_at, loopback_address};
+use wheelhouse_runtime::Tasks;
+
+use crate::listener::{self, Endpoint};
+use crate::table::Route;
+
+/// How often an address that could not be bound is retried while the routing table does not change.
+const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+
+/// An accept loop has nothing to finish; this only bounds the wait for it.
+const STOP_GRACE: Duration = Duration::from_secs(1);
+
+/// The route of a connection without SNI, from the address that the client connected to.
+pub(crate) fn route(endpoint: &Endpoint, client: &TcpStream) -> Option<Route> {
+    let cluster = cluster_at(client.local_addr().ok()?.ip(), endpoint.table.read().clusters())?;
+    Some(Route { cluster, replica: None })
+}
+
+/// Keeps one listener for each tenant cluster in the routing table, on the port of the `main` listener, until `accepting` stops.
+pub fn serve(accepting: &Tasks, connections: &Tasks, endpoint: Arc<Endpoint>, main: SocketAddr) {
+    // A wildcard listener already accepts on every loopback address.
+    if main.ip().is_unspecified() {
+        return;
+    }
+    raise_file_limit();
+    let mut stop = accepting.stop_signal();
+    let mut listeners = Listeners { endpoint, connections: connections.clone(), port: main.port(), open: BTreeMap::new() };
+    accepting.spawn("cluster-addresses", async move {
+        while !stop.is_stopped() {
+            let wanted = listeners.endpoint.table.read().clusters().filter(|cluster| !cluster.is_system()).map(loopback_address).collect();
+            listeners.reconcile(wanted).await;
+            stop.or(tokio::time::timeout(RETRY_INTERVAL, listeners.endpoint.table_changed.notified())).await;
+        }
+        listeners.reconcile(BTreeSet::new()).await;
+    });
+}
+
+struct Listeners {
+    endpoint: Arc<Endpoint>,
+    connections: Tasks,
+    port: u16,
+    open: BTreeMap<Ipv4Addr, Tasks>,
+}
+
+impl Listeners {
+    async fn reconcile(&mut self, mut wanted: BTreeSet<Ipv4Addr>) {
+        let obsolete: Vec<_> = self.open.extract_if(.., |address, _| !wanted.remove(address)).collect();
+        for address in wanted {
+            match TcpListener::bind((address, self.port)).await {
+                Ok(socket) => {
+                    let accepting = Tasks::new("cluster-address");
+                    listener::serve(&accepting, &self.connections, Arc::clone(&self.endpoint), socket);
+                    self.open.insert(address, accepting);
+                }
+                Err(error) => tracing::warn!(%address, port = self.port, %error, "failed to listen on a cluster's address; retrying"),
+            }
+        }
+        for (_, accepting) in obsolete {
+            accepting.stop(STOP_GRACE).await;
+        }
+    }
+}
+
+/// With the usual soft limit of 1024 files, the listeners of many clusters would leave no room for connections.
+fn raise_file_limit() {
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
+        tracing::warn!(%error, "failed to raise the limit of open files");
+    }
+}
