@@ -79,7 +79,7 @@ impl Reconciler for NodeGroupAccessReconciler {
         let expires =
             present.and_then(|secret| annotation(secret, EXPIRES_ANNOTATION)?.parse().ok()).map_or(Timestamp::default(), Timestamp::from_secs);
         let renew_at = Timestamp::from_micros(expires.as_micros() - i64::try_from(RENEW.as_micros()).unwrap_or(0));
-        if present.is_some() && cx.now < renew_at {
+        if present.is_some_and(|secret| !names_other_endpoint(secret, &self.settings.endpoint)) && cx.now < renew_at {
             plan.requeue_at = Some(renew_at);
             return plan;
         }
@@ -122,6 +122,14 @@ fn keep(cluster: &Key, id: &str, answer: &Value, present: bool) -> Operation {
         "data": data,
     });
     Operation::Create { resource: SECRETS, namespace: NODE_GROUP_ACCESS_NAMESPACE.to_owned(), object }
+}
+
+/// Whether the Secret's kubeconfig was issued before the service moved to `endpoint`.
+fn names_other_endpoint(record: &Record, endpoint: &str) -> bool {
+    let secret = record.typed::<k8s_openapi::api::core::v1::Secret>();
+    let kubeconfig = secret.as_ref().and_then(|secret| std::str::from_utf8(&secret.data.as_ref()?.get("kubeconfig")?.0).ok());
+    let server = kubeconfig.and_then(|text| text.lines().find_map(|line| line.trim().strip_prefix("server: ")));
+    server.is_some_and(|server| server.trim_matches('"') != endpoint)
 }
 
 fn annotation<'a>(record: &'a Record, name: &str) -> Option<&'a str> {
@@ -204,6 +212,13 @@ mod tests {
         let renewed = run(&view, &mut memory, &effects, 101 + life / 2);
         assert_eq!(renewed.effects.len(), 1, "with an id of its own");
         assert_ne!(renewed.effects[0].id, asked.effects[0].id);
+
+        for (server, issued) in [("https://e:6443", 0), ("https://old:6443", 1)] {
+            let mut secret = object.clone();
+            secret["data"]["kubeconfig"] = json!(k8s_openapi::ByteString(format!("    server: {server:?}\n").into_bytes()));
+            put(&mut view, SECRETS, "v1", "Secret", secret);
+            assert_eq!(run(&view, &mut memory, &effects, 200).effects.len(), issued, "a kubeconfig for {server}");
+        }
 
         let group = Key::new("tenant-t", "demo.workers");
         let record = view.records(&NODE_GROUPS, Some("tenant-t")).next().unwrap().reference();
