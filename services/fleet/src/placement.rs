@@ -1,6 +1,6 @@
 //! Which hosts a cluster's replicas run on. Pure: cluster and hosts in, members out.
 //!
-//! - Nothing is placed until every wanted replica has a host: a cluster starts whole, and grows from 3 to 5 in one step, since an even number of
+//! - A cluster starts once three replicas have a host, also if it wants five. It grows from 3 to 5 in one step, since an even number of
 //!   voters tolerates no more than the odd one below it. The system cluster is the exception at its birth: one founder runs alone until
 //!   there are hosts for all.
 //! - A replica moves when its host is gone (deleted, or NotReady for [`Wanted::gone_after`]) or evacuates, and only if a spare host exists.
@@ -12,6 +12,9 @@ use std::time::Duration;
 
 use wheelhouse_base::{HostName, ReplicaId, Timestamp};
 use wheelhouse_kinds::fleet::cluster::Member;
+
+/// The size at which a cluster runs, and is repaired, while there are too few hosts for the replicas it wants.
+const BASE_REPLICAS: usize = 3;
 
 /// A host as placement sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -64,6 +67,14 @@ pub struct Placement {
 
 /// Chooses members. Idempotent: placing what was placed changes nothing.
 pub fn place(wanted: Wanted<'_>, hosts: &[HostFacts], now: Timestamp) -> Placement {
+    let full = place_exactly(wanted, hosts, now);
+    if full.missing.is_none() || wanted.replicas <= BASE_REPLICAS || wanted.members.len() > BASE_REPLICAS {
+        return full;
+    }
+    Placement { missing: full.missing, ..place_exactly(Wanted { replicas: BASE_REPLICAS, ..wanted }, hosts, now) }
+}
+
+fn place_exactly(wanted: Wanted<'_>, hosts: &[HostFacts], now: Timestamp) -> Placement {
     let facts: BTreeMap<&HostName, &HostFacts> = hosts.iter().map(|h| (&h.name, h)).collect();
     let must_leave =
         |m: &Member| wanted.lost.contains(&m.replica_id) || facts.get(&m.host).is_none_or(|h| h.is_gone(wanted.gone_after, now) || h.evacuates);
@@ -212,7 +223,7 @@ mod tests {
         assert_eq!(placed(3, "", "a1 b2 c3").0, "1a 2b 3c");
         assert_eq!(placed(3, "", "a1 b1 c1 d2 e3").0, "1a 2d 3e");
         let (members, missing) = placed(5, "", "a1 b2 c3");
-        assert_eq!((members.as_str(), missing.as_deref()), ("", Some("no host for 2 of 5 replicas; of 3 hosts: 3 free")));
+        assert_eq!((members.as_str(), missing.as_deref()), ("1a 2b 3c", Some("no host for 2 of 5 replicas; of 3 hosts: 3 free")));
         assert_eq!(placed(3, "", "a1 b2- c3?").1.as_deref(), Some("no host for 2 of 3 replicas; of 3 hosts: 1 cordoned, 1 free, 1 not ready"));
         assert_eq!(placed(3, "", "").1.as_deref(), Some("no host for 3 of 3 replicas; there are no hosts"));
     }
@@ -285,5 +296,13 @@ mod tests {
             Wanted { replicas: 3, members: &members, last_replica_id: 3, lost: &[], leader: None, starts_small: false, gone_after: GONE_AFTER };
         let placement = place(wanted, &hosts("a1 b2 c3? d4"), NOW);
         assert_eq!(placement.look_again, Some(Timestamp::from_secs(NOW.as_secs() - 60).plus(GONE_AFTER)));
+    }
+
+    #[test]
+    fn five_replicas_on_too_few_hosts_run_and_are_repaired_as_three() {
+        assert_eq!(placed(5, "", "a1 b2").0, "");
+        assert_eq!(placed(5, "", "a1 b2 c3 d4").0, "1a 2b 3c");
+        assert_eq!(placed(5, "1a 2b 3c", "a1 b2 c3! d4").0, "1a 2b 4d");
+        assert_eq!(placed(5, "1a 2b 3c 4d 5e", "a1 b2 c3").0, "1a 2b 3c 4d 5e", "five members never shrink for lack of hosts");
     }
 }

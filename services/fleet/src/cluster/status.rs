@@ -78,7 +78,11 @@ fn progress(subject: &Subject<'_>, status: &ClusterStatus) -> Reading<'static> {
     let voting = |m: &&MemberStatus| m.voter;
     let settled = ordered.iter().all(|o| status.members.iter().filter(voting).any(|m| m.replica_id == o.replica_id))
         && status.members.iter().filter(voting).count() == ordered.len();
+    let wanted = usize::try_from(subject.cluster.spec.replicas).unwrap_or(0);
     match (settled, status.proven.is_empty()) {
+        (true, _) if ordered.len() < wanted => {
+            reading(false, reason::SETTLED, &format!("running with {} of {wanted} replicas until the service has more hosts", ordered.len()))
+        }
         (true, _) => reading(false, reason::SETTLED, ""),
         (false, true) => reading(true, reason::STARTING, "replicas are being started"),
         (false, false) => reading(true, reason::MEMBERS_CHANGING, "members are being added or removed"),
