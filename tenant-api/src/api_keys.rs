@@ -10,7 +10,6 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_client::ClientError;
 use wheelhouse_kinds::fleet::api_key::ApiKeySpec;
 use wheelhouse_kinds::fleet::{ApiKey, Object, tenant_namespace};
-use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_kinds::time::timestamp;
 
 use crate::auth::{Caller, NewKey};
@@ -58,6 +57,9 @@ pub async fn make(caller: &Caller, request: &Create, draw: &mut Draw, now: Times
         Err(error) if error.is_already_exists() && draw.repeats() => {
             let stored: ApiKey = caller.api_keys().get(&key.id).await.map_err(problem)?;
             draw.still_repeatable(stored.metadata.creation_timestamp.as_ref().map(timestamp), now)?;
+            if draw.fingerprint().is_some() && stored.spec.description != request.description {
+                return Err(crate::idempotency::reused());
+            }
             stored
         }
         answer => answer.map_err(problem)?,
@@ -71,8 +73,7 @@ pub async fn all(caller: &Caller, query: &Page) -> Result<Items<PublicKey>, Prob
 }
 
 pub async fn remove(caller: &Caller, id: &str) -> Result<(), Problem> {
-    caller.api_keys().delete(id, &DeleteOptions::default()).await.map_err(|error| Problem::from_client("API key", id, &error))?;
-    Ok(())
+    crate::last_key::revoke_unless_last(&caller.api_keys(), id).await
 }
 
 fn public(key: &ApiKey) -> PublicKey {
@@ -84,7 +85,7 @@ fn public(key: &ApiKey) -> PublicKey {
 }
 
 pub async fn create(State(app): State<App>, caller: Caller, headers: HeaderMap, bytes: Bytes) -> Result<(StatusCode, Json<MadeKey>), Problem> {
-    let mut draw = Idempotency::of(&headers)?.draw(&app, &caller, "API key");
+    let mut draw = Idempotency::of_request(&headers, &bytes)?.draw(&app, &caller, "API key");
     let made = make(&caller, &body(&bytes)?, &mut draw, app.clock.now()).await?;
     Ok((StatusCode::CREATED, Json(made)))
 }

@@ -61,7 +61,7 @@ pub fn client(app: &App, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Cl
     let roots = certificates(&bundle.ca_certificate).map_err(failed("the cluster's CA does not parse"))?;
     let chain = certificates(&certificate).map_err(failed("the issued certificate does not parse"))?;
     let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(failed("the issued key does not parse"))?;
-    let target = Target { address: app.endpoint.clone(), server_name: format!("{}.{}", cluster.cluster_id(), app.base_domain) };
+    let target = Target { address: app.internal_endpoint.clone(), server_name: format!("{}.{}", cluster.cluster_id(), app.base_domain) };
     let transport = HttpsTransport::new(target, TlsOptions { roots, identity: Some((chain, key)) });
     let transport = transport.map_err(|error| Problem::internal(format!("the endpoint cannot be reached: {error}")))?;
     Ok(Client::new(Arc::new(transport)).user_agent("wheelhouse-api"))

@@ -84,13 +84,14 @@ pub async fn make(caller: &Caller, request: Create, idempotency: &Idempotency) -
         "metadata": {"name": request.name, "namespace": caller.namespace(), "finalizers": [fleet::cluster::FINALIZER]},
         "spec": spec,
     });
+    idempotency.check_reuse(&caller.clusters(), "cluster", "").await?;
     let made = idempotency.create(&caller.clusters(), &request.name, &mut object).await;
     made.map_err(|error| quota(caller, &error).unwrap_or_else(|| Problem::from_client("cluster", &request.name, &error)))
 }
 
 pub async fn create(State(app): State<App>, caller: Caller, headers: HeaderMap, bytes: Bytes) -> Result<(StatusCode, Json<PublicCluster>), Problem> {
     let request: Create = body(&bytes)?;
-    let cluster = make(&caller, request, &Idempotency::of(&headers)?).await?;
+    let cluster = make(&caller, request, &Idempotency::of_request(&headers, &bytes)?).await?;
     Ok((StatusCode::ACCEPTED, Json(public(&app, &cluster))))
 }
 

@@ -27,6 +27,12 @@ pub struct Config {
     /// `host:port` of the endpoint, as tenants reach it; it goes into kubeconfigs and join commands.
     #[arg(long, default_value = "127.0.0.1:6443")]
     pub endpoint: String,
+    /// `host:port` at which this process reaches the endpoint. Defaults to --endpoint.
+    #[arg(long, value_name = "HOST:PORT")]
+    pub internal_endpoint: Option<String>,
+    /// Which server address kubeconfigs contain.
+    #[arg(long, value_enum, default_value = "auto")]
+    pub kubeconfig_server: crate::kubeconfig_server::ServerStyle,
     /// Domain under which clusters' server names lie.
     #[arg(long, default_value = "wheelhouse.internal")]
     pub base_domain: String,

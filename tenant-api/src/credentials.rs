@@ -16,6 +16,7 @@ use wheelhouse_kinds::time::{api_time, timestamp};
 use crate::auth::Caller;
 use crate::cluster_access::open;
 use crate::draw::Draw;
+use crate::idempotency;
 use crate::pages::{Items, Page, page};
 use crate::problem::Problem;
 use crate::state::App;
@@ -81,11 +82,14 @@ impl Credentials {
     /// Keeps a new one, or finds the one that the same form made a moment ago.
     pub async fn create(&self, tenant_cluster: &Client, id: &str, secret: &Value, draw: &Draw, now: Timestamp) -> Result<Value, Problem> {
         let secrets = tenant_cluster.api("", "v1", "secrets", KUBE_SYSTEM);
-        let stored = match secrets.create(secret).await {
+        let mut secret = secret.clone();
+        idempotency::stamp(&mut secret, draw.fingerprint());
+        let stored = match secrets.create(&secret).await {
             Err(error) if error.is_already_exists() && draw.repeats() => {
                 let stored: Value = secrets.get(&self.secret_name(id)).await.map_err(|error| Problem::from_client(self.what, id, &error))?;
                 let created = serde_json::from_value(stored["metadata"]["creationTimestamp"].clone()).ok();
                 draw.still_repeatable(created.as_ref().map(timestamp), now)?;
+                idempotency::check_same_request(&stored, draw.fingerprint())?;
                 return Ok(stored);
             }
             stored => stored,

@@ -18,6 +18,9 @@ const REPEATABLE: Duration = Duration::from_secs(120);
 /// The same for a request with an `Idempotency-Key`: a client that was interrupted may come back on the same day.
 const KEY_REPEATABLE: Duration = Duration::from_secs(24 * 3600);
 
+/// The same for a sign-up, which is not authenticated: only long enough to retry after a timeout.
+const SIGN_UP_REPEATABLE: Duration = Duration::from_secs(600);
+
 /// A source of ids and secrets.
 pub struct Draw(Option<Repeated>);
 
@@ -28,6 +31,7 @@ struct Repeated {
     within: Duration,
     /// What a person is told who asks later.
     too_late: &'static str,
+    fingerprint: Option<String>,
 }
 
 impl Draw {
@@ -39,13 +43,29 @@ impl Draw {
     /// From a secret that belongs to one form: the same draws in the same order each time.
     pub fn of_form(secret: &[u8]) -> Self {
         let too_late = "this form was sent before; reload the page to send it anew";
-        Self(Some(Repeated { key: hmac::Key::new(hmac::HMAC_SHA256, secret), drawn: 0, within: REPEATABLE, too_late }))
+        Self(Some(Repeated { key: hmac::Key::new(hmac::HMAC_SHA256, secret), drawn: 0, within: REPEATABLE, too_late, fingerprint: None }))
     }
 
     /// From a secret that belongs to one tenant's use of one idempotency key.
     pub fn of_key(secret: &[u8]) -> Self {
         let too_late = "this Idempotency-Key was used more than a day ago; use another one";
-        Self(Some(Repeated { key: hmac::Key::new(hmac::HMAC_SHA256, secret), drawn: 0, within: KEY_REPEATABLE, too_late }))
+        Self(Some(Repeated { key: hmac::Key::new(hmac::HMAC_SHA256, secret), drawn: 0, within: KEY_REPEATABLE, too_late, fingerprint: None }))
+    }
+
+    /// From a secret that belongs to one sign-up request with an idempotency key.
+    pub fn of_sign_up(secret: &[u8]) -> Self {
+        let too_late = "this sign-up was completed more than ten minutes ago; use another Idempotency-Key to create another account";
+        Self(Some(Repeated { key: hmac::Key::new(hmac::HMAC_SHA256, secret), drawn: 0, within: SIGN_UP_REPEATABLE, too_late, fingerprint: None }))
+    }
+
+    /// Sets the hash of the request body that a retry must match.
+    pub fn with_fingerprint(self, fingerprint: Option<String>) -> Self {
+        Self(self.0.map(|repeated| Repeated { fingerprint, ..repeated }))
+    }
+
+    /// The hash of the request body that a retry must match, if any.
+    pub fn fingerprint(&self) -> Option<&str> {
+        self.0.as_ref()?.fingerprint.as_deref()
     }
 
     /// Whether what exists already may have been made by the same form or key.

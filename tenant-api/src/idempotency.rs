@@ -3,50 +3,92 @@
 //! The key lies in an annotation of what was made, so it holds for as long as that lives, on every instance of this service, and only for its tenant.
 //! What has no name of its own takes id and secret from the key (`draw`), so that a repeated request finds the first one's work where it would put its own.
 
+use std::net::IpAddr;
+
 use aws_lc_rs::hmac;
+use axum::body::Bytes;
 use axum::http::HeaderMap;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use wheelhouse_client::{Api, ClientError};
+use wheelhouse_client::{Api, ClientError, ListOptions};
 
-use crate::auth::Caller;
+use crate::auth::{Caller, sha256};
 use crate::draw::Draw;
 use crate::problem::Problem;
 use crate::state::App;
 
 const ANNOTATION: &str = "fleet.wheelhouse.dev/idempotency-key";
+/// The hash of the body of the request that created the object.
+const FINGERPRINT_ANNOTATION: &str = "fleet.wheelhouse.dev/request-hash";
+/// The Terraform provider derives these keys from the object's name, to adopt what an interrupted apply created. Its configuration
+/// may have changed since, so the bodies need not match.
+const ADOPTING_PREFIX: &str = "terraform/";
 /// RFC draft and common practice: long enough for a UUID with a prefix.
 const MAX_LENGTH: usize = 128;
 
 /// The key of a request, if it has one.
-pub struct Idempotency(Option<String>);
+#[derive(Default)]
+pub struct Idempotency {
+    key: Option<String>,
+    /// The hash of the request body that a retry must match.
+    fingerprint: Option<String>,
+}
 
 impl Idempotency {
     pub fn of(headers: &HeaderMap) -> Result<Self, Problem> {
-        let Some(value) = headers.get("idempotency-key") else { return Ok(Self(None)) };
+        let Some(value) = headers.get("idempotency-key") else { return Ok(Self::default()) };
         match value.to_str().ok().filter(|text| !text.is_empty() && text.len() <= MAX_LENGTH) {
-            Some(text) => Ok(Self(Some(text.to_owned()))),
+            Some(text) => Ok(Self { key: Some(text.to_owned()), fingerprint: None }),
             None => Err(Problem::bad_request(format!("Idempotency-Key must be 1 to {MAX_LENGTH} printable characters"))),
         }
     }
 
+    /// The key of a request, bound to its JSON body. Whitespace and the order of fields do not matter.
+    pub fn of_request(headers: &HeaderMap, body: &Bytes) -> Result<Self, Problem> {
+        let mut idempotency = Self::of(headers)?;
+        if idempotency.key.as_ref().is_some_and(|key| !key.starts_with(ADOPTING_PREFIX)) {
+            let mut body: Value = crate::pages::body(body)?;
+            body.sort_all_objects();
+            idempotency.fingerprint = Some(sha256(&body.to_string()));
+        }
+        Ok(idempotency)
+    }
+
     /// The key that a form of the console goes by.
     pub fn of_form(key: String) -> Self {
-        Self(Some(key))
+        Self { key: Some(key), fingerprint: None }
     }
 
     /// Where ids and secrets of the caller's request for something of the kind `what` come from.
     pub fn draw(&self, app: &App, caller: &Caller, what: &str) -> Draw {
-        let Some(key) = &self.0 else { return Draw::fresh() };
+        let Some(key) = &self.key else { return Draw::fresh() };
         // No part holds the byte between them, so ("a", "bc") is not ("ab", "c").
         let text = ["idempotency", caller.id(), what, key].join("\0");
-        Draw::of_key(hmac::sign(&app.form_key, text.as_bytes()).as_ref())
+        Draw::of_key(hmac::sign(&app.form_key, text.as_bytes()).as_ref()).with_fingerprint(self.fingerprint.clone())
+    }
+
+    /// The source of a new tenant's id and API key. No tenant scopes the idempotency key yet, so the client's address and the body do:
+    /// a stranger who picks the same key gets another account.
+    pub fn sign_up_draw(&self, app: &App, client: IpAddr) -> Draw {
+        let (Some(key), Some(fingerprint)) = (&self.key, &self.fingerprint) else { return Draw::fresh() };
+        let text = ["sign-up", &client.to_string(), fingerprint, key].join("\0");
+        Draw::of_sign_up(hmac::sign(&app.form_key, text.as_bytes()).as_ref())
+    }
+
+    /// Fails with 422 if a request with this key and another body created one of the objects that `field_selector` selects.
+    pub async fn check_reuse(&self, api: &Api<'_>, what: &str, field_selector: &str) -> Result<(), Problem> {
+        let (Some(key), Some(fingerprint)) = (&self.key, &self.fingerprint) else { return Ok(()) };
+        let options = ListOptions { field_selector: field_selector.to_owned(), ..ListOptions::default() };
+        let list: Value = api.list(&options).await.map_err(|error| Problem::from_client(what, "", &error))?;
+        let mut created = list["items"].as_array().into_iter().flatten().filter(|object| object["metadata"]["annotations"][ANNOTATION] == *key);
+        created.try_for_each(|object| check_same_request(object, Some(fingerprint)))
     }
 
     /// Creates `object`, or answers what a request with the same key made under that name.
     pub async fn create<T: DeserializeOwned>(&self, api: &Api<'_>, name: &str, object: &mut Value) -> Result<T, ClientError> {
-        let Some(key) = &self.0 else { return api.create(object).await };
+        let Some(key) = &self.key else { return api.create(object).await };
         object["metadata"]["annotations"] = json!({ANNOTATION: key});
+        stamp(object, self.fingerprint.as_deref());
         if let Some(made) = already_made(api, name, key).await? {
             return Ok(made);
         }
@@ -56,6 +98,25 @@ impl Idempotency {
             other => other,
         }
     }
+}
+
+/// Records on a new object which request created it.
+pub(crate) fn stamp(object: &mut Value, fingerprint: Option<&str>) {
+    if let Some(fingerprint) = fingerprint {
+        object["metadata"]["annotations"][FINGERPRINT_ANNOTATION] = fingerprint.into();
+    }
+}
+
+/// Fails with 422 if a request with another body created `stored`. An object without a fingerprint matches any request.
+pub(crate) fn check_same_request(stored: &Value, fingerprint: Option<&str>) -> Result<(), Problem> {
+    match (stored["metadata"]["annotations"][FINGERPRINT_ANNOTATION].as_str(), fingerprint) {
+        (Some(first), Some(second)) if first != second => Err(reused()),
+        _ => Ok(()),
+    }
+}
+
+pub(crate) fn reused() -> Problem {
+    Problem::invalid("Idempotency-Key", "was already used with a different body; use a new key for a new request")
 }
 
 async fn already_made<T: DeserializeOwned>(api: &Api<'_>, name: &str, key: &str) -> Result<Option<T>, ClientError> {

@@ -58,11 +58,12 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw
     let stored = KUBECONFIGS.create(&tenant_cluster, &id, &secret, draw, now).await?;
     let issued = bundle.issue_client(Subject::new(user.clone(), &[ADMINS_GROUP]), ttl, now);
     let (certificate, key) = issued.map_err(|_| Problem::internal("no client certificate could be issued"))?;
+    let server = app.kubeconfig_server.server(&cluster.cluster_id(), &app.base_domain, &app.endpoint).await;
     let kubeconfig = Kubeconfig {
         name: cluster.name().to_owned(),
         user,
-        server: format!("https://{}", app.endpoint),
-        tls_server_name: format!("{}.{}", cluster.cluster_id(), app.base_domain),
+        server: server.url,
+        tls_server_name: server.tls_server_name,
         ca_certificate: bundle.ca_certificate.clone(),
         credential: Credential::Certificate { certificate: certificate.clone(), key: key.clone() },
     };
@@ -78,7 +79,7 @@ pub async fn create(
     headers: HeaderMap,
     bytes: Bytes,
 ) -> Result<(StatusCode, Json<MadeKubeconfig>), Problem> {
-    let mut draw = Idempotency::of(&headers)?.draw(&app, &caller, &format!("kubeconfig of {name}"));
+    let mut draw = Idempotency::of_request(&headers, &bytes)?.draw(&app, &caller, &format!("kubeconfig of {name}"));
     let made = make(&app, &caller, &name, &body(&bytes)?, &mut draw).await?;
     Ok((StatusCode::CREATED, Json(made)))
 }

@@ -19,13 +19,16 @@ pub mod console;
 pub mod credentials;
 pub mod draw;
 pub mod idempotency;
+pub mod kubeconfig_server;
 pub mod kubeconfigs;
+mod last_key;
 pub mod limits;
 pub mod node_groups;
 pub mod node_tokens;
 pub mod openapi;
 pub mod pages;
 pub mod problem;
+mod rejections;
 pub mod serve;
 pub mod state;
 pub mod tenants;
@@ -39,7 +42,7 @@ use crate::state::App;
 /// Every route. The OpenAPI document and the foreign-tenant test list the same ones.
 pub fn router(app: App) -> Router {
     Router::new()
-        .route("/v1/tenants", post(tenants::sign_up))
+        .route("/v1/tenants", post(tenants::sign_up_once))
         .route("/v1/tenants/me", get(tenants::me).delete(tenants::leave))
         .route("/v1/api-keys", post(api_keys::create).get(api_keys::list))
         .route("/v1/api-keys/{id}", delete(api_keys::revoke))
@@ -58,6 +61,7 @@ pub fn router(app: App) -> Router {
         .merge(console::router())
         .fallback(problem::no_route)
         .method_not_allowed_fallback(problem::no_method)
+        .layer(axum::middleware::map_response(rejections::as_problem))
         .layer(axum::middleware::from_fn(limits::whole_body))
         .layer(axum::middleware::from_fn_with_state(app.clone(), limits::per_address))
         .layer(axum::middleware::from_fn(console::as_pages))

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::{ConnectInfo, Request, State};
-use axum::http::StatusCode;
 use axum::http::header::CONTENT_LENGTH;
+use axum::http::{StatusCode, Version};
 use axum::middleware::Next;
 use axum::response::Response;
 use http_body_util::{BodyExt, LengthLimitError, Limited};
@@ -27,6 +27,9 @@ const BODY_TIME: Duration = Duration::from_secs(10);
 /// What is taken in of a body that is too large: little of a flood.
 const MAX_DRAINED: usize = 4 * MAX_BODY_BYTES;
 const DRAIN_TIME: Duration = Duration::from_secs(1);
+
+/// How much of an oversized HTTP/2 body is discarded before the 413. An earlier response resets the stream, and curl then drops it.
+const MAX_DRAINED_HTTP2: usize = 32 * 1024 * 1024;
 
 /// Buckets remembered; full ones are forgotten first, since a forgotten full bucket changes nothing.
 const REMEMBERED: usize = 65_536;
@@ -92,7 +95,8 @@ pub async fn per_address(
 pub async fn whole_body(request: Request, next: Next) -> Result<Response, Problem> {
     let (parts, mut body) = request.into_parts();
     let announced = parts.headers.get(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse::<usize>().ok());
-    if announced.is_some_and(|length| length > MAX_DRAINED) {
+    let (max_drained, drain_time) = if parts.version == Version::HTTP_2 { (MAX_DRAINED_HTTP2, BODY_TIME) } else { (MAX_DRAINED, DRAIN_TIME) };
+    if announced.is_some_and(|length| length > max_drained) {
         // Unread, so that a client that asks first never sends it.
         return Err(Problem::too_large(MAX_BODY_BYTES));
     }
@@ -101,7 +105,8 @@ pub async fn whole_body(request: Request, next: Next) -> Result<Response, Proble
         Ok(Ok(collected)) => Ok(next.run(Request::from_parts(parts, Body::from(collected.to_bytes()))).await),
         Ok(Err(error)) if error.is::<LengthLimitError>() => {
             // A client that still sends when the connection closes loses the answer. A longer body, a slow or a broken one is told by that.
-            let _ = tokio::time::timeout(DRAIN_TIME, Limited::new(body, MAX_DRAINED).collect()).await;
+            let mut rest = Limited::new(body, max_drained);
+            let _ = tokio::time::timeout(drain_time, async { while let Some(Ok(_)) = rest.frame().await {} }).await;
             Err(Problem::too_large(MAX_BODY_BYTES))
         }
         Ok(Err(_)) => Err(Problem::bad_request("the body broke off")),

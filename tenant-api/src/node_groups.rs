@@ -118,13 +118,14 @@ pub async fn make(caller: &Caller, cluster: &str, request: Create, idempotency: 
         "metadata": {"name": name, "namespace": caller.namespace(), "ownerReferences": [owner]},
         "spec": spec,
     });
+    idempotency.check_reuse(&caller.node_groups(), WHAT, &format!("spec.clusterRef={cluster}")).await?;
     let made = idempotency.create(&caller.node_groups(), &name, &mut object).await;
     made.map_err(|error| problem(caller, &request.name, &error))
 }
 
 pub async fn create(caller: Caller, Path(cluster): Path<String>, headers: HeaderMap, bytes: Bytes) -> Result<(StatusCode, Json<Value>), Problem> {
     let request = Create::read(&bytes)?;
-    let group = make(&caller, &cluster, request, &Idempotency::of(&headers)?).await?;
+    let group = make(&caller, &cluster, request, &Idempotency::of_request(&headers, &bytes)?).await?;
     Ok((StatusCode::ACCEPTED, Json(public(&group))))
 }
 

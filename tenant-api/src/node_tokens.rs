@@ -34,6 +34,15 @@ pub struct MadeToken {
     pub join_command: String,
 }
 
+/// A warning for a join command that cannot work on another machine because it contains a loopback address.
+pub fn loopback_warning(join_command: &str) -> Option<&'static str> {
+    let is_loopback = |word: &str| word.starts_with("localhost:") || word.parse::<std::net::SocketAddr>().is_ok_and(|at| at.ip().is_loopback());
+    join_command.split(' ').any(is_loopback).then_some(
+        "This command contains a loopback address, so it only works on the service's own machine. \
+         To join other machines, restart the service with `wheelhouse up --advertise ADDRESS` or `make up ADDRESS=…`.",
+    )
+}
+
 pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw: &mut Draw) -> Result<MadeToken, Problem> {
     let ttl = TTL.of(request)?;
     let cluster = clusters::find(caller, name).await?;
@@ -63,7 +72,7 @@ pub async fn create(
     headers: HeaderMap,
     bytes: Bytes,
 ) -> Result<(StatusCode, Json<MadeToken>), Problem> {
-    let mut draw = Idempotency::of(&headers)?.draw(&app, &caller, &format!("node token of {name}"));
+    let mut draw = Idempotency::of_request(&headers, &bytes)?.draw(&app, &caller, &format!("node token of {name}"));
     let made = make(&app, &caller, &name, &body(&bytes)?, &mut draw).await?;
     Ok((StatusCode::CREATED, Json(made)))
 }

@@ -46,7 +46,7 @@ pub const OPERATIONS: &[Operation] = &[
     operation("delete", "/v1/tenants/me", "deleteTenant", "Delete the tenant and all its clusters", "", (202, "")),
     operation("post", "/v1/api-keys", "createApiKey", "Make an API key; its text is shown once", "ApiKeyRequest", (201, "NewApiKey")),
     operation("get", "/v1/api-keys", "listApiKeys", "List API keys", "", (200, "ApiKeyList")),
-    operation("delete", "/v1/api-keys/{id}", "revokeApiKey", "Revoke an API key", "", (204, "")),
+    operation("delete", "/v1/api-keys/{id}", "revokeApiKey", "Revoke an API key, unless it is the last one", "", (204, "")),
     operation("get", "/v1/versions", "listVersions", "List the Kubernetes versions that a cluster may have", "", (200, "Versions")),
     operation("post", "/v1/clusters", "createCluster", "Ask for a cluster", "ClusterRequest", (202, "Cluster")),
     operation("get", "/v1/clusters", "listClusters", "List clusters", "", (200, "ClusterList")),
@@ -110,7 +110,8 @@ fn describe(operation: &Operation) -> Value {
         "responses": {status.to_string(): answer, "default": problem},
     });
     if !operation.request.is_empty() {
-        described["requestBody"] = json!({"required": true, "content": {"application/json": {"schema": reference(operation.request)}}});
+        let required = !["ApiKeyRequest", "CredentialRequest"].contains(&operation.request);
+        described["requestBody"] = json!({"required": required, "content": {"application/json": {"schema": reference(operation.request)}}});
     }
     if operation.authenticated {
         described["security"] = json!([{"apiKey": []}]);
@@ -121,21 +122,21 @@ fn describe(operation: &Operation) -> Value {
 fn parameters(operation: &Operation) -> Vec<Value> {
     let names = operation.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'));
     let mut parameters: Vec<Value> = names.map(|name| json!({"name": name, "in": "path", "required": true, "schema": {"type": "string"}})).collect();
-    let mut query = |name: &str, kind: &str, description: &str| {
-        parameters.push(json!({"name": name, "in": "query", "description": description, "schema": {"type": kind}}));
+    let mut query = |name: &str, schema: Value, description: &str| {
+        parameters.push(json!({"name": name, "in": "query", "description": description, "schema": schema}));
     };
     if operation.method == "get" && operation.answer.1.ends_with("List") {
-        query("limit", "integer", "Items of a page, 1 to 500");
-        query("continue", "string", "Where the page before this one ended");
+        query("limit", json!({"type": "integer", "minimum": 1, "maximum": 500}), "Items of a page, 1 to 500");
+        query("continue", json!({"type": "string"}), "Where the page before this one ended");
     }
     if ["getCluster", "getNodeGroup"].contains(&operation.id) {
-        query("after", "string", "Answer once it has changed after this resourceVersion");
-        query("timeoutSeconds", "integer", "How long to wait for that, at most 50");
+        query("after", json!({"type": "string"}), "Answer once it has changed after this resourceVersion");
+        query("timeoutSeconds", json!({"type": "integer", "minimum": 0}), "How long to wait for that, at most 50");
     }
-    if operation.method == "post" && operation.authenticated {
+    if operation.method == "post" {
         parameters.push(json!({
-            "name": "Idempotency-Key", "in": "header", "schema": {"type": "string", "maxLength": 128},
-            "description": "Repeating the request with the same key answers what it made",
+            "name": "Idempotency-Key", "in": "header", "schema": {"type": "string", "minLength": 1, "maxLength": 128},
+            "description": "A random value, such as a UUID. A retry with the same key and body returns what the first request created",
         }));
     }
     parameters
@@ -228,7 +229,7 @@ fn schemas() -> Value {
         "NodeGroupPatch": object(&[], settings),
         "NodeGroup": object(&["name", "cluster", "provider", "state"], node_group),
         "NodeGroupList": list("NodeGroup"),
-        "CredentialRequest": object(&[], json!({"ttlSeconds": number, "description": text})),
+        "CredentialRequest": object(&[], json!({"ttlSeconds": {"type": "integer", "minimum": 60}, "description": text})),
         "Credential": with(json!({})),
         "CredentialList": list("Credential"),
         "NewKubeconfig": with(json!({"kubeconfig": text, "caCertificate": text, "clientCertificate": text, "clientKey": text})),

@@ -78,6 +78,8 @@ impl Problem {
     /// The problem behind an answer of the system API, or of a tenant's cluster, to a request about `what`.
     pub fn from_client(what: &str, name: &str, error: &ClientError) -> Self {
         match error.code() {
+            400 => Self::bad_request(error.to_string()),
+            410 => Self::new(StatusCode::GONE, "expired", "The list has expired", "the `continue` token is too old; list again from the first page"),
             404 => Self::not_found(what, name),
             409 if error.is_already_exists() => Self::conflict(format!("a {what} named {name:?} exists already")),
             409 => Self::conflict("it was changed by somebody else at the same moment; read it again and repeat the change"),

@@ -22,6 +22,9 @@ pub struct Parts {
     pub operator_key: SealingKey,
     /// `host:port` of the endpoint.
     pub endpoint: String,
+    /// `host:port` at which this process reaches the endpoint.
+    pub internal_endpoint: String,
+    pub kubeconfig_server: crate::kubeconfig_server::ServerStyle,
     pub base_domain: String,
     pub invitation: Option<String>,
     pub requests: Buckets<IpAddr>,
@@ -54,6 +57,8 @@ impl App {
             system,
             operator_key,
             endpoint: config.endpoint.clone(),
+            internal_endpoint: config.internal_endpoint.clone().unwrap_or_else(|| config.endpoint.clone()),
+            kubeconfig_server: config.kubeconfig_server,
             base_domain: config.base_domain.clone(),
             invitation: config.invitation.clone(),
             requests: Buckets::new(rate, rate * 10.0),

@@ -9,10 +9,10 @@ use std::time::Duration;
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{ConnectInfo, State};
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use wheelhouse_client::{Client, ClientError};
+use wheelhouse_client::{Client, ClientError, ListOptions};
 use wheelhouse_kinds::fleet::tenant::{Quota, TenantSpec};
 use wheelhouse_kinds::fleet::{self, Object, Tenant, tenant_namespace};
 use wheelhouse_kinds::plan::DeleteOptions;
@@ -20,6 +20,7 @@ use wheelhouse_kinds::time::timestamp;
 
 use crate::auth::{Caller, NewKey, TENANT_ID_LENGTH, tenant_user};
 use crate::draw::Draw;
+use crate::idempotency::Idempotency;
 use crate::limits::client_of;
 use crate::pages::body;
 use crate::problem::Problem;
@@ -103,7 +104,18 @@ pub async fn make(app: &App, from: IpAddr, request: SignUp, draw: &mut Draw) -> 
 }
 
 pub async fn sign_up(State(app): State<App>, ConnectInfo(peer): ConnectInfo<SocketAddr>, bytes: Bytes) -> Result<(StatusCode, Json<Value>), Problem> {
-    let Welcome { tenant, key } = make(&app, peer.ip(), body(&bytes)?, &mut Draw::fresh()).await?;
+    sign_up_once(State(app), ConnectInfo(peer), HeaderMap::new(), bytes).await
+}
+
+/// Signs up. A retry with the same `Idempotency-Key` returns the same tenant and API key.
+pub async fn sign_up_once(
+    State(app): State<App>,
+    ConnectInfo(peer): ConnectInfo<SocketAddr>,
+    headers: HeaderMap,
+    bytes: Bytes,
+) -> Result<(StatusCode, Json<Value>), Problem> {
+    let mut draw = Idempotency::of_request(&headers, &bytes)?.sign_up_draw(&app, client_of(peer.ip()));
+    let Welcome { tenant, key } = make(&app, peer.ip(), body(&bytes)?, &mut draw).await?;
     let mut answer = json!(tenant);
     answer["apiKey"] = json!({"id": key.id, "key": key.text});
     Ok((StatusCode::CREATED, Json(answer)))
@@ -127,8 +139,13 @@ async fn furnish(app: &App, tenant: &Tenant, draw: &mut Draw) -> Result<NewKey, 
     });
     made(app.system.api("rbac.authorization.k8s.io", "v1", "rolebindings", &namespace).create::<Value>(&binding).await)?;
     let key = NewKey::for_tenant(tenant.name(), draw);
+    let keys = app.system.api(fleet::GROUP, fleet::VERSION, "apikeys", &namespace);
+    // A retry must not restore a first key that has been revoked since.
+    if draw.repeats() && keys.list::<Value>(&ListOptions { limit: 1, ..ListOptions::default() }).await?["items"][0].is_object() {
+        return Ok(key);
+    }
     let stored = crate::api_keys::object(tenant.name(), &key, "made at sign-up");
-    let stored = app.system.api(fleet::GROUP, fleet::VERSION, "apikeys", &namespace).create::<Value>(&stored).await;
+    let stored = keys.create::<Value>(&stored).await;
     if draw.repeats() {
         made(stored)?
     } else {
@@ -158,7 +175,7 @@ pub async fn leave(State(app): State<App>, caller: Caller) -> Result<StatusCode,
 
 /// Whether the system control plane answers.
 pub async fn ready(State(app): State<App>) -> Result<&'static str, Problem> {
-    let options = wheelhouse_client::ListOptions { limit: 1, ..wheelhouse_client::ListOptions::default() };
+    let options = ListOptions { limit: 1, ..ListOptions::default() };
     match tokio::time::timeout(READY_LIMIT, tenants(&app.system).list::<Value>(&options)).await {
         Ok(answered) => answered.map(|_| "ok").map_err(|error| Problem::from_client("tenant", "", &error)),
         Err(_) => Err(Problem::unavailable("the system control plane does not answer")),

@@ -29,7 +29,8 @@ fn view(token: &str, cluster: &PublicCluster, problem: Option<&Problem>) -> Mark
         (cluster_head(cluster, "/settings"))
         form.card.form.grave method="post" action={ "/clusters/" (cluster.name) "/delete" } {
             h2 { "Delete " (cluster.name) "?" }
-            p { "All objects in it, its keys and every kubeconfig go with it. Its machines stay, and are nobody's nodes. There is no way back." }
+            p { "This deletes all objects in the cluster, its keys and its kubeconfigs. It cannot be undone." }
+            p { "The machines of its node groups are terminated. Machines that you joined yourself keep running until you shut them down." }
             (hidden(token))
             (trouble(problem, &["confirmation"]))
             (field(&confirmation, problem))
@@ -71,5 +72,6 @@ mod tests {
     fn the_browser_asks_for_the_name_already() {
         let text = view("t", &PublicCluster { name: "demo".into(), ..PublicCluster::default() }, None).into_string();
         assert!(text.contains("Type demo to confirm") && text.contains(r#"required pattern="demo""#), "{text}");
+        assert!(text.contains("node groups are terminated") && text.contains("joined yourself keep running"), "{text}");
     }
 }

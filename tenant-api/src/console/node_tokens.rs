@@ -70,6 +70,7 @@ fn fresh(made: &MadeToken) -> Markup {
             h2 id="join-title" { "Join a machine" }
             p { "Run this as root on the machine, which needs containerd, runc and the program " code { "wheelhouse-node" } ". It is shown once." }
             (copyable("join-command", "command that joins a machine", &made.join_command))
+            @if let Some(warning) = crate::node_tokens::loopback_warning(&made.join_command) { p.hint { (warning) } }
             p.hint { "Ends " (time(&made.credential.expires_at)) ". " code { "wheelhouse-node check" } " tells what a machine lacks." }
         }
     }

@@ -60,7 +60,7 @@ pub fn done(code: Option<&str>) -> Markup {
         Some("deleting") => "The cluster is being deleted.",
         Some("deleted") => "The cluster was deleted.",
         Some("revoked") => "Revoked. It is refused from now on.",
-        Some("scaled") => "The number of replicas was changed.",
+        Some("scaled") => "The number of replicas was changed. Five replicas need five hosts; with fewer, the cluster runs with three.",
         Some("suspended") => "The cluster was suspended. Its data is kept.",
         Some("resumed") => "The cluster was resumed.",
         Some("group-made") => "The node group was asked for. Its machines join in a few minutes.",
