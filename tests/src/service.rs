@@ -158,10 +158,10 @@ impl Service {
         service
     }
 
-    /// Starts it on the data that is there.
-    pub fn up(&mut self) {
-        let log = std::fs::File::create(self.folder.path().join("up.log")).expect("a log file");
-        let child = Command::new(binary("wheelhouse"))
+    /// `wheelhouse up` with this service's data and ports.
+    pub fn up_command(&self) -> Command {
+        let mut command = Command::new(binary("wheelhouse"));
+        command
             .arg("up")
             .args(["--data-dir", &self.data().display().to_string()])
             .args(["--endpoint-listen", &format!("{}:{}", self.options.address.as_deref().unwrap_or("127.0.0.1"), self.endpoint)])
@@ -170,11 +170,24 @@ impl Service {
             .args((self.options.hosts > 0).then(|| format!("--hosts={}", self.options.hosts)))
             .env("XDG_CONFIG_HOME", self.folder.path().join("operator"))
             .envs(self.environment())
-            .stdin(Stdio::null())
-            .stdout(log.try_clone().expect("a log file"))
-            .stderr(log)
-            .spawn()
-            .expect("wheelhouse starts");
+            .stdin(Stdio::null());
+        command
+    }
+
+    /// Moves the endpoint to another IP address, from the next start on.
+    pub fn set_address(&mut self, address: &str) {
+        self.options.address = Some(address.to_owned());
+    }
+
+    /// Starts it on the data that is there.
+    pub fn up(&mut self) {
+        self.up_with(&[]);
+    }
+
+    /// Like [`Self::up`], with further flags.
+    pub fn up_with(&mut self, flags: &[&str]) {
+        let log = std::fs::File::create(self.folder.path().join("up.log")).expect("a log file");
+        let child = self.up_command().args(flags).stdout(log.try_clone().expect("a log file")).stderr(log).spawn().expect("wheelhouse starts");
         self.child = Some(child);
         let folder = self.folder.path().to_owned();
         let child = self.child.as_mut().expect("just started");

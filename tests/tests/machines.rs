@@ -222,17 +222,14 @@ fn five_replicas_wait_for_five_hosts(demo: &World<'_>) -> (Machine, Machine) {
     demo.tenant.run(&["cluster", "create", "five", "--replicas", "5"]).ok();
     let (reason, message) = until("the reason is given", SOON, || Some(demo.placed()).filter(|(reason, _)| reason == "NoHost"));
     assert_eq!((reason.as_str(), message.as_str()), ("NoHost", "no host for 2 of 5 replicas; of 3 hosts: 3 holding one already"));
-    let five = until("the new cluster has conditions", SOON, || {
-        let five = demo.tenant.run(&["cluster", "get", "five", "-o", "json"]).json();
-        five["conditions"].as_array().is_some_and(|c| !c.is_empty()).then_some(five)
-    });
-    assert_eq!(five["state"], "Pending");
-    assert!(five["conditions"].to_string().contains("no host for 2 of 5 replicas; of 3 hosts: 3 free"), "{five}");
+    let five = demo.tenant.run(&["cluster", "get", "five", "--wait=2m", "-o", "json"]).json();
+    assert_eq!((five["state"].as_str(), five["readyReplicas"].as_i64()), (Some("Ready"), Some(3)));
+    assert!(five["conditions"].to_string().contains("running with 3 of 5 replicas"), "{five}");
     demo.works();
 
     let (d, e) = (Machine::join(demo.service, "host-d"), Machine::join(demo.service, "host-e"));
     for name in ["demo", "five"] {
-        demo.tenant.run(&["cluster", "get", name, "--wait=2m"]).ok();
+        demo.tenant.run(&["cluster", "scale", name, "--replicas", "5", "--wait=2m"]).ok();
     }
     demo.until_settled("five voters", |hosts| hosts.len() == 5);
     demo.works();

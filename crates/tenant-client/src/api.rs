@@ -50,7 +50,10 @@ impl Api {
         let address = if address.contains(':') { address } else { format!("{address}:443") };
         let roots: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(profile.ca.as_bytes()).collect();
         let roots = roots.ok().filter(|roots| !roots.is_empty());
-        let roots = roots.ok_or_else(|| settings("no CA certificate of the tenant API is known: give --ca FILE".into()))?;
+        let roots = roots.ok_or_else(|| match profile.ca.as_str() {
+            "" => settings("no CA certificate of the tenant API is known: give --ca FILE".into()),
+            _ => settings("the CA file contains no PEM certificate; expected a line `-----BEGIN CERTIFICATE-----`".into()),
+        })?;
         let transport = HttpsTransport::new(Target { address: address.clone(), server_name: host }, TlsOptions { roots, identity: None });
         let transport = transport.map_err(|error| settings(format!("the endpoint or its CA is not usable: {error}")))?;
         let mut client = Client::new(Arc::new(transport)).user_agent("wheelhouse-cli");

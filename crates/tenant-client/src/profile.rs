@@ -83,6 +83,16 @@ impl Config {
         }
     }
 
+    /// Loads the configuration and locks it until the returned file is dropped, so that concurrent commands keep each other's changes.
+    pub fn load_locked() -> Result<(Self, std::fs::File), ProfileError> {
+        let path = path()?.with_extension("lock");
+        let failed = |error| ProfileError::file(&path, error);
+        std::fs::create_dir_all(path.parent().expect("the path has a file name below a folder")).map_err(failed)?;
+        let lock = std::fs::OpenOptions::new().append(true).create(true).mode(0o600).open(&path).map_err(failed)?;
+        lock.lock().map_err(failed)?;
+        Ok((Self::load()?, lock))
+    }
+
     /// Replaces the file as a whole, so that a crash leaves the old or the new one.
     pub fn save(&self) -> Result<PathBuf, ProfileError> {
         let path = path()?;
@@ -115,7 +125,7 @@ impl Config {
             profile.api_key.clone_from(key);
         }
         if let Some(file) = &overrides.ca {
-            profile.ca = std::fs::read_to_string(file).map_err(|error| ProfileError::file(file, error))?;
+            profile.ca = wheelhouse_client::text_file::read(file).map_err(|error| ProfileError::file(file, error))?;
         }
         Ok(profile)
     }

@@ -6,15 +6,22 @@ use std::time::Duration;
 
 use clap::{Parser, Subcommand, ValueEnum};
 
+use crate::commands::{account, profile, tenant, up};
+
+const GLOBAL: &str = "Global options";
+
 /// Hosted Kubernetes control planes.
 #[derive(Debug, Parser)]
 #[command(name = "wheelhouse", version, about, propagate_version = true, arg_required_else_help = true)]
 pub struct Args {
     #[command(flatten)]
     pub connection: Connection,
-    /// How to print answers.
-    #[arg(short, long, global = true, value_enum, default_value_t)]
+    /// Output format.
+    #[arg(short, long, global = true, help_heading = GLOBAL, value_enum, default_value_t, value_name = "FORMAT")]
     pub output: Output,
+    /// Do not print progress and hints.
+    #[arg(short, long, global = true, help_heading = GLOBAL)]
+    pub quiet: bool,
     #[command(subcommand)]
     pub command: Command,
 }
@@ -22,110 +29,124 @@ pub struct Args {
 /// Which tenant API to talk to; what is not given comes from the profile in ~/.config/wheelhouse/config.json.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct Connection {
-    /// Address of the tenant API, e.g. https://127.0.0.1:7443
-    #[arg(long, global = true, env = "WHEELHOUSE_ENDPOINT", value_name = "URL")]
+    /// URL of the tenant API, such as https://127.0.0.1:7443 [env: WHEELHOUSE_ENDPOINT]
+    #[arg(long, global = true, help_heading = GLOBAL, value_name = "URL")]
     pub endpoint: Option<String>,
-    /// API key.
-    #[arg(long, global = true, env = "WHEELHOUSE_API_KEY", hide_env_values = true, value_name = "KEY")]
+    /// API key [env: WHEELHOUSE_API_KEY]
+    #[arg(long, global = true, help_heading = GLOBAL, value_name = "KEY")]
     pub api_key: Option<String>,
-    /// File with the CA certificate of the tenant API, PEM.
-    #[arg(long, global = true, env = "WHEELHOUSE_CA", value_name = "FILE")]
+    /// PEM file with the CA certificate of the tenant API [env: WHEELHOUSE_CA]
+    #[arg(long, global = true, help_heading = GLOBAL, value_name = "FILE")]
     pub ca: Option<PathBuf>,
-    /// Profile to use instead of the selected one.
-    #[arg(long, global = true, env = "WHEELHOUSE_PROFILE", value_name = "NAME")]
+    /// Profile to use instead of the current one [env: WHEELHOUSE_PROFILE]
+    #[arg(long, global = true, help_heading = GLOBAL, value_name = "PROFILE")]
     pub profile: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum Output {
-    /// Tables for people.
     #[default]
     Table,
-    /// The answer of the API.
+    Wide,
     Json,
+    Yaml,
+    Name,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
     /// Run a whole service on this machine: hosts, endpoint and tenant API.
-    Up(Up),
-    /// Become a tenant; saves the API key and selects it.
+    Up(up::Up),
+    /// Create an account and save its API key in a new profile.
     Signup(Signup),
-    /// Clusters: create, list, get, delete, scale, kubeconfig, etcd.
+    /// Save an existing API key in a profile; reads the key from --api-key or standard input.
+    Login,
+    /// Remove the API key from the profile, without revoking it.
+    Logout {
+        /// Do not ask for confirmation.
+        #[arg(short, long)]
+        yes: bool,
+    },
+    /// Show the account that you are logged in to.
+    Whoami,
+    /// Show or delete your account.
+    Account {
+        #[command(subcommand)]
+        command: account::Command,
+    },
+    /// List and select saved profiles.
+    Profile {
+        #[command(subcommand)]
+        command: profile::Command,
+    },
+    /// List the available Kubernetes versions.
+    Versions,
+    /// Manage clusters.
     Cluster {
         #[command(subcommand)]
         command: Cluster,
     },
-    /// Groups of machines that are made and joined for a cluster.
+    /// Manage node groups: machines that the service creates and joins to a cluster.
     NodeGroup {
         #[command(subcommand)]
         command: Box<NodeGroup>,
     },
-    /// Tokens that nodes join a cluster with.
+    /// Manage the tokens with which your own machines join a cluster.
     NodeToken {
         #[command(subcommand)]
         command: NodeToken,
     },
-    /// API keys of this tenant.
+    /// Manage your account's API keys.
     ApiKey {
         #[command(subcommand)]
         command: ApiKey,
     },
-    /// Hosts of the service; for operators.
+    /// Manage the hosts that run control planes (operators only).
     Host {
-        /// Kubeconfig of the system control plane.
-        #[arg(long, global = true, env = "WHEELHOUSE_SYSTEM_KUBECONFIG", value_name = "FILE")]
-        kubeconfig: Option<PathBuf>,
+        #[command(flatten)]
+        system: crate::system::System,
         #[command(subcommand)]
         command: Host,
     },
+    /// List tenants and recover their accounts (operators only).
+    Tenant {
+        #[command(flatten)]
+        system: crate::system::System,
+        #[command(subcommand)]
+        command: tenant::Command,
+    },
     /// Print a completion script: `source <(wheelhouse completion bash)`.
-    Completion { shell: clap_complete::Shell },
-}
-
-#[derive(Debug, clap::Args)]
-pub struct Up {
-    /// Where everything is kept; starting again on the same directory resumes.
-    #[arg(long, value_name = "DIR", default_value = ".wheelhouse")]
-    pub data_dir: PathBuf,
-    /// Hosts to run.
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=9))]
-    pub hosts: u8,
-    /// Address of the endpoint for kubectl.
-    #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:6443")]
-    pub endpoint_listen: SocketAddr,
-    /// Address of the tenant API.
-    #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:7443")]
-    pub api_listen: SocketAddr,
-    /// First port of the hosts: host i uses this + 10·i for clients, + 1 for peers.
-    #[arg(long, value_name = "PORT", default_value_t = 6444)]
-    pub host_port: u16,
+    Completion {
+        /// Shell to complete for. Bash, zsh and fish also complete cluster, node group and profile names.
+        shell: clap_complete::Shell,
+    },
 }
 
 #[derive(Debug, clap::Args)]
 pub struct Signup {
-    /// Name of the tenant.
+    /// Name of the account.
     #[arg(long)]
     pub name: String,
-    /// Where the tenant can be reached.
+    /// Contact email address.
     #[arg(long)]
     pub email: String,
-    /// Invitation code, where the service asks for one.
+    /// Invitation code, if the service requires one.
     #[arg(long)]
     pub invitation: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum Cluster {
-    /// Ask for a cluster.
+    /// Create a cluster.
     // Its own `--version` is Kubernetes'.
     #[command(disable_version_flag = true)]
     Create {
+        /// Name of the new cluster: lower-case letters, digits and hyphens.
         name: String,
-        /// Control-plane replicas: 3 or 5.
+        /// Control-plane replicas: 3 or 5. With fewer than 5 hosts, the cluster starts with 3.
         #[arg(long, default_value_t = 3)]
         replicas: u8,
-        /// Kubernetes version.
+        /// Kubernetes version. Defaults to the newest; see `wheelhouse versions`.
         #[arg(long)]
         version: Option<String>,
         #[command(flatten)]
@@ -136,6 +157,8 @@ pub enum Cluster {
     List,
     /// Show one cluster.
     Get {
+        /// Name of the cluster.
+        #[arg(value_name = "CLUSTER")]
         name: String,
         #[command(flatten)]
         wait: Wait,
@@ -143,8 +166,10 @@ pub enum Cluster {
     /// Delete a cluster and everything in it.
     #[command(visible_alias = "rm")]
     Delete {
+        /// Name of the cluster.
+        #[arg(value_name = "CLUSTER")]
         name: String,
-        /// Do not ask.
+        /// Do not ask for confirmation.
         #[arg(short, long)]
         yes: bool,
         #[command(flatten)]
@@ -152,19 +177,52 @@ pub enum Cluster {
     },
     /// Change the number of control-plane replicas.
     Scale {
+        /// Name of the cluster.
+        #[arg(value_name = "CLUSTER")]
         name: String,
-        /// 3 or 5.
+        /// Control-plane replicas: 3 or 5. Each needs its own host.
         #[arg(long)]
         replicas: u8,
         #[command(flatten)]
         wait: Wait,
     },
-    /// Print a new kubeconfig; or list and revoke those made before.
+    /// Stop a cluster's control plane and keep its data; its nodes keep running.
+    Suspend {
+        /// Name of the cluster.
+        #[arg(value_name = "CLUSTER")]
+        name: String,
+    },
+    /// Start the control plane of a suspended cluster.
+    Resume {
+        /// Name of the cluster.
+        #[arg(value_name = "CLUSTER")]
+        name: String,
+        #[command(flatten)]
+        wait: Wait,
+    },
+    /// List a cluster's Kubernetes events, oldest first.
+    Events {
+        /// Name of the cluster.
+        #[arg(value_name = "CLUSTER")]
+        name: String,
+        /// List only this namespace.
+        #[arg(short, long)]
+        namespace: Option<String>,
+        /// List only warnings.
+        #[arg(long)]
+        warnings: bool,
+    },
+    /// Create a kubeconfig and print or save it; or list or revoke kubeconfigs.
     Kubeconfig {
+        /// Name of the cluster.
+        #[arg(value_name = "CLUSTER")]
         name: String,
         /// How long it is valid, e.g. 8h or 30d.
-        #[arg(long, value_parser = duration)]
+        #[arg(long, value_name = "DURATION", value_parser = duration)]
         ttl: Option<Duration>,
+        /// Merge it into FILE and select its context. Defaults to the first file in $KUBECONFIG, or ~/.kube/config.
+        #[arg(long, value_name = "FILE", require_equals = true, conflicts_with_all = ["list", "revoke"])]
+        save: Option<Option<PathBuf>>,
         /// List the cluster's kubeconfigs instead.
         #[arg(long, conflicts_with_all = ["ttl", "revoke"])]
         list: bool,
@@ -174,7 +232,10 @@ pub enum Cluster {
     },
     /// Serve the cluster's etcd API (read-only) on a local port, for etcdctl.
     Etcd {
+        /// Name of the cluster.
+        #[arg(value_name = "CLUSTER")]
         name: String,
+        /// Address to listen on.
         #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:2379")]
         listen: SocketAddr,
     },
@@ -182,25 +243,29 @@ pub enum Cluster {
 
 #[derive(Clone, Copy, Debug, clap::Args)]
 pub struct Wait {
-    /// Wait until it is done, at most this long (5m if not given).
+    /// Wait for the result. The timeout defaults to 5m.
     #[arg(long, value_name = "DURATION", num_args = 0..=1, require_equals = true, default_missing_value = "5m", value_parser = duration)]
     pub wait: Option<Duration>,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum NodeGroup {
-    /// Ask for machines that join the cluster.
+    /// Create a node group.
     Create {
+        /// Name of the cluster.
         cluster: String,
+        /// Name of the new node group: lower-case letters, digits and hyphens.
         name: String,
-        /// Who makes them: ec2, or local for nodes on the service's own machine.
+        /// Provider of the machines: ec2, or local for nodes on the service's own machine.
         #[arg(long, default_value = "ec2")]
         provider: String,
-        /// Nodes that shall be there.
+        /// Desired number of nodes.
         #[arg(long)]
         desired: Option<u32>,
+        /// Minimum number of nodes.
         #[arg(long)]
         min: Option<u32>,
+        /// Maximum number of nodes; counts against your quota. A new group defaults to --desired.
         #[arg(long)]
         max: Option<u32>,
         #[command(flatten)]
@@ -210,30 +275,50 @@ pub enum NodeGroup {
     },
     /// List a cluster's node groups.
     #[command(visible_alias = "ls")]
-    List { cluster: String },
-    /// Show one node group with its machines, and what holds it back.
-    Get {
+    List {
+        /// Name of the cluster.
         cluster: String,
+    },
+    /// Show a node group, its machines and what blocks it.
+    Get {
+        /// Name of the cluster.
+        cluster: String,
+        /// Name of the node group.
+        #[arg(value_name = "GROUP")]
         name: String,
         #[command(flatten)]
         wait: Wait,
     },
     /// Change the number of nodes.
     Scale {
+        /// Name of the cluster.
         cluster: String,
+        /// Name of the node group.
+        #[arg(value_name = "GROUP")]
         name: String,
-        /// Nodes that shall be there.
+        /// Desired number of nodes.
         #[arg(long)]
         desired: u32,
+        /// Minimum number of nodes.
+        #[arg(long)]
+        min: Option<u32>,
+        /// Maximum number of nodes; counts against your quota. A new group defaults to --desired.
+        #[arg(long)]
+        max: Option<u32>,
         #[command(flatten)]
         wait: Wait,
     },
-    /// Change the limits, or what machines are made from; those that are different are replaced one after the other.
+    /// Change a node group's limits or machine settings; outdated machines are replaced in a rolling update.
     Update {
+        /// Name of the cluster.
         cluster: String,
+        /// Name of the node group.
+        #[arg(value_name = "GROUP")]
         name: String,
+        /// Minimum number of nodes.
         #[arg(long)]
         min: Option<u32>,
+        /// Maximum number of nodes; counts against your quota. A new group defaults to --desired.
         #[arg(long)]
         max: Option<u32>,
         #[command(flatten)]
@@ -241,12 +326,15 @@ pub enum NodeGroup {
         #[command(flatten)]
         wait: Wait,
     },
-    /// Drain and end a group's machines, then delete it.
+    /// Drain and terminate a group's machines, then delete it.
     #[command(visible_alias = "rm")]
     Delete {
+        /// Name of the cluster.
         cluster: String,
+        /// Name of the node group.
+        #[arg(value_name = "GROUP")]
         name: String,
-        /// Do not ask.
+        /// Do not ask for confirmation.
         #[arg(short, long)]
         yes: bool,
         #[command(flatten)]
@@ -257,68 +345,82 @@ pub enum NodeGroup {
 /// What a node group's machines are, and how patient the group is. What is not given stays as it is.
 #[derive(Debug, Default, clap::Args)]
 pub struct Machine {
-    /// In the order of preference, with commas: m7g.large,m6g.large
+    /// EC2 instance types in order of preference, such as m7g.large,m6g.large
     #[arg(long, value_delimiter = ',', value_name = "TYPE,…")]
     pub instance_types: Option<Vec<String>>,
-    /// Where instances may be; the operator's subnets if not given.
+    /// Subnets for the instances. Defaults to the operator's subnets.
     #[arg(long, value_delimiter = ',', value_name = "ID,…")]
     pub subnets: Option<Vec<String>>,
-    /// Machine image; the operator's if not given.
+    /// Machine image. Defaults to the operator's image.
     #[arg(long, value_name = "ID")]
     pub image: Option<String>,
     /// Size of the root disk in GiB.
     #[arg(long, value_name = "GIB")]
     pub disk: Option<u32>,
-    /// Labels of the nodes, with commas: rack=a,pool=b
+    /// Node labels, such as rack=a,pool=b
     #[arg(long, value_delimiter = ',', value_name = "KEY=VALUE,…", value_parser = label)]
     pub labels: Option<Vec<(String, String)>>,
-    /// Taints of the nodes, with commas: key=value:NoSchedule
+    /// Node taints, such as key=value:NoSchedule
     #[arg(long, value_delimiter = ',', value_name = "KEY=VALUE:EFFECT,…")]
     pub taints: Option<Vec<String>>,
     /// Spot instances: `--spot` or `--spot=false`.
     #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true", value_name = "BOOL")]
     pub spot: Option<bool>,
-    /// Nodes that a replacement may have away at once.
+    /// Maximum number of unavailable nodes during a rolling update.
     #[arg(long, value_name = "N")]
     pub max_unavailable: Option<u32>,
-    /// A machine that is no ready node after so long is replaced, e.g. 10m.
-    #[arg(long, value_parser = duration)]
+    /// Replace a machine that is not a Ready node after this time, e.g. 10m.
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
     pub join_deadline: Option<Duration>,
-    /// A drain that waits longer for pods is over, e.g. 1h; 0s waits as long as it takes.
-    #[arg(long, value_parser = duration)]
+    /// Stop waiting for pod evictions after this time, e.g. 1h; 0 waits forever.
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
     pub drain_timeout: Option<Duration>,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum NodeToken {
-    /// Make a token and print the join command.
+    /// Create a token and print the join command.
     Create {
+        /// Name of the cluster.
         cluster: String,
         /// How long it is valid, e.g. 1h or 24h.
-        #[arg(long, value_parser = duration)]
+        #[arg(long, value_name = "DURATION", value_parser = duration)]
         ttl: Option<Duration>,
-        #[arg(long, default_value = "")]
+        /// Description to show in lists.
+        #[arg(long, default_value = "", hide_default_value = true)]
         description: String,
     },
     /// List a cluster's tokens.
     #[command(visible_alias = "ls")]
-    List { cluster: String },
+    List {
+        /// Name of the cluster.
+        cluster: String,
+    },
     /// Revoke a token.
-    Revoke { cluster: String, id: String },
+    Revoke {
+        /// Name of the cluster.
+        cluster: String,
+        /// ID of the token, from `node-token list`.
+        id: String,
+    },
 }
 
 #[derive(Debug, Subcommand)]
 pub enum ApiKey {
-    /// Make an API key; it is printed once.
+    /// Create an API key; it is printed once.
     Create {
-        #[arg(long, default_value = "")]
+        /// Description to show in lists.
+        #[arg(long, default_value = "", hide_default_value = true)]
         description: String,
     },
     /// List API keys.
     #[command(visible_alias = "ls")]
     List,
-    /// Revoke an API key.
-    Revoke { id: String },
+    /// Revoke an API key. The account's last key cannot be revoked.
+    Revoke {
+        /// ID of the key, from `api-key list`.
+        id: String,
+    },
 }
 
 #[derive(Debug, Subcommand)]
@@ -326,22 +428,29 @@ pub enum Host {
     /// List hosts.
     #[command(visible_alias = "ls")]
     List,
-    /// Take no further replicas.
-    Cordon { name: String },
-    /// Take replicas again; also ends an evacuation.
-    Uncordon { name: String },
-    /// Take no further replicas and move those that are there to other hosts, as far as there is room.
+    /// Stop placing new replicas on a host.
+    Cordon {
+        /// Name of the host.
+        name: String,
+    },
+    /// Allow new replicas on a host, and cancel its evacuation.
+    Uncordon {
+        /// Name of the host.
+        name: String,
+    },
+    /// Cordon a host and move its replicas to other hosts that have room.
     Evacuate {
+        /// Name of the host.
         name: String,
         #[command(flatten)]
         wait: Wait,
     },
-    /// Print a token that a further machine joins the service with, as `wheelhouse-host join` takes it.
+    /// Print the token flags for `wheelhouse-host join`, which adds a host.
     Token {
         /// Data directory of a host on this machine.
         #[arg(long, value_name = "DIR", default_value = ".wheelhouse/host-a")]
         data_dir: PathBuf,
-        /// Hours until the token is void.
+        /// Hours until the token expires.
         #[arg(long, default_value_t = 24)]
         hours: u32,
     },

@@ -9,13 +9,13 @@ pub enum CliError {
     /// The tenant API said no.
     #[error("{detail}")]
     Refused { code: u16, detail: String },
-    #[error("cannot reach {address}: {reason}\n  is the service running? `wheelhouse up` starts one on this machine; --endpoint names another")]
+    #[error("cannot reach {address}: {reason}\n  {}", crate::messages::connection_hint(.reason))]
     Unreachable { address: String, reason: String },
     #[error("{0}")]
     Usage(String),
     #[error("{0}")]
     Failed(String),
-    #[error("{what} after {seconds} s; it goes on in the background")]
+    #[error("{what} after {seconds} s; the operation continues in the background")]
     TimedOut { what: String, seconds: u64 },
     #[error("{path}: {source}")]
     File {
@@ -53,7 +53,7 @@ impl CliError {
 impl From<ApiError> for CliError {
     fn from(error: ApiError) -> Self {
         match error {
-            ApiError::Refused { code, problem, .. } => CliError::Refused { code, detail: problem.detail },
+            ApiError::Refused { code, problem, .. } => CliError::Refused { code, detail: crate::messages::refusal(problem) },
             ApiError::Unreachable { address, reason, .. } => CliError::Unreachable { address, reason },
             ApiError::TimedOut { what, seconds } => CliError::TimedOut { what, seconds },
             ApiError::Settings(detail) => CliError::Usage(detail),

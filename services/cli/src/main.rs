@@ -11,7 +11,15 @@ mod api;
 mod args;
 mod commands;
 mod error;
+mod files;
+mod kubeconfig;
+#[cfg(test)]
+mod manual;
+mod messages;
 mod output;
+mod profiles;
+mod system;
+mod yaml;
 
 use clap::Parser;
 
@@ -23,6 +31,10 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 #[tokio::main]
 async fn main() -> std::process::ExitCode {
+    if commands::completion::names::is_requested() {
+        commands::completion::names::print().await;
+        return std::process::ExitCode::SUCCESS;
+    }
     let args = Args::parse();
     match run(args).await {
         Ok(()) => std::process::ExitCode::SUCCESS,
@@ -34,7 +46,8 @@ async fn main() -> std::process::ExitCode {
 }
 
 async fn run(args: Args) -> Result<(), CliError> {
-    let Args { connection, output, command } = args;
+    let Args { connection, output, quiet, command } = args;
+    output::set_quiet(quiet);
     match command {
         Command::Up(up) => commands::up::run(up).await,
         Command::Completion { shell } => {
@@ -42,10 +55,17 @@ async fn run(args: Args) -> Result<(), CliError> {
             Ok(())
         }
         Command::Signup(signup) => commands::signup::run(&connection, output, signup).await,
+        Command::Login => commands::login::login(&connection, output).await,
+        Command::Logout { yes } => commands::login::logout(&connection, output, yes),
+        Command::Whoami => commands::account::run(&connection, output, commands::account::Command::Show).await,
+        Command::Account { command } => commands::account::run(&connection, output, command).await,
+        Command::Profile { command } => commands::profile::run(output, command),
+        Command::Versions => commands::cluster::versions(&connection, output).await,
+        Command::Tenant { system, command } => commands::tenant::run(&system, output, command).await,
         Command::Cluster { command } => commands::cluster::run(&connection, output, command).await,
         Command::NodeGroup { command } => commands::node_group::run(&connection, output, *command).await,
         Command::NodeToken { command } => commands::node_token::run(&connection, output, command).await,
         Command::ApiKey { command } => commands::api_key::run(&connection, output, command).await,
-        Command::Host { kubeconfig, command } => commands::host::run(kubeconfig, output, command).await,
+        Command::Host { system, command } => commands::host::run(&system, output, command).await,
     }
 }

@@ -1,6 +1,7 @@
 //! Tables and JSON on standard output; progress on standard error.
 
 use std::io::{IsTerminal, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::Value;
 
@@ -9,18 +10,67 @@ use crate::args::Output;
 /// A column of a table: its title, and a cell's text.
 pub type Column = (&'static str, fn(&Value) -> String);
 
-/// Prints `items` as JSON, or as a table of `columns` (title, and the cell's text).
+static QUIET: AtomicBool = AtomicBool::new(false);
+
+/// Switches progress and hints off for this process.
+pub fn set_quiet(quiet: bool) {
+    QUIET.store(quiet, Ordering::Relaxed);
+}
+
+/// Prints a line of advice to standard error, unless `--quiet` is set.
+pub fn hint(line: &str) {
+    if !QUIET.load(Ordering::Relaxed) {
+        eprintln!("{line}");
+    }
+}
+
+impl Output {
+    pub fn is_table(self) -> bool {
+        matches!(self, Self::Table | Self::Wide)
+    }
+
+    /// `columns`, followed by `wide` for `-o wide`.
+    pub fn columns(self, columns: &[Column], wide: &[Column]) -> Vec<Column> {
+        if self == Self::Wide { [columns, wide].concat() } else { columns.to_vec() }
+    }
+}
+
+/// Prints the result of a command: `message` for people, otherwise `value`.
+pub fn result(output: Output, value: &Value, message: &str) {
+    match output {
+        Output::Table | Output::Wide => print_text(&format!("{}\n", message.trim_end())),
+        Output::Json => print(value),
+        Output::Yaml => print_text(&crate::yaml::render(value)),
+        Output::Name => {
+            let name = [&value["name"], &value["metadata"]["name"], &value["id"], &value["version"]].into_iter().find_map(Value::as_str);
+            print_text(&format!("{}\n", name.unwrap_or_default()));
+        }
+    }
+}
+
+/// Prints a new credential. The service returns it only once, so `-o name` prints `secret` too.
+pub fn credential(output: Output, value: &Value, secret: &str) {
+    result(if output == Output::Name { Output::Table } else { output }, value, secret);
+}
+
+/// Prints one object; as a table it is a single row.
+pub fn one(output: Output, item: &Value, columns: &[Column]) {
+    if output.is_table() { list(output, std::slice::from_ref(item), columns, "") } else { result(output, item, "") }
+}
+
+/// Prints `items` in the chosen format, by default as a table of `columns` (title, and the cell's text).
 pub fn list(output: Output, items: &[Value], columns: &[Column], empty: &str) {
-    if output == Output::Json {
-        print(&serde_json::json!({"items": items}));
-        return;
+    match output {
+        Output::Json | Output::Yaml => return result(output, &serde_json::json!({"items": items}), ""),
+        Output::Name => return items.iter().for_each(|item| result(output, item, "")),
+        Output::Table | Output::Wide => {}
     }
     if items.is_empty() {
-        eprintln!("{empty}");
+        hint(empty);
         return;
     }
     let mut rows: Vec<Vec<String>> = vec![columns.iter().map(|(title, _)| (*title).to_owned()).collect()];
-    rows.extend(items.iter().map(|item| columns.iter().map(|(_, cell)| cell(item)).collect()));
+    rows.extend(items.iter().map(|item| columns.iter().map(|(_, cell)| cell(item).replace('\n', " ")).collect()));
     print_text(&table(&rows));
 }
 
@@ -53,7 +103,8 @@ fn table(rows: &[Vec<String>]) -> String {
 /// A cell: the field's text, or `-`.
 pub fn text(item: &Value, field: &str) -> String {
     match &item[field] {
-        Value::String(text) if !text.is_empty() => text.clone(),
+        Value::String(text) if !text.is_empty() => text.replace(|c: char| c.is_control() && c != '\n', " "),
+        Value::Bool(value) => value.to_string(),
         Value::Number(number) => number.to_string(),
         _ => "-".to_owned(),
     }
@@ -79,7 +130,7 @@ pub struct Progress {
 
 impl Progress {
     pub fn say(&mut self, line: &str) {
-        if line == self.last {
+        if line == self.last || QUIET.load(Ordering::Relaxed) {
             return;
         }
         if std::io::stderr().is_terminal() {

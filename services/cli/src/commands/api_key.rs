@@ -2,20 +2,17 @@
 
 use serde_json::json;
 
-use crate::api::Api;
+use crate::api;
 use crate::args::{ApiKey, Connection, Output};
 use crate::error::CliError;
 use crate::output::{self, age, text};
 
 pub async fn run(connection: &Connection, output: Output, command: ApiKey) -> Result<(), CliError> {
-    let api = Api::connect(connection)?;
+    let api = api::connect(connection)?;
     match command {
         ApiKey::Create { description } => {
             let key = api.post("/v1/api-keys", &json!({"description": description})).await?;
-            match output {
-                Output::Json => output::print(&key),
-                Output::Table => println!("{}", text(&key, "key")),
-            }
+            output::credential(output, &key, &text(&key, "key"));
         }
         ApiKey::List => {
             let keys = api.list("/v1/api-keys").await?;
@@ -25,7 +22,10 @@ pub async fn run(connection: &Connection, output: Output, command: ApiKey) -> Re
         }
         ApiKey::Revoke { id } => {
             api.delete(&format!("/v1/api-keys/{id}")).await?;
-            println!("API key {id} revoked.");
+            output::result(output, &json!({"id": id, "state": "Revoked"}), &format!("API key {id} revoked."));
+            if wheelhouse_tenant_client::resolve(&connection.into())?.api_key.starts_with(&format!("whk_{id}_")) {
+                output::hint("You were logged in with this key. Run `wheelhouse login` with one of the account's other keys.");
+            }
         }
     }
     Ok(())

@@ -1,14 +1,16 @@
 //! `wheelhouse cluster …`
 
 use std::io::{BufRead, IsTerminal};
+use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 
-use crate::api::Api;
+use crate::api::{self, Api};
 use crate::args::{Cluster, Connection, Output};
-use crate::commands::etcd;
+use crate::commands::{etcd, events};
 use crate::error::CliError;
+use crate::kubeconfig;
 use crate::output::{self, Progress, age, text};
 
 const COLUMNS: [output::Column; 6] = [
@@ -20,8 +22,10 @@ const COLUMNS: [output::Column; 6] = [
     ("AGE", |c| age(c, "createdAt")),
 ];
 
+const WIDE: [output::Column; 2] = [("ENDPOINT", |c| text(c, "endpoint")), ("SERVER NAME", |c| text(c, "serverName"))];
+
 pub async fn run(connection: &Connection, output: Output, command: Cluster) -> Result<(), CliError> {
-    let api = Api::connect(connection)?;
+    let api = api::connect(connection)?;
     match command {
         Cluster::Create { name, replicas, version, wait } => {
             let mut body = json!({"name": name, "replicas": replicas});
@@ -33,13 +37,13 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
                 cluster = ready(&api, &name, limit).await?;
             }
             show(output, &cluster);
-            if output == Output::Table {
-                eprintln!("Next: wheelhouse cluster kubeconfig {name} > {name}.kubeconfig && kubectl --kubeconfig {name}.kubeconfig get ns");
+            if output.is_table() {
+                output::hint(&format!("Next: wheelhouse cluster kubeconfig {name} --save && kubectl get ns"));
             }
         }
         Cluster::List => {
             let clusters = api.list("/v1/clusters").await?;
-            output::list(output, &clusters, &COLUMNS, "There are no clusters. `wheelhouse cluster create NAME` makes one.");
+            output::list(output, &clusters, &output.columns(&COLUMNS, &WIDE), "There are no clusters. `wheelhouse cluster create NAME` creates one.");
         }
         Cluster::Get { name, wait } => {
             let cluster = match wait.wait {
@@ -47,35 +51,48 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
                 None => api.get(&format!("/v1/clusters/{name}")).await?,
             };
             show(output, &cluster);
-            if output == Output::Table {
+            if output.is_table() {
+                output::print_text(&format!("\nEndpoint: {} (TLS server name {})\n", text(&cluster, "endpoint"), text(&cluster, "serverName")));
                 conditions(&cluster);
             }
         }
         Cluster::Delete { name, yes, wait } => {
             if !yes {
-                confirm(&name, &format!("This deletes cluster {name} and everything in it."))?;
+                confirm(&name, &format!("This deletes cluster {name} and everything in it, and terminates the machines of its node groups."))?;
             }
             api.delete(&format!("/v1/clusters/{name}")).await?;
             if let Some(limit) = wait.wait {
                 let what = format!("cluster {name} is not gone");
                 api.follow(&format!("/v1/clusters/{name}"), limit, &what, |_| {}, |cluster| cluster.is_none()).await?;
-                println!("Cluster {name} deleted.");
+                output::result(output, &json!({"name": name, "state": "Deleted"}), &format!("Cluster {name} deleted."));
             } else {
-                println!("Cluster {name} is being deleted.");
+                output::result(output, &json!({"name": name, "state": "Deleting"}), &format!("Cluster {name} is being deleted."));
             }
         }
         Cluster::Scale { name, replicas, wait } => {
             let mut cluster = api.patch(&format!("/v1/clusters/{name}"), &json!({"replicas": replicas})).await?;
             if let Some(limit) = wait.wait {
+                cluster = wait_for(&api, &name, limit, has_all_replicas).await?;
+            }
+            show(output, &cluster);
+        }
+        Cluster::Suspend { name } => show(output, &api.patch(&format!("/v1/clusters/{name}"), &json!({"suspended": true})).await?),
+        Cluster::Resume { name, wait } => {
+            let mut cluster = api.patch(&format!("/v1/clusters/{name}"), &json!({"suspended": false})).await?;
+            if let Some(limit) = wait.wait {
                 cluster = ready(&api, &name, limit).await?;
             }
             show(output, &cluster);
         }
-        Cluster::Kubeconfig { name, ttl, list, revoke } => {
+        Cluster::Events { name, namespace, warnings } => events::list(&api, output, &name, &namespace.unwrap_or_default(), warnings).await?,
+        Cluster::Kubeconfig { name, ttl, save: Some(file), .. } => {
+            save_kubeconfig(&api, output, &name, ttl, &file.map_or_else(kubeconfig::default_path, Ok)?).await?;
+        }
+        Cluster::Kubeconfig { name, ttl, list, revoke, save: None } => {
             let path = format!("/v1/clusters/{name}/kubeconfigs");
             if let Some(id) = revoke {
                 api.delete(&format!("{path}/{id}")).await?;
-                println!("Kubeconfig {id} revoked.");
+                output::result(output, &json!({"id": id, "state": "Revoked"}), &format!("Kubeconfig {id} revoked."));
             } else if list {
                 let columns: [output::Column; 4] = [
                     ("ID", |k| text(k, "id")),
@@ -86,10 +103,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
                 output::list(output, &api.list(&path).await?, &columns, "There are no kubeconfigs.");
             } else {
                 let kubeconfig = issue(&api, &name, ttl).await?;
-                match output {
-                    Output::Json => output::print(&kubeconfig),
-                    Output::Table => output::print_text(kubeconfig["kubeconfig"].as_str().unwrap_or_default()),
-                }
+                output::credential(output, &kubeconfig, kubeconfig["kubeconfig"].as_str().unwrap_or_default());
             }
         }
         Cluster::Etcd { name, listen } => {
@@ -100,7 +114,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
     Ok(())
 }
 
-async fn issue(api: &Api, name: &str, ttl: Option<Duration>) -> Result<Value, CliError> {
+pub async fn issue(api: &Api, name: &str, ttl: Option<Duration>) -> Result<Value, CliError> {
     let at = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |d| d.as_secs());
     let mut body = json!({"description": format!("wheelhouse CLI, {at}")});
     if let Some(ttl) = ttl {
@@ -109,11 +123,53 @@ async fn issue(api: &Api, name: &str, ttl: Option<Duration>) -> Result<Value, Cl
     Ok(api.post(&format!("/v1/clusters/{name}/kubeconfigs"), &body).await?)
 }
 
-/// Waits until the cluster has proven that it takes writes, with every replica that was asked for.
+/// Issues a kubeconfig and merges it into `file`.
+async fn save_kubeconfig(api: &Api, output: Output, name: &str, ttl: Option<Duration>, file: &Path) -> Result<(), CliError> {
+    // The id keeps apart clusters of the same name in different accounts or services.
+    let context = format!("wheelhouse-{name}-{}", text(&api.get(&format!("/v1/clusters/{name}")).await?, "id"));
+    let issued = issue(api, name, ttl).await?;
+    if let Err(error) = kubeconfig::save(file, &context, issued["kubeconfig"].as_str().unwrap_or_default()) {
+        discard(api, name, &issued).await;
+        return Err(error);
+    }
+    let saved = json!({"name": context, "file": file.display().to_string(), "id": issued["id"], "expiresAt": issued["expiresAt"]});
+    output::result(output, &saved, &format!("Saved context {context} in {} and made it the current context.", file.display()));
+    Ok(())
+}
+
+/// Revokes a kubeconfig that never left this process. If that fails it is only listed, so the error is ignored.
+pub async fn discard(api: &Api, name: &str, issued: &Value) {
+    let _ = api.delete(&format!("/v1/clusters/{name}/kubeconfigs/{}", text(issued, "id"))).await;
+}
+
+/// `wheelhouse versions`
+pub async fn versions(connection: &Connection, output: Output) -> Result<(), CliError> {
+    let versions = api::connect(connection)?.get("/v1/versions").await?;
+    let row = |item: &Value| json!({"version": item["version"], "default": item["version"] == versions["default"]});
+    let rows: Vec<Value> = versions["items"].as_array().into_iter().flatten().map(row).collect();
+    output::list(output, &rows, &[("VERSION", |v| text(v, "version")), ("DEFAULT", |v| text(v, "default"))], "");
+    Ok(())
+}
+
+/// Waits until the cluster accepts writes, with every replica that has a host.
 async fn ready(api: &Api, name: &str, limit: Duration) -> Result<Value, CliError> {
+    wait_for(api, name, limit, |cluster| has_all_replicas(cluster) || lacks_hosts(cluster)).await
+}
+
+fn has_all_replicas(cluster: &Value) -> bool {
+    cluster["state"] == "Ready" && cluster["readyReplicas"] == cluster["replicas"]
+}
+
+/// Whether the cluster wants five replicas and has settled at three for lack of hosts.
+fn lacks_hosts(cluster: &Value) -> bool {
+    let has_reason = |reason: &str| cluster["conditions"].as_array().into_iter().flatten().any(|condition| condition["reason"] == reason);
+    cluster["state"] == "Ready" && cluster["replicas"] == 5 && cluster["readyReplicas"] == 3 && has_reason("NoHost") && has_reason("Settled")
+}
+
+async fn wait_for(api: &Api, name: &str, limit: Duration, is_done: fn(&Value) -> bool) -> Result<Value, CliError> {
     let mut progress = Progress::default();
     let what = format!("cluster {name} is not ready");
-    let done = |cluster: Option<&Value>| cluster.is_some_and(|c| c["state"] == "Ready" && c["readyReplicas"] == c["replicas"]);
+    let done = |cluster: Option<&Value>| cluster.is_some_and(is_done);
     let followed = api
         .follow(&format!("/v1/clusters/{name}"), limit, &what, |cluster| progress.say(&format!("cluster {name}: {}", telling(cluster))), done)
         .await;
@@ -127,14 +183,14 @@ fn telling(cluster: &Value) -> String {
     let problem = conditions.iter().find(|c| c["status"] != "True" && c["type"] != "Progressing").or(conditions.first());
     match problem {
         Some(condition) => format!("{} ({})", text(condition, "reason"), text(condition, "message")),
-        None => "waiting for a first look at it".to_owned(),
+        None => "waiting to be scheduled".to_owned(),
     }
 }
 
 fn show(output: Output, cluster: &Value) {
-    match output {
-        Output::Json => output::print(cluster),
-        Output::Table => output::list(output, std::slice::from_ref(cluster), &COLUMNS, ""),
+    output::one(output, cluster, &output.columns(&COLUMNS, &WIDE));
+    if lacks_hosts(cluster) {
+        eprintln!("warning: the cluster runs with 3 of 5 replicas because the service has too few hosts; it grows when hosts are added");
     }
 }
 
@@ -147,7 +203,7 @@ pub fn conditions(cluster: &Value) {
     ];
     let conditions = cluster["conditions"].as_array().map(Vec::as_slice).unwrap_or_default();
     if !conditions.is_empty() {
-        println!();
+        output::print_text("\n");
         output::list(Output::Table, conditions, &columns, "");
     }
 }
@@ -155,12 +211,12 @@ pub fn conditions(cluster: &Value) {
 /// Has the name typed, where somebody is there to type it.
 pub fn confirm(name: &str, warning: &str) -> Result<(), CliError> {
     if !std::io::stdin().is_terminal() {
-        return Err(CliError::Usage(format!("deleting {name} needs --yes where nobody can be asked")));
+        return Err(CliError::Usage(format!("cannot ask for confirmation without a terminal; pass --yes\n  {warning}")));
     }
-    eprint!("{warning} Type its name to go on: ");
+    eprint!("{warning} Type {name} to continue: ");
     let mut line = String::new();
     let read = std::io::stdin().lock().read_line(&mut line);
-    if read.is_ok() && line.trim() == name { Ok(()) } else { Err(CliError::Failed("not deleted".into())) }
+    if read.is_ok() && line.trim() == name { Ok(()) } else { Err(CliError::Failed("cancelled".into())) }
 }
 
 #[cfg(test)]
@@ -172,6 +228,6 @@ mod tests {
         let condition = |kind: &str, status: &str, reason: &str| json!({"type": kind, "status": status, "reason": reason, "message": "m"});
         let cluster = json!({"conditions": [condition("Placed", "True", "Placed"), condition("Ready", "False", "NoHost")]});
         assert_eq!(telling(&cluster), "NoHost (m)");
-        assert_eq!(telling(&json!({})), "waiting for a first look at it");
+        assert_eq!(telling(&json!({})), "waiting to be scheduled");
     }
 }

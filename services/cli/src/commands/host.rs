@@ -1,6 +1,6 @@
 //! `wheelhouse host …`: the operator's view, straight from the system control plane.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
@@ -10,37 +10,33 @@ use wheelhouse_kinds::fleet::host::EVACUATE_ANNOTATION;
 use crate::args::{Host, Output};
 use crate::error::CliError;
 use crate::output::{self, Progress, age};
-
-/// Written by `wheelhouse up` next to its data.
-const DEFAULT_KUBECONFIG: &str = ".wheelhouse/system.kubeconfig";
+use crate::system::System;
 
 /// Between two looks at a host that is evacuating.
 const LOOK: Duration = Duration::from_millis(500);
 
-pub async fn run(kubeconfig: Option<PathBuf>, output: Output, command: Host) -> Result<(), CliError> {
+pub async fn run(system: &System, output: Output, command: Host) -> Result<(), CliError> {
     if let Host::Token { data_dir, hours } = command {
         return token(&data_dir, hours).await;
     }
-    let path = kubeconfig.unwrap_or_else(|| PathBuf::from(DEFAULT_KUBECONFIG));
-    let text = std::fs::read_to_string(&path).map_err(|error| CliError::file(&path, error))?;
-    let client = wheelhouse_client::kubeconfig::client(&text).map_err(|error| CliError::Usage(format!("{}: {error}", path.display())))?;
+    let client = system.connect()?;
     match command {
         Host::List => list(&client, output).await,
         Host::Cordon { name } => {
             mark(&client, &name, json!({"spec": {"unschedulable": true}})).await?;
-            println!("Host {name} cordoned.");
+            output::result(output, &json!({"name": name, "state": "Cordoned"}), &format!("Host {name} cordoned."));
             Ok(())
         }
         Host::Uncordon { name } => {
             mark(&client, &name, json!({"spec": {"unschedulable": false}, "metadata": {"annotations": {EVACUATE_ANNOTATION: null}}})).await?;
-            println!("Host {name} uncordoned.");
+            output::result(output, &json!({"name": name, "state": "Uncordoned"}), &format!("Host {name} uncordoned."));
             Ok(())
         }
         Host::Evacuate { name, wait } => {
             mark(&client, &name, json!({"spec": {"unschedulable": true}, "metadata": {"annotations": {EVACUATE_ANNOTATION: "true"}}})).await?;
-            println!("Host {name} evacuates.");
+            output::result(output, &json!({"name": name, "state": "Evacuating"}), &format!("Host {name} is being evacuated."));
             match wait.wait {
-                Some(limit) => evacuated(&client, &name, limit).await,
+                Some(limit) => evacuated(&client, output, &name, limit).await,
                 None => Ok(()),
             }
         }
@@ -81,7 +77,7 @@ fn is_evacuating(host: &Value) -> bool {
 }
 
 /// Waits until no replica is assigned to the host any more.
-async fn evacuated(client: &Client, name: &str, limit: Duration) -> Result<(), CliError> {
+async fn evacuated(client: &Client, output: Output, name: &str, limit: Duration) -> Result<(), CliError> {
     let (started, mut progress) = (Instant::now(), Progress::default());
     let assigned = ListOptions { field_selector: format!("spec.host={name}"), ..ListOptions::default() };
     loop {
@@ -94,7 +90,9 @@ async fn evacuated(client: &Client, name: &str, limit: Duration) -> Result<(), C
         };
         if left == Some(0) {
             progress.end();
-            println!("Host {name} holds no replica any more.");
+            if output.is_table() {
+                println!("Host {name} has no replicas left.");
+            }
             return Ok(());
         }
         if started.elapsed() > limit {
@@ -139,7 +137,7 @@ async fn mark(client: &Client, name: &str, patch: Value) -> Result<(), CliError>
     hosts(client).patch::<Value>(name, "", PatchKind::Merge, "", &patch).await.map_err(refused).map(drop)
 }
 
-fn refused(error: ClientError) -> CliError {
+pub fn refused(error: ClientError) -> CliError {
     match error.code() {
         0 => CliError::Unreachable { address: "the system control plane".to_owned(), reason: error.to_string() },
         code => CliError::Refused { code, detail: error.to_string() },

@@ -1,11 +1,16 @@
 //! One file per noun.
 
+pub mod account;
 pub mod api_key;
 pub mod cluster;
 pub mod completion;
 pub mod etcd;
+pub mod events;
 pub mod host;
+pub mod login;
 pub mod node_group;
 pub mod node_token;
+pub mod profile;
 pub mod signup;
+pub mod tenant;
 pub mod up;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Map, Value, json};
 
 use super::cluster::{conditions, confirm};
-use crate::api::Api;
+use crate::api::{self, Api};
 use crate::args::{Connection, Machine, NodeGroup, Output};
 use crate::error::CliError;
 use crate::output::{self, Progress, age, text};
@@ -21,8 +21,14 @@ const COLUMNS: [output::Column; 8] = [
     ("AGE", |g| age(g, "createdAt")),
 ];
 
+const WIDE: [output::Column; 3] = [
+    ("INSTANCE TYPES", |g| g["instanceTypes"].as_array().into_iter().flatten().filter_map(Value::as_str).collect::<Vec<_>>().join(",")),
+    ("SPOT", |g| text(g, "spot")),
+    ("IMAGE", |g| text(g, "image")),
+];
+
 pub async fn run(connection: &Connection, output: Output, command: NodeGroup) -> Result<(), CliError> {
-    let api = Api::connect(connection)?;
+    let api = api::connect(connection)?;
     match command {
         NodeGroup::Create { cluster, name, provider, desired, min, max, machine, wait } => {
             let mut body = settings(&machine)?;
@@ -33,7 +39,12 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
         }
         NodeGroup::List { cluster } => {
             let all = api.list(&groups(&cluster)).await?;
-            output::list(output, &all, &COLUMNS, "There are no node groups. `wheelhouse node-group create CLUSTER NAME` makes one.");
+            output::list(
+                output,
+                &all,
+                &output.columns(&COLUMNS, &WIDE),
+                "There are no node groups. `wheelhouse node-group create CLUSTER NAME` creates one.",
+            );
         }
         NodeGroup::Get { cluster, name, wait } => {
             let group = match wait.wait {
@@ -41,26 +52,26 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
                 None => api.get(&path(&cluster, &name)).await?,
             };
             show(output, &group);
-            if output == Output::Table {
+            if output.is_table() {
                 details(&group);
             }
         }
-        NodeGroup::Scale { cluster, name, desired, wait } => {
-            let group = api.patch(&path(&cluster, &name), &json!({"desired": desired})).await?;
+        NodeGroup::Scale { cluster, name, desired, min, max, wait } => {
+            let group = api.patch(&path(&cluster, &name), &Value::Object(sizes(min, Some(desired), max).collect())).await?;
             settled(&api, output, &cluster, &name, group, wait.wait).await?;
         }
         NodeGroup::Update { cluster, name, min, max, machine, wait } => {
             let mut body = settings(&machine)?;
             body.extend(sizes(min, None, max));
             if body.is_empty() {
-                return Err(CliError::Usage("say what to change; `wheelhouse node-group update --help` lists it".into()));
+                return Err(CliError::Usage("nothing to update; see `wheelhouse node-group update --help`".into()));
             }
             let group = api.patch(&path(&cluster, &name), &Value::Object(body)).await?;
             settled(&api, output, &cluster, &name, group, wait.wait).await?;
         }
         NodeGroup::Delete { cluster, name, yes, wait } => {
             if !yes {
-                confirm(&name, &format!("This drains and ends the machines of node group {name}."))?;
+                confirm(&name, &format!("This drains and terminates the machines of node group {name}."))?;
             }
             let path = path(&cluster, &name);
             api.delete(&path).await?;
@@ -71,9 +82,9 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
                 let followed = api.follow(&path, limit, &what, say, |group| group.is_none()).await;
                 progress.end();
                 followed?;
-                println!("Node group {name} deleted.");
+                output::result(output, &json!({"name": name, "state": "Deleted"}), &format!("Node group {name} deleted."));
             } else {
-                println!("Node group {name} is being deleted.");
+                output::result(output, &json!({"name": name, "state": "Deleting"}), &format!("Node group {name} is being deleted."));
             }
         }
     }
@@ -117,7 +128,7 @@ fn settings(machine: &Machine) -> Result<Map<String, Value>, CliError> {
 
 /// `key=value:Effect` or `key:Effect`.
 fn taint(text: &str) -> Result<Value, String> {
-    let (rest, effect) = text.rsplit_once(':').ok_or_else(|| format!("{text:?} is no taint; write it like key=value:NoSchedule"))?;
+    let (rest, effect) = text.rsplit_once(':').ok_or_else(|| format!("{text:?} is not a taint; write it like key=value:NoSchedule"))?;
     let (key, value) = rest.split_once('=').unwrap_or((rest, ""));
     let mut taint = json!({"key": key, "effect": effect});
     if !value.is_empty() {
@@ -157,10 +168,7 @@ fn telling(group: &Value) -> String {
 }
 
 fn show(output: Output, group: &Value) {
-    match output {
-        Output::Json => output::print(group),
-        Output::Table => output::list(output, std::slice::from_ref(group), &COLUMNS, ""),
-    }
+    output::one(output, group, &output.columns(&COLUMNS, &WIDE));
 }
 
 fn details(group: &Value) {
@@ -174,16 +182,16 @@ fn details(group: &Value) {
     ];
     let instances = group["instances"].as_array().map(Vec::as_slice).unwrap_or_default();
     if !instances.is_empty() {
-        println!();
+        output::print_text("\n");
         output::list(Output::Table, instances, &columns, "");
     }
     let blockers = group["blockedBy"].as_array().map(Vec::as_slice).unwrap_or_default();
     for blocker in blockers {
-        println!("\nblocked by {}: {}", text(blocker, "reason"), text(blocker, "message"));
+        output::print_text(&format!("\nblocked by {}: {}\n", text(blocker, "reason"), text(blocker, "message")));
     }
     let failure = &group["lastFailure"];
     if failure.is_object() {
-        println!("\nlast failure: {} ({} ago): {}", text(failure, "instance"), age(failure, "at"), text(failure, "message"));
+        output::print_text(&format!("\nlast failure: {} ({} ago): {}\n", text(failure, "instance"), age(failure, "at"), text(failure, "message")));
     }
     conditions(group);
 }

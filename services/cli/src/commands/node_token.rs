@@ -2,13 +2,13 @@
 
 use serde_json::json;
 
-use crate::api::Api;
+use crate::api;
 use crate::args::{Connection, NodeToken, Output};
 use crate::error::CliError;
 use crate::output::{self, age, text};
 
 pub async fn run(connection: &Connection, output: Output, command: NodeToken) -> Result<(), CliError> {
-    let api = Api::connect(connection)?;
+    let api = api::connect(connection)?;
     match command {
         NodeToken::Create { cluster, ttl, description } => {
             let mut body = json!({"description": description});
@@ -16,12 +16,13 @@ pub async fn run(connection: &Connection, output: Output, command: NodeToken) ->
                 body["ttlSeconds"] = json!(ttl.as_secs());
             }
             let token = api.post(&format!("/v1/clusters/{cluster}/node-tokens"), &body).await?;
-            match output {
-                Output::Json => output::print(&token),
-                Output::Table => {
-                    eprintln!("Run this on the machine that shall become a node (valid until {}):", text(&token, "expiresAt"));
-                    println!("{}", text(&token, "joinCommand"));
-                }
+            let join = text(&token, "joinCommand");
+            if output.is_table() {
+                output::hint(&format!("Run this on the machine that you want to join (valid until {}):", text(&token, "expiresAt")));
+            }
+            output::credential(output, &token, &join);
+            if let Some(warning) = wheelhouse_tenant_api::node_tokens::loopback_warning(&join).filter(|_| output.is_table()) {
+                eprintln!("warning: {warning}");
             }
         }
         NodeToken::List { cluster } => {
@@ -36,7 +37,7 @@ pub async fn run(connection: &Connection, output: Output, command: NodeToken) ->
         }
         NodeToken::Revoke { cluster, id } => {
             api.delete(&format!("/v1/clusters/{cluster}/node-tokens/{id}")).await?;
-            println!("Node token {id} revoked.");
+            output::result(output, &json!({"id": id, "state": "Revoked"}), &format!("Node token {id} revoked."));
         }
     }
     Ok(())

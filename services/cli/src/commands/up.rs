@@ -8,58 +8,69 @@
 //! machine's service manager would do.
 
 mod child;
+mod flags;
 mod layout;
+mod preflight;
+mod resume;
 
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use futures::FutureExt;
 use wheelhouse_tenant_client::{Config, Profile};
 
 use crate::api::Api;
-use crate::args::Up;
 use crate::error::CliError;
-use crate::output;
+use crate::{output, profiles};
 
 use child::Children;
+pub use flags::Up;
 use layout::Layout;
 
 /// A first start makes keys and elects leaders; a slow machine may take its time.
 const START_LIMIT: Duration = Duration::from_secs(120);
 /// Between looks at something that is coming up.
 const LOOK: Duration = Duration::from_millis(200);
-/// The profile that `up` writes for the CLI.
-const PROFILE: &str = "local";
 
 pub async fn run(up: Up) -> Result<(), CliError> {
-    let layout = Layout::new(up)?;
-    let mut children = Children::new(layout.logs());
-    let running = async {
-        start(&layout, &mut children).await?;
-        let ca = layout.api_ca()?;
-        wait_ready(&layout, &ca).await?;
-        let profile = write_profile(&layout, &ca)?;
-        announce(&layout, &profile);
-        Ok::<(), CliError>(())
-    };
-    let started = tokio::select! {
-        result = running => result,
-        () = stop_requested() => Ok(()),
-    };
-    if started.is_ok() {
-        children.supervise(stop_requested()).await;
+    // The first poll installs the signal handlers, so that no signal is lost from here on.
+    let mut stop = std::pin::pin!(stop_requested());
+    if stop.as_mut().now_or_never().is_some() {
+        return Ok(());
     }
+    let layout = Layout::new(up)?;
+    let _lock = preflight::lock(&layout.run())?;
+    preflight::check_ports(&layout.listeners())?;
+    // An existing service starts with a majority of its hosts; a new one needs all of them.
+    let is_complete = layout.host_names().all(|name| layout.is_joined(&name));
+    let spare_hosts = if is_complete { (layout.host_names().count() - 1) / 2 } else { 0 };
+    layout.init_first_host().await?;
+    let mut children = Children::new(layout.logs(), layout.run(), spare_hosts);
+    let result = tokio::select! {
+        biased;
+        () = stop => Ok(()),
+        failure = serve(&layout, &mut children) => failure,
+    };
     children.stop().await;
-    started
+    result
+}
+
+/// Returns only if the service fails to start.
+async fn serve(layout: &Layout, children: &mut Children) -> Result<(), CliError> {
+    start(layout, children).await?;
+    let ca = layout.api_ca()?;
+    children.during_start(wait_ready(layout, &ca)).await?;
+    announce(layout, &write_profile(layout, &ca)?);
+    children.supervise().await
 }
 
 async fn start(layout: &Layout, children: &mut Children) -> Result<(), CliError> {
-    layout.init_first_host().await?;
     children.add("host-a", layout.host_command("host-a"));
     children.start("host-a")?;
     let names: Vec<String> = layout.host_names().skip(1).collect();
     for name in &names {
         if !layout.is_joined(name) {
-            join(layout, name).await?;
+            children.during_start(join(layout, name)).await?;
         }
         children.add(name, layout.host_command(name));
         children.start(name)?;
@@ -126,22 +137,24 @@ fn complaints(logs: &Path) -> String {
 }
 
 /// Points the CLI at this service. A key that was saved for it stays.
-fn write_profile(layout: &Layout, ca: &str) -> Result<String, CliError> {
-    let mut config = Config::load()?;
-    let known = config.profiles.iter().find(|(_, profile)| profile.ca == ca && !profile.api_key.is_empty()).map(|(name, _)| name.clone());
-    config.profiles.insert(PROFILE.to_owned(), Profile { endpoint: layout.api_url(), ca: ca.to_owned(), api_key: String::new() });
-    let current = known.unwrap_or_else(|| PROFILE.to_owned());
-    config.current.clone_from(&current);
+fn write_profile(layout: &Layout, ca: &str) -> Result<Config, CliError> {
+    let (mut config, _lock) = Config::load_locked()?;
+    let previous = config.current.clone();
+    profiles::select_local_service(&mut config, &layout.api_url(), ca);
     config.save()?;
-    Ok(current)
+    if !previous.is_empty() && previous != config.current {
+        eprintln!("Switched to profile {}; `wheelhouse profile use {previous}` switches back.", config.current);
+    }
+    Ok(config)
 }
 
-fn announce(layout: &Layout, profile: &str) {
+fn announce(layout: &Layout, config: &Config) {
+    let profile = &config.current;
     println!("Wheelhouse is up: {} hosts, endpoint {}, tenant API {}.", layout.host_names().count(), layout.endpoint_url(), layout.api_url());
     println!("  logs      {}", layout.logs().display());
     println!("  console   {}/", layout.api_url());
     println!("  operators kubectl --kubeconfig {} get clusters,hosts -A", layout.system_kubeconfig().display());
-    if profile == PROFILE {
+    if config.profiles.get(profile).is_none_or(|profile| profile.api_key.is_empty()) {
         println!("  tenants   wheelhouse signup --name demo --email you@example.com && wheelhouse cluster create demo --wait");
     } else {
         println!("  tenants   wheelhouse cluster list    (profile {profile})");
@@ -149,6 +162,9 @@ fn announce(layout: &Layout, profile: &str) {
     match layout.nodes_command() {
         Ok(_) => println!("  nodes     wheelhouse node-group create CLUSTER NAME --provider local --desired 2"),
         Err(why) => println!("  nodes     {why}; others join with `wheelhouse node-token create CLUSTER`"),
+    }
+    if let Some(advice) = layout.join_advice() {
+        println!("            {advice}");
     }
     println!("Ctrl-C stops it.");
 }

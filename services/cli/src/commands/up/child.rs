@@ -1,10 +1,12 @@
 //! Child processes: started, started again when they die, and stopped in order.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
+use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::{Child, Command};
 
 use crate::error::CliError;
@@ -13,6 +15,8 @@ use crate::error::CliError;
 const RESTART_DELAY: Duration = Duration::from_secs(1);
 /// What a process gets to drain after SIGTERM.
 const STOP_LIMIT: Duration = Duration::from_secs(15);
+/// How much of the end of a log is searched for an error: enough for one with a backtrace.
+const LOG_TAIL_BYTES: u64 = 16 * 1024;
 
 /// What to run: program, and arguments.
 #[derive(Clone)]
@@ -23,13 +27,18 @@ pub struct Invocation {
 
 pub struct Children {
     logs: PathBuf,
+    /// The directory of the pid files.
+    run: PathBuf,
+    /// How many hosts may fail during the start.
+    spare_hosts: usize,
+    failed_hosts: BTreeSet<String>,
     invocations: BTreeMap<String, Invocation>,
     running: BTreeMap<String, Child>,
 }
 
 impl Children {
-    pub fn new(logs: PathBuf) -> Self {
-        Self { logs, invocations: BTreeMap::new(), running: BTreeMap::new() }
+    pub fn new(logs: PathBuf, run: PathBuf, spare_hosts: usize) -> Self {
+        Self { logs, run, spare_hosts, failed_hosts: BTreeSet::new(), invocations: BTreeMap::new(), running: BTreeMap::new() }
     }
 
     pub fn add(&mut self, name: &str, invocation: Invocation) {
@@ -50,36 +59,70 @@ impl Children {
             .process_group(0)
             .spawn()
             .map_err(|error| CliError::file(&invocation.program, error))?;
+        // A full disk must not keep the process from running.
+        if let Some(Err(error)) = child.id().map(|pid| std::fs::write(self.pid_file(name), format!("{pid}\n"))) {
+            eprintln!("warning: cannot write {}: {error}", self.pid_file(name).display());
+        }
         self.running.insert(name.to_owned(), child);
         Ok(())
     }
 
-    /// Keeps everything running until `stop` resolves.
-    pub async fn supervise(&mut self, stop: impl Future<Output = ()>) {
-        tokio::pin!(stop);
+    /// Runs one step of the start. Fails at once if a process exits that the service cannot start without.
+    pub async fn during_start(&mut self, step: impl Future<Output = Result<(), CliError>>) -> Result<(), CliError> {
+        tokio::pin!(step);
         loop {
-            let ended = tokio::select! {
-                name = first_exit(&mut self.running) => name,
-                () = &mut stop => return,
+            let (name, report) = tokio::select! {
+                result = &mut step => return result,
+                exit = self.next_exit() => exit,
             };
-            eprintln!("{ended} ended; it is started again (its log: {})", log_path(&self.logs, &ended).display());
-            self.running.remove(&ended);
-            tokio::select! {
-                () = tokio::time::sleep(RESTART_DELAY) => {}
-                () = &mut stop => return,
+            if name.starts_with("host-") {
+                self.failed_hosts.insert(name.clone());
             }
-            if let Err(error) = self.start(&ended) {
-                eprintln!("{ended} cannot be started: {error}");
+            if ["endpoint", "api"].contains(&name.as_str()) || self.failed_hosts.len() > self.spare_hosts {
+                return Err(CliError::Failed(report));
             }
+            self.restart(&name, &report).await;
         }
+    }
+
+    /// Restarts every process that exits, until the future is dropped.
+    pub async fn supervise(&mut self) -> ! {
+        loop {
+            let (name, report) = self.next_exit().await;
+            self.restart(&name, &report).await;
+        }
+    }
+
+    async fn restart(&mut self, name: &str, report: &str) {
+        eprintln!("{report}\nRestarting {name}.");
+        tokio::time::sleep(RESTART_DELAY).await;
+        if let Err(error) = self.start(name) {
+            eprintln!("{name} cannot be started: {error}");
+        }
+    }
+
+    /// Waits for a process to exit. Returns its name and a report with the reason. Cancel-safe.
+    async fn next_exit(&mut self) -> (String, String) {
+        let name = first_exit(&mut self.running).await;
+        let status = self.running.remove(&name).and_then(|mut child| child.try_wait().ok()?).unwrap_or_default();
+        let _ = std::fs::remove_file(self.pid_file(&name));
+        let log = log_path(&self.logs, &name);
+        // The log of a process that was killed does not contain the reason.
+        let reason = status.code().and_then(|_| last_error(&log)).map(|line| format!(": {line}")).unwrap_or_default();
+        let report = format!("{name} exited ({status}){reason}; see {}", log.display());
+        (name, report)
+    }
+
+    fn pid_file(&self, name: &str) -> PathBuf {
+        self.run.join(format!("{name}.pid"))
     }
 
     /// SIGTERM to all, what serves clients first, and SIGKILL to what is left after the limit.
     pub async fn stop(&mut self) {
         for child in self.running.values() {
-            if let Some(id) = child.id() {
+            if let Some(pid) = child.id().and_then(|id| Pid::from_raw(id.cast_signed())) {
                 // A group of its own, so that Ctrl-C reaches only this process and the order is ours.
-                let _ = std::process::Command::new("kill").arg("-TERM").arg(id.to_string()).status();
+                let _ = kill_process(pid, Signal::TERM);
             }
         }
         let all = async {
@@ -92,7 +135,9 @@ impl Children {
                 let _ = child.kill().await;
             }
         }
-        self.running.clear();
+        for name in std::mem::take(&mut self.running).keys() {
+            let _ = std::fs::remove_file(self.pid_file(name));
+        }
     }
 }
 
@@ -109,6 +154,20 @@ async fn first_exit(running: &mut BTreeMap<String, Child>) -> String {
         return std::future::pending().await;
     }
     futures::future::select_all(waits).await.0
+}
+
+/// The `Error:` report at the end of a log, on one line; otherwise the log's last line.
+fn last_error(log: &Path) -> Option<String> {
+    let mut file = std::fs::File::open(log).ok()?;
+    file.seek(SeekFrom::Start(file.metadata().ok()?.len().saturating_sub(LOG_TAIL_BYTES))).ok()?;
+    let mut tail = Vec::new();
+    file.read_to_end(&mut tail).ok()?;
+    let tail = String::from_utf8_lossy(&tail);
+    let lines: Vec<&str> = tail.lines().filter(|line| !line.is_empty() && *line != "Caused by:").collect();
+    // Causes and stack frames are indented below the error.
+    let first = lines.iter().rposition(|line| !line.starts_with(' ') && *line != "Stack backtrace:")?;
+    let report = lines[first..].iter().take_while(|line| **line != "Stack backtrace:");
+    Some(report.map(|line| line.trim().trim_start_matches("Error: ")).collect::<Vec<_>>().join(": "))
 }
 
 fn log_path(logs: &Path, name: &str) -> PathBuf {

@@ -1,17 +1,22 @@
 //! Where the parts of a local service lie and how each is invoked.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use clap::ValueEnum;
 use tokio::process::Command;
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_pki::{AltName, Authority, Leaf, Subject, Usage, Validity};
+use wheelhouse_tenant_api::kubeconfig_server::ServerStyle;
 
 use super::child::Invocation;
-use crate::args::Up;
+use super::flags::{DEFAULT_BASE_DOMAIN, Up};
+use super::preflight::Port;
+use super::resume;
 use crate::error::CliError;
+use crate::files::write_private;
 
 const CA_LIFE: Duration = Duration::from_secs(10 * 365 * 24 * 3600);
 const CERTIFICATE_LIFE: Duration = Duration::from_secs(365 * 24 * 3600);
@@ -27,7 +32,8 @@ pub struct Layout {
 }
 
 impl Layout {
-    pub fn new(up: Up) -> Result<Self, CliError> {
+    pub fn new(mut up: Up) -> Result<Self, CliError> {
+        resume::adopt_fixed_settings(&mut up)?;
         let failed = |error| CliError::file(&up.data_dir, error);
         std::fs::create_dir_all(&up.data_dir).map_err(failed)?;
         let root = up.data_dir.canonicalize().map_err(failed)?;
@@ -44,6 +50,11 @@ impl Layout {
 
     pub fn logs(&self) -> PathBuf {
         self.root.join("logs")
+    }
+
+    /// The directory of the lock and the pid files.
+    pub fn run(&self) -> PathBuf {
+        self.root.join("run")
     }
 
     /// `host-a`, `host-b` …
@@ -64,7 +75,51 @@ impl Layout {
     }
 
     pub fn endpoint_url(&self) -> String {
-        format!("https://{}", reachable(self.up.endpoint_listen))
+        format!("https://{}", self.public_endpoint())
+    }
+
+    fn public_endpoint(&self) -> String {
+        self.up.advertised_endpoint().unwrap_or_else(|| self.internal_endpoint().to_string())
+    }
+
+    /// The service's own processes do not use the advertised address, which may change or belong to a NAT gateway.
+    fn internal_endpoint(&self) -> SocketAddr {
+        reachable(self.up.endpoint_listen())
+    }
+
+    fn is_local_only(&self) -> bool {
+        self.public_endpoint().parse::<SocketAddr>().is_ok_and(|address| address.ip().is_loopback())
+    }
+
+    /// Advice if other machines cannot join.
+    pub fn join_advice(&self) -> Option<&'static str> {
+        if self.is_local_only() {
+            return Some("to join other machines, restart with --advertise ADDRESS (or `make up ADDRESS=…`)");
+        }
+        self.up.endpoint_listen().ip().is_loopback().then_some("other machines cannot connect while --endpoint-listen is a loopback address")
+    }
+
+    fn kubeconfig_server(&self) -> ServerStyle {
+        match self.up.kubeconfig_server {
+            Some(style) => style,
+            None if self.up.base_domain() != DEFAULT_BASE_DOMAIN => ServerStyle::Auto,
+            None if self.is_local_only() => ServerStyle::Loopback,
+            None => ServerStyle::Endpoint,
+        }
+    }
+
+    /// Every address that the service listens on.
+    pub fn listeners(&self) -> Vec<Port> {
+        let flag = (!self.is_joined("host-a")).then_some("--host-port");
+        let internal = |port: u16, purpose: String| Port { address: (Ipv4Addr::LOCALHOST, port).into(), purpose, flag };
+        let mut ports = vec![internal(self.up.host_port + METRICS_OFFSET - 1, "the endpoint's metrics".into())];
+        for name in self.host_names() {
+            let (clients, peers, metrics) = self.ports(&name);
+            ports.extend([internal(clients, name.clone()), internal(peers, name.clone()), internal(metrics, format!("the metrics of {name}"))]);
+        }
+        ports.push(Port { address: self.up.endpoint_listen(), purpose: "the endpoint".into(), flag: Some("--endpoint-listen") });
+        ports.push(Port { address: self.up.api_listen, purpose: "the tenant API".into(), flag: Some("--api-listen") });
+        ports
     }
 
     pub fn api_url(&self) -> String {
@@ -92,13 +147,15 @@ impl Layout {
             ("--peers-listen", format!("127.0.0.1:{peers}")),
             ("--metrics-listen", format!("127.0.0.1:{metrics}")),
             ("--advertise", "127.0.0.1".to_owned()),
+            ("--base-domain", self.up.base_domain().to_owned()),
         ];
         flags.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]).collect()
     }
 
     async fn host_tool(&self, arguments: Vec<String>) -> Result<String, CliError> {
         let program = self.binaries.join("wheelhouse-host");
-        let ran = Command::new(&program).args(&arguments).output().await.map_err(|error| CliError::file(&program, error))?;
+        // In its own process group, so that Ctrl-C does not leave a half-written data directory.
+        let ran = Command::new(&program).args(&arguments).process_group(0).output().await.map_err(|error| CliError::file(&program, error))?;
         if ran.status.success() {
             return Ok(String::from_utf8_lossy(&ran.stdout).into_owned());
         }
@@ -106,14 +163,15 @@ impl Layout {
         Err(CliError::Failed(format!("wheelhouse-host {}: {reason}", arguments.first().map_or("", String::as_str))))
     }
 
-    /// Makes the service when the directory is empty.
+    /// Makes the service when the directory is empty, and otherwise updates its endpoint address.
     pub async fn init_first_host(&self) -> Result<(), CliError> {
+        let endpoint = format!("https://{}", self.internal_endpoint());
         if self.is_joined("host-a") {
-            return Ok(());
+            return resume::set_endpoint(&self.root, self.host_names(), &endpoint);
         }
         let mut arguments = vec!["init".to_owned()];
         arguments.extend(self.identity_arguments("host-a"));
-        arguments.extend(["--endpoint".to_owned(), self.endpoint_url()]);
+        arguments.extend(["--endpoint".to_owned(), endpoint]);
         self.host_tool(arguments).await?;
         let (from, to) = (self.host_dir("host-a").join("credentials/operator.kubeconfig"), self.system_kubeconfig());
         let text = std::fs::read_to_string(&from).map_err(|error| CliError::file(&from, error))?;
@@ -145,13 +203,14 @@ impl Layout {
     pub fn endpoint_command(&self) -> Invocation {
         let hosts: Vec<String> = self.host_names().map(|name| self.peers_address(&name)).collect();
         let arguments = [
-            ("--listen", self.up.endpoint_listen.to_string()),
+            ("--listen", self.up.endpoint_listen().to_string()),
+            ("--base-domain", self.up.base_domain().to_owned()),
             ("--metrics-listen", format!("127.0.0.1:{}", self.up.host_port + METRICS_OFFSET - 1)),
             ("--host", hosts.join(",")),
             ("--credentials", self.host_dir("host-a").join("credentials/endpoint").display().to_string()),
             ("--data-dir", self.root.join("endpoint").display().to_string()),
         ];
-        let arguments = arguments.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]).collect();
+        let arguments = arguments.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]).chain(["--cluster-addresses".to_owned()]).collect();
         Invocation { program: self.binaries.join("wheelhouse-endpoint"), arguments }
     }
 
@@ -179,7 +238,10 @@ impl Layout {
             ("--operator-key", file("host-a/operator.key")),
             ("--tls-cert", file("api/tls.crt")),
             ("--tls-key", file("api/tls.key")),
-            ("--endpoint", reachable(self.up.endpoint_listen).to_string()),
+            ("--endpoint", self.public_endpoint()),
+            ("--internal-endpoint", self.internal_endpoint().to_string()),
+            ("--base-domain", self.up.base_domain().to_owned()),
+            ("--kubeconfig-server", self.kubeconfig_server().to_possible_value().expect("no style is hidden").get_name().to_owned()),
         ];
         let arguments = arguments.into_iter().flat_map(|(flag, value)| [flag.to_owned(), value]).collect();
         Invocation { program: self.binaries.join("wheelhouse-api"), arguments }
@@ -208,9 +270,10 @@ impl Layout {
         };
         let address = reachable(self.up.api_listen).ip();
         let mut alt_names = vec![AltName::Dns("localhost".into()), AltName::Ip(Ipv4Addr::LOCALHOST.into()), AltName::Ip(Ipv6Addr::LOCALHOST.into())];
-        if !address.is_loopback() {
+        if !alt_names.contains(&AltName::Ip(address)) {
             alt_names.push(AltName::Ip(address));
         }
+        alt_names.extend(self.up.advertise.as_ref().map(|host| host.parse().map_or_else(|_| AltName::Dns(host.clone()), AltName::Ip)));
         let validity = Validity::lasting(now, CERTIFICATE_LIFE);
         let leaf = Leaf { subject: Subject::new("wheelhouse-api", &[]), alt_names, usage: Usage::Server, validity };
         let (certificate, key) = authority.issue_with_key(&leaf).map_err(failed)?;
@@ -227,12 +290,6 @@ fn reachable(listen: SocketAddr) -> SocketAddr {
         ip => ip,
     };
     SocketAddr::new(ip, listen.port())
-}
-
-fn write_private(path: &Path, text: &str) -> Result<(), CliError> {
-    use std::io::Write;
-    let file = std::fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path);
-    file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(|error| CliError::file(path, error))
 }
 
 #[cfg(test)]

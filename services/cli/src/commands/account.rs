@@ -1,0 +1,62 @@
+//! `wheelhouse account …` and `wheelhouse whoami`
+
+use serde_json::json;
+use wheelhouse_tenant_client::{Config, resolve};
+
+use super::cluster::confirm;
+use crate::api;
+use crate::args::{Connection, Output};
+use crate::error::CliError;
+use crate::output::{self, text};
+
+#[derive(Debug, clap::Subcommand)]
+pub enum Command {
+    /// Show the account and its quota.
+    #[command(visible_alias = "get")]
+    Show,
+    /// Delete the account with all its clusters and node groups.
+    Delete {
+        /// Do not ask for confirmation.
+        #[arg(short, long)]
+        yes: bool,
+    },
+}
+
+const COLUMNS: [output::Column; 6] = [
+    ("NAME", |account| text(account, "name")),
+    ("ID", |account| text(account, "id")),
+    ("EMAIL", |account| text(account, "email")),
+    ("CLUSTER QUOTA", |account| text(&account["quota"], "clusters")),
+    ("NODE QUOTA", |account| text(&account["quota"], "nodes")),
+    ("SUSPENDED", |account| text(account, "suspended")),
+];
+
+pub async fn run(connection: &Connection, output: Output, command: Command) -> Result<(), CliError> {
+    // Resolved once, so that a profile switch during the confirmation cannot select another account's key.
+    let profile = resolve(&connection.into())?;
+    let api = api::with_key(&profile)?;
+    let account = api.get("/v1/tenants/me").await?;
+    match command {
+        Command::Show => output::one(output, &account, &COLUMNS),
+        Command::Delete { yes } => {
+            let name = text(&account, "name");
+            if !yes {
+                confirm(&name, &format!("This deletes account {name} ({}) with all its clusters and node groups.", text(&account, "id")))?;
+            }
+            api.delete("/v1/tenants/me").await?;
+            output::result(output, &json!({"name": name, "state": "Deleting"}), &format!("Account {name} is being deleted."));
+            forget(&profile.api_key)?;
+        }
+    }
+    Ok(())
+}
+
+/// Removes the key of a deleted account from the profiles that contain it.
+fn forget(key: &str) -> Result<(), CliError> {
+    if Config::load()?.profiles.values().any(|profile| profile.api_key == key) {
+        let (mut config, _lock) = Config::load_locked()?;
+        config.profiles.values_mut().filter(|profile| profile.api_key == key).for_each(|profile| profile.api_key.clear());
+        config.save()?;
+    }
+    Ok(())
+}

@@ -1,0 +1,69 @@
+//! `wheelhouse cluster events`: reads the events from the cluster itself, with a temporary kubeconfig.
+
+use std::time::{Duration, Instant};
+
+use serde_json::{Value, json};
+use wheelhouse_client::{ListOptions, kubeconfig};
+
+use super::cluster::{discard, issue};
+use crate::api::Api;
+use crate::args::Output;
+use crate::error::CliError;
+use crate::output::{self, age, text};
+
+/// Bounds the listing, and how long the kubeconfig stays valid if this process is killed before it revokes it.
+const TIMEOUT: Duration = Duration::from_secs(120);
+
+/// A follower rejects a new kubeconfig until it has applied the write that created it, so a 401 is retried for this long.
+const REPLICATION_LAG: Duration = Duration::from_secs(5);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
+
+/// Events per request, as in kubectl.
+const PAGE_SIZE: u32 = 500;
+
+const COLUMNS: [output::Column; 6] = [
+    ("NAMESPACE", |event| text(&event["metadata"], "namespace")),
+    ("LAST SEEN", |event| age(&json!({"time": last_seen(event)}), "time")),
+    ("TYPE", |event| text(event, "type")),
+    ("REASON", |event| text(event, "reason")),
+    ("OBJECT", |event| format!("{}/{}", text(&event["involvedObject"], "kind"), text(&event["involvedObject"], "name"))),
+    ("MESSAGE", |event| text(event, "message")),
+];
+
+/// Prints the events of `namespace`, or of all namespaces if it is empty.
+pub async fn list(api: &Api, output: Output, cluster: &str, namespace: &str, only_warnings: bool) -> Result<(), CliError> {
+    let issued = issue(api, cluster, Some(TIMEOUT)).await?;
+    let read = tokio::time::timeout(TIMEOUT, read(issued["kubeconfig"].as_str().unwrap_or_default(), namespace)).await;
+    discard(api, cluster, &issued).await;
+    let read = read.unwrap_or_else(|elapsed| Err(elapsed.to_string()));
+    let mut events = read.map_err(|reason| CliError::Failed(format!("cannot list the events of cluster {cluster}: {reason}")))?;
+    events.retain(|event| !only_warnings || event["type"] == "Warning");
+    events.sort_by_cached_key(|event| last_seen(event).and_then(|time| time.parse::<jiff::Timestamp>().ok()));
+    output::list(output, &events, &COLUMNS, "There are no events.");
+    Ok(())
+}
+
+async fn read(kubeconfig: &str, namespace: &str) -> Result<Vec<Value>, String> {
+    let client = kubeconfig::client(kubeconfig).map_err(|error| error.to_string())?;
+    let mut options = ListOptions { limit: PAGE_SIZE, ..ListOptions::default() };
+    let mut events = Vec::new();
+    let started = Instant::now();
+    loop {
+        let page: Value = match client.api("", "v1", "events", namespace).list(&options).await {
+            Err(error) if error.code() == 401 && started.elapsed() < REPLICATION_LAG => {
+                tokio::time::sleep(RETRY_DELAY).await;
+                continue;
+            }
+            page => page.map_err(|error| error.to_string())?,
+        };
+        events.extend(page["items"].as_array().into_iter().flatten().cloned());
+        match page["metadata"]["continue"].as_str() {
+            None | Some("") => return Ok(events),
+            Some(token) => token.clone_into(&mut options.continue_token),
+        }
+    }
+}
+
+fn last_seen(event: &Value) -> Option<&str> {
+    ["/series/lastObservedTime", "/lastTimestamp", "/eventTime", "/metadata/creationTimestamp"].iter().find_map(|path| event.pointer(path)?.as_str())
+}

@@ -1,0 +1,73 @@
+//! `wheelhouse login` and `wheelhouse logout`
+
+use std::io::{BufRead, IsTerminal, Read};
+
+use serde_json::json;
+use wheelhouse_tenant_client::{Config, Overrides};
+
+use super::cluster::confirm;
+use crate::api::Api;
+use crate::args::{Connection, Output};
+use crate::error::CliError;
+use crate::output::{self, text};
+use crate::profiles;
+
+/// An API key has 66 characters; more input than this is not a key.
+const MAX_INPUT_BYTES: u64 = 1024;
+
+/// Verifies an API key with the service and saves it.
+pub async fn login(connection: &Connection, output: Output) -> Result<(), CliError> {
+    let overrides = Overrides::from(connection);
+    let mut profile = profiles::service(&Config::load()?, &overrides)?;
+    // Reports a missing endpoint or CA before it asks for the key.
+    Api::with_profile(&profile)?;
+    let key = overrides.api_key.filter(|key| !key.is_empty()).map_or_else(read_key, Ok)?;
+    key.trim_start_matches('\u{feff}').trim().clone_into(&mut profile.api_key);
+    if profile.api_key.is_empty() {
+        return Err(CliError::Usage("no API key was given; pass it on standard input or with --api-key".into()));
+    }
+    let mut account = Api::with_profile(&profile)?.get("/v1/tenants/me").await?;
+    let (name, saved) = profiles::save(&overrides.profile.unwrap_or_else(|| text(&account, "name")), profile)?;
+    if let Some(account) = account.as_object_mut() {
+        account.insert("profile".into(), json!(name));
+    }
+    output::result(output, &account, &format!("Logged in as {} (tenant {}).\n{saved}", text(&account, "name"), text(&account, "id")));
+    Ok(())
+}
+
+fn read_key() -> Result<String, CliError> {
+    let interactive = std::io::stdin().is_terminal() && std::io::stderr().is_terminal();
+    if interactive {
+        eprint!("API key: ");
+    }
+    let mut key = String::new();
+    let read = std::io::stdin().lock().take(MAX_INPUT_BYTES).read_line(&mut key);
+    if interactive {
+        // Erases the pasted key from the screen.
+        eprint!("\x1b[A\x1b[2K");
+    }
+    read.map(|_| key).map_err(|error| CliError::Usage(format!("cannot read the API key from standard input: {error}")))
+}
+
+/// Removes the key from the profile, after a confirmation. The endpoint and the CA stay for the next login.
+pub fn logout(connection: &Connection, output: Output, yes: bool) -> Result<(), CliError> {
+    let config = Config::load()?;
+    let selection = Overrides { profile: Overrides::from(connection).profile, ..Overrides::default() };
+    let key = config.profile(&selection)?.api_key;
+    let name = selection.profile.unwrap_or(config.current);
+    let result = json!({"name": name, "loggedIn": false});
+    if key.is_empty() {
+        output::result(output, &result, "You are not logged in.");
+        return Ok(());
+    }
+    if !yes {
+        confirm(&name, &format!("This deletes the API key of profile {name}. If you have no other key, run `wheelhouse api-key create` first."))?;
+    }
+    let (mut config, _lock) = Config::load_locked()?;
+    if let Some(profile) = config.profiles.get_mut(&name).filter(|profile| profile.api_key == key) {
+        profile.api_key.clear();
+    }
+    config.save()?;
+    output::result(output, &result, &format!("Logged out of profile {name}."));
+    Ok(())
+}

@@ -1,0 +1,71 @@
+//! Rewords API and TLS errors in terms of the command line.
+
+use wheelhouse_tenant_client::{FieldProblem, Problem};
+
+/// Fields of the tenant API, and the flags that set them.
+const FLAGS: &[(&str, &str)] = &[
+    ("description", "--description"),
+    ("desired", "--desired"),
+    ("diskGiB", "--disk"),
+    ("drainTimeoutSeconds", "--drain-timeout"),
+    ("email", "--email"),
+    ("image", "--image"),
+    ("instanceTypes", "--instance-types"),
+    ("joinDeadlineSeconds", "--join-deadline"),
+    ("labels", "--labels"),
+    ("max", "--max"),
+    ("maxUnavailable", "--max-unavailable"),
+    ("min", "--min"),
+    ("provider", "--provider"),
+    ("replicas", "--replicas"),
+    ("spot", "--spot"),
+    ("subnets", "--subnets"),
+    ("taints", "--taints"),
+    ("ttlSeconds", "--ttl"),
+    ("version", "--version"),
+];
+
+/// The message of a refused request, with flags in place of API fields.
+pub fn refusal(problem: Problem) -> String {
+    if problem.errors.is_empty() {
+        return problem.detail;
+    }
+    problem.errors.iter().map(field_error).collect::<Vec<_>>().join("; ")
+}
+
+fn field_error(error: &FieldProblem) -> String {
+    let root = error.field.split(['.', '[']).next().unwrap_or_default();
+    let subject = FLAGS.iter().find(|(field, _)| *field == root).map_or(error.field.as_str(), |(_, flag)| flag);
+    let note = match root {
+        "desired" => " (--min and --max set the range)",
+        _ if root.ends_with("Seconds") => " (in seconds)",
+        _ => "",
+    };
+    match error.message.split_once(", regex used for validation is") {
+        Some((rule, _)) => format!("{subject}: {rule})"),
+        None => format!("{subject}: {}{note}", error.message),
+    }
+}
+
+/// What to do about a connection that failed for `reason`.
+pub fn connection_hint(reason: &str) -> &'static str {
+    if reason.contains("CaUsedAsEndEntity") {
+        "the server presents a CA certificate; create its certificate with `openssl req -x509 -addext basicConstraints=CA:FALSE …`"
+    } else if reason.contains("invalid peer certificate") {
+        "check that --ca is the CA of this service, and that --endpoint uses a name in its certificate"
+    } else {
+        "is the service running? `wheelhouse up` starts one on this machine; --endpoint selects another"
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn field_errors_name_flags_and_omit_regular_expressions() {
+        let errors = [("instanceTypes[0]", "Required value"), ("name", "must be a label (e.g. 'a', regex used for validation is '[a-z]+')")];
+        let errors = errors.map(|(field, message)| FieldProblem { field: field.into(), message: message.into() }).to_vec();
+        assert_eq!(refusal(Problem { detail: String::new(), errors }), "--instance-types: Required value; name: must be a label (e.g. 'a')");
+    }
+}
