@@ -9,7 +9,7 @@ use wheelhouse_meta::field::{ErrorList, Path};
 use wheelhouse_meta::object::{Object, fill_system_fields, generate_name};
 use wheelhouse_meta::validation::{NameFormat, object_meta_create, object_meta_update};
 
-use super::Call;
+use super::{Call, finalizers};
 use crate::request::Answer;
 use crate::resource::Resource;
 
@@ -62,7 +62,7 @@ const CHECKED_ONCE: &[&str] = &[
 ];
 
 /// The older of the two versions of an Event, whose validation upstream keeps as lax as it was.
-fn is_core_event(resource: &Resource) -> bool {
+pub fn is_core_event(resource: &Resource) -> bool {
     resource.info().plural == "events" && resource.entry.group.is_empty()
 }
 
@@ -82,7 +82,9 @@ fn format_of(resource: &Resource) -> NameFormat {
 /// Errors of a new object's metadata.
 pub fn check_new(resource: &Resource, object: &Value) -> ErrorList {
     let path = Path::new("metadata");
-    object_meta_create(&object["metadata"], resource.namespaced(), format_of(resource), &path)
+    let mut errors = object_meta_create(&object["metadata"], resource.namespaced(), format_of(resource), &path);
+    errors.extend(finalizers::check_added(resource, object, &Value::Null));
+    errors
 }
 
 /// Errors of an update's metadata. Upstream checks it once for every kind and once more in nearly every kind's own validation, so each appears
@@ -95,11 +97,12 @@ pub fn check_update(resource: &Resource, new: &Value, old: &Value) -> ErrorList 
         errors.extend(own.clone());
     }
     errors.extend(own);
+    errors.extend(finalizers::check_added(resource, new, old));
     errors
 }
 
-/// Keeps what an update may not change.
-pub fn keep_system_fields(new: &mut Value, old: &Value) {
+/// Keeps what an update may not change. An attempt to start a deletion is left for validation to refuse, and ignored on a subresource.
+pub fn keep_system_fields(new: &mut Value, old: &Value, subresource: &str) {
     let empty = Map::new();
     let old = old.metadata().unwrap_or(&empty);
     let metadata = new.metadata_mut();
@@ -107,6 +110,7 @@ pub fn keep_system_fields(new: &mut Value, old: &Value) {
     for field in ["generation", "creationTimestamp", "deletionTimestamp"] {
         match old.get(field) {
             Some(value) => metadata.insert(field.into(), value.clone()),
+            None if field == "deletionTimestamp" && subresource.is_empty() => None,
             None => metadata.remove(field),
         };
     }
@@ -116,7 +120,7 @@ pub fn keep_system_fields(new: &mut Value, old: &Value) {
             metadata.insert(field.into(), value.clone());
         }
     }
-    if !old.contains_key("deletionTimestamp") {
+    if !old.contains_key("deletionTimestamp") && !subresource.is_empty() {
         metadata.remove("deletionGracePeriodSeconds");
     }
 }

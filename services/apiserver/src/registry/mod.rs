@@ -16,6 +16,7 @@ pub mod delete;
 mod device_access;
 pub mod eviction;
 pub mod fields;
+mod finalizers;
 pub mod get;
 mod heartbeats;
 mod incoming;

@@ -45,8 +45,7 @@ pub async fn patch(call: &Call<'_>) -> Answer<Reply> {
 async fn change(call: &Call<'_>, patcher: Patcher, current: &Current, options: &WriteOptions, snapshot: &Snapshot) -> Answer<Step> {
     let live = update::served(call, current);
     let mut new = Incoming::from_patch(call, patcher, &live, options.validation)?;
-    update::check_names(call, &new)?;
-    meta::place(&mut new, call.namespace())?;
+    place_merged(call, &mut new)?;
     fields::update(call, Some(&live), &mut new, &options.manager).await?;
     update::apply(call, new, current, options, snapshot).await
 }
@@ -91,8 +90,8 @@ async fn merge(call: &Call<'_>, applied: &Value, current: Option<&Current>, opti
 
 /// The merged object must be the path's. What is there has its name already, and what is new must be told it.
 fn place_merged(call: &Call<'_>, new: &mut Value) -> Answer<()> {
-    update::check_names(call, new)?;
-    meta::place(new, call.namespace())
+    meta::place(new, call.namespace())?;
+    update::check_names(call, new)
 }
 
 /// The body of an apply exactly as sent: neither defaults nor the path's namespace must become owned, and an unknown field is the merge's error.
@@ -105,7 +104,7 @@ pub fn applied_body(call: &Call<'_>, api_version: &str, kind: &str, validation: 
         return Err(Status::bad_request(format!("error decoding YAML: error unmarshaling JSON: while decoding JSON: {why}")).into());
     }
     let sent = value.group_version_kind().unwrap_or_default();
-    if !value.is_object() || sent.kind.is_empty() {
+    if !value.is_object() || sent.kind.is_empty() || value.api_version().is_empty() {
         return Err(Status::bad_request(format!("invalid object type: {sent}")).into());
     }
     let (sent_version, sent_kind) = (value.api_version(), value.kind());

@@ -24,8 +24,8 @@ pub async fn update(call: &Call<'_>) -> Answer<Reply> {
     let form = call.form()?;
     let options = WriteOptions::parse(call, OptionsKind::Update)?;
     let mut object = Incoming::from_body(call, options.validation)?;
-    check_names(call, &object)?;
     meta::place(&mut object, call.namespace())?;
+    check_names(call, &object)?;
     call.warn(meta::dedup_owners(&mut object, false));
     let resource = call.resource();
     let creates = resource.info().create_on_update && call.subresource().is_empty();
@@ -83,7 +83,7 @@ pub fn served(call: &Call<'_>, current: &Current) -> Value {
     live
 }
 
-/// The body's name and namespace must be the path's.
+/// The body's name must be the path's.
 pub fn check_names(call: &Call<'_>, object: &Value) -> Answer<()> {
     let name = object.name();
     if name.is_empty() {
@@ -92,11 +92,6 @@ pub fn check_names(call: &Call<'_>, object: &Value) -> Answer<()> {
     }
     if name != call.name() {
         let message = format!("the name of the object ({name}) does not match the name on the URL ({})", call.name());
-        return Err(Status::bad_request(message).into());
-    }
-    let (namespace, wanted) = (object.namespace(), call.namespace());
-    if !namespace.is_empty() && !wanted.is_empty() && namespace != wanted {
-        let message = format!("the namespace of the object ({namespace}) does not match the namespace on the request ({wanted})");
         return Err(Status::bad_request(message).into());
     }
     Ok(())
@@ -125,7 +120,7 @@ pub async fn apply(call: &Call<'_>, new: Incoming, current: &Current, options: &
         }
         Some(_) => {}
     }
-    meta::keep_system_fields(&mut new, old);
+    meta::keep_system_fields(&mut new, old, call.subresource());
     // Who owns what is decided already; a kind that restores the rest of the metadata must not undo it.
     let managed = new.metadata_mut().get("managedFields").cloned();
     let mut verdict = resource.kind().prepare_update(&mut new, old, &call.context());

@@ -9,6 +9,7 @@ mod common;
 mod bodies;
 mod creates;
 mod decoding;
+mod metadata;
 mod old_records;
 mod quotas;
 mod responses;

@@ -1,0 +1,34 @@
+//! Rules for the metadata of every kind.
+
+use wheelhouse_apiserver::stored;
+
+use super::*;
+
+#[tokio::test]
+async fn a_new_finalizer_needs_a_domain_but_a_stored_one_stays_valid() {
+    let h = Harness::with_thing().await;
+    let finalizers = json!({"metadata": {"name": "a", "finalizers": ["orphan", "other"]}});
+    let message = r#"metadata.finalizers[1]: Invalid value: "other": name is neither a standard finalizer name nor is it fully qualified"#;
+    h.post(MAPS, &finalizers).await.expect_error(422, message);
+    let mut map = h.post(MAPS, &named("a")).await.expect(201);
+    h.merge(&format!("{MAPS}/a"), &finalizers).await.expect_error(422, message);
+    map["metadata"]["finalizers"] = json!(["other"]);
+    old_records::store(&h, "core/configmaps/default/a", stored::encode(&map)).await;
+    h.merge(&format!("{MAPS}/a"), &finalizers).await.expect(200);
+
+    h.merge(&format!("{THINGS}/a"), &finalizers).await.expect(200);
+    h.post("/apis/coordination.k8s.io/v1/namespaces/default/leases", &finalizers).await.expect(201);
+}
+
+#[tokio::test]
+async fn an_update_cannot_start_a_deletion_or_change_the_namespace() {
+    let h = Harness::start().await;
+    h.post(MAPS, &named("a")).await.expect(201);
+    for (metadata, code, message) in [
+        (json!({"deletionTimestamp": "2020-01-02T03:04:05Z"}), 422, "field is immutable"),
+        (json!({"deletionGracePeriodSeconds": 0}), 422, "field is immutable"),
+        (json!({"namespace": "other"}), 400, "the namespace of the provided object does not match the namespace sent on the request"),
+    ] {
+        h.merge(&format!("{MAPS}/a"), &json!({"metadata": metadata})).await.expect_error(code, message);
+    }
+}
