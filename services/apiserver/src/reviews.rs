@@ -6,7 +6,7 @@ use wheelhouse_access::admission::Operation;
 use crate::component_status;
 use crate::encode::encode_value;
 use crate::registry::options::{OptionsKind, WriteOptions};
-use crate::registry::{Call, fields};
+use crate::registry::{Call, fields, meta};
 use crate::request::{Answer, decode, media};
 use crate::respond::Reply;
 
@@ -24,6 +24,8 @@ pub async fn review(call: &Call<'_>) -> Answer<Reply> {
     let decoded = decode::body(call.body, media::body_encoding(call.headers)?, call.expected(), options.validation)?;
     call.warn(decoded.warnings);
     let mut body = decoded.object;
+    meta::wipe_system_fields(&mut body);
+    meta::place(&mut body, call.namespace())?;
     wheelhouse_schema::normalise(&mut body, &resource.schema);
     fields::update(call, None, &mut body, &options.manager).await?;
     let mut answer = call.server.security.review(resource.info().plural, call.namespace(), body, call.user).await?;

@@ -5,6 +5,7 @@ use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, Path};
 use wheelhouse_meta::gotext;
 use wheelhouse_meta::gvk::GroupKind;
+use wheelhouse_meta::validation::{LabelSelectorOptions, label_selector_requirement};
 
 use crate::attributes::{Attributes, Decision, FieldRequirement, Target};
 use crate::field_selector;
@@ -44,6 +45,9 @@ pub fn access(review: AccessReview<'_>, mut body: Value, authorize: &dyn Fn(&Att
     let mut status = json!({"allowed": decision.allowed()});
     if !decision.reason().is_empty() {
         status["reason"] = decision.reason().into();
+    }
+    if let Some(error) = super::selectors::evaluation_error(&body["spec"]["resourceAttributes"]) {
+        status["evaluationError"] = error.into();
     }
     drop_empty(&mut body["spec"]);
     body["status"] = status;
@@ -114,7 +118,7 @@ fn validate(review: AccessReview<'_>, body: &Value) -> ErrorList {
     }
     let attributes = path.child("resourceAttributes");
     for key in ["fieldSelector", "labelSelector"] {
-        validate_selector(&resource[key], &attributes.child(key), &mut errors);
+        validate_selector(&resource[key], key == "labelSelector", &attributes.child(key), &mut errors);
     }
     validate_metadata(review, body, &mut errors);
     if matches!(review, AccessReview::Local { .. }) {
@@ -152,7 +156,7 @@ fn validate_metadata(review: AccessReview<'_>, body: &Value, errors: &mut ErrorL
     }
 }
 
-fn validate_selector(selector: &Value, path: &Path<'_>, errors: &mut ErrorList) {
+fn validate_selector(selector: &Value, of_labels: bool, path: &Path<'_>, errors: &mut ErrorList) {
     if !selector.is_object() {
         return;
     }
@@ -167,6 +171,12 @@ fn validate_selector(selector: &Value, path: &Path<'_>, errors: &mut ErrorList) 
     let list = path.child("requirements");
     for (i, requirement) in requirements.iter().enumerate() {
         let at = list.index(i);
+        if of_labels {
+            // An unknown operator may come from a newer client, and is reported in the status instead.
+            let found = label_selector_requirement(requirement, LabelSelectorOptions::default(), &at);
+            errors.extend(found.into_iter().filter(|error| !error.field.ends_with(".operator")));
+            continue;
+        }
         let values = requirement["values"].as_array().map_or(0, Vec::len);
         match requirement["operator"].as_str().unwrap_or_default() {
             "In" | "NotIn" if values == 0 => {

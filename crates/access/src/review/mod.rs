@@ -2,6 +2,7 @@
 
 mod access;
 mod authentication;
+mod selectors;
 
 pub use access::{AccessReview, access, rules};
 pub use authentication::{self_subject, token};

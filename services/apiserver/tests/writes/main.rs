@@ -13,6 +13,7 @@ mod metadata;
 mod old_records;
 mod quotas;
 mod responses;
+mod reviews;
 mod unknown_outcomes;
 mod warnings;
 
