@@ -30,9 +30,9 @@ pub(crate) fn clear_zero_times(object: &mut Value) {
     }
 }
 
-/// The zero time in every condition that has none; `None` when there is no such condition.
+/// The zero time in every condition that has none, and claim templates without a type; `None` when that changes nothing.
 fn with_zero_times(mut object: Value) -> Option<Value> {
-    let mut found = set_zero_times(&mut object);
+    let mut found = set_zero_times(&mut object) | clear_template_types(&mut object);
     for item in object.get_mut("items").and_then(Value::as_array_mut).into_iter().flatten() {
         found |= set_zero_times(item);
     }
@@ -48,8 +48,24 @@ fn set_zero_times(object: &mut Value) -> bool {
     found
 }
 
+/// Kubernetes ignores the apiVersion and kind of a StatefulSet's claim templates, while the typed struct refuses wrong ones.
+fn clear_template_types(object: &mut Value) -> bool {
+    let templates = object.pointer_mut("/spec/volumeClaimTemplates").and_then(Value::as_array_mut).into_iter().flatten();
+    let mut found = false;
+    for template in templates.filter_map(Value::as_object_mut) {
+        found |= template.remove("apiVersion").is_some();
+        found |= template.remove("kind").is_some();
+    }
+    found
+}
+
+/// The conditions of an object, or those of the devices of a ResourceClaim.
 fn conditions(object: &mut Value) -> impl Iterator<Item = &mut Value> {
-    object.pointer_mut("/status/conditions").and_then(Value::as_array_mut).into_iter().flatten()
+    let holders = match object.get_mut("status") {
+        Some(status) if status["devices"].is_array() => status["devices"].as_array_mut().map(Vec::as_mut_slice),
+        status => status.map(std::slice::from_mut),
+    };
+    holders.into_iter().flatten().filter_map(|holder| holder.get_mut("conditions")?.as_array_mut()).flatten()
 }
 
 #[cfg(test)]
@@ -77,6 +93,15 @@ mod tests {
         let mut written = serde_json::to_value(read).unwrap();
         clear_zero_times(&mut written);
         assert_eq!(written["status"], service()["status"]);
+    }
+
+    #[test]
+    fn a_device_condition_without_a_time_round_trips() {
+        let device = json!({"driver": "d", "pool": "p", "device": "x", "conditions": service()["status"]["conditions"]});
+        let claim = json!({"metadata": {}, "spec": {}, "status": {"devices": [device]}});
+        let mut written = serde_json::to_value(from_value::<k8s_openapi::api::resource::v1::ResourceClaim>(&claim).unwrap()).unwrap();
+        clear_zero_times(&mut written);
+        assert_eq!(written["status"], claim["status"]);
     }
 
     #[test]

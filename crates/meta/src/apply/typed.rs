@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
-use wheelhouse_schema::{List, ListKind, Scalar as ScalarType, Schema};
+use wheelhouse_schema::{List, ListKind, Presence, Scalar as ScalarType, Schema};
 
 use super::path::{PathElement, Scalar};
 use super::set::{Node, Set};
@@ -94,7 +94,14 @@ pub(super) fn item_element(list: &List, item: &Value) -> Result<PathElement, Str
 }
 
 fn default_of(list: &List, name: &str) -> Option<Value> {
-    list.items.field(name)?.default.as_deref().cloned()
+    let field = list.items.field(name)?;
+    // In the OpenAPI of a built-in type, a field that Go always writes defaults to its zero value.
+    let always_written = field.presence == Presence::Always && !field.pointer;
+    field.default.as_deref().cloned().or_else(|| match field.schema {
+        Schema::Scalar(ScalarType::String) if always_written => Some("".into()),
+        Schema::Scalar(ScalarType::Int32 | ScalarType::Int64) if always_written => Some(0.into()),
+        _ => None,
+    })
 }
 
 /// The items with their names; items without one are left out, which only objects that were never validated have.

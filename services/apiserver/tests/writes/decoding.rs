@@ -135,3 +135,22 @@ async fn duplicate_keys_in_a_patch_follow_field_validation() {
         patch("Strict").await.expect_error(422, &format!("strict decoding error: {}", problems.join(", ")));
     }
 }
+
+#[tokio::test]
+async fn an_applied_list_item_without_its_key_reaches_validation() {
+    let h = Harness::for_pods().await;
+    let body = manifest("Pod", "spec: {containers: [{image: i}]}");
+    h.apply(&format!("{PODS}/a"), body).await.expect_error(422, "spec.containers[0].name: Required value");
+}
+
+#[tokio::test]
+async fn the_type_of_a_claim_template_is_ignored() {
+    let h = Harness::start().await;
+    let spec = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1G"}}});
+    let set = json!({"metadata": {"name": "a"}, "spec": {
+        "selector": {"matchLabels": {"a": "b"}}, "template": {"metadata": {"labels": {"a": "b"}}, "spec": pod("a", "1Mi")["spec"]},
+        "volumeClaimTemplates": [{"apiVersion": "apps/v1", "kind": "", "metadata": {"name": "data"}, "spec": spec}],
+    }});
+    let created = h.post("/apis/apps/v1/namespaces/default/statefulsets", &set).await.expect(201);
+    assert_eq!(created["spec"]["volumeClaimTemplates"][0]["kind"], "PersistentVolumeClaim");
+}
