@@ -28,6 +28,8 @@ pub fn normalise(value: &mut Value, schema: &Schema) {
         }
         (Value::String(text), Schema::Scalar(of)) => {
             let canonical = match of {
+                // A typed struct writes a required quantity that was left out as an empty string.
+                Scalar::Quantity if text.is_empty() => Ok("0".to_owned()),
                 Scalar::Quantity => scalar::quantity(text),
                 Scalar::Time => scalar::time(text, Layout::Seconds),
                 Scalar::MicroTime => scalar::time(text, Layout::Micros),

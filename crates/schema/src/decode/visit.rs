@@ -108,6 +108,7 @@ impl<'a, 'r> Seed<'a, 'r> {
                 return self.choice(value);
             }
             _ if self.verbatim => return any_list(items),
+            Schema::Scalar(Scalar::Quantity) => return Err(self.refuse(crate::quantity::QuantityError::Format.to_string())),
             // A list in base64's place: Go reads it as a list of byte values; nobody sends that.
             _ => return Err(self.mismatch("array")),
         };

@@ -154,3 +154,17 @@ async fn the_type_of_a_claim_template_is_ignored() {
     let created = h.post("/apis/apps/v1/namespaces/default/statefulsets", &set).await.expect(201);
     assert_eq!(created["spec"]["volumeClaimTemplates"][0]["kind"], "PersistentVolumeClaim");
 }
+
+#[tokio::test]
+async fn a_missing_required_quantity_is_zero() {
+    let h = Harness::start().await;
+    let slices = "/apis/resource.k8s.io/v1/resourceslices";
+    let slice = |capacity: Value| {
+        let devices = json!([{"name": "d", "capacity": {"b": capacity}}]);
+        let spec = json!({"driver": "example.com", "allNodes": true, "pool": {"name": "p", "resourceSliceCount": 1}, "devices": devices});
+        json!({"metadata": {"name": "a"}, "spec": spec})
+    };
+    h.post(slices, &slice(json!({"value": ""}))).await.expect_error(400, BAD_QUANTITY);
+    h.post(slices, &slice(json!({"value": []}))).await.expect_error(400, BAD_QUANTITY);
+    assert_eq!(h.post(slices, &slice(json!({}))).await.expect(201)["spec"]["devices"][0]["capacity"]["b"]["value"], "0");
+}
