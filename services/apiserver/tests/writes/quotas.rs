@@ -70,3 +70,12 @@ async fn claims_are_scoped_by_volume_attributes_class() {
     h.merge(&format!("{claims}/b/status"), &json!({"status": {"currentVolumeAttributesClassName": "gold"}})).await.expect(200);
     assert_eq!(used(&h, "requests.storage").await, ["2G"]);
 }
+
+#[tokio::test]
+async fn huge_pages_can_be_limited_without_the_requests_prefix() {
+    let h = Harness::for_pods().await;
+    h.apply(&format!("{QUOTAS}/a"), manifest("ResourceQuota", "spec: {hard: {hugepages-2Mi: 2Mi}}")).await.expect(201);
+    let mut large = pod("a", "1Mi");
+    large["spec"]["containers"][0]["resources"]["limits"]["hugepages-2Mi"] = json!("4Mi");
+    h.post(PODS, &large).await.expect_error(403, "requested: hugepages-2Mi=4Mi");
+}

@@ -37,7 +37,7 @@ fn amounts(amounts: &Option<BTreeMap<String, Quantity>>, path: &Path<'_>, errors
 }
 
 fn is_quota_resource(name: &str) -> bool {
-    resources::is_standard(name) && name != "storage" && !resources::is_huge_pages(name)
+    resources::is_standard(name) && name != "storage"
 }
 
 fn is_known(scope: &str) -> bool {
