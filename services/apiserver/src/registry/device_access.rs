@@ -28,10 +28,21 @@ pub fn check(call: &Call<'_>, object: &Value) -> ErrorList {
     let devices = spec.child("devices");
     let path = devices.child("requests");
     for (at, _) in requests.iter().enumerate().filter(|(_, request)| asks(request)) {
-        let why = format!("admin access to devices requires the `{LABEL}: true` label on the containing namespace");
-        errors.push(FieldError::forbidden(&path.index(at).child("adminAccess"), why));
+        errors.push(forbidden(&path.index(at)));
     }
     errors
+}
+
+/// Checks an update of a claim whose allocation grants admin access for the first time.
+pub fn check_allocation(call: &Call<'_>, new: &Value, old: &Value) -> Option<FieldError> {
+    let granted = |claim: &Value| claim["status"]["allocation"]["devices"]["results"].as_array()?.iter().position(|r| r["adminAccess"] == true);
+    let index = granted(new).filter(|_| call.resource().is("resource.k8s.io", "resourceclaims") && granted(old).is_none() && !is_labelled(call))?;
+    Some(forbidden(&Path::new("status.allocation.devices.results").index(index)))
+}
+
+fn forbidden(parent: &Path<'_>) -> FieldError {
+    let why = format!("admin access to devices requires the `{LABEL}: true` label on the containing namespace");
+    FieldError::forbidden(&parent.child("adminAccess"), why)
 }
 
 fn is_labelled(call: &Call<'_>) -> bool {

@@ -13,7 +13,7 @@ use wheelhouse_mvcc::{KeyValue, Snapshot};
 use super::incoming::Incoming;
 use super::options::{OptionsKind, WriteOptions};
 use super::write::{Also, Current, Step, Writer, Written};
-use super::{Call, create, fields, meta, node_quota, object_reply, quotas, services, wording};
+use super::{Call, create, device_access, fields, meta, node_quota, object_reply, quotas, services, wording};
 use crate::conversion;
 use crate::request::Answer;
 use crate::resource::Resource;
@@ -133,6 +133,7 @@ pub async fn apply(call: &Call<'_>, new: Incoming, current: &Current, options: &
         None => new.metadata_mut().remove("managedFields"),
     };
     let mut errors = meta::check_update(resource, &new, old);
+    errors.extend(device_access::check_allocation(call, &new, old));
     // An object that an older build stored may be invalid by now. That must not block its deletion.
     if resource.is_custom() || !only_removes_finalizers(&new, old) {
         errors.extend(create::as_sent(call, verdict.errors));

@@ -32,3 +32,16 @@ async fn an_update_cannot_start_a_deletion_or_change_the_namespace() {
         h.merge(&format!("{MAPS}/a"), &json!({"metadata": metadata})).await.expect_error(code, message);
     }
 }
+
+#[tokio::test]
+async fn an_allocation_with_admin_access_needs_the_namespace_label() {
+    let h = Harness::start().await;
+    let claims = "/apis/resource.k8s.io/v1/namespaces/default/resourceclaims";
+    let spec = json!({"devices": {"requests": [{"name": "r", "exactly": {"deviceClassName": "c"}}]}});
+    h.post(claims, &json!({"metadata": {"name": "a"}, "spec": spec})).await.expect(201);
+    let result = json!({"request": "r", "driver": "example.com", "pool": "p", "device": "d", "adminAccess": true});
+    let status = json!({"status": {"allocation": {"devices": {"results": [result]}}}});
+    h.merge(&format!("{claims}/a/status"), &status).await.expect_error(422, "status.allocation.devices.results[0].adminAccess: Forbidden");
+    h.merge(CORE, &json!({"metadata": {"labels": {"resource.kubernetes.io/admin-access": "true"}}})).await.expect(200);
+    h.merge(&format!("{claims}/a/status"), &status).await.expect(200);
+}
