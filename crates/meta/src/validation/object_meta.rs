@@ -172,8 +172,8 @@ pub fn annotations(annotations: &Map<String, Value>, path: &Path<'_>) -> ErrorLi
 pub fn owner_references(references: &[Value], path: &Path<'_>) -> ErrorList {
     let mut errors = ErrorList::new();
     let mut controller: Option<String> = None;
-    for (i, reference) in references.iter().enumerate() {
-        errors.extend(owner_reference(reference, &path.index(i)));
+    for reference in references {
+        errors.extend(owner_reference(reference, path));
         if reference.get("controller").and_then(Value::as_bool) != Some(true) {
             continue;
         }
@@ -194,14 +194,12 @@ fn owner_reference(reference: &Value, path: &Path<'_>) -> ErrorList {
     let mut errors = ErrorList::new();
     let api_version = text(reference, "apiVersion");
     let parsed = GroupVersion::parse(api_version);
-    if api_version.is_empty() {
-        errors.push(FieldError::required(&path.child("apiVersion"), "must not be empty"));
-    } else if parsed.as_ref().map_or(true, |gv| gv.version.is_empty()) {
-        errors.push(FieldError::invalid(&path.child("apiVersion"), api_version, "must be <group>/<version> or <version>"));
+    if parsed.as_ref().map_or(true, |gv| gv.version.is_empty()) {
+        errors.push(FieldError::invalid(&path.child("apiVersion"), api_version, "version must not be empty"));
     }
     for key in ["kind", "name", "uid"] {
         if text(reference, key).is_empty() {
-            errors.push(FieldError::required(&path.child(key), "must not be empty"));
+            errors.push(FieldError::invalid(&path.child(key), "", "must not be empty"));
         }
     }
     // Events come and go too fast to own anything.
@@ -317,7 +315,7 @@ mod tests {
         );
         let texts = create(json!({"name": "a", "namespace": "n", "ownerReferences": [{"apiVersion": "a/b/c"}]}));
         assert_eq!(texts.len(), 4);
-        assert_eq!(texts[0], "metadata.ownerReferences[0].apiVersion: Invalid value: \"a/b/c\": must be <group>/<version> or <version>");
+        assert_eq!(texts[0], "metadata.ownerReferences.apiVersion: Invalid value: \"a/b/c\": version must not be empty");
     }
 
     #[test]

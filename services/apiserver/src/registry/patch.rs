@@ -104,15 +104,7 @@ pub fn applied_body(call: &Call<'_>, api_version: &str, kind: &str, validation: 
         return Err(Status::bad_request(format!("error decoding YAML: error unmarshaling JSON: while decoding JSON: {why}")).into());
     }
     let sent = value.group_version_kind().unwrap_or_default();
-    if !value.is_object() || sent.kind.is_empty() || value.api_version().is_empty() {
-        return Err(Status::bad_request(format!("invalid object type: {sent}")).into());
-    }
-    let (sent_version, sent_kind) = (value.api_version(), value.kind());
-    if sent_version != api_version {
-        let message = format!("Incorrect version specified in apply patch. Specified patch version: {sent_version}, expected: {api_version}");
-        return Err(Status::bad_request(message).into());
-    }
-    if sent_kind != kind {
+    if value.api_version() != api_version || value.kind() != kind {
         return Err(Status::bad_request(format!("invalid object type: {sent}")).into());
     }
     match (validation, decode::repeated_keys(&document.repeated)) {

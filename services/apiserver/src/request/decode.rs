@@ -90,6 +90,7 @@ fn json(text: &Bytes, sent: &Bytes, expected: Expected<'_>, validation: FieldVal
             return Err(Status::bad_request(unrecognized(expected, sent, &format!("couldn't get version/kind; json parse error: {why}"))).into());
         }
     };
+    GroupVersion::parse(&api_version).map_err(|error| Status::bad_request(unrecognized(expected, sent, &error.to_string())))?;
     check_type(&api_version, &kind, expected)?;
     let shown_version = if api_version.is_empty() { expected.api_version } else { &api_version };
     let shown_kind = if kind.is_empty() { expected.kind } else { &kind };

@@ -45,3 +45,12 @@ async fn an_allocation_with_admin_access_needs_the_namespace_label() {
     h.merge(CORE, &json!({"metadata": {"labels": {"resource.kubernetes.io/admin-access": "true"}}})).await.expect(200);
     h.merge(&format!("{claims}/a/status"), &status).await.expect(200);
 }
+
+#[tokio::test]
+async fn a_bad_api_version_gets_the_message_of_kubernetes() {
+    let h = Harness::start().await;
+    h.post(MAPS, &json!({"apiVersion": "a/b/c"})).await.expect_error(400, "ConfigMap): unexpected GroupVersion string: a/b/c");
+    h.apply(&format!("{MAPS}/a"), "{apiVersion: v2, kind: ConfigMap}").await.expect_error(400, "invalid object type: /v2, Kind=ConfigMap");
+    let owned = json!({"metadata": {"name": "a", "ownerReferences": [{"kind": "Pod", "name": "p", "uid": "u"}]}});
+    h.post(MAPS, &owned).await.expect_error(422, r#"metadata.ownerReferences.apiVersion: Invalid value: "": version must not be empty"#);
+}
