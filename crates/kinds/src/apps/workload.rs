@@ -27,11 +27,16 @@ pub fn selector(selector: &LabelSelector, of: &str, cx: &RequestContext<'_>, pat
     if validation::selects_all(selector) {
         errors.push(FieldError::invalid(path, shown(), format!("empty selector is invalid for {of}")));
     }
-    let sound = serde_json::to_value(selector).is_ok_and(|v| Matcher::from_object(Some(&v)).is_ok());
+    let sound = is_valid_selector(selector);
     if !sound {
-        errors.push(FieldError::invalid(path, shown(), "invalid label selector"));
+        errors.push(FieldError::invalid(path, shown(), if of == "statefulset" { "" } else { "invalid label selector" }));
     }
     sound
+}
+
+/// Kubernetes compares a template's labels only with a selector that parses.
+pub(crate) fn is_valid_selector(selector: &LabelSelector) -> bool {
+    serde_json::to_value(selector).is_ok_and(|v| Matcher::from_object(Some(&v)).is_ok())
 }
 
 /// The template of pods that are replaced whenever they end.

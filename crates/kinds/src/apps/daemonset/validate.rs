@@ -14,7 +14,7 @@ pub fn create(object: &DaemonSet) -> ErrorList {
     let (selector, here) = (&spec.selector, path.child("template"));
     validation::label_selector(selector, &path.child("selector"), &mut errors);
     let labels = spec.template.metadata.as_ref().and_then(|m| m.labels.clone());
-    if !validation::selects(selector, &labels) {
+    if workload::is_valid_selector(selector) && !validation::selects(selector, &labels) {
         template::mismatch(&labels, &here, &mut errors);
     }
     if validation::selects_all(selector) {
@@ -57,7 +57,7 @@ fn rolling_update(rolling: &RollingUpdateDaemonSet, path: &Path<'_>, errors: &mu
     validation::at_most_all(surge, &surge_path, errors);
     let some = |value: &IntOrString| match value {
         IntOrString::Int(number) => *number != 0,
-        text => validation::percent_of(text).unwrap_or_default() != 0,
+        IntOrString::String(text) => validation::percent_of(value).or_else(|| text.parse().ok()).unwrap_or_default() != 0,
     };
     match (some(unavailable), some(surge)) {
         (true, true) => {

@@ -61,7 +61,7 @@ fn rolling_update(update: &RollingUpdateDeployment, path: &Path<'_>, errors: &mu
 fn is_zero(value: &IntOrString) -> bool {
     match value {
         IntOrString::Int(number) => *number == 0,
-        text => validation::percent_of(text).unwrap_or_default() == 0,
+        IntOrString::String(text) => validation::percent_of(value).or_else(|| text.parse().ok()).unwrap_or_default() == 0,
     }
 }
 

@@ -5,6 +5,7 @@ use wheelhouse_meta::validation as names;
 
 use super::strategy::pod_labels;
 use super::{failure_policy, success_policy, template_update};
+use crate::apps::workload::is_valid_selector;
 use crate::core::pod::template;
 use crate::core::pod::validate::supported;
 use crate::prelude::*;
@@ -51,7 +52,7 @@ fn generated_selector(object: &Job, job: &JobSpec, path: &Path<'_>, errors: &mut
         }
     }
     let generated = pod_labels(object).map(|(key, value)| (key.to_owned(), value));
-    if !validation::selects(selector, &Some(generated.into())) {
+    if is_valid_selector(selector) && !validation::selects(selector, &Some(generated.into())) {
         let shown = validation::ordered(selector, validation::LABEL_SELECTOR);
         errors.push(FieldError::invalid(&path.child("selector"), shown, "`selector` not auto-generated"));
     }
@@ -67,7 +68,7 @@ fn with_selector(job: &JobSpec, path: &Path<'_>, errors: &mut ErrorList) {
         }
         Some(selector) => {
             validation::label_selector(selector, &path.child("selector"), errors);
-            validation::selects(selector, &labels)
+            !is_valid_selector(selector) || validation::selects(selector, &labels)
         }
     };
     if !matches {
