@@ -106,7 +106,7 @@ fn apply_feature_gates(type_name: &str, fields: &mut Map<String, Value>, stored:
     let only_stop_signal = |lifecycle: &Value| lifecycle.as_object().is_some_and(|fields| fields.keys().eq(["stopSignal"]));
     let disabled: &[&str] = match type_name {
         "PodSpec" => &["schedulingGroup"],
-        "Container" if fields.get("lifecycle").is_some_and(only_stop_signal) => &["lifecycle"],
+        "Container" | "EphemeralContainer" if fields.get("lifecycle").is_some_and(only_stop_signal) => &["lifecycle"],
         "Lifecycle" => &["stopSignal"],
         "VolumeProjection" => &["clusterTrustBundle", "podCertificate"],
         _ => &[],

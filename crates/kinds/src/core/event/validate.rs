@@ -53,10 +53,10 @@ pub fn update(new: &Event, old: &Event, cx: &RequestContext<'_>) -> ErrorList {
         if new.series != old.series {
             series(new, &mut errors);
         }
-        immutable("involvedObject", &new.involved_object, &old.involved_object, &mut errors);
+        immutable_struct("involvedObject", "ObjectReference", &new.involved_object, &old.involved_object, &mut errors);
         immutable("reason", text(&new.reason), text(&old.reason), &mut errors);
         immutable("message", text(&new.message), text(&old.message), &mut errors);
-        immutable("source", &new.source, &old.source, &mut errors);
+        immutable_struct("source", "EventSource", &new.source, &old.source, &mut errors);
         immutable("firstTimestamp", &new.first_timestamp, &old.first_timestamp, &mut errors);
         immutable("lastTimestamp", &new.last_timestamp, &old.last_timestamp, &mut errors);
         immutable("count", &new.count.unwrap_or_default(), &old.count.unwrap_or_default(), &mut errors);
@@ -65,7 +65,7 @@ pub fn update(new: &Event, old: &Event, cx: &RequestContext<'_>) -> ErrorList {
         immutable("type", text(&new.type_), text(&old.type_), &mut errors);
         immutable("eventTime", &new.event_time, &old.event_time, &mut errors);
         immutable("action", text(&new.action), text(&old.action), &mut errors);
-        immutable("related", &new.related, &old.related, &mut errors);
+        immutable_struct("related", "ObjectReference", &new.related, &old.related, &mut errors);
         immutable("reportingController", text(&new.reporting_component), text(&old.reporting_component), &mut errors);
         immutable("reportingInstance", text(&new.reporting_instance), text(&old.reporting_instance), &mut errors);
     }
@@ -85,6 +85,12 @@ fn series(object: &Event, errors: &mut ErrorList) {
 fn immutable<T: PartialEq + Serialize + ?Sized>(field: &str, new: &T, old: &T, errors: &mut ErrorList) {
     if new != old {
         errors.push(FieldError::immutable(&Path::new(field), BadValue::typed(&new)));
+    }
+}
+
+fn immutable_struct<T: PartialEq + Serialize>(field: &str, type_name: &str, new: &T, old: &T, errors: &mut ErrorList) {
+    if new != old {
+        errors.push(FieldError::immutable(&Path::new(field), validation::untagged(new, &format!("io.k8s.api.core.v1.{type_name}"))));
     }
 }
 

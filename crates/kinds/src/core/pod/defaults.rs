@@ -37,7 +37,7 @@ pub fn pod(object: &mut Pod) {
             _ => {}
         }
     }
-    let Some(spec) = object.spec.as_mut() else { return };
+    let spec = object.spec.get_or_insert_default();
     pod_spec(spec);
     spec.enable_service_links.get_or_insert(true);
     let host_network = spec.host_network == Some(true);
@@ -119,7 +119,8 @@ fn pull_policy(image: &str) -> &'static str {
     let repository = last.split(':').next().unwrap_or_default();
     let alphanumeric = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit();
     let valid = repository.starts_with(alphanumeric) && repository.ends_with(alphanumeric);
-    if !valid || !repository.chars().all(|c| alphanumeric(c) || "._-".contains(c)) {
+    let is_image_id = image.len() == 64 && image.bytes().all(|byte| byte.is_ascii_hexdigit());
+    if !valid || is_image_id || !repository.chars().all(|c| alphanumeric(c) || "._-".contains(c)) {
         return "IfNotPresent";
     }
     match (last.split_once(':'), without_digest) {

@@ -6,6 +6,7 @@
 
 pub(crate) mod annotations;
 mod columns;
+mod container_status;
 pub mod defaults;
 mod label_keys;
 pub(crate) mod node_affinity;

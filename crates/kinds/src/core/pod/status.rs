@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use k8s_openapi::api::core::v1::{Container, ContainerStatus, Pod, PodSpec, PodStatus};
 use wheelhouse_meta::validation as names;
 
-use super::annotations;
+use super::{annotations, container_status};
 use crate::legacy_ip;
 use crate::prelude::*;
 
@@ -35,6 +35,7 @@ pub fn validate(new: &Pod, old: &Pod) -> ErrorList {
     restarts(items(&status.container_statuses), items(&old_status.container_statuses), spec, &path.child("containerStatuses"), &mut errors);
     resource_claims(status, spec, &path.child("resourceClaimStatuses"), &mut errors);
     addresses(status, &path, &mut errors);
+    container_status::validate(status, spec, &path, &mut errors);
     errors
 }
 
