@@ -116,7 +116,8 @@ fn with_tags(value: &Value, schema: &Schema) -> Ordered {
 
 /// `value` is unset where the object leaves it out; `pointer` says whether Go then holds nil.
 fn without_tags(value: Option<&Value>, schema: &Schema, pointer: bool) -> Ordered {
-    let value = value.filter(|v| !v.is_null());
+    // A typed struct writes a required list that is unset as an empty one.
+    let value = value.filter(|v| !v.is_null() && v.as_array().is_none_or(|items| !items.is_empty()));
     let null = || Ordered::Scalar("null".to_owned());
     match (schema, value) {
         (_, None) if pointer => null(),
@@ -155,7 +156,7 @@ fn struct_without_tags(value: Option<&Value>, fields: &Struct) -> Ordered {
     // The internal struct holds these by value.
     let by_value = matches!(fields.go_name.as_ref(), "v1.RollingUpdateDaemonSet" | "v1.RollingUpdateDeployment");
     let mut out = Vec::new();
-    for field in &fields.fields {
+    for field in internal_order(fields) {
         if by_value {
             out.push((go_name(&field.name), without_tags(map.get(field.name.as_ref()), &field.schema, false)));
             continue;
@@ -173,11 +174,48 @@ fn struct_without_tags(value: Option<&Value>, fields: &Struct) -> Ordered {
                 Some(singular) => format!("{}Values", go_name(singular)),
                 None => format!("{}Value", go_name(&field.name)),
             },
-            _ => go_name(&field.name),
+            _ => renamed(&fields.go_name, &field.name).map_or_else(|| go_name(&field.name), str::to_owned),
         };
         out.push((name, field_without_tags(map, field)));
     }
     Ordered::Object(out)
+}
+
+/// The internal structs list two volume sources earlier than the versioned ones do.
+fn internal_order(fields: &Struct) -> Vec<&wheelhouse_schema::Field> {
+    let mut ordered: Vec<_> = fields.fields.iter().collect();
+    let moves: &[(&str, &str)] = match fields.go_name.as_ref() {
+        "v1.Volume" => &[("quobyte", "rbd")],
+        "v1.PersistentVolumeSpec" => &[("quobyte", "rbd"), ("flexVolume", "iscsi")],
+        _ => &[],
+    };
+    for (moved, after) in moves {
+        let position = |name: &str| ordered.iter().position(|field| field.name == name);
+        if let (Some(from), Some(to)) = (position(moved), position(after)) {
+            let field = ordered.remove(from);
+            ordered.insert(to + 1, field);
+        }
+    }
+    ordered
+}
+
+/// Go field names that do not follow from their JSON names.
+fn renamed(go_struct: &str, json: &str) -> Option<&'static str> {
+    let rbd = go_struct.starts_with("v1.RBD");
+    Some(match json {
+        "chapAuthDiscovery" => "DiscoveryCHAPAuth",
+        "chapAuthSession" => "SessionCHAPAuth",
+        "diskURI" => "DataDiskURI",
+        "pdID" => "PdID",
+        "sslEnabled" => "SSLEnabled",
+        "wwids" => "WWIDs",
+        "endpoints" if go_struct.starts_with("v1.Glusterfs") => "EndpointsName",
+        "monitors" if rbd => "CephMonitors",
+        "image" if rbd => "RBDImage",
+        "pool" if rbd => "RBDPool",
+        "user" if rbd => "RadosUser",
+        _ => return None,
+    })
 }
 
 fn field_without_tags(map: &serde_json::Map<String, Value>, field: &wheelhouse_schema::Field) -> Ordered {
@@ -267,6 +305,7 @@ fn go_name(json: &str) -> String {
         ("http", "HTTP"),
         ("tcp", "TCP"),
         ("grpc", "GRPC"),
+        ("gmsa", "GMSA"),
         ("uid", "UID"),
         ("api", "API"),
         ("cephfs", "CephFS"),

@@ -11,6 +11,7 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, Path};
 use wheelhouse_meta::validation::{self as names, LabelSelectorOptions};
 
+pub(crate) use crate::core::pod::validate::supported;
 use crate::internal;
 
 /// Reports every complaint of a plain text check as an invalid value.
@@ -155,6 +156,9 @@ pub fn ordered<T: Serialize>(value: &T, definition: &str) -> BadValue {
 /// The same for a struct whose internal form upstream shows: Go's field names, and every field there.
 pub fn untagged<T: Serialize>(value: &T, definition: &str) -> BadValue {
     let value = serde_json::to_value(value).unwrap_or_default();
+    if value.is_null() {
+        return BadValue::Null;
+    }
     BadValue::Text(internal::untagged(&value, definition).compact())
 }
 

@@ -15,7 +15,7 @@ pub fn validate<'a>(types: impl Iterator<Item = &'a str>) -> ErrorList {
         }
         seen.push(type_);
         if type_.is_empty() {
-            errors.push(FieldError::required(&here.child("type"), "must not be empty"));
+            errors.push(FieldError::required(&here.child("type"), ""));
         }
     }
     errors

@@ -70,7 +70,10 @@ pub fn uuid(value: &str, path: &Path<'_>, errors: &mut ErrorList) {
     const GROUPS: [usize; 5] = [8, 4, 4, 4, 12];
     let groups: Vec<&str> = value.split('-').collect();
     let is_hex = |group: &&str| group.chars().all(|c| matches!(c, '0'..='9' | 'a'..='f'));
-    if groups.iter().map(|g| g.len()).ne(GROUPS) || !groups.iter().all(is_hex) {
+    // The lengths of a UUID without dashes, with them, in braces and as a URN.
+    if ![32, 36, 38, 45].contains(&value.len()) {
+        errors.push(FieldError::invalid(path, value, format!("error validating uid: invalid UUID length: {}", value.len())));
+    } else if groups.iter().map(|g| g.len()).ne(GROUPS) || !groups.iter().all(is_hex) {
         let why = "uid must be in RFC 4122 normalized form, `xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx` with lowercase hexadecimal characters";
         errors.push(FieldError::invalid(path, value, why));
     }

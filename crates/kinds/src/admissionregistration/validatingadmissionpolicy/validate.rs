@@ -107,5 +107,7 @@ pub fn status(object: &ValidatingAdmissionPolicy) -> ErrorList {
             errors.push(FieldError::required(&path.child("fieldRef"), ""));
         }
     }
+    let conditions = object.status.as_ref().map(|s| items(&s.conditions)).unwrap_or_default();
+    crate::conditions::validate(conditions, &status.child("conditions"), &mut errors);
     errors
 }

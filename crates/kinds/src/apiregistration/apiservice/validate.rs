@@ -20,6 +20,8 @@ pub fn service(object: &APIService) -> ErrorList {
     }
     if !group.is_empty() {
         one_error(names::dns1123_subdomain(group), group, &path.child("group"), &mut errors);
+    } else if version != "v1" {
+        errors.push(FieldError::required(&path.child("group"), "only v1 may have an empty group and it better be legacy kube"));
     }
     one_error(names::dns1035_label(version), version, &path.child("version"), &mut errors);
     let priorities =

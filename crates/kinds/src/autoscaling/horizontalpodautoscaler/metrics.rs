@@ -4,7 +4,7 @@ use k8s_openapi::api::autoscaling::v2::{MetricIdentifier, MetricSpec, MetricTarg
 use wheelhouse_meta::validation as names;
 
 use super::validate::reference;
-use crate::core::pod::validate::quantity;
+use crate::core::pod::validate::{quantity, resources};
 use crate::prelude::*;
 
 /// In the order that messages list them.
@@ -46,11 +46,11 @@ fn source(metric: &MetricSpec, path: &Path<'_>, errors: &mut ErrorList) {
     let target_path = path.child("target");
     let missing = |field: &str, why: &str, errors: &mut ErrorList| errors.push(FieldError::required(&target_path.child(field), why));
     if let Some(object) = &metric.object {
-        reference(&object.described_object.kind, &object.described_object.name, &path.child("describedObject"), errors);
+        reference(&object.described_object, true, &path.child("describedObject"), errors);
         identifier(&object.metric, &path.child("metric"), errors);
         target(&object.target, &target_path, errors);
         if object.target.value.is_none() && object.target.average_value.is_none() {
-            missing("averageValue", "must set either a target value for metric or a per-pod target", errors);
+            missing("averageValue", "must set either a target value or averageValue", errors);
         }
     } else if let Some(external) = &metric.external {
         identifier(&external.metric, &path.child("metric"), errors);
@@ -66,14 +66,19 @@ fn source(metric: &MetricSpec, path: &Path<'_>, errors: &mut ErrorList) {
     } else if let Some(pods) = &metric.pods {
         identifier(&pods.metric, &path.child("metric"), errors);
         target(&pods.target, &target_path, errors);
-        if pods.target.average_value.as_ref().is_none_or(|v| quantity(v).sign() <= 0) {
+        if pods.target.average_value.is_none() {
             missing("averageValue", "must specify a positive target averageValue", errors);
         }
     } else if let Some(resource) = &metric.resource {
         of_resource(&resource.name, &resource.target, path, errors);
     } else if let Some(resource) = &metric.container_resource {
+        if !resource.name.is_empty() {
+            resources::container_resource_name(&resource.name, &path.child("name"), errors);
+        }
         if resource.container.is_empty() {
             errors.push(FieldError::required(&path.child("container"), "must specify a container"));
+        } else {
+            validation::texts(names::dns1123_label(&resource.container), &resource.container, &path.child("container"), errors);
         }
         of_resource(&resource.name, &resource.target, path, errors);
     }

@@ -1,9 +1,11 @@
 //! What a HorizontalPodAutoscaler must be.
 
-use k8s_openapi::api::autoscaling::v2::{HPAScalingRules, HorizontalPodAutoscaler};
+use k8s_openapi::api::autoscaling::v2::{CrossVersionObjectReference, HPAScalingRules, HorizontalPodAutoscaler};
+use wheelhouse_meta::gvk::GroupVersion;
 use wheelhouse_meta::validation as names;
 
 use super::metrics;
+use crate::core::pod::validate::quantity;
 use crate::prelude::*;
 
 /// Seconds that a decision may look back, and that a step may last.
@@ -18,17 +20,22 @@ pub fn autoscaler(object: &HorizontalPodAutoscaler) -> ErrorList {
         errors.push(FieldError::invalid(&path.child("minReplicas"), min, "must be greater than or equal to 1"));
     }
     let max = path.child("maxReplicas");
-    if spec.max_replicas < 1 {
+    if spec.max_replicas == 0 {
         errors.push(FieldError::required(&max, "must be set and greater than 0"));
+    } else if spec.max_replicas < 0 {
+        errors.push(FieldError::invalid(&max, spec.max_replicas, "must be greater than or equal to 1"));
     }
     if spec.min_replicas.is_some_and(|min| spec.max_replicas < min) {
         errors.push(FieldError::invalid(&max, spec.max_replicas, "must be greater than or equal to `minReplicas`"));
     }
     let target = &spec.scale_target_ref;
-    reference(&target.kind, &target.name, &path.child("scaleTargetRef"), &mut errors);
+    reference(target, target.kind == "ReplicationController", &path.child("scaleTargetRef"), &mut errors);
     let here = path.child("metrics");
     for (at, metric) in items(&spec.metrics).iter().enumerate() {
         metrics::validate(metric, &here.index(at), &mut errors);
+    }
+    if spec.min_replicas == Some(0) && !items(&spec.metrics).iter().any(|metric| matches!(metric.type_.as_str(), "Object" | "External")) {
+        errors.push(FieldError::forbidden(&here, "must specify at least one Object or External metric to support scaling to zero replicas"));
     }
     if let Some(behavior) = &spec.behavior {
         let path = path.child("behavior");
@@ -42,14 +49,21 @@ pub fn autoscaler(object: &HorizontalPodAutoscaler) -> ErrorList {
 }
 
 /// A reference to an object that is scaled or measured.
-pub fn reference(kind: &str, name: &str, path: &Path<'_>, errors: &mut ErrorList) {
-    for (field, value) in [("kind", kind), ("name", name)] {
+pub fn reference(target: &CrossVersionObjectReference, allow_core_group: bool, path: &Path<'_>, errors: &mut ErrorList) {
+    for (field, value) in [("kind", &target.kind), ("name", &target.name)] {
         if value.is_empty() {
             errors.push(FieldError::required(&path.child(field), ""));
         } else {
             validation::texts(names::path_segment_name(value), value, &path.child(field), errors);
         }
     }
+    let version = text(&target.api_version);
+    let why = match GroupVersion::parse(version) {
+        Ok(parsed) if allow_core_group || !parsed.group.is_empty() => return,
+        Ok(_) => "apiVersion must specify API group".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    errors.push(FieldError::invalid(&path.child("apiVersion"), version, why));
 }
 
 fn scaling_rules(rules: &HPAScalingRules, path: &Path<'_>, errors: &mut ErrorList) {
@@ -85,6 +99,9 @@ fn scaling_rules(rules: &HPAScalingRules, path: &Path<'_>, errors: &mut ErrorLis
             let why = format!("must be less than or equal to {MAX_PERIOD}");
             errors.push(FieldError::invalid(&path.child("periodSeconds"), policy.period_seconds, why));
         }
+    }
+    if let Some(tolerance) = rules.tolerance.as_ref().filter(|tolerance| quantity(tolerance).sign() < 0) {
+        errors.push(FieldError::invalid(&path.child("tolerance"), &tolerance.0, "must be greater than or equal to 0"));
     }
 }
 

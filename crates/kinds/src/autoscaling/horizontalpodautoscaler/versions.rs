@@ -168,6 +168,9 @@ fn older(metric: &Value, goal: &str) -> Metric<Source> {
             (old.target_value, old.target_average_value, old.target_average_utilization) = (whole, average.0, utilization);
         } else {
             (old.current_value, old.current_average_value, old.current_average_utilization) = (whole, average.0, utilization);
+            if !matches!(field, "object" | "external") {
+                old.current_average_value.get_or_insert_with(|| "0".to_owned());
+            }
         }
         *out.slot(field) = Some(old);
     }
@@ -217,7 +220,7 @@ fn to_stored(object: &mut Value) {
         behavior.and_then(|b| spec.insert("behavior".to_owned(), b));
     }
     if let Some(status) = object.get_mut("status").and_then(Value::as_object_mut) {
-        if let Some(percent) = status.remove("currentCPUUtilizationPercentage").filter(|v| !v.is_null()) {
+        if let Some(percent) = status.remove("currentCPUUtilizationPercentage").filter(|v| !v.is_null() && current.is_empty()) {
             current.push(cpu(&percent, "current"));
         }
         status.insert("currentMetrics".to_owned(), current.into());
@@ -231,11 +234,11 @@ fn from_stored(object: &mut Value) {
     let mut split = |parent: &mut Value, list: &str, field: &str, annotation: &'static str, goal: &str| {
         let Some(fields) = parent.as_object_mut() else { return };
         let all = fields.remove(list).and_then(|v| v.as_array().cloned()).unwrap_or_default();
-        let (shares, others): (Vec<Value>, Vec<Value>) = all.into_iter().partition(|m| is_cpu_share(m, goal));
-        if let Some(share) = shares.first() {
+        if let Some(share) = all.iter().find(|m| is_cpu_share(m, goal)) {
             fields.insert(field.to_owned(), share["resource"][goal]["averageUtilization"].clone());
         }
-        let others: Vec<Metric<Source>> = others.iter().map(|m| older(m, goal)).collect();
+        // The status annotation holds every metric, because the v1 field cannot hold the average value.
+        let others: Vec<Metric<Source>> = all.iter().filter(|m| goal == "current" || !is_cpu_share(m, goal)).map(|m| older(m, goal)).collect();
         if !others.is_empty()
             && let Ok(text) = serde_json::to_string(&others)
         {

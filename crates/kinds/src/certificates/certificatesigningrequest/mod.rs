@@ -42,7 +42,10 @@ impl TypedKind for CertificateSigningRequestKind {
                 new.status.get_or_insert_default().certificate = old.status.as_ref().and_then(|s| s.certificate.clone());
                 strategy::date_conditions(new, old, cx.now);
             }
-            "status" => strategy::date_conditions(new, old, cx.now),
+            "status" => {
+                strategy::keep_decisions(new, old);
+                strategy::date_conditions(new, old, cx.now);
+            }
             _ => new.status.clone_from(&old.status),
         }
         validate::update(new, old, cx.subresource).into()

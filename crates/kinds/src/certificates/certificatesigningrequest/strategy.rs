@@ -36,3 +36,12 @@ pub fn date_conditions(new: &mut CertificateSigningRequest, old: &CertificateSig
 pub fn conditions(object: &CertificateSigningRequest) -> &[CertificateSigningRequestCondition] {
     object.status.as_ref().map(|s| items(&s.conditions)).unwrap_or_default()
 }
+
+/// Restores the Approved and Denied conditions, which only the approval subresource may modify.
+pub fn keep_decisions(new: &mut CertificateSigningRequest, old: &CertificateSigningRequest) {
+    for decision in conditions(old).iter().filter(|c| matches!(c.type_.as_str(), "Approved" | "Denied")) {
+        if let Some(sent) = new.status.iter_mut().flat_map(|s| s.conditions.iter_mut().flatten()).find(|c| c.type_ == decision.type_) {
+            sent.clone_from(decision);
+        }
+    }
+}

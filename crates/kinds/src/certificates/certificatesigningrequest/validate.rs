@@ -50,7 +50,8 @@ pub fn create(object: &CertificateSigningRequest) -> ErrorList {
     let path = Path::new("spec");
     let spec = &object.spec;
     if let Err(why) = CertificateRequest::parse_pem(&String::from_utf8_lossy(&spec.request.0)) {
-        errors.push(FieldError::invalid(&path.child("request"), STANDARD.encode(&spec.request.0), why.to_string()));
+        let shown = Some(STANDARD.encode(&spec.request.0)).filter(|request| !request.is_empty());
+        errors.push(FieldError::invalid(&path.child("request"), shown, why.to_string()));
     }
     usages(items(&spec.usages), &path.child("usages"), &mut errors);
     let signer = path.child("signerName");
@@ -95,19 +96,22 @@ fn signer_name(name: &str, path: &Path<'_>, errors: &mut ErrorList) {
         errors.push(FieldError::invalid(path, name, "must be a fully qualified domain and path of the form 'example.com/signer-name'"));
         return;
     };
-    for problem in names::dns1123_subdomain(domain) {
-        errors.push(FieldError::invalid(path, name, format!("validating label \"{domain}\": {problem}")));
+    if domain.len() > names::DNS_SUBDOMAIN_MAX {
+        errors.push(FieldError::too_long(path, names::DNS_SUBDOMAIN_MAX));
     }
+    first_bad_label(domain, names::dns1123_label, path, errors);
     if !domain.contains('.') {
-        errors.push(FieldError::invalid(path, name, "should be a domain with at least two segments separated by dots"));
+        errors.push(FieldError::invalid(path, domain, "should be a domain with at least two segments separated by dots"));
     }
-    for part in rest.split('.') {
-        for problem in names::dns1123_label(part) {
-            errors.push(FieldError::invalid(path, name, format!("validating label \"{part}\": {problem}")));
-        }
-    }
+    first_bad_label(rest, names::dns1123_subdomain, path, errors);
     if name.len() > MAX {
         errors.push(FieldError::too_long(path, MAX));
+    }
+}
+
+fn first_bad_label(value: &str, check: fn(&str) -> Vec<String>, path: &Path<'_>, errors: &mut ErrorList) {
+    if let Some(label) = value.split('.').find(|label| !check(label).is_empty()) {
+        errors.extend(check(label).iter().map(|problem| FieldError::invalid(path, value, format!("validating label {label:?}: {problem}"))));
     }
 }
 
@@ -121,7 +125,7 @@ fn status(object: &CertificateSigningRequest, errors: &mut ErrorList) {
             "Denied" => "Approved",
             _ => "",
         };
-        if all[..at].iter().any(|c| c.type_ == opposite) {
+        if !opposite.is_empty() && all[..at].iter().any(|c| c.type_ == opposite) {
             errors.push(FieldError::invalid(&here, &condition.type_, "Approved and Denied conditions are mutually exclusive"));
         }
         if all[..at].iter().any(|c| c.type_ == condition.type_) {
@@ -173,8 +177,6 @@ pub fn update(new: &CertificateSigningRequest, old: &CertificateSigningRequest, 
             "remove"
         } else if is.len() > was.len() && *type_ != "Failed" && subresource != "approval" {
             "add"
-        } else if is.len() == was.len() && is != was && *type_ != "Failed" {
-            "modify"
         } else {
             continue;
         };

@@ -102,6 +102,13 @@ fn bounds(limit: &LimitRangeItem, key: &str, path: &Path<'_>, errors: &mut Error
     ordered(&request, &default, "defaultRequest", true, ("default request value", "default limit value"));
     ordered(&min, &default, "default", true, ("min value", "default value"));
     ordered(&default, &max, "default", false, ("default value", "max value"));
+    if let (Some((default, default_text)), Some((request, request_text))) = (&default, &request)
+        && default != request
+        && (resources::is_extended(key) || resources::is_huge_pages(key))
+    {
+        let why = format!("default value {default_text} must equal to defaultRequest value {request_text} in {key}");
+        errors.push(FieldError::invalid(&path.child("defaultRequest").key(key), *request_text, why));
+    }
     let Some((ratio, text)) = ratio else { return };
     let here = path.child("maxLimitRequestRatio");
     let here = here.key(key);
@@ -109,8 +116,10 @@ fn bounds(limit: &LimitRangeItem, key: &str, path: &Path<'_>, errors: &mut Error
         errors.push(FieldError::invalid(&here, text, format!("ratio {text} is less than 1")));
     }
     if let (Some((min, _)), Some((max, _))) = (min, max) {
-        let most = max.as_f64() / min.as_f64();
-        if ratio.as_f64() > most {
+        // Whole thousandths divide exactly where fractions do not: 0.3 / 0.1 is less than 3.
+        let milli = |amount: &Quantity| (amount.as_f64() * 1000.0).round();
+        let most = milli(&max) / milli(&min);
+        if milli(&ratio) / 1000.0 > most {
             errors.push(FieldError::invalid(&here, text, format!("ratio {text} is greater than max/min = {most:.6}")));
         }
     }

@@ -34,7 +34,7 @@ impl TypedKind for NodeKind {
 
     fn default(object: &mut Node) {
         if let Some(status) = object.status.as_mut()
-            && status.allocatable.is_none()
+            && status.allocatable.as_ref().is_none_or(|allocatable| allocatable.is_empty())
         {
             status.allocatable.clone_from(&status.capacity);
         }
@@ -51,10 +51,12 @@ impl TypedKind for NodeKind {
     }
 
     fn prepare_create(object: &mut Node, _: &RequestContext<'_>) -> Verdict {
+        drop_dynamic_config(object);
         validate::create(object).into()
     }
 
     fn prepare_update(new: &mut Node, old: &Node, cx: &RequestContext<'_>) -> Verdict {
+        drop_dynamic_config(new);
         if cx.subresource == "status" {
             new.spec.clone_from(&old.spec);
         } else {
@@ -74,5 +76,15 @@ impl TypedKind for NodeKind {
     fn selectable_fields(object: &Node) -> Vec<(&'static str, String)> {
         let unschedulable = object.spec.as_ref().and_then(|s| s.unschedulable).unwrap_or_default();
         vec![("spec.unschedulable", unschedulable.to_string())]
+    }
+}
+
+/// Dynamic kubelet configuration was removed in Kubernetes 1.24; its fields are ignored.
+fn drop_dynamic_config(node: &mut Node) {
+    if let Some(spec) = node.spec.as_mut() {
+        spec.config_source = None;
+    }
+    if let Some(status) = node.status.as_mut() {
+        status.config = None;
     }
 }

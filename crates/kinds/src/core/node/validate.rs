@@ -4,6 +4,7 @@ use k8s_openapi::api::core::v1::{Node, Taint};
 use wheelhouse_meta::validation as names;
 
 use crate::core::pod::validate::{resources, scheduling};
+use crate::legacy_ip;
 use crate::prelude::*;
 
 pub fn create(object: &Node) -> ErrorList {
@@ -16,7 +17,7 @@ pub fn create(object: &Node) -> ErrorList {
     let path = path.child("podCIDRs");
     let ranges = items(&spec.pod_cidrs);
     for (at, range) in ranges.iter().enumerate() {
-        errors.extend(names::cidr(range, &path.index(at)));
+        errors.extend(legacy_ip::cidr(range, &path.index(at)));
     }
     if ranges.len() > 1 {
         let families: Vec<bool> = ranges.iter().filter_map(|r| names::parse_cidr(r)).map(|(ip, _)| ip.is_ipv4()).collect();
@@ -24,11 +25,6 @@ pub fn create(object: &Node) -> ErrorList {
         if !both || ranges.len() > 2 {
             let why = "may specify no more than one CIDR for each IP family";
             errors.push(FieldError::invalid(&path, BadValue::typed(&ranges), why));
-        }
-        for (at, range) in ranges.iter().enumerate() {
-            if ranges[..at].contains(range) {
-                errors.push(FieldError::duplicate(&path.index(at), range));
-            }
         }
     }
     errors
@@ -66,8 +62,7 @@ pub fn taints(list: &[Taint], path: &Path<'_>, errors: &mut ErrorList) {
 }
 
 pub fn update(new: &Node, old: &Node) -> ErrorList {
-    let mut errors = ErrorList::new();
-    amounts(new, &mut errors);
+    let mut errors = create(new);
     let addresses = new.status.as_ref().map(|s| items(&s.addresses)).unwrap_or_default();
     let path = Path::new("status");
     let path = path.child("addresses");
@@ -87,6 +82,8 @@ pub fn update(new: &Node, old: &Node) -> ErrorList {
         let why = "node updates may not change providerID except from \"\" to valid";
         errors.push(FieldError::forbidden(&path.child("providerID"), why));
     }
-    taints(items(&new.taints), &Path::new("metadata").child("taints"), &mut errors);
+    if text(&new.external_id) != text(&old.external_id) {
+        errors.push(FieldError::forbidden(&path.child("externalID"), "may not be updated"));
+    }
     errors
 }

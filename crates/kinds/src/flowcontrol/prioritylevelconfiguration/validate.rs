@@ -98,7 +98,7 @@ fn queues(queuing: &QueuingConfiguration, path: &Path<'_>, errors: &mut ErrorLis
 
 /// How many bits it takes to deal a hand from that many queues.
 fn entropy_bits(queues: i32, hand: i32) -> u32 {
-    let hands: f64 = (0..hand).map(|dealt| f64::from(queues - dealt).log2()).sum();
+    let hands = f64::from(queues).log2() * f64::from(hand);
     // The largest is 10^7 queues times the bits of one, which fits.
     hands.ceil() as u32
 }

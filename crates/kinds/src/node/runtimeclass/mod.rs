@@ -1,5 +1,8 @@
 //! RuntimeClass: how a node is to run a pod, and what that costs.
 
+use std::collections::BTreeSet;
+
+use k8s_openapi::api::core::v1::ResourceRequirements;
 use k8s_openapi::api::node::v1::RuntimeClass;
 use wheelhouse_meta::validation as names;
 
@@ -22,7 +25,7 @@ impl TypedKind for RuntimeClassKind {
     }
 
     fn prepare_update(new: &mut RuntimeClass, old: &RuntimeClass, _: &RequestContext<'_>) -> Verdict {
-        let mut errors = ErrorList::new();
+        let mut errors = validate(new);
         if new.handler != old.handler {
             errors.push(FieldError::immutable(&Path::new("handler"), &new.handler));
         }
@@ -38,18 +41,25 @@ impl TypedKind for RuntimeClassKind {
 
 fn validate(object: &RuntimeClass) -> ErrorList {
     let mut errors = ErrorList::new();
-    validation::texts(names::dns1123_label(&object.handler), &object.handler, &Path::new("handler"), &mut errors);
-    let path = Path::new("overhead");
-    let path = path.child("podFixed");
-    for (name, amount) in object.overhead.as_ref().and_then(|o| o.pod_fixed.as_ref()).into_iter().flatten() {
-        let path = path.key(name);
-        resources::container_resource_name(name, &path, &mut errors);
-        resources::value_is_sound(name, amount, &path, &mut errors);
+    if object.handler.is_empty() {
+        errors.push(FieldError::required(&Path::new("handler"), ""));
+    } else {
+        validation::texts(names::dns1123_label(&object.handler), &object.handler, &Path::new("handler"), &mut errors);
     }
+    // Kubernetes validates the overhead as a container's limits, and reports it under that name.
+    let limits = object.overhead.as_ref().and_then(|overhead| overhead.pod_fixed.clone());
+    resources::validate(&ResourceRequirements { limits, ..ResourceRequirements::default() }, &[], &Path::new("overhead"), &mut errors);
     if let Some(scheduling) = &object.scheduling {
         let path = Path::new("scheduling");
         validation::labels(&scheduling.node_selector, &path.child("nodeSelector"), &mut errors);
         scheduling::tolerations(items(&scheduling.tolerations), &path.child("tolerations"), &mut errors);
+        let mut seen = BTreeSet::new();
+        for (index, one) in items(&scheduling.tolerations).iter().enumerate() {
+            if !seen.insert([&one.key, &one.operator, &one.value, &one.effect].map(text)) {
+                let shown = validation::untagged(one, "io.k8s.api.core.v1.Toleration");
+                errors.push(FieldError::duplicate(&path.child("tolerations").index(index), shown));
+            }
+        }
     }
     errors
 }

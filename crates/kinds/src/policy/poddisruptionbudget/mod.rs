@@ -5,6 +5,7 @@ pub mod reconcile;
 
 use k8s_openapi::api::policy::v1::{PodDisruptionBudget, PodDisruptionBudgetStatus};
 
+use crate::conditions;
 use crate::prelude::*;
 
 pub struct PodDisruptionBudgetKind;
@@ -19,6 +20,8 @@ impl TypedKind for PodDisruptionBudgetKind {
         unconditional_update: false,
         ..KindInfo::namespaced("policy", "v1", "PodDisruptionBudget", "poddisruptionbudgets", "poddisruptionbudget")
     };
+
+    const NAME_RULE: NameRule = NameRule::PathSegment;
 
     fn prepare_create(object: &mut PodDisruptionBudget, _: &RequestContext<'_>) -> Verdict {
         object.status = Some(PodDisruptionBudgetStatus::default());
@@ -85,6 +88,7 @@ fn validate(object: &PodDisruptionBudget) -> ErrorList {
 fn validate_status(object: &PodDisruptionBudget) -> ErrorList {
     let mut errors = ErrorList::new();
     let status = object.status.clone().unwrap_or_default();
+    conditions::validate(items(&status.conditions), &Path::new("status.conditions"), &mut errors);
     let counts = [
         ("disruptionsAllowed", status.disruptions_allowed),
         ("currentHealthy", status.current_healthy),

@@ -43,7 +43,11 @@ fn validate(object: &ClusterRole) -> ErrorList {
             errors.push(FieldError::required(&path, "at least one clusterRoleSelector required if aggregationRule is non-nil"));
         }
         for (at, selector) in selectors.iter().enumerate() {
+            let before = errors.len();
             validation::label_selector(selector, &path.index(at), &mut errors);
+            if errors.len() > before {
+                errors.push(FieldError::invalid(&path.index(at), BadValue::Null, "invalid label selector."));
+            }
         }
     }
     errors

@@ -7,6 +7,7 @@ use k8s_openapi::api::resource::v1::{ResourceClaim, ResourceClaimStatus};
 
 use super::{GROUP, claim};
 use crate::prelude::*;
+use crate::status_metadata;
 
 pub struct ResourceClaimKind;
 
@@ -33,6 +34,8 @@ impl TypedKind for ResourceClaimKind {
     fn prepare_update(new: &mut ResourceClaim, old: &ResourceClaim, cx: &RequestContext<'_>) -> Verdict {
         if cx.subresource == "status" {
             new.spec.clone_from(&old.spec);
+            status_metadata::restore(&mut new.metadata, &old.metadata);
+            validate::drop_deallocated(new, old);
             return validate::status(new, old).into();
         }
         new.status.clone_from(&old.status);

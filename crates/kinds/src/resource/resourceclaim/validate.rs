@@ -1,9 +1,12 @@
 //! What the status of a ResourceClaim must be.
 
+use std::collections::BTreeSet;
+
 use k8s_openapi::api::resource::v1::{
     AllocatedDeviceStatus, AllocationResult, DeviceAllocationConfiguration, DeviceRequest, DeviceRequestAllocationResult, NetworkDeviceData,
     ResourceClaim, ResourceClaimConsumerReference,
 };
+use wheelhouse_meta::validation::{parse_cidr, parse_ip};
 
 use crate::core::pod::validate::scheduling;
 use crate::prelude::*;
@@ -30,9 +33,8 @@ pub fn status(new: &ResourceClaim, old: &ResourceClaim) -> ErrorList {
     let devices = new.spec.devices.clone().unwrap_or_default();
     let (reserved, here) = (items(&status.reserved_for), path.child("reservedFor"));
     lists::set(reserved, MAX_RESERVED, |r| r.uid.clone(), &here, &mut errors, consumer);
-    let results = status.allocation.as_ref().and_then(|a| a.devices.as_ref()).map(|d| items(&d.results)).unwrap_or_default();
-    let given: Vec<String> = results.iter().map(|r| device_id(&r.driver, &r.pool, &r.device, &r.share_id)).collect();
-    let key = |d: &AllocatedDeviceStatus| device_id(&d.driver, &d.pool, &d.device, &d.share_id);
+    let given = allocated_devices(new);
+    let key = |device: &AllocatedDeviceStatus| BadValue::Text(reported_device(device));
     lists::set(items(&status.devices), usize::MAX, key, &path.child("devices"), &mut errors, |one, path, errors| {
         device(one, &given, path, errors);
     });
@@ -53,11 +55,27 @@ pub fn status(new: &ResourceClaim, old: &ResourceClaim) -> ErrorList {
     errors
 }
 
-fn device_id(driver: &str, pool: &str, device: &str, share: &Option<String>) -> String {
-    match share {
-        Some(share) => format!("{driver}/{pool}/{device}/{share}"),
-        None => format!("{driver}/{pool}/{device}"),
+/// Removes the status of devices that this update deallocates, so that the scheduler need not wait for their driver.
+pub fn drop_deallocated(new: &mut ResourceClaim, old: &ResourceClaim) {
+    let deallocated = &allocated_devices(old) - &allocated_devices(new);
+    if let Some(devices) = new.status.as_mut().and_then(|status| status.devices.as_mut()) {
+        devices.retain(|device| !deallocated.contains(&reported_device(device)));
     }
+}
+
+fn allocated_devices(claim: &ResourceClaim) -> BTreeSet<String> {
+    let results = claim.status.as_ref().and_then(|status| status.allocation.as_ref()?.devices.as_ref()?.results.as_ref());
+    results.into_iter().flatten().map(|r| device_id(&r.driver, &r.pool, &r.device, &r.share_id)).collect()
+}
+
+fn reported_device(status: &AllocatedDeviceStatus) -> String {
+    device_id(&status.driver, &status.pool, &status.device, &status.share_id)
+}
+
+/// Identifies a device, in the form that messages show.
+fn device_id(driver: &str, pool: &str, device: &str, share: &Option<String>) -> String {
+    let [driver, pool, device, share] = [driver, pool, device, text(share)].map(Value::from);
+    format!(r#"{{"Driver":{driver},"Pool":{pool},"Device":{device},"ShareID":{share}}}"#)
 }
 
 fn consumer(consumer: &ResourceClaimConsumerReference, path: &Path<'_>, errors: &mut ErrorList) {
@@ -85,7 +103,6 @@ fn result(result: &DeviceRequestAllocationResult, requests: &[DeviceRequest], pa
     names::pool(&result.pool, &path.child("pool"), errors);
     names::label(&result.device, &path.child("device"), errors);
     taints::binding_conditions(&result.binding_conditions, &result.binding_failure_conditions, path, errors);
-    taints::tolerations(items(&result.tolerations), &path.child("tolerations"), errors);
     if let Some(share) = &result.share_id {
         names::uuid(share, &path.child("shareID"), errors);
     }
@@ -103,21 +120,22 @@ fn configuration(configuration: &DeviceAllocationConfiguration, requests: &[Devi
 }
 
 /// What a driver reports about a device that was given.
-fn device(device: &AllocatedDeviceStatus, given: &[String], path: &Path<'_>, errors: &mut ErrorList) {
+fn device(device: &AllocatedDeviceStatus, given: &BTreeSet<String>, path: &Path<'_>, errors: &mut ErrorList) {
     names::driver(&device.driver, &path.child("driver"), errors);
     names::pool(&device.pool, &path.child("pool"), errors);
     names::label(&device.device, &path.child("device"), errors);
     if let Some(share) = &device.share_id {
         names::uuid(share, &path.child("shareID"), errors);
     }
-    let id = device_id(&device.driver, &device.pool, &device.device, &device.share_id);
+    let id = reported_device(device);
     if !given.contains(&id) {
-        errors.push(FieldError::invalid(path, id, "must be an allocated device in the claim"));
+        errors.push(FieldError::invalid(path, BadValue::Text(id), "must be an allocated device in the claim"));
     }
     let conditions = items(&device.conditions).len();
     if conditions > MAX_CONDITIONS {
         errors.push(FieldError::too_many(&path.child("conditions"), conditions, MAX_CONDITIONS));
     }
+    crate::conditions::validate(items(&device.conditions), &path.child("conditions"), errors);
     if let Some(data) = device.data.as_ref().filter(|d| !d.0.is_null()) {
         lists::raw(&data.0, MAX_DATA, &path.child("data"), errors);
     }
@@ -135,14 +153,15 @@ fn network(network: &NetworkDeviceData, path: &Path<'_>, errors: &mut ErrorList)
         }
     }
     lists::set(items(&network.ips), MAX_ADDRESSES, Clone::clone, &path.child("ips"), errors, |address, path, errors| {
-        let parsed = address.split_once('/').and_then(|(ip, length)| {
-            let ip: std::net::IpAddr = ip.parse().ok()?;
-            let max = if ip.is_ipv4() { 32 } else { 128 };
-            length.parse::<u8>().ok().filter(|l| *l <= max)
-        });
-        if parsed.is_none() {
+        let ip = address.split_once('/').and_then(|(ip, _)| parse_ip(ip));
+        let Some((ip, (_, length))) = ip.zip(parse_cidr(address)) else {
             let why = "must be a valid address in CIDR form, (e.g. 10.9.8.7/24 or 2001:db8::1/64)";
             errors.push(FieldError::invalid(path, address, why));
+            return;
+        };
+        let canonical = format!("{ip}/{length}");
+        if *address != canonical {
+            errors.push(FieldError::invalid(path, address, format!("must be in canonical form ({canonical:?})")));
         }
     });
 }

@@ -3,7 +3,7 @@
 use k8s_openapi::api::resource::v1::ResourceClaimTemplate;
 
 use super::{GROUP, claim};
-use crate::core::pod::template;
+use crate::core::pod::validate::volumes::claim_metadata;
 use crate::prelude::*;
 
 pub struct ResourceClaimTemplateKind;
@@ -23,7 +23,7 @@ impl TypedKind for ResourceClaimTemplateKind {
         let mut errors = ErrorList::new();
         let path = Path::new("spec");
         if let Some(metadata) = &object.spec.metadata {
-            template::metadata(metadata, &path.child("metadata"), &mut errors);
+            claim_metadata(metadata, &path.child("metadata"), &mut errors);
         }
         let (devices, spec) = (object.spec.spec.devices.clone().unwrap_or_default(), path.child("spec"));
         claim::validate(&devices, &spec.child("devices"), &mut errors);

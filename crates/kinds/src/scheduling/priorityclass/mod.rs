@@ -2,7 +2,7 @@
 
 use k8s_openapi::api::scheduling::v1::PriorityClass;
 
-use crate::core::pod::defaults::or_text;
+use crate::core::pod::validate::one_of;
 use crate::prelude::*;
 
 pub struct PriorityClassKind;
@@ -23,7 +23,7 @@ impl TypedKind for PriorityClassKind {
     };
 
     fn default(object: &mut PriorityClass) {
-        or_text(&mut object.preemption_policy, "PreemptLowerPriority");
+        object.preemption_policy.get_or_insert_with(|| "PreemptLowerPriority".to_owned());
     }
 
     fn prepare_create(object: &mut PriorityClass, _: &RequestContext<'_>) -> Verdict {
@@ -83,10 +83,8 @@ fn validate(object: &PriorityClass) -> ErrorList {
         let why = format!("maximum allowed value of a user defined priority is {HIGHEST_USER_PRIORITY}");
         errors.push(FieldError::forbidden(&Path::new("value"), why));
     }
-    if let Some(policy) = &object.preemption_policy
-        && !matches!(policy.as_str(), "PreemptLowerPriority" | "Never")
-    {
-        errors.push(FieldError::not_supported(&Path::new("preemptionPolicy"), policy, &["PreemptLowerPriority", "Never"]));
+    if let Some(policy) = &object.preemption_policy {
+        one_of(policy, &["PreemptLowerPriority", "Never"], &Path::new("preemptionPolicy"), &mut errors);
     }
     errors
 }

@@ -184,7 +184,7 @@ fn one_source(volume: &Volume, which: &str, metadata: Option<&ObjectMeta>, path:
 }
 
 /// The template of an ephemeral claim may only have labels and annotations.
-fn claim_metadata(metadata: &ObjectMeta, path: &Path<'_>, errors: &mut ErrorList) {
+pub(crate) fn claim_metadata(metadata: &ObjectMeta, path: &Path<'_>, errors: &mut ErrorList) {
     template::metadata(metadata, path, errors);
     let fields = serde_json::to_value(metadata).unwrap_or_default();
     for (field, _) in fields.as_object().into_iter().flatten().filter(|(field, _)| !matches!(field.as_str(), "labels" | "annotations")) {
