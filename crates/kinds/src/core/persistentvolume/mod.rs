@@ -1,8 +1,10 @@
 //! PersistentVolume: a piece of storage that a claim can be bound to. Where it lies never changes.
 
 mod columns;
+mod defaults;
 pub mod matching;
 pub mod reconcile;
+mod sources;
 mod validate;
 
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeStatus};
@@ -10,7 +12,8 @@ use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeStatus};
 use crate::core::pod::defaults::or_text;
 use crate::prelude::*;
 
-pub use validate::{access_modes, source};
+pub use sources::source;
+pub use validate::access_modes;
 
 pub struct PersistentVolumeKind;
 
@@ -23,14 +26,11 @@ impl TypedKind for PersistentVolumeKind {
         ..KindInfo::cluster("", "v1", "PersistentVolume", "persistentvolumes", "persistentvolume")
     };
 
+    const NULLABLE: &'static [&'static str] = &["/spec/scaleIO/secretRef"];
+
     fn default(object: &mut PersistentVolume) {
         or_text(&mut object.status.get_or_insert_default().phase, "Pending");
-        let spec = object.spec.get_or_insert_default();
-        or_text(&mut spec.persistent_volume_reclaim_policy, "Retain");
-        or_text(&mut spec.volume_mode, "Filesystem");
-        if let Some(path) = spec.host_path.as_mut() {
-            path.type_.get_or_insert_default();
-        }
+        defaults::apply(object.spec.get_or_insert_default());
     }
 
     fn prepare_create(object: &mut PersistentVolume, cx: &RequestContext<'_>) -> Verdict {
@@ -55,6 +55,9 @@ impl TypedKind for PersistentVolumeKind {
             return Verdict::default();
         }
         new.status.clone_from(&old.status);
+        // The stored volume may predate a default, which must not count as a change.
+        let old = &mut old.clone();
+        Self::default(old);
         validate::update(new, old).into()
     }
 

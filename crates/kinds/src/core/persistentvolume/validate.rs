@@ -1,10 +1,11 @@
 //! What a PersistentVolume must be.
 
-use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeSpec};
+use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeSpec, VolumeNodeAffinity};
 use wheelhouse_meta::validation as names;
 
+use super::source;
 use crate::core::persistentvolumeclaim::validate::{ACCESS_MODES, VOLUME_MODES};
-use crate::core::pod::validate::{one_of, quantity, scheduling, volumes};
+use crate::core::pod::validate::{one_of, quantity, scheduling};
 use crate::internal;
 use crate::prelude::*;
 
@@ -36,6 +37,15 @@ const SOURCES: &[&str] = &[
     "csi",
 ];
 
+/// Beta node labels and their replacements.
+const RENAMED_LABELS: &[(&str, &str)] = &[
+    ("failure-domain.beta.kubernetes.io/zone", "topology.kubernetes.io/zone"),
+    ("failure-domain.beta.kubernetes.io/region", "topology.kubernetes.io/region"),
+    ("beta.kubernetes.io/os", "kubernetes.io/os"),
+    ("beta.kubernetes.io/arch", "kubernetes.io/arch"),
+    ("beta.kubernetes.io/instance-type", "node.kubernetes.io/instance-type"),
+];
+
 pub fn create(object: &PersistentVolume) -> ErrorList {
     let mut errors = ErrorList::new();
     let path = Path::new("spec");
@@ -54,13 +64,30 @@ pub fn create(object: &PersistentVolume) -> ErrorList {
         }
     }
     source(&spec, &path, &mut errors);
+    let is_root = |path: &str| path.starts_with('/') && path.split('/').all(|step| matches!(step, "" | "."));
+    if policy == "Recycle" && spec.host_path.as_ref().is_some_and(|host| is_root(&host.path)) {
+        errors.push(FieldError::forbidden(&path.child("persistentVolumeReclaimPolicy"), "may not be 'recycle' for a hostPath mount of '/'"));
+    }
     if let Some(class) = spec.storage_class_name.as_ref().filter(|c| !c.is_empty()) {
         validation::texts(names::dns1123_subdomain(class), class, &path.child("storageClassName"), &mut errors);
     }
     if let Some(mode) = &spec.volume_mode {
-        one_of(mode, VOLUME_MODES, &path.child("volumeMode"), &mut errors);
+        validation::supported(mode, VOLUME_MODES, &path.child("volumeMode"), &mut errors);
     }
+    attributes_class(&spec, &path, &mut errors);
     errors
+}
+
+fn attributes_class(spec: &PersistentVolumeSpec, path: &Path<'_>, errors: &mut ErrorList) {
+    let here = path.child("volumeAttributesClassName");
+    match spec.volume_attributes_class_name.as_deref() {
+        None => return,
+        Some("") => errors.push(FieldError::required(&here, "an empty string is disallowed")),
+        Some(class) => validation::texts(names::dns1123_subdomain(class), class, &here, errors),
+    }
+    if spec.csi.is_none() {
+        errors.push(FieldError::required(&path.child("csi"), "has to be specified when using volumeAttributesClassName"));
+    }
 }
 
 /// How it may be mounted: at least one way.
@@ -71,7 +98,7 @@ pub fn access_modes(modes: &[String], path: &Path<'_>, errors: &mut ErrorList) {
     for mode in modes.iter().filter(|m| !ACCESS_MODES.contains(&m.as_str())) {
         errors.push(FieldError::not_supported(path, mode, ACCESS_MODES));
     }
-    if modes.len() > 1 && modes.iter().any(|m| m == "ReadWriteOncePod") {
+    if modes.iter().any(|m| m != "ReadWriteOncePod" && ACCESS_MODES.contains(&m.as_str())) && modes.iter().any(|m| m == "ReadWriteOncePod") {
         errors.push(FieldError::forbidden(path, "may not use ReadWriteOncePod with other access modes"));
     }
 }
@@ -96,59 +123,15 @@ fn capacity(spec: &PersistentVolumeSpec, path: &Path<'_>, errors: &mut ErrorList
     }
 }
 
-/// Exactly one, and sound as far as the kinds of source go that a cluster of today can mount.
-pub fn source(spec: &PersistentVolumeSpec, path: &Path<'_>, errors: &mut ErrorList) {
-    let fields = serde_json::to_value(spec).unwrap_or_default();
-    let mut set = SOURCES.iter().filter(|name| fields.get(**name).is_some());
-    let Some(first) = set.next() else {
-        errors.push(FieldError::required(path, "must specify a volume type"));
-        return;
-    };
-    let here = path.child(first);
-    let mut require = |field: &str, value: &str| {
-        if value.is_empty() {
-            errors.push(FieldError::required(&here.child(field), ""));
-        }
-    };
-    match *first {
-        "hostPath" => {
-            let host = spec.host_path.clone().unwrap_or_default();
-            require("path", &host.path);
-            volumes::no_backsteps(&host.path, &here.child("path"), errors);
-        }
-        "nfs" => {
-            let nfs = spec.nfs.clone().unwrap_or_default();
-            require("server", &nfs.server);
-            require("path", &nfs.path);
-            if !nfs.path.starts_with('/') {
-                errors.push(FieldError::invalid(&here.child("path"), &nfs.path, "must be an absolute path"));
-            }
-        }
-        "local" => {
-            let local = spec.local.clone().unwrap_or_default();
-            require("path", &local.path);
-            volumes::no_backsteps(&local.path, &here.child("path"), errors);
-            if spec.node_affinity.as_ref().is_none_or(|a| a.required.is_none()) {
-                errors.push(FieldError::required(&path.child("nodeAffinity"), "Local volume requires node affinity"));
-            }
-        }
-        "csi" => {
-            let csi = spec.csi.clone().unwrap_or_default();
-            volumes::csi_driver_name(&csi.driver, &here.child("driver"), errors);
-            if csi.volume_handle.is_empty() {
-                errors.push(FieldError::required(&here.child("volumeHandle"), ""));
-            }
-        }
-        _ => {}
-    }
-    for further in set {
-        errors.push(FieldError::forbidden(&path.child(further), "may not specify more than 1 volume type"));
-    }
-}
-
 pub fn update(new: &PersistentVolume, old: &PersistentVolume) -> ErrorList {
     let mut errors = create(new);
-    let (new, old) = (new.spec.clone().unwrap_or_default(), old.spec.clone().unwrap_or_default());
+    let (mut new, old) = (new.spec.clone().unwrap_or_default(), old.spec.clone().unwrap_or_default());
+    // A volume may gain the secret for expansion.
+    if let (Some(new), Some(old)) = (new.csi.as_mut(), &old.csi)
+        && old.controller_expand_secret_ref.is_none()
+    {
+        new.controller_expand_secret_ref = None;
+    }
     let lines = |spec: &PersistentVolumeSpec| internal::some_untagged(&serde_json::to_value(spec).unwrap_or_default(), SPEC, SOURCES).lines();
     let (was, is) = (lines(&old), lines(&new));
     if was != is {
@@ -159,10 +142,28 @@ pub fn update(new: &PersistentVolume, old: &PersistentVolume) -> ErrorList {
     if new.volume_mode != old.volume_mode {
         errors.push(FieldError::immutable(&Path::new("volumeMode"), text(&new.volume_mode)));
     }
-    if old.node_affinity.is_some() && new.node_affinity != old.node_affinity {
+    if let Some(before) = &old.node_affinity
+        && new.node_affinity.as_ref().is_none_or(|after| !same_nodes(after, before))
+    {
         let shown = validation::untagged(&new.node_affinity, "io.k8s.api.core.v1.VolumeNodeAffinity");
         let why = "field is immutable, except for updating from beta label to GA";
         errors.push(FieldError::invalid(&Path::new("nodeAffinity"), shown, why));
     }
+    if old.volume_attributes_class_name.is_some() && new.volume_attributes_class_name.is_none() {
+        errors.push(FieldError::forbidden(&Path::new("spec.volumeAttributesClassName"), "update from non-nil value to nil is forbidden"));
+    }
     errors
+}
+
+/// Whether two affinities are equal, except that `new` may replace beta labels.
+fn same_nodes(new: &VolumeNodeAffinity, old: &VolumeNodeAffinity) -> bool {
+    let mut renamed = old.clone();
+    let before = renamed.required.iter_mut().flat_map(|s| &mut s.node_selector_terms).flat_map(|term| term.match_expressions.iter_mut().flatten());
+    let after = new.required.iter().flat_map(|s| &s.node_selector_terms).flat_map(|term| items(&term.match_expressions));
+    for (before, after) in before.zip(after) {
+        if RENAMED_LABELS.contains(&(before.key.as_str(), after.key.as_str())) {
+            before.key.clone_from(&after.key);
+        }
+    }
+    renamed == *new
 }

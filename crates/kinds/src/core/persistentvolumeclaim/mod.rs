@@ -2,8 +2,11 @@
 //!
 //! Once it is bound its spec is fixed, but for the size, which may grow, and the attributes class.
 
+mod changes;
 mod columns;
+mod data_source;
 pub mod reconcile;
+mod status;
 pub mod validate;
 
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, PersistentVolumeClaimStatus};
@@ -27,12 +30,12 @@ impl TypedKind for PersistentVolumeClaimKind {
     fn default(object: &mut PersistentVolumeClaim) {
         or_text(&mut object.status.get_or_insert_default().phase, "Pending");
         let spec = object.spec.get_or_insert_default();
-        or_text(&mut spec.volume_mode, "Filesystem");
+        spec.volume_mode.get_or_insert_with(|| "Filesystem".to_owned());
     }
 
     fn prepare_create(object: &mut PersistentVolumeClaim, _: &RequestContext<'_>) -> Verdict {
         if let Some(spec) = object.spec.as_mut() {
-            sync_data_source(spec);
+            data_source::prepare(spec, None);
         }
         object.status = Some(PersistentVolumeClaimStatus { phase: Some("Pending".to_owned()), ..PersistentVolumeClaimStatus::default() });
         validate::create(object).into()
@@ -41,9 +44,14 @@ impl TypedKind for PersistentVolumeClaimKind {
     fn prepare_update(new: &mut PersistentVolumeClaim, old: &PersistentVolumeClaim, cx: &RequestContext<'_>) -> Verdict {
         if cx.subresource == "status" {
             new.spec.clone_from(&old.spec);
-            return Verdict::default();
+            return status::validate(new).into();
         }
         new.status.clone_from(&old.status);
+        // The stored claim may predate a default, which must not count as a change.
+        let old = &mut old.clone();
+        Self::default(old);
+        data_source::mirror(old.spec.get_or_insert_default());
+        data_source::prepare(new.spec.get_or_insert_default(), old.spec.as_ref());
         validate::update(new, old).into()
     }
 
@@ -51,36 +59,5 @@ impl TypedKind for PersistentVolumeClaimKind {
 
     fn row(object: &PersistentVolumeClaim, now: Timestamp) -> Vec<Value> {
         columns::row(object, now)
-    }
-}
-
-/// The sources that the older field may name; anything else in it is dropped, as it always was.
-fn is_known_source(group: &str, kind: &str) -> bool {
-    matches!((group, kind), ("", "PersistentVolumeClaim") | ("snapshot.storage.k8s.io", "VolumeSnapshot"))
-}
-
-/// `dataSource` and `dataSourceRef` name the same thing; whichever is set fills the other, unless a namespace is involved.
-fn sync_data_source(spec: &mut k8s_openapi::api::core::v1::PersistentVolumeClaimSpec) {
-    use k8s_openapi::api::core::v1::{TypedLocalObjectReference, TypedObjectReference};
-    if spec.data_source.as_ref().is_some_and(|s| !is_known_source(text(&s.api_group), &s.kind)) {
-        spec.data_source = None;
-    }
-    match (&spec.data_source, &spec.data_source_ref) {
-        (Some(source), None) => {
-            spec.data_source_ref = Some(TypedObjectReference {
-                api_group: source.api_group.clone(),
-                kind: source.kind.clone(),
-                name: source.name.clone(),
-                namespace: None,
-            });
-        }
-        (None, Some(reference)) if text(&reference.namespace).is_empty() && is_known_source(text(&reference.api_group), &reference.kind) => {
-            spec.data_source = Some(TypedLocalObjectReference {
-                api_group: reference.api_group.clone(),
-                kind: reference.kind.clone(),
-                name: reference.name.clone(),
-            });
-        }
-        _ => {}
     }
 }

@@ -7,7 +7,6 @@ mod validate;
 
 use k8s_openapi::api::storage::v1::CSIDriver;
 
-use crate::core::pod::defaults::or_text;
 use crate::prelude::*;
 
 pub struct CSIDriverKind;
@@ -25,7 +24,7 @@ impl TypedKind for CSIDriverKind {
         spec.storage_capacity.get_or_insert(false);
         spec.requires_republish.get_or_insert(false);
         spec.se_linux_mount.get_or_insert(false);
-        or_text(&mut spec.fs_group_policy, "ReadWriteOnceWithFSType");
+        spec.fs_group_policy.get_or_insert_with(|| "ReadWriteOnceWithFSType".to_owned());
         if items(&spec.volume_lifecycle_modes).is_empty() {
             spec.volume_lifecycle_modes = Some(vec!["Persistent".to_owned()]);
         }

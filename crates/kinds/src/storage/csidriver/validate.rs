@@ -30,6 +30,10 @@ pub fn create(object: &CSIDriver) -> ErrorList {
         let why = format!("must be greater than or equal to {MIN_UPDATE_PERIOD} seconds");
         errors.push(FieldError::invalid(&path.child("nodeAllocatableUpdatePeriodSeconds"), period, why));
     }
+    if let Some(value) = spec.service_account_token_in_secrets.filter(|_| items(&spec.token_requests).is_empty()) {
+        let why = "serviceAccountTokenInSecrets is set but no tokenRequests are specified";
+        errors.push(FieldError::invalid(&path.child("serviceAccountTokenInSecrets"), value, why));
+    }
     errors
 }
 

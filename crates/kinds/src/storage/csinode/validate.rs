@@ -9,7 +9,7 @@ use crate::prelude::*;
 const DRIVER: &str = "io.k8s.api.storage.v1.CSINodeDriver";
 
 /// A driver's own name of the node, in bytes.
-const MAX_NODE_ID: usize = 192;
+const MAX_NODE_ID: usize = 256;
 
 pub fn create(object: &CSINode) -> ErrorList {
     let mut errors = ErrorList::new();
@@ -36,7 +36,7 @@ fn driver(driver: &CSINodeDriver, path: &Path<'_>, errors: &mut ErrorList) {
         errors.push(FieldError::invalid(&here, &driver.node_id, format!("must be {MAX_NODE_ID} characters or less")));
     }
     if let Some(count) = driver.allocatable.as_ref().and_then(|a| a.count) {
-        errors.extend(names::nonnegative(i64::from(count), &path.child("allocatable")));
+        errors.extend(names::nonnegative(i64::from(count), &path.child("allocatable").child("count")));
     }
 }
 
@@ -48,7 +48,7 @@ fn topology_keys(keys: &[String], path: &Path<'_>, errors: &mut ErrorList) {
         if keys[..at].contains(key) {
             errors.push(FieldError::duplicate(path, key));
         }
-        errors.extend(names::qualified_name(key).into_iter().map(|why| FieldError::invalid(path, BadValue::typed(&keys), why)));
+        validation::texts(names::qualified_name(key), key, path, errors);
     }
 }
 
@@ -58,7 +58,7 @@ pub fn update(new: &CSINode, old: &CSINode) -> ErrorList {
     let fixed = |driver: &CSINodeDriver| CSINodeDriver { allocatable: None, ..driver.clone() };
     for before in &old.spec.drivers {
         for after in new.spec.drivers.iter().filter(|d| d.name == before.name && fixed(d) != fixed(before)) {
-            errors.push(FieldError::immutable(&Path::new("CSINodeDriver"), validation::untagged(after, DRIVER)));
+            errors.push(FieldError::immutable(&Path::new("spec.drivers"), validation::untagged(&fixed(after), DRIVER)));
         }
     }
     errors

@@ -13,12 +13,8 @@ pub fn create(object: &CSIStorageCapacity) -> ErrorList {
     }
     let class = &object.storage_class_name;
     validation::texts(names::dns1123_subdomain(class), class, &Path::new("storageClassName"), &mut errors);
-    for (field, amount) in [("capacity", &object.capacity), ("maximumVolumeSize", &object.maximum_volume_size)] {
-        if let Some(amount) = amount
-            && quantity(amount).sign() < 0
-        {
-            errors.push(FieldError::invalid(&Path::new(field), &amount.0, "must be greater than or equal to 0"));
-        }
+    if let Some(amount) = object.capacity.as_ref().filter(|amount| quantity(amount).sign() < 0) {
+        errors.push(FieldError::invalid(&Path::new("capacity"), &amount.0, "must be greater than or equal to 0"));
     }
     errors
 }

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use k8s_openapi::api::storage::v1::StorageClass;
 use wheelhouse_meta::validation as names;
 
-use crate::core::pod::validate::one_of;
 use crate::prelude::*;
 
 /// What the parameters may be: how many, and keys and values together in bytes.
@@ -16,8 +15,10 @@ pub fn create(object: &StorageClass) -> ErrorList {
     let mut errors = ErrorList::new();
     provisioner(&object.provisioner, &Path::new("provisioner"), &mut errors);
     parameters(&object.parameters.clone().unwrap_or_default(), &Path::new("parameters"), &mut errors);
-    one_of(text(&object.reclaim_policy), &["Delete", "Retain"], &Path::new("reclaimPolicy"), &mut errors);
-    one_of(text(&object.volume_binding_mode), &["Immediate", "WaitForFirstConsumer"], &Path::new("volumeBindingMode"), &mut errors);
+    if let Some(policy) = object.reclaim_policy.as_ref().filter(|policy| !policy.is_empty()) {
+        validation::supported(policy, &["Delete", "Retain"], &Path::new("reclaimPolicy"), &mut errors);
+    }
+    validation::supported(text(&object.volume_binding_mode), &["Immediate", "WaitForFirstConsumer"], &Path::new("volumeBindingMode"), &mut errors);
     topologies(object, &mut errors);
     errors
 }
@@ -51,7 +52,8 @@ fn topologies(object: &StorageClass, errors: &mut ErrorList) {
     let terms = items(&object.allowed_topologies);
     for (at, term) in terms.iter().enumerate() {
         let path = here.index(at);
-        if terms[..at].contains(term) {
+        // Kubernetes reports an empty term as a duplicate.
+        if items(&term.match_label_expressions).is_empty() || terms[..at].contains(term) {
             errors.push(FieldError::duplicate(&path.child("matchLabelExpressions"), ""));
         }
         let path = path.child("matchLabelExpressions");
@@ -77,15 +79,15 @@ fn topologies(object: &StorageClass, errors: &mut ErrorList) {
 
 /// Volumes made by the class before would no longer be what it says.
 pub fn update(new: &StorageClass, old: &StorageClass) -> ErrorList {
-    let mut errors = ErrorList::new();
+    let mut errors = create(new);
     if !validation::same(&new.parameters, &old.parameters) {
-        errors.push(FieldError::forbidden(&Path::new("parameters"), "updates to parameters are forbidden."));
+        errors.push(FieldError::immutable(&Path::new("parameters"), BadValue::typed(&new.parameters)));
     }
     if new.provisioner != old.provisioner {
-        errors.push(FieldError::forbidden(&Path::new("provisioner"), "updates to provisioner are forbidden."));
+        errors.push(FieldError::immutable(&Path::new("provisioner"), &new.provisioner));
     }
     if new.reclaim_policy != old.reclaim_policy {
-        errors.push(FieldError::forbidden(&Path::new("reclaimPolicy"), "updates to reclaimPolicy are forbidden."));
+        errors.push(FieldError::immutable(&Path::new("reclaimPolicy"), text(&new.reclaim_policy)));
     }
     if new.volume_binding_mode != old.volume_binding_mode {
         errors.push(FieldError::immutable(&Path::new("volumeBindingMode"), new.volume_binding_mode.clone()));

@@ -5,6 +5,7 @@ mod validate;
 use k8s_openapi::api::storage::v1::{VolumeAttachment, VolumeAttachmentStatus};
 
 use crate::prelude::*;
+use crate::status_metadata;
 
 pub struct VolumeAttachmentKind;
 
@@ -25,6 +26,7 @@ impl TypedKind for VolumeAttachmentKind {
     fn prepare_update(new: &mut VolumeAttachment, old: &VolumeAttachment, cx: &RequestContext<'_>) -> Verdict {
         if cx.subresource == "status" {
             new.spec.clone_from(&old.spec);
+            status_metadata::restore(&mut new.metadata, &old.metadata);
             return validate::status(new).into();
         }
         new.status.clone_from(&old.status);
