@@ -10,6 +10,8 @@ use std::net::Ipv4Addr;
 use bytes::Bytes;
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::core::service::families;
+use wheelhouse_kinds::typed;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
 use wheelhouse_meta::gvk::GroupKind;
@@ -25,7 +27,7 @@ use crate::resource::Resource;
 const PORTS: &str = "/registry/ranges/servicenodeports/";
 
 /// The first node port that a dry run shows: one that nobody can have.
-const DRY_RUN_PORT: u64 = 32_769;
+const DRY_RUN_PORT: i64 = 32_769;
 
 /// Random picks before the range is walked in order. A range that is half full needs two.
 const RANDOM_PICKS: u32 = 64;
@@ -107,7 +109,7 @@ fn claims(service: &Value) -> BTreeSet<String> {
         }
     }
     let node_ports = spec["ports"].as_array().into_iter().flatten().map(|port| &port["nodePort"]);
-    for port in node_ports.chain([&spec["healthCheckNodePort"]]).filter_map(Value::as_u64).filter(|port| *port > 0) {
+    for port in node_ports.chain([&spec["healthCheckNodePort"]]).filter_map(Value::as_i64).filter(|port| *port > 0) {
         keys.insert(format!("{PORTS}{port}"));
     }
     keys
@@ -129,19 +131,13 @@ fn needs_health_port(service: &Value) -> bool {
     kind_of(service) == "LoadBalancer" && service["spec"]["externalTrafficPolicy"] == "Local"
 }
 
-/// A cluster has one family, IPv4.
-fn check_families(spec: &Value, errors: &mut ErrorList) {
-    let root = Path::new("spec");
-    let families = root.child("ipFamilies");
-    for (at, family) in spec["ipFamilies"].as_array().into_iter().flatten().enumerate() {
-        if family == "IPv6" {
-            errors.push(FieldError::invalid(&families.index(at), "IPv6", "not configured on this cluster"));
-        }
-    }
-    if spec["ipFamilyPolicy"] == "RequireDualStack" {
-        let why = "this cluster is not configured for dual-stack services";
-        errors.push(FieldError::invalid(&root.child("ipFamilyPolicy"), "RequireDualStack", why));
-    }
+/// Sets the IP families and their policy. A cluster has one family, IPv4.
+fn assign_families(service: &mut Value, errors: &mut ErrorList) {
+    let Ok(mut typed) = typed::from_value(service) else { return };
+    errors.extend(families::assign(&mut typed, &["IPv4"]));
+    let spec = typed.spec.unwrap_or_default();
+    service["spec"]["ipFamilies"] = json!(spec.ip_families);
+    service["spec"]["ipFamilyPolicy"] = json!(spec.ip_family_policy);
 }
 
 /// What an update leaves out although it had it and still needs it.
@@ -155,16 +151,18 @@ fn keep_allocated(service: &mut Value, old: &Value) {
         }
     }
     if needs_node_ports(service) && needs_node_ports(old) {
-        let same = |a: &Value, b: &Value| a["port"] == b["port"] && a["protocol"] == b["protocol"];
-        let before: Vec<Value> = old["spec"]["ports"].as_array().cloned().unwrap_or_default();
-        for port in service["spec"]["ports"].as_array_mut().into_iter().flatten() {
-            let unset = port["nodePort"].as_u64().unwrap_or(0) == 0;
-            if let (true, Some(known)) = (unset, before.iter().find(|b| same(b, port)).and_then(|b| b["nodePort"].as_u64())) {
+        let node_port = |port: &Value| numbers(port).1;
+        let before: BTreeMap<Option<&str>, i64> =
+            old["spec"]["ports"].as_array().into_iter().flatten().map(|port| (port["name"].as_str(), node_port(port))).collect();
+        let taken: BTreeSet<i64> = service["spec"]["ports"].as_array().into_iter().flatten().map(node_port).collect();
+        for port in service["spec"]["ports"].as_array_mut().into_iter().flatten().filter(|port| node_port(port) == 0) {
+            let known = before.get(&port["name"].as_str()).copied().filter(|known| !taken.contains(known));
+            if let Some(known) = known {
                 port["nodePort"] = known.into();
             }
         }
     }
-    if needs_health_port(service) && needs_health_port(old) && service["spec"]["healthCheckNodePort"].as_u64().unwrap_or(0) == 0 {
+    if needs_health_port(service) && needs_health_port(old) && service["spec"]["healthCheckNodePort"].as_i64().unwrap_or(0) == 0 {
         service["spec"]["healthCheckNodePort"] = old["spec"]["healthCheckNodePort"].clone();
     }
 }
@@ -184,7 +182,7 @@ impl Allocator<'_> {
         if kind_of(service) == "ExternalName" {
             return;
         }
-        check_families(&service["spec"], errors);
+        assign_families(service, errors);
         if !errors.is_empty() {
             return;
         }
@@ -199,12 +197,6 @@ impl Allocator<'_> {
         let spec = &mut service["spec"];
         spec["clusterIPs"] = json!([address]);
         spec["clusterIP"] = address.into();
-        if spec.get("ipFamilies").and_then(Value::as_array).is_none_or(Vec::is_empty) {
-            spec["ipFamilies"] = json!(["IPv4"]);
-        }
-        if spec.get("ipFamilyPolicy").is_none_or(Value::is_null) {
-            spec["ipFamilyPolicy"] = json!("SingleStack");
-        }
     }
 
     fn claim_address(&mut self, text: &str, errors: &mut ErrorList) -> Option<String> {
@@ -252,12 +244,16 @@ impl Allocator<'_> {
     fn ports(&mut self, service: &mut Value, errors: &mut ErrorList) {
         let spec = Path::new("spec");
         let ports = spec.child("ports");
-        if needs_node_ports(service) {
-            let mut by_number: BTreeSet<u64> = BTreeSet::new();
+        let automatic = needs_node_ports(service);
+        if matches!(kind_of(service), "NodePort" | "LoadBalancer") {
+            let mut by_number: BTreeSet<i64> = BTreeSet::new();
             // A port that several protocols use has one node port.
-            let mut by_port: BTreeMap<u64, u64> = BTreeMap::new();
-            let asked_for: Vec<(u64, u64)> = service["spec"]["ports"].as_array().into_iter().flatten().map(numbers).collect();
+            let mut by_port: BTreeMap<i64, i64> = BTreeMap::new();
+            let asked_for: Vec<(i64, i64)> = service["spec"]["ports"].as_array().into_iter().flatten().map(numbers).collect();
             for (at, (port, asked)) in asked_for.iter().copied().enumerate() {
+                if asked == 0 && !automatic {
+                    continue;
+                }
                 let item = ports.index(at);
                 let path = item.child("nodePort");
                 if asked != 0 && !by_number.contains(&asked) {
@@ -278,7 +274,7 @@ impl Allocator<'_> {
         }
         if needs_health_port(service) {
             let path = spec.child("healthCheckNodePort");
-            let asked = service["spec"]["healthCheckNodePort"].as_u64().unwrap_or(0);
+            let asked = service["spec"]["healthCheckNodePort"].as_i64().unwrap_or(0);
             if asked != 0 {
                 let prefix = format!("failed to allocate requested HealthCheck NodePort {asked}: ");
                 self.claim_port(asked, &path, &prefix, errors);
@@ -288,13 +284,13 @@ impl Allocator<'_> {
         }
     }
 
-    fn claim_port(&mut self, port: u64, path: &Path<'_>, prefix: &str, errors: &mut ErrorList) {
+    fn claim_port(&mut self, port: i64, path: &Path<'_>, prefix: &str, errors: &mut ErrorList) {
         let key = format!("{PORTS}{port}");
         if self.held.contains(&key) || self.choice.dry_run {
             return;
         }
         let (first, last) = (self.choice.network.first_node_port, self.choice.network.last_node_port);
-        if !(u64::from(first)..=u64::from(last)).contains(&port) {
+        if !(i64::from(first)..=i64::from(last)).contains(&port) {
             let why = format!("{prefix}provided port is not in the valid range. The range of valid ports is {first}-{last}");
             errors.push(FieldError::invalid(path, json!(port), why));
         } else if self.is_free(&key) {
@@ -304,7 +300,7 @@ impl Allocator<'_> {
         }
     }
 
-    fn pick_port(&mut self, path: &Path<'_>, errors: &mut ErrorList) -> Option<u64> {
+    fn pick_port(&mut self, path: &Path<'_>, errors: &mut ErrorList) -> Option<i64> {
         if self.choice.dry_run {
             let port = (DRY_RUN_PORT..).find(|port| self.taken.insert(format!("{PORTS}{port}")));
             return port;
@@ -315,7 +311,7 @@ impl Allocator<'_> {
         if found.is_none() {
             errors.push(FieldError::internal(path, "failed to allocate a nodePort: range is full"));
         }
-        found.map(u64::from)
+        found.map(i64::from)
     }
 
     /// A free number in `first..=last`, the first `reserved` of them last.
@@ -362,8 +358,8 @@ impl Allocator<'_> {
 }
 
 /// A port's number and its node port; 0 where there is none.
-fn numbers(port: &Value) -> (u64, u64) {
-    let number = |field: &str| port[field].as_u64().unwrap_or(0);
+fn numbers(port: &Value) -> (i64, i64) {
+    let number = |field: &str| port[field].as_i64().unwrap_or(0);
     (number("port"), number("nodePort"))
 }
 
@@ -405,6 +401,27 @@ mod tests {
         let mut external = json!({"metadata": {"name": "s", "namespace": "n"}, "spec": {"type": "ExternalName", "externalName": "a.b"}});
         let also = allocate(choice(&network, &Snapshot::default(), 3), &mut external, Some(&old)).unwrap();
         assert_eq!(also.operations.len(), 2);
+    }
+
+    #[test]
+    fn requested_node_port_is_checked_without_automatic_allocation() {
+        let network = ServiceNetwork::default();
+        let mut object = service("LoadBalancer");
+        object["spec"]["allocateLoadBalancerNodePorts"] = false.into();
+        for port in [22, -1] {
+            object["spec"]["ports"][0]["nodePort"] = port.into();
+            let Err(error) = allocate(choice(&network, &Snapshot::default(), 1), &mut object, None) else { panic!("port {port} was allocated") };
+            assert!(error.message.contains("provided port is not in the valid range"), "{}", error.message);
+        }
+    }
+
+    #[test]
+    fn headless_service_without_selector_gets_both_families() {
+        let mut object = service("ClusterIP");
+        object["spec"]["clusterIP"] = "None".into();
+        allocate(choice(&ServiceNetwork::default(), &Snapshot::default(), 1), &mut object, None).unwrap();
+        assert_eq!(object["spec"]["ipFamilies"], json!(["IPv4", "IPv6"]));
+        assert_eq!(object["spec"]["ipFamilyPolicy"], "RequireDualStack");
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use k8s_openapi::api::core::v1::{EndpointAddress, EndpointPort, Endpoints};
 use wheelhouse_meta::validation as names;
 
+use crate::legacy_ip;
 use crate::prelude::*;
 
 pub fn endpoints(object: &Endpoints) -> ErrorList {
@@ -33,18 +34,17 @@ pub fn endpoints(object: &Endpoints) -> ErrorList {
 
 fn address(address: &EndpointAddress, path: &Path<'_>, errors: &mut ErrorList) {
     let ip = path.child("ip");
-    let problems = names::ip(&address.ip, &ip);
-    let sound = problems.is_empty();
-    errors.extend(problems);
+    errors.extend(legacy_ip::ip(&address.ip, &ip));
     if let Some(name) = address.hostname.as_ref().filter(|h| !h.is_empty()) {
         validation::texts(names::dns1123_label(name), name, &path.child("hostname"), errors);
     }
     if let Some(node) = &address.node_name {
         validation::texts(names::dns1123_subdomain(node), node, &path.child("nodeName"), errors);
     }
-    if sound {
-        ordinary_ip(&address.ip, &ip, errors);
+    if names::parse_ip(&address.ip).is_none() {
+        errors.push(FieldError::invalid(&ip, &address.ip, "must be a valid IP address"));
     }
+    ordinary_ip(&address.ip, &ip, errors);
 }
 
 /// Addresses that mean something else on every machine cannot be a destination.

@@ -38,6 +38,8 @@ pub fn apply(object: &mut Service) {
     }
     if matches!(type_.as_str(), "ClusterIP" | "NodePort" | "LoadBalancer") {
         spec.internal_traffic_policy.get_or_insert_with(|| "Cluster".to_owned());
+    } else if type_ == "ExternalName" {
+        spec.internal_traffic_policy.take_if(|policy| matches!(policy.as_str(), "Cluster" | "Local"));
     }
     if type_ == "LoadBalancer" {
         spec.allocate_load_balancer_node_ports.get_or_insert(true);

@@ -2,52 +2,65 @@
 //!
 //! The API server calls this in the transaction that allocates, after validation: families hang on the cluster, not on the object alone.
 
-use k8s_openapi::api::core::v1::Service;
+use k8s_openapi::api::core::v1::{Service, ServiceSpec};
 
-use super::{HEADLESS, is_headless, needs_cluster_ip};
+use super::{HEADLESS, needs_cluster_ip};
 use crate::prelude::*;
 
 /// Fills `ipFamilies` and `ipFamilyPolicy`, or says why the cluster cannot do what is asked. `cluster` holds the cluster's families in order
 /// of preference, `IPv4` or `IPv6`, at least one.
 pub fn assign(object: &mut Service, cluster: &[&str]) -> ErrorList {
-    let mut errors = ErrorList::new();
-    let Some(spec) = object.spec.as_mut().filter(|s| needs_cluster_ip(s)) else { return errors };
-    let path = Path::new("spec");
-    let families = path.child("ipFamilies");
-    for (at, family) in items(&spec.ip_families).iter().enumerate() {
-        if !cluster.contains(&family.as_str()) {
-            errors.push(FieldError::invalid(&families.index(at), family, "not configured on this cluster"));
+    let Some(spec) = object.spec.as_mut().filter(|s| needs_cluster_ip(s)) else { return ErrorList::new() };
+    // The user supplies the endpoints of a headless Service without a selector, so it may have any family.
+    let unrestricted = text(&spec.cluster_ip) == HEADLESS && spec.selector.as_ref().is_none_or(|s| s.is_empty());
+    let available = if unrestricted { &["IPv4", "IPv6"][..] } else { cluster };
+    spec.ip_family_policy.get_or_insert_with(|| if unrestricted { "RequireDualStack" } else { "SingleStack" }.to_owned());
+    for check in [check_addresses, check_families] {
+        let errors = check(spec, available);
+        if !errors.is_empty() {
+            return errors;
         }
     }
-    let dual = cluster.len() > 1;
-    if text(&spec.ip_family_policy) == "RequireDualStack" && !dual {
-        // A headless service without a selector lists addresses of its owner's making, whatever the cluster's.
-        let free = is_headless(spec) && spec.selector.as_ref().is_none_or(|s| s.is_empty());
-        if !free {
-            let why = "this cluster is not configured for dual-stack services";
-            errors.push(FieldError::invalid(&path.child("ipFamilyPolicy"), "RequireDualStack", why));
-        }
-    }
-    if !errors.is_empty() {
-        return errors;
-    }
-    let headless = text(&spec.cluster_ip) == HEADLESS;
-    let selects_nothing = spec.selector.as_ref().is_none_or(|s| s.is_empty());
-    if headless && selects_nothing && spec.ip_family_policy.is_none() && items(&spec.ip_families).is_empty() {
-        spec.ip_family_policy = Some("RequireDualStack".to_owned());
-    }
-    let policy = spec.ip_family_policy.get_or_insert_with(|| "SingleStack".to_owned()).clone();
     let list = spec.ip_families.get_or_insert_default();
     if list.is_empty() {
         list.push(cluster[0].to_owned());
     }
-    let want_two = match policy.as_str() {
-        "RequireDualStack" => true,
-        "PreferDualStack" => dual,
-        _ => false,
-    };
-    if want_two && list.len() == 1 {
+    if text(&spec.ip_family_policy) != "SingleStack" && available.len() > 1 && list.len() == 1 {
         list.push(if list[0] == "IPv4" { "IPv6" } else { "IPv4" }.to_owned());
+    }
+    ErrorList::new()
+}
+
+/// Checks the number of addresses and families against the policy, and each address against the cluster.
+fn check_addresses(spec: &ServiceSpec, available: &[&str]) -> ErrorList {
+    let mut errors = ErrorList::new();
+    let addresses = items(&spec.cluster_ips);
+    for (what, list) in [("cluster IPs", addresses), ("IP families", items(&spec.ip_families))] {
+        if list.len() > 1 && text(&spec.ip_family_policy) == "SingleStack" {
+            let why = format!("must be 'RequireDualStack' or 'PreferDualStack' when multiple {what} are specified");
+            errors.push(FieldError::invalid(&Path::new("spec.ipFamilyPolicy"), "SingleStack", why));
+        }
+    }
+    for (index, address) in addresses.iter().enumerate().skip(items(&spec.ip_families).len()) {
+        let family = if address.contains(':') { "IPv6" } else { "IPv4" };
+        if address != HEADLESS && !available.contains(&family) {
+            let why = format!("{family} is not configured on this cluster");
+            errors.push(FieldError::invalid(&Path::new("spec.clusterIPs").index(index), BadValue::typed(&addresses), why));
+        }
+    }
+    errors
+}
+
+fn check_families(spec: &ServiceSpec, available: &[&str]) -> ErrorList {
+    let mut errors = ErrorList::new();
+    if text(&spec.ip_family_policy) == "RequireDualStack" && available.len() < 2 {
+        let why = "this cluster is not configured for dual-stack services";
+        errors.push(FieldError::invalid(&Path::new("spec.ipFamilyPolicy"), "RequireDualStack", why));
+    }
+    for (index, family) in items(&spec.ip_families).iter().enumerate() {
+        if !available.contains(&family.as_str()) {
+            errors.push(FieldError::invalid(&Path::new("spec.ipFamilies").index(index), family, "not configured on this cluster"));
+        }
     }
     errors
 }

@@ -1,5 +1,7 @@
 //! What requests may leave out of a Service, and what a change of type gives back.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use k8s_openapi::api::core::v1::{Service, ServiceSpec, ServiceStatus};
 
 use super::{is_external, needs_cluster_ip, needs_health_check_port, needs_node_port};
@@ -14,9 +16,13 @@ pub fn create(object: &mut Service) {
 
 pub fn update(new: &mut Service, old: &Service) {
     new.status.clone_from(&old.status);
+    let is_balancer = new.spec.as_ref().is_some_and(|spec| text(&spec.type_) == "LoadBalancer");
+    if !is_balancer && let Some(status) = new.status.as_mut() {
+        status.load_balancer = None;
+    }
     let (Some(new), Some(old)) = (new.spec.as_mut(), old.spec.as_ref()) else { return };
-    mirror_cluster_ip(new, Some(old));
     keep_allocated(new, old);
+    mirror_cluster_ip(new, Some(old));
     drop_what_the_type_lacks(new, old);
 }
 
@@ -31,7 +37,9 @@ fn mirror_cluster_ip(new: &mut ServiceSpec, old: Option<&ServiceSpec>) {
     };
     let was = text(&old.cluster_ip);
     let list_follows = items(&new.cluster_ips) == items(&old.cluster_ips);
-    if list_follows && was != single {
+    if was == single && items(&new.cluster_ips).is_empty() {
+        new.cluster_ips.clone_from(&old.cluster_ips);
+    } else if list_follows && was != single {
         new.cluster_ips = if single.is_empty() { None } else { Some(vec![single]) };
     }
 }
@@ -42,24 +50,29 @@ fn keep_allocated(new: &mut ServiceSpec, old: &ServiceSpec) {
         if text(&new.cluster_ip).is_empty() {
             new.cluster_ip.clone_from(&old.cluster_ip);
         }
-        if items(&new.cluster_ips).is_empty() && new.cluster_ip == old.cluster_ip {
+        if items(&new.cluster_ips).is_empty() {
             new.cluster_ips.clone_from(&old.cluster_ips);
         }
-        if new.ip_families.is_none() {
+        if items(&new.ip_families).is_empty() {
             new.ip_families.clone_from(&old.ip_families);
         }
         if new.ip_family_policy.is_none() {
             new.ip_family_policy.clone_from(&old.ip_family_policy);
         }
+        // Changing the policy alone releases the second family.
+        if text(&new.ip_family_policy) == "SingleStack"
+            && new.ip_families == old.ip_families
+            && let Some(families) = new.ip_families.as_mut()
+        {
+            families.truncate(1);
+        }
     }
     if needs_node_port(old) && needs_node_port(new) {
-        let mut taken: Vec<i32> = items(&new.ports).iter().filter_map(|p| p.node_port).collect();
+        // Ports are matched by name, so a port keeps its node port when its number changes.
+        let taken = node_ports(new);
+        let by_name: BTreeMap<&str, i32> = items(&old.ports).iter().filter_map(|port| Some((text(&port.name), port.node_port?))).collect();
         for port in new.ports.iter_mut().flatten().filter(|p| p.node_port.unwrap_or_default() == 0) {
-            let same = items(&old.ports).iter().find(|o| o.port == port.port && o.protocol == port.protocol);
-            if let Some(number) = same.and_then(|o| o.node_port).filter(|n| !taken.contains(n)) {
-                port.node_port = Some(number);
-                taken.push(number);
-            }
+            port.node_port = by_name.get(text(&port.name)).copied().filter(|number| !taken.contains(number));
         }
     }
     if needs_health_check_port(old) && needs_health_check_port(new) && new.health_check_node_port.unwrap_or_default() == 0 {
@@ -80,8 +93,8 @@ fn drop_what_the_type_lacks(new: &mut ServiceSpec, old: &ServiceSpec) {
             new.ip_family_policy = None;
         }
     }
-    let node_ports = |spec: &ServiceSpec| -> Vec<Option<i32>> { items(&spec.ports).iter().map(|p| p.node_port).collect() };
-    if needs_node_port(old) && !needs_node_port(new) && node_ports(new) == node_ports(old) {
+    let allows_node_ports = |spec: &ServiceSpec| matches!(text(&spec.type_), "NodePort" | "LoadBalancer");
+    if allows_node_ports(old) && !allows_node_ports(new) && node_ports(new).is_subset(&node_ports(old)) {
         new.ports.iter_mut().flatten().for_each(|p| p.node_port = None);
     }
     if needs_health_check_port(old) && !needs_health_check_port(new) && new.health_check_node_port == old.health_check_node_port {
@@ -99,4 +112,8 @@ fn drop_what_the_type_lacks(new: &mut ServiceSpec, old: &ServiceSpec) {
     if is_external(old) && !is_external(new) && new.external_traffic_policy == old.external_traffic_policy {
         new.external_traffic_policy = None;
     }
+}
+
+fn node_ports(spec: &ServiceSpec) -> BTreeSet<i32> {
+    items(&spec.ports).iter().filter_map(|port| port.node_port).filter(|number| *number != 0).collect()
 }

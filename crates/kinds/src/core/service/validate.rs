@@ -9,16 +9,29 @@ use wheelhouse_meta::validation as names;
 use super::{HEADLESS, is_external, is_headless, needs_cluster_ip, needs_health_check_port};
 use crate::core::endpoints::validate::{ordinary_ip, protocol};
 use crate::core::pod::validate::one_of;
+use crate::legacy_ip;
 use crate::prelude::*;
 
-/// The kubelet's own port on every node.
-const KUBELET_PORT: i32 = 10_250;
+const TOPOLOGY_MODE: &str = "service.kubernetes.io/topology-mode";
+const TOPOLOGY_HINTS: &str = "service.kubernetes.io/topology-aware-hints";
+const SOURCE_RANGES: &str = "service.beta.kubernetes.io/load-balancer-source-ranges";
 /// The longest session affinity in seconds.
 const CLIENT_SECONDS_MAX: i32 = 86_400;
 const TYPES: &[&str] = &["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"];
 const ONLY_LOAD_BALANCER: &str = "may only be used when `type` is 'LoadBalancer'";
 
 pub fn create(object: &Service) -> ErrorList {
+    addresses(object).unwrap_or_else(|| other_fields(object))
+}
+
+/// Kubernetes checks the cluster IP fields before it allocates, and reports their errors alone.
+fn addresses(object: &Service) -> Option<ErrorList> {
+    let mut errors = ErrorList::new();
+    cluster_ips(object.spec.as_ref()?, &Path::new("spec"), &mut errors);
+    (!errors.is_empty()).then_some(errors)
+}
+
+fn other_fields(object: &Service) -> ErrorList {
     let mut errors = ErrorList::new();
     let spec = object.spec.clone().unwrap_or_default();
     let path = Path::new("spec");
@@ -35,11 +48,10 @@ pub fn create(object: &Service) -> ErrorList {
     }
     validation::labels(&spec.selector, &path.child("selector"), &mut errors);
     session_affinity(&spec, &path, &mut errors);
-    cluster_ips(&spec, &path, &mut errors);
     let external = path.child("externalIPs");
     for (at, ip) in items(&spec.external_ips).iter().enumerate() {
         let path = external.index(at);
-        let problems = names::ip(ip, &path);
+        let problems = legacy_ip::ip(ip, &path);
         if problems.is_empty() {
             ordinary_ip(ip, &path, &mut errors);
         } else {
@@ -50,18 +62,32 @@ pub fn create(object: &Service) -> ErrorList {
     distinct_ports(&spec, &ports_path, &mut errors);
     load_balancer(&spec, &path, &mut errors);
     traffic(&spec, &path, &mut errors);
+    annotations(object, &spec, &mut errors);
     errors
+}
+
+/// Validates the annotations that configure a Service.
+fn annotations(object: &Service, spec: &ServiceSpec, errors: &mut ErrorList) {
+    let Some(annotations) = &object.metadata.annotations else { return };
+    let path = Path::new("metadata.annotations");
+    if let (Some(mode), Some(hints)) = (annotations.get(TOPOLOGY_MODE), annotations.get(TOPOLOGY_HINTS))
+        && mode != hints
+    {
+        errors.push(FieldError::invalid(&path.key(TOPOLOGY_MODE), mode, format!("must match annotations[{TOPOLOGY_HINTS}] when both are specified")));
+    }
+    let Some(ranges) = annotations.get(SOURCE_RANGES).filter(|_| items(&spec.load_balancer_source_ranges).is_empty()) else { return };
+    let path = path.key(SOURCE_RANGES);
+    if text(&spec.type_) != "LoadBalancer" {
+        errors.push(FieldError::forbidden(&path, ONLY_LOAD_BALANCER));
+    }
+    if !ranges.trim().is_empty() {
+        errors.extend(ranges.split(',').flat_map(|range| legacy_ip::cidr(range.trim(), &path)));
+    }
 }
 
 fn by_type(spec: &ServiceSpec, path: &Path<'_>, errors: &mut ErrorList) {
     let type_ = text(&spec.type_);
     let ips = path.child("clusterIPs");
-    if type_ == "LoadBalancer" {
-        for (at, port) in items(&spec.ports).iter().enumerate().filter(|(_, p)| p.port == KUBELET_PORT) {
-            let why = format!("may not expose port {KUBELET_PORT} externally since it is used by kubelet");
-            errors.push(FieldError::invalid(&path.child("ports").index(at), port.port, why));
-        }
-    }
     match type_ {
         "LoadBalancer" | "NodePort" if is_headless(spec) => {
             let why = format!("may not be set to 'None' for {type_} services");
@@ -140,7 +166,6 @@ fn cluster_ips(spec: &ServiceSpec, path: &Path<'_>, errors: &mut ErrorList) {
     if text(&spec.type_) == "ExternalName" {
         return;
     }
-    let before = errors.len();
     let (single, list) = (text(&spec.cluster_ip), items(&spec.cluster_ips));
     let ips = path.child("clusterIPs");
     let shown = || BadValue::typed(&list);
@@ -165,7 +190,7 @@ fn cluster_ips(spec: &ServiceSpec, path: &Path<'_>, errors: &mut ErrorList) {
         }
     }
     if let Some(policy) = &spec.ip_family_policy {
-        one_of(policy, &["PreferDualStack", "RequireDualStack", "SingleStack"], &path.child("ipFamilyPolicy"), errors);
+        validation::supported(policy, &["PreferDualStack", "RequireDualStack", "SingleStack"], &path.child("ipFamilyPolicy"), errors);
     }
     let mut sound = true;
     for (at, ip) in list.iter().enumerate() {
@@ -176,7 +201,7 @@ fn cluster_ips(spec: &ServiceSpec, path: &Path<'_>, errors: &mut ErrorList) {
             }
             continue;
         }
-        let problems = names::ip(ip, &ips.index(at));
+        let problems = legacy_ip::ip(ip, &ips.index(at));
         sound &= problems.is_empty();
         errors.extend(problems);
     }
@@ -190,11 +215,11 @@ fn cluster_ips(spec: &ServiceSpec, path: &Path<'_>, errors: &mut ErrorList) {
     if list.len() > 1 && list.iter().all(is_four) | list.iter().all(|ip| !is_four(ip)) {
         errors.push(FieldError::invalid(&ips, shown(), "may specify no more than one IP for each IP family"));
     }
-    if is_headless(spec) || errors.len() != before {
+    if is_headless(spec) {
         return;
     }
     for (at, (ip, family)) in list.iter().zip(families).enumerate() {
-        if is_four(ip) != (family == "IPv4") {
+        if matches!((family.as_str(), is_four(ip)), ("IPv4", false) | ("IPv6", true)) {
             let why = format!("expected an {family} value as indicated by `ipFamilies[{at}]`");
             errors.push(FieldError::invalid(&ips.index(at), ip, why));
         }
@@ -231,7 +256,7 @@ fn load_balancer(spec: &ServiceSpec, path: &Path<'_>, errors: &mut ErrorList) {
         errors.push(FieldError::forbidden(&ranges_path, ONLY_LOAD_BALANCER));
     }
     for (at, range) in ranges.iter().enumerate() {
-        errors.extend(names::cidr(range.trim(), &ranges_path.index(at)));
+        errors.extend(legacy_ip::cidr(range.trim(), &ranges_path.index(at)));
     }
     let allocate = path.child("allocateLoadBalancerNodePorts");
     match spec.allocate_load_balancer_node_ports {
@@ -267,14 +292,17 @@ fn traffic(spec: &ServiceSpec, path: &Path<'_>, errors: &mut ErrorList) {
         }
     }
     if needs_cluster_ip(spec) || spec.internal_traffic_policy.is_some() {
-        one_of(text(&spec.internal_traffic_policy), &["Cluster", "Local"], &path.child("internalTrafficPolicy"), errors);
+        validation::supported(text(&spec.internal_traffic_policy), &["Cluster", "Local"], &path.child("internalTrafficPolicy"), errors);
     }
     if let Some(distribution) = &spec.traffic_distribution {
-        one_of(distribution, &["PreferClose", "PreferSameZone", "PreferSameNode"], &path.child("trafficDistribution"), errors);
+        validation::supported(distribution, &["PreferClose", "PreferSameZone", "PreferSameNode"], &path.child("trafficDistribution"), errors);
     }
 }
 
 pub fn update(new: &Service, old: &Service) -> ErrorList {
+    if let Some(errors) = addresses(new) {
+        return errors;
+    }
     let mut errors = ErrorList::new();
     let path = Path::new("spec");
     if let (Some(new), Some(old)) = (&new.spec, &old.spec)
@@ -286,23 +314,24 @@ pub fn update(new: &Service, old: &Service) -> ErrorList {
         if let (Some(was), Some(is)) = (was, is)
             && was != is
         {
-            errors.push(FieldError::invalid(&path.child("clusterIPs").index(0), is, "may not change once set"));
+            errors.push(FieldError::invalid(&path.child("clusterIPs").index(0), BadValue::typed(&new.cluster_ips), "may not change once set"));
         }
         if let (Some(was), Some(is)) = (items(&old.ip_families).first(), items(&new.ip_families).first())
             && was != is
+            && !is_headless(new)
+            && !is_headless(old)
         {
-            errors.push(FieldError::invalid(&path.child("ipFamilies").index(0), is, "may not change once set"));
+            errors.push(FieldError::invalid(&path.child("ipFamilies").index(0), BadValue::typed(&new.ip_families), "may not change once set"));
         }
         let health = (new.health_check_node_port, old.health_check_node_port);
         if needs_health_check_port(new) && needs_health_check_port(old) && health.0 != health.1 {
-            let port = health.0.unwrap_or_default();
-            errors.push(FieldError::immutable(&path.child("healthCheckNodePort"), port));
+            errors.push(FieldError::forbidden(&path.child("healthCheckNodePort"), "field is immutable"));
         }
         if text(&old.type_) == "LoadBalancer" && text(&new.type_) == "LoadBalancer" && new.load_balancer_class != old.load_balancer_class {
             errors.push(FieldError::invalid(&path.child("loadBalancerClass"), new.load_balancer_class.clone(), "may not change once set"));
         }
     }
-    errors.extend(create(new));
+    errors.extend(other_fields(new));
     errors
 }
 
@@ -312,13 +341,27 @@ pub fn status(object: &Service) -> ErrorList {
     let path = path.child("loadBalancer");
     let path = path.child("ingress");
     let balancer = object.status.as_ref().and_then(|s| s.load_balancer.as_ref());
-    for (at, ingress) in balancer.map(|b| items(&b.ingress)).unwrap_or_default().iter().enumerate() {
+    let ingresses = balancer.map(|b| items(&b.ingress)).unwrap_or_default();
+    if !ingresses.is_empty() && object.spec.as_ref().is_none_or(|spec| text(&spec.type_) != "LoadBalancer") {
+        return vec![FieldError::forbidden(&path, "may only be used when `spec.type` is 'LoadBalancer'")].into();
+    }
+    for (at, ingress) in ingresses.iter().enumerate() {
         let path = path.index(at);
         if let Some(ip) = ingress.ip.as_ref().filter(|i| !i.is_empty()) {
-            errors.extend(names::ip(ip, &path.child("ip")));
+            errors.extend(legacy_ip::ip(ip, &path.child("ip")));
+        }
+        let mode_path = path.child("ipMode");
+        match (text(&ingress.ip), &ingress.ip_mode) {
+            ("", None) => {}
+            ("", Some(_)) => errors.push(FieldError::forbidden(&mode_path, "may not be specified when `ip` is not set")),
+            (_, None) => errors.push(FieldError::required(&mode_path, "must be specified when `ip` is set")),
+            (_, Some(mode)) => validation::supported(mode, &["Proxy", "VIP"], &mode_path, &mut errors),
         }
         if let Some(name) = ingress.hostname.as_ref().filter(|h| !h.is_empty()) {
             validation::texts(names::dns1123_subdomain(name), name, &path.child("hostname"), &mut errors);
+            if names::parse_ip(name).is_some() {
+                errors.push(FieldError::invalid(&path.child("hostname"), name, "must be a DNS name, not an IP address"));
+            }
         }
     }
     errors

@@ -5,7 +5,6 @@ mod validate;
 
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 
-use crate::core::pod::defaults::or_text;
 use crate::prelude::*;
 
 pub struct EndpointSliceKind;
@@ -19,15 +18,19 @@ impl TypedKind for EndpointSliceKind {
     fn default(object: &mut EndpointSlice) {
         for port in object.ports.iter_mut().flatten() {
             port.name.get_or_insert_default();
-            or_text(&mut port.protocol, "TCP");
+            port.protocol.get_or_insert_with(|| "TCP".to_owned());
         }
     }
 
     fn prepare_create(object: &mut EndpointSlice, _: &RequestContext<'_>) -> Verdict {
+        drop_topology(object);
         validate::create(object).into()
     }
 
     fn prepare_update(new: &mut EndpointSlice, old: &EndpointSlice, _: &RequestContext<'_>) -> Verdict {
+        if new.endpoints != old.endpoints {
+            drop_topology(new);
+        }
         validate::update(new, old).into()
     }
 
@@ -36,8 +39,7 @@ impl TypedKind for EndpointSliceKind {
         let same = new.endpoints == old.endpoints
             && validation::same(&new.ports, &old.ports)
             && new.address_type == old.address_type
-            && validation::same(&new.metadata.labels, &old.metadata.labels)
-            && validation::same(&new.metadata.annotations, &old.metadata.annotations);
+            && validation::same(&new.metadata.labels, &old.metadata.labels);
         Some(!same)
     }
 
@@ -45,5 +47,12 @@ impl TypedKind for EndpointSliceKind {
 
     fn row(object: &EndpointSlice, now: Timestamp) -> Vec<Value> {
         columns::row(object, now)
+    }
+}
+
+/// The v1 API ignores writes to `deprecatedTopology`.
+fn drop_topology(slice: &mut EndpointSlice) {
+    for endpoint in slice.endpoints.iter_mut().flatten() {
+        endpoint.deprecated_topology = None;
     }
 }

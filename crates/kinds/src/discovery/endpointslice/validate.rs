@@ -1,18 +1,17 @@
 //! What an EndpointSlice must be.
 
-use std::net::IpAddr;
-
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointPort, EndpointSlice};
 use wheelhouse_meta::validation as names;
 
-use crate::core::endpoints::validate::{ordinary_ip, protocol};
+use crate::core::endpoints::validate::ordinary_ip;
 use crate::prelude::*;
+use crate::{domain_names, legacy_ip};
 
 /// What one slice may hold.
 const MAX_ENDPOINTS: usize = 1000;
 const MAX_ADDRESSES: usize = 100;
 const MAX_PORTS: usize = 20_000;
-const MAX_ZONE_HINTS: usize = 8;
+const MAX_HINTS: usize = 8;
 
 pub fn create(object: &EndpointSlice) -> ErrorList {
     let mut errors = ErrorList::new();
@@ -27,12 +26,14 @@ pub fn create(object: &EndpointSlice) -> ErrorList {
 }
 
 pub fn update(new: &EndpointSlice, old: &EndpointSlice) -> ErrorList {
-    let mut errors = ErrorList::new();
+    let mut errors = create(new);
     if new.address_type != old.address_type {
+        // Kubernetes does not validate unchanged endpoints against the new type.
+        if new.endpoints == old.endpoints {
+            errors = errors.into_iter().filter(|error| !error.field.starts_with("endpoints")).collect();
+        }
         errors.push(FieldError::immutable(&Path::new("addressType"), &new.address_type));
-        return errors;
     }
-    content(new, &mut errors);
     errors
 }
 
@@ -66,7 +67,7 @@ fn endpoint(endpoint: &Endpoint, type_: &str, path: &Path<'_>, errors: &mut Erro
         errors.push(FieldError::too_many(&addresses, endpoint.addresses.len(), MAX_ADDRESSES));
     }
     for (at, value) in endpoint.addresses.iter().enumerate() {
-        address(value, type_, &addresses.index(at), errors);
+        address(value, type_, &addresses, at, errors);
     }
     if let Some(node) = &endpoint.node_name {
         validation::texts(names::dns1123_subdomain(node), node, &path.child("nodeName"), errors);
@@ -74,38 +75,44 @@ fn endpoint(endpoint: &Endpoint, type_: &str, path: &Path<'_>, errors: &mut Erro
     if let Some(hostname) = &endpoint.hostname {
         validation::texts(names::dns1123_label(hostname), hostname, &path.child("hostname"), errors);
     }
-    let zones = endpoint.hints.as_ref().map(|h| items(&h.for_zones)).unwrap_or_default();
-    let hints = path.child("hints");
-    let hints = hints.child("forZones");
-    if zones.len() > MAX_ZONE_HINTS {
-        errors.push(FieldError::too_many(&hints, zones.len(), MAX_ZONE_HINTS));
+    let Some(all) = &endpoint.hints else { return };
+    let path = path.child("hints");
+    let zones: Vec<&str> = items(&all.for_zones).iter().map(|zone| zone.name.as_str()).collect();
+    hints(&zones, names::label_value, &path.child("forZones"), errors);
+    let nodes: Vec<&str> = items(&all.for_nodes).iter().map(|node| node.name.as_str()).collect();
+    hints(&nodes, names::dns1123_subdomain, &path.child("forNodes"), errors);
+}
+
+fn hints(list: &[&str], check: fn(&str) -> Vec<String>, path: &Path<'_>, errors: &mut ErrorList) {
+    if list.len() > MAX_HINTS {
+        errors.push(FieldError::too_many(path, list.len(), MAX_HINTS));
         return;
     }
-    for (at, zone) in zones.iter().enumerate() {
-        let path = hints.index(at);
-        if zones[..at].iter().any(|z| z.name == zone.name) {
-            errors.push(FieldError::duplicate(&path.child("name"), &zone.name));
+    for (index, name) in list.iter().enumerate() {
+        let path = path.index(index);
+        if list[..index].contains(name) {
+            errors.push(FieldError::duplicate(&path.child("name"), *name));
         }
-        validation::texts(names::label_value(&zone.name), &zone.name, &path.child("name"), errors);
+        validation::texts(check(name), name, &path.child("name"), errors);
     }
 }
 
-fn address(value: &str, type_: &str, path: &Path<'_>, errors: &mut ErrorList) {
-    match type_ {
-        "FQDN" => validation::texts(names::dns1123_subdomain(value.trim_end_matches('.')), value, path, errors),
-        "IPv4" | "IPv6" => {
-            let problems = names::ip(value, path);
-            let sound = problems.is_empty();
-            errors.extend(problems);
-            let fits = matches!((type_, names::parse_ip(value)), ("IPv4", Some(IpAddr::V4(_))) | ("IPv6", Some(IpAddr::V6(_))));
-            if sound && !fits {
-                errors.push(FieldError::invalid(path, value, format!("must be an {type_} address")));
-            } else if sound {
-                ordinary_ip(value, path, errors);
-            }
-        }
-        _ => {}
+fn address(value: &str, type_: &str, list: &Path<'_>, index: usize, errors: &mut ErrorList) {
+    let path = list.index(index);
+    let problems = match type_ {
+        "FQDN" => return domain_names::fully_qualified(value, &path, errors),
+        "IPv4" => legacy_ip::ip(value, &path),
+        "IPv6" => names::ip_strict(value, &path),
+        _ => return,
+    };
+    if !problems.is_empty() {
+        errors.extend(problems);
+        return;
     }
+    if value.contains(':') != (type_ == "IPv6") {
+        errors.push(FieldError::invalid(list, value, format!("must be an {type_} address")));
+    }
+    ordinary_ip(value, &path, errors);
 }
 
 fn port<'a>(port: &'a EndpointPort, taken: &mut Vec<&'a str>, path: &Path<'_>, errors: &mut ErrorList) {
@@ -118,10 +125,7 @@ fn port<'a>(port: &'a EndpointPort, taken: &mut Vec<&'a str>, path: &Path<'_>, e
     } else {
         taken.push(name);
     }
-    protocol(text(&port.protocol), &path.child("protocol"), errors);
-    if let Some(number) = port.port {
-        validation::port(number, &path.child("port"), errors);
-    }
+    validation::supported(text(&port.protocol), &["SCTP", "TCP", "UDP"], &path.child("protocol"), errors);
     if let Some(protocol) = &port.app_protocol {
         validation::texts(names::qualified_name(protocol), protocol, &path.child("appProtocol"), errors);
     }

@@ -5,8 +5,7 @@ use k8s_openapi::api::networking::v1::IngressClass;
 use wheelhouse_meta::validation as names;
 
 use super::ingress::reference;
-use crate::core::pod::defaults::or_text;
-use crate::core::pod::validate::one_of;
+use crate::domain_names;
 use crate::prelude::*;
 
 pub struct IngressClassKind;
@@ -22,7 +21,7 @@ impl TypedKind for IngressClassKind {
 
     fn default(object: &mut IngressClass) {
         if let Some(parameters) = object.spec.as_mut().and_then(|s| s.parameters.as_mut()) {
-            or_text(&mut parameters.scope, "Cluster");
+            parameters.scope.get_or_insert_with(|| "Cluster".to_owned());
         }
     }
 
@@ -32,7 +31,7 @@ impl TypedKind for IngressClassKind {
 
     fn prepare_update(new: &mut IngressClass, old: &IngressClass, _: &RequestContext<'_>) -> Verdict {
         let mut errors = validate(new);
-        let controller = |object: &IngressClass| object.spec.as_ref().and_then(|s| s.controller.clone());
+        let controller = |object: &IngressClass| object.spec.as_ref().and_then(|s| s.controller.clone()).unwrap_or_default();
         if controller(new) != controller(old) {
             errors.push(FieldError::immutable(&Path::new("spec").child("controller"), controller(new)));
         }
@@ -64,14 +63,10 @@ fn validate(object: &IngressClass) -> ErrorList {
     let path = Path::new("spec");
     let spec = object.spec.clone().unwrap_or_default();
     let (controller, here) = (text(&spec.controller), path.child("controller"));
-    let prefixed = controller.split_once('/').is_some_and(|(domain, rest)| names::dns1123_subdomain(domain).is_empty() && !rest.is_empty());
-    if controller.is_empty() {
-        errors.push(FieldError::required(&here, ""));
-    } else if controller.len() > MAX_CONTROLLER {
+    if controller.len() > MAX_CONTROLLER {
         errors.push(FieldError::too_long(&here, MAX_CONTROLLER));
-    } else if !prefixed {
-        errors.push(FieldError::invalid(&here, controller, "must be a domain-prefixed path (such as \"acme.io/foo\")"));
     }
+    domain_names::prefixed_path(controller, &here, &mut errors);
     let Some(parameters) = &spec.parameters else { return errors };
     let here = path.child("parameters");
     let target = TypedLocalObjectReference { api_group: parameters.api_group.clone(), kind: parameters.kind.clone(), name: parameters.name.clone() };
@@ -82,7 +77,7 @@ fn validate(object: &IngressClass) -> ErrorList {
         ("Namespace", Some(name)) => validation::texts(names::dns1123_label(name), name, &namespace, &mut errors),
         ("Cluster", Some(_)) => errors.push(FieldError::forbidden(&namespace, "`parameters.scope` is set to 'Cluster'")),
         ("Cluster", None) => {}
-        (other, _) => one_of(other, &["Cluster", "Namespace"], &here.child("scope"), &mut errors),
+        (other, _) => validation::supported(other, &["Cluster", "Namespace"], &here.child("scope"), &mut errors),
     }
     errors
 }

@@ -5,7 +5,6 @@ mod validate;
 use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicyPort};
 
 use crate::apps::workload;
-use crate::core::pod::defaults::or_text;
 use crate::prelude::*;
 
 pub struct NetworkPolicyKind;
@@ -29,7 +28,9 @@ impl TypedKind for NetworkPolicyKind {
             }
             spec.policy_types = Some(types);
         }
-        let tcp = |port: &mut NetworkPolicyPort| or_text(&mut port.protocol, "TCP");
+        let tcp = |port: &mut NetworkPolicyPort| {
+            port.protocol.get_or_insert_with(|| "TCP".to_owned());
+        };
         spec.ingress.iter_mut().flatten().flat_map(|r| r.ports.iter_mut().flatten()).for_each(tcp);
         spec.egress.iter_mut().flatten().flat_map(|r| r.ports.iter_mut().flatten()).for_each(tcp);
     }

@@ -4,6 +4,7 @@ use k8s_openapi::api::networking::v1::{IPBlock, NetworkPolicy, NetworkPolicyPeer
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use wheelhouse_meta::validation as names;
 
+use crate::legacy_ip;
 use crate::prelude::*;
 
 pub fn policy(object: &NetworkPolicy) -> ErrorList {
@@ -98,12 +99,12 @@ fn ip_block(block: &IPBlock, path: &Path<'_>, errors: &mut ErrorList) {
         errors.push(FieldError::required(&here, ""));
         return;
     }
-    errors.extend(names::cidr(&block.cidr, &here));
+    errors.extend(legacy_ip::cidr(&block.cidr, &here));
     let Some((network, length)) = names::parse_cidr(&block.cidr) else { return };
     let here = path.child("except");
     for (at, except) in items(&block.except).iter().enumerate() {
         let path = here.index(at);
-        errors.extend(names::cidr(except, &path));
+        errors.extend(legacy_ip::cidr(except, &path));
         let Some((ip, inner)) = names::parse_cidr(except) else { continue };
         // The prefix of the exception, cut to the block's length, is the block.
         let within = names::parse_cidr(&format!("{ip}/{length}")).is_some_and(|(cut, _)| cut == network);

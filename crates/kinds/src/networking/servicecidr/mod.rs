@@ -6,6 +6,7 @@ mod validate;
 use k8s_openapi::api::networking::v1::{ServiceCIDR, ServiceCIDRStatus};
 
 use crate::prelude::*;
+use crate::status_metadata;
 
 pub struct ServiceCIDRKind;
 
@@ -25,6 +26,7 @@ impl TypedKind for ServiceCIDRKind {
     fn prepare_update(new: &mut ServiceCIDR, old: &ServiceCIDR, cx: &RequestContext<'_>) -> Verdict {
         if cx.subresource == "status" {
             new.spec.clone_from(&old.spec);
+            status_metadata::restore(&mut new.metadata, &old.metadata);
             return Verdict::default();
         }
         new.status.clone_from(&old.status);

@@ -23,20 +23,24 @@ pub fn create(object: &ServiceCIDR) -> ErrorList {
     if ranges.is_empty() {
         errors.push(FieldError::required(&path, "at least one CIDR required"));
     } else if ranges.len() > MAX_RANGES {
-        errors.push(FieldError::invalid(&path, shown(), format!("may only hold up to {MAX_RANGES} values")));
-    } else if ranges.len() == MAX_RANGES && !are_dual_stack(ranges) {
-        errors.push(FieldError::invalid(&path, shown(), ONE_OF_EACH));
+        let spec = serde_json::json!({"CIDRs": ranges});
+        errors.push(FieldError::invalid(&path, spec, format!("may only hold up to {MAX_RANGES} values")));
     } else {
         for (at, range) in ranges.iter().enumerate() {
             errors.extend(names::cidr_strict(range, &path.index(at)));
+        }
+        if let [first, second] = ranges
+            && is_ipv4(first).is_some()
+            && is_ipv4(first) == is_ipv4(second)
+        {
+            errors.push(FieldError::invalid(&path, shown(), ONE_OF_EACH));
         }
     }
     errors
 }
 
-fn are_dual_stack(ranges: &[String]) -> bool {
-    let is_v4: Vec<Option<bool>> = ranges.iter().map(|range| names::parse_cidr(range).map(|(address, _)| address.is_ipv4())).collect();
-    is_v4.iter().all(Option::is_some) && is_v4.contains(&Some(true)) && is_v4.contains(&Some(false))
+fn is_ipv4(range: &str) -> Option<bool> {
+    names::parse_cidr(range).map(|(address, _)| address.is_ipv4())
 }
 
 /// The only change is a second family.
@@ -45,9 +49,16 @@ pub fn update(new: &ServiceCIDR, old: &ServiceCIDR) -> ErrorList {
     if is == was {
         return ErrorList::new();
     }
-    if was.len() == 1 && is.len() == MAX_RANGES && is[0] == was[0] {
-        return create(new);
+    let path = Path::new("spec.cidrs");
+    let mut errors = if was.len() == 1 && is.len() == MAX_RANGES { create(new) } else { ErrorList::new() };
+    if is.len() < was.len() || is.len() > MAX_RANGES {
+        errors.push(FieldError::immutable(&path, BadValue::typed(&new.spec.as_ref().and_then(|spec| spec.cidrs.as_ref()))));
+        return errors;
     }
-    let spec = Path::new("spec");
-    vec![FieldError::immutable(&spec.child("cidrs"), BadValue::typed(&is))].into()
+    for (index, (range, before)) in is.iter().zip(was).enumerate() {
+        if range != before {
+            errors.push(FieldError::immutable(&path.index(index), range));
+        }
+    }
+    errors
 }
