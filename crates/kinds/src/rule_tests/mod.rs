@@ -96,6 +96,21 @@ fn quantities_are_rounded_and_compared_by_value() {
 }
 
 #[test]
+fn networking_rules_match_kubernetes() {
+    run("networking.jsonl");
+}
+
+#[test]
+fn storage_rules_match_kubernetes() {
+    run("storage.jsonl");
+}
+
+#[test]
+fn node_policy_device_and_certificate_rules_match_kubernetes() {
+    run("cluster.jsonl");
+}
+
+#[test]
 fn pod_rules_match_kubernetes() {
     run("pods.jsonl");
 }
