@@ -132,7 +132,7 @@ def _shown(value: Json) -> str:
 
 
 def _without_values(text: str) -> str:
-    text = re.sub(r'"(?:[^"\\]|\\.)*"', "_", text)
+    text = re.sub(r'"(?:[^"\\]|\\.)*"', "_", text.partition("\n")[0])
     text = re.sub(r"(?s)\{.*\}|\[.*?\]|\(.*?\)|(?<=.{3})-?\d+", "_", text)
     text = re.sub(r"(?<!\S)\S*[./]\w\S*|(?<=unmarshal )\w+|(?<=of type )\S+|(?<=, got ).*", "_", text)
     return text[:160]
