@@ -81,8 +81,10 @@ impl Definition {
         };
         let (schemas, digests): (Vec<_>, Vec<_>) = spec.versions.iter().map(share).unzip();
         let storage_index = cache.reserve_indexes(schemas.len());
+        // Entries come in the order of their versions.
+        let mut declared = spec.versions.iter().enumerate();
         let versions = entries_with_schemas(&json!({"spec": spec, "status": status}), &schemas).into_iter().filter_map(|entry| {
-            let at = spec.versions.iter().position(|version| version.name == entry.version)?;
+            let (at, _) = declared.find(|(_, version)| version.name == entry.version)?;
             Some(ServedVersion {
                 description: Description::shared(&entry, &schemas[at], &digests[at], cache),
                 list_kind: status["acceptedNames"]["listKind"].as_str().map(str::to_owned),

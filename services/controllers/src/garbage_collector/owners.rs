@@ -12,12 +12,12 @@
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use k8s_openapi::kube_aggregator::pkg::apis::apiregistration::v1::APIService;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::apiextensions::customresourcedefinition::Summary;
 use wheelhouse_kinds::plan::{Effect, EffectKind, Plan};
 use wheelhouse_kinds::reconciler::{Context, group_of};
 use wheelhouse_kinds::view::{Key, Record, View};
@@ -152,7 +152,7 @@ fn is_known_version(owner: &OwnerReference, object: &Record, view: &View) -> boo
         return true;
     }
     let Some((group, version)) = owner.api_version.split_once('/') else { return false };
-    let definition = view.get::<CustomResourceDefinition>("", &format!("{}.{group}", object.resource.plural));
+    let definition = Summary::get(view, &format!("{}.{group}", object.resource.plural));
     definition.is_some_and(|definition| definition.spec.versions.iter().any(|defined| defined.served && defined.name == version))
 }
 

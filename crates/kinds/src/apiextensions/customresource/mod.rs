@@ -117,13 +117,13 @@ pub fn entries_with_schemas(definition: &Value, schemas: &[Arc<VersionSchema>]) 
     let versions: Vec<&Value> = spec["versions"].as_array().into_iter().flatten().collect();
     let Some(storage) = versions.iter().find(|v| v["storage"] == true).and_then(|v| v["name"].as_str()) else { return Vec::new() };
     let shared = Arc::new(Versions::read(definition, storage, schemas));
-    let served = versions.iter().filter(|v| v["served"] == true);
-    served.filter_map(|version| entry(definition, version, storage, &shared)).collect()
+    let served = versions.iter().zip(schemas).filter(|(version, _)| version["served"] == true);
+    served.filter_map(|(version, schema)| entry(definition, version, schema, storage, &shared)).collect()
 }
 
-fn entry(definition: &Value, version: &Value, storage: &str, shared: &Arc<Versions>) -> Option<Entry> {
+fn entry(definition: &Value, version: &Value, schema: &Arc<VersionSchema>, storage: &str, shared: &Arc<Versions>) -> Option<Entry> {
     let (group, name) = (keep(definition["spec"]["group"].as_str()?)?, keep(version["name"].as_str()?)?);
-    let kind = Arc::new(CustomResource::read(definition, version, storage, shared)?);
+    let kind = Arc::new(CustomResource::read(definition, version, schema, storage, shared)?);
     if super::builtin::hides(group, name, kind.info.plural) {
         return None;
     }
@@ -141,7 +141,7 @@ fn entry(definition: &Value, version: &Value, storage: &str, shared: &Arc<Versio
 }
 
 impl CustomResource {
-    fn read(definition: &Value, version: &Value, storage: &str, shared: &Arc<Versions>) -> Option<Self> {
+    fn read(definition: &Value, version: &Value, schema: &Arc<VersionSchema>, storage: &str, shared: &Arc<Versions>) -> Option<Self> {
         let spec = &definition["spec"];
         let names = &definition["status"]["acceptedNames"];
         let group = keep(spec["group"].as_str()?)?;
@@ -169,7 +169,7 @@ impl CustomResource {
         let selectable: Vec<(&'static str, JsonPath)> =
             version["selectableFields"].as_array().into_iter().flatten().filter_map(|field| selectable(&field["jsonPath"])).collect();
         Some(Self {
-            schema: Arc::clone(&shared.find(&api_version)?.schema),
+            schema: Arc::clone(schema),
             api_version,
             versions: Arc::clone(shared),
             columns: Columns::new(&version["additionalPrinterColumns"]),

@@ -29,7 +29,7 @@ use wheelhouse_meta::time::rfc3339;
 
 use crate::prelude::*;
 pub(crate) use detached::DetachedSchemas;
-pub use summary::{Summary, SummarySpec};
+pub use summary::{Summary, SummarySpec, SummaryVersion};
 
 pub struct CustomResourceDefinitionKind;
 

@@ -8,4 +8,4 @@ pub use naming_condition_controller::NamingConditionController;
 
 use crate::view::ResourceName;
 
-const DEFINITIONS: ResourceName = ResourceName::new("apiextensions.k8s.io", "customresourcedefinitions");
+pub(super) const DEFINITIONS: ResourceName = ResourceName::new("apiextensions.k8s.io", "customresourcedefinitions");

@@ -1,12 +1,11 @@
 //! Reads a workload's desired replicas from the field that its scale subresource exposes.
 
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
-
+use crate::apiextensions::customresourcedefinition::Summary;
 use crate::view::{Record, View};
 
 /// The value at the `specReplicasPath` of the CRD's storage version, or else at `.spec.replicas`.
 pub fn desired(workload: &Record, view: &View) -> Option<i64> {
-    let definition = view.get::<CustomResourceDefinition>("", &workload.resource.to_string());
+    let definition = Summary::get(view, &workload.resource.to_string());
     let stored = definition.as_ref().and_then(|definition| definition.spec.versions.iter().find(|version| version.storage));
     let scale = stored.and_then(|version| version.subresources.as_ref()?.scale.as_ref());
     let path = scale.map_or(".spec.replicas", |scale| scale.spec_replicas_path.as_str());
