@@ -1,5 +1,6 @@
 //! From sign-up to kubectl, and with hosts dying underneath. One service for a whole story: starting one is the expensive part.
 
+mod accounts;
 mod frozen_host;
 
 use std::time::{Duration, Instant};

@@ -1,0 +1,102 @@
+//! Accounts, the command line and `wheelhouse up`, against a running service.
+
+mod api;
+mod up;
+
+use serde_json::{Value, json};
+use wheelhouse_tests::{Service, Tenant, until};
+
+use crate::SOON;
+
+#[test]
+fn accounts_and_clusters_are_managed_from_the_command_line() {
+    let service = Service::start();
+    let tenant = service.tenant("first");
+    a_second_signup_keeps_the_first_key(&tenant);
+    an_operator_recovers_an_account(&service, &tenant);
+    five_replicas_start_as_three(&tenant);
+    clients_without_sni_reach_their_own_cluster(&tenant);
+    saved_kubeconfigs_share_a_file(&tenant);
+    events_are_listed_and_leave_no_kubeconfig(&tenant);
+    api::malformed_requests_get_problem_documents(&tenant.api());
+    api::an_idempotency_key_is_bound_to_its_body(&tenant.api());
+    api::a_retried_signup_returns_the_same_account(&tenant.api());
+    api::concurrent_revocations_leave_one_key(&service.tenant("racer").api());
+
+    assert_eq!(run(&tenant, "cluster suspend demo")["state"], "Suspended");
+    until("the fleet has suspended it", SOON, || run(&tenant, "cluster get demo")["conditions"].to_string().contains("Suspended").then_some(()));
+    assert_eq!(run(&tenant, "cluster resume demo --wait")["state"], "Ready");
+    assert_eq!(run(&tenant, "account delete --yes")["state"], "Deleting");
+    assert_eq!(tenant.run(&["whoami"]).code, 4);
+}
+
+/// Runs a command that must succeed, and returns its JSON output.
+fn run(tenant: &Tenant, command: &str) -> Value {
+    tenant.run(&command.split(' ').chain(["-o", "json"]).collect::<Vec<_>>()).json()
+}
+
+fn string(value: &Value) -> String {
+    value.as_str().expect("a string").to_owned()
+}
+
+fn a_second_signup_keeps_the_first_key(tenant: &Tenant) {
+    let first = run(tenant, "whoami");
+    assert_ne!(run(tenant, "signup --name first --email other@example.com")["id"], first["id"]);
+    assert_eq!(tenant.run(&["profile", "list", "-o", "name"]).ok(), "first\nfirst-2\nlocal\n");
+    run(tenant, "profile use first");
+    assert_eq!(run(tenant, "whoami"), first);
+}
+
+fn an_operator_recovers_an_account(service: &Service, tenant: &Tenant) {
+    let id = string(&run(tenant, "whoami")["id"]);
+    let refused = tenant.run(&["api-key", "revoke", &string(&run(tenant, "api-key list")["items"][0]["id"])]);
+    assert!(refused.code == 1 && refused.err.contains("last API key"), "{refused:?}");
+    assert_eq!(tenant.run(&["logout"]).code, 2, "logging out needs a confirmation");
+    run(tenant, "logout --yes");
+    assert_eq!(tenant.run(&["login", "--api-key", "whk_wrong"]).code, 4);
+    assert_eq!(tenant.run(&["whoami"]).code, 4);
+    let key = tenant.run(&["tenant", "issue-key", &id, "--kubeconfig", &service.operator().path().to_string_lossy()]).ok();
+    assert_eq!(run(tenant, &format!("login --api-key {key}"))["profile"], "first");
+    assert_eq!(run(tenant, "whoami")["id"], id);
+}
+
+fn five_replicas_start_as_three(tenant: &Tenant) {
+    let created = tenant.run(&["cluster", "create", "five", "--replicas=5", "--wait", "-o", "json"]);
+    assert!(created.err.contains("runs with 3 of 5 replicas"), "{created:?}");
+    assert_eq!(created.json()["state"], "Ready");
+}
+
+fn clients_without_sni_reach_their_own_cluster(tenant: &Tenant) {
+    run(tenant, "cluster create demo --wait");
+    let [demo, five] = ["demo", "five"].map(|cluster| {
+        let https = tenant.kubectl(cluster).https();
+        https.named(https.address.rsplit_once(':').expect("a port").0)
+    });
+    for cluster in [&demo, &five] {
+        assert_eq!(cluster.get("/api/v1/namespaces/default").json()["kind"], "Namespace");
+    }
+    assert_eq!(demo.with_certificate_of(&five).get("/api/v1/namespaces").status, 401);
+}
+
+fn saved_kubeconfigs_share_a_file(tenant: &Tenant) {
+    let kubectl = tenant.kubectl("demo");
+    let save = format!("--save={}", kubectl.path().display());
+    let contexts = ["demo", "five", "five"].map(|cluster| tenant.run(&["cluster", "kubeconfig", cluster, &save, "-o", "name"]).ok());
+    assert_eq!(kubectl.run(&["config", "get-contexts", "-o", "name"]).ok(), format!("demo\n{}{}", contexts[0], contexts[1]));
+    assert_eq!(kubectl.run(&["config", "current-context"]).ok(), contexts[1]);
+    kubectl.run(&["get", "namespace", "default"]).ok();
+    assert_eq!(tenant.run(&["__names", "cluster", "get"]).ok(), "demo\nfive\n");
+}
+
+fn events_are_listed_and_leave_no_kubeconfig(tenant: &Tenant) {
+    let kubectl = tenant.kubectl("demo");
+    for (name, kind, year) in [("a", "Warning", 2122), ("b", "Normal", 2121), ("c", "Warning", 2120)] {
+        kubectl.apply(&json!({
+            "apiVersion": "v1", "kind": "Event", "metadata": {"name": name}, "type": kind, "lastTimestamp": format!("{year}-01-01T00:00:00Z"),
+            "involvedObject": {"kind": "Pod", "namespace": "default", "name": "web"},
+        }));
+    }
+    let before = run(tenant, "cluster kubeconfig demo --list");
+    assert_eq!(tenant.run(&["cluster", "events", "demo", "--warnings", "-o", "name"]).ok(), "c\na\n");
+    assert_eq!(run(tenant, "cluster kubeconfig demo --list"), before);
+}

@@ -1,0 +1,61 @@
+//! Failed starts, signals and address changes of `wheelhouse up`.
+
+use std::fs;
+use std::net::TcpListener;
+use std::process::Stdio;
+
+use rustix::process::{Pid, Signal, kill_process};
+use wheelhouse_tests::{Ran, Service, until};
+
+use super::{run, string};
+use crate::SOON;
+
+#[test]
+fn up_reports_failed_starts_and_resumes_on_another_address() {
+    let mut service = Service::start();
+    let tenant = service.tenant("first");
+    run(&tenant, "cluster create demo --wait");
+    let kubectl = tenant.kubectl("demo");
+    assert!(tenant.run(&["node-token", "create", "demo"]).err.contains("--advertise"));
+    assert_start_fails(&service, "is already running");
+    let pid = fs::read_to_string(service.data().join("run/host-b.pid")).unwrap();
+    assert!(fs::read_to_string(format!("/proc/{}/cmdline", pid.trim())).unwrap().contains("host-b"));
+    service.stop();
+
+    let taken = TcpListener::bind(tenant.api().address).unwrap();
+    assert_start_fails(&service, "change --api-listen");
+    drop(taken);
+    a_failing_child_is_reported(&service);
+    one_signal_stops_a_start(&service);
+
+    service.set_address("127.0.0.2");
+    service.up_with(&["--advertise", "localhost"]);
+    run(&tenant, "cluster create moved --wait");
+    assert!(string(&run(&tenant, "node-token create moved")["joinCommand"]).contains("join localhost:"));
+    service.operator().run(&["get", "hosts"]).ok();
+    until("the earlier kubeconfig works", SOON, || (kubectl.run(&["get", "ns"]).code == 0).then_some(()));
+}
+
+fn assert_start_fails(service: &Service, reason: &str) {
+    let ran = Ran::of_output(service.up_command().output().expect("wheelhouse runs"));
+    assert!(ran.code == 1 && ran.err.contains(reason), "{ran:?}");
+}
+
+fn a_failing_child_is_reported(service: &Service) {
+    let file = service.data().join("host-a/credentials/endpoint/ca.crt");
+    let hidden = file.with_extension("hidden");
+    fs::rename(&file, &hidden).expect("the file exists");
+    assert_start_fails(service, "ca.crt: No such file or directory");
+    fs::rename(&hidden, &file).expect("the file exists");
+}
+
+fn one_signal_stops_a_start(service: &Service) {
+    let pid_file = service.data().join("run/host-a.pid");
+    for signal in [Signal::INT, Signal::TERM] {
+        let mut up = service.up_command().stdout(Stdio::null()).spawn().expect("wheelhouse starts");
+        until("the first host is started", SOON, || pid_file.exists().then_some(()));
+        kill_process(Pid::from_child(&up), signal).expect("the process exists");
+        until("the hosts are stopped", SOON, || (!pid_file.exists()).then_some(()));
+        assert!(up.wait().expect("the process is a child").success());
+    }
+}
