@@ -134,6 +134,17 @@ impl Server for Surroundings<'_> {
         incoming::decode_mutated(self.resource_at(place), object)
     }
 
+    fn resource_of_kind(&self, group: &str, version: &str, kind: &str) -> Option<(String, bool)> {
+        if let Some(resource) = self.call.server.catalogue.by_kind(group, version, kind) {
+            return Some((resource.info().plural.to_owned(), resource.namespaced()));
+        }
+        let served = self.call.server.custom().discovery(&format!("/apis/{group}/{version}"))?;
+        served["resources"].as_array()?.iter().filter(|resource| resource["kind"] == kind).find_map(|resource| {
+            let plural = resource["name"].as_str().filter(|name| !name.contains('/'))?;
+            Some((plural.to_owned(), resource["namespaced"] == true))
+        })
+    }
+
     fn options(&self) -> Value {
         let call = self.call;
         let kind = match self.operation {
