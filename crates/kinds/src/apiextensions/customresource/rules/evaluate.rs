@@ -18,6 +18,9 @@ const OBJECT_BUDGET: u64 = 10 * Budget::EXPRESSION;
 /// Bytes of the result of a `messageExpression`; Kubernetes' limit.
 const MAX_MESSAGE: usize = 5 * 1024;
 
+/// Bytes of errors and warnings for one object. Without a limit, each item of a long list could repeat a long message.
+const MAX_REPORTED: usize = 1 << 20;
+
 const OUT_OF_BUDGET: &str = "failed due to running out of cost budget, no further validation rules will be run";
 const OVER_LIMIT: &str = "no further validation rules will be run due to call cost exceeds limit";
 
@@ -32,7 +35,7 @@ pub struct Findings {
 impl Rules {
     /// `old` is what an update replaces.
     pub fn check(&self, new: &Value, old: Option<&Value>) -> Findings {
-        let mut walk = Walk { budget: Budget::shared(OBJECT_BUDGET), exhausted: false, findings: Findings::default() };
+        let mut walk = Walk { budget: Budget::shared(OBJECT_BUDGET), exhausted: false, reported: 0, findings: Findings::default() };
         if let Some(node) = &self.0 {
             walk.node(node, "", new, old);
         }
@@ -43,6 +46,8 @@ impl Rules {
 struct Walk {
     budget: Budget,
     exhausted: bool,
+    /// Bytes of the findings so far.
+    reported: usize,
     findings: Findings,
 }
 
@@ -87,6 +92,9 @@ impl Walk {
             if self.exhausted || (rule.uses_old && !rule.optional_old && old.is_none()) {
                 continue;
             }
+            if self.reported > MAX_REPORTED && !rule.uses_old && *unchanged {
+                continue;
+            }
             let mut bindings = Bindings::default().with("self", current.clone());
             if rule.optional_old {
                 bindings = bindings.with("oldSelf", Cel::optional(previous.clone()));
@@ -100,11 +108,14 @@ impl Walk {
                 Ok(_) => self.refusal(rule, node, path, new, &bindings),
                 Err(why) => error(FieldErrorKind::Invalid, path, node.kind.as_str().into(), self.failure(rule, &why)),
             };
+            let message = format!("{}: {}", found.field, found.body());
+            self.reported += message.len();
             // Once the whole budget is used up, changed values go unchecked too, so that is never only a warning.
             if !rule.uses_old && *unchanged && !self.budget.is_exhausted() {
                 self.exhausted = false;
-                self.findings.warnings.push(format!("{}: {}", found.field, found.body()));
+                self.findings.warnings.push(message);
             } else {
+                self.exhausted |= self.reported > MAX_REPORTED;
                 self.findings.errors.push(found);
             }
         }

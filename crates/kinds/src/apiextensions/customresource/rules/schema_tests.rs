@@ -150,3 +150,14 @@ fn rule_over_the_cost_limit_of_one_call_is_cancelled() {
     assert_eq!(outcome(9_990), "");
     assert!(outcome(10_000).ends_with("no further validation rules will be run due to call cost exceeds limit for rule: self.contains(self)"));
 }
+
+#[test]
+fn long_messages_are_limited_without_hiding_an_error() {
+    let item = json!({"type": "integer", "x-kubernetes-validations": [{"rule": "self > 0", "message": "m".repeat(100_000)}]});
+    let schema = json!({"type": "object", "properties": {"list": {"type": "array", "items": item}, "single": item}});
+    let rules = compile(&schema, &Path::new("schema"), &mut ErrorList::new());
+    let object = |single: i32| json!({"list": vec![0; 1000], "single": single});
+    assert_eq!(rules.check(&object(1), None).errors.len(), 11);
+    let update = rules.check(&object(0), Some(&object(1)));
+    assert_eq!((update.warnings.len(), update.errors.len()), (11, 1));
+}
