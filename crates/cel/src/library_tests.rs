@@ -242,3 +242,16 @@ fn stored_literals_outside_go_syntax_still_evaluate() {
     let value = Program::compile(source).unwrap().run(&Bindings::default(), &mut Budget::new(Budget::EXPRESSION));
     assert_eq!(value.unwrap().as_bool(), Some(true));
 }
+
+#[test]
+fn deep_nesting_fits_the_stack_of_a_worker_thread() {
+    let nest = |open: &str, close: &str, depth: usize| format!("{}true{}", open.repeat(depth), close.repeat(depth));
+    let thread = std::thread::Builder::new().stack_size(1536 << 10).spawn(move || {
+        assert_all(&nest("[1].all(x, ", ")", 130));
+        assert_all(&nest("false ? false : ", "", 250));
+        for (open, close) in [("[", "]"), ("{1: ", "}"), ("a.f(", ")"), ("(a || b && 1 < 1 + 1 * ", ")"), ("a ? ", " : b"), ("", ".a")] {
+            assert!(eval(&nest(open, close, 2000)).unwrap_err().contains("recursion limit exceeded"), "{open}{close}");
+        }
+    });
+    thread.unwrap().join().unwrap();
+}

@@ -6,8 +6,8 @@ use crate::names::WORDS;
 use crate::syntax_errors::BEGINNINGS;
 use crate::value::Value;
 
-/// Nested brackets and conditionals; cel-go's limit.
-const MAX_DEPTH: usize = 250;
+/// Levels of recursion: two for a bracket, one for a conditional or a right operand. This takes about 1 MiB of stack without optimization.
+const MAX_DEPTH: usize = 280;
 
 /// Levels of the tree. Chains of operators add levels without nesting, and dropping a tree recurses.
 const MAX_HEIGHT: u16 = 1024;
@@ -47,14 +47,11 @@ fn operator(symbol: &str) -> Option<(&'static str, u8)> {
 }
 
 fn too_deep(offset: u32) -> Issue {
-    Issue::new(offset, format!("expression recursion limit exceeded: {MAX_DEPTH}"))
+    Issue::new(offset, "expression recursion limit exceeded")
 }
 
 impl<'s> Parser<'s> {
     fn expression(&mut self) -> Result<Expr, Issue> {
-        if self.depth > MAX_DEPTH {
-            return Err(too_deep(self.peek().offset));
-        }
         self.depth += 1;
         let mut expr = self.binary(0)?;
         let offset = self.peek().offset;
@@ -70,6 +67,10 @@ impl<'s> Parser<'s> {
 
     /// Parses operators whose precedence is higher than `above`.
     fn binary(&mut self, above: u8) -> Result<Expr, Issue> {
+        if self.depth > MAX_DEPTH {
+            return Err(too_deep(self.peek().offset));
+        }
+        self.depth += 1;
         let mut left = self.unary()?;
         while let Some((name, precedence)) = operator(self.peek().text).filter(|(_, precedence)| *precedence > above) {
             let token = self.advance();
@@ -79,6 +80,7 @@ impl<'s> Parser<'s> {
             }
             left = self.build(token.offset, Node::call(name, false, args))?;
         }
+        self.depth -= 1;
         Ok(left)
     }
 
