@@ -21,7 +21,7 @@ const FOREIGN_PLUGINS: &str = "/opt/cni/bin";
 
 /// What a joined node knows of itself.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase")]
 pub struct NodeFile {
     /// `host:port`
     pub endpoint: String,
