@@ -1,9 +1,11 @@
 //! Decides which requests run in a CPU slot ([`wheelhouse_runtime::cpu`]) instead of on the workers that all clusters share.
 
+use http::{HeaderMap, Response};
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_mvcc::command::prefix_end;
-use wheelhouse_runtime::cpu::HEAVY_BYTES;
+use wheelhouse_runtime::cpu::{CpuShare, HEAVY_BYTES};
 
+use crate::body::Body;
 use crate::health;
 use crate::nodes::accept;
 use crate::request::path::RequestInfo;
@@ -36,13 +38,47 @@ pub fn has_definitions(snapshot: &Snapshot) -> bool {
     snapshot.range(DEFINITIONS_PREFIX, Some(&end)).next().is_some()
 }
 
+/// Compresses a large response if the client accepts gzip. A body that is complete, such as an OpenAPI document of several megabytes, is compressed
+/// in one step, which therefore runs in a slot. Lists are compressed in small pieces while they are sent.
+pub async fn compress(cpu: &CpuShare, request: &HeaderMap, response: &mut Response<Body>) {
+    let is_complete = response.body().as_bytes().is_some();
+    crate::compress::maybe(request, response);
+    if !is_complete {
+        return;
+    }
+    let pending = std::mem::replace(response.body_mut(), Body::empty()).into_pieces();
+    *response.body_mut() = match pending {
+        Ok(pieces) => cpu.compute("gzip", move || Body::pieces(pieces.collect::<Vec<_>>().into_iter())).await,
+        Err(uncompressed) => uncompressed,
+    };
+}
+
 #[cfg(test)]
 mod tests {
     use http::Method;
     use wheelhouse_kinds::registry::{Profile, Registry};
+    use wheelhouse_runtime::Metrics;
+    use wheelhouse_runtime::cpu::CpuPool;
 
     use super::*;
     use crate::request::query::Query;
+
+    #[tokio::test]
+    async fn a_large_document_is_compressed_in_a_slot() {
+        let metrics = Metrics::default();
+        let cpu = CpuPool::default().share(metrics.clone());
+        let document = "a".repeat(1 << 20);
+        let mut response = Response::new(Body::from(document.clone()));
+        let mut request = HeaderMap::new();
+        compress(&cpu, &request, &mut response).await;
+        assert_eq!(response.body().as_bytes(), Some(document.as_bytes()));
+
+        request.insert(http::header::ACCEPT_ENCODING, "gzip".parse().unwrap());
+        compress(&cpu, &request, &mut response).await;
+        assert!(metrics.render().contains("wheelhouse_cpu_slot_seconds_count{reason=\"gzip\"} 1\n"));
+        let sent: Vec<u8> = response.into_body().into_pieces().ok().unwrap().flatten().collect();
+        assert_eq!(std::io::read_to_string(flate2::read::GzDecoder::new(&sent[..])).unwrap(), document);
+    }
 
     #[test]
     fn only_large_bodies_and_requests_that_touch_definitions_are_heavy() {

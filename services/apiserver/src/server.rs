@@ -37,7 +37,6 @@ use wheelhouse_store::Store;
 
 use crate::aggregation::{self, Answers, Backends};
 use crate::body::Body;
-use crate::compress;
 use crate::config::Config;
 use crate::connection::Origin;
 use crate::conversion;
@@ -273,7 +272,7 @@ impl ApiServer {
                 response.headers_mut().insert(name, value);
             }
         }
-        compress::maybe(&parts.headers, &mut response);
+        heavy::compress(&self.cpu, &parts.headers, &mut response).await;
         response
     }
 
