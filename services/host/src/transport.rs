@@ -50,6 +50,9 @@ const BACK_OFF: Duration = Duration::from_millis(100);
 /// Unacknowledged bytes for so long mean a dead path; Raft has moved on by then, this frees the connection.
 const UNACKNOWLEDGED: Duration = Duration::from_secs(3);
 
+/// Linux counts `TCP_USER_TIMEOUT` from the first retransmission timeout, which follows a tail loss probe: twice 200 ms on a local network.
+const FIRST_RETRANSMISSION: Duration = Duration::from_millis(400);
+
 /// The buffer that frames are read through.
 const READ_BUFFER: usize = 128 * 1024;
 
@@ -73,7 +76,7 @@ impl Lane {
     fn ack_timeout(self) -> Duration {
         match self {
             Self::Raft => UNACKNOWLEDGED,
-            Self::Beats => BEAT_ACK_TIMEOUT,
+            Self::Beats => BEAT_ACK_TIMEOUT - FIRST_RETRANSMISSION,
         }
     }
 }
