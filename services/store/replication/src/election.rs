@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
 use rand::RngExt;
+use tokio::time::Instant;
 use wheelhouse_base::{HostName, ReplicaId};
 
 use crate::group::{Group, Leader};
@@ -96,17 +97,16 @@ pub fn check_candidate(group: &Arc<Group>, candidate: ReplicaId, proposed: Vote)
 /// Campaigns until a replica that has just started hears a leader, so that new and restarted groups do not wait for the election timeout.
 pub async fn after_start(group: Arc<Group>) {
     let mut stop = group.tasks.stop_signal();
-    let vote = || group.raft.server_metrics().borrow_watched().vote;
     for _ in 0..START_TRIES {
-        let before = vote();
+        let Some(before) = synced_vote(&group).await else { return };
         let pause = Duration::from_millis(START_PAUSE_MILLIS.0 + random(START_PAUSE_MILLIS.1));
         if stop.or(tokio::time::sleep(pause)).await.is_none() {
             return;
         }
+        let Some(now) = synced_vote(&group).await else { return };
         if group.leader() == Leader::Here || group.parking.hears_leader() || group.parking.is_parked() {
             return;
         }
-        let now = vote();
         let voted_for_another = now != before && now.leader_id.voted_for != group.id.replica.0;
         if !voted_for_another && group.raft.trigger().elect(true).await.is_err() {
             return;
@@ -161,20 +161,31 @@ impl Succession {
             // Only the first try holds a place in the queue: groups without a quorum must not hold up the others.
             let _permit = permit.take();
             // A candidate whose turn came earlier gets one pause to finish its election.
-            let defers = attempt == 0 && group.raft.server_metrics().borrow_watched().vote != self.vote;
+            let defers = attempt == 0 && synced_vote(group).await != Some(self.vote);
             if self.is_over(group) || (!defers && group.raft.trigger().elect(true).await.is_err()) {
                 return;
             }
-            let pause = Duration::from_millis(PAUSE_MILLIS.0 + random(PAUSE_MILLIS.1)) * factor;
-            if tokio::time::timeout(pause, self.until_over(group)).await.is_ok() {
-                return;
-            }
+            self.pause(group, Duration::from_millis(PAUSE_MILLIS.0 + random(PAUSE_MILLIS.1)) * factor).await;
         }
     }
 
-    async fn until_over(&self, group: &Group) {
+    /// Waits until the election is over or this replica's vote has not changed for `time`.
+    ///
+    /// Time spent syncing a vote does not count. Otherwise the retries of two candidates queue up behind slow syncs, start together when those
+    /// finish, and split the vote again.
+    async fn pause(&self, group: &Group, time: Duration) {
         let mut metrics = group.raft.server_metrics();
-        while !self.is_over(group) && metrics.changed().await.is_ok() {}
+        let mut vote = synced_vote(group).await;
+        let mut deadline = Instant::now() + time;
+        while vote.is_some() && !self.is_over(group) && Instant::now() < deadline {
+            // A change, the deadline and a stopped Raft all show in the next step.
+            let _ = tokio::time::timeout_at(deadline, metrics.changed()).await;
+            let current = synced_vote(group).await;
+            if current != vote {
+                vote = current;
+                deadline = Instant::now() + time;
+            }
+        }
     }
 
     /// Another leader is there, or the former one is after all.
@@ -192,6 +203,11 @@ impl Succession {
             Some(_) => link_failed && group.peers.alive(&self.host).is_some(),
         }
     }
+}
+
+/// This replica's vote, after any sync of it that is under way: Raft handles no request meanwhile. `None` if Raft has stopped.
+async fn synced_vote(group: &Group) -> Option<Vote> {
+    group.raft.with_raft_state(|state| *state.vote_ref()).await.ok()
 }
 
 /// Below `bound`, from the runtime, whose randomness a simulation can fix.

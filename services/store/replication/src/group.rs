@@ -57,6 +57,8 @@ pub struct Group {
     pub parking: Arc<Parking>,
     pub agenda: Arc<Agenda>,
     pub pacing: Pacing,
+    /// Held while a vote request is handled, which includes a disk sync.
+    pub voting: Mutex<()>,
     incoming: Mutex<Receiving>,
 }
 
@@ -103,6 +105,7 @@ impl Group {
             parking,
             agenda,
             pacing,
+            voting: Mutex::default(),
             incoming: Mutex::default(),
         });
         (group, Queues { proposals: proposed, reads: asked })
@@ -254,6 +257,7 @@ impl Service for Group {
             Operation::Vote => {
                 let request = encode::read_vote_request(body).map_err(malformed)?;
                 self.wake("an election");
+                let _voting = self.voting.lock().await;
                 encode::write_vote_response(&mut w, &self.raft.vote(request).await.map_err(stopped)?);
             }
             Operation::PreVote => {

@@ -255,6 +255,10 @@ impl Group {
     /// The answer to a pre-vote that must not reach Raft, whose lease a parked group does not renew; `None` if Raft decides.
     pub fn refuse_pre_vote(self: &Arc<Self>) -> Option<VoteResponse> {
         let refusal = || VoteResponse::new(self.raft.server_metrics().borrow_watched().vote, self.log.last(), false);
+        // A granted pre-vote could overtake the vote that is being synced, and its candidate would abandon an election that it has won.
+        if self.voting.try_lock().is_err() {
+            return Some(refusal());
+        }
         let Some(rest) = self.parking.rest() else {
             // Its own heartbeats are on their way to the one who asks.
             let leads = self.leads().is_some();

@@ -174,3 +174,16 @@ async fn recent_leader_changes_delay_an_election_on_silence_but_not_on_a_kill() 
     let took = time_until(|| hosts.all_led_from(&[1, 2])).await;
     assert!(took < Duration::from_millis(200), "{took:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn retries_do_not_disrupt_an_election_on_slow_disks() {
+    for millis in [50, 150, 300] {
+        let hosts = Hosts::hibernated(8).await;
+        let terms = || hosts.groups.iter().map(|stores| stores[1].leadership().borrow().term).collect::<Vec<_>>();
+        let expected: Vec<_> = terms().iter().map(|term| term + 1).collect();
+        hosts.disks.iter().for_each(|disk| disk.set_sync_delay(Duration::from_millis(millis)));
+        hosts.network.down(&name(0));
+        time_until(|| hosts.all_led_from(&[1, 2])).await;
+        assert_eq!(terms(), expected, "syncs of {millis} ms");
+    }
+}
