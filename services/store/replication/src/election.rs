@@ -157,16 +157,28 @@ impl Succession {
         }
         tokio::time::sleep(TURN * self.turn + Duration::from_millis(random(SPREAD_MILLIS))).await;
         let mut permit = group.pacing.admit().await;
-        for (attempt, factor) in PAUSE_FACTORS.into_iter().enumerate() {
-            // Only the first try holds a place in the queue: groups without a quorum must not hold up the others.
-            let _permit = permit.take();
-            // A candidate whose turn came earlier gets one pause to finish its election.
-            let defers = attempt == 0 && synced_vote(group).await != Some(self.vote);
-            if self.is_over(group) || (!defers && group.raft.trigger().elect(true).await.is_err()) {
+        // A candidate whose turn came earlier gets one pause to finish its election.
+        let mut defers = synced_vote(group).await != Some(self.vote);
+        for factor in PAUSE_FACTORS {
+            if !defers && !self.is_over(group) && group.raft.trigger().elect(true).await.is_err() {
                 return;
             }
             self.pause(group, Duration::from_millis(PAUSE_MILLIS.0 + random(PAUSE_MILLIS.1)) * factor).await;
+            // Only the first try holds a place in the queue: groups without a quorum must not hold up the others.
+            drop(permit.take());
+            defers = self.is_over(group);
+            if defers && self.stays_over(group).await {
+                return;
+            }
         }
+    }
+
+    /// A rival that already had its pre-votes can depose the winner, and then lose because it lacks the winner's first entry. The campaign must
+    /// continue in that case, or the group waits for Raft's timers.
+    async fn stays_over(&self, group: &Group) -> bool {
+        let mut metrics = group.raft.server_metrics();
+        let reopened = async { while self.is_over(group) && metrics.changed().await.is_ok() {} };
+        tokio::time::timeout(Duration::from_millis(HEARTBEAT_MILLIS), reopened).await.is_err()
     }
 
     /// Waits until the election is over or this replica's vote has not changed for `time`.

@@ -335,6 +335,8 @@ async fn observe(group: Arc<Group>, mut stop: wheelhouse_runtime::Stop) {
                 if leads {
                     group.peers.metrics.election_won();
                 }
+                // The silence was the previous leader's.
+                group.lapsed.send_if_modified(std::mem::take);
                 if last_led_term.replace(term).is_some() {
                     group.pacing.record_leader_change();
                 }
