@@ -136,7 +136,12 @@ impl MtlsTransport {
 
     /// Dials, then writes until the connection breaks or the transport stops. The queue goes with the connection.
     async fn write_to(&self, host: &HostName, lane: Lane, queue: &mut mpsc::Receiver<Bytes>) -> Ended {
-        let stream = match self.dial(host, lane).await {
+        let mut dialled = self.dial(host, lane).await;
+        // A dying process closes its sockets one by one, so its listener may still accept and then reset. Only the next dial is refused.
+        if dialled.as_ref().is_err_and(|error| matches!(error.kind(), io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe)) {
+            dialled = self.dial(host, lane).await;
+        }
+        let stream = match dialled {
             Ok(stream) => stream,
             Err(error) => return Ended::NotConnected(error),
         };
