@@ -26,8 +26,6 @@ impl TypedKind for PersistentVolumeKind {
         ..KindInfo::cluster("", "v1", "PersistentVolume", "persistentvolumes", "persistentvolume")
     };
 
-    const NULLABLE: &'static [&'static str] = &["/spec/scaleIO/secretRef"];
-
     fn default(object: &mut PersistentVolume) {
         or_text(&mut object.status.get_or_insert_default().phase, "Pending");
         defaults::apply(object.spec.get_or_insert_default());
