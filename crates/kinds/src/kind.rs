@@ -407,6 +407,8 @@ impl<T: TypedKind> Typed<T> {
         for pointer in T::NULLABLE {
             if before.pointer(pointer).is_none_or(Value::is_null)
                 && let Some(required) = written.pointer_mut(pointer)
+                // Only the zero value stands for absence. A status write has restored the stored value by now.
+                && required.as_object().is_some_and(|fields| fields.values().all(|value| value == ""))
             {
                 *required = Value::Null;
             }

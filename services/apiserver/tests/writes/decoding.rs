@@ -168,3 +168,16 @@ async fn a_missing_required_quantity_is_zero() {
     h.post(slices, &slice(json!({"value": []}))).await.expect_error(400, BAD_QUANTITY);
     assert_eq!(h.post(slices, &slice(json!({}))).await.expect(201)["spec"]["devices"][0]["capacity"]["b"]["value"], "0");
 }
+
+#[tokio::test]
+async fn status_write_without_a_selector_keeps_the_stored_one() {
+    let h = Harness::start().await;
+    let selector = json!({"matchLabels": {"app": "a"}});
+    let template = json!({"metadata": {"labels": {"app": "a"}}, "spec": {"containers": [{"name": "c", "image": "i"}]}});
+    for resource in ["deployments", "replicasets", "daemonsets", "statefulsets"] {
+        let collection = format!("/apis/apps/v1/namespaces/default/{resource}");
+        h.post(&collection, &json!({"metadata": {"name": "a"}, "spec": {"selector": selector, "template": template}})).await.expect(201);
+        let patched = h.raw("PATCH", &format!("{collection}/a/status"), MERGE, r#"{"spec": {"selector": null}}"#).await.expect(200);
+        assert_eq!(patched["spec"]["selector"], selector, "{resource}");
+    }
+}
