@@ -318,7 +318,13 @@ fn a_drained_host_leaves_no_gap(demo: &World<'_>, e: &mut Machine) {
         if leader.is_empty() {
             continue;
         }
-        demo.service.host(&leader).signal("TERM").expect("the host takes a signal");
+        let stopped = demo.service.host(&leader);
+        stopped.signal("TERM").expect("the host takes a signal");
+        // The cluster's status lags behind a restart. Stopping the next host before this one is back would leave no quorum.
+        until("the host has exited", SOON, || stopped.command_line().map_or(true, |words| words.is_empty()).then_some(()));
+        let runs_replicas = |line: &str| line.strip_prefix("wheelhouse_host_replicas ").is_some_and(|count| count != "0");
+        until("the host runs its replicas again", SOON, || demo.service.metrics(&leader).lines().any(runs_replicas).then_some(()));
+        demo.works();
         until("somebody else leads", SOON, || Some(demo.leader()).filter(|now| !now.is_empty() && *now != leader));
         demo.until_settled("the group is whole again", |hosts| hosts.len() == 3);
     }
