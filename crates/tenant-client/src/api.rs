@@ -138,7 +138,8 @@ impl Api {
     async fn answer(&self, response: Response<ResponseBody>) -> Result<Bytes, ApiError> {
         let status = response.status();
         let retry_after = response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
-        let bytes = response.into_body().collect().await.map_err(|error| ApiError::Answer(format!("the answer broke off: {error}")))?.to_bytes();
+        let broken = |error| ApiError::Unreachable { address: self.address.clone(), reason: format!("the connection broke: {error}"), sent: true };
+        let bytes = response.into_body().collect().await.map_err(broken)?.to_bytes();
         if status.is_success() {
             return Ok(bytes);
         }
@@ -195,5 +196,26 @@ impl Api {
             progress(&thing);
             after = thing["resourceVersion"].as_str().unwrap_or_default().to_owned();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct CutInBody;
+
+    #[async_trait::async_trait]
+    impl wheelhouse_client::Transport for CutInBody {
+        async fn send(&self, _: http::Request<Bytes>) -> Result<Response<ResponseBody>, TransportError> {
+            Ok(Response::new(ResponseBody::new(http_body_util::Limited::new(wheelhouse_client::full_body("{}"), 1))))
+        }
+    }
+
+    #[tokio::test]
+    async fn connection_that_breaks_in_the_body_can_be_retried() {
+        let api = Api { client: Client::new(Arc::new(CutInBody)), address: "api:443".into() };
+        let error = api.get("/v1/clusters").await.unwrap_err();
+        assert!(matches!(error, ApiError::Unreachable { sent: true, .. }) && error.may_pass(), "{error:?}");
     }
 }
