@@ -7,9 +7,11 @@ mod clock;
 pub mod fnv;
 mod ids;
 pub mod limits;
+mod moment;
 pub mod routes;
 pub mod tunnel;
 
 pub use backoff::Backoff;
 pub use clock::{Clock, ManualClock, SystemClock, Timestamp};
 pub use ids::{ClusterId, HostName, InvalidId, ReplicaId, Revision, Term};
+pub use moment::{InvalidMoment, Moment, Point, Span, rfc3339};
