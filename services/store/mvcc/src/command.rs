@@ -34,6 +34,11 @@ pub enum Command {
     LeaseRenew {
         id: i64,
     },
+    /// Raises the store's revision to `revision` and drops all history; does nothing if the store is there already. A cluster that is rebuilt
+    /// from a backup starts above every resource version that its clients may remember.
+    Rebase {
+        revision: Revision,
+    },
 }
 
 /// Refuses the transaction unless the log entry that carries it was proposed under this term.

@@ -73,7 +73,16 @@ impl State {
             Command::LeaseGrant { id, ttl_secs } => self.grant(*id, *ttl_secs),
             Command::LeaseRevoke { id } => self.revoke(*id),
             Command::LeaseRenew { id } => self.renew(*id),
+            Command::Rebase { revision } => self.rebase(*revision),
         }
+    }
+
+    fn rebase(&mut self, revision: Revision) -> Applied {
+        if revision <= self.root.revision {
+            return Refusal::Compacted { requested: revision, compacted: self.root.compacted }.into();
+        }
+        self.root.revision = revision;
+        self.compact(revision)
     }
 
     fn compact(&mut self, revision: Revision) -> Applied {

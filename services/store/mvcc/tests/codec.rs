@@ -34,6 +34,7 @@ fn golden_commands() {
         (Command::LeaseGrant { id: 7, ttl_secs: -2 }, "01040e03".to_owned()),
         (Command::LeaseRevoke { id: 7 }, "01050e".to_owned()),
         (Command::LeaseRenew { id: 7 }, "01060e".to_owned()),
+        (Command::Rebase { revision: 9 }, "010709".to_owned()),
         (Command::Txn { txn: Txn::default(), fence: None }, "0101000000".to_owned()),
         (
             Command::Txn { txn, fence: Some(Fence { term: 4 }) },

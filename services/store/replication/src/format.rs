@@ -4,6 +4,7 @@
 //! |---|---|
 //! | 1 | The formats of the first release |
 //! | 2 | Adverts; the response "quota exceeded" to a forwarded write |
+//! | 3 | The command `Rebase` |
 //!
 //! A response needs the level of its receiver. A log entry needs the group's level, the lowest among voters and learners. A member that is down
 //! counts as level 1, because it may come back with an older build.
@@ -22,8 +23,9 @@ impl FormatLevel {
     /// The level of builds that do not advertise one.
     pub const BASE: Self = Self(1);
     pub(crate) const QUOTA_RESPONSE: Self = Self(2);
+    const REBASE: Self = Self(3);
     /// This build's level.
-    pub const CURRENT: Self = Self(2);
+    pub const CURRENT: Self = Self(3);
 
     /// The match is exhaustive, so that a new command does not compile without a level.
     fn required_by(command: &Command) -> Self {
@@ -33,6 +35,7 @@ impl FormatLevel {
             | Command::LeaseGrant { id: _, ttl_secs: _ }
             | Command::LeaseRevoke { id: _ }
             | Command::LeaseRenew { id: _ } => Self::BASE,
+            Command::Rebase { revision: _ } => Self::REBASE,
         }
     }
 }

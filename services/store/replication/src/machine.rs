@@ -174,7 +174,9 @@ impl Inner {
             let applied =
                 catch_unwind(AssertUnwindSafe(|| state.apply(command, term))).map_err(|panic| format!("apply panicked: {}", panic_text(&*panic)))?;
             match command {
-                Command::Compact { revision } if applied.outcome == Outcome::Compacted => self.dirty.compacted = Some(*revision),
+                Command::Compact { revision } | Command::Rebase { revision } if applied.outcome == Outcome::Compacted => {
+                    self.dirty.compacted = Some(*revision);
+                }
                 _ => {}
             }
             if let Some(batch) = applied.batch {

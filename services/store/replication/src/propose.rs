@@ -134,6 +134,6 @@ pub fn adds_data(command: &Command) -> bool {
     match command {
         Command::Txn { txn, .. } => adds(txn),
         Command::LeaseGrant { .. } => true,
-        Command::Compact { .. } | Command::LeaseRevoke { .. } | Command::LeaseRenew { .. } => false,
+        Command::Compact { .. } | Command::Rebase { .. } | Command::LeaseRevoke { .. } | Command::LeaseRenew { .. } => false,
     }
 }

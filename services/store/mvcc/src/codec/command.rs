@@ -10,6 +10,7 @@ const COMPACT: u8 = 3;
 const LEASE_GRANT: u8 = 4;
 const LEASE_REVOKE: u8 = 5;
 const LEASE_RENEW: u8 = 6;
+const REBASE: u8 = 7;
 
 /// Appends `command`.
 pub fn encode_command(command: &Command, out: &mut Vec<u8>) {
@@ -41,6 +42,10 @@ pub fn encode_command(command: &Command, out: &mut Vec<u8>) {
             w.byte(LEASE_RENEW);
             w.signed(*id);
         }
+        Command::Rebase { revision } => {
+            w.byte(REBASE);
+            w.unsigned(*revision);
+        }
     }
 }
 
@@ -53,6 +58,7 @@ pub fn decode_command(bytes: &[u8]) -> Result<Command, CodecError> {
         LEASE_GRANT => Command::LeaseGrant { id: r.signed()?, ttl_secs: r.signed()? },
         LEASE_REVOKE => Command::LeaseRevoke { id: r.signed()? },
         LEASE_RENEW => Command::LeaseRenew { id: r.signed()? },
+        REBASE => Command::Rebase { revision: r.unsigned()? },
         tag => return Err(CodecError::UnknownTag { what: "command", tag }),
     };
     r.end()?;
