@@ -73,6 +73,9 @@ pub(crate) struct Rotations {
     front_proxy_ca: Option<Rotation<OtherCa>>,
     service_account: Option<Rotation<String>>,
     data: Option<Rotation<[u8; 32]>>,
+    /// Derived from retired data keys. Backups outlive the key that was in use when they were made.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    retired_archive_keys: Vec<[u8; 32]>,
 }
 
 impl Rotations {
@@ -120,6 +123,10 @@ impl OtherCa {
         swap(&mut self.certificate, certificate);
         swap(&mut self.key, key);
     }
+}
+
+fn archive_key(data_key: &[u8; 32]) -> [u8; 32] {
+    *SealingKey::from_bytes(data_key).expect("a data key has 32 bytes").derive("wheelhouse/archive").as_bytes()
 }
 
 impl ClusterBundle {
@@ -189,9 +196,15 @@ impl ClusterBundle {
             KeyKind::Ca => self.rotations.ca = None,
             KeyKind::FrontProxyCa => self.rotations.front_proxy_ca = None,
             KeyKind::ServiceAccount => self.rotations.service_account = None,
-            KeyKind::Data => self.rotations.data = None,
+            KeyKind::Data => self.rotations.retired_archive_keys.extend(self.rotations.data.take().map(|old| archive_key(&old.other))),
         }
         self.rotations.revision += 1;
+    }
+
+    /// The keys that open the cluster's backups. The first one encrypts new ones.
+    pub fn archive_keys(&self) -> Vec<[u8; 32]> {
+        let in_use = std::iter::once(&self.data_key).chain(self.rotations.data.as_ref().map(|rotation| &rotation.other));
+        in_use.map(archive_key).chain(self.rotations.retired_archive_keys.iter().copied()).collect()
     }
 
     /// PEM of the cluster CAs to trust. The one that signs is first.

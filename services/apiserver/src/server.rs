@@ -9,6 +9,7 @@
 
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -113,6 +114,8 @@ pub struct ApiServer {
     definition_limit: DefinitionLimit,
     pub usage_history: crate::usage_history::UsageHistory,
     nodes: Nodes,
+    past: OnceLock<Arc<dyn crate::past::Past>>,
+    held: AtomicBool,
     cpu: CpuShare,
     transit: Account,
     /// For calls from inside the process: the cluster's controllers delete what fills a cluster, so they are never refused.
@@ -153,6 +156,8 @@ impl ApiServer {
             draining: watch::Sender::new(false),
             usage_history: Default::default(),
             nodes: Nodes::default(),
+            past: OnceLock::new(),
+            held: AtomicBool::new(false),
         })
     }
 
@@ -168,6 +173,24 @@ impl ApiServer {
 
     pub fn draining(&self) -> watch::Receiver<bool> {
         self.draining.subscribe()
+    }
+
+    /// Sets the source of the cluster's past states, once.
+    pub fn set_past(&self, past: Arc<dyn crate::past::Past>) {
+        self.past.get_or_init(|| past);
+    }
+
+    pub fn past(&self) -> Option<&Arc<dyn crate::past::Past>> {
+        self.past.get()
+    }
+
+    /// A held cluster, such as a new clone, calls nothing outside itself.
+    pub fn set_held(&self, held: bool) {
+        self.held.store(held, Ordering::Relaxed);
+    }
+
+    pub fn is_held(&self) -> bool {
+        self.held.load(Ordering::Relaxed)
     }
 
     /// The cluster's share of the process's CPU slots.
@@ -335,6 +358,7 @@ impl ApiServer {
         B::Data: Send,
         B::Error: std::error::Error + Send + Sync + 'static,
     {
+        crate::frozen::check(&self.storage.local())?;
         let authenticated = self.authenticate(incoming).await;
         self.metrics.authenticated(authenticated.is_ok());
         incoming.warnings.lock().extend(crate::warnings::ignored_bearer_token(&incoming.parts.headers, authenticated.as_ref().ok()));

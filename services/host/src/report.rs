@@ -129,6 +129,7 @@ async fn write(system: &Client, name: &str, report: &Report) -> Result<(), Clien
             voters: state.voters.clone(),
             observed_generation: state.generation,
             conditions: old.conditions,
+            ..ReplicaStatus::default()
         },
         Told::Lost(_) => old,
         Told::Unreadable(_) => ReplicaStatus { role: Role::Unknown, ..old },

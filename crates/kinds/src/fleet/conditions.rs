@@ -19,8 +19,19 @@ pub const WITHIN_LIMITS: &str = "WithinLimits";
 /// A host is short of memory and takes no new replicas. Present only while it is.
 pub const MEMORY_PRESSURE: &str = "MemoryPressure";
 
+/// The cluster's changes reach its archive in time. Absent if the service has no archive.
+pub const ARCHIVED: &str = "Archived";
+
 /// Why a condition is what it is.
 pub mod reason {
+    /// Changes are uploaded within seconds.
+    pub const UP_TO_DATE: &str = "UpToDate";
+    /// Uploads fail or cannot keep up; the message says since when and why.
+    pub const BEHIND: &str = "Behind";
+    /// The cluster's state is being loaded from an archive.
+    pub const RESTORING: &str = "Restoring";
+    /// The cluster's first state cannot be loaded; the message says why.
+    pub const RESTORE_FAILED: &str = "RestoreFailed";
     /// An authenticated write and read through the endpoint passed.
     pub const PROVEN: &str = "Proven";
     /// The write or the read through the endpoint failed; the message says how.

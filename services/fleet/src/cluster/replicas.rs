@@ -104,6 +104,9 @@ fn spec(subject: &Subject<'_>, member: &Member, founder: bool) -> ReplicaSpec {
         moving: is_moving(subject),
         storage_quota_bytes: cluster.spec.storage_quota_bytes,
         limits: cluster.spec.limits.clone(),
+        origin: cluster.spec.origin.clone(),
+        restore: None,
+        held: cluster.spec.held,
     }
 }
 

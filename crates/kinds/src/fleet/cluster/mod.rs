@@ -8,6 +8,7 @@
 //! is known from the first moment, is never reused, and needs no allocation. The system cluster is the Cluster `system` in
 //! `wheelhouse-system`; its id is `system`.
 
+pub mod backup;
 mod quota;
 mod validate;
 
@@ -17,6 +18,7 @@ use serde_json::Value;
 use wheelhouse_base::{ClusterId, HostName, ReplicaId, Timestamp, fnv};
 use wheelhouse_schema::Schema;
 
+use self::backup::{Origin, OriginKind, Restore, RestoreStatus};
 use super::conditions::{self, PROGRESSING, READY};
 use super::limits::{Limits, Usage, usage_schema};
 use super::object::{Object, resource};
@@ -77,6 +79,18 @@ pub struct ClusterSpec {
     /// Set by an operator.
     #[serde(default, skip_serializing_if = "Limits::is_empty")]
     pub limits: Limits,
+    /// Where the first state comes from, unless the cluster started empty.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<Origin>,
+    /// The last restore that the tenant asked for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restore: Option<Restore>,
+    /// Nothing acts outside the cluster: no scheduler, Jobs, load balancers or webhooks. A clone is held until it is released.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub held: bool,
+    /// The tenant API refuses to delete the cluster and its account.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub deletion_protection: bool,
 }
 
 /// The quota in effect for a `storageQuotaBytes` field. The system cluster is unlimited: operators need it to raise quotas.
@@ -136,6 +150,8 @@ pub struct ClusterStatus {
     /// For each limit, the replica that is nearest to it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub usage: Vec<Usage>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restore: Option<RestoreStatus>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<Condition>,
     #[serde(default)]
@@ -161,7 +177,9 @@ impl Cluster {
         if self.is_system() {
             return ClusterId::system();
         }
-        ClusterId::from_random(fnv1a(self.uid().as_bytes()))
+        // An undeleted cluster is a new object for the old id.
+        let recovered = self.spec.origin.as_ref().filter(|origin| origin.kind == OriginKind::Recovery).and_then(|origin| origin.source.clone());
+        recovered.unwrap_or_else(|| ClusterId::from_random(fnv1a(self.uid().as_bytes())))
     }
 
     /// Whether this is the control plane that the service itself runs on.
@@ -286,6 +304,10 @@ pub fn schema() -> Schema {
         ("suspended", shapes::boolean()),
         ("limits", shapes::int_map()),
         ("storageQuotaBytes", shapes::int()),
+        ("origin", backup::origin_schema()),
+        ("restore", backup::restore_schema()),
+        ("held", shapes::boolean()),
+        ("deletionProtection", shapes::boolean()),
     ]);
     let member_status =
         shapes::structure([("replicaID", shapes::int()), ("host", shapes::string()), ("ready", shapes::boolean()), ("voter", shapes::boolean())]);
@@ -298,6 +320,7 @@ pub fn schema() -> Schema {
         ("serverName", shapes::string()),
         ("storedBytes", shapes::int()),
         ("usage", usage_schema()),
+        ("restore", backup::restore_status_schema()),
         ("storageQuotaBytes", shapes::int()),
         ("conditions", shapes::conditions()),
         ("observedGeneration", shapes::int()),

@@ -21,12 +21,14 @@ const SERVICE_PREFIX: std::ops::RangeInclusive<u8> = 12..=28;
 pub(super) fn create(cluster: &Cluster) -> Verdict {
     let mut verdict = common(cluster);
     limits(cluster, &Limits::default(), &mut verdict);
+    super::backup::validate(cluster, None, &mut verdict);
     verdict
 }
 
 pub(super) fn update(new: &Cluster, old: &Cluster) -> Verdict {
     let mut verdict = common(new);
     limits(new, &old.spec.limits, &mut verdict);
+    super::backup::validate(new, Some(old), &mut verdict);
     let spec = Path::new("spec");
     if new.spec.network != old.spec.network {
         verdict.errors.push(FieldError::forbidden(&spec.child("network"), "the network cannot be changed after creation"));

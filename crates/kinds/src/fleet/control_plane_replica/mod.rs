@@ -13,6 +13,7 @@ use wheelhouse_base::{ClusterId, HostName, ReplicaId, Timestamp};
 use wheelhouse_meta::field::{FieldError, Path};
 use wheelhouse_schema::Schema;
 
+use super::cluster::backup::{self, Origin, Restore, RestoreStatus};
 use super::cluster::{Member, Network, member_schema, network_schema};
 use super::conditions::{self, READY};
 use super::limits::{Limits, Usage, usage_schema};
@@ -62,6 +63,15 @@ pub struct ReplicaSpec {
     /// The Cluster's `spec.limits`.
     #[serde(default, skip_serializing_if = "Limits::is_empty")]
     pub limits: Limits,
+    /// The Cluster's `spec.origin` when this replica was created.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<Origin>,
+    /// The Cluster's `spec.restore`, until it is carried out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restore: Option<Restore>,
+    /// The Cluster's `spec.held`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub held: bool,
 }
 
 /// Only so that an object without a spec can be decoded and refused with field errors.
@@ -82,6 +92,9 @@ impl Default for ReplicaSpec {
             moving: false,
             storage_quota_bytes: None,
             limits: Limits::default(),
+            origin: None,
+            restore: None,
+            held: false,
         }
     }
 }
@@ -137,6 +150,12 @@ pub struct ReplicaStatus {
     /// As the leader, this replica refuses growth because a member's host is short of memory.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub low_memory: bool,
+    /// On the leader: the progress of `spec.restore` or `spec.origin`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restore: Option<RestoreStatus>,
+    /// On the leader: since when the archive is behind, and why. Empty while it keeps up.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub archive_problem: String,
     /// The group's voters, as this replica has applied them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub voters: Vec<ReplicaId>,
@@ -265,6 +284,9 @@ pub fn schema() -> Schema {
         ("moving", shapes::boolean()),
         ("storageQuotaBytes", shapes::int()),
         ("limits", shapes::int_map()),
+        ("origin", backup::origin_schema()),
+        ("restore", backup::restore_schema()),
+        ("held", shapes::boolean()),
     ]);
     let status = shapes::structure([
         ("conditions", shapes::conditions()),
@@ -274,6 +296,8 @@ pub fn schema() -> Schema {
         ("storedBytes", shapes::int()),
         ("usage", usage_schema()),
         ("lowMemory", shapes::boolean()),
+        ("restore", backup::restore_status_schema()),
+        ("archiveProblem", shapes::string()),
         ("voters", shapes::atomic_list(shapes::int())),
         ("observedGeneration", shapes::int()),
     ]);
