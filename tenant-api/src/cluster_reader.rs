@@ -35,9 +35,14 @@ pub struct ReadPermits(Mutex<HashMap<String, Weak<Semaphore>>>);
 
 impl ReadPermits {
     fn of(&self, namespace: &str) -> Arc<Semaphore> {
+        self.limited_to(namespace, MAX_READS)
+    }
+
+    /// The account's semaphore. A new one has `limit` permits.
+    pub fn limited_to(&self, namespace: &str, limit: usize) -> Arc<Semaphore> {
         let mut accounts = self.0.lock();
         accounts.retain(|_, permits| permits.strong_count() > 0);
-        let permits = accounts.get(namespace).and_then(Weak::upgrade).unwrap_or_else(|| Arc::new(Semaphore::new(MAX_READS)));
+        let permits = accounts.get(namespace).and_then(Weak::upgrade).unwrap_or_else(|| Arc::new(Semaphore::new(limit)));
         accounts.insert(namespace.to_owned(), Arc::downgrade(&permits));
         permits
     }

@@ -9,20 +9,26 @@ use axum::http::{HeaderMap, StatusCode};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use wheelhouse_client::{ClientError, PatchKind};
+use wheelhouse_client::{ClientError, ListOptions, PatchKind};
 use wheelhouse_kinds::fleet::cluster::Network;
 use wheelhouse_kinds::fleet::limits::Usage;
 use wheelhouse_kinds::fleet::{self, Cluster};
 use wheelhouse_kinds::plan::DeleteOptions;
 
 use crate::auth::Caller;
+use crate::backups::clone;
+pub use crate::backups::restore::PublicRestore;
 use crate::changes::Wait;
+use crate::deletion_protection;
 use crate::idempotency::Idempotency;
 use crate::openapi::schemas::cluster_spec;
 use crate::openapi::types::check_types;
 use crate::pages::{Items, Page, body, page};
 use crate::problem::Problem;
 use crate::state::App;
+
+/// How often a conditional write is tried. Controllers update a new cluster's status several times in its first second.
+pub(crate) const WRITE_ATTEMPTS: usize = 8;
 
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -43,6 +49,30 @@ pub struct Patch {
     pub suspended: Option<bool>,
 }
 
+/// The body of a POST: the fields of [`Create`], and those for backups.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+struct CreateBody {
+    name: String,
+    replicas: Option<i64>,
+    version: Option<String>,
+    network: Option<Value>,
+    from: Option<clone::Source>,
+    deletion_protection: Option<bool>,
+}
+
+/// The body of a PATCH. It serializes to a merge patch of the spec.
+#[derive(Deserialize, Serialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+struct PatchBody {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    replicas: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    suspended: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    deletion_protection: Option<bool>,
+}
+
 /// What a tenant is shown of a cluster. Which hosts carry the replicas is the operator's business.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -55,6 +85,10 @@ pub struct PublicCluster {
     pub version: String,
     pub network: Network,
     pub suspended: bool,
+    /// Nothing acts outside the cluster until it is released.
+    pub held: bool,
+    pub deletion_protection: bool,
+    pub restore: Option<PublicRestore>,
     /// `https://host:port`
     pub endpoint: String,
     /// The TLS server name that the endpoint routes by.
@@ -78,25 +112,40 @@ pub enum ClusterState {
 
 /// Asks for a cluster.
 pub async fn make(caller: &Caller, request: Create, idempotency: &Idempotency) -> Result<Cluster, Problem> {
-    let mut spec = json!({});
+    make_empty(caller, request, false, idempotency).await
+}
+
+async fn make_empty(caller: &Caller, request: Create, protected: bool, idempotency: &Idempotency) -> Result<Cluster, Problem> {
+    let mut spec = if protected { json!({"deletionProtection": true}) } else { json!({}) };
     let given = [("replicas", request.replicas.map(Value::from)), ("version", request.version.map(Value::from)), ("network", request.network)];
     for (name, value) in given.into_iter().filter_map(|(name, value)| Some((name, value?))) {
         spec[name] = value;
     }
     check_types("network", &spec["network"], &cluster_spec()["network"])?;
+    submit(caller, &request.name, spec, idempotency).await
+}
+
+/// Creates a Cluster with this spec, within the account's quota.
+pub(crate) async fn submit(caller: &Caller, name: &str, spec: Value, idempotency: &Idempotency) -> Result<Cluster, Problem> {
     let mut object = json!({
         "apiVersion": fleet::API_VERSION, "kind": "Cluster",
-        "metadata": {"name": request.name, "namespace": caller.namespace(), "finalizers": [fleet::cluster::FINALIZER]},
+        "metadata": {"name": name, "namespace": caller.namespace(), "finalizers": [fleet::cluster::FINALIZER]},
         "spec": spec,
     });
     idempotency.check_reuse(&caller.clusters(), "cluster", "").await?;
-    let made = idempotency.create(&caller.clusters(), &request.name, &mut object).await;
-    made.map_err(|error| quota(caller, &error).unwrap_or_else(|| Problem::from_client("cluster", &request.name, &error)))
+    let made = idempotency.create(&caller.clusters(), name, &mut object).await;
+    made.map_err(|error| quota(caller, &error).unwrap_or_else(|| Problem::from_client("cluster", name, &error)))
 }
 
 pub async fn create(State(app): State<App>, caller: Caller, headers: HeaderMap, bytes: Bytes) -> Result<(StatusCode, Json<PublicCluster>), Problem> {
-    let request: Create = body(&bytes)?;
-    let cluster = make(&caller, request, &Idempotency::of_request(&headers, &bytes)?).await?;
+    let CreateBody { name, replicas, version, network, from, deletion_protection } = body(&bytes)?;
+    let request = Create { name, replicas, version, network };
+    let protected = deletion_protection.unwrap_or_default();
+    let idempotency = Idempotency::of_request(&headers, &bytes)?;
+    let cluster = match from {
+        Some(from) => clone::make(&app, &caller, request, &from, protected, &idempotency).await?,
+        None => make_empty(&caller, request, protected, &idempotency).await?,
+    };
     Ok((StatusCode::ACCEPTED, Json(public(&app, &cluster))))
 }
 
@@ -115,6 +164,11 @@ pub async fn all(app: &App, caller: &Caller, query: &Page) -> Result<Items<Publi
     Ok(page(&list, |item| serde_json::from_value::<Cluster>(item.clone()).ok().map(|cluster| public(app, &cluster))))
 }
 
+/// All Cluster objects of the caller. The quota bounds their number.
+pub(crate) async fn stored(caller: &Caller) -> Result<Vec<Cluster>, Problem> {
+    caller.clusters().items(&ListOptions::default()).await.map_err(|error| Problem::from_client("cluster", "", &error))
+}
+
 pub async fn list(State(app): State<App>, caller: Caller, Query(query): Query<Page>) -> Result<Json<Items<PublicCluster>>, Problem> {
     all(&app, &caller, &query).await.map(Json)
 }
@@ -130,25 +184,34 @@ pub async fn find(caller: &Caller, name: &str) -> Result<Cluster, Problem> {
 }
 
 pub async fn change(caller: &Caller, name: &str, request: Patch) -> Result<Cluster, Problem> {
-    let mut spec = serde_json::Map::new();
-    spec.extend(request.replicas.map(|replicas| ("replicas".to_owned(), replicas.into())));
-    spec.extend(request.suspended.map(|suspended| ("suspended".to_owned(), suspended.into())));
-    if spec.is_empty() {
-        return Err(Problem::bad_request("the patch is empty; set `replicas` or `suspended`"));
+    patch_spec(caller, name, json!(PatchBody { replicas: request.replicas, suspended: request.suspended, deletion_protection: None })).await
+}
+
+/// Merges `spec` into the cluster's spec.
+pub(crate) async fn patch_spec(caller: &Caller, name: &str, spec: Value) -> Result<Cluster, Problem> {
+    if spec == json!({}) {
+        return Err(Problem::bad_request("the patch is empty; set `replicas` or `suspended`, or `deletionProtection`"));
     }
     let patched = caller.clusters().patch::<Cluster>(name, "", PatchKind::Merge, "", &json!({"spec": spec})).await;
     patched.map_err(|error| Problem::from_client("cluster", name, &error))
 }
 
 pub async fn patch(State(app): State<App>, caller: Caller, Path(name): Path<String>, bytes: Bytes) -> Result<Json<PublicCluster>, Problem> {
-    let cluster = change(&caller, &name, body(&bytes)?).await?;
+    let cluster = patch_spec(&caller, &name, json!(body::<PatchBody>(&bytes)?)).await?;
     Ok(Json(public(&app, &cluster)))
 }
 
 pub async fn remove(caller: &Caller, name: &str) -> Result<(), Problem> {
-    let deleted = caller.clusters().delete(name, &DeleteOptions::default()).await;
-    deleted.map_err(|error| Problem::from_client("cluster", name, &error))?;
-    Ok(())
+    let mut attempt = 1;
+    loop {
+        let cluster = find(caller, name).await?;
+        deletion_protection::check_cluster(&cluster)?;
+        let options = DeleteOptions { resource_version: cluster.metadata.resource_version, ..DeleteOptions::default() };
+        match caller.clusters().delete(name, &options).await {
+            Err(error) if error.is_conflict() && attempt < WRITE_ATTEMPTS => attempt += 1,
+            deleted => return deleted.map(drop).map_err(|error| Problem::from_client("cluster", name, &error)),
+        }
+    }
 }
 
 pub async fn delete(caller: Caller, Path(name): Path<String>) -> Result<StatusCode, Problem> {
@@ -184,6 +247,9 @@ pub fn public(app: &App, cluster: &Cluster) -> PublicCluster {
         version: cluster.spec.version.clone(),
         network: cluster.spec.network.clone(),
         suspended: cluster.spec.suspended,
+        held: cluster.spec.held,
+        deletion_protection: cluster.spec.deletion_protection,
+        restore: PublicRestore::of(cluster),
         endpoint: format!("https://{}", app.endpoint),
         server_name: format!("{id}.{}", app.base_domain),
         id: id.to_string(),

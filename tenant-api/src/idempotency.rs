@@ -84,6 +84,15 @@ impl Idempotency {
         created.try_for_each(|object| check_same_request(object, Some(fingerprint)))
     }
 
+    /// What an earlier request with this key created under `name`. Fails with 422 if that request had another body.
+    pub(crate) async fn made<T: DeserializeOwned>(&self, api: &Api<'_>, what: &str, name: &str) -> Result<Option<T>, Problem> {
+        let Some(key) = &self.key else { return Ok(None) };
+        let made = already_made::<Value>(api, name, key).await.map_err(|error| Problem::from_client(what, name, &error))?;
+        let Some(made) = made else { return Ok(None) };
+        check_same_request(&made, self.fingerprint.as_deref())?;
+        Ok(serde_json::from_value(made).ok())
+    }
+
     /// Creates `object`, or answers what a request with the same key made under that name.
     pub async fn create<T: DeserializeOwned>(&self, api: &Api<'_>, name: &str, object: &mut Value) -> Result<T, ClientError> {
         let Some(key) = &self.key else { return api.create(object).await };

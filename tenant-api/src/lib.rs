@@ -11,6 +11,7 @@
 
 pub mod api_keys;
 pub mod auth;
+mod backups;
 pub mod changes;
 pub mod cluster_access;
 mod cluster_reader;
@@ -18,6 +19,7 @@ pub mod clusters;
 pub mod config;
 pub mod console;
 pub mod credentials;
+mod deletion_protection;
 pub mod draw;
 pub mod idempotency;
 pub mod kubeconfig_server;
@@ -61,6 +63,14 @@ pub fn router(app: App) -> Router {
         .route("/v1/clusters/{name}/node-tokens", post(node_tokens::create).get(node_tokens::list))
         .route("/v1/clusters/{name}/node-tokens/{id}", delete(node_tokens::revoke))
         .route("/v1/clusters/{name}/usage", get(usage::get))
+        .route("/v1/clusters/{name}/backup", get(backups::past::get))
+        .route("/v1/clusters/{name}/backup/export", get(backups::past::export))
+        .route("/v1/clusters/{name}/backup/diff", get(backups::past::diff))
+        .route("/v1/clusters/{name}/backup/restore-objects", post(backups::past::restore_objects))
+        .route("/v1/clusters/{name}/restore", post(backups::restore::post))
+        .route("/v1/clusters/{name}/release", post(backups::clone::release))
+        .route("/v1/deleted-clusters", get(backups::deleted::list))
+        .route("/v1/deleted-clusters/{id}/undelete", post(backups::deleted::undelete))
         .route("/v1/providers", get(providers::list))
         .route("/v1/versions", get(versions::list))
         .route("/openapi.json", get(openapi::document))

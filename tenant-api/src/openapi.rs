@@ -1,5 +1,6 @@
 //! The API's OpenAPI 3.1 document, from one table of operations. A test compares the table with the router.
 
+mod backups;
 mod fields;
 #[cfg(test)]
 mod manual;
@@ -35,6 +36,9 @@ const fn operation(
 }
 
 const CLUSTER: &str = "/v1/clusters/{name}";
+const EXPORT: &str = "/v1/clusters/{name}/backup/export";
+const RESTORE_OBJECTS: &str = "/v1/clusters/{name}/backup/restore-objects";
+const UNDELETE: &str = "/v1/deleted-clusters/{id}/undelete";
 const KUBECONFIGS: &str = "/v1/clusters/{name}/kubeconfigs";
 const KUBECONFIG: &str = "/v1/clusters/{name}/kubeconfigs/{id}";
 const GROUPS: &str = "/v1/clusters/{name}/node-groups";
@@ -55,12 +59,20 @@ pub const OPERATIONS: &[Operation] = &[
     operation("delete", "/v1/api-keys/{id}", "revokeApiKey", "Revoke an API key, unless it is the last one", "", (204, "")),
     operation("get", "/v1/versions", "listVersions", "List the supported Kubernetes versions", "", (200, "Versions")),
     operation("get", "/v1/providers", "listProviders", "List the available node group providers", "", (200, "Providers")),
-    operation("post", "/v1/clusters", "createCluster", "Create a cluster", "ClusterRequest", (202, "Cluster")),
+    operation("post", "/v1/clusters", "createCluster", "Create or clone a cluster", "ClusterRequest", (202, "Cluster")),
     operation("get", "/v1/clusters", "listClusters", "List clusters", "", (200, "ClusterList")),
     operation("get", CLUSTER, "getCluster", "Get a cluster, or wait for its next change", "", (200, "Cluster")),
-    operation("patch", CLUSTER, "updateCluster", "Change replicas, suspend or resume", "ClusterPatch", (200, "Cluster")),
+    operation("patch", CLUSTER, "updateCluster", "Change replicas or deletion protection, suspend or resume", "ClusterPatch", (200, "Cluster")),
     operation("delete", CLUSTER, "deleteCluster", "Delete a cluster and everything in it", "", (202, "")),
     operation("get", "/v1/clusters/{name}/usage", "getClusterUsage", "Get CPU, memory and requests for the last day", "", (200, "Usage")),
+    operation("get", "/v1/clusters/{name}/backup", "getBackup", "Get the periods that can be restored", "", (200, "Backup")),
+    operation("get", EXPORT, "exportCluster", "Export objects as they were", "", (200, "Export")),
+    operation("get", "/v1/clusters/{name}/backup/diff", "diffCluster", "List what changed between two moments", "", (200, "Diff")),
+    operation("post", RESTORE_OBJECTS, "restoreObjects", "Restore a namespace or kinds", "RestoreObjectsRequest", (200, "RestoredObjects")),
+    operation("post", "/v1/clusters/{name}/restore", "restoreCluster", "Restore a cluster in place", "RestoreRequest", (202, "Cluster")),
+    operation("post", "/v1/clusters/{name}/release", "releaseCluster", "Let a held cluster act outside itself", "", (200, "Cluster")),
+    operation("get", "/v1/deleted-clusters", "listDeletedClusters", "List the clusters that can be undeleted", "", (200, "DeletedClusters")),
+    operation("post", UNDELETE, "undeleteCluster", "Undelete a cluster", "UndeleteRequest", (202, "Cluster")),
     operation("post", KUBECONFIGS, "createKubeconfig", "Create a kubeconfig", "CredentialRequest", (201, "NewKubeconfig")),
     operation("get", KUBECONFIGS, "listKubeconfigs", "List a cluster's kubeconfigs", "", (200, "CredentialList")),
     operation("delete", KUBECONFIG, "revokeKubeconfig", "Revoke a kubeconfig", "", (204, "")),
@@ -111,7 +123,7 @@ fn describe(operation: &Operation) -> Value {
         "responses": {status.to_string(): answer, "default": problem},
     });
     if !operation.request.is_empty() {
-        let required = !["ApiKeyRequest", "CredentialRequest", "NodeTokenRequest"].contains(&operation.request);
+        let required = !["ApiKeyRequest", "CredentialRequest", "NodeTokenRequest", "UndeleteRequest"].contains(&operation.request);
         described["requestBody"] = json!({"required": required, "content": {"application/json": {"schema": reference(operation.request)}}});
     }
     if operation.authenticated {
@@ -139,7 +151,9 @@ fn parameters(operation: &Operation) -> Vec<Value> {
             "How long `after` waits before it returns the unchanged object. Capped at 50, the default.",
         );
     }
-    if operation.method == "post" {
+    parameters.extend(backups::parameters(operation.id));
+    // These two create nothing, and can be repeated without a key.
+    if operation.method == "post" && !["restoreObjects", "releaseCluster"].contains(&operation.id) {
         parameters.push(json!({
             "name": "Idempotency-Key", "in": "header", "schema": {"type": "string", "minLength": 1, "maxLength": 128, "pattern": "^[!-~]([ -~]*[!-~])?$"},
             "description": "A random value, such as a UUID. A retry with the same key and body returns what the first request created.",

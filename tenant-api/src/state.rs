@@ -35,6 +35,7 @@ pub struct Parts {
     pub signups: Buckets<IpAddr>,
     pub(crate) gateway: Gateway,
     pub(crate) read_permits: ReadPermits,
+    pub(crate) relay_permits: ReadPermits,
     pub clock: Arc<dyn Clock>,
     /// What the console's viewers see change.
     pub live: Arc<Live>,
@@ -72,6 +73,7 @@ impl App {
             signups: Buckets::new(signups / 3600.0, signups),
             gateway: Gateway::new(config.kubeconfig.clone()),
             read_permits: ReadPermits::default(),
+            relay_permits: ReadPermits::default(),
             clock: Arc::new(SystemClock),
         }))
     }

@@ -34,6 +34,14 @@ const ROUTES: &[(&str, &str, &str, Stranger)] = &[
     ("delete", "/v1/api-keys/{id}", "", NotFound),
     ("get", "/v1/providers", "", OwnOnly(200)),
     ("get", "/v1/clusters/{name}/usage", "", NotFound),
+    ("get", "/v1/clusters/{name}/backup", "", NotFound),
+    ("get", "/v1/clusters/{name}/backup/export", "", NotFound),
+    ("get", "/v1/clusters/{name}/backup/diff", "", NotFound),
+    ("post", "/v1/clusters/{name}/backup/restore-objects", r#"{"at":"latest","namespace":"default"}"#, NotFound),
+    ("post", "/v1/clusters/{name}/restore", r#"{"at":"latest"}"#, NotFound),
+    ("post", "/v1/clusters/{name}/release", "", NotFound),
+    ("get", "/v1/deleted-clusters", "", OwnOnly(200)),
+    ("post", "/v1/deleted-clusters/{id}/undelete", r#"{"name":"taken"}"#, NotFound),
     ("get", "/v1/versions", "", OwnOnly(200)),
     ("post", "/v1/clusters", r#"{"name":"alpha","replicas":3}"#, OwnOnly(202)),
     ("get", "/v1/clusters", "", OwnOnly(200)),
@@ -133,6 +141,7 @@ struct World {
     api_key: String,
     kubeconfig: String,
     node_token: String,
+    cluster_id: String,
 }
 
 #[test]
@@ -179,13 +188,14 @@ impl World {
         let node_token = text("/v1/clusters/alpha/node-tokens", "/items/0/id");
         let mut marks = vec![api_key.clone(), kubeconfig.clone(), node_token.clone(), "the-first".into()];
         marks.extend([text("/v1/tenants/me", "/id"), text("/v1/tenants/me", "/email"), text("/v1/clusters/alpha", "/id")]);
-        Self { first, second, marks, api_key, kubeconfig, node_token }
+        let cluster_id = text("/v1/clusters/alpha", "/id");
+        Self { first, second, marks, api_key, kubeconfig, node_token, cluster_id }
     }
 
     /// A row's path with the first tenant's names and ids.
     fn path(&self, path: &str) -> String {
         let id = [("/api-keys/", &self.api_key), ("/kubeconfigs/", &self.kubeconfig), ("/node-tokens/", &self.node_token)];
-        let id = id.into_iter().find(|(part, _)| path.contains(part)).map_or("", |(_, id)| id.as_str());
+        let id = id.into_iter().chain([("/deleted-clusters/", &self.cluster_id)]).find(|(part, _)| path.contains(part)).map_or("", |(_, id)| id.as_str());
         path.replace("{name}", "alpha").replace("{group}", "workers").replace("{id}", id)
     }
 
@@ -242,6 +252,10 @@ fn strangers_of_the_tenant_api(world: &World) {
             let below_own = path.replace("/alpha/", "/beta/");
             problem(&what, &world.second.send(&Request::new(method, below_own, *body)), 404);
         }
+    }
+    for source in ["alpha", &world.cluster_id] {
+        let clone = Request::new("POST", "/v1/clusters", json!({"name": "taken", "from": {"cluster": source}}).to_string());
+        problem("a clone of the first tenant's cluster", &world.second.send(&clone), 404);
     }
     let mut leaver = None;
     for (method, path, body, row) in ROUTES {

@@ -59,6 +59,13 @@ pub fn replacement(kind: Kind, sent: &Value, current: &Value) -> Result<Value, F
     Ok(object)
 }
 
+/// A replacement that omits `deletionProtection` keeps it, so that an older manifest does not remove the protection unnoticed.
+pub fn keep_protection(sent: &mut Value, current: &Value) {
+    if current["spec"]["deletionProtection"] == true && sent["spec"]["deletionProtection"].is_null() {
+        merge_value(sent, json!({"spec": {"deletionProtection": true}}));
+    }
+}
+
 /// Refuses a patch that removed finalizers or owners. A whole manifest may omit them, but a patch does so on purpose.
 pub fn check_patched(patched: &Value, current: &Value) -> Result<(), Failure> {
     LIFECYCLE.into_iter().find(|field| patched["metadata"][field] != current["metadata"][field]).map_or(Ok(()), |field| Err(managed(field)))

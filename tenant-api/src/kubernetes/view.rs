@@ -84,6 +84,7 @@ pub fn public(kind: Kind, stored: &Value) -> Value {
     match kind {
         Kind::Cluster => {
             spec["suspended"] = (spec["suspended"] == true).into();
+            spec["deletionProtection"] = (spec["deletionProtection"] == true).into();
             status["readyReplicas"] = Cluster::deserialize(stored).map_or(0, |cluster| crate::clusters::ready_replicas(&cluster)).into();
         }
         Kind::NodeGroup => {

@@ -14,6 +14,7 @@ use wheelhouse_meta::patch::{json_patch, merge_patch};
 use super::status::Failure;
 use super::view::{Kind, public, select};
 use super::{Call, rules};
+use crate::deletion_protection;
 use crate::limits::MAX_BODY_BYTES;
 
 const JSON: &str = "application/json";
@@ -40,11 +41,13 @@ pub(super) async fn create(call: Call, body: Bytes) -> Reply {
 }
 
 pub(super) async fn replace(call: Call, body: Bytes) -> Reply {
-    let sent = parse(&body)?;
+    let mut sent = parse(&body)?;
     if version(&sent).is_none() {
         return Err(Failure::new(422, "metadata.resourceVersion must be specified for an update"));
     }
-    reply(&call, update(&call, &sent, &current(&call).await?).await?)
+    let current = current(&call).await?;
+    rules::keep_protection(&mut sent, &current);
+    reply(&call, update(&call, &sent, &current).await?)
 }
 
 pub(super) async fn patch(call: Call, body: Bytes) -> Reply {
@@ -77,7 +80,29 @@ pub(super) async fn delete(call: Call, body: Bytes) -> Reply {
     if let Some(dry_run) = call.query.get("dryRun") {
         options["dryRun"] = json!([dry_run]);
     }
-    reply(&call, send(&call, Method::DELETE, &call.url(&[]), &options).await?)
+    let mut attempt = 1;
+    loop {
+        match delete_unprotected(&call, options.clone()).await {
+            Err(failure) if failure.is_stale() && attempt < ATTEMPTS && options["preconditions"]["resourceVersion"].is_null() => attempt += 1,
+            result => return reply(&call, result?),
+        }
+    }
+}
+
+/// Deletes a Cluster only at the version whose deletion protection was checked.
+async fn delete_unprotected(call: &Call, mut options: Value) -> Result<Written, Failure> {
+    if call.kind == Kind::Cluster {
+        let cluster: Cluster = call.caller.client().read(&call.url(&[])).await?;
+        // Forbidden, as from an admission plugin: clients retry a conflict.
+        deletion_protection::check_cluster(&cluster).map_err(|problem| Failure::new(403, problem.detail))?;
+        if !options["preconditions"].is_object() && !options["preconditions"].is_null() {
+            return Err(Failure::new(400, "preconditions must be an object"));
+        }
+        if options["preconditions"]["resourceVersion"].as_str().is_none_or(str::is_empty) {
+            options["preconditions"]["resourceVersion"] = json!(cluster.metadata.resource_version);
+        }
+    }
+    send(call, Method::DELETE, &call.url(&[]), &options).await
 }
 
 /// Patches the tenant's view, so that `copy` and `test` operations cannot read private fields.

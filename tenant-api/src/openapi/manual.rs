@@ -21,6 +21,9 @@ const EXTENDS: [(&str, &str); 8] = [
     ("NodeGroupRequest", "NodeGroupPatch"),
 ];
 
+/// Fields of a request that its response does not repeat.
+const WRITE_ONLY: [(&str, &str); 1] = [("ClusterRequest", "from")];
+
 fn reference(document: &Value) -> String {
     let mut page = "\n## Operations\n\n| Request | Description | Parameters | Body | Response |\n|---|---|---|---|---|\n".to_owned();
     let mut parameter_rows = Vec::new();
@@ -49,10 +52,11 @@ fn section(name: &str, schemas: &Value) -> String {
     let mut schema = schemas[name].clone();
     let mut summary = schema["description"].as_str().unwrap().to_owned();
     if let Some((_, base)) = EXTENDS.iter().find(|(extended, _)| *extended == name) {
-        for field in schemas[base]["properties"].as_object().unwrap().keys() {
+        let omitted = WRITE_ONLY.iter().find(|(request, _)| request == base).map(|(_, field)| *field);
+        for field in schemas[base]["properties"].as_object().unwrap().keys().filter(|field| omitted != Some(field.as_str())) {
             assert!(schema["properties"].as_object_mut().unwrap().remove(field).is_some(), "{name} lacks {base}.{field}");
         }
-        summary += &format!(" It also has the fields of {}.", link(base));
+        summary += &format!(" It also has the fields of {}{}.", link(base), omitted.map(|field| format!(", except `{field}`")).unwrap_or_default());
     }
     format!("\n### {name}\n\n{summary}\n\n{FIELDS_HEADER}{}", rows("", &schema))
 }

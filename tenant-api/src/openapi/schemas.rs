@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::cluster::{DEFAULT_DNS, DEFAULT_POD_CIDR, DEFAULT_SERVICE_CIDR, VERSIONS};
 use wheelhouse_kinds::fleet::node_group::{DEFAULT_DISK_GIB, DEFAULT_JOIN_DEADLINE_SECONDS, MAX_LOCAL_SIZE, MAX_SIZE, Provider};
 
+use super::backups;
 use super::fields::{array, between, boolean, integer, object, one_of, page, patch, request, string, time, with};
 use crate::credentials::Ttl;
 use crate::{kubeconfigs, node_tokens};
@@ -12,7 +13,7 @@ const DNS_LABEL: &str = "[a-z0-9]([-a-z0-9]*[a-z0-9])?";
 
 /// `components.schemas` of the REST API.
 pub fn all() -> Value {
-    [tenants(), api_keys(), clusters(), node_groups(), credentials(), usage(), service()].into_iter().fold(json!({}), with)
+    [tenants(), api_keys(), clusters(), node_groups(), credentials(), usage(), backups::schemas(), service()].into_iter().fold(json!({}), with)
 }
 
 /// The Cluster object as tenants see it.
@@ -74,16 +75,17 @@ fn clusters() -> Value {
     let limits = json!({"minLength": 1, "maxLength": 253, "pattern": format!("^{DNS_LABEL}(\\.{DNS_LABEL})*$")});
     let name = with(string("Unique in the account. Lowercase letters, digits, `-` and `.`. Immutable."), limits);
     let spec = with(cluster_spec(), json!({"name": name}));
+    let creation = with(spec.clone(), json!({"from": backups::clone_source()}));
     let summary = json!({
         "id": string("Unique ID of the cluster."),
         "state": one_of("Summary of the conditions.", &["Pending", "Ready", "Suspended", "Deleting"]),
         "replicas": integer("Desired number of control plane replicas."),
         "suspended": suspended(),
     });
-    let cluster = [cluster_status(), summary, versioning()].into_iter().fold(spec.clone(), with);
+    let cluster = [cluster_status(), summary, backups::cluster_fields(), versioning()].into_iter().fold(spec.clone(), with);
     json!({
-        "ClusterPatch": patch(json!({"replicas": spec["replicas"], "suspended": suspended()})),
-        "ClusterRequest": request("A cluster to create.", &["name"], spec),
+        "ClusterPatch": patch(json!({"replicas": spec["replicas"], "suspended": suspended(), "deletionProtection": spec["deletionProtection"]})),
+        "ClusterRequest": request("A cluster to create.", &["name"], creation),
         "Cluster": object("A hosted Kubernetes control plane.", &["name", "id", "state"], cluster),
         "ClusterList": page("Cluster"),
     })
@@ -100,6 +102,7 @@ pub fn cluster_spec() -> Value {
         "replicas": with(integer("Number of control plane replicas. A new cluster defaults to 3."), json!({"enum": [3, 5]})),
         "version": one_of("Kubernetes version. Defaults to the newest.", VERSIONS),
         "network": object("Address ranges. Immutable.", &[], network),
+        "deletionProtection": boolean("Refuses to delete the cluster, and its account, until this is turned off."),
     })
 }
 

@@ -1,0 +1,114 @@
+//! Clones: new clusters whose first state is a moment of another cluster of the same account.
+
+use axum::Json;
+use axum::extract::{Path, State};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use wheelhouse_base::Moment;
+use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_kinds::fleet::cluster::ClusterSpec;
+use wheelhouse_kinds::fleet::cluster::backup::Origin;
+
+use super::{past_moment, require_archive, require_not_deleting};
+use crate::auth::Caller;
+use crate::clusters::{self, Create, PublicCluster, find, public};
+use crate::idempotency::Idempotency;
+use crate::problem::Problem;
+use crate::state::App;
+
+/// `from` of a request to create a cluster.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Source {
+    pub cluster: String,
+    /// Defaults to the latest state.
+    pub at: Option<String>,
+}
+
+/// Creates a held clone. A suspended source is fine, because the clone reads only the archive.
+pub async fn make(
+    app: &App,
+    caller: &Caller,
+    request: Create,
+    from: &Source,
+    protected: bool,
+    idempotency: &Idempotency,
+) -> Result<Cluster, Problem> {
+    // A retry succeeds even if the source is gone by now.
+    if let Some(made) = idempotency.made(&caller.clusters(), "cluster", &request.name).await? {
+        return Ok(made);
+    }
+    if from.cluster.is_empty() || from.cluster.contains(['/', '%']) || from.cluster.starts_with('.') {
+        return Err(Problem::invalid("from.cluster", "must be the name of a cluster"));
+    }
+    let at = from.at.as_deref().map_or(Ok(Moment::Latest), |at| past_moment("from.at", at, app.clock.now()))?;
+    let source = find(caller, &from.cluster).await?;
+    require_not_deleting(&source)?;
+    let spec = ClusterSpec { deletion_protection: protected, ..spec(&source, at, &request)? };
+    require_archive(app, &source).await?;
+    clusters::submit(caller, &request.name, json!(spec), idempotency).await
+}
+
+/// The stored objects contain addresses and versions, so a request may repeat the source's settings but not change them.
+fn spec(source: &Cluster, at: Moment, request: &Create) -> Result<ClusterSpec, Problem> {
+    let ClusterSpec { version, network, issuer, limits, storage_quota_bytes, .. } = source.spec.clone();
+    if request.version.as_ref().is_some_and(|asked| *asked != version) {
+        return Err(Problem::invalid("version", format!("a clone has the version of its source, {version}")));
+    }
+    let inherited = json!(network);
+    let repeats =
+        |asked: &Value| asked.as_object().is_some_and(|asked| asked.iter().all(|(name, value)| value.is_null() || inherited[name] == *value));
+    if request.network.as_ref().is_some_and(|asked| !repeats(asked)) {
+        return Err(Problem::invalid("network", "a clone has the network of its source; omit this field"));
+    }
+    Ok(ClusterSpec {
+        replicas: request.replicas.unwrap_or_default(),
+        origin: Some(Origin::clone_of(source.cluster_id(), at)),
+        held: true,
+        version,
+        network,
+        issuer,
+        limits,
+        storage_quota_bytes,
+        ..ClusterSpec::default()
+    })
+}
+
+/// Lets a held cluster act outside itself. A cluster that is not held stays as it is.
+pub async fn lift_hold(caller: &Caller, name: &str) -> Result<Cluster, Problem> {
+    clusters::patch_spec(caller, name, json!({"held": false})).await
+}
+
+/// `POST /v1/clusters/{name}/release`
+pub async fn release(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<PublicCluster>, Problem> {
+    Ok(Json(public(&app, &lift_hold(&caller, &name).await?)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn source() -> Cluster {
+        let spec = json!({
+            "replicas": 5, "version": "v1.36", "network": {"podCIDR": "10.8.0.0/16"}, "issuer": "https://issuer.test", "storageQuotaBytes": 1 << 30,
+            "members": [{"replicaID": 4, "host": "a"}], "lastReplicaID": 4, "suspended": true, "deletionProtection": true, "restore": {"id": "a"},
+        });
+        serde_json::from_value(json!({"metadata": {"name": "shop", "uid": "u"}, "spec": spec})).expect("a cluster")
+    }
+
+    #[test]
+    fn clone_inherits_settings_but_not_replicas_or_requests() {
+        let expected = json!({
+            "replicas": 0, "version": "v1.36", "network": source().spec.network, "issuer": "https://issuer.test", "storageQuotaBytes": 1 << 30,
+            "held": true, "origin": Origin::clone_of(source().cluster_id(), Moment::Revision(7)),
+        });
+        assert_eq!(spec(&source(), Moment::Revision(7), &Create::default()).map(|spec| json!(spec)), Ok(expected));
+    }
+
+    #[test]
+    fn network_may_be_repeated_but_not_changed() {
+        let accepts = |network| spec(&source(), Moment::Latest, &Create { network: Some(network), ..Create::default() }).is_ok();
+        assert!(accepts(json!({"podCIDR": "10.8.0.0/16", "dns": null})));
+        assert!(!accepts(json!({"podCIDR": "10.9.0.0/16"})) && !accepts(json!({"other": "x"})) && !accepts(json!("x")));
+    }
+}

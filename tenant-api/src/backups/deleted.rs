@@ -1,0 +1,125 @@
+//! Deleted clusters, and undeleting them.
+//!
+//! The fleet keeps a ConfigMap for each in the tenant's namespace, and removes it when the cluster is undeleted or its time is over.
+
+use axum::Json;
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::{HeaderMap, StatusCode};
+use k8s_openapi::api::core::v1::ConfigMap;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use wheelhouse_base::{ClusterId, Moment, Timestamp};
+use wheelhouse_client::{Api, ListOptions};
+use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_kinds::fleet::cluster::backup::{DELETED_LABEL, DeletedCluster};
+
+use super::claim;
+use crate::auth::Caller;
+use crate::clusters::{self, PublicCluster, public};
+use crate::idempotency::{Idempotency, reused};
+use crate::pages::{Items, body};
+use crate::problem::Problem;
+use crate::state::App;
+
+const WHAT: &str = "deleted cluster";
+
+/// What a tenant is shown of a deleted cluster. Times are RFC 3339.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct PublicDeleted {
+    pub name: String,
+    pub id: String,
+    pub deleted_at: String,
+    pub expires_at: String,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Undelete {
+    name: Option<String>,
+}
+
+/// The clusters that can be undeleted now, newest first.
+pub async fn all(app: &App, caller: &Caller) -> Result<Vec<PublicDeleted>, Problem> {
+    let options = ListOptions { label_selector: DELETED_LABEL.to_owned(), ..ListOptions::default() };
+    let records: Vec<ConfigMap> = records(caller).items(&options).await.map_err(|error| Problem::from_client(WHAT, "", &error))?;
+    let in_use: Vec<ClusterId> = clusters::stored(caller).await?.iter().map(Cluster::cluster_id).collect();
+    let now = app.clock.now();
+    let mut deleted: Vec<DeletedCluster> = records.iter().filter_map(DeletedCluster::read).collect();
+    deleted.retain(|deleted| now < deleted.expires_at() && !in_use.contains(&deleted.id));
+    deleted.sort_by_key(|deleted| std::cmp::Reverse(deleted.deleted_at));
+    let time = |at: Timestamp| Moment::Time(Timestamp::from_secs(at.as_secs())).to_string();
+    let shown = deleted.iter().map(|deleted| PublicDeleted {
+        name: deleted.name.clone(),
+        id: deleted.id.to_string(),
+        deleted_at: time(deleted.deleted_at),
+        expires_at: time(deleted.expires_at()),
+    });
+    Ok(shown.collect())
+}
+
+/// `GET /v1/deleted-clusters`
+pub async fn list(State(app): State<App>, caller: Caller) -> Result<Json<Items<PublicDeleted>>, Problem> {
+    Ok(Json(Items { items: all(&app, &caller).await?, next: None }))
+}
+
+/// `POST /v1/deleted-clusters/{id}/undelete`
+pub async fn undelete(
+    State(app): State<App>,
+    caller: Caller,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    bytes: Bytes,
+) -> Result<(StatusCode, Json<PublicCluster>), Problem> {
+    let request: Undelete = body(&bytes)?;
+    let cluster = bring_back(&app, &caller, &id, request.name.as_deref(), &Idempotency::of_request(&headers, &bytes)?).await?;
+    Ok((StatusCode::ACCEPTED, Json(public(&app, &cluster))))
+}
+
+/// Creates a Cluster with the deleted one's id and keys. `name` defaults to the old name.
+pub async fn bring_back(app: &App, caller: &Caller, id: &str, name: Option<&str>, idempotency: &Idempotency) -> Result<Cluster, Problem> {
+    let id: ClusterId = id.parse().map_err(|_| Problem::not_found(WHAT, id))?;
+    // In this order: the record disappears only after the undeleted cluster exists.
+    let record = records(caller).find::<ConfigMap>(&DeletedCluster::config_map_name(&id)).await;
+    let record = record.map_err(|error| Problem::from_client(WHAT, id.as_str(), &error))?;
+    if let Some(made) = already_undeleted(caller, &id, idempotency).await? {
+        return Ok(made);
+    }
+    let deleted = record.as_ref().and_then(DeletedCluster::read).filter(|deleted| deleted.id == id && app.clock.now() < deleted.expires_at());
+    let deleted = deleted.ok_or_else(|| Problem::not_found(WHAT, id.as_str()))?;
+    let name = name.unwrap_or(&deleted.name);
+    claim::acquire(app, caller, &id, name).await?;
+    let created = create(caller, &deleted, name, idempotency).await;
+    // After a timeout the Cluster may still appear.
+    if !created.as_ref().is_err_and(|problem| problem.status == StatusCode::GATEWAY_TIMEOUT) {
+        claim::release(app, caller, &id).await;
+    }
+    created
+}
+
+/// Needs the claim.
+async fn create(caller: &Caller, deleted: &DeletedCluster, name: &str, idempotency: &Idempotency) -> Result<Cluster, Problem> {
+    if let Some(made) = already_undeleted(caller, &deleted.id, idempotency).await? {
+        return Ok(made);
+    }
+    match clusters::submit(caller, name, json!(deleted.undeleted(&caller.namespace(), name).spec), idempotency).await {
+        Ok(cluster) if cluster.cluster_id() != deleted.id => Err(reused()),
+        Err(problem) if problem.status == StatusCode::CONFLICT => Err(Problem::conflict(format!("{}; undelete under another name", problem.detail))),
+        created => created,
+    }
+}
+
+/// The cluster that an earlier request with the same key undeleted. Fails with 409 if any other cluster has the id.
+async fn already_undeleted(caller: &Caller, id: &ClusterId, idempotency: &Idempotency) -> Result<Option<Cluster>, Problem> {
+    let Some(cluster) = clusters::stored(caller).await?.into_iter().find(|cluster| cluster.cluster_id() == *id) else { return Ok(None) };
+    if cluster.is_deleting() {
+        return Err(Problem::conflict(format!("cluster {:?} is still being deleted; try again when it is gone", cluster.name())));
+    }
+    let made = idempotency.made(&caller.clusters(), "cluster", cluster.name()).await?;
+    made.map(Some).ok_or_else(|| Problem::conflict(format!("cluster {id} is not deleted; its name is {:?}", cluster.name())))
+}
+
+fn records(caller: &Caller) -> Api<'_> {
+    caller.client().api("", "v1", "configmaps", &caller.namespace())
+}
