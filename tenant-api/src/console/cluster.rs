@@ -12,6 +12,7 @@ use crate::clusters::{ClusterState, PublicCluster};
 /// A page of one cluster, which is shown with the cluster's head.
 pub fn shell<'a>(account: &'a Account, cluster: &'a PublicCluster, body: Markup) -> Shell<'a> {
     let live = Some(format!("/live/clusters/{}", cluster.name));
+    let body = html! { div id="held" { (super::backups::clone::banner(&account.token, cluster)) } (body) };
     Shell { title: &cluster.name, account: Some(account), section: "/clusters", live, body }
 }
 
@@ -71,6 +72,8 @@ fn explanation(condition: &Condition) -> &str {
         "NoQuorum" => "Too few replicas are running to serve requests.",
         "ProbeFailed" => "The Kubernetes API failed its health check.",
         "Suspended" => "The cluster is suspended.",
+        "UpToDate" => "Changes reach the archive within seconds.",
+        "Restoring" => "The cluster's objects are being loaded from the archive.",
         _ if condition.message.is_empty() => &condition.reason,
         _ => &condition.message,
     }

@@ -71,7 +71,13 @@ pub async fn page(State(app): State<App>, session: Session, Query(query): Query<
     // The stream shows all clusters, which is this page where there is no other.
     let live = (clusters.next.is_none() && !query.is_further()).then(|| "/live/clusters".to_owned());
     let account = Account::of(&session, token(&app, &session));
-    let body = view(&clusters, after.done.as_deref());
+    let deleted = crate::backups::deleted::all(&app, &session.caller).await;
+    // A cluster joins the deleted ones when its deletion is complete, which the stream does not show.
+    let refresh = clusters.items.iter().any(|cluster| cluster.state == clusters::ClusterState::Deleting).then_some("5");
+    let body = html! {
+        (view(&clusters, after.done.as_deref()))
+        div id="deleted" data-refresh=[refresh] { (super::backups::deleted::section(&deleted)) }
+    };
     Ok(answer(&Shell { title: "Clusters", account: Some(&account), section: "/clusters", live, body }))
 }
 

@@ -6,6 +6,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 
+use super::backups::deleted::prospect;
 use super::cluster::shell;
 use super::form::{Submitted, token};
 use super::layout::{Account, cluster_head, page_with};
@@ -29,8 +30,11 @@ fn view(token: &str, cluster: &PublicCluster, problem: Option<&Problem>) -> Mark
         (cluster_head(cluster, "/settings"))
         form.card.form.grave method="post" action={ "/clusters/" (cluster.name) "/delete" } {
             h2 { "Delete " (cluster.name) "?" }
-            p { "This deletes all objects in the cluster, its keys and its kubeconfigs. It cannot be undone." }
+            p { "This deletes all objects in the cluster, its keys and its kubeconfigs. " (prospect(cluster)) }
             p { "The machines of its node groups are terminated. Machines that you joined yourself keep running until you shut them down." }
+            @if cluster.deletion_protection && problem.is_none() {
+                p.trouble { "Deletion protection is on. " a href={ "/clusters/" (cluster.name) "/settings" } { "Turn it off in the settings" } " first." }
+            }
             (hidden(token))
             (trouble(problem, &["confirmation"]))
             (field(&confirmation, problem))

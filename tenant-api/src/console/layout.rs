@@ -41,13 +41,14 @@ pub struct Shell<'a> {
 pub const SECTIONS: [(&str, &str); 3] = [("/clusters", "Clusters"), ("/usage", "Usage"), ("/api-keys", "API keys")];
 
 /// Pages of one cluster: what follows its own path, and how it is called.
-pub const TABS: [(&str, &str); 7] = [
+pub const TABS: [(&str, &str); 8] = [
     ("", "Overview"),
     ("/workloads", "Workloads"),
     ("/nodes", "Nodes"),
     ("/events", "Events"),
     ("/kubeconfigs", "Kubeconfigs"),
     ("/node-tokens", "Node tokens"),
+    ("/backups", "Backups"),
     ("/settings", "Settings"),
 ];
 

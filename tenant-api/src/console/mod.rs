@@ -12,6 +12,7 @@
 
 mod api_keys;
 mod assets;
+mod backups;
 mod charts;
 mod cluster;
 mod cluster_list;
@@ -67,6 +68,13 @@ pub fn router() -> Router<App> {
         .route("/clusters/{name}/scale", post(settings::scale))
         .route("/clusters/{name}/suspend", post(settings::suspend))
         .route("/clusters/{name}/delete", get(delete_cluster::page).post(delete_cluster::submit))
+        .route("/clusters/{name}/protect", post(settings::protect))
+        .route("/clusters/{name}/backups", get(backups::page))
+        .route("/clusters/{name}/restore", get(backups::restore::page).post(backups::restore::submit))
+        .route("/clusters/{name}/restore-namespace", get(backups::namespace::page).post(backups::namespace::submit))
+        .route("/clusters/{name}/clone", get(backups::clone::page).post(backups::clone::submit))
+        .route("/clusters/{name}/release", post(backups::clone::release))
+        .route("/undelete", get(backups::deleted::page).post(backups::deleted::submit))
         .route("/clusters/{name}/nodes", get(nodes::page))
         .route("/clusters/{name}/new-node-group", get(node_groups::page).post(node_groups::submit))
         .route("/clusters/{name}/node-groups/{group}/resize", post(node_groups::resize))

@@ -132,6 +132,9 @@ fn issues(cluster: &PublicCluster, contents: &Contents, groups: &[NodeGroup]) ->
         let detail = format!("{} of {} replicas ready{cause}", cluster.ready_replicas, cluster.replicas);
         add(Health::Waiting, "Control plane".into(), detail, "#conditions".into());
     }
+    if super::backups::archived(cluster).is_some_and(|archived| archived.status == "False") {
+        add(Health::Waiting, "Backups".into(), "The archive is behind".into(), format!("/clusters/{}/backups", cluster.name));
+    }
     for group in groups {
         if let Some(blocker) = node_groups::blockers(group).into_iter().next() {
             add(Health::Waiting, format!("Node group {}", group.group_name()), blocker, nodes_page.clone());

@@ -5,7 +5,9 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
+use serde_json::json;
 
+use super::backups::deleted::prospect;
 use super::cluster::shell;
 use super::cluster_list::Done;
 use super::form::{Submitted, token};
@@ -25,6 +27,13 @@ pub struct Scale {
 #[derive(Deserialize)]
 pub struct Suspend {
     suspended: bool,
+}
+
+#[derive(Deserialize)]
+pub struct Protect {
+    /// Turning protection off must be explicit.
+    #[serde(default)]
+    off: bool,
 }
 
 fn view(token: &str, cluster: &PublicCluster, code: Option<&str>, problem: Option<&Problem>) -> Markup {
@@ -55,9 +64,22 @@ fn view(token: &str, cluster: &PublicCluster, code: Option<&str>, problem: Optio
                 button type="submit" { (if cluster.suspended { "Resume cluster" } else { "Suspend cluster" }) }
             }
         }
+        section.card.form aria-labelledby="protection-title" {
+            h2 id="protection-title" { "Deletion protection" }
+            @if cluster.deletion_protection {
+                p { "Protection is on. You cannot delete this cluster or the account." }
+            } @else {
+                p { "Protection is off. While it is on, you cannot delete this cluster or the account." }
+            }
+            form method="post" action={ (base) "/protect" } {
+                (hidden(token))
+                input type="hidden" name="off" value=(cluster.deletion_protection);
+                button type="submit" { (if cluster.deletion_protection { "Turn off protection" } else { "Turn on protection" }) }
+            }
+        }
         section.card.form.grave aria-labelledby="delete-title" {
             h2 id="delete-title" { "Delete" }
-            p { "Deleting destroys the cluster's data and keys. It cannot be undone." }
+            p { "Deleting removes the cluster with its data and keys. " (prospect(cluster)) }
             p { a.button.danger href={ (base) "/delete" } { "Delete this cluster…" } }
         }
     }
@@ -91,6 +113,14 @@ pub async fn suspend(State(app): State<App>, Path(name): Path<String>, form: Sub
     let suspended = form.fields.suspended;
     let patch = Patch { replicas: None, suspended: Some(suspended) };
     changed(&app, &form.holder, &name, patch, if suspended { "suspended" } else { "resumed" }).await
+}
+
+pub async fn protect(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Protect>) -> Result<Response, Problem> {
+    let done = if form.fields.off { "unprotected" } else { "protected" };
+    match clusters::patch_spec(&form.holder.caller, &name, json!({"deletionProtection": !form.fields.off})).await {
+        Ok(cluster) => Ok(Redirect::to(&format!("/clusters/{}/settings?done={done}", cluster.name())).into_response()),
+        Err(problem) => shown(&app, &form.holder, &name, None, Some(&problem)).await,
+    }
 }
 
 #[cfg(test)]

@@ -20,7 +20,7 @@ use super::form::token;
 use super::live::{Picture, Viewer, version_of};
 use super::live_nodes::LiveNodes;
 use super::session::Session;
-use super::{cluster, cluster_list, layout, node_groups, nodes};
+use super::{backups, cluster, cluster_list, layout, node_groups, nodes};
 use crate::cluster_access::open;
 use crate::clusters::{ClusterState, find, public};
 use crate::problem::Problem;
@@ -151,7 +151,13 @@ pub async fn of_cluster(
     let viewer = app.live.viewer(&session.caller, &session.key_id)?;
     let first = Arc::new(find(&session.caller, &name).await?);
     let shows = move |picture: &Picture| match newest(picture, &first) {
-        Some(newest) => Show::Fragments(cluster::fragments(&public(&app, &newest))),
+        Some(newest) => {
+            let cluster = public(&app, &newest);
+            let mut fragments = cluster::fragments(&cluster);
+            fragments.extend(backups::fragment(&cluster));
+            fragments.extend((first.spec.held && !cluster.held).then(|| ("held", Markup::default())));
+            Show::Fragments(fragments)
+        }
         None => Show::Leave(GONE),
     };
     Ok(answer(viewer, None, Box::new(shows)))

@@ -50,7 +50,7 @@ function show(id, markup) {
   if (!element) return;
   const before = element.textContent;
   mergeChildren(element, parse(markup));
-  if (["state", "facts"].includes(id) && element.textContent !== before) refresh();
+  if (["state", "facts", "restore"].includes(id) && element.textContent !== before) refresh();
 }
 
 function follow(path) {

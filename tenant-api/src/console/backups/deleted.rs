@@ -1,0 +1,130 @@
+//! Recently deleted clusters, and the form that undeletes one.
+
+use axum::extract::{Query, State};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::{Markup, html};
+use serde::Deserialize;
+use wheelhouse_kinds::fleet::cluster::backup::UNDELETE_WINDOW;
+
+use super::archived;
+use crate::backups::deleted::{self, PublicDeleted};
+use crate::clusters::PublicCluster;
+use crate::console::form::{Submitted, token};
+use crate::console::layout::{Account, Shell, page_with};
+use crate::console::parts::{Field, field, hidden, time, trouble, unread};
+use crate::console::session::Session;
+use crate::problem::Problem;
+use crate::state::App;
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct Fields {
+    id: String,
+    name: String,
+}
+
+/// Says whether deleting this cluster can be undone.
+pub fn prospect(cluster: &PublicCluster) -> String {
+    let days = UNDELETE_WINDOW.as_secs() / 86_400;
+    match archived(cluster) {
+        None => "It cannot be undone.".to_owned(),
+        Some(condition) if condition.status == "True" => format!("You can undelete it for {days} days."),
+        Some(_) => format!("You can undelete it for {days} days, but its archive is not up to date, so recent changes may be lost."),
+    }
+}
+
+/// The section below the list of clusters. Empty if there is nothing to undelete.
+pub fn section(deleted: &Result<Vec<PublicDeleted>, Problem>) -> Markup {
+    html! {
+        @if !deleted.as_ref().is_ok_and(Vec::is_empty) {
+            section.deleted aria-labelledby="deleted-title" {
+                h2 id="deleted-title" { "Recently deleted" }
+                @match deleted {
+                    Ok(deleted) => (table(deleted)),
+                    Err(problem) => (unread(problem)),
+                }
+            }
+        }
+    }
+}
+
+fn table(deleted: &[PublicDeleted]) -> Markup {
+    html! {
+        div.scroll tabindex="0" role="group" aria-label="Table of deleted clusters" {
+            table {
+                thead { tr { th scope="col" { "Name" } th scope="col" { "ID" } th scope="col" { "Deleted" } th scope="col" { "Expires" } th scope="col" { span.unseen { "Actions" } } } }
+                tbody {
+                    @for cluster in deleted {
+                        tr {
+                            th scope="row" { (cluster.name) }
+                            td data-label="ID" { code { (cluster.id) } }
+                            td data-label="Deleted" { (time(&cluster.deleted_at)) }
+                            td data-label="Expires" { (time(&cluster.expires_at)) }
+                            td.actions { a.button.small href={ "/undelete?id=" (cluster.id) } { "Undelete…" span.unseen { " " (cluster.name) } } }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn view(token: &str, deleted: &PublicDeleted, name: &str, problem: Option<&Problem>) -> Markup {
+    let hint = "Choose another one if a newer cluster has this name.";
+    let name = Field { name: "name", label: "Name", value: name, hint, required: true, max: Some(253), ..Field::default() };
+    html! {
+        nav.crumbs aria-label="Breadcrumb" { a href="/clusters" { "Clusters" } span aria-hidden="true" { "/" } span { "Undelete" } }
+        h1 { "Undelete " (deleted.name) }
+        form.card.form method="post" action="/undelete" {
+            p { "The cluster returns with its objects and keys, so its kubeconfigs work again. Its node groups do not return." }
+            (hidden(token))
+            input type="hidden" name="id" value=(deleted.id);
+            (trouble(problem, &["name"]))
+            (field(&name, problem))
+            div.buttons { button.primary type="submit" { "Undelete cluster" } a.button href="/clusters" { "Cancel" } }
+        }
+    }
+}
+
+async fn shown(app: &App, session: &Session, fields: &Fields, problem: Option<Problem>) -> Result<Response, Problem> {
+    let Some(deleted) = deleted::all(app, &session.caller).await?.into_iter().find(|deleted| deleted.id == fields.id) else {
+        return Err(problem.unwrap_or_else(|| Problem::not_found("deleted cluster", &fields.id)));
+    };
+    let account = Account::of(session, token(app, session));
+    let name = if problem.is_some() { &fields.name } else { &deleted.name };
+    let body = view(&account.token, &deleted, name, problem.as_ref());
+    let shell = Shell { title: "Undelete a cluster", account: Some(&account), section: "/clusters", live: None, body };
+    Ok(page_with(problem.map_or(StatusCode::OK, |problem| problem.status), &shell, []))
+}
+
+pub async fn page(State(app): State<App>, session: Session, Query(fields): Query<Fields>) -> Result<Response, Problem> {
+    shown(&app, &session, &fields, None).await
+}
+
+pub async fn submit(State(app): State<App>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
+    let Submitted { holder: session, fields, once } = form;
+    let name = Some(fields.name.trim()).filter(|name| !name.is_empty());
+    match deleted::bring_back(&app, &session.caller, &fields.id, name, &once.idempotency()).await {
+        Ok(cluster) => Ok(Redirect::to(&format!("/clusters/{}/backups", cluster.name())).into_response()),
+        Err(problem) => shown(&app, &session, &fields, Some(problem)).await,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn undelete_is_promised_only_with_an_archive() {
+        let with = |status| {
+            let condition = json!({"type": "Archived", "status": status, "reason": "", "message": "", "lastTransitionTime": "2026-12-01T00:00:00Z"});
+            prospect(&PublicCluster { conditions: vec![serde_json::from_value(condition).expect("a condition")], ..PublicCluster::default() })
+        };
+        assert_eq!(prospect(&PublicCluster::default()), "It cannot be undone.");
+        assert_eq!(with("True"), "You can undelete it for 7 days.");
+        assert!(with("False").contains("recent changes may be lost"));
+    }
+}

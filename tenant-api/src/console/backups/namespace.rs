@@ -1,0 +1,172 @@
+//! Restoring one namespace: a dry run first, then a second form that applies it.
+
+use axum::extract::{Path, State};
+use axum::response::Response;
+use maud::{Markup, html};
+use serde::Deserialize;
+use wheelhouse_base::Point;
+use wheelhouse_kinds::fleet::Cluster;
+
+use super::{moment_field, moment_of, point, shown};
+use crate::backups::past::{RestoreObjects, put_back};
+use crate::clusters::{PublicCluster, find};
+use crate::console::form::Submitted;
+use crate::console::parts::{Field, choice, count, field, hidden, shortened, trouble};
+use crate::console::session::Session;
+use crate::problem::Problem;
+use crate::state::App;
+
+/// Rows of the table. Failures come first, so the rest are the least important.
+const MAX_ROWS: usize = 200;
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct Fields {
+    namespace: String,
+    at: String,
+    replace: bool,
+    /// Only the form below a preview sets it.
+    apply: bool,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Report {
+    at: Point,
+    dry_run: bool,
+    objects: Vec<Outcome>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Outcome {
+    action: String,
+    kind: String,
+    name: String,
+    message: String,
+}
+
+pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
+    let cluster = find(&session.caller, &name).await?;
+    Ok(shown(&app, &session, &cluster, None, |token, cluster| selection(token, cluster, &Fields::default(), None)))
+}
+
+pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
+    let Submitted { holder: session, fields, .. } = form;
+    let cluster = find(&session.caller, &name).await?;
+    let report = run(&app, &cluster, &fields).await;
+    Ok(shown(&app, &session, &cluster, report.as_ref().err(), |token, cluster| match &report {
+        Ok(report) => outcome(token, cluster, &fields, report),
+        Err(problem) => selection(token, cluster, &fields, Some(problem)),
+    }))
+}
+
+async fn run(app: &App, cluster: &Cluster, fields: &Fields) -> Result<Report, Problem> {
+    let namespace = fields.namespace.trim();
+    if namespace.is_empty() {
+        return Err(Problem::invalid("namespace", "must not be empty"));
+    }
+    let namespace = Some(namespace.to_owned());
+    let request = RestoreObjects { at: moment_of(&fields.at), namespace, kinds: Vec::new(), replace: fields.replace, dry_run: !fields.apply };
+    put_back(app, cluster, request).await?.json().await
+}
+
+fn selection(token: &str, cluster: &PublicCluster, fields: &Fields, problem: Option<&Problem>) -> Markup {
+    let hint = "It may have been deleted.";
+    let namespace =
+        Field { name: "namespace", label: "Namespace", value: &fields.namespace, hint, required: true, max: Some(63), ..Field::default() };
+    let options = [("false", "Leave them as they are"), ("true", "Delete and create them")];
+    html! {
+        form.card.form method="post" action={ "/clusters/" (cluster.name) "/restore-namespace" } {
+            h2 { "Restore a namespace" }
+            p { "Its objects return to the moment that you choose. Objects created since then are kept." }
+            (hidden(token))
+            (trouble(problem, &["namespace", "at"]))
+            (field(&namespace, problem))
+            (moment_field("at", &fields.at, true, problem))
+            (choice("replace", "Objects whose immutable fields differ", &options, &fields.replace.to_string(), problem))
+            div.buttons { button.primary type="submit" { "Preview" } a.button href={ "/clusters/" (cluster.name) "/backups" } { "Cancel" } }
+        }
+    }
+}
+
+fn outcome(token: &str, cluster: &PublicCluster, fields: &Fields, report: &Report) -> Markup {
+    let namespace = fields.namespace.trim();
+    let mut rows: Vec<&Outcome> = report.objects.iter().filter(|object| object.action != "Unchanged").collect();
+    rows.sort_by_key(|object| (object.action != "Failed", object.action != "Replace"));
+    let failed = rows.iter().filter(|object| object.action == "Failed").count();
+    let (changed, unchanged) = (rows.len() - failed, report.objects.len() - rows.len());
+    let back = format!("/clusters/{}/backups", cluster.name);
+    html! {
+        section.card.outcome aria-labelledby="outcome-title" {
+            h2 id="outcome-title" { (if report.dry_run { "Preview for namespace " } else { "Result for namespace " }) (namespace) }
+            p { "State of " (point(report.at)) }
+            p id="summary" {
+                @if report.objects.is_empty() {
+                    "The namespace did not exist at that moment."
+                } @else if report.dry_run {
+                    (count(changed, "object")) " to restore, " (unchanged) " unchanged, " (failed) " cannot be restored. Nothing has been changed yet."
+                } @else {
+                    (count(changed, "object")) " restored, " (unchanged) " unchanged, " (failed) " failed."
+                }
+            }
+            @if report.dry_run && changed > 0 {
+                form method="post" action={ "/clusters/" (cluster.name) "/restore-namespace" } {
+                    (hidden(token))
+                    input type="hidden" name="namespace" value=(namespace);
+                    // The revision, so that `latest` means the state that the preview showed.
+                    input type="hidden" name="at" value=(report.at.revision);
+                    input type="hidden" name="replace" value=(fields.replace);
+                    input type="hidden" name="apply" value="true";
+                    div.buttons { button.danger type="submit" { "Restore " (count(changed, "object")) } a.button href=(back) { "Cancel" } }
+                }
+            } @else {
+                p { a.button href=(back) { "Back to backups" } }
+            }
+        }
+        @if !rows.is_empty() { (table(&rows)) }
+    }
+}
+
+fn table(rows: &[&Outcome]) -> Markup {
+    html! {
+        div.scroll tabindex="0" role="group" aria-label="Table of objects" {
+            table {
+                thead { tr { th scope="col" { "Name" } th scope="col" { "Action" } th scope="col" { "Kind" } } }
+                tbody {
+                    @for object in rows.iter().take(MAX_ROWS) {
+                        tr {
+                            th scope="row" { (shortened(&object.name)) @if !object.message.is_empty() { p.hint { (shortened(&object.message)) } } }
+                            td.state { span.pill.(if object.action == "Failed" { "bad" } else { "good" }) { (object.action) } }
+                            td data-label="Kind" { (shortened(&object.kind)) }
+                        }
+                    }
+                }
+            }
+        }
+        @if rows.len() > MAX_ROWS { p.hint.footnote { (rows.len() - MAX_ROWS) " more are not shown." } }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn page(dry_run: bool, actions: &[&str]) -> String {
+        let objects = actions.iter().map(|action| Outcome { action: (*action).into(), name: "<a>".into(), ..Outcome::default() }).collect();
+        let report = Report { at: Point { revision: 7, ..Point::default() }, dry_run, objects };
+        outcome("t", &PublicCluster::default(), &Fields { at: "latest".into(), ..Fields::default() }, &report).into_string()
+    }
+
+    #[test]
+    fn preview_offers_to_apply_the_revision_that_it_showed() {
+        let preview = page(true, &["Create", "Unchanged", "Failed"]);
+        assert!(preview.contains(r#"name="at" value="7""#) && preview.contains("1 object to restore, 1 unchanged, 1 cannot"), "{preview}");
+        assert!(preview.find(">Failed<") < preview.find(">Create<") && !preview.contains("<a>"), "{preview}");
+    }
+
+    #[test]
+    fn result_and_preview_without_changes_have_no_form() {
+        assert!(!page(false, &["Create"]).contains("<form") && !page(true, &["Unchanged", "Failed"]).contains("<form"));
+    }
+}

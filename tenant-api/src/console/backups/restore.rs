@@ -1,0 +1,61 @@
+//! Restoring a cluster in place, once its name has been typed.
+
+use axum::extract::{Path, State};
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::{Markup, html};
+use serde::Deserialize;
+use wheelhouse_kinds::fleet::Cluster;
+
+use super::{moment_field, moment_of, shown};
+use crate::backups::{past_moment, restore};
+use crate::clusters::{PublicCluster, find};
+use crate::console::form::Submitted;
+use crate::console::parts::{Field, field, hidden, trouble};
+use crate::console::session::Session;
+use crate::problem::Problem;
+use crate::state::App;
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct Fields {
+    at: String,
+    confirmation: String,
+}
+
+fn view(token: &str, cluster: &PublicCluster, fields: &Fields, problem: Option<&Problem>) -> Markup {
+    let label = format!("Type {} to confirm", cluster.name);
+    let confirmation = Field { name: "confirmation", label: &label, required: true, pattern: Some(&cluster.name), ..Field::default() };
+    html! {
+        form.card.form.grave method="post" action={ "/clusters/" (cluster.name) "/restore" } {
+            h2 { "Restore " (cluster.name) " in place?" }
+            p { "The cluster's objects return to the moment that you choose. Objects created since then are deleted." }
+            p { "The Kubernetes API refuses requests meanwhile. Nodes and kubeconfigs stay as they are, and the present state stays restorable." }
+            (hidden(token))
+            (trouble(problem, &["at", "confirmation"]))
+            (moment_field("at", &fields.at, true, problem))
+            (field(&confirmation, problem))
+            div.buttons { button.danger type="submit" { "Restore cluster" } a.button href={ "/clusters/" (cluster.name) "/backups" } { "Cancel" } }
+        }
+    }
+}
+
+pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
+    let cluster = find(&session.caller, &name).await?;
+    Ok(shown(&app, &session, &cluster, None, |token, cluster| view(token, cluster, &Fields::default(), None)))
+}
+
+pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
+    let cluster = find(&form.holder.caller, &name).await?;
+    Ok(match start(&app, &form, cluster.clone()).await {
+        Ok(cluster) => Redirect::to(&format!("/clusters/{}/backups", cluster.name())).into_response(),
+        Err(problem) => shown(&app, &form.holder, &cluster, Some(&problem), |token, cluster| view(token, cluster, &form.fields, Some(&problem))),
+    })
+}
+
+async fn start(app: &App, form: &Submitted<Session, Fields>, cluster: Cluster) -> Result<Cluster, Problem> {
+    let at = past_moment("at", &moment_of(&form.fields.at), app.clock.now())?;
+    if form.fields.confirmation.trim() != cluster.name() {
+        return Err(Problem::invalid("confirmation", format!("must be the cluster's name, {}", cluster.name())));
+    }
+    restore::start(app, &form.holder.caller, cluster, at, false, &form.once.idempotency()).await
+}
