@@ -12,6 +12,7 @@ use rustls::pki_types::pem::PemObject;
 use serde_json::Value;
 use wheelhouse_client::{Client, ClientError, HttpsTransport, ResponseBody, Target, TlsOptions, TransportError};
 
+use crate::download::{Download, IDLE_TIMEOUT, idle};
 use crate::error::{ApiError, Problem};
 use crate::profile::{Overrides, Profile, resolve};
 
@@ -113,6 +114,22 @@ impl Api {
     pub async fn text(&self, path: &str) -> Result<String, ApiError> {
         let bytes = self.bytes(Method::GET, path, None).await?;
         Ok(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    /// A GET, or a POST of `body`, whose response may be large or slow.
+    pub async fn download(&self, path: &str, body: Option<&Value>) -> Result<Download, ApiError> {
+        let method = if body.is_some() { Method::POST } else { Method::GET };
+        let bytes = body.map(|body| Bytes::from(body.to_string())).unwrap_or_default();
+        let exchange = async {
+            let sent = self.client.send(method, path, body.map(|_| "application/json"), bytes).await;
+            let response = sent.map_err(|error| self.unreachable(&error))?;
+            if response.status().is_success() {
+                return Ok(response.into_body());
+            }
+            self.answer(response).await.map(wheelhouse_client::full_body)
+        };
+        let body = tokio::time::timeout(IDLE_TIMEOUT, exchange).await.map_err(|_| idle(&self.address))??;
+        Ok(Download { body, address: self.address.clone() })
     }
 
     async fn call(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, ApiError> {

@@ -6,11 +6,15 @@
 //! ```
 
 mod api;
+mod download;
 mod duration;
 mod error;
 mod profile;
+mod restore;
 
 pub use api::Api;
+pub use download::Download;
 pub use duration::duration;
 pub use error::{ApiError, FieldProblem, Problem};
 pub use profile::{Config, Overrides, Profile, ProfileError, resolve};
+pub use restore::load_failure;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::{Parser, Subcommand, ValueEnum};
 
-use crate::commands::{account, key, profile, tenant, up};
+use crate::commands::{account, backup, key, profile, tenant, up};
 
 const GLOBAL: &str = "Global options";
 
@@ -153,7 +153,7 @@ pub struct Signup {
 pub enum Cluster {
     /// Create a cluster.
     // Its own `--version` is Kubernetes'.
-    #[command(disable_version_flag = true)]
+    #[command(disable_version_flag = true, after_help = crate::moment::HELP)]
     Create {
         /// Name of the new cluster: lower-case letters, digits and hyphens.
         name: String,
@@ -163,12 +163,22 @@ pub enum Cluster {
         /// Kubernetes version. Defaults to the newest; see `wheelhouse versions`.
         #[arg(long)]
         version: Option<String>,
+        /// Clone this cluster as it is now, or as it was at TIME. The clone is held until `cluster release`.
+        #[arg(long, value_name = "CLUSTER[@TIME]", value_parser = backup::args::Source::parse, conflicts_with = "version")]
+        from: Option<backup::args::Source>,
+        /// Refuse to delete the cluster until `cluster unprotect`.
+        #[arg(long)]
+        deletion_protection: bool,
         #[command(flatten)]
         wait: Wait,
     },
     /// List clusters.
     #[command(visible_alias = "ls")]
-    List,
+    List {
+        /// List the deleted clusters that can be undeleted instead.
+        #[arg(long)]
+        deleted: bool,
+    },
     /// Show one cluster.
     Get {
         /// Name of the cluster.
@@ -177,7 +187,7 @@ pub enum Cluster {
         #[command(flatten)]
         wait: Wait,
     },
-    /// Delete a cluster and everything in it.
+    /// Delete a cluster and everything in it. If the service keeps backups, it can be undeleted for 7 days.
     #[command(visible_alias = "rm")]
     Delete {
         /// Name of the cluster.
@@ -259,6 +269,8 @@ pub enum Cluster {
         #[arg(long)]
         snapshots_for_all: bool,
     },
+    #[command(flatten)]
+    Backup(backup::args::Command),
 }
 
 #[derive(Clone, Copy, Debug, clap::Args)]

@@ -27,7 +27,9 @@ pub enum CliError {
 
 impl CliError {
     pub fn report(&self) {
-        eprintln!("error: {self}");
+        // The message can quote a cluster's objects.
+        let lines: Vec<String> = self.to_string().lines().map(crate::output::printable).collect();
+        eprintln!("error: {}", lines.join("\n"));
     }
 
     pub fn exit_code(&self) -> ExitCode {

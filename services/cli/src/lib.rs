@@ -16,6 +16,7 @@ mod files;
 mod kubeconfig;
 mod local_peer;
 mod messages;
+mod moment;
 mod output;
 mod profiles;
 mod server_name;

@@ -4,15 +4,18 @@ use wheelhouse_tenant_client::{FieldProblem, Problem};
 
 /// Fields of the tenant API, and the flags that set them.
 const FLAGS: &[(&str, &str)] = &[
+    ("at", "--at"),
     ("description", "--description"),
     ("desired", "--desired"),
     ("diskGiB", "--disk"),
     ("drainTimeoutSeconds", "--drain-timeout"),
     ("email", "--email"),
+    ("from", "--from"),
     ("image", "--image"),
     ("instanceTypes", "--instance-types"),
     ("joinDeadlineSeconds", "--join-deadline"),
     ("labels", "--labels"),
+    ("lost", "--lost"),
     ("max", "--max"),
     ("maxUnavailable", "--max-unavailable"),
     ("min", "--min"),

@@ -84,7 +84,26 @@ pub fn list(output: Output, items: &[Value], columns: &[Column], empty: &str) {
 
 /// Pretty JSON.
 pub fn print(value: &Value) {
-    print_text(&format!("{value:#}\n"));
+    print_text(&format!("{}\n", json(value)));
+}
+
+/// Pretty JSON in which every character that could control a terminal is escaped.
+pub fn json(value: &Value) -> String {
+    let mut escaped = String::new();
+    for c in format!("{value:#}").chars() {
+        if c != '\n' && controls_terminal(c) { escaped.push_str(&format!("\\u{:04x}", u32::from(c))) } else { escaped.push(c) }
+    }
+    escaped
+}
+
+/// `text` on one line, with a blank for each character that could control a terminal.
+pub fn printable(text: &str) -> String {
+    text.replace(controls_terminal, " ")
+}
+
+/// Control characters, and the bidirectional controls, which reorder what follows them.
+pub fn controls_terminal(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
 /// Writes text; a reader that closed the pipe (`| head`) is not an error.

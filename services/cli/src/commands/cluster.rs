@@ -5,10 +5,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use wheelhouse_tenant_client::load_failure;
 
 use crate::api::{self, Api};
 use crate::args::{Cluster, Connection, Output};
-use crate::commands::{etcd, events};
+use crate::commands::{backup, etcd, events};
 use crate::error::CliError;
 use crate::kubeconfig;
 use crate::output::{self, Progress, age, text};
@@ -28,21 +29,29 @@ const WIDE: [output::Column; 2] = [("ENDPOINT", |c| text(c, "endpoint")), ("SERV
 pub async fn run(connection: &Connection, output: Output, command: Cluster) -> Result<(), CliError> {
     let api = api::connect(connection)?;
     match command {
-        Cluster::Create { name, replicas, version, wait } => {
+        Cluster::Create { name, replicas, version, from, deletion_protection, wait } => {
             let mut body = json!({"name": name, "replicas": replicas});
             if let Some(version) = version {
                 body["version"] = json!(version);
+            }
+            if let Some(from) = from {
+                body["from"] = json!({"cluster": from.cluster, "at": from.at});
+            }
+            if deletion_protection {
+                body["deletionProtection"] = json!(true);
             }
             let mut cluster = api.post("/v1/clusters", &body).await?;
             if let Some(limit) = wait.wait {
                 cluster = ready(&api, &name, limit).await?;
             }
-            show(output, &cluster);
+            backup::show_new(output, &cluster);
             if output.is_table() {
                 output::hint(&format!("Next: wheelhouse cluster kubeconfig {name} --save && kubectl get ns"));
             }
         }
-        Cluster::List => {
+        Cluster::Backup(command) => backup::run(&api, output, command).await?,
+        Cluster::List { deleted: true } => backup::deleted::list(&api, output).await?,
+        Cluster::List { deleted: false } => {
             let clusters = api.list("/v1/clusters").await?;
             output::list(output, &clusters, &output.columns(&COLUMNS, &WIDE), "There are no clusters. `wheelhouse cluster create NAME` creates one.");
         }
@@ -54,12 +63,14 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             show(output, &cluster);
             if output.is_table() {
                 output::print_text(&format!("\nEndpoint: {} (TLS server name {})\n", text(&cluster, "endpoint"), text(&cluster, "serverName")));
+                output::print_text(&backup::summary(&cluster));
                 conditions(&cluster);
             }
         }
         Cluster::Delete { name, yes, wait } => {
             if !yes {
-                confirm(&name, &format!("This deletes cluster {name} and everything in it, and terminates the machines of its node groups."))?;
+                let effect = format!("This deletes cluster {name} and everything in it, and terminates the machines of its node groups.");
+                confirm(&name, &format!("{effect} If the service keeps backups, its objects can be undeleted for 7 days."))?;
             }
             api.delete(&format!("/v1/clusters/{name}")).await?;
             if let Some(limit) = wait.wait {
@@ -153,7 +164,11 @@ pub async fn versions(connection: &Connection, output: Output) -> Result<(), Cli
 
 /// Waits until the cluster accepts writes, with every replica that has a host.
 pub async fn ready(api: &Api, name: &str, limit: Duration) -> Result<Value, CliError> {
-    wait_for(api, name, limit, |cluster| has_all_replicas(cluster) || lacks_hosts(cluster)).await
+    wait_for(api, name, limit, |cluster| !is_restoring(cluster) && (has_all_replicas(cluster) || lacks_hosts(cluster))).await
+}
+
+fn is_restoring(cluster: &Value) -> bool {
+    cluster["restore"]["phase"] == "Running"
 }
 
 fn has_all_replicas(cluster: &Value) -> bool {
@@ -169,12 +184,16 @@ fn lacks_hosts(cluster: &Value) -> bool {
 async fn wait_for(api: &Api, name: &str, limit: Duration, is_done: fn(&Value) -> bool) -> Result<Value, CliError> {
     let mut progress = Progress::default();
     let what = format!("cluster {name} is not ready");
-    let done = |cluster: Option<&Value>| cluster.is_some_and(is_done);
+    let done = |cluster: Option<&Value>| cluster.is_some_and(|cluster| is_done(cluster) || load_failure(cluster).is_some());
     let followed = api
         .follow(&format!("/v1/clusters/{name}"), limit, &what, |cluster| progress.say(&format!("cluster {name}: {}", telling(cluster))), done)
         .await;
     progress.finish(followed.is_ok());
-    Ok(followed?.unwrap_or_default())
+    let cluster = followed?.unwrap_or_default();
+    match load_failure(&cluster) {
+        Some(reason) => Err(CliError::Failed(format!("cannot load cluster {name}: {reason}\n  remove it with `wheelhouse cluster delete {name}`"))),
+        None => Ok(cluster),
+    }
 }
 
 /// The condition that says most about why a cluster is not ready.
@@ -182,6 +201,7 @@ fn telling(cluster: &Value) -> String {
     let conditions = cluster["conditions"].as_array().map(Vec::as_slice).unwrap_or_default();
     let problem = conditions.iter().find(|c| c["status"] != "True" && c["type"] != "Progressing").or(conditions.first());
     match problem {
+        _ if is_restoring(cluster) => backup::activity(&cluster["restore"]),
         Some(_) if has_all_replicas(cluster) => "ready".to_owned(),
         Some(condition) if condition["status"] == "True" => "waiting for replicas".to_owned(),
         Some(condition) => text(condition, "message"),
@@ -189,7 +209,7 @@ fn telling(cluster: &Value) -> String {
     }
 }
 
-fn show(output: Output, cluster: &Value) {
+pub fn show(output: Output, cluster: &Value) {
     output::one(output, cluster, &output.columns(&COLUMNS, &WIDE));
     if lacks_hosts(cluster) {
         eprintln!("warning: the cluster runs with 3 of 5 replicas because the service has too few hosts; it grows when hosts are added");

@@ -9,6 +9,7 @@ use clap::{CommandFactory, FromArgMatches};
 use wheelhouse_tenant_client::Config;
 
 use crate::args::{Args, Connection};
+use crate::commands::backup::deleted;
 use crate::{api, output};
 
 /// No real argument contains a NUL.
@@ -56,10 +57,12 @@ fn source(words: impl Iterator<Item = OsString>) -> Option<(Source, Connection)>
         matches = inner;
     }
     let value = |id: &str| matches.try_get_one::<String>(id).ok().flatten();
-    let argument = command.get_arguments().find(|argument| value(argument.get_id().as_str()).is_some_and(|value| value == PLACEHOLDER))?;
+    let has_placeholder = |id: &str| matches.try_get_raw(id).ok().flatten().is_some_and(|mut values| values.any(|value| value == PLACEHOLDER));
+    let argument = command.get_arguments().find(|argument| has_placeholder(argument.get_id().as_str()))?;
     let source = match argument.get_value_names()?.first()?.as_str() {
         "PROFILE" => Source::Profiles,
-        "CLUSTER" => Source::Api("/v1/clusters".into()),
+        "CLUSTER" | "CLUSTER[@TIME]" => Source::Api("/v1/clusters".into()),
+        "NAME|ID" => Source::Api(deleted::PATH.into()),
         "GROUP" => Source::Api(format!("/v1/clusters/{}/node-groups", value("cluster")?)),
         _ => return None,
     };
@@ -77,6 +80,10 @@ mod tests {
             assert_eq!(after(line), Some(Source::Api("/v1/clusters".into())), "{line}");
         }
         assert_eq!(after("w node-group scale demo"), Some(Source::Api("/v1/clusters/demo/node-groups".into())));
+        for line in ["w cluster restore", "w cluster export --at 10m", "w cluster create copy --from"] {
+            assert_eq!(after(line), Some(Source::Api("/v1/clusters".into())), "{line}");
+        }
+        assert_eq!(after("w cluster undelete"), Some(Source::Api(deleted::PATH.into())));
         for line in ["w profile use", "w cluster get --profile"] {
             assert_eq!(after(line), Some(Source::Profiles), "{line}");
         }

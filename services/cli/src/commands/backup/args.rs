@@ -1,0 +1,193 @@
+//! Arguments of the backup commands.
+
+use std::time::Duration;
+
+use clap::builder::NonEmptyStringValueParser;
+use wheelhouse_base::Moment;
+
+use crate::args::{Wait, duration};
+use crate::moment;
+
+#[derive(Debug, clap::Subcommand)]
+pub enum Command {
+    /// List the periods to which a cluster can be restored, and the lag of its archive.
+    Backups {
+        /// Name of the cluster.
+        #[arg(value_name = "CLUSTER")]
+        name: String,
+    },
+    /// Return a cluster, or some of its objects, to an earlier moment.
+    #[command(after_help = moment::HELP)]
+    Restore(Restore),
+    /// Print a cluster's objects as they were, as manifests for `kubectl apply`.
+    #[command(after_help = moment::HELP)]
+    Export(Export),
+    /// Show what changed in a cluster between two moments, and who changed it.
+    #[command(after_help = moment::HELP)]
+    Diff(Diff),
+    /// Let a clone start its workloads and call its webhooks.
+    Release {
+        /// Name of the cluster.
+        #[arg(value_name = "CLUSTER")]
+        name: String,
+    },
+    /// Refuse the deletion of a cluster and of its account.
+    Protect {
+        /// Name of the cluster.
+        #[arg(value_name = "CLUSTER")]
+        name: String,
+    },
+    /// Turn a cluster's deletion protection off.
+    Unprotect {
+        /// Name of the cluster.
+        #[arg(value_name = "CLUSTER")]
+        name: String,
+    },
+    /// Bring back a cluster that was deleted in the last 7 days.
+    Undelete(Undelete),
+}
+
+#[derive(Debug, clap::Args)]
+#[command(group = clap::ArgGroup::new("selection").args(["namespace", "kinds"]).multiple(true))]
+pub struct Restore {
+    /// Name of the cluster.
+    #[arg(value_name = "CLUSTER")]
+    pub name: String,
+    /// The moment to return to, such as 14:05, 10m or a revision.
+    #[arg(long, value_name = "TIME", value_parser = moment::parse)]
+    pub at: Moment,
+    /// Restore only the objects of this namespace.
+    // An unset shell variable must not widen the restore.
+    #[arg(short, long, value_parser = NonEmptyStringValueParser::new())]
+    pub namespace: Option<String>,
+    /// Restore only objects of these kinds, such as deployments,configmaps
+    #[arg(long = "kind", value_name = "KIND,…", value_delimiter = ',', value_parser = NonEmptyStringValueParser::new())]
+    pub kinds: Vec<String>,
+    /// Delete and create again the objects whose immutable fields differ. Needs --namespace or --kind.
+    #[arg(long, requires = "selection")]
+    pub replace: bool,
+    /// Rebuild a cluster that has lost most of its replicas for good. Writes that were not archived are lost.
+    #[arg(long, conflicts_with = "selection")]
+    pub lost: bool,
+    /// Do not ask for confirmation. With --namespace or --kind, make the changes instead of only listing them.
+    #[arg(short, long)]
+    pub yes: bool,
+    /// How long to wait for the restore of a whole cluster.
+    #[arg(long, value_name = "DURATION", num_args = 0..=1, require_equals = true, value_parser = duration)]
+    #[arg(default_value = "30m", default_missing_value = "30m")]
+    pub wait: Duration,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Export {
+    /// Name of the cluster.
+    #[arg(value_name = "CLUSTER")]
+    pub name: String,
+    /// The moment to export, such as 14:05, 10m or a revision.
+    #[arg(long, value_name = "TIME", value_parser = moment::parse, default_value = "latest")]
+    pub at: Moment,
+    #[command(flatten)]
+    pub filter: Filter,
+    /// Keep the status, uid, owner references and other fields that the cluster sets.
+    #[arg(long)]
+    pub raw: bool,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Diff {
+    /// Name of the cluster.
+    #[arg(value_name = "CLUSTER")]
+    pub name: String,
+    /// The earlier moment, such as 14:05, 10m or a revision.
+    #[arg(long, value_name = "TIME", value_parser = moment::parse)]
+    pub from: Moment,
+    /// The later moment. Defaults to now.
+    #[arg(long, value_name = "TIME", value_parser = moment::parse)]
+    pub to: Option<Moment>,
+    #[command(flatten)]
+    pub filter: Filter,
+    /// List the changed objects without their contents.
+    #[arg(long)]
+    pub name_only: bool,
+    /// Print the values of Secrets instead of masking them.
+    #[arg(long)]
+    pub show_secrets: bool,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Filter {
+    /// Only objects of this namespace.
+    #[arg(short, long, value_parser = NonEmptyStringValueParser::new())]
+    pub namespace: Option<String>,
+    /// Only objects of these kinds, named as for kubectl. Defaults to all kinds.
+    #[arg(value_name = "KIND", value_delimiter = ',', value_parser = NonEmptyStringValueParser::new())]
+    pub kinds: Vec<String>,
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Undelete {
+    /// Name or ID of the deleted cluster, from `cluster list --deleted`.
+    #[arg(value_name = "NAME|ID")]
+    pub cluster: String,
+    /// New name, if another cluster has the old one.
+    #[arg(long)]
+    pub name: Option<String>,
+    #[command(flatten)]
+    pub wait: Wait,
+}
+
+/// The value of `cluster create --from`.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Source {
+    pub cluster: String,
+    pub at: Moment,
+}
+
+impl Source {
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let (cluster, at) = text.split_once('@').unwrap_or((text, "latest"));
+        if cluster.is_empty() {
+            return Err("expected the name of a cluster, as in shop or shop@14:05".to_owned());
+        }
+        Ok(Self { cluster: cluster.to_owned(), at: moment::parse(at)? })
+    }
+}
+
+impl Filter {
+    /// The query string that selects these objects at `moments`.
+    pub fn query(&self, moments: &[(&str, Option<Moment>)]) -> String {
+        let mut query = form_urlencoded::Serializer::new(String::new());
+        query.extend_pairs(moments.iter().filter_map(|(name, moment)| Some((name, moment.as_ref()?.to_string()))));
+        query.extend_pairs(self.namespace.iter().map(|namespace| ("namespace", namespace)));
+        query.extend_pairs(self.kinds.iter().map(|kind| ("kind", kind)));
+        query.finish()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+    use crate::args::Args;
+
+    #[test]
+    fn flags_of_whole_and_partial_restores_do_not_mix() {
+        let parses = |flags: &str| Args::try_parse_from(format!("w cluster restore shop --at 7 {flags}").split(' ')).is_ok();
+        assert_eq!(["--lost", "-n web --replace", "-n web --kind a,b --kind c", "--wait=1h"].map(parses), [true; 4]);
+        assert_eq!(["--replace", "--lost -n web", "--lost --kind a", "--namespace=", "--kind="].map(parses), [false; 5]);
+    }
+
+    #[test]
+    fn source_is_a_cluster_with_an_optional_time() {
+        assert_eq!(Source::parse("shop"), Ok(Source { cluster: "shop".into(), at: Moment::Latest }));
+        assert_eq!(Source::parse("shop@7"), Ok(Source { cluster: "shop".into(), at: Moment::Revision(7) }));
+        assert!(Source::parse("shop@").is_err() && Source::parse("@7").is_err());
+    }
+
+    #[test]
+    fn query_escapes_what_the_user_typed() {
+        let filter = Filter { namespace: Some("a&kind=b".into()), kinds: vec!["c".into(), "d".into()] };
+        assert_eq!(filter.query(&[("from", Some(Moment::Revision(7))), ("to", None)]), "from=7&namespace=a%26kind%3Db&kind=c&kind=d");
+    }
+}

@@ -1,0 +1,67 @@
+//! `wheelhouse cluster list --deleted` and `wheelhouse cluster undelete`
+
+use serde_json::{Value, json};
+
+use super::args::Undelete;
+use super::show_new;
+use crate::api::Api;
+use crate::args::Output;
+use crate::commands::cluster::ready;
+use crate::error::CliError;
+use crate::moment::local_field;
+use crate::output::{self, text};
+
+pub const PATH: &str = "/v1/deleted-clusters";
+
+const COLUMNS: [output::Column; 4] = [
+    ("NAME", |cluster| text(cluster, "name")),
+    ("ID", |cluster| text(cluster, "id")),
+    ("DELETED", |cluster| local_field(cluster, "deletedAt")),
+    ("EXPIRES", |cluster| local_field(cluster, "expiresAt")),
+];
+
+pub async fn list(api: &Api, output: Output) -> Result<(), CliError> {
+    output::list(output, &api.list(PATH).await?, &COLUMNS, "There are no deleted clusters.");
+    Ok(())
+}
+
+pub async fn undelete(api: &Api, output: Output, args: Undelete) -> Result<(), CliError> {
+    let id = find_id(&api.list(PATH).await?, &args.cluster)?;
+    let body = args.name.map_or_else(|| json!({}), |name| json!({"name": name}));
+    let mut cluster = api.post(&format!("{PATH}/{id}/undelete"), &body).await?;
+    if let Some(limit) = args.wait.wait {
+        cluster = ready(api, &text(&cluster, "name"), limit).await?;
+    }
+    show_new(output, &cluster);
+    Ok(())
+}
+
+/// Several deleted clusters can share a name. The user then has to choose by ID.
+fn find_id(deleted: &[Value], wanted: &str) -> Result<String, CliError> {
+    if deleted.iter().any(|cluster| cluster["id"] == wanted) {
+        return Ok(wanted.to_owned());
+    }
+    let named: Vec<&Value> = deleted.iter().filter(|cluster| cluster["name"] == wanted).collect();
+    match named.as_slice() {
+        [] => Err(CliError::Refused { code: 404, detail: format!("deleted cluster {wanted:?} not found; see `wheelhouse cluster list --deleted`") }),
+        [cluster] => Ok(text(cluster, "id")),
+        several => {
+            let choice = |cluster: &&Value| format!("\n  {}  deleted {}", text(cluster, "id"), local_field(cluster, "deletedAt"));
+            let choices: String = several.iter().map(choice).collect();
+            Err(CliError::Usage(format!("{} deleted clusters are named {wanted}; pass the ID of one{choices}", several.len())))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shared_name_needs_an_id() {
+        let deleted = [("shop", "c1"), ("shop", "c2"), ("blog", "c3")].map(|(name, id)| json!({"name": name, "id": id}));
+        assert_eq!(["blog", "c2"].map(|wanted| find_id(&deleted, wanted).ok()), [Some("c3".into()), Some("c2".into())]);
+        assert!(matches!(find_id(&deleted, "shop"), Err(CliError::Usage(message)) if message.contains("c1") && message.contains("c2")));
+        assert!(matches!(find_id(&deleted, "wiki"), Err(CliError::Refused { code: 404, .. })));
+    }
+}

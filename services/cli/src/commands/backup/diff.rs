@@ -1,0 +1,152 @@
+//! `wheelhouse cluster diff`: what changed between two moments, as unified diffs of YAML.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use similar::TextDiff;
+
+use super::args::Diff;
+use super::object_name;
+use super::stream::{self, Printer};
+use crate::api::Api;
+use crate::args::Output;
+use crate::error::CliError;
+use crate::moment::describe_point;
+use crate::output::{self, printable, text};
+use crate::yaml;
+
+/// The shortest diff takes quadratic time. After this long on one object, a longer one is printed.
+const DIFF_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub async fn run(api: &Api, output: Output, args: Diff) -> Result<(), CliError> {
+    let path = format!("/v1/clusters/{}/backup/diff?{}", args.name, args.filter.query(&[("from", Some(args.from)), ("to", args.to)]));
+    let printer = Changes { output, name_only: args.name_only, show_secrets: args.show_secrets, collected: Vec::new() };
+    stream::print(api.download(&path, None).await?, printer).await
+}
+
+struct Changes {
+    output: Output,
+    name_only: bool,
+    show_secrets: bool,
+    /// JSON and YAML output is one document, printed at the end.
+    collected: Vec<Value>,
+}
+
+impl Printer for Changes {
+    const LIST: &'static str = "changes";
+
+    fn item(&mut self, _: usize, mut change: Value) -> String {
+        if !self.show_secrets && change["apiVersion"] == "v1" && change["kind"] == "Secret" {
+            mask_secret(&mut change);
+        }
+        if let Some(fields) = change.as_object_mut().filter(|_| self.name_only) {
+            fields.retain(|key, _| key != "before" && key != "after");
+        }
+        match self.output {
+            Output::Name => format!("{}\n", object_name(&change, &change)),
+            Output::Table | Output::Wide if self.name_only => format!("{}\n", headline(&change)),
+            Output::Table | Output::Wide => format!("{}\n{}\n", headline(&change), unified_diff(&change)),
+            Output::Json | Output::Yaml => {
+                self.collected.push(change);
+                String::new()
+            }
+        }
+    }
+
+    fn end(&mut self, count: usize, rest: &Value) -> String {
+        let mut document = rest.clone();
+        document[Self::LIST] = std::mem::take(&mut self.collected).into();
+        match self.output {
+            Output::Json => output::json(&document) + "\n",
+            Output::Yaml => yaml::manifest(&document),
+            Output::Table | Output::Wide | Output::Name => {
+                let (from, to) = (describe_point(&rest["from"]), describe_point(&rest["to"]));
+                output::hint(&format!("{count} object{} changed between {from} and {to}.", if count == 1 { "" } else { "s" }));
+                String::new()
+            }
+        }
+    }
+}
+
+/// `Changed deployment.apps/shop/web by kubectl-edit`
+fn headline(change: &Value) -> String {
+    let managers: Vec<&str> = change["by"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+    let by = if managers.is_empty() { String::new() } else { format!(" by {}", printable(&managers.join(", "))) };
+    format!("{} {}{by}", text(change, "change"), object_name(change, change))
+}
+
+fn unified_diff(change: &Value) -> String {
+    let name = object_name(change, change);
+    let side = |field: &str| match &change[field] {
+        Value::Null => ("/dev/null".to_owned(), String::new()),
+        object => (format!("{field}/{name}"), yaml::manifest(object)),
+    };
+    let (old_name, old) = side("before");
+    let (new_name, new) = side("after");
+    TextDiff::configure().timeout(DIFF_TIMEOUT).diff_lines(&old, &new).unified_diff().header(&old_name, &new_name).to_string()
+}
+
+/// Hides a Secret's values, and still shows which of them changed.
+///
+/// Tools keep a JSON copy of the whole object in an annotation, such as kubectl's last-applied-configuration. Those are masked too.
+fn mask_secret(change: &mut Value) {
+    let original = change.clone();
+    for (side, other) in [("before", "after"), ("after", "before")] {
+        for field in ["data", "stringData", "metadata/annotations"] {
+            let Some(values) = change.pointer_mut(&format!("/{side}/{field}")).and_then(Value::as_object_mut) else { continue };
+            let others = original.pointer(&format!("/{other}/{field}"));
+            for (key, value) in values {
+                if field == "metadata/annotations" && !value.as_str().is_some_and(|text| text.starts_with('{')) {
+                    continue;
+                }
+                let differs = others.and_then(|others| others.get(key)).is_some_and(|other| other != value);
+                *value = if differs { json!(format!("*** ({side})")) } else { json!("***") };
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn printed(output: Output, change: Value) -> String {
+        let mut printer = Changes { output, name_only: false, show_secrets: false, collected: Vec::new() };
+        printer.item(0, change) + &printer.end(1, &json!({}))
+    }
+
+    #[test]
+    fn change_in_a_file_shows_only_its_line() {
+        let object = |port: u16| json!({"data": {"app.conf": format!("host a\nport {port}\n")}});
+        let change = json!({
+            "change": "Changed", "apiVersion": "v1", "kind": "ConfigMap", "namespace": "web", "name": "app", "by": ["helm"],
+            "before": object(80), "after": object(81),
+        });
+        let expected = "Changed configmap/web/app by helm\n--- before/configmap/web/app\n+++ after/configmap/web/app\n@@ -1,4 +1,4 @@\n \
+                        data:\n   app.conf: |\n     host a\n-    port 80\n+    port 81\n\n";
+        assert_eq!(printed(Output::Table, change), expected);
+    }
+
+    #[test]
+    fn secret_values_appear_in_no_format() {
+        let secret = |password: &str| {
+            let applied = json!({"stringData": {"password": password}}).to_string();
+            json!({"metadata": {"annotations": {"last-applied": applied, "team": "a"}}, "data": {"password": password, "user": "hunter0"}})
+        };
+        let change = json!({"apiVersion": "v1", "kind": "Secret", "before": secret("hunter1"), "after": secret("hunter2")});
+        for output in [Output::Table, Output::Json, Output::Yaml] {
+            let text = printed(output, change.clone());
+            assert!(!text.contains("hunter") && text.contains("*** (before)") && text.contains("team"), "{text}");
+        }
+    }
+
+    #[test]
+    fn cluster_text_cannot_control_the_terminal() {
+        let evil = "a\u{1b}[2J\u{9b}2J\r\u{202e}\nb";
+        let change = json!({"change": "Created", "kind": "Role", "name": evil, "by": [evil], "before": null, "after": {evil: evil}});
+        for output in [Output::Table, Output::Name, Output::Json, Output::Yaml] {
+            let text = printed(output, change.clone());
+            assert!(!text.contains(['\u{1b}', '\u{9b}', '\r', '\u{202e}']), "{text:?}");
+        }
+    }
+}

@@ -1,0 +1,46 @@
+//! `wheelhouse cluster restore` of a whole cluster, in place.
+
+use serde_json::{Value, json};
+use wheelhouse_base::{Clock, Moment, SystemClock};
+
+use super::args::Restore;
+use crate::api::Api;
+use crate::args::Output;
+use crate::commands::cluster::confirm;
+use crate::error::CliError;
+use crate::moment::{describe, describe_point};
+use crate::output::{self, Progress, text};
+
+pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliError> {
+    let Restore { name, at, lost, yes, wait, .. } = args;
+    let path = format!("/v1/clusters/{name}");
+    if !yes {
+        api.get(&path).await?;
+        let effect = if lost { "Its replicas are given up, with any writes that were not archived." } else { "Its API is unavailable meanwhile." };
+        confirm(&name, &format!("This returns cluster {name} to {} and undoes all later changes. {effect}", describe(at)))?;
+    }
+    let undo = Moment::Time(SystemClock.now());
+    let accepted = api.post(&format!("{path}/restore"), &json!({"at": at, "lost": lost})).await?;
+
+    let mut progress = Progress::default();
+    let restored = api.restored(&accepted, wait, |cluster| progress.say(&format!("cluster {name}: {}", activity(&cluster["restore"])))).await;
+    progress.finish(restored.is_ok());
+    let mut cluster = restored?;
+
+    let mut message = format!("Cluster {name} restored to {}.", describe_point(&cluster["restore"]["restored"]));
+    if !lost {
+        message.push_str(&format!("\nTo undo: wheelhouse cluster restore {name} --at {undo}"));
+        cluster["undoAt"] = json!(undo);
+    }
+    output::result(output, &cluster, &message);
+    Ok(())
+}
+
+/// What a restore that has not failed is doing.
+pub fn activity(restore: &Value) -> String {
+    match (restore["phase"].as_str(), restore["message"].as_str().unwrap_or_default()) {
+        (Some("Succeeded"), _) => "waiting for replicas".to_owned(),
+        (_, "") => "restoring".to_owned(),
+        _ => format!("restoring: {}", text(restore, "message")),
+    }
+}
