@@ -1,11 +1,12 @@
 //! Records that a webhook has converted, by the resource they are served as and the revision they were written at.
 //!
-//! One transaction never writes two objects of one resource, so the two tell a record apart; a definition that changes gives its resources new
+//! A restore writes many objects in one revision, so the record's key counts too; a definition that changes gives its resources new
 //! indexes, so nothing that an older webhook made is found again. A cluster without conversion webhooks keeps nothing here.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use parking_lot::Mutex;
 use wheelhouse_base::Revision;
 use wheelhouse_mvcc::KeyValue;
@@ -15,7 +16,7 @@ use crate::registry::turns::{Turn, Turns};
 /// The bytes of one cluster's converted records. Some thousand objects of 3 KB fit.
 const MAX_BYTES: usize = 16 * 1024 * 1024;
 
-type Key = (usize, Revision);
+type Key = (usize, Revision, Bytes);
 
 #[derive(Default)]
 pub struct Cache {
@@ -38,14 +39,14 @@ impl Cache {
     }
 
     /// `resource` is the index of the served resource.
-    pub fn get(&self, resource: usize, revision: Revision) -> Option<Arc<KeyValue>> {
-        self.contents.lock().records.get(&(resource, revision)).cloned()
+    pub fn get(&self, resource: usize, record: &KeyValue) -> Option<Arc<KeyValue>> {
+        self.contents.lock().records.get(&(resource, record.mod_revision, record.key.clone())).cloned()
     }
 
     pub fn put(&self, resource: usize, record: &Arc<KeyValue>) {
-        let key = (resource, record.mod_revision);
+        let key = (resource, record.mod_revision, record.key.clone());
         let mut contents = self.contents.lock();
-        if contents.records.insert(key, Arc::clone(record)).is_some() {
+        if contents.records.insert(key.clone(), Arc::clone(record)).is_some() {
             return;
         }
         contents.order.push_back(key);
@@ -72,7 +73,7 @@ mod tests {
         for revision in 1..=6 {
             cache.put(7, &record(revision));
         }
-        let kept: Vec<Revision> = (1..=6).filter(|revision| cache.get(7, *revision).is_some()).collect();
-        assert_eq!((kept, cache.get(8, 6)), (vec![3, 4, 5, 6], None));
+        let kept: Vec<Revision> = (1..=6).filter(|revision| cache.get(7, &record(*revision)).is_some()).collect();
+        assert_eq!((kept, cache.get(8, &record(6))), (vec![3, 4, 5, 6], None));
     }
 }

@@ -70,7 +70,7 @@ pub async fn records(server: &ApiServer, resource: &Resource, mut records: Vec<A
     let remembered = |records: &mut Vec<Arc<KeyValue>>| {
         let mut missing = Vec::new();
         for (at, record) in records.iter_mut().enumerate() {
-            match server.converted.get(resource.index, record.mod_revision) {
+            match server.converted.get(resource.index, record) {
                 Some(converted) => *record = converted,
                 None if is_served_version(resource, record) => {}
                 None => missing.push(at),

@@ -9,14 +9,14 @@
 
 mod check;
 
-use std::collections::HashMap;
+use std::collections::HashSet;
 use std::fmt::Write;
+use std::hash::{BuildHasher, RandomState};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
 use serde::de::DeserializeSeed;
 use serde_json::Value;
-use wheelhouse_base::Revision;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::KeyValue;
 use wheelhouse_schema::{MAX_PROBLEMS, Schema, catalog};
@@ -29,8 +29,8 @@ use check::Check;
 /// The deepest nesting that serde_json parses.
 const MAX_NESTING: usize = 127;
 
-/// Size at which [`Verified`] starts over. Covers at least this many objects in under 2 MB.
-const MAX_VERIFIED_WORDS: usize = 50_000;
+/// Size at which [`Verified`] starts over. The table then takes 2.4 MB.
+const MAX_VERIFIED: usize = 220_000;
 
 /// A stored value that every client can decode.
 pub struct Readable {
@@ -70,26 +70,28 @@ pub fn readable_custom(value: &Bytes, api_version: &str, kind: &str) -> Answer<B
 
 /// The records of one cluster that passed [`check`], so that repeated lists only copy bytes.
 ///
-/// A sparse bitmap of revisions for each resource. A transaction writes at most one object of a resource, so the pair identifies a record.
+/// A record is known by a hash of its resource, revision and key. The key counts because a restore writes many objects in one revision.
 #[derive(Default)]
-pub struct Verified(Mutex<HashMap<(usize, Revision), u64>>);
+pub struct Verified {
+    records: Mutex<HashSet<u64>>,
+    hasher: RandomState,
+}
 
 impl Verified {
     /// Like [`readable`], but checks an intact record only once.
     pub fn readable(&self, resource: &Resource, record: &KeyValue) -> Answer<Bytes> {
-        let word = (resource.index, record.mod_revision / 64);
-        let bit = 1_u64 << (record.mod_revision % 64);
-        if self.0.lock().get(&word).is_some_and(|bits| bits & bit != 0) {
+        let hash = self.hasher.hash_one((resource.index, record.mod_revision, &record.key));
+        if self.records.lock().contains(&hash) {
             return Ok(record.value.clone());
         }
         if check(resource, &record.value).is_err() {
             return Ok(repair(resource, &record.value)?.value);
         }
-        let mut words = self.0.lock();
-        if words.len() >= MAX_VERIFIED_WORDS {
-            words.clear();
+        let mut records = self.records.lock();
+        if records.len() >= MAX_VERIFIED {
+            records.clear();
         }
-        *words.entry(word).or_default() |= bit;
+        records.insert(hash);
         Ok(record.value.clone())
     }
 }
