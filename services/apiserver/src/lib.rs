@@ -36,6 +36,7 @@ mod flow;
 pub mod frozen;
 mod health;
 mod heavy;
+mod held;
 mod leases;
 mod list;
 mod metrics;

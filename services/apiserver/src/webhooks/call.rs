@@ -88,6 +88,7 @@ impl Place {
         let host = self.url.host().ok_or_else(|| CallError::Address("a webhook without a host".to_owned()))?;
         let stream = match &self.service {
             Some((namespace, name, port)) => through_tunnel(server, namespace, name, *port).await,
+            None if server.is_held() => Err(crate::held::refusal(host)),
             None => direct(host, self.url.port_u16().unwrap_or(443)).await,
         };
         let stream = stream.map_err(failed)?;

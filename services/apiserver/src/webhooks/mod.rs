@@ -159,6 +159,10 @@ impl<'h> Asked<'h> {
     async fn of(admission: Admission<'_>, hook: &'h Hook, object: Option<&Value>) -> Answer<Option<Self>> {
         let Admission { call, request, surroundings } = admission;
         let Some(matched) = hook.matches(request, object, &call.server.security.lookups()) else { return Ok(None) };
+        if call.server.is_held() {
+            call.warn([crate::held::skipped_webhook(&hook.name)]);
+            return Ok(None);
+        }
         let mut seen = [None, None];
         for (seen, object) in seen.iter_mut().zip([object, request.old]) {
             if let Some(object) = object {
