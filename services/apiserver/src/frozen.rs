@@ -2,14 +2,31 @@
 //!
 //! Such a change takes many transactions, and no client may see or write the states between them. The marker is replicated, so every replica
 //! refuses requests, the host runs no controllers, and the next leader knows that the work is unfinished.
+//!
+//! | A request that began before the marker | Is stopped by |
+//! |---|---|
+//! | reads | [`check`] of the snapshot that it reads |
+//! | writes | [`unless_frozen`], a compare in its transaction |
+//! | watches | [`Freezes`], before each event and bookmark |
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use parking_lot::Mutex;
+use wheelhouse_base::Revision;
 use wheelhouse_meta::Status;
-use wheelhouse_mvcc::Snapshot;
+use wheelhouse_mvcc::{Snapshot, Txn};
+use wheelhouse_store::Store;
 
 use crate::request::Answer;
+use crate::server::RETRY_AFTER_REFUSAL;
+use crate::storage::with_retry;
 
 /// The marker's key. Its value belongs to whoever wrote it.
 pub const KEY: &str = "/wheelhouse/frozen";
+
+/// An import freezes the cluster and then sends its objects.
+const IMPORT_PATH: &str = "/wheelhouse/import";
 
 pub fn is_frozen(state: &Snapshot) -> bool {
     state.get(KEY.as_bytes()).is_some()
@@ -17,5 +34,56 @@ pub fn is_frozen(state: &Snapshot) -> bool {
 
 /// Refuses a request to a frozen cluster with a 503 that clients retry.
 pub(crate) fn check(state: &Snapshot) -> Answer<()> {
-    if is_frozen(state) { Err(Status::service_unavailable("the cluster is being restored; try again shortly").into()) } else { Ok(()) }
+    if !is_frozen(state) {
+        return Ok(());
+    }
+    Err(with_retry(Status::service_unavailable("the cluster is being restored; try again shortly"), RETRY_AFTER_REFUSAL).into())
+}
+
+/// Whether a frozen cluster serves this path.
+pub(crate) fn is_exempt(path: &str) -> bool {
+    path.strip_prefix(IMPORT_PATH).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// Makes a transaction fail if the marker is committed before it, even if this replica has not applied the marker yet.
+pub(crate) fn unless_frozen(txn: Txn) -> Txn {
+    txn.if_mod_revision(KEY, 0)
+}
+
+/// Tells a replica's watches whether the cluster was frozen since they began.
+///
+/// The current state cannot tell: a slow watch may reach the events of a frozen period after the marker is gone. The first watch that meets a new
+/// revision searches the new history for the marker, and the others only load two numbers.
+#[derive(Default)]
+pub(crate) struct Freezes {
+    searched: AtomicU64,
+    /// The last revision up to `searched` that had the marker or removed it.
+    last: AtomicU64,
+    searching: Mutex<()>,
+}
+
+impl Freezes {
+    /// Whether a frozen period is known to reach past `start`. The answer covers at least the history up to `reached`.
+    pub fn since(&self, start: Revision, reached: Revision, store: impl FnOnce() -> Option<Arc<dyn Store>>) -> bool {
+        if self.searched.load(Ordering::Acquire) < reached
+            && let Some(store) = store()
+        {
+            self.search(&store.snapshot());
+        }
+        self.last.load(Ordering::Acquire) > start
+    }
+
+    fn search(&self, state: &Snapshot) {
+        let _searching = self.searching.lock();
+        let searched = self.searched.load(Ordering::Relaxed);
+        if searched >= state.revision() {
+            return;
+        }
+        // No watch can deliver what was compacted.
+        let batches = state.history_since(searched.max(state.history_start().saturating_sub(1))).into_iter().flatten();
+        let marked = batches.filter(|batch| batch.events.iter().any(|event| event.kv.key == KEY)).map(|batch| batch.revision);
+        let last = if is_frozen(state) { Some(state.revision()) } else { marked.last() };
+        self.last.fetch_max(last.unwrap_or(0), Ordering::Release);
+        self.searched.store(state.revision(), Ordering::Release);
+    }
 }

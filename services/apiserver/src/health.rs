@@ -55,6 +55,10 @@ impl<'a> Endpoint<'a> {
         };
         Some(Self { kind, check: check.filter(|check| !check.is_empty()) })
     }
+
+    pub fn is_liveness(&self) -> bool {
+        self.kind == Kind::Live
+    }
 }
 
 /// `ok`, or which checks failed (500). `verbose` lists them all, `exclude` leaves some out.

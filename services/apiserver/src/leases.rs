@@ -25,9 +25,12 @@ impl TtlLeases {
         let mut current = self.0.lock().await;
         if let Some((id, since)) = current.get(&ttl).copied()
             && since.elapsed() < SHARED_FOR
+            // A restore may have revoked it. A follower may also not have applied its grant yet.
+            && (storage.local().lease(id).is_some() || storage.linearizable().await?.lease(id).is_some())
         {
             return Ok(id);
         }
+        storage.any()?;
         let id = rand::random_range(1..=i64::MAX);
         let ttl_secs = i64::try_from((ttl + SHARED_FOR).as_secs()).unwrap_or(i64::MAX);
         match storage.store().commit(Command::LeaseGrant { id, ttl_secs }).await {

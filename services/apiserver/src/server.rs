@@ -62,7 +62,7 @@ use crate::security::{AuditTrail, Exchange, Security};
 use crate::storage::Storage;
 use crate::watch::cache::EventCache;
 use crate::webhooks::Webhooks;
-use crate::{dispatch, health, heavy, nonresource, transit};
+use crate::{dispatch, frozen, health, heavy, nonresource, past, transit};
 
 /// Seconds after which a refused client should try again; upstream's value.
 pub(crate) const RETRY_AFTER_REFUSAL: u32 = 1;
@@ -290,7 +290,7 @@ impl ApiServer {
         let received = self.clock.now();
         let incoming = Incoming { origin: &origin, parts: &parts, query: &query, info: &info, warnings: &warnings, trail: &trail, class: &class };
         let mut unread = Some(body);
-        let answered = AssertUnwindSafe(self.answer(&incoming, &mut unread)).catch_unwind().await;
+        let answered = AssertUnwindSafe(self.answer_unless_frozen(&incoming, &mut unread)).catch_unwind().await;
         if let Some(body) = unread {
             drain_body(&parts, body).await;
         }
@@ -352,13 +352,44 @@ impl ApiServer {
         }
     }
 
+    async fn answer_unless_frozen<B>(self: &Arc<Self>, incoming: &Incoming<'_>, body: &mut Option<B>) -> Answer<Reply>
+    where
+        B: http_body::Body + Send + 'static,
+        B::Data: Send,
+        B::Error: std::error::Error + Send + Sync + 'static,
+    {
+        let info = incoming.info;
+        let is_exempt = frozen::is_exempt(&info.path);
+        let check = || if is_exempt { Ok(()) } else { frozen::check(&self.storage.local()) };
+        // Liveness is public, and the policy that says so may be missing from a frozen state.
+        let liveness = health::Endpoint::of(&info.path).filter(health::Endpoint::is_liveness);
+        let refusal = match check() {
+            Err(refusal) => refusal,
+            Ok(()) => {
+                let answer = self.answer(incoming, body).await;
+                // Refusals, discovery and reviews rest on views of the newest state, which may have frozen meanwhile.
+                let rests_on_views = match &answer {
+                    Ok(reply) => (!info.is_resource && reply.code.is_success() && !is_mutating(&incoming.parts.method)) || is_review(info),
+                    Err(status) => status.code < 500,
+                };
+                match if rests_on_views { check() } else { Ok(()) } {
+                    Ok(()) => return answer,
+                    Err(refusal) => refusal,
+                }
+            }
+        };
+        match liveness {
+            Some(endpoint) => Ok(health::answer(self, endpoint, incoming.query).await),
+            None => Err(refusal),
+        }
+    }
+
     async fn answer<B>(self: &Arc<Self>, incoming: &Incoming<'_>, body: &mut Option<B>) -> Answer<Reply>
     where
         B: http_body::Body + Send + 'static,
         B::Data: Send,
         B::Error: std::error::Error + Send + Sync + 'static,
     {
-        crate::frozen::check(&self.storage.local())?;
         let authenticated = self.authenticate(incoming).await;
         self.metrics.authenticated(authenticated.is_ok());
         incoming.warnings.lock().extend(crate::warnings::ignored_bearer_token(&incoming.parts.headers, authenticated.as_ref().ok()));
@@ -388,7 +419,7 @@ impl ApiServer {
             let (bytes, _charge) = transit::read_body(incoming.parts, body, self.account_for(incoming.origin)).await?;
             self.serve(incoming, &user, &bytes, None).await
         };
-        within(self.timeout(incoming.query)?, work).await
+        within(self.timeout(incoming)?, work).await
     }
 
     /// Waits for a place among the requests that run. The control plane's own calls get through when clients have taken every one, and streams
@@ -456,9 +487,9 @@ impl ApiServer {
         Status::too_many_requests("Too many requests, please try again later.", RETRY_AFTER_REFUSAL).into()
     }
 
-    fn timeout(&self, query: &Query) -> Answer<Duration> {
-        let most = self.config.limits.request_timeout;
-        let Some(text) = query.first("timeout").filter(|text| !text.is_empty()) else { return Ok(most) };
+    fn timeout(&self, incoming: &Incoming<'_>) -> Answer<Duration> {
+        let most = if past::is_route(&incoming.info.path) { past::TIMEOUT } else { self.config.limits.request_timeout };
+        let Some(text) = incoming.query.first("timeout").filter(|text| !text.is_empty()) else { return Ok(most) };
         let asked =
             GoDuration::parse(text).map_err(|error| Status::bad_request(format!("invalid timeout specified in the request URL - {error}")))?;
         let asked = Duration::from_nanos(u64::try_from(asked.0).unwrap_or(0));
@@ -490,7 +521,7 @@ impl ApiServer {
 
     /// Whether the user may do what the request asks.
     fn authorize(&self, incoming: &Incoming<'_>, user: &User) -> Answer<()> {
-        let attributes = incoming.info.attributes(user);
+        let attributes = if past::is_route(&incoming.info.path) { past::attributes(user) } else { incoming.info.attributes(user) };
         let decision = self.security.authorize(&attributes);
         self.metrics.authorized(decision.allowed());
         incoming.trail.decided(&decision);
@@ -525,6 +556,10 @@ impl ApiServer {
             if accept::is_tunnel(&info.path) {
                 let upgrade = parts.extensions.get::<OnUpgrade>().cloned();
                 return accept::answer(self, &info.path, &parts.headers, user, incoming.origin.peer(), upgrade);
+            }
+            if past::is_route(&info.path) {
+                let Incoming { origin, query, warnings, trail, .. } = *incoming;
+                return past::serve(past::Request { server: self, user, origin, query, body, warnings, trail }, &parts.method, &info.path).await;
             }
             return nonresource::serve(self, parts, info, incoming.query).await;
         }
@@ -582,6 +617,10 @@ pub struct Streaming {
     pub body: Mutex<Option<ProxyBody>>,
     /// Counts the stream while it is held.
     pub permit: Arc<Charge>,
+}
+
+fn is_review(info: &RequestInfo) -> bool {
+    matches!(info.group.as_str(), "authentication.k8s.io" | "authorization.k8s.io")
 }
 
 fn proxy_body<B>(body: B) -> ProxyBody

@@ -26,6 +26,7 @@ use wheelhouse_mvcc::{Command, Fence, Footprint, KeyRange, KeyValue, Op, OpOutco
 use wheelhouse_runtime::budget::Account;
 use wheelhouse_store::{CommitError, ReadError, Store};
 
+use crate::frozen::{self, Freezes};
 use crate::repair::Verified;
 use crate::request::Answer;
 
@@ -54,6 +55,7 @@ pub struct Storage {
     remembered: Mutex<VecDeque<(Revision, Pinned<Snapshot>)>>,
     ages: Mutex<Ages>,
     pub verified: Arc<Verified>,
+    pub(crate) freezes: Arc<Freezes>,
 }
 
 /// The records of a range at one revision.
@@ -75,7 +77,7 @@ pub enum ExactError {
 impl Storage {
     pub fn new(store: Arc<dyn Store>) -> Self {
         let pins = Pins::new(Arc::clone(&store));
-        Self { store, pins, remembered: Mutex::new(VecDeque::new()), ages: Mutex::default(), verified: Arc::default() }
+        Self { store, pins, remembered: Mutex::new(VecDeque::new()), ages: Mutex::default(), verified: Arc::default(), freezes: Arc::default() }
     }
 
     pub fn store(&self) -> &Arc<dyn Store> {
@@ -87,13 +89,18 @@ impl Storage {
         self.store.snapshot()
     }
 
+    /// Like [`local`](Self::local), for a state that a client will see. Like the reads below, it refuses a [`frozen`] one.
+    pub fn any(&self) -> Answer<Snapshot> {
+        unfrozen(self.local())
+    }
+
     pub async fn linearizable(&self) -> Answer<Snapshot> {
-        self.store.barrier().await.map_err(|error| Box::new(read_status(&error)))
+        unfrozen(self.store.barrier().await.map_err(|error| Box::new(read_status(&error)))?)
     }
 
     pub async fn at_least(&self, revision: Revision) -> Answer<Snapshot> {
         match self.store.wait_for(revision, CATCH_UP).await {
-            Ok(snapshot) => Ok(snapshot),
+            Ok(snapshot) => unfrozen(snapshot),
             Err(ReadError::Behind { requested, current }) => Err(Status::resource_version_too_large(requested, current).into()),
             Err(error) => Err(read_status(&error).into()),
         }
@@ -150,8 +157,13 @@ impl Storage {
             return Err(ExactError::Compacted);
         }
         let read = Range { revision, ..Range::of(range) };
-        let txn = Txn { success: vec![Op::Range(read)], ..Txn::default() };
+        let marker = Range { revision, ..Range::of(KeyRange::key(frozen::KEY)) };
+        let txn = Txn { success: vec![Op::Range(read), Op::Range(marker)], ..Txn::default() };
         match self.store.commit(Command::Txn { txn, fence: None }).await {
+            // The cluster was frozen at that revision.
+            Ok(Outcome::Txn(outcome)) if matches!(outcome.responses.get(1), Some(OpOutcome::Range { kvs, .. }) if !kvs.is_empty()) => {
+                Err(ExactError::Compacted)
+            }
             Ok(Outcome::Txn(outcome)) => match outcome.responses.into_iter().next() {
                 Some(OpOutcome::Range { kvs, .. }) => Ok(Records::History { revision, records: kvs }),
                 _ => Err(ExactError::Other(Status::internal_error("unexpected response from the store to a range request").into())),
@@ -170,8 +182,12 @@ impl Storage {
 
     #[tracing::instrument(level = "debug", name = "commit", skip_all, fields(resource = %resource))]
     async fn propose(&self, txn: Txn, fence: Option<Fence>, resource: &GroupResource) -> Result<Outcome, CommitError> {
-        self.store.commit(Command::Txn { txn, fence }).await
+        self.store.commit(Command::Txn { txn: frozen::unless_frozen(txn), fence }).await
     }
+}
+
+fn unfrozen(snapshot: Snapshot) -> Answer<Snapshot> {
+    frozen::check(&snapshot).map(|()| snapshot)
 }
 
 fn txn_outcome(committed: Result<Outcome, CommitError>, resource: &GroupResource) -> Answer<TxnOutcome> {
@@ -253,7 +269,7 @@ pub fn bytes_of(records: &[Arc<KeyValue>]) -> usize {
     records.iter().map(|record| wheelhouse_mvcc::record_bytes(record) as usize).sum()
 }
 
-fn with_retry(mut status: Status, seconds: u32) -> Status {
+pub(crate) fn with_retry(mut status: Status, seconds: u32) -> Status {
     status.details.get_or_insert_default().retry_after_seconds = seconds;
     status
 }

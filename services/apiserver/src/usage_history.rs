@@ -16,6 +16,8 @@ use serde_json::{Value, json};
 use wheelhouse_mvcc::{Command, KeyRange, Outcome, Snapshot, Txn};
 use wheelhouse_store::{CommitError, Store};
 
+use crate::frozen;
+
 /// The non-resource URL of the history.
 pub const PATH: &str = "/wheelhouse/usage";
 /// Prefix of the ring's keys.
@@ -72,7 +74,10 @@ impl UsageHistory {
         }
         for _ in 0..FLUSH_ATTEMPTS {
             let Ok(snapshot) = store.barrier().await else { return };
-            match store.commit(Command::Txn { txn: transaction(&snapshot, &pending), fence: None }).await {
+            if frozen::is_frozen(&snapshot) {
+                return;
+            }
+            match store.commit(Command::Txn { txn: frozen::unless_frozen(transaction(&snapshot, &pending)), fence: None }).await {
                 Ok(Outcome::Txn(outcome)) if !outcome.succeeded => {}
                 // Retrying after an unknown outcome could count the requests twice.
                 Ok(_) | Err(CommitError::Unknown(_)) => return self.pending.lock().clear(),

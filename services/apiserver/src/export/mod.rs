@@ -117,7 +117,7 @@ fn custom(group: &str, custom: &CustomType, record: &KeyValue) -> Answer<Exporte
     Ok(Exported { key: record.key.clone(), value: value.into() })
 }
 
-fn is_credential(resource: &Resource, path: &str, record: &KeyValue) -> bool {
+pub(crate) fn is_credential(resource: &Resource, path: &str, record: &KeyValue) -> bool {
     resource.is("", "secrets")
         && path.strip_prefix("kube-system/").is_some_and(|name| name.starts_with(credential::SECRET_PREFIX))
         && stored::decode(&record.value, "v1", "Secret", 0).is_ok_and(|secret| secret["type"] == credential::SECRET_TYPE)

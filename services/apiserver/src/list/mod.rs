@@ -101,7 +101,7 @@ pub async fn select(server: &ApiServer, scope: &Scope<'_>, options: ListOptions)
             Err(ExactError::Other(status)) => return Err(status),
         },
         (None, None) => Records::Snapshot(storage.linearizable().await?),
-        (None, Some(0)) => Records::Snapshot(storage.local()),
+        (None, Some(0)) => Records::Snapshot(storage.any()?),
         (None, Some(revision)) => Records::Snapshot(storage.at_least(revision).await?),
     };
     // A list from whatever is at hand is answered whole, as upstream's cache does.

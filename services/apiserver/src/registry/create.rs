@@ -41,27 +41,30 @@ pub async fn create(call: &Call<'_>) -> Answer<Reply> {
 pub async fn on_update(call: &Call<'_>, object: Incoming, dry_run: bool, snapshot: &Snapshot) -> Answer<Decision> {
     // The resource version is ignored, but it must be a number.
     meta::claimed_revision(&object)?;
-    let valid = prepare(call, object, dry_run, 0).await?;
+    let valid = prepare(call, object, dry_run, 0, None).await?;
     call.server.security.require(&Attributes { verb: "create", ..call.attributes() })?;
     decide(call, valid, dry_run, snapshot).await
 }
 
 /// An object that has passed validation.
 #[derive(Clone)]
-struct Valid {
-    object: Value,
+pub(super) struct Valid {
+    pub(super) object: Value,
     /// Sent once allocation has succeeded, even if admission then refuses the object.
     warnings: Vec<String>,
 }
 
-/// The phases that a conflict does not repeat.
-async fn prepare(call: &Call<'_>, object: Incoming, dry_run: bool, name_attempt: u64) -> Answer<Valid> {
+/// The phases that a conflict does not repeat. Only a restore passes a `uid`.
+pub(super) async fn prepare(call: &Call<'_>, object: Incoming, dry_run: bool, name_attempt: u64, uid: Option<&str>) -> Answer<Valid> {
     custom::check_create(call, object.name())?;
     let (mut object, sent) = object.into_stored(call.resource());
     object.metadata_mut().remove("resourceVersion");
     call.admit_mutating(Operation::Create, &mut object, None, dry_run).await?;
     call.warn(meta::dedup_owners(&mut object, true));
     meta::fill_new(call.resource(), &mut object, call.now, call.seed, name_attempt);
+    if let Some(uid) = uid {
+        object.metadata_mut().insert("uid".into(), uid.into());
+    }
     let warnings = call.validator(dry_run).validate_create(&mut object, sent)?;
     Ok(Valid { object, warnings })
 }
@@ -83,7 +86,7 @@ async fn insert_with_free_name(call: &Call<'_>, sent: &Incoming, options: &Write
     for name_attempt in 0..NAME_ATTEMPTS {
         let mut object = sent.clone();
         call.field_manager(&options.manager).update(None, &mut object).await?;
-        let valid = prepare(call, object, options.dry_run, name_attempt).await?;
+        let valid = prepare(call, object, options.dry_run, name_attempt, None).await?;
         if !options.dry_run && matches!(meta::claimed_revision(sent), Ok(Some(_))) {
             return Err(Status::plain("resourceVersion should not be set on objects to be created").into());
         }
@@ -95,7 +98,7 @@ async fn insert_with_free_name(call: &Call<'_>, sent: &Incoming, options: &Write
     Err(Status::generate_name_conflict(&call.resource().group_resource, &taken, 1).into())
 }
 
-async fn insert(call: &Call<'_>, valid: &Valid, dry_run: bool) -> Answer<Written> {
+pub(super) async fn insert(call: &Call<'_>, valid: &Valid, dry_run: bool) -> Answer<Written> {
     let target = ObjectRef { name: valid.object.name(), ..call.target() };
     guaranteed_update(call, target, dry_run, |current, snapshot| async move {
         match current {

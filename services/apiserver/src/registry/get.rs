@@ -17,7 +17,7 @@ pub async fn get(call: &Call<'_>) -> Answer<Reply> {
     let storage = &call.server.storage;
     let snapshot = match revision {
         None => storage.linearizable().await?,
-        Some(0) => storage.local(),
+        Some(0) => storage.any()?,
         Some(revision) => storage.at_least(revision).await?,
     };
     let resource = call.resource();

@@ -37,6 +37,7 @@ pub mod options;
 pub mod patch;
 mod patcher;
 pub mod preconditions;
+pub mod restore;
 pub mod scale;
 pub mod scale_fields;
 pub mod surroundings;

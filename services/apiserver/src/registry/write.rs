@@ -45,7 +45,7 @@ where
 {
     let storage = &call.server.storage;
     let mut writer = Writer { call, resource: target.resource, key: target.key(), dry_run, turn: None };
-    let mut snapshot = storage.local();
+    let mut snapshot = storage.any()?;
     for attempt in 0..MAX_ATTEMPTS {
         let current = served(call, target.resource, &snapshot, &writer.key).await?;
         let unchanged = current.as_ref().map(Written::unchanged);

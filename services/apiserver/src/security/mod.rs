@@ -278,7 +278,8 @@ impl Security {
 
     /// A state that holds everything acknowledged before now.
     async fn current_state(&self) -> Answer<Snapshot> {
-        self.store.barrier().await.map_err(|error| Box::new(Status::service_unavailable(error.to_string())))
+        let state = self.store.barrier().await.map_err(|error| Box::new(Status::service_unavailable(error.to_string())))?;
+        crate::frozen::check(&state).map(|()| state)
     }
 }
 

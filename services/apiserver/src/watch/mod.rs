@@ -31,6 +31,7 @@ use wheelhouse_store::{Store, Watch as Cursor, WatchError};
 use crate::body::Body;
 use crate::conversion;
 use crate::encode::{Form, Item};
+use crate::frozen::Freezes;
 use crate::list::options::{ListOptions, Selection};
 use crate::repair;
 use crate::request::Answer;
@@ -100,6 +101,7 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
         form,
         selection: options.selection,
         store: Arc::downgrade(storage.store()),
+        freezes: Arc::clone(&storage.freezes),
         cursor: None,
         definition,
         initial: None,
@@ -162,12 +164,12 @@ impl Start {
         };
         match (options.send_initial_events, revision) {
             (Some(true), None) => Ok(from(storage.linearizable().await?, true, options.allow_bookmarks)),
-            (Some(true), Some(0)) => Ok(from(storage.local(), true, options.allow_bookmarks)),
+            (Some(true), Some(0)) => Ok(from(storage.any()?, true, options.allow_bookmarks)),
             (Some(true), Some(revision)) => Ok(from(storage.at_least(revision).await?, true, options.allow_bookmarks)),
             (Some(false), None) => Ok(from(storage.linearizable().await?, false, false)),
-            (Some(false), Some(0)) => Ok(from(storage.local(), false, false)),
+            (Some(false), Some(0)) => Ok(from(storage.any()?, false, false)),
             (None, None) => Ok(from(storage.linearizable().await?, true, false)),
-            (None, Some(0)) => Ok(from(storage.local(), true, false)),
+            (None, Some(0)) => Ok(from(storage.any()?, true, false)),
             // A version that this replica has not reached yet is waited for in silence: the cursor stands there already.
             (_, Some(revision)) => Ok(Self { initial: None, after: revision, send_end: false }),
         }
@@ -187,6 +189,7 @@ struct State {
     /// Who asks the webhook, where objects have to be converted.
     converting: Option<Arc<ApiServer>>,
     store: Weak<dyn Store>,
+    freezes: Arc<Freezes>,
     cursor: Option<Box<dyn Cursor>>,
     definition: Option<Box<dyn Cursor>>,
     initial: Option<Pinned<Initial>>,
@@ -291,6 +294,9 @@ impl State {
         if self.bookmarks && now >= self.next_bookmark {
             let position = cursor.position().max(self.after);
             self.next_bookmark = next_bookmark(now, self.end);
+            if self.freezes.since(self.after, position, || self.store.upgrade()) {
+                return self.expire_frozen();
+            }
             // A bookmark must not confirm a revision that the store has not reached.
             if self.store.upgrade().is_some_and(|store| store.snapshot().revision() >= position) {
                 self.push_bookmark(position, false);
@@ -305,6 +311,7 @@ impl State {
             biased;
             () = &mut self.drained => self.finished = true,
             changes = cursor.next() => match changes {
+                Ok(changes) if self.freezes.since(self.after, changes.revision, || self.store.upgrade()) => self.expire_frozen(),
                 Ok(changes) => match &self.converting {
                     None => changes.events.iter().for_each(|event| self.show(event)),
                     Some(server) => match conversion::events(server, &self.form.resource, &changes.events).await {
@@ -409,6 +416,11 @@ impl State {
             }
         };
         self.refuse(&status);
+    }
+
+    /// Events of a frozen period are never delivered, so the client cannot resume.
+    fn expire_frozen(&mut self) {
+        self.refuse(&Status::resource_expired("the cluster's objects were replaced by a restore; list again"));
     }
 
     fn refuse(&mut self, status: &Status) {

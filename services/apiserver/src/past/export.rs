@@ -1,0 +1,28 @@
+//! `GET /wheelhouse/backup/export`: objects as they were, in an order in which they can be applied.
+
+use serde_json::json;
+use wheelhouse_meta::object::Object;
+
+use super::selection::Selection;
+use super::state::State;
+use super::{Request, order, stream};
+use crate::request::Answer;
+use crate::respond::Reply;
+
+pub async fn export(request: &Request<'_>) -> Answer<Reply> {
+    let server = request.server;
+    let moment = request.required_moment("at")?;
+    let selection = Selection::from_query(request.query)?;
+    let types_now = State::current(server, &selection).await?.types;
+    let then = State::recall(server, moment, &selection, &types_now, None).await?;
+    selection.check(&[&then.types, &types_now])?;
+    request.audit(then.point);
+
+    let (objects, charge) = then.objects(&selection, server.transit())?;
+    let items = order::sort(objects).into_iter().filter_map(|(_, stored)| {
+        let mut object = stored.decode()?;
+        object.metadata_mut().remove("managedFields");
+        Some(object)
+    });
+    Ok(stream::list_reply(server, format!(r#"{{"at":{},"items":["#, json!(then.point)), items, (charge, then.charge)))
+}

@@ -1,0 +1,213 @@
+//! Restores one object: compares it with the present, and creates, updates or replaces it.
+
+use std::sync::Arc;
+
+use serde_json::Value;
+use wheelhouse_meta::object::Object;
+use wheelhouse_meta::{Reason, Status};
+use wheelhouse_mvcc::Snapshot;
+
+use super::owners::Owners;
+use super::{Action, DEFINITIONS, Outcome, Restorer, rules, services, volumes};
+use crate::conversion;
+use crate::past::state::Stored;
+use crate::request::Answer;
+use crate::resource::Resource;
+use crate::stored::Meta;
+
+/// Controllers write to the same objects, above all right after their namespace or owner has returned.
+const MAX_ATTEMPTS: usize = 8;
+
+/// One attempt at one object.
+struct Attempt<'a> {
+    restorer: &'a Restorer<'a>,
+    stored: &'a Stored,
+    /// The object as it was.
+    past: Value,
+    resource: Arc<Resource>,
+    snapshot: Snapshot,
+}
+
+impl Restorer<'_> {
+    /// A refusal of the object is an outcome. An error means that the cluster cannot take writes.
+    pub(super) async fn restore(&self, stored: &Stored) -> Answer<Outcome> {
+        let mut attempted = self.attempt(stored, self.writer.snapshot().await?).await;
+        for _ in 1..MAX_ATTEMPTS {
+            if !attempted.as_ref().is_err_and(|status| matches!(status.code, 404 | 409)) {
+                break;
+            }
+            attempted = self.attempt(stored, self.writer.server().storage.linearizable().await?).await;
+        }
+        match attempted {
+            Err(status) if !matches!(status.code, 429 | 503 | 504) => Ok(Outcome::failed(status.message)),
+            attempted => attempted,
+        }
+    }
+
+    async fn attempt(&self, stored: &Stored, snapshot: Snapshot) -> Answer<Outcome> {
+        let mut past = stored.decode().ok_or_else(|| Status::plain("the archived object cannot be read"))?;
+        self.check_namespace(stored.namespace(), &snapshot)?;
+        let definition = format!("{}.{}", stored.of.plural, stored.of.group);
+        if self.is_assumed(DEFINITIONS.0, DEFINITIONS.1, "", &definition) {
+            // The object was valid under the definition that returns with it.
+            return Ok(Outcome { action: Action::Create, notes: Vec::new(), awaits_owner: false });
+        }
+        let resource = self.resource(stored)?;
+        past["apiVersion"] = resource.api_version.as_str().into();
+        let live = Stored::find(&stored.of, &snapshot, stored.namespace(), stored.name()).and_then(|live| live.decode());
+        let attempt = Attempt { restorer: self, stored, past, resource, snapshot };
+        match live {
+            None => attempt.create(None).await,
+            Some(live) if live.is_being_deleted() => Err(still_deleting(&stored.of.kind, stored.name())),
+            Some(live) => attempt.update(&live).await,
+        }
+    }
+
+    fn check_namespace(&self, name: &str, snapshot: &Snapshot) -> Answer<()> {
+        if name.is_empty() || self.is_assumed("", "namespaces", "", name) {
+            return Ok(());
+        }
+        match self.types.find("", "namespaces").and_then(|of| Stored::find(of, snapshot, "", name)) {
+            None => Err(Status::plain(format!("Namespace {name:?} does not exist and was not restored")).into()),
+            Some(live) if Meta::read(&live.record.value).is_ok_and(|meta| meta.deletion_timestamp.is_some()) => {
+                Err(still_deleting("Namespace", name))
+            }
+            Some(_) => Ok(()),
+        }
+    }
+
+    /// The version that the object was stored in. Any served version will do if they differ only by name.
+    fn resource(&self, stored: &Stored) -> Answer<Arc<Resource>> {
+        if let Some(builtin) = &stored.of.builtin {
+            return Ok(Arc::clone(builtin));
+        }
+        let served = self.writer.server().custom().versions(&stored.of.group, &stored.of.plural);
+        let same = served.iter().find(|resource| resource.api_version == stored.api_version());
+        let found = same.or_else(|| served.iter().find(|resource| !conversion::is_needed(resource)));
+        let unserved = || Status::plain(format!("the cluster does not serve {} in {}; restore its definition", stored.of.kind, stored.api_version()));
+        found.filter(|resource| resource.namespaced() == stored.of.namespaced).cloned().ok_or_else(|| unserved().into())
+    }
+
+    /// Whether a dry run would have created this object by now.
+    pub(super) fn is_assumed(&self, group: &str, plural: &str, namespace: &str, name: &str) -> bool {
+        !self.assumed.is_empty() && self.types.find(group, plural).is_some_and(|of| self.assumed.contains(of.key(namespace, name).as_bytes()))
+    }
+}
+
+impl Attempt<'_> {
+    /// `replaced` is the object of that name that was just deleted.
+    async fn create(&self, replaced: Option<&Value>) -> Answer<Outcome> {
+        let writer = &self.restorer.writer;
+        let (mut object, mut outcome) = self.adapt(None)?;
+        if let Some(replaced) = replaced {
+            rules::keep_finished(&self.stored.of, &mut object, replaced);
+        }
+        if self.stored.of.is("", "persistentvolumeclaims") {
+            outcome.notes.extend(volumes::reconnect(self.restorer, &mut object, &self.snapshot).await?);
+        }
+        let keeps_status = rules::keeps_status(&self.stored.of);
+        let created = if self.lacks_prerequisite(&object) {
+            writer.validate(&self.resource, &object)?;
+            object
+        } else {
+            writer.create(&self.resource, &object, keeps_status).await?
+        };
+
+        if self.stored.of.is("", "services") {
+            outcome.notes.extend(services::describe_changes(&self.past, &created, writer.is_dry_run()));
+        } else if self.stored.of.is("", "namespaces") && writer.is_dry_run() {
+            outcome.notes.push("admission can check its objects only once it exists".to_owned());
+        } else if self.stored.of.is(DEFINITIONS.0, DEFINITIONS.1) && !writer.is_dry_run() {
+            let is_established = |live: Option<&Value>| live.is_some_and(|live| rules::has_condition(live, "Established"));
+            if writer.wait_until(self.stored, is_established).await?.is_none() {
+                outcome.notes.push("not established; see its conditions".to_owned());
+            }
+        }
+        Ok(Outcome { action: Action::Create, ..outcome })
+    }
+
+    async fn update(self, live: &Value) -> Answer<Outcome> {
+        if rules::is_left_to_controller(&self.stored.of, live) {
+            return Ok(Outcome { action: Action::Unchanged, notes: Vec::new(), awaits_owner: false });
+        }
+        let writer = &self.restorer.writer;
+        let (object, mut outcome) = self.adapt(Some(live))?;
+        let updated = if rules::is_same(&object, live) { Ok(None) } else { writer.update(&self.resource, &object).await };
+        let updated = match updated {
+            Err(status) if status.is(Reason::Invalid) => return self.replace(live, status).await,
+            updated => updated?,
+        };
+        if self.stored.of.is("", "services") {
+            let shown = if writer.is_dry_run() { &object } else { updated.as_ref().unwrap_or(live) };
+            outcome.notes.extend(services::describe_changes(&self.past, shown, false));
+        } else if self.stored.of.is("", "persistentvolumeclaims") {
+            outcome.notes.extend(volumes::describe_binding(&self.past, live));
+        }
+        Ok(Outcome { action: if updated.is_some() { Action::Update } else { Action::Unchanged }, ..outcome })
+    }
+
+    /// Handles an update that was `refused` as invalid. If the object would be valid as a new one, the refused fields are immutable.
+    async fn replace(self, live: &Value, refused: Box<Status>) -> Answer<Outcome> {
+        let writer = &self.restorer.writer;
+        let causes = refused.details.iter().flat_map(|details| &details.causes);
+        let mut fields: Vec<&str> = causes.map(|cause| cause.field.as_str()).filter(|field| !field.is_empty()).collect();
+        fields.dedup();
+        if fields.is_empty() {
+            return Err(refused);
+        }
+        let (object, mut outcome) = self.adapt(None)?;
+        writer.admit(&self.resource, &object).await?;
+
+        let immutable = format!("{} cannot be changed in place", fields.join(", "));
+        let Some(propagation) = rules::replacement(&self.stored.of) else {
+            return Ok(Outcome::failed(format!("{immutable}, and a {} is never replaced because its data would be lost", self.stored.of.kind)));
+        };
+        if !self.restorer.replace {
+            return Ok(Outcome::failed(format!("{immutable}; pass --replace to delete and create the object")));
+        }
+        if !writer.is_dry_run() {
+            writer.delete(&self.resource, live, propagation).await?;
+            let is_gone = |current: Option<&Value>| current.is_none_or(|current| current.uid() != live.uid());
+            let snapshot = writer.wait_until(self.stored, is_gone).await?.ok_or_else(|| still_deleting(&self.stored.of.kind, self.stored.name()))?;
+            outcome = Attempt { snapshot, ..self }.create(Some(live)).await?;
+        }
+        outcome.notes.insert(0, immutable);
+        Ok(Outcome { action: Action::Replace, ..outcome })
+    }
+
+    /// The object to write in place of `live`, and an outcome that lacks only its action.
+    fn adapt(&self, live: Option<&Value>) -> Answer<(Value, Outcome)> {
+        let of = &self.stored.of;
+        let mut object = self.past.clone();
+        let Owners { notes, awaits_owner } = self.restorer.resolve_owners(of, &mut object, &self.snapshot)?;
+        match live {
+            Some(live) => rules::prepare_update(of, &self.resource, &mut object, live),
+            None => rules::prepare_create(of, &mut object, &self.snapshot),
+        }
+        if of.is("", "services") {
+            services::give_up_taken(&mut object, live, self.restorer.replace, &self.snapshot);
+        } else if of.is("", "persistentvolumes") {
+            volumes::protect(&mut object, live, &self.snapshot);
+        } else if let Some(live) = live.filter(|_| of.is("", "persistentvolumeclaims")) {
+            volumes::keep_binding(&mut object, live);
+        }
+        Ok((object, Outcome { action: Action::Unchanged, notes, awaits_owner }))
+    }
+
+    /// Whether admission would refuse the object in a dry run only because the run has not really created what it needs.
+    fn lacks_prerequisite(&self, object: &Value) -> bool {
+        let namespace = self.stored.namespace();
+        let names = |group: &str, plural: &str, field: &str| {
+            object["spec"][field].as_str().is_some_and(|name| self.restorer.is_assumed(group, plural, namespace, name))
+        };
+        self.restorer.is_assumed("", "namespaces", "", namespace)
+            || (self.stored.of.is("", "pods")
+                && (names("", "serviceaccounts", "serviceAccountName")
+                    || names("scheduling.k8s.io", "priorityclasses", "priorityClassName")
+                    || names("node.k8s.io", "runtimeclasses", "runtimeClassName")))
+    }
+}
+
+fn still_deleting(kind: &str, name: &str) -> Box<Status> {
+    Status::plain(format!("{kind} {name:?} is still Terminating; repeat the restore when it is gone")).into()
+}

@@ -1,0 +1,159 @@
+//! The kinds that one state of a cluster has: the built-in ones, and those of its own definitions.
+//!
+//! [`crate::custom`] cannot describe a past state: it interns names for the life of the process, and leaves out versions that are not served.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::Deserialize;
+use wheelhouse_mvcc::{KeyRange, Snapshot};
+
+use crate::custom::CustomResources;
+use crate::resource::{Catalogue, ROOT, Resource, api_version};
+use crate::security::Derived;
+use crate::stored;
+
+/// A stored kind.
+pub struct ObjectType {
+    pub group: String,
+    pub kind: String,
+    pub plural: String,
+    /// Of the storage version.
+    pub api_version: String,
+    pub namespaced: bool,
+    /// `/registry/apps/deployments/`
+    pub prefix: String,
+    /// `None` for a custom resource.
+    pub builtin: Option<Arc<Resource>>,
+    /// The singular and the short names.
+    aliases: Vec<String>,
+    categories: Vec<String>,
+    /// The groups and versions that serve it.
+    served: Vec<(String, String)>,
+}
+
+impl ObjectType {
+    pub fn is(&self, group: &str, plural: &str) -> bool {
+        self.group == group && self.plural == plural
+    }
+
+    /// `namespace` is ignored for a cluster-scoped kind.
+    pub fn key(&self, namespace: &str, name: &str) -> String {
+        if self.namespaced { format!("{}{namespace}/{name}", self.prefix) } else { format!("{}{name}", self.prefix) }
+    }
+
+    /// Whether kubectl resolves `term`, in lower case, to this kind: `deploy`, `deployments.apps`, `deployment.v1.apps`.
+    pub fn is_named(&self, term: &str) -> bool {
+        let (name, qualifier) = term.split_once('.').unwrap_or((term, ""));
+        let is_served_by = |(group, version): &(String, String)| {
+            qualifier == group || qualifier.split_once('.') == Some((version, group)) || (group.is_empty() && qualifier == version)
+        };
+        (name == self.plural || name.eq_ignore_ascii_case(&self.kind) || self.aliases.iter().any(|alias| alias == name))
+            && (qualifier.is_empty() || self.served.iter().any(is_served_by))
+    }
+
+    pub fn is_in_category(&self, category: &str) -> bool {
+        self.categories.iter().any(|known| known == category)
+    }
+
+    fn builtin(resource: &Arc<Resource>, catalogue: &Catalogue) -> Self {
+        let info = resource.info();
+        let versions = catalogue.resources().iter().filter(|other| other.storage_index == resource.storage_index);
+        Self {
+            group: info.group.to_owned(),
+            kind: info.kind.to_owned(),
+            plural: info.plural.to_owned(),
+            api_version: resource.stored_api_version.clone(),
+            namespaced: resource.namespaced(),
+            prefix: resource.key_prefix(""),
+            builtin: Some(Arc::clone(resource)),
+            aliases: info.short_names.iter().chain([&info.singular]).map(ToString::to_string).collect(),
+            categories: info.categories.iter().map(ToString::to_string).collect(),
+            served: versions.map(|other| (other.entry.group.to_owned(), other.entry.version.to_owned())).collect(),
+        }
+    }
+
+    /// Reads a stored CustomResourceDefinition and skips its schemas.
+    fn custom(definition: &[u8]) -> Option<Self> {
+        let mut json = Vec::new();
+        stored::push_item(&mut json, 0, definition);
+        let Spec { group, scope, names, versions } = serde_json::from_slice::<Definition>(&json).ok()?.spec;
+        Some(Self {
+            api_version: api_version(&group, &versions.iter().find(|version| version.storage)?.name),
+            namespaced: scope == "Namespaced",
+            prefix: format!("{ROOT}{group}/{}/", names.plural),
+            builtin: None,
+            aliases: names.short_names.into_iter().flatten().chain(names.singular).collect(),
+            categories: names.categories.unwrap_or_default(),
+            served: versions.into_iter().map(|version| (group.clone(), version.name)).collect(),
+            kind: names.kind,
+            plural: names.plural,
+            group,
+        })
+    }
+}
+
+/// By key prefix.
+#[derive(Clone)]
+pub struct Types(BTreeMap<String, Arc<ObjectType>>);
+
+impl Types {
+    pub fn builtin(catalogue: &Catalogue) -> Self {
+        let stored = catalogue.resources().iter().filter(|resource| resource.is_stored() && resource.other_version().is_none());
+        Self(stored.map(|resource| (resource.key_prefix(""), Arc::new(ObjectType::builtin(resource, catalogue)))).collect())
+    }
+
+    /// Adds the kinds that `state` defines. A kind that is already known stays as it is.
+    #[must_use]
+    pub fn with_definitions(mut self, state: &Snapshot) -> Self {
+        let definitions = state.records(&KeyRange::prefix(CustomResources::PREFIX));
+        for custom in definitions.filter_map(|record| ObjectType::custom(&record.value)) {
+            self.0.entry(custom.prefix.clone()).or_insert_with(|| Arc::new(custom));
+        }
+        self
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = &Arc<ObjectType>> {
+        self.0.values()
+    }
+
+    pub fn find(&self, group: &str, plural: &str) -> Option<&Arc<ObjectType>> {
+        self.iter().find(|known| known.is(group, plural))
+    }
+
+    /// The kind that an owner reference names.
+    pub fn by_kind(&self, api_version: &str, kind: &str) -> Option<&Arc<ObjectType>> {
+        let group = api_version.split_once('/').map_or("", |(group, _)| group);
+        self.iter().find(|known| known.kind == kind && known.group == group)
+    }
+}
+
+#[derive(Deserialize)]
+struct Definition {
+    spec: Spec,
+}
+
+#[derive(Deserialize)]
+struct Spec {
+    group: String,
+    scope: String,
+    names: Names,
+    versions: Vec<Version>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Names {
+    kind: String,
+    plural: String,
+    singular: Option<String>,
+    short_names: Option<Vec<String>>,
+    categories: Option<Vec<String>>,
+}
+
+#[derive(Deserialize)]
+struct Version {
+    name: String,
+    #[serde(default)]
+    storage: bool,
+}
