@@ -88,7 +88,7 @@ pub struct Export {
     pub at: Moment,
     #[command(flatten)]
     pub filter: Filter,
-    /// Keep the status, uid, owner references and other fields that the cluster sets.
+    /// Print objects as they were stored, with status, uid and owners, and include the pods, events and others that controllers create.
     #[arg(long)]
     pub raw: bool,
 }

@@ -35,7 +35,7 @@ struct Changes {
 impl Printer for Changes {
     const LIST: &'static str = "changes";
 
-    fn item(&mut self, _: usize, mut change: Value) -> String {
+    fn item(&mut self, mut change: Value) -> String {
         if !self.show_secrets && change["apiVersion"] == "v1" && change["kind"] == "Secret" {
             mask_secret(&mut change);
         }
@@ -112,7 +112,7 @@ mod tests {
 
     fn printed(output: Output, change: Value) -> String {
         let mut printer = Changes { output, name_only: false, show_secrets: false, collected: Vec::new() };
-        printer.item(0, change) + &printer.end(1, &json!({}))
+        printer.item(change) + &printer.end(1, &json!({}))
     }
 
     #[test]

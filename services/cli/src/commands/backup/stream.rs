@@ -18,8 +18,7 @@ pub trait Printer: Send + 'static {
     /// The field of the response that holds the list.
     const LIST: &'static str;
 
-    /// `index` counts from zero.
-    fn item(&mut self, index: usize, item: Value) -> String;
+    fn item(&mut self, item: Value) -> String;
 
     /// Called only if the response is complete. `rest` holds its other fields.
     fn end(&mut self, count: usize, rest: &Value) -> String;
@@ -102,7 +101,7 @@ impl<'de, P: Printer, W: Write> Visitor<'de> for &mut Sink<P, W> {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<(), A::Error> {
         while let Some(item) = items.next_element()? {
-            if let Err(error) = self.output.write_all(self.printer.item(self.count, item).as_bytes()) {
+            if let Err(error) = self.output.write_all(self.printer.item(item).as_bytes()) {
                 self.write_error = Some(error);
                 return Err(de::Error::custom("cannot write"));
             }
@@ -137,8 +136,8 @@ mod tests {
     impl Printer for Lines {
         const LIST: &'static str = "items";
 
-        fn item(&mut self, index: usize, item: Value) -> String {
-            format!("{index}:{item} ")
+        fn item(&mut self, item: Value) -> String {
+            format!("{item} ")
         }
 
         fn end(&mut self, count: usize, rest: &Value) -> String {
@@ -150,7 +149,7 @@ mod tests {
     fn items_are_printed_in_order_and_other_fields_at_the_end() {
         let mut output = Vec::new();
         convert(&br#"{"a": 1, "items": [7, [8]], "b": 2}"#[..], Lines, &mut output).expect("a whole response");
-        assert_eq!(String::from_utf8_lossy(&output), r#"0:7 1:[8] 2 {"a":1,"b":2}"#);
+        assert_eq!(String::from_utf8_lossy(&output), r#"7 [8] 2 {"a":1,"b":2}"#);
     }
 
     #[test]
