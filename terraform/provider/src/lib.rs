@@ -27,10 +27,12 @@ use crate::framework::Registry;
 pub fn registry() -> Registry {
     Registry::default()
         .resource::<resources::cluster::ClusterResource>()
+        .resource::<resources::cluster_restore::ClusterRestoreResource>()
         .resource::<resources::node_group::NodeGroupResource>()
         .resource::<resources::node_token::NodeTokenResource>()
         .resource::<resources::api_key::ApiKeyResource>()
         .data_source::<data::cluster::ClusterData>()
+        .data_source::<data::cluster_backups::ClusterBackupsData>()
         .data_source::<data::versions::VersionsData>()
         .ephemeral::<ephemeral::node_token::NodeTokenEphemeral>()
         .ephemeral::<ephemeral::kubeconfig::KubeconfigEphemeral>()

@@ -21,15 +21,15 @@ fn pages() -> Vec<(PathBuf, String)> {
     let mut pages = vec![("docs/index.md".into(), page("Wheelhouse Provider", "provider/provider.tf", &settings::schema(), false))];
     let mut add = |category: Category, name: &str, schema: &Schema, identity: Option<Identity>| {
         let Category { folder, title, example } = category;
-        let mut text = page(&format!("{name} ({title})"), &format!("{folder}/{name}/{example}"), schema, identity.is_some());
+        let mut text = page(&format!("{name} ({title})"), &format!("{folder}/{name}/{example}"), schema, folder == RESOURCE.folder);
         text.extend(identity.map(|identity| import(name, &identity)));
         pages.push((format!("docs/{folder}/{}.md", name.trim_start_matches("wheelhouse_")).into(), text));
     };
     let registry = registry();
     for (name, entry) in registry.resources() {
-        add(RESOURCE, name, &entry.schema, Some(entry.steps.identity()));
-        add(LIST, name, &entry.steps.identity().list_schema(), None);
+        add(RESOURCE, name, &entry.schema, Some(entry.steps.identity()).filter(|identity| !identity.is_empty()));
     }
+    registry.identities().for_each(|(name, identity)| add(LIST, name, &identity.list_schema(), None));
     registry.data_sources().iter().for_each(|(name, entry)| add(DATA, name, &entry.schema, None));
     registry.ephemerals().iter().for_each(|(name, entry)| add(EPHEMERAL, name, &entry.schema, None));
     pages

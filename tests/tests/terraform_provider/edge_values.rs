@@ -14,10 +14,14 @@ use crate::{text_of, validated};
 const UNIQUE: &str = "@unique";
 
 /// Block, type, and a valid value for every argument. Clusters come first: the others refer to `base`, `0` and `0.5`.
-fn subjects() -> [(&'static str, &'static str, Value); 7] {
+fn subjects() -> [(&'static str, &'static str, Value); 8] {
     let timeouts = json!({"create": "5m", "update": "5m", "delete": "5m"});
     let network = json!({"pod_cidr": "10.32.0.0/16", "service_cidr": "10.96.0.0/16", "dns": "10.96.0.10"});
-    let cluster = json!({"name": UNIQUE, "replicas": 3, "version": "v1.36", "network": network, "kubeconfig_ttl": "1h", "timeouts": timeouts});
+    // `from` excludes `version` and `network`.
+    let cluster = json!({
+        "name": UNIQUE, "replicas": 3, "version": "v1.36", "network": network, "kubeconfig_ttl": "1h", "timeouts": timeouts,
+        "from": null, "held": false, "deletion_protection": false,
+    });
     let token = json!({"cluster": "base", "ttl": "1h", "description": "d"});
     let group = json!({
         "cluster": "base", "name": UNIQUE, "machines": "ec2", "instance_types": ["m7g.large"], "subnets": ["subnet-1"], "image": "ami-1",
@@ -30,6 +34,7 @@ fn subjects() -> [(&'static str, &'static str, Value); 7] {
         ("resource", "wheelhouse_node_token", token.clone()),
         ("resource", "wheelhouse_api_key", json!({"description": "d"})),
         ("data", "wheelhouse_cluster", json!({"name": "base"})),
+        ("data", "wheelhouse_cluster_backups", json!({"cluster": "base"})),
         ("ephemeral", "wheelhouse_node_token", token),
         ("ephemeral", "wheelhouse_kubeconfig", json!({"cluster": "base", "ttl": "1h"})),
     ]

@@ -1,4 +1,5 @@
 //! What Terraform looks up. One file each.
 
 pub mod cluster;
+pub mod cluster_backups;
 pub mod versions;

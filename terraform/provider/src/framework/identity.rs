@@ -14,10 +14,14 @@ impl Identity {
         Self { attributes: names.iter().map(|name| Attribute { replaces: false, ..find(name).clone().required() }).collect() }
     }
 
-    /// The identity of a state. `None` if the object does not exist yet, or no longer.
+    pub fn is_empty(&self) -> bool {
+        self.attributes.is_empty()
+    }
+
+    /// The identity of a state. `None` if the object does not exist yet, or no longer, or if its resource has no identity.
     pub fn of(&self, state: &Value) -> Option<Value> {
         let parts = self.attributes.iter().map(|attribute| Some((attribute.name.to_owned(), Value::from(state.get(attribute.name).text()?))));
-        parts.collect::<Option<_>>().map(Value::Map)
+        parts.collect::<Option<_>>().filter(|_| !self.is_empty()).map(Value::Map)
     }
 
     /// The import ID of a state or an identity.
@@ -32,6 +36,9 @@ impl Identity {
 
     /// Parses an import ID. Its parts become path segments of API requests, so only the characters of names are allowed.
     pub fn parse(&self, id: &str) -> Result<Value, Diagnostic> {
+        if self.is_empty() {
+            return Err(Diagnostic::error("Import is not supported", "This resource records an action, so there is no object to import."));
+        }
         let parts: Vec<&str> = id.split('/').collect();
         let is_name = |part: &&str| part.starts_with(char::is_alphanumeric) && part.chars().all(|c| c.is_ascii_alphanumeric() || "-.".contains(c));
         if parts.len() != self.attributes.len() || !parts.iter().all(is_name) {

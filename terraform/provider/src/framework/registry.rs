@@ -49,6 +49,11 @@ impl Registry {
         &self.resources
     }
 
+    /// The resources that can be imported and listed.
+    pub fn identities(&self) -> impl Iterator<Item = (&String, Identity)> {
+        self.resources.iter().map(|(name, entry)| (name, entry.steps.identity())).filter(|(_, identity)| !identity.is_empty())
+    }
+
     pub fn data_sources(&self) -> &BTreeMap<String, Entry<dyn AnyDataSource>> {
         &self.data_sources
     }

@@ -13,6 +13,7 @@ pub trait Resource: Send + Sync + 'static {
     const NAME: &'static str;
 
     /// The string attributes that identify an object, parents first. Joined with `/`, they are its import ID.
+    /// A resource without any cannot be imported or listed.
     const IDENTITY: &'static [&'static str];
 
     /// The state as Rust sees it, one field for each attribute. A field that may be null is an `Option`.

@@ -220,14 +220,14 @@ impl Provider for Server {
             server_capabilities: capabilities(),
             data_sources: data_sources.collect(),
             resources: resources.collect(),
-            list_resources: self.registry.resources().keys().map(|name| ListResourceMetadata { type_name: name.clone() }).collect(),
+            list_resources: self.registry.identities().map(|(name, _)| ListResourceMetadata { type_name: name.clone() }).collect(),
             ephemeral_resources: ephemerals.collect(),
             ..Default::default()
         }))
     }
 
     async fn get_provider_schema(&self, _: Request<pb::get_provider_schema::Request>) -> Answer<pb::get_provider_schema::Response> {
-        let lists = self.registry.resources().iter().map(|(name, entry)| (name.clone(), message(&entry.steps.identity().list_schema())));
+        let lists = self.registry.identities().map(|(name, identity)| (name.clone(), message(&identity.list_schema())));
         Ok(Response::new(pb::get_provider_schema::Response {
             list_resource_schemas: lists.collect(),
             provider: Some(message(&self.settings)),
@@ -366,7 +366,7 @@ impl Provider for Server {
         &self,
         _: Request<pb::get_resource_identity_schemas::Request>,
     ) -> Answer<pb::get_resource_identity_schemas::Response> {
-        let schemas = self.registry.resources().iter().map(|(name, entry)| (name.clone(), identity::schema(&entry.steps.identity())));
+        let schemas = self.registry.identities().map(|(name, identity)| (name.clone(), identity::schema(&identity)));
         Ok(Response::new(pb::get_resource_identity_schemas::Response { identity_schemas: schemas.collect(), diagnostics: Vec::new() }))
     }
 

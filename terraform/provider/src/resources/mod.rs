@@ -2,6 +2,7 @@
 
 pub mod api_key;
 pub mod cluster;
+pub mod cluster_restore;
 pub mod node_group;
 pub mod node_token;
 pub mod timeouts;

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::framework::{Attribute, Check, Kind};
 
 /// Below a second nothing is done; nobody waits for a day.
-const BOUNDS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(24 * 3600));
+pub const BOUNDS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(24 * 3600));
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Timeouts {

@@ -6,6 +6,7 @@
 use jiff::Timestamp;
 use serde_json::{Value as Json, json};
 use uuid::Uuid;
+use wheelhouse_tenant_client::{ApiError, load_failure};
 
 use super::state::{Cluster, Credential};
 use crate::framework::{Context, Diagnostic, Failure, Path};
@@ -16,7 +17,7 @@ pub async fn create(cx: &Context, wanted: Cluster) -> Result<Cluster, Failure<Cl
     let clock = Clock::start(wanted.timeout(|timeouts| &timeouts.create));
     let answer = ask_for(cx, &wanted, &summary, clock).await?;
     let replicas = wanted.replicas;
-    let cluster = wanted.seen(&answer);
+    let cluster = wanted.clone().seen(&answer);
     // From here on there is a cluster, and whatever goes wrong must not lose it.
     let told = |error| Failure::from(explain(cx, &format!("Cluster {} is not ready", cluster.name), error)).leaving(cluster.clone());
     if cluster.replicas != replicas {
@@ -25,12 +26,41 @@ pub async fn create(cx: &Context, wanted: Cluster) -> Result<Cluster, Failure<Cl
     let answer = ready(cx, &cluster.name, clock).await.map_err(told)?;
     let cluster = cluster.clone().seen(&answer);
     match issue(cx, &cluster, &Uuid::new_v4().to_string()).await {
-        Ok(credential) => Ok(Cluster { credential, ..cluster }),
+        // Protection comes last, so that Terraform can replace a cluster whose creation failed.
+        Ok(credential) => set_switches(cx, Cluster { credential, ..cluster }, &wanted).await,
         Err(error) => {
             let told = explain(cx, &format!("Failed to issue a kubeconfig for cluster {}", cluster.name), error);
             Err(Failure::from(told).leaving(cluster))
         }
     }
+}
+
+/// Releases the cluster and sets its deletion protection, as far as `wanted` configures them.
+async fn set_switches(cx: &Context, mut cluster: Cluster, wanted: &Cluster) -> Result<Cluster, Failure<Cluster>> {
+    let summary = format!("Failed to update cluster {}", cluster.name);
+    let path = format!("/v1/clusters/{}", cluster.name);
+    match (wanted.held, cluster.held) {
+        (Some(true), Some(false)) => {
+            let refusal = Diagnostic::error(summary, "A released cluster cannot be held again. Set `held = false`, or replace the clone.");
+            return Err(Failure::from(refusal.at(Path::attribute("held"))).leaving(cluster));
+        }
+        (Some(false), Some(true)) => {
+            let (path, body) = (format!("{path}/release"), json!({}));
+            if let Err(error) = patiently(cx, LONG, || cx.api.post(&path, &body)).await {
+                return Err(Failure::from(explain(cx, &summary, error)).leaving(cluster));
+            }
+        }
+        _ => {}
+    }
+    cluster.held = wanted.held.or(cluster.held);
+    if wanted.deletion_protection.is_some() && wanted.deletion_protection != cluster.deletion_protection {
+        let body = json!({"deletionProtection": wanted.deletion_protection});
+        if let Err(error) = patiently(cx, LONG, || cx.api.patch(&path, &body)).await {
+            return Err(Failure::from(explain(cx, &summary, error)).leaving(cluster));
+        }
+        cluster.deletion_protection = wanted.deletion_protection;
+    }
+    Ok(cluster)
 }
 
 /// Asks for the cluster, once one of the same name that is being deleted is gone.
@@ -113,7 +143,7 @@ async fn current_credential(cx: &Context, cluster: &Cluster) -> Credential {
 pub async fn update(cx: &Context, prior: Cluster, wanted: Cluster) -> Result<Cluster, Failure<Cluster>> {
     let summary = format!("Failed to update cluster {}", prior.name);
     let clock = Clock::start(wanted.timeout(|timeouts| &timeouts.update));
-    let mut cluster = Cluster { id: prior.id.clone(), ..wanted };
+    let mut cluster = Cluster { id: prior.id.clone(), ..wanted.clone() };
     let failed = |error, left: Cluster| Failure::from(explain(cx, &summary, error)).leaving(left);
     if cluster.replicas != prior.replicas {
         // What was asked for and has not come about yet is not lost: the service goes on with it, and reading shows it.
@@ -128,7 +158,7 @@ pub async fn update(cx: &Context, prior: Cluster, wanted: Cluster) -> Result<Clu
             revoke(cx, &cluster.name, old).await;
         }
     }
-    Ok(cluster)
+    set_switches(cx, Cluster { held: prior.held, deletion_protection: prior.deletion_protection, ..cluster }, &wanted).await
 }
 
 pub async fn delete(cx: &Context, state: Cluster) -> Result<(), Failure<Cluster>> {
@@ -165,9 +195,13 @@ async fn scale(cx: &Context, name: &str, replicas: Option<i64>) -> Result<(), Ca
 /// Waits until every replica that was asked for serves.
 async fn ready(cx: &Context, name: &str, clock: Clock) -> Result<Json, CallError> {
     let (path, what) = (format!("/v1/clusters/{name}"), format!("cluster {name} is not ready"));
-    let done = |cluster: Option<&Json>| cluster.is_some_and(|c| c["state"] == "Ready" && c["readyReplicas"] == c["replicas"]);
-    let answer = follow(cx, &path, clock, &what, |_| {}, done).await?;
-    Ok(answer.unwrap_or_default())
+    let serves = |c: &Json| c["state"] == "Ready" && c["readyReplicas"] == c["replicas"] && c["restore"]["phase"] != "Running";
+    let done = |cluster: Option<&Json>| cluster.is_some_and(|cluster| serves(cluster) || load_failure(cluster).is_some());
+    let answer = follow(cx, &path, clock, &what, |_| {}, done).await?.unwrap_or_default();
+    match load_failure(&answer) {
+        Some(reason) => Err(CallError::Api(ApiError::Answer(format!("Its state cannot be loaded: {reason}")))),
+        None => Ok(answer),
+    }
 }
 
 /// Waits until there is no cluster of that name, or one with another id.

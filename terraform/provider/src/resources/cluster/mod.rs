@@ -1,7 +1,8 @@
 //! `wheelhouse_cluster`: a hosted control plane, with a credential for it.
 //!
 //! The name is the identity towards the API, the id towards Terraform: a cluster of the same name with another id is somebody's new one, and is
-//! neither taken over nor deleted. Replicas change in place, everything else that is configured asks for a new cluster.
+//! neither taken over nor deleted. Replicas, deletion protection and the hold change in place, everything else that is configured asks for a new
+//! cluster.
 //!
 //! The credential is a kubeconfig of its own, renewed by reading when two thirds of its life are over: renewing in a plan would leave the providers
 //! that are configured from it without a credential in that very plan. One that was revoked is not renewed but planned anew, for a person to see.
@@ -12,7 +13,7 @@ mod state;
 
 use async_trait::async_trait;
 
-use crate::framework::{Change, Context, Diagnostic, Failure, Resource, Schema, Value};
+use crate::framework::{Change, Context, Diagnostic, Failure, Path, Resource, Schema, Value};
 use crate::service::list;
 
 pub use life::{issue, revoke};
@@ -32,11 +33,15 @@ impl Resource for ClusterResource {
     }
 
     fn validate(config: &Value) -> Vec<Diagnostic> {
-        schema::validate(config)
+        [schema::validate(config), schema::validate_clone(config)].concat()
     }
 
     /// Without a credential, or with another life for it, there will be a new one.
     fn plan(change: &mut Change) {
+        // Only an import leaves `kubeconfig_ttl` null. The API does not report a clone's source, so recording `from` must not replace the cluster.
+        if change.prior.get("kubeconfig_ttl").is_null() {
+            change.replace.retain(|path| *path != Path::attribute("from"));
+        }
         if change.is_creation() || !(change.prior.get("kubeconfig").is_null() || change.changes("kubeconfig_ttl")) {
             return;
         }

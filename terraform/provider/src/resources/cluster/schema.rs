@@ -11,6 +11,7 @@ use wheelhouse_meta::validation::dns1123_subdomain;
 use crate::framework::check::Rule;
 use crate::framework::validate::invalid;
 use crate::framework::{Attribute, Check, Diagnostic, Kind, Path, Schema, Value};
+use crate::resources::cluster_restore::MOMENT;
 use crate::resources::timeouts;
 
 /// What a new credential gives anew.
@@ -37,6 +38,11 @@ pub fn schema() -> Schema {
             Attribute::text("kubeconfig_ttl", "Lifetime of the kubeconfig, from `1m` to `365d`. A refresh renews it when a third is left.")
                 .default("30d")
                 .check(Check::Duration(CREDENTIAL_LIFE.0, CREDENTIAL_LIFE.1)),
+            Attribute::new("from", Kind::Object(source()), "Creates the cluster as a clone, with the source's `version` and `network`.").replaces(),
+            Attribute::new("held", Kind::Bool, "A clone is held until you set this to `false`: it starts no workloads and calls no webhooks.")
+                .optional_computed(),
+            Attribute::new("deletion_protection", Kind::Bool, "Refuses deletion until you apply `false`. If omitted, the current setting stays.")
+                .optional_computed(),
             timeouts::attribute(),
             Attribute::text("id", "Globally unique ID of the cluster: `c-` and ten characters.").computed(),
             Attribute::text("endpoint", "URL of the cluster's API server. Use it as the kubernetes provider's `host`.").computed(),
@@ -60,6 +66,27 @@ pub fn network() -> Vec<Attribute> {
         range("service_cidr", "CIDR for Service IPs. Defaults to `10.96.0.0/16`."),
         range("dns", "IP address of the cluster DNS, within `service_cidr`. Defaults to `10.96.0.10`."),
     ]
+}
+
+/// The nested attributes of `from`.
+fn source() -> Vec<Attribute> {
+    vec![
+        Attribute::text("cluster", "Name of the cluster to clone.").required().replaces().check(CLUSTER_NAME),
+        Attribute::text("at", "A time in RFC 3339 format, a revision, or `latest`, which is the default.").replaces().check(MOMENT),
+    ]
+}
+
+/// The rules between `from` and other attributes.
+pub fn validate_clone(config: &Value) -> Vec<Diagnostic> {
+    let is_set = |name: &&str| !matches!(config.get(name), Value::Null | Value::Unknown);
+    match config.get("from") {
+        Value::Null if *config.get("held") == Value::Bool(true) => vec![invalid(Path::attribute("held"), "can only be true for a clone; set `from`")],
+        Value::Map(_) => {
+            let conflict = |name| invalid(Path::attribute(name), "cannot be set with `from`, because a clone takes it from its source");
+            ["version", "network"].into_iter().filter(is_set).map(conflict).collect()
+        }
+        _ => Vec::new(),
+    }
 }
 
 fn name_problem(text: &str) -> Option<String> {

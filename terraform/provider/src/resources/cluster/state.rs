@@ -16,6 +16,9 @@ pub struct Cluster {
     pub replicas: Option<i64>,
     pub version: Option<String>,
     pub network: Option<Network>,
+    pub from: Option<Source>,
+    pub held: Option<bool>,
+    pub deletion_protection: Option<bool>,
     pub kubeconfig_ttl: Option<String>,
     pub timeouts: Option<Timeouts>,
     pub id: Option<String>,
@@ -31,6 +34,13 @@ pub struct Network {
     pub pod_cidr: Option<String>,
     pub service_cidr: Option<String>,
     pub dns: Option<String>,
+}
+
+/// The cluster and the moment that a clone starts from.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Source {
+    pub cluster: String,
+    pub at: Option<String>,
 }
 
 /// All there or all absent.
@@ -61,6 +71,8 @@ impl Cluster {
             replicas: answer["replicas"].as_i64().or(self.replicas),
             version: text(&answer["version"]),
             network: Some(Network { pod_cidr: text(&network["podCIDR"]), service_cidr: text(&network["serviceCIDR"]), dns: text(&network["dns"]) }),
+            held: Some(answer["held"] == true),
+            deletion_protection: Some(answer["deletionProtection"] == true),
             id: text(&answer["id"]),
             endpoint: text(&answer["endpoint"]),
             tls_server_name: text(&answer["serverName"]),
@@ -82,6 +94,9 @@ impl Cluster {
             let fields = [("podCIDR", &network.pod_cidr), ("serviceCIDR", &network.service_cidr), ("dns", &network.dns)];
             let given = fields.into_iter().filter_map(|(name, value)| Some((name.to_owned(), json!(value.as_ref()?))));
             body["network"] = Json::Object(given.collect());
+        }
+        if let Some(from) = &self.from {
+            body["from"] = json!({"cluster": from.cluster, "at": from.at.as_deref().unwrap_or("latest")});
         }
         body
     }

@@ -1,0 +1,3 @@
+data "wheelhouse_cluster_backups" "shop" {
+  cluster = "shop"
+}
