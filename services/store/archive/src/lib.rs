@@ -1,1 +1,48 @@
-//! The archive.
+//! Continuous backups: what each revision of a cluster changed, kept in an object store, and any past state read back from it.
+//!
+//! ```text
+//! store ─▶ Timeline (when) ─▶ Archiver ─▶ segments and bases ─▶ Bucket ─▶ Archive::recall ─▶ a past state
+//!
+//! wheelhouse/1/service                                   which service writes here
+//!              keys/<cluster>/<time>-<fingerprint>       the cluster's keys, for the recovery key alone
+//!              cluster/<cluster>/<run>/base/<point>      the index of a whole state; written after its parts
+//!                                     /part/<point>/<n>  its records in key order
+//!                                     /log/<point>-<point>   every revision from the first to the last
+//! ```
+//!
+//! A *run* is an unbroken stretch of revisions. A new one starts when the store no longer continues the old one: after a restore, or when its
+//! history was compacted while the bucket was away.
+//!
+//! - **Effects, not commands.** A Raft entry needs the `apply` of its day, so segments hold the records that were put and deleted. The Raft log is
+//!   shortened without regard to the archive, and no write waits for the bucket.
+//! - **No lock.** Only applied revisions are uploaded, so two leaders' uploads can overlap but never contradict each other.
+//! - **Names carry revisions and times.** One listing answers what can be restored, and every object is authenticated together with its name.
+//! - **A digest of the state follows each revision.** It proves that a leader continues this very archive, and that a replay is right.
+
+mod archive;
+mod archiver;
+mod bucket;
+mod catalog;
+mod codec;
+mod envelope;
+mod error;
+mod names;
+mod objects;
+mod pending;
+mod recall;
+mod recovery_key;
+mod retention;
+mod tidy;
+mod timeline;
+
+pub use archive::Archive;
+pub use archiver::{Archiver, ArchiverParts, Escrow};
+pub use bucket::Bucket;
+pub use catalog::Catalog;
+pub use error::ArchiveError;
+pub use objects::{Listed, Objects, OpenError};
+pub use pending::{CUT_AFTER, Urgency};
+pub use recall::{Recalled, Selection};
+pub use recovery_key::{InvalidKey, RecoveryKey, RecoveryPublicKey};
+pub use retention::Retention;
+pub use timeline::Timeline;

@@ -1,0 +1,169 @@
+//! The four requests that the archive makes, and their implementation on `object_store`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use futures::TryStreamExt;
+use object_store::aws::AmazonS3Builder;
+use object_store::azure::MicrosoftAzureBuilder;
+use object_store::gcp::GoogleCloudStorageBuilder;
+use object_store::local::LocalFileSystem;
+use object_store::path::Path;
+use object_store::prefix::PrefixStore;
+use object_store::{ObjectStore, ObjectStoreExt, RetryConfig};
+use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
+use url::Url;
+use wheelhouse_base::Timestamp;
+
+use crate::ArchiveError;
+
+/// Requests of one process at once. With objects of at most 10 MiB, this bounds their memory.
+const MAX_REQUESTS: usize = 32;
+
+/// The callers retry too, and report a failure meanwhile, so the library gives up early.
+const RETRIES: usize = 2;
+const RETRY_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// An object store. Names are relative paths.
+#[async_trait]
+pub trait Objects: Send + Sync + 'static {
+    /// Writes the whole object or nothing. An error leaves the outcome unknown.
+    async fn put(&self, name: &str, body: Bytes) -> Result<(), ArchiveError>;
+
+    async fn get(&self, name: &str) -> Result<Option<Bytes>, ArchiveError>;
+
+    /// Every object below a folder, in any order. Recent ones may be missing.
+    async fn list(&self, folder: &str) -> Result<Vec<Listed>, ArchiveError>;
+
+    /// Succeeds if the object does not exist.
+    async fn delete(&self, name: &str) -> Result<(), ArchiveError>;
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Listed {
+    pub name: String,
+    pub bytes: u64,
+    /// By the bucket's clock.
+    pub written: Timestamp,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum OpenError {
+    #[error("{0:?} is not an archive location: expected s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX or a folder")]
+    Location(String),
+    #[error("failed to create the folder {0}")]
+    Folder(String, #[source] std::io::Error),
+    #[error("failed to configure the archive's client")]
+    Client(#[from] object_store::Error),
+}
+
+/// Requests run on the runtime that opened the store. All clusters share its connections, which must not depend on a throttled cluster's threads.
+pub(crate) struct Remote {
+    store: Arc<dyn ObjectStore>,
+    runtime: Handle,
+    requests: Arc<Semaphore>,
+}
+
+impl Remote {
+    /// Credentials come from the environment, as each cloud's own tools read them.
+    pub(crate) fn open(location: &str) -> Result<Self, OpenError> {
+        let store = if location.contains("://") { at_url(location)? } else { in_folder(location.as_ref())? };
+        Ok(Self { store, runtime: Handle::current(), requests: Arc::new(Semaphore::new(MAX_REQUESTS)) })
+    }
+
+    async fn request<T, F>(&self, name: &str, send: impl FnOnce(Arc<dyn ObjectStore>, Path) -> F) -> Result<Option<T>, ArchiveError>
+    where
+        T: Send + 'static,
+        F: Future<Output = object_store::Result<T>> + Send + 'static,
+    {
+        let permit = Arc::clone(&self.requests).acquire_owned().await.expect("the semaphore is never closed");
+        let request = send(Arc::clone(&self.store), Path::from(name));
+        let task = self.runtime.spawn(async move {
+            let _permit = permit;
+            request.await
+        });
+        match task.await.map_err(|error| ArchiveError::Bucket(error.into()))? {
+            Ok(answer) => Ok(Some(answer)),
+            Err(object_store::Error::NotFound { .. }) => Ok(None),
+            Err(error) => Err(ArchiveError::Bucket(error.into())),
+        }
+    }
+}
+
+#[async_trait]
+impl Objects for Remote {
+    async fn put(&self, name: &str, body: Bytes) -> Result<(), ArchiveError> {
+        let put = self.request(name, |store, path| async move { store.put(&path, body.into()).await }).await?;
+        put.map(drop).ok_or_else(no_such_bucket)
+    }
+
+    async fn get(&self, name: &str) -> Result<Option<Bytes>, ArchiveError> {
+        self.request(name, |store, path| async move { store.get(&path).await?.bytes().await }).await
+    }
+
+    async fn list(&self, folder: &str) -> Result<Vec<Listed>, ArchiveError> {
+        let listed = |meta: object_store::ObjectMeta| Listed {
+            name: meta.location.into(),
+            bytes: meta.size,
+            written: Timestamp::from_micros(meta.last_modified.timestamp_micros()),
+        };
+        let list = self.request(folder, |store, path| async move { store.list(Some(&path)).map_ok(listed).try_collect().await }).await?;
+        list.ok_or_else(no_such_bucket)
+    }
+
+    async fn delete(&self, name: &str) -> Result<(), ArchiveError> {
+        self.request(name, |store, path| async move { store.delete(&path).await }).await.map(drop)
+    }
+}
+
+fn no_such_bucket() -> ArchiveError {
+    ArchiveError::Bucket("the bucket does not exist".into())
+}
+
+fn at_url(location: &str) -> Result<Arc<dyn ObjectStore>, OpenError> {
+    let invalid = || OpenError::Location(location.to_owned());
+    let url = Url::parse(location).map_err(|_| invalid())?;
+    let retry = RetryConfig { max_retries: RETRIES, retry_timeout: RETRY_TIMEOUT, ..RetryConfig::default() };
+    let store: Arc<dyn ObjectStore> = match url.scheme() {
+        "file" => return in_folder(&url.to_file_path().map_err(|()| invalid())?),
+        _ if !url.has_host() => return Err(invalid()),
+        "s3" => Arc::new(AmazonS3Builder::from_env().with_url(location).with_retry(retry).build()?),
+        "gs" => Arc::new(GoogleCloudStorageBuilder::from_env().with_url(location).with_retry(retry).build()?),
+        "az" => Arc::new(MicrosoftAzureBuilder::from_env().with_url(location).with_retry(retry).build()?),
+        _ => return Err(invalid()),
+    };
+    Ok(Arc::new(PrefixStore::new(store, Path::from_url_path(url.path()).map_err(|_| invalid())?)))
+}
+
+fn in_folder(folder: &std::path::Path) -> Result<Arc<dyn ObjectStore>, OpenError> {
+    std::fs::create_dir_all(folder).map_err(|error| OpenError::Folder(folder.display().to_string(), error))?;
+    Ok(Arc::new(LocalFileSystem::new_with_prefix(folder)?.with_fsync(true).with_automatic_cleanup(true)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn folder_keeps_lists_and_deletes_objects() {
+        let folder = tempfile::tempdir().unwrap();
+        let objects = Remote::open(&format!("file://{}/new%20one", folder.path().display())).unwrap();
+        assert_eq!((objects.list("a").await.unwrap(), objects.get("a/b/c").await.unwrap()), (vec![], None));
+        objects.put("a/b/c", "body".into()).await.unwrap();
+        assert_eq!(std::fs::read(folder.path().join("new one/a/b/c")).unwrap(), b"body");
+        assert_eq!(objects.list("a").await.unwrap().iter().map(|o| (o.name.as_str(), o.bytes)).collect::<Vec<_>>(), [("a/b/c", 4)]);
+        objects.delete("a/b/c").await.unwrap();
+        objects.delete("a/b/c").await.unwrap();
+        assert_eq!(objects.get("a/b/c").await.unwrap(), None);
+    }
+
+    #[tokio::test]
+    async fn unknown_scheme_is_not_taken_for_a_folder() {
+        for location in ["ftp://host/x", "s3:///prefix", "://"] {
+            assert!(matches!(Remote::open(location), Err(OpenError::Location(_))), "{location}");
+        }
+    }
+}

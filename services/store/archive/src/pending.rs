@@ -1,0 +1,71 @@
+//! When the changes that are not archived yet are due. Pure.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+use wheelhouse_base::Revision;
+use wheelhouse_mvcc::{Event, Snapshot};
+
+/// How long a change waits for others to share its upload.
+pub const CUT_AFTER: Duration = Duration::from_secs(5);
+
+/// Nothing is lost with a heartbeat, and uploading each would cost a cluster half a million requests a month. With merges and bases, this makes
+/// less than one upload in five minutes.
+const HEARTBEATS_AFTER: Duration = Duration::from_secs(6 * 60);
+
+/// A segment ends with the revision that takes it past this size.
+pub(crate) const SEGMENT_BYTES: usize = 4 << 20;
+
+/// How soon a change must be in the archive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Urgency {
+    Heartbeat,
+    Normal,
+    Immediate,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Pending {
+    /// The last revision that was looked at.
+    pub scanned: Revision,
+    /// The first revision that is more than a heartbeat.
+    pub first_change: Option<Revision>,
+    pub due: Option<Instant>,
+    bytes: usize,
+}
+
+impl Pending {
+    pub(crate) fn after(archived: Revision) -> Self {
+        Self { scanned: archived, first_change: None, due: None, bytes: 0 }
+    }
+
+    pub(crate) fn scan(&mut self, state: &Snapshot, urgency: fn(&Event) -> Urgency, now: Instant) {
+        let Ok(batches) = state.history_since(self.scanned) else {
+            self.note(self.scanned + 1, Urgency::Immediate, now);
+            self.scanned = state.revision();
+            return;
+        };
+        for batch in batches {
+            for event in &batch.events {
+                self.bytes += event.kv.key.len() + event.kv.value.len();
+                self.note(batch.revision, urgency(event), now);
+            }
+            self.scanned = batch.revision;
+        }
+        if self.bytes >= SEGMENT_BYTES {
+            self.due = Some(now);
+        }
+    }
+
+    fn note(&mut self, revision: Revision, urgency: Urgency, now: Instant) {
+        let wait = match urgency {
+            Urgency::Heartbeat => HEARTBEATS_AFTER,
+            Urgency::Normal => CUT_AFTER,
+            Urgency::Immediate => Duration::ZERO,
+        };
+        self.due = Some(self.due.map_or(now + wait, |due| due.min(now + wait)));
+        if urgency > Urgency::Heartbeat {
+            self.first_change.get_or_insert(revision);
+        }
+    }
+}

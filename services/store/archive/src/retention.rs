@@ -1,0 +1,88 @@
+//! Which objects no restore needs any more. Pure.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use wheelhouse_base::Timestamp;
+
+use crate::Catalog;
+use crate::names::{Base, Name};
+
+const DAY: Duration = Duration::from_secs(86_400);
+
+/// How long backups are kept. A cluster's latest state is kept however old it is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Retention {
+    /// Days of which every moment can be restored.
+    pub days: u32,
+    /// Days of which one state each is kept.
+    pub daily_days: u32,
+}
+
+impl Default for Retention {
+    fn default() -> Self {
+        Self { days: 7, daily_days: 30 }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Expiry {
+    /// Indexes come before parts, so that an interrupted deletion leaves no base with holes.
+    pub expired: Vec<Name>,
+    /// The bases that take over from the expired objects. They must be read back first.
+    pub anchors: Vec<Base>,
+}
+
+impl Retention {
+    /// Everything gets one more day than promised, so that a restore or an upload that is under way loses nothing.
+    pub(crate) fn expire(self, catalog: &Catalog, now: Timestamp) -> Expiry {
+        let is_older = |time: Timestamp, days: u32| now.since(time) > DAY * days.saturating_add(1);
+        let newest = catalog.runs.iter().rfind(|run| !run.bases.is_empty()).map(|run| run.id);
+        let (mut expiry, mut old_bases) = (Expiry::default(), Vec::<Base>::new());
+        for run in &catalog.runs {
+            let is_over = is_older(run.end().time, self.days) && Some(run.id) != newest;
+            let anchor = run.bases.iter().rfind(|base| is_older(base.at.time, self.days)).filter(|_| !is_over);
+            let needed_after = if is_over { u64::MAX } else { anchor.map_or(0, |base| base.at.revision) };
+            old_bases.extend(run.bases.iter().filter(|base| base.at.revision < needed_after));
+            let segments = run.segments.iter().filter(|(segment, _)| segment.last.revision <= needed_after);
+            expiry.expired.extend(segments.map(|(segment, _)| Name::Segment(*segment)));
+            expiry.anchors.extend(anchor.or(run.bases.first().filter(|_| Some(run.id) == newest)));
+        }
+        let last_of_day: BTreeMap<i64, Base> = old_bases.iter().map(|base| (base.at.time.as_secs().div_euclid(86_400), *base)).collect();
+        old_bases.retain(|base| is_older(base.at.time, self.daily_days) || !last_of_day.values().any(|last| last == base));
+        expiry.expired.extend(old_bases.iter().copied().map(Name::Index));
+
+        let is_indexed = |base: &Base| catalog.runs.iter().any(|run| run.bases.contains(base));
+        let parts = catalog.parts.iter().filter(|(base, _, written)| old_bases.contains(base) || (!is_indexed(base) && is_older(*written, 0)));
+        expiry.expired.extend(parts.map(|(base, number, _)| Name::Part(*base, *number)));
+        expiry
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::catalog::tests::{catalog, day};
+
+    fn expired(text: &str, today: u64) -> String {
+        let word = |name: &Name| match name {
+            Name::Segment(segment) => format!("{}-{}", segment.first.revision, segment.last.revision),
+            Name::Index(base) | Name::Part(base, _) => base.at.revision.to_string(),
+        };
+        Retention::default().expire(&catalog(text), day(today)).expired.iter().map(word).collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn log_is_kept_from_the_last_base_before_the_window() {
+        let archive = "1 2-20 20 21-40 40 41-45 45 46-50";
+        assert_eq!(expired(archive, 9), "");
+        assert_eq!(expired(archive, 50), "2-20 21-40 1");
+        assert_eq!(expired(archive, 55), "2-20 21-40 41-45 1 20");
+    }
+
+    #[test]
+    fn latest_state_never_expires() {
+        assert_eq!(expired("1 2-5", 9_999), "");
+        assert_eq!(expired("1 2-5 | 8 9-10 | 12-13", 9_999), "2-5 12-13 1");
+    }
+}
