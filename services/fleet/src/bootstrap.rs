@@ -136,6 +136,7 @@ pub fn system_cluster() -> Vec<Wanted> {
             json!([
                 {"apiGroups": [GROUP], "resources": ["*"], "verbs": all},
                 {"apiGroups": [""], "resources": ["namespaces", "secrets", "events"], "verbs": all},
+                {"apiGroups": [""], "resources": ["configmaps"], "verbs": ["create", "delete"]},
                 {"apiGroups": ["events.k8s.io"], "resources": ["events"], "verbs": all},
                 {"apiGroups": ["rbac.authorization.k8s.io"], "resources": ["roles", "rolebindings"], "verbs": all},
                 // They hand out access to bundles and to tenants' namespaces, which they do not have themselves.
@@ -148,6 +149,8 @@ pub fn system_cluster() -> Vec<Wanted> {
             json!([
                 {"apiGroups": [GROUP], "resources": ["clusters", "nodegroups", "apikeys"], "verbs": ["get", "list", "watch", "create", "patch", "update", "delete"]},
                 {"apiGroups": [GROUP], "resources": ["clusters/status", "nodegroups/status"], "verbs": ["get"]},
+                // They describe the clusters that can be undeleted.
+                {"apiGroups": [""], "resources": ["configmaps"], "verbs": ["get", "list"]},
             ]),
         ),
         role(

@@ -11,7 +11,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use wheelhouse_base::{Clock, ClusterId};
+use wheelhouse_base::{Clock, ClusterId, Revision, Timestamp};
 use wheelhouse_client::{Client, HttpsTransport, PatchKind, Target, TlsOptions};
 use wheelhouse_controllers::effects::EffectHandler;
 use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
@@ -76,8 +76,7 @@ impl FleetEffects {
         let input = IssueInput::deserialize(input).map_err(text)?;
         let rsa = self.keys.take().await.map_err(text)?;
         let bundle = ClusterBundle::create(input.cluster, &rsa, self.clock.now()).map_err(text)?;
-        let wrapped = bundle.wrap(&self.operator_key.get()).map_err(text)?;
-        Ok(Value::from(STANDARD.encode(wrapped)))
+        wrap_bundle(&bundle, &self.operator_key.get())
     }
 
     async fn issue_access(&self, input: &Value) -> Result<Value, String> {
@@ -96,42 +95,51 @@ impl FleetEffects {
         Ok(json!({"kubeconfig": STANDARD.encode(config.render()), "expires": now.plus(ACCESS_LIFE).as_secs()}))
     }
 
-    /// Writes a fresh value through the endpoint under a tenant's credential and reads it back.
     async fn prove(&self, input: &Value) -> Result<Value, String> {
         let input = Reach::deserialize(input).map_err(text)?;
         let bundle = self.bundle(&input.cluster).await?;
-        let group = if input.cluster.is_system() { OPERATORS_GROUP } else { CLUSTER_ADMINS_GROUP };
-        let subject = Subject::new("wheelhouse:proof", &[group]);
-        let (certificate, key) = bundle.issue_client(subject, PROOF_LIFE, self.clock.now()).map_err(text)?;
-        let address = input.endpoint.strip_prefix("https://").unwrap_or(&input.endpoint).to_owned();
-        let target = Target { address, server_name: input.server_name };
-        let chain = CertificateDer::pem_slice_iter(certificate.as_bytes()).collect::<Result<_, _>>().map_err(text)?;
-        let identity = (chain, PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(text)?);
-        let roots = CertificateDer::pem_slice_iter(bundle.trusted_cas().as_bytes()).collect::<Result<_, _>>().map_err(text)?;
-        let transport = HttpsTransport::new(target, TlsOptions { roots, identity: Some(identity) }).map_err(text)?;
-        let client = Client::new(Arc::new(transport)).user_agent("wheelhouse-proof");
-
-        let configmaps = client.api("", "v1", "configmaps", "kube-system");
-        let stamp = self.clock.now().as_micros().to_string();
-        let body = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": PROOF_OBJECT, "namespace": "kube-system"}, "data": {"written": stamp}});
-        let written: Result<Value, _> = configmaps.patch(PROOF_OBJECT, "", PatchKind::Merge, "", &body).await;
-        if let Err(error) = written {
-            if !error.is_not_found() {
-                return Err(format!("readiness probe failed to write: {}", chain_text(&error)));
-            }
-            configmaps.create::<Value>(&body).await.map_err(|e| format!("readiness probe failed to write: {}", chain_text(&e)))?;
-        }
-        let read: Value = configmaps.get(PROOF_OBJECT).await.map_err(|e| format!("readiness probe failed to read: {}", chain_text(&e)))?;
-        if read["data"]["written"] != stamp.as_str() {
-            return Err("readiness probe read a different value than it wrote".to_owned());
-        }
-        Ok(Value::from(stamp))
+        write_proof(&bundle, &input.endpoint, input.server_name, self.clock.now()).await.map(Value::from)
     }
 
     async fn bundle(&self, cluster: &ClusterId) -> Result<ClusterBundle, String> {
         let secret: Value = self.system.api("", "v1", "secrets", SYSTEM_NAMESPACE).get(&bundle_name(cluster)).await.map_err(|e| chain_text(&e))?;
         unwrap_bundle(&secret, cluster, &self.operator_key.get())
     }
+}
+
+/// Writes a fresh value through the endpoint under a tenant's credential and reads it back. Returns its revision.
+pub async fn write_proof(bundle: &ClusterBundle, endpoint: &str, server_name: String, now: Timestamp) -> Result<Revision, String> {
+    let group = if bundle.cluster.is_system() { OPERATORS_GROUP } else { CLUSTER_ADMINS_GROUP };
+    let subject = Subject::new("wheelhouse:proof", &[group]);
+    let (certificate, key) = bundle.issue_client(subject, PROOF_LIFE, now).map_err(text)?;
+    let address = endpoint.strip_prefix("https://").unwrap_or(endpoint).to_owned();
+    let target = Target { address, server_name };
+    let chain = CertificateDer::pem_slice_iter(certificate.as_bytes()).collect::<Result<_, _>>().map_err(text)?;
+    let identity = (chain, PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(text)?);
+    let roots = CertificateDer::pem_slice_iter(bundle.trusted_cas().as_bytes()).collect::<Result<_, _>>().map_err(text)?;
+    let transport = HttpsTransport::new(target, TlsOptions { roots, identity: Some(identity) }).map_err(text)?;
+    let client = Client::new(Arc::new(transport)).user_agent("wheelhouse-proof");
+
+    let configmaps = client.api("", "v1", "configmaps", "kube-system");
+    let stamp = now.as_micros().to_string();
+    let body = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": PROOF_OBJECT, "namespace": "kube-system"}, "data": {"written": stamp}});
+    let written: Result<Value, _> = configmaps.patch(PROOF_OBJECT, "", PatchKind::Merge, "", &body).await;
+    if let Err(error) = written {
+        if !error.is_not_found() {
+            return Err(format!("readiness probe failed to write: {}", chain_text(&error)));
+        }
+        configmaps.create::<Value>(&body).await.map_err(|e| format!("readiness probe failed to write: {}", chain_text(&e)))?;
+    }
+    let read: Value = configmaps.get(PROOF_OBJECT).await.map_err(|e| format!("readiness probe failed to read: {}", chain_text(&e)))?;
+    if read["data"]["written"] != stamp.as_str() {
+        return Err("readiness probe read a different value than it wrote".to_owned());
+    }
+    read["metadata"]["resourceVersion"].as_str().unwrap_or_default().parse().map_err(text)
+}
+
+/// A bundle as its Secret holds it.
+pub fn wrap_bundle(bundle: &ClusterBundle, operator_key: &SealingKey) -> Result<Value, String> {
+    Ok(Value::from(STANDARD.encode(bundle.wrap(operator_key).map_err(text)?)))
 }
 
 /// The bundle in a Secret that was written from the effect's answer.

@@ -3,16 +3,18 @@
 //! ```text
 //! Cluster ─▶ keys (effect, Secret) ─┐
 //!    └─▶ placement ─▶ spec.members ─┴─▶ ControlPlaneReplicas ─▶ hosts run them ─▶ their status ─▶ proof (effect) ─▶ Ready
-//! deleted: ControlPlaneReplicas go first (hosts destroy data and keys), then the wrapped keys, then the Cluster
+//! deleted: ControlPlaneReplicas go first (hosts destroy data and keys), then the wrapped keys unless there is an archive, then the Cluster
 //! ```
 //!
 //! It also lets each member's host read the cluster's wrapped keys, and no other's: one Role and one RoleBinding for each bundle.
 //!
 //! Memory after a leader change: empty. Proofs that failed are tried again at once; what was proven is in the status and stays.
 
+pub mod custody;
 mod limits;
 mod removal;
 mod replicas;
+mod restores;
 mod status;
 
 use std::collections::BTreeMap;
@@ -30,11 +32,11 @@ use wheelhouse_kinds::plan::{Effect, EffectKind, Operation, PatchStrategy, Plan}
 use wheelhouse_kinds::reconciler::{Context, Reconciler, Trigger};
 use wheelhouse_kinds::view::{Key, ObjectChange, View};
 
+use self::custody::Custody;
+pub use self::restores::restore_patch;
 use crate::facts;
 use crate::host::Patience;
-use crate::names::{
-    BUNDLE_KEY, BUNDLE_TYPE, CLUSTER_LABEL, CLUSTERS, HOSTS, REPLICAS, ROLE_BINDINGS, ROLES, SECRETS, TENANTS, bundle_name, host_user,
-};
+use crate::names::{CLUSTER_LABEL, CLUSTERS, HOSTS, REPLICAS, ROLE_BINDINGS, ROLES, SECRETS, TENANTS, bundle_name, host_user};
 use crate::placement::{Placement, Wanted, place};
 
 /// How long after a failed effect the next attempt is made.
@@ -50,6 +52,8 @@ pub struct Settings {
     /// `https://host:port`, as tenants reach the endpoint.
     pub endpoint: String,
     pub patience: Patience,
+    /// Whether hosts back clusters up.
+    pub has_archive: bool,
 }
 
 pub struct ClusterReconciler {
@@ -101,12 +105,25 @@ impl Reconciler for ClusterReconciler {
         let memory = memories.entry(key.clone()).or_default();
         let id = cluster.cluster_id();
         let replicas = replicas::existing(view, &id, cluster.spec.last_replica_id);
-        let subject = Subject { cluster, id, replicas, view, settings: &self.settings, now: cx.now };
-        if subject.cluster.is_deleting() && !subject.cluster.is_system() {
-            return removal::take_down(&subject);
+        let mut subject = Subject { cluster, id, replicas, view, settings: &self.settings, now: cx.now };
+        let is_deleting = subject.cluster.is_deleting() && !subject.cluster.is_system();
+        let only = |operations| Plan { operations, ..Plan::default() };
+        match custody::check(&subject) {
+            // It never had replicas or keys of its own.
+            Custody::Claimable(_) | Custody::Refused if is_deleting => return only(removal::let_go(&subject).into_iter().collect()),
+            Custody::Claimable(claim) => return only(vec![*claim]),
+            Custody::Refused => return only(status::refuse_origin(&subject).into_iter().collect()),
+            Custody::Granted if is_deleting => return removal::take_down(&subject),
+            Custody::Granted => {}
+        }
+        let refounding = restores::refound(&subject);
+        if !refounding.is_empty() {
+            return only(refounding);
         }
 
-        let mut plan = Plan::default();
+        let after = restores::after_replica_id(&subject.cluster);
+        let superseded: Vec<_> = subject.replicas.extract_if(.., |replica| replica.spec.replica_id.0 <= after).collect();
+        let mut plan = only(restores::retire(&subject, &superseded).into_iter().chain(custody::withdraw_offer(&subject)).collect());
         let placement = subject.placement();
         let settled = subject.order_members(&placement, &mut plan);
         let keyed = subject.ensure_keys(cx, memory, &mut plan);
@@ -187,14 +204,7 @@ impl Subject<'_> {
 
     /// The effect's answer is the wrapped bundle in base64, as a Secret's data is.
     fn bundle_secret(&self, wrapped: &Value) -> Operation {
-        let object = json!({
-            "apiVersion": "v1",
-            "kind": "Secret",
-            "metadata": {"name": bundle_name(&self.id), "namespace": SYSTEM_NAMESPACE, "labels": {CLUSTER_LABEL: self.id},
-                "annotations": {"fleet.wheelhouse.dev/cluster": format!("{}/{}", self.cluster.namespace(), self.cluster.name())}},
-            "type": BUNDLE_TYPE,
-            "data": {BUNDLE_KEY: wrapped},
-        });
+        let object = custody::bundle_secret(&self.cluster, wrapped);
         Operation::Create { resource: SECRETS, namespace: SYSTEM_NAMESPACE.to_owned(), object }
     }
 
@@ -207,7 +217,10 @@ impl Subject<'_> {
         users.dedup();
         let metadata = json!({"name": name, "namespace": SYSTEM_NAMESPACE, "labels": {CLUSTER_LABEL: self.id}});
         if self.view.get::<Role>(SYSTEM_NAMESPACE, &name).is_none() {
-            let rules = json!([{"apiGroups": [""], "resources": ["secrets"], "resourceNames": [name], "verbs": ["get"]}]);
+            // A clone reads its source's archive.
+            let source = self.cluster.spec.origin.as_ref().and_then(|origin| origin.source.as_ref()).filter(|source| **source != self.id);
+            let names: Vec<String> = [name.clone()].into_iter().chain(source.map(bundle_name)).collect();
+            let rules = json!([{"apiGroups": [""], "resources": ["secrets"], "resourceNames": names, "verbs": ["get"]}]);
             let object = json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role", "metadata": metadata, "rules": rules});
             plan.operations.push(Operation::Create { resource: ROLES, namespace: SYSTEM_NAMESPACE.to_owned(), object });
         }
@@ -262,7 +275,7 @@ fn clusters_of_tenant(view: &View, change: &ObjectChange) -> Vec<Key> {
 
 fn cluster_of_bundle(_: &View, change: &ObjectChange) -> Vec<Key> {
     let record = change.new.as_ref().or(change.old.as_ref());
-    let named = record.and_then(|r| r.meta.annotations.as_ref()?.get("fleet.wheelhouse.dev/cluster")?.split_once('/').map(|(ns, n)| Key::new(ns, n)));
+    let named = record.and_then(|r| r.meta.annotations.as_ref()?.get(custody::OWNER_ANNOTATION)?.split_once('/').map(|(ns, n)| Key::new(ns, n)));
     named.into_iter().collect()
 }
 

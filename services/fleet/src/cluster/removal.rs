@@ -4,19 +4,29 @@ use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
 use serde_json::json;
 use std::time::Duration;
+use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
 use wheelhouse_kinds::fleet::cluster::FINALIZER;
 use wheelhouse_kinds::plan::{DeleteOptions, Operation, Plan};
 use wheelhouse_kinds::view::{Key, ResourceName};
 
-use super::{Subject, replicas};
+use super::{Subject, custody, replicas, restores};
 use crate::names::{ROLE_BINDINGS, ROLES, SECRETS, bundle_name};
 
 /// Whether a silent host has been given up meanwhile is looked at this often.
 const LOOK_AGAIN: Duration = Duration::from_secs(30);
 
+/// How long a deleted cluster keeps its replicas while its last changes cannot be archived.
+const ARCHIVE_TIMEOUT: Duration = Duration::from_secs(3600);
+
 pub(super) fn take_down(subject: &Subject<'_>) -> Plan {
     let mut plan = Plan::default();
+    let deleted_at = subject.cluster.metadata.deletion_timestamp.as_ref().map_or(subject.now, |at| Timestamp::from_secs(at.0.as_second()));
+    let is_behind = !subject.is_suspended() && restores::archive_problem(subject).is_some_and(|problem| !problem.is_empty());
+    if is_behind && subject.now.since(deleted_at) < ARCHIVE_TIMEOUT && !subject.replicas.iter().any(|replica| replica.is_deleting()) {
+        plan.requeue_at = Some(subject.now.plus(LOOK_AGAIN));
+        return plan;
+    }
     if !subject.replicas.is_empty() {
         for replica in &subject.replicas {
             if replica.is_deleting() {
@@ -38,11 +48,18 @@ pub(super) fn take_down(subject: &Subject<'_>) -> Plan {
     // The keys last: were the plan cut short before, the cluster would still be there to be taken down.
     remove(ROLE_BINDINGS, subject.view.get::<RoleBinding>(SYSTEM_NAMESPACE, &name).is_some());
     remove(ROLES, subject.view.get::<Role>(SYSTEM_NAMESPACE, &name).is_some());
-    remove(SECRETS, subject.view.get::<Secret>(SYSTEM_NAMESPACE, &name).is_some());
-    if subject.cluster.has_finalizer(FINALIZER) {
-        let rest: Vec<&String> = subject.cluster.metadata.finalizers.iter().flatten().filter(|f| *f != FINALIZER).collect();
-        let patch = json!({"metadata": {"resourceVersion": subject.cluster.metadata.resource_version, "finalizers": rest}});
-        plan.operations.push(subject.patch_cluster("", patch));
+    match subject.view.get::<Secret>(SYSTEM_NAMESPACE, &name) {
+        Some(secret) if subject.settings.has_archive => plan.operations.extend(custody::keep_for_undelete(subject, &secret)),
+        secret => remove(SECRETS, secret.is_some()),
     }
+    plan.operations.extend(let_go(subject));
     plan
+}
+
+/// Removes the fleet's finalizer.
+pub(super) fn let_go(subject: &Subject<'_>) -> Option<Operation> {
+    let metadata = &subject.cluster.metadata;
+    let rest: Vec<&String> = metadata.finalizers.iter().flatten().filter(|f| *f != FINALIZER).collect();
+    let patch = json!({"metadata": {"resourceVersion": metadata.resource_version, "finalizers": rest}});
+    subject.cluster.has_finalizer(FINALIZER).then(|| subject.patch_cluster("", patch))
 }

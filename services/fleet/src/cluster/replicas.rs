@@ -12,7 +12,7 @@ use wheelhouse_kinds::fleet::{ControlPlaneReplica, Object, SYSTEM_NAMESPACE};
 use wheelhouse_kinds::plan::{DeleteOptions, Operation, PatchStrategy, Plan};
 use wheelhouse_kinds::view::{Key, View};
 
-use super::{REPLACE_FAULTED_AFTER, Subject};
+use super::{REPLACE_FAULTED_AFTER, Subject, restores};
 use crate::facts;
 use crate::names::{CLUSTER_LABEL, REPLICAS};
 
@@ -105,7 +105,7 @@ fn spec(subject: &Subject<'_>, member: &Member, founder: bool) -> ReplicaSpec {
         storage_quota_bytes: cluster.spec.storage_quota_bytes,
         limits: cluster.spec.limits.clone(),
         origin: cluster.spec.origin.clone(),
-        restore: None,
+        restore: restores::order(cluster),
         held: cluster.spec.held,
     }
 }
@@ -114,7 +114,7 @@ fn create(subject: &Subject<'_>, member: &Member) -> Operation {
     // The group is founded once: by its first replica, while no replica has ever been there.
     let never_ran =
         subject.replicas.is_empty() && subject.cluster.status.as_ref().is_none_or(|s| s.members.iter().all(|m| !m.voter) && s.proven.is_empty());
-    let founder = never_ran && member.replica_id == ReplicaId(1);
+    let founder = never_ran && member.replica_id == ReplicaId(restores::after_replica_id(&subject.cluster) + 1);
     let name = ControlPlaneReplica::object_name(&subject.id, member.replica_id);
     let mut replica: ControlPlaneReplica = Object::new("ControlPlaneReplica", SYSTEM_NAMESPACE, &name, spec(subject, member, founder));
     replica.metadata.finalizers = Some(vec![FINALIZER.to_owned()]);
@@ -125,7 +125,7 @@ fn create(subject: &Subject<'_>, member: &Member) -> Operation {
 
 fn update(subject: &Subject<'_>, replica: &ControlPlaneReplica) -> Option<Operation> {
     let member = Member { replica_id: replica.spec.replica_id, host: replica.spec.host.clone() };
-    let wanted = spec(subject, &member, replica.spec.founder);
+    let wanted = ReplicaSpec { origin: replica.spec.origin.clone(), ..spec(subject, &member, replica.spec.founder) };
     if wanted == replica.spec || replica.is_deleting() {
         return None;
     }
@@ -139,6 +139,8 @@ fn update(subject: &Subject<'_>, replica: &ControlPlaneReplica) -> Option<Operat
             "storageQuotaBytes": wanted.storage_quota_bytes,
             "limits": super::limits::merge_patch(&replica.spec.limits, &wanted.limits),
             "version": wanted.version,
+            "restore": wanted.restore,
+            "held": wanted.held.then_some(true),
         },
     });
     Some(patch_replica(replica, patch))
@@ -162,7 +164,7 @@ pub(super) fn release(subject: &Subject<'_>, replica: &ControlPlaneReplica) -> O
     Some(patch_replica(replica, patch))
 }
 
-fn patch_replica(replica: &ControlPlaneReplica, patch: serde_json::Value) -> Operation {
+pub(super) fn patch_replica(replica: &ControlPlaneReplica, patch: serde_json::Value) -> Operation {
     let key = Key::new(SYSTEM_NAMESPACE, replica.name());
     Operation::Patch { resource: REPLICAS, key, subresource: "", strategy: PatchStrategy::Merge, patch }
 }

@@ -4,12 +4,12 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_kinds::fleet::cluster::{ClusterStatus, MemberStatus, storage_quota};
-use wheelhouse_kinds::fleet::conditions::{self, PLACED, PROGRESSING, READY, Reading, WITHIN_LIMITS, WITHIN_QUOTA, reason};
-use wheelhouse_kinds::plan::{Effect, EffectKind, EventNote, EventType, Plan};
+use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, PLACED, PROGRESSING, READY, Reading, WITHIN_LIMITS, WITHIN_QUOTA, reason};
+use wheelhouse_kinds::plan::{Effect, EffectKind, EventNote, EventType, Operation, Plan};
 use wheelhouse_kinds::reconciler::Context;
 use wheelhouse_kinds::view::Key;
 
-use super::{Memory, RETRY, Subject, limits, replicas};
+use super::{Memory, RETRY, Subject, limits, replicas, restores};
 use crate::placement::Placement;
 
 /// Computes the status, asks for a proof where one is due, and writes the status if it changed.
@@ -41,6 +41,7 @@ pub(super) fn report(subject: &Subject<'_>, placement: &Placement, cx: &Context<
         observed_generation: subject.cluster.generation(),
         stored_bytes: leader.and_then(|r| r.status.as_ref()?.stored_bytes).or(old.stored_bytes),
         storage_quota_bytes: storage_quota(&subject.id, subject.cluster.spec.storage_quota_bytes),
+        restore: restores::progress(subject),
         ..old.clone()
     };
     let term = leader.and_then(|r| r.status.as_ref()).map(|s| s.term);
@@ -51,7 +52,8 @@ pub(super) fn report(subject: &Subject<'_>, placement: &Placement, cx: &Context<
     conditions.retain(|condition| condition.type_ != WITHIN_QUOTA || quota.is_some());
     let within_limits = limits::within_limits(&status.usage, low_memory);
     conditions.retain(|condition| condition.type_ != WITHIN_LIMITS || within_limits.is_some());
-    for reading in [placed, progressing, readiness].into_iter().chain(quota).chain(within_limits) {
+    conditions.retain(|condition| condition.type_ != ARCHIVED || subject.settings.has_archive);
+    for reading in [placed, progressing, readiness].into_iter().chain(quota).chain(within_limits).chain(restores::archived(subject)) {
         conditions::set(&mut conditions, reading, subject.cluster.generation(), subject.now);
     }
     status.conditions = conditions;
@@ -69,7 +71,17 @@ fn with_nulls(status: &ClusterStatus) -> Value {
     if let (Some(patch), Ok(Value::Object(status))) = (patch.as_object_mut(), serde_json::to_value(status)) {
         patch.extend(status);
     }
+    patch["restore"] = restores::restore_patch(status.restore.as_ref());
     patch
+}
+
+/// Reports an origin that names another tenant's cluster, or one that still exists.
+pub(super) fn refuse_origin(subject: &Subject<'_>) -> Option<Operation> {
+    let mut conditions = subject.cluster.status.clone().unwrap_or_default().conditions;
+    let message = "the source belongs to another cluster; delete this one".to_owned();
+    let reading = Reading { kind: READY, status: Some(false), reason: reason::RESTORE_FAILED, message };
+    let changed = conditions::set(&mut conditions, reading, subject.cluster.generation(), subject.now);
+    changed.then(|| subject.patch_cluster("status", json!({"metadata": {"uid": subject.cluster.uid()}, "status": {"conditions": conditions}})))
 }
 
 /// `None` below 80 % of the quota.
@@ -122,6 +134,9 @@ fn readiness(
     if subject.is_suspended() {
         status.proven.clear();
         return reading(false, reason::SUSPENDED, "suspended; the data is kept".to_owned());
+    }
+    if let Some(restoring) = restores::readiness(subject, status.restore.as_ref()) {
+        return restoring;
     }
     let ready = status.members.iter().filter(|m| m.ready).count();
     let voters = status.members.iter().filter(|m| m.voter).count();
@@ -189,7 +204,8 @@ fn event(cluster: &Cluster, old: &[Condition], new: &[Condition]) -> Option<Even
         return Some(warning(cluster, &placed.reason, &placed.message));
     }
     let Some(ready) = turned(READY) else {
-        return turned(WITHIN_QUOTA).or(turned(WITHIN_LIMITS)).map(|limit| warning(cluster, &limit.reason, &limit.message));
+        let behind = turned(ARCHIVED).filter(|archived| archived.status == "False");
+        return turned(WITHIN_QUOTA).or(turned(WITHIN_LIMITS)).or(behind).map(|limit| warning(cluster, &limit.reason, &limit.message));
     };
     match ready.status.as_str() {
         "True" => Some(note(cluster, EventType::Normal, "Ready", "readiness probe through the endpoint succeeded")),

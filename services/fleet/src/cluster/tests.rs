@@ -16,6 +16,7 @@ struct World {
     effects: BTreeMap<(EffectKind, String), Result<Value, String>>,
     /// What the next proof answers.
     proof: Result<Value, String>,
+    has_archive: bool,
 }
 
 const KEY: (&str, &str) = ("tenant-t", "demo");
@@ -29,6 +30,7 @@ impl World {
             memory: Memories::default(),
             effects: BTreeMap::new(),
             proof: Ok(Value::Null),
+            has_archive: false,
         };
         for host in hosts {
             world.host(host, Some(true));
@@ -74,7 +76,8 @@ impl World {
     fn step(&mut self) -> Plan {
         let effects = self.effects.clone();
         let cx = Context { now: self.now, failure: None, effects: &effects };
-        let settings = Settings { base_domain: "w.internal".into(), endpoint: "https://127.0.0.1:6443".into(), patience: Patience::default() };
+        let has_archive = self.has_archive;
+        let settings = Settings { base_domain: "w.internal".into(), endpoint: "https://127.0.0.1:6443".into(), patience: Patience::default(), has_archive };
         let reconciler = ClusterReconciler { settings };
         let plan = reconciler.reconcile(&Key::new(KEY.0, KEY.1), &self.view, &cx, &mut self.memory);
         for operation in plan.operations.clone() {
@@ -341,3 +344,5 @@ fn suspended_cluster_runs_its_stores_only_while_a_replica_moves() {
     assert_eq!(moving(&mut world), 0);
     assert_eq!(world.replicas().len(), 3);
 }
+
+mod restores;
