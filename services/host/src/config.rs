@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand};
 use rustls::pki_types::DnsName;
-use wheelhouse_base::{ClusterId, HostName};
+use wheelhouse_archive::{RecoveryPublicKey, Retention};
+use wheelhouse_base::{ClusterId, HostName, Moment};
 use wheelhouse_fleet::host::Patience;
 use wheelhouse_pki::AltName;
 use wheelhouse_replication::PARK_AFTER;
@@ -43,6 +44,52 @@ pub enum Command {
         #[arg(long, value_name = "DIR")]
         data_dir: PathBuf,
     },
+    /// Create the key that opens the archive after all hosts are lost, and print its public half.
+    RecoveryKey {
+        /// File to write. It must not exist.
+        #[arg(long, value_name = "FILE")]
+        out: PathBuf,
+    },
+    /// Read the latest state of every cluster from an archive, as a recovery would. Changes nothing.
+    CheckArchive(CheckArchive),
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct CheckArchive {
+    /// Location of the archive, as for `run --archive`.
+    #[arg(value_name = "URL")]
+    pub archive: String,
+    /// Recovery key, from `wheelhouse-host recovery-key`.
+    #[arg(long, value_name = "FILE")]
+    pub key: PathBuf,
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct ArchiveFlags {
+    /// Where to back up all clusters: `s3://BUCKET/PREFIX`, `gs://…`, `az://…` or a folder that all hosts share. Use the same value on every host.
+    #[arg(long, env = "WHEELHOUSE_ARCHIVE", value_name = "URL")]
+    pub archive: Option<String>,
+    /// Public half of the recovery key, from `wheelhouse-host recovery-key`. Required with --archive.
+    #[arg(long, env = "WHEELHOUSE_RECOVERY_PUBLIC_KEY", value_name = "KEY")]
+    pub recovery_public_key: Option<String>,
+    /// Days of which every moment can be restored.
+    #[arg(long, env = "WHEELHOUSE_ARCHIVE_DAYS", value_name = "DAYS", default_value_t = Retention::default().days)]
+    pub archive_days: u32,
+    /// Days of which one state each can be restored.
+    #[arg(long, env = "WHEELHOUSE_ARCHIVE_DAILY_DAYS", value_name = "DAYS", default_value_t = Retention::default().daily_days)]
+    pub archive_daily_days: u32,
+}
+
+impl ArchiveFlags {
+    /// The location and the key, if there is an archive. An empty value counts as unset, as in an environment file.
+    pub fn checked(&self) -> anyhow::Result<Option<(&str, RecoveryPublicKey)>> {
+        match [&self.archive, &self.recovery_public_key].map(|flag| flag.as_deref().map(str::trim).filter(|value| !value.is_empty())) {
+            [None, None] => Ok(None),
+            [Some(location), Some(key)] => Ok(Some((location, key.parse().map_err(|error| anyhow::anyhow!("--recovery-public-key: {error}"))?))),
+            [Some(_), None] => anyhow::bail!("--archive needs --recovery-public-key; create one with `wheelhouse-host recovery-key`"),
+            [None, Some(_)] => anyhow::bail!("--recovery-public-key needs --archive"),
+        }
+    }
 }
 
 /// Who this host is and where it listens. Kept in the data directory.
@@ -81,6 +128,15 @@ pub struct Init {
     /// URL at which tenants, nodes and hosts reach wheelhouse-endpoint.
     #[arg(long, default_value = "https://127.0.0.1:6443")]
     pub endpoint: String,
+    /// Rebuild the service whose archive is at this location. Stop its old hosts first.
+    #[arg(long, value_name = "URL", requires = "key")]
+    pub recover: Option<String>,
+    /// With --recover: the recovery key.
+    #[arg(long, value_name = "FILE", requires = "recover")]
+    pub key: Option<PathBuf>,
+    /// With --recover: take accounts and the list of clusters from this time (RFC 3339) or revision, if the latest state is damaged.
+    #[arg(long, value_name = "MOMENT", requires = "recover")]
+    pub system_at: Option<Moment>,
 }
 
 #[derive(Clone, Debug, Args)]
@@ -136,6 +192,8 @@ pub struct Run {
     /// Memory that the host may use; its largest clusters give way as it fills. Defaults to the limit of its cgroup, or the machine's memory.
     #[arg(long, env = "WHEELHOUSE_MEMORY_LIMIT_MIB", value_name = "MIB", value_parser = clap::value_parser!(u64).range(64..=1 << 30))]
     pub memory_limit_mib: Option<u64>,
+    #[command(flatten)]
+    pub archive: ArchiveFlags,
 }
 
 impl Run {

@@ -29,6 +29,7 @@ use wheelhouse_rocks::OpenGroupError;
 use wheelhouse_runtime::lanes::Lanes;
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
 
+use crate::backup::Backups;
 use crate::clients::Serving;
 use crate::directory::{Directory, DirectoryError, HostFile, HostKeys, ReplicaFile};
 use crate::inventory::{Inventory, QUARANTINE};
@@ -75,6 +76,7 @@ pub struct Host {
     /// Tasks of the process.
     pub background: Tasks,
     pub memory: Memory,
+    pub backups: Option<Backups>,
     /// Where clusters run that are over their CPU budget.
     pub lanes: Arc<Lanes>,
     tenant: Profiled,
@@ -141,10 +143,11 @@ pub struct HostParts {
     pub metrics: Metrics,
     pub background: Tasks,
     pub memory: Memory,
+    pub backups: Option<Backups>,
 }
 
 #[derive(Debug, thiserror::Error)]
-enum ActionError {
+pub(crate) enum ActionError {
     #[error("failed to load the keys of cluster {cluster}: {reason}")]
     Keys { cluster: ClusterId, reason: String },
     #[error(transparent)]
@@ -175,6 +178,7 @@ impl Host {
             metrics,
             background,
             memory,
+            backups,
         } = parts;
         Arc::new(Self {
             directory,
@@ -194,6 +198,7 @@ impl Host {
             vitals: watch::Sender::new(Vitals::default()),
             background,
             memory,
+            backups,
             lanes: Arc::new(Lanes::beside_current_runtime()),
             tenant: Profiled::new(Registry::new(Profile::Tenant)),
             own: Profiled::new(system_registry()),
@@ -224,7 +229,8 @@ impl Host {
     }
 
     pub fn fleet_settings(&self) -> Settings {
-        Settings { base_domain: self.file.base_domain.clone(), endpoint: self.file.endpoint.clone(), patience: self.patience }
+        let (base_domain, endpoint) = (self.file.base_domain.clone(), self.file.endpoint.clone());
+        Settings { base_domain, endpoint, patience: self.patience, has_archive: self.backups.is_some() }
     }
 
     /// Servers that run here, for draining.
@@ -508,7 +514,7 @@ impl Host {
         Ok(())
     }
 
-    async fn fetch_bundle(&self, cluster: &ClusterId) -> Result<ClusterBundle, ActionError> {
+    pub(crate) async fn fetch_bundle(&self, cluster: &ClusterId) -> Result<ClusterBundle, ActionError> {
         let failed = |reason| ActionError::Keys { cluster: cluster.clone(), reason };
         let secrets = self.system.api("", "v1", "secrets", SYSTEM_NAMESPACE);
         let secret: Value = secrets.get(&bundle_name(cluster)).await.map_err(|e| failed(e.to_string()))?;

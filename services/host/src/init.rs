@@ -10,7 +10,7 @@ use wheelhouse_fleet::names::{CLUSTER_ADMINS_GROUP, NODE_GROUPS_USER, OPERATORS_
 use wheelhouse_kinds::fleet::cluster::{ClusterKind, Member};
 use wheelhouse_kinds::fleet::control_plane_replica::{ClusterRef, ReplicaSpec};
 use wheelhouse_kinds::fleet::host::HostAddresses;
-use wheelhouse_kinds::fleet::{ControlPlaneReplica, SYSTEM_NAMESPACE};
+use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, SYSTEM_NAMESPACE};
 use wheelhouse_kinds::kind::TypedKind;
 use wheelhouse_pki::{AltName, Authority, ClusterBundle, Credential, Kubeconfig, Leaf, RsaKey, SealingKey, Subject, Usage, Validity};
 
@@ -58,34 +58,38 @@ pub fn init(flags: &Init) -> anyhow::Result<()> {
     let now = SystemClock.now();
     let host = host_file(&flags.identity, &flags.endpoint);
     let authority = Authority::create("wheelhouse-operator", Validity::lasting(now, AUTHORITY_LIFE)).context("failed to create the service's CA")?;
-    let keys = HostKeys { operator: SealingKey::generate()?.into(), host: SealingKey::generate()? };
-    directory.write_keys(&authority, &keys)?;
-    identity::issue(&directory, &authority, &host, identity::LIFE, now)?;
-
     let bundle =
         ClusterBundle::with_authority(ClusterId::system(), &authority, &RsaKey::generate()?, now).context("failed to create the system cluster's keys")?;
-    let founder = Member { replica_id: ReplicaId(1), host: host.name.clone() };
-    let mut cluster = bootstrap::system_cluster_object(founder.clone());
+    let mut cluster = bootstrap::system_cluster_object(Member { replica_id: ReplicaId(1), host: host.name.clone() });
     ClusterKind::default(&mut cluster);
+    create(&directory, &host, &bundle, SealingKey::generate()?, &cluster)
+}
+
+/// Writes the first host of a new or a recovered service. It founds the system cluster, whose CA is the service's.
+pub(crate) fn create(directory: &Directory, host: &HostFile, bundle: &ClusterBundle, operator_key: SealingKey, system: &Cluster) -> anyhow::Result<()> {
+    let authority = bundle.authority()?;
+    let keys = HostKeys { operator: operator_key.into(), host: SealingKey::generate()? };
+    directory.write_keys(&authority, &keys)?;
+    identity::issue(directory, &authority, host, identity::LIFE, SystemClock.now())?;
     let spec = ReplicaSpec {
         cluster_ref: ClusterRef { namespace: SYSTEM_NAMESPACE.into(), name: ClusterId::SYSTEM.into() },
         cluster_id: ClusterId::system(),
         host: host.name.clone(),
-        replica_id: founder.replica_id,
+        replica_id: ReplicaId(system.spec.last_replica_id),
         generation: 0,
         founder: true,
-        members: vec![founder],
-        version: cluster.spec.version,
-        network: cluster.spec.network,
-        issuer: cluster.spec.issuer,
+        members: system.spec.members.clone(),
+        version: system.spec.version.clone(),
+        network: system.spec.network.clone(),
+        issuer: system.spec.issuer.clone(),
+        origin: system.spec.origin.clone(),
         ..ReplicaSpec::default()
     };
     let name = ControlPlaneReplica::object_name(&spec.cluster_id, spec.replica_id);
-    directory.write_replica(&name, &ReplicaFile::new(spec, String::new(), &bundle, &keys)?)?;
+    directory.write_replica(&name, &ReplicaFile::new(spec, String::new(), bundle, &keys)?)?;
     directory.write_hosts(&[host.known()])?;
-    write_own_credentials(&directory, &authority, &host)?;
-    directory.write_host(&host)?;
-    Ok(())
+    write_own_credentials(directory, &authority, host)?;
+    Ok(directory.write_host(host)?)
 }
 
 /// Writes `credentials/` for the other processes on this machine.

@@ -25,6 +25,7 @@ use wheelhouse_mvcc::{Fence, Snapshot};
 use wheelhouse_scheduler::{Scheduler, SchedulerMetrics};
 use wheelhouse_store::Store;
 
+use crate::backup::{self, Restorer};
 use crate::host::Host;
 use crate::replica::Replica;
 
@@ -42,29 +43,30 @@ const TERM_ANNOTATION: &str = "control-plane.wheelhouse.dev/term";
 /// Upstream's names for the locks of the two components that run at a leader.
 const PUBLISHED_LEASES: &[&str] = &["kube-controller-manager", "kube-scheduler"];
 
+/// Controllers that would act outside a held cluster, once it has nodes.
+const HELD_CONTROLLERS: &[&str] = &["cronjob-controller", "job-controller", "service-lb-controller"];
+
 pub struct LeaderContext {
     pub host: Arc<Host>,
     pub replica: Arc<Replica>,
     pub term: Term,
 }
 
-/// Makes what a cluster has from the start, then runs its controllers. Dropped when the leadership ends.
-///
-/// Controllers of a cluster that has its first objects wait for nothing: what a newer version adds, and the word on who leads, is written beside them,
-/// so that a full disk does not keep them from their deletions.
+/// Runs the cluster's controllers and its archiver, and stops both for a restore. Dropped when the leadership ends.
 pub async fn run(cx: LeaderContext) {
     tracing::info!(cluster = %cx.replica.id.cluster, term = cx.term, "leading");
     cx.host.metrics.counter("wheelhouse_host_leadership_starts_total", "Starts of a cluster's controllers and scheduler.", &[]).increment();
-    if has_first_objects(&cx.replica.store.snapshot(), &cx.replica.id.cluster) {
-        let refresh = async {
-            let jitter = RandomState::new().hash_one(&cx.replica.id.cluster) % REFRESH_DELAY_MILLIS.1;
-            tokio::time::sleep(Duration::from_millis(REFRESH_DELAY_MILLIS.0 + jitter)).await;
-            cx.first_objects().await;
+    let restorer = Restorer::new(&cx.host, &cx.replica, cx.term);
+    loop {
+        // Boxed, so that a leader holds the state of these futures only while they run.
+        let is_new = Box::pin(restorer.settle()).await;
+        let restore = tokio::select! {
+            () = cx.serve(is_new) => return,
+            () = Box::pin(restorer.archive()) => return,
+            () = restorer.frozen() => continue,
+            restore = Box::pin(restorer.next()) => restore,
         };
-        tokio::join!(refresh, cx.control());
-    } else {
-        cx.first_objects().await;
-        cx.control().await;
+        Box::pin(restorer.restore(restore)).await;
     }
 }
 
@@ -89,6 +91,36 @@ enum FirstObjectsError {
 }
 
 impl LeaderContext {
+    /// Makes what a cluster has from the start, then runs its controllers.
+    ///
+    /// Controllers of a cluster that has its first objects wait for nothing: what a newer version adds, and the word on who leads, is written beside
+    /// them, so that a full disk does not keep them from their deletions.
+    async fn serve(&self, is_new: bool) {
+        let refresh = !is_new && has_first_objects(&self.replica.store.snapshot(), &self.replica.id.cluster);
+        if !refresh {
+            self.first_objects().await;
+        }
+        let refreshing = async {
+            if refresh {
+                let jitter = RandomState::new().hash_one(&self.replica.id.cluster) % REFRESH_DELAY_MILLIS.1;
+                tokio::time::sleep(Duration::from_millis(REFRESH_DELAY_MILLIS.0 + jitter)).await;
+                self.first_objects().await;
+            }
+        };
+        let controlling = async {
+            let mut orders = self.replica.orders();
+            // Releasing a held cluster restarts the controllers.
+            loop {
+                let held = orders.borrow_and_update().held;
+                tokio::select! {
+                    () = self.control(held) => return,
+                    _ = orders.wait_for(|orders| orders.held != held) => {}
+                }
+            }
+        };
+        tokio::join!(refreshing, controlling);
+    }
+
     /// Until they are all there and the leadership is published.
     async fn first_objects(&self) {
         let (mut pause, mut told) = (RETRY, String::new());
@@ -104,10 +136,11 @@ impl LeaderContext {
     }
 
     /// Controllers and scheduler, for as long as they are polled.
-    async fn control(&self) {
+    async fn control(&self, held: bool) {
         let mut controllers = self.controllers();
-        let scheduler =
-            self.host.scheduler.then(|| Scheduler::new(self.client(), Arc::new(SystemClock), SchedulerMetrics::new(self.replica.server.metrics())));
+        controllers.reconcilers.retain(|reconciler| !(held && HELD_CONTROLLERS.contains(&reconciler.name())));
+        let new_scheduler = || Scheduler::new(self.client(), Arc::new(SystemClock), SchedulerMetrics::new(self.replica.server.metrics()));
+        let scheduler = (self.host.scheduler && !held).then(new_scheduler);
         controllers.consumers.extend(scheduler.iter().map(|s| Arc::clone(s) as Arc<dyn Consumer>));
         let (views, running) = controllers.prepare_with(Some(self.replica.server.cpu().clone()));
         let scheduling = async {
@@ -121,7 +154,13 @@ impl LeaderContext {
             () = running => {}
             () = scheduling => {}
             () = self.rotate_keys(), if self.is_system() => {}
+            () = self.purge_deleted_clusters(), if self.is_system() => {}
         }
+    }
+
+    async fn purge_deleted_clusters(&self) {
+        let system = self.client().identity(Identity::loopback()).user_agent("wheelhouse-purge");
+        Box::pin(backup::purge::run(self.host.backups.as_ref(), system)).await;
     }
 
     async fn rotate_keys(&self) {

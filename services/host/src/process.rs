@@ -21,6 +21,7 @@ use wheelhouse_replication::{GroupManager, HostParts as ReplicationParts, Limits
 use wheelhouse_runtime::status_server::{self, Page};
 use wheelhouse_runtime::{Metrics, Stop, Tasks, delay, shutdown, tls};
 
+use crate::backup::Backups;
 use crate::config::Run;
 use crate::consensus_runtime::ConsensusRuntime;
 use crate::directory::{Directory, KeptHosts};
@@ -60,6 +61,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     let authority = directory.authority(&keys)?;
     let certificate = identity::load_or_reissue(&directory, &authority, &file, flags.certificate_life(), SystemClock.now())?;
     identity::renew_if_due(&directory, &keys, &file, &certificate, flags.certificate_life(), SystemClock.now())?;
+    let backups = Backups::open(&flags.archive, authority.hash())?;
     let incarnation = incarnation();
     let metrics = Metrics::default();
     let tasks = Tasks::new(format!("host {}", file.name));
@@ -110,6 +112,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
         metrics: metrics.clone(),
         background: Tasks::new("background"),
         memory: Memory::new(flags.memory_limit_mib.map_or_else(memory::measure::limit, |mib| mib << 20), directory.clone()),
+        backups,
     });
 
     let registrar = Registrar { authority, operator_key: keys.operator.clone(), host: file.clone() };
@@ -188,6 +191,7 @@ fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>, consensu
             for replica in host.running().values() {
                 replica.update_storage_metrics(&host.metrics);
                 replica.update_limit_metrics(&host.metrics);
+                replica.update_archive_metrics(&host.metrics);
             }
             let clusters: Vec<_> = host.running().into_values().map(|replica| (replica.id.cluster.to_string(), replica.server.metrics())).collect();
             Some(Page::ok(host.metrics.render_with(&clusters) + host.groups.metrics().render().as_str()))
@@ -258,7 +262,7 @@ fn renew(host: Arc<Host>, certificate: tls::CertificateSlot, tasks: &Tasks) -> i
 fn selection(names: &[String]) -> anyhow::Result<Selection> {
     let mut known: Vec<&str> = wheelhouse_controllers::catalog::all("").iter().map(|r| r.name()).collect();
     // Only their names are wanted.
-    let settings = Settings { base_domain: String::new(), endpoint: String::new(), patience: Patience::default() };
+    let settings = Settings { base_domain: String::new(), endpoint: String::new(), patience: Patience::default(), has_archive: false };
     let fleet = wheelhouse_fleet::reconcilers(settings);
     known.extend(fleet.iter().map(|r| r.name()));
     Selection::parse(&names.join(","), &known).context("--controllers")

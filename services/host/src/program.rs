@@ -6,6 +6,7 @@ use anyhow::Context;
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_runtime::telemetry;
 
+use crate::backup::recover;
 use crate::config::{Cli, Command, CredentialKind, Identity};
 use crate::directory::Directory;
 use crate::{init, join, process, store_only, token};
@@ -18,7 +19,10 @@ pub async fn run(cli: Cli) -> anyhow::Result<()> {
         None if cli.store_only.store_only => store_only::run(&cli.store_only).await,
         None => anyhow::bail!("missing command; see `wheelhouse-host --help`"),
         Some(Command::Init(flags)) => {
-            init::init(&flags)?;
+            match flags.recover.as_ref().zip(flags.key.as_ref()) {
+                Some((location, key)) => recover::init(&flags, location, key).await.context("failed to recover the service")?,
+                None => init::init(&flags)?,
+            }
             print_next_steps(&flags.identity);
             Ok(())
         }
@@ -54,6 +58,8 @@ pub async fn run(cli: Cli) -> anyhow::Result<()> {
             eprintln!("Replaced the key of host {name}.");
             Ok(())
         }
+        Some(Command::RecoveryKey { out }) => recover::create_key(&out),
+        Some(Command::CheckArchive(flags)) => recover::check(&flags).await,
         Some(Command::Credentials(flags)) => {
             let directory = Directory::new(&flags.data_dir);
             let (keys, host) = (directory.keys()?, directory.host()?);

@@ -23,6 +23,7 @@ use wheelhouse_runtime::tls::{self, CertificateSlot};
 use wheelhouse_runtime::{Stop, Tasks};
 use wheelhouse_store::Store;
 
+use crate::backup::ReplicaBackup;
 use crate::clients::Served;
 use crate::directory::DirectoryError;
 use crate::etcd::EtcdAccess;
@@ -91,6 +92,7 @@ pub struct Replica {
     /// False for a suspended cluster, whose store runs only to move a replica.
     pub serves: bool,
     pub(crate) meters: Meters,
+    pub(crate) backup: ReplicaBackup,
     orders: watch::Sender<ReplicaSpec>,
     bundle: Arc<ClusterBundle>,
     certificate: CertificateSlot,
@@ -167,6 +169,8 @@ impl Replica {
         let handshakes = Arc::clone(&meters.handshakes);
         let tasks = Tasks::with_budget(id.to_string(), meters.cpu.clone());
         let serves = !spec.suspended;
+        let backup = ReplicaBackup::new(host.backups.as_ref(), &bundle, &store, &server);
+        server.set_held(spec.held);
         let orders = watch::Sender::new(spec);
         let peers = ReplicaPeers { dialer: host.node_peers.clone(), cluster: id.cluster.clone(), own: id.replica, orders: orders.subscribe() };
         server.nodes().set_up(NodeAccess {
@@ -185,6 +189,7 @@ impl Replica {
             state: told,
             serves,
             meters,
+            backup,
             orders,
             bundle: Arc::new(bundle),
             certificate,
@@ -204,6 +209,8 @@ impl Replica {
         // Readiness and membership changes keep their priority however busy the cluster is.
         let unmetered = tasks.on(&tokio::runtime::Handle::current());
         unmetered.spawn("watch-over", watch_over(Arc::clone(host), Arc::clone(&replica), state, tasks.stop_signal()));
+        let (timeline, store, mut stop) = (replica.backup.timeline.clone(), replica.store.clone(), tasks.stop_signal());
+        unmetered.spawn("timeline", async move { stop.or(timeline.follow(&store)).await.unwrap_or_default() });
         Ok(replica)
     }
 
@@ -219,6 +226,10 @@ impl Replica {
     /// Applies the cluster's limits, as far as the host's memory allows them.
     pub(crate) fn reapply_limits(&self, memory: &Memory) {
         self.apply_limits(&self.orders.borrow().limits, memory.is_low());
+    }
+
+    pub(crate) fn orders(&self) -> watch::Receiver<ReplicaSpec> {
+        self.orders.subscribe()
     }
 
     /// New orders of the fleet; older ones are ignored.
@@ -237,6 +248,7 @@ impl Replica {
         host.serving.remove(&self.id);
         self.server.drain();
         self.tasks.stop(STOP_GRACE).await;
+        self.archive_last_changes().await;
         host.groups.stop(&self.id).await;
     }
 
@@ -319,6 +331,7 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
         let now = *leadership.borrow_and_update();
         let ordered = orders.borrow_and_update().clone();
         replica.apply_quota(&ordered);
+        replica.server.set_held(ordered.held);
         replica.reapply_limits(&host.memory);
         let known = ordered.members.iter().map(|member| member.replica_id).chain([replica.id.replica]);
         replica.server.nodes().set_replicas(known.collect::<BTreeSet<_>>().into_iter().collect());

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Client, ClientError, PatchKind};
+use wheelhouse_fleet::cluster::restore_patch;
 use wheelhouse_kinds::fleet::conditions::{self, READY, Reading, reason};
 use wheelhouse_kinds::fleet::control_plane_replica::{ReplicaStatus, Role};
 use wheelhouse_kinds::fleet::limits::Usage;
@@ -14,6 +15,7 @@ use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE, VERSION};
 use wheelhouse_runtime::Stop;
 use wheelhouse_store::Store;
 
+use crate::backup::BackupReport;
 use crate::host::Host;
 use crate::limits::differs_much;
 use crate::replica::State;
@@ -38,17 +40,18 @@ struct Report {
     revision: u64,
     usage: Vec<Usage>,
     low_memory: bool,
+    backup: BackupReport,
 }
 
 impl Report {
     /// Of a replica that does not run.
     fn stopped(told: Told) -> Self {
-        Self { told, revision: 0, usage: Vec::new(), low_memory: false }
+        Self { told, revision: 0, usage: Vec::new(), low_memory: false, backup: BackupReport::default() }
     }
 
     fn replaces(&self, (old, written_at): &(Self, Instant)) -> bool {
         let is_usage_due = if written_at.elapsed() < USAGE_REFRESH { differs_much(&old.usage, &self.usage) } else { old.usage != self.usage };
-        is_usage_due || self.told != old.told || self.low_memory != old.low_memory
+        is_usage_due || self.told != old.told || self.low_memory != old.low_memory || self.backup != old.backup
     }
 }
 
@@ -82,7 +85,8 @@ async fn round(host: &Host, written: &mut Written) -> usize {
         let is_leader = state.role == Role::Leader;
         let told = Told::State(state, is_leader.then(|| replica.stored_bytes()));
         let (usage, low_memory) = (replica.usage(is_leader), is_leader && replica.store.is_at_memory_ceiling());
-        now.insert(name, Report { told, revision: replica.store.snapshot().revision(), usage, low_memory });
+        let backup = if is_leader { replica.backup.report() } else { BackupReport::default() };
+        now.insert(name, Report { told, revision: replica.store.snapshot().revision(), usage, low_memory, backup });
     }
     for (name, cause) in host.faulted() {
         now.insert(name, Report::stopped(Told::State(State { fault: Some(cause), ..State::default() }, None)));
@@ -129,7 +133,8 @@ async fn write(system: &Client, name: &str, report: &Report) -> Result<(), Clien
             voters: state.voters.clone(),
             observed_generation: state.generation,
             conditions: old.conditions,
-            ..ReplicaStatus::default()
+            restore: report.backup.restore.clone(),
+            archive_problem: report.backup.archive_problem.clone(),
         },
         Told::Lost(_) => old,
         Told::Unreadable(_) => ReplicaStatus { role: Role::Unknown, ..old },
@@ -145,11 +150,12 @@ async fn write(system: &Client, name: &str, report: &Report) -> Result<(), Clien
     conditions::set(&mut status.conditions, reading, object["metadata"]["generation"].as_i64().unwrap_or_default(), SystemClock.now());
     // These fields are replaced as a whole, also by an empty value, which the struct leaves out.
     let mut status = serde_json::to_value(&status).unwrap_or_default();
-    for field in ["voters", "usage", "lowMemory"] {
+    for field in ["voters", "usage", "lowMemory", "archiveProblem"] {
         if status.get(field).is_none() {
             status[field] = Value::Null;
         }
     }
+    status["restore"] = restore_patch(report.backup.restore.as_ref());
     api.patch::<Value>(name, "status", PatchKind::Merge, "wheelhouse-host", &json!({"status": status})).await?;
     Ok(())
 }

@@ -9,7 +9,8 @@ use crate::replica::Replica;
 
 impl Replica {
     pub(crate) fn apply_quota(&self, spec: &ReplicaSpec) {
-        self.store.set_quota(storage_quota(&spec.cluster_id, spec.storage_quota_bytes).unwrap_or(u64::MAX));
+        let quota = storage_quota(&spec.cluster_id, spec.storage_quota_bytes).filter(|_| !self.backup.is_loading());
+        self.store.set_quota(quota.unwrap_or(u64::MAX));
     }
 
     /// Rounded down to MiB, so that small changes do not cause status writes.

@@ -1,0 +1,48 @@
+//! What restores keep in a cluster's own store, so that the next leader knows what is done.
+
+use bytes::Bytes;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use wheelhouse_base::{Point, Revision};
+use wheelhouse_kinds::fleet::cluster::backup::RestoreStatus;
+use wheelhouse_mvcc::Snapshot;
+
+pub use wheelhouse_apiserver::frozen::KEY as FROZEN;
+pub const FOUNDED: &str = "/wheelhouse/founded";
+pub const RESTORED: &str = "/wheelhouse/restored";
+
+/// The value of [`FROZEN`]. An import writes another one.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "phase", rename_all = "camelCase")]
+pub enum Marker {
+    /// A restore archives the present state. No record has changed.
+    Archiving,
+    /// Records are being replaced with those of `target`. `before` is archived, in case `target` turns out to be lost.
+    Restoring { id: String, generation: i64, target: Point, before: Revision },
+    /// A new group is being loaded.
+    Founding { founded: Founded },
+}
+
+/// The value of [`FOUNDED`]: this group has its first state.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Founded {
+    pub from: Point,
+    /// The revision that the store was raised to, or 0 for a clone.
+    pub revision: Revision,
+}
+
+/// The value of [`RESTORED`]: how the last restore ended.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Restored {
+    pub status: RestoreStatus,
+    /// Of the order. A leader whose host has older orders must not carry out an earlier restore again.
+    pub generation: i64,
+}
+
+pub fn read<T: DeserializeOwned>(state: &Snapshot, key: &str) -> Option<T> {
+    serde_json::from_slice(&state.get(key.as_bytes())?.value).ok()
+}
+
+pub fn encode(value: &impl Serialize) -> Bytes {
+    serde_json::to_vec(value).expect("these types have string keys").into()
+}

@@ -1,0 +1,92 @@
+//! A cluster's past states: from the store's own history where that reaches, and else from the archive.
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use wheelhouse_apiserver::past::{BackupStatus, Past, RecallError, Recalled};
+use wheelhouse_archive::{Archive, ArchiveError, Archiver, Selection, Timeline};
+use wheelhouse_base::{Clock, Moment, Point, SystemClock, rfc3339};
+use wheelhouse_mvcc::Snapshot;
+use wheelhouse_replication::ReplicatedStore;
+use wheelhouse_runtime::budget::Account;
+use wheelhouse_store::Store;
+
+use super::{NO_ARCHIVE, urgency};
+
+/// A client's clock may be ahead by this much, and "now" still means the present.
+const CLOCK_TOLERANCE: std::time::Duration = std::time::Duration::from_secs(5);
+
+pub struct ClusterPast {
+    pub store: ReplicatedStore,
+    pub timeline: Timeline,
+    pub archive: Option<Archive>,
+    /// Pays for records that the store no longer has.
+    pub transit: Account,
+}
+
+#[async_trait]
+impl Past for ClusterPast {
+    async fn status(&self) -> Result<BackupStatus, RecallError> {
+        let Some(archive) = &self.archive else { return Ok(BackupStatus::default()) };
+        let catalog = archive.catalog().await.map_err(for_tenant)?;
+        let (state, now, mut spans) = (self.store.snapshot(), SystemClock.now(), catalog.spans());
+        let archived = spans.last().map_or(0, |span| span.to.revision);
+        let waiting_since = Archiver::first_change_after(archived, &state, &self.timeline, urgency::of);
+        // While only heartbeats wait, the last archived state is the present one.
+        if let Some(last) = spans.last_mut().filter(|_| waiting_since.is_none()) {
+            last.to.time = last.to.time.max(now);
+        }
+        Ok(BackupStatus { enabled: true, spans, lag_seconds: waiting_since.map_or(0.0, |since| now.since(since).as_secs_f64()) })
+    }
+
+    async fn recall(&self, moment: Moment, prefixes: &[Bytes]) -> Result<Recalled, RecallError> {
+        self.recall_charging(moment, prefixes, Some(&self.transit)).await
+    }
+}
+
+impl ClusterPast {
+    pub async fn recall_charging(&self, moment: Moment, prefixes: &[Bytes], account: Option<&Account>) -> Result<Recalled, RecallError> {
+        check_not_future(moment)?;
+        let present = self.store.barrier().await.map_err(|error| RecallError::Unavailable(error.to_string()))?;
+        if let Some(recalled) = self.in_history(moment, &present) {
+            return Ok(recalled);
+        }
+        let archive = self.archive.as_ref().ok_or_else(|| RecallError::Unreachable(format!("cannot restore {moment}: {NO_ARCHIVE}")))?;
+        let recalled = archive.recall(moment, &Selection { prefixes, present: Some(&present), account }).await.map_err(for_tenant)?;
+        Ok(Recalled { point: recalled.point, state: recalled.state, charge: recalled.charge })
+    }
+
+    fn in_history(&self, moment: Moment, present: &Snapshot) -> Option<Recalled> {
+        // Marks the newest revision, so that a time after it finds it.
+        let latest = Point { revision: present.revision(), time: self.timeline.time_of(present.revision()) };
+        let point = match moment {
+            Moment::Latest => latest,
+            Moment::Time(time) => self.timeline.point_at(time).map(|point| if point.revision > latest.revision { latest } else { point })?,
+            Moment::Revision(revision) if revision > latest.revision => return None,
+            Moment::Revision(revision) => Point { revision, time: self.timeline.time_of(revision) },
+        };
+        // A frozen state may be half restored.
+        let state = present.at(point.revision).ok().filter(|state| !wheelhouse_apiserver::frozen::is_frozen(state))?;
+        Some(Recalled { point, state: state.without_history(), charge: None })
+    }
+}
+
+pub fn check_not_future(moment: Moment) -> Result<(), RecallError> {
+    let now = SystemClock.now();
+    match moment {
+        Moment::Time(time) if time > now.plus(CLOCK_TOLERANCE) => {
+            Err(RecallError::Unreachable(format!("cannot restore {moment}: it is in the future; the time is {}", rfc3339(now))))
+        }
+        _ => Ok(()),
+    }
+}
+
+pub fn for_tenant(error: ArchiveError) -> RecallError {
+    match error {
+        ArchiveError::Unreachable { .. } | ArchiveError::Damaged { .. } => RecallError::Unreachable(error.to_string()),
+        ArchiveError::TooLarge { .. } => RecallError::TooLarge(error.to_string()),
+        _ => {
+            tracing::warn!(error = error.detailed(), "failed to read an archive");
+            RecallError::Unavailable(error.to_string())
+        }
+    }
+}

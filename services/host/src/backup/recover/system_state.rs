@@ -1,0 +1,171 @@
+//! Turns the system cluster's archived state into the first state of the recovered service.
+
+use std::collections::BTreeMap;
+
+use anyhow::Context;
+use bytes::Bytes;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use serde_json::{Value, json};
+use wheelhouse_apiserver::stored;
+use wheelhouse_base::{ClusterId, HostName, Moment, ReplicaId, Timestamp};
+use wheelhouse_fleet::cluster::custody::bundle_secret;
+use wheelhouse_fleet::effects::{unwrap_bundle, wrap_bundle};
+use wheelhouse_fleet::names::{BUNDLE_KEY, NODE_GROUP_ACCESS_NAMESPACE, bundle_name};
+use wheelhouse_kinds::fleet::cluster::backup::Origin;
+use wheelhouse_kinds::fleet::cluster::{FINALIZER, Member};
+use wheelhouse_kinds::fleet::tenant::TenantSpec;
+use wheelhouse_kinds::fleet::{API_VERSION, Cluster, GROUP, Object, SYSTEM_NAMESPACE, Tenant, tenant_of_namespace};
+use wheelhouse_kinds::time::api_time;
+use wheelhouse_mvcc::{Command, DeleteRange, KeyRange, Op, Snapshot, State, Txn};
+use wheelhouse_pki::{ClusterBundle, SealingKey};
+
+use crate::backup::escrow::Escrowed;
+
+/// Replica ids that were given out in the lost seconds must not return: an old host that comes back would take its data for the new replica's.
+const SKIPPED_REPLICA_IDS: u64 = 100;
+
+pub struct Recovered {
+    pub state: Snapshot,
+    /// With this host as its only member.
+    pub system: Cluster,
+    pub clusters: Vec<RecoveredCluster>,
+}
+
+pub struct RecoveredCluster {
+    pub id: ClusterId,
+    /// `namespace/name`
+    pub name: String,
+    pub bundle: Option<ClusterBundle>,
+    /// It was created after the system cluster's last archived moment.
+    pub is_adopted: bool,
+}
+
+pub fn recover(
+    past: &Snapshot,
+    escrows: &BTreeMap<ClusterId, Escrowed>,
+    operator_key: &SealingKey,
+    host: &HostName,
+    now: Timestamp,
+) -> anyhow::Result<Recovered> {
+    let mut edit = Edit { state: State::restore(&past.header(), past.range(b"", None).map(|record| (**record).clone()), [])?, now };
+    // Old hosts count as gone, and the credentials for node groups name the old endpoint.
+    for prefix in [format!("{GROUP}/controlplanereplicas/"), format!("{GROUP}/hosts/"), format!("core/secrets/{NODE_GROUP_ACCESS_NAMESPACE}/")] {
+        let range = KeyRange::prefix(format!("/registry/{prefix}"));
+        edit.commit(Txn { success: vec![Op::Delete(DeleteRange { range, prev_kv: false })], ..Txn::default() });
+    }
+
+    let records = past.records(&KeyRange::prefix(format!("/registry/{GROUP}/clusters/")));
+    let decode = |value: &Bytes| anyhow::Ok(serde_json::from_value::<Cluster>(stored::decode(value, API_VERSION, "Cluster", 0)?)?);
+    let known = records.map(|record| decode(&record.value)).collect::<Result<Vec<_>, _>>().context("failed to decode a Cluster")?;
+    let mut clusters: BTreeMap<ClusterId, (Cluster, bool)> = known.into_iter().map(|cluster| (cluster.cluster_id(), (cluster, false))).collect();
+    // A deleted cluster still has its keys here, so one without them was never seen.
+    for (id, escrowed) in escrows {
+        if !clusters.contains_key(id) && past.get(bundle_key(id).as_bytes()).is_none() {
+            clusters.insert(id.clone(), (edit.adopt(id, escrowed), true));
+        }
+    }
+
+    let (mut system, mut listed) = (None, Vec::new());
+    for (id, (mut cluster, is_adopted)) in clusters {
+        refound(&mut cluster, &id, host);
+        edit.put(cluster_key(cluster.namespace(), cluster.name()), &json!(cluster));
+        let bundle = edit.keep_newest_bundle(&cluster, escrows.get(&id), operator_key)?;
+        if id.is_system() {
+            system = Some(cluster);
+        } else if !cluster.is_deleting() {
+            listed.push(RecoveredCluster { id, name: format!("{}/{}", cluster.namespace(), cluster.name()), bundle, is_adopted });
+        }
+    }
+    listed.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(Recovered { state: edit.state.snapshot(), system: system.context("the archive has no system cluster")?, clusters: listed })
+}
+
+/// Orders a new group from the cluster's archive. Only the system cluster's founder is placed here; the fleet places the rest.
+fn refound(cluster: &mut Cluster, id: &ClusterId, host: &HostName) {
+    cluster.status = None;
+    cluster.metadata.generation = Some(cluster.generation() + 1);
+    let spec = &mut cluster.spec;
+    spec.last_replica_id += SKIPPED_REPLICA_IDS;
+    (spec.origin, spec.restore) = (Some(Origin::recovery_of(id.clone(), Moment::Latest, spec.last_replica_id)), None);
+    spec.members.clear();
+    if id.is_system() {
+        spec.last_replica_id += 1;
+        spec.members.push(Member { replica_id: ReplicaId(spec.last_replica_id), host: host.clone() });
+    }
+}
+
+struct Edit {
+    state: State,
+    now: Timestamp,
+}
+
+impl Edit {
+    fn adopt(&mut self, id: &ClusterId, escrowed: &Escrowed) -> Cluster {
+        let (namespace, name) = (&escrowed.cluster_ref.namespace, &escrowed.cluster_ref.name);
+        if let Some(tenant) = tenant_of_namespace(namespace).filter(|tenant| !self.has(&tenant_key(tenant))) {
+            // Nobody has its API key. The operator finds out whose it is.
+            let spec =
+                TenantSpec { display_name: "recovered".into(), email: "unknown@recovered.invalid".into(), suspended: true, ..Default::default() };
+            let mut object: Tenant = Object::new("Tenant", "", tenant, spec);
+            self.stamp(&mut object.metadata);
+            self.put(tenant_key(tenant), &json!(object));
+        }
+        // The name is taken if an older cluster was deleted in the lost seconds.
+        let name = if self.has(&cluster_key(namespace, name)) { id.as_str() } else { name };
+        let mut cluster: Cluster = Object::new("Cluster", namespace, name, escrowed.spec.clone());
+        cluster.metadata.finalizers = Some(vec![FINALIZER.to_owned()]);
+        self.stamp(&mut cluster.metadata);
+        self.put(cluster_key(namespace, name), &json!(cluster));
+        cluster
+    }
+
+    /// Either copy may be a rotation step ahead of the other.
+    fn keep_newest_bundle(&mut self, cluster: &Cluster, escrowed: Option<&Escrowed>, key: &SealingKey) -> anyhow::Result<Option<ClusterBundle>> {
+        let id = cluster.cluster_id();
+        let secret = self.state.root().get(bundle_key(&id).as_bytes()).map(|record| stored::decode(&record.value, "v1", "Secret", 0)).transpose()?;
+        let stored = secret.as_ref().and_then(|secret| unwrap_bundle(secret, &id, key).ok());
+        let Some(bundle) = stored.into_iter().chain(escrowed.map(|escrowed| escrowed.bundle.clone())).max_by_key(ClusterBundle::revision) else {
+            return Ok(None);
+        };
+        let wrapped = wrap_bundle(&bundle, key).map_err(anyhow::Error::msg)?;
+        let mut secret = secret.unwrap_or_else(|| {
+            let mut secret = bundle_secret(cluster, &wrapped);
+            secret["metadata"]["uid"] = uuid::Uuid::new_v4().to_string().into();
+            secret["metadata"]["creationTimestamp"] = json!(api_time(self.now));
+            secret
+        });
+        secret["data"][BUNDLE_KEY] = wrapped;
+        self.put(bundle_key(&id), &secret);
+        Ok(Some(bundle))
+    }
+
+    fn stamp(&self, metadata: &mut ObjectMeta) {
+        metadata.uid = Some(uuid::Uuid::new_v4().to_string());
+        metadata.creation_timestamp = Some(api_time(self.now));
+        metadata.generation = Some(1);
+    }
+
+    fn has(&self, key: &str) -> bool {
+        self.state.root().get(key.as_bytes()).is_some()
+    }
+
+    fn put(&mut self, key: String, object: &Value) {
+        self.commit(Txn::default().put(key, stored::encode(object)));
+    }
+
+    fn commit(&mut self, txn: Txn) {
+        self.state.apply(&Command::Txn { txn, fence: None }, 0);
+    }
+}
+
+fn cluster_key(namespace: &str, name: &str) -> String {
+    format!("/registry/{GROUP}/clusters/{namespace}/{name}")
+}
+
+fn tenant_key(tenant: &str) -> String {
+    format!("/registry/{GROUP}/tenants/{tenant}")
+}
+
+fn bundle_key(cluster: &ClusterId) -> String {
+    format!("/registry/core/secrets/{SYSTEM_NAMESPACE}/{}", bundle_name(cluster))
+}

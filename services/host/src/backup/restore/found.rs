@@ -1,0 +1,137 @@
+//! Loads the first state of a new Raft group: a clone, an undeleted cluster, or one whose replicas were lost.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep, timeout};
+use wheelhouse_apiserver::past::RecallError;
+use wheelhouse_archive::{Archive, Bucket, CUT_AFTER, Recalled, Selection};
+use wheelhouse_base::{Clock, Moment, Point, Revision, SystemClock};
+use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind};
+use wheelhouse_mvcc::{Command, Txn};
+use wheelhouse_pki::ClusterBundle;
+use wheelhouse_store::Store;
+
+use super::{RETRY, Restorer, failed, running, succeeded};
+use crate::backup::keys::{self, FOUNDED, FROZEN, Founded, Marker};
+use crate::backup::past::{check_not_future, for_tenant};
+use crate::backup::rules::{self, Records};
+use crate::backup::{NO_ARCHIVE, recover};
+
+/// An operator may put a missing piece back, or raise the quota.
+const RETRY_FAILED: Duration = Duration::from_secs(60);
+
+/// Between listings while a clone waits for its source's upload.
+const UPLOAD_PAUSE: Duration = Duration::from_millis(100);
+
+/// More revisions than a group can have made since its last upload.
+const UNARCHIVED_REVISIONS: Revision = 1 << 32;
+
+impl Restorer<'_> {
+    /// Returns whether it loaded the origin. It does not return while that fails: an empty cluster must never pass for the old one.
+    pub(super) async fn found(&self) -> bool {
+        let origin = self.replica.orders().borrow().origin.clone();
+        let Some(origin) = origin.filter(|origin| origin.kind != OriginKind::Import) else { return false };
+        let id = origin.id();
+        let done = keys::read::<Founded>(&self.state(), FOUNDED);
+        let founded = match done {
+            Some(founded) => founded,
+            None => Box::pin(self.load_origin(&origin, &id)).await,
+        };
+        if self.replica.id.cluster.is_system() {
+            recover::remove_seed(&self.host.directory);
+        }
+        self.report(succeeded(&id, founded.from));
+        done.is_none()
+    }
+
+    async fn load_origin(&self, origin: &Origin, id: &str) -> Founded {
+        self.report(running(id, None, String::new()));
+        let begun = if let Some(Marker::Founding { founded }) = keys::read(&self.state(), FROZEN) { Some(founded) } else { None };
+        let moment = begun.map_or(origin.at, |founded| Moment::Revision(founded.from.revision));
+        let (from, wanted) = loop {
+            let (status, pause) = match self.read_origin(origin, moment).await {
+                Ok(read) => break read,
+                Err(RecallError::Unavailable(reason)) => (running(id, None, reason), RETRY),
+                Err(error) => (failed(id, error.to_string()), RETRY_FAILED),
+            };
+            self.report(status);
+            sleep(pause).await;
+        };
+        self.report(running(id, Some(from), String::new()));
+        let _unlimited = self.lift_quota();
+        let founded = begun.unwrap_or(Founded { from, revision: if origin.kind == OriginKind::Clone { 0 } else { first_revision(from) } });
+        self.persist(id, || self.loader.commit(Txn::default().put(FROZEN, keys::encode(&Marker::Founding { founded })))).await;
+        if self.state().revision() < founded.revision {
+            self.persist(id, || self.replica.store.commit(Command::Rebase { revision: founded.revision })).await;
+        }
+        self.load(id, &wanted, Txn::default().put(FOUNDED, keys::encode(&founded))).await;
+        tracing::info!(cluster = %self.replica.id.cluster, kind = ?origin.kind, %from, "loaded the cluster from an archive");
+        founded
+    }
+
+    async fn read_origin(&self, origin: &Origin, moment: Moment) -> Result<(Point, Records), RecallError> {
+        check_not_future(moment)?;
+        let archive = match origin.source.as_ref().filter(|source| **source != self.replica.id.cluster) {
+            None => self.own_archive()?,
+            Some(source) => {
+                let bundle = self.host.fetch_bundle(source).await.map_err(|error| RecallError::Unavailable(error.to_string()))?;
+                let archive = self.host.backups.as_ref().ok_or_else(no_archive)?.archive(&bundle, &self.replica.server);
+                self.await_upload(&archive, &bundle, moment).await?;
+                archive
+            }
+        };
+        let Recalled { point, state, .. } = archive.recall(moment, &Selection::default()).await.map_err(for_tenant)?;
+        let select = if origin.kind == OriginKind::Clone { rules::clone } else { rules::recovery };
+        let wanted = self.replica.server.cpu().compute("archive", || select(&state)).await;
+        if origin.kind == OriginKind::Clone {
+            self.check_quota(&wanted).map_err(RecallError::TooLarge)?;
+        }
+        Ok((point, wanted))
+    }
+
+    /// The system cluster starts from the state that `init --recover` prepared.
+    fn own_archive(&self) -> Result<Archive, RecallError> {
+        if !self.replica.id.cluster.is_system() {
+            return self.replica.backup.archive.clone().ok_or_else(no_archive);
+        }
+        let seed = Bucket::open(&recover::seed_folder(&self.host.directory)).map_err(|error| RecallError::Unavailable(error.to_string()))?;
+        Ok(Archive::new(seed, self.replica.id.cluster.clone(), &self.replica.bundle().archive_keys()))
+    }
+
+    /// Waits until a clone's source has archived every write that it acknowledged before now. A source that does not answer writes nothing either.
+    async fn await_upload(&self, archive: &Archive, source: &ClusterBundle, moment: Moment) -> Result<(), RecallError> {
+        let end = || async { archive.catalog().await.map(|catalog| catalog.end().unwrap_or_default()).map_err(for_tenant) };
+        let is_archived = |end: Point| match moment {
+            Moment::Latest => false,
+            Moment::Time(time) => time <= end.time,
+            Moment::Revision(revision) => revision <= end.revision,
+        };
+        if is_archived(end().await?) {
+            return Ok(());
+        }
+        let deadline = Instant::now() + 2 * CUT_AFTER;
+        let file = &self.host.file;
+        let proof =
+            wheelhouse_fleet::effects::write_proof(source, &file.endpoint, format!("{}.{}", source.cluster, file.base_domain), SystemClock.now());
+        let Ok(Ok(written)) = timeout(CUT_AFTER, proof).await else {
+            sleep((deadline - CUT_AFTER).saturating_duration_since(Instant::now())).await;
+            return Ok(());
+        };
+        while end().await?.revision < written {
+            if Instant::now() >= deadline {
+                return Err(RecallError::Unavailable("waiting for the source's latest changes to be archived".to_owned()));
+            }
+            sleep(UPLOAD_PAUSE).await;
+        }
+        Ok(())
+    }
+}
+
+/// Above every revision that an earlier group of the cluster has answered, without knowing how far it came: no group makes one per microsecond.
+fn first_revision(archived: Point) -> Revision {
+    u64::try_from(SystemClock.now().as_micros()).unwrap_or(0).max(archived.revision + UNARCHIVED_REVISIONS)
+}
+
+fn no_archive() -> RecallError {
+    RecallError::Unreachable(NO_ARCHIVE.to_owned())
+}
