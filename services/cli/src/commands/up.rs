@@ -7,6 +7,7 @@
 //! Everything lies in the data directory; starting again on it resumes. A process that dies is started again after a second, which is what the
 //! machine's service manager would do.
 
+mod archive;
 mod child;
 mod demo;
 mod flags;
@@ -41,13 +42,14 @@ pub async fn run(up: Up) -> Result<(), CliError> {
         return Ok(());
     }
     let with_demo = up.demo;
-    let layout = Layout::new(up)?;
+    let mut layout = Layout::new(up)?;
     let _lock = preflight::lock(&layout.run())?;
     preflight::check_ports(&layout.listeners())?;
     // An existing service starts with a majority of its hosts; a new one needs all of them.
     let is_complete = layout.host_names().all(|name| layout.is_joined(&name));
     let spare_hosts = if is_complete { (layout.host_names().count() - 1) / 2 } else { 0 };
     layout.init_first_host().await?;
+    layout.prepare_archive().await?;
     let mut children = Children::new(layout.logs(), layout.run(), spare_hosts);
     let result = tokio::select! {
         biased;
@@ -164,6 +166,9 @@ fn announce(layout: &Layout, config: &Config, with_demo: bool) {
     let profile = &config.current;
     println!("Wheelhouse is up: {} hosts, endpoint {}, tenant API {}.", layout.host_names().count(), layout.endpoint_url(), layout.api_url());
     println!("  logs      {}", layout.logs().display());
+    if let Some(archive) = layout.archive() {
+        println!("  backups   {}; to recover from them, keep a copy of {} elsewhere", archive.location, archive.key_file.display());
+    }
     println!("  console   {}/", layout.api_url());
     println!("  operators kubectl --kubeconfig {} get clusters,hosts -A", layout.system_kubeconfig().display());
     if with_demo {

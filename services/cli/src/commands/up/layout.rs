@@ -11,6 +11,7 @@ use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_pki::{AltName, Authority, Leaf, Subject, Usage, Validity};
 use wheelhouse_tenant_api::kubeconfig_server::ServerStyle;
 
+use super::archive::Archive;
 use super::child::Invocation;
 use super::flags::{DEFAULT_BASE_DOMAIN, Up};
 use super::preflight::Port;
@@ -29,6 +30,8 @@ pub struct Layout {
     up: Up,
     root: PathBuf,
     binaries: PathBuf,
+    /// For `wheelhouse-host run`, once the archive is prepared.
+    archive_arguments: Vec<String>,
 }
 
 impl Layout {
@@ -45,7 +48,7 @@ impl Layout {
                 return Err(CliError::Failed(detail));
             }
         }
-        Ok(Self { up, root, binaries })
+        Ok(Self { up, root, binaries, archive_arguments: Vec::new() })
     }
 
     pub fn logs(&self) -> PathBuf {
@@ -176,16 +179,48 @@ impl Layout {
     /// Makes the service when the directory is empty, and otherwise updates its endpoint address.
     pub async fn init_first_host(&self) -> Result<(), CliError> {
         let endpoint = format!("https://{}", self.internal_endpoint());
+        if let Some(name) = self.host_names().find(|name| self.up.recover && self.is_joined(name)) {
+            return Err(CliError::Usage(format!("cannot recover while {} has data; move the hosts' folders away first", self.host_dir(&name).display())));
+        }
         if self.is_joined("host-a") {
             return resume::set_endpoint(&self.root, self.host_names(), &endpoint);
         }
         let mut arguments = vec!["init".to_owned()];
         arguments.extend(self.identity_arguments("host-a"));
         arguments.extend(["--endpoint".to_owned(), endpoint]);
-        self.host_tool(arguments).await?;
+        match self.archive() {
+            Some(archive) if self.up.recover => {
+                arguments.extend(["--recover".to_owned(), archive.location, "--key".to_owned(), archive.key_file.display().to_string()]);
+            }
+            Some(archive) if archive.is_in_use() => {
+                let advice = "pass --recover to rebuild that service, or move the folder away to start a new one";
+                return Err(CliError::Usage(format!("{} holds the backups of a service whose hosts are gone; {advice}", archive.location)));
+            }
+            _ => {}
+        }
+        print!("{}", self.host_tool(arguments).await?);
         let (from, to) = (self.host_dir("host-a").join("credentials/operator.kubeconfig"), self.system_kubeconfig());
         let text = std::fs::read_to_string(&from).map_err(|error| CliError::file(&from, error))?;
         write_private(&to, &text)
+    }
+
+    pub fn archive(&self) -> Option<Archive> {
+        Archive::new(&self.up, &self.root)
+    }
+
+    /// Creates the recovery key, unless there is one.
+    pub async fn prepare_archive(&mut self) -> Result<(), CliError> {
+        // Empty values override the environment, which the hosts inherit.
+        let (mut location, mut key) = (String::new(), String::new());
+        if let Some(archive) = self.archive() {
+            if archive.public_key()?.is_none() {
+                self.host_tool(vec!["recovery-key".into(), "--out".into(), archive.key_file.display().to_string()]).await?;
+            }
+            key = archive.public_key()?.unwrap_or_default();
+            location = archive.location;
+        }
+        self.archive_arguments = vec![format!("--archive={location}"), format!("--recovery-public-key={key}")];
+        Ok(())
     }
 
     pub async fn join(&self, name: &str) -> Result<(), CliError> {
@@ -206,7 +241,8 @@ impl Layout {
     }
 
     pub fn host_command(&self, name: &str) -> Invocation {
-        let arguments = ["run", "--data-dir", &self.host_dir(name).display().to_string(), "--name", name].map(str::to_owned).to_vec();
+        let mut arguments = ["run", "--data-dir", &self.host_dir(name).display().to_string(), "--name", name].map(str::to_owned).to_vec();
+        arguments.extend_from_slice(&self.archive_arguments);
         Invocation { program: self.binaries.join("wheelhouse-host"), arguments }
     }
 
