@@ -47,6 +47,10 @@ impl Machine {
             environment: service.environment().collect(),
             child: None,
         };
+        if let Ok(key) = std::fs::read_to_string(service.data().join("recovery.pub")) {
+            machine.set("WHEELHOUSE_ARCHIVE", &service.data().join("archive").display().to_string());
+            machine.set("WHEELHOUSE_RECOVERY_PUBLIC_KEY", &key);
+        }
         machine.run();
         machine
     }

@@ -208,6 +208,11 @@ impl Service {
         assert!(up, "wheelhouse up ended: {}", std::fs::read_to_string(self.folder.path().join("up.log")).unwrap_or_default());
     }
 
+    /// What `wheelhouse up` has printed since its last start.
+    pub fn printed(&self) -> String {
+        std::fs::read_to_string(self.folder.path().join("up.log")).unwrap_or_default()
+    }
+
     /// Asks it to stop and waits until it has.
     pub fn stop(&mut self) {
         let Some(mut child) = self.child.take() else { return };

@@ -13,6 +13,9 @@ use super::{Subject, replicas};
 /// On a Cluster: the id of the restore that its `spec.origin` was written for.
 const REFOUNDED_ANNOTATION: &str = "fleet.wheelhouse.dev/refounded-for";
 
+/// What a leader reports if its host has no archive.
+pub const NO_ARCHIVE: &str = "backups are off: the host runs without --archive";
+
 /// A restore's status as a merge patch, which names what became empty.
 pub fn restore_patch(status: Option<&RestoreStatus>) -> Value {
     status.map_or(Value::Null, |status| {

@@ -28,6 +28,7 @@ use parking_lot::Mutex;
 use wheelhouse_apiserver::{ApiServer, frozen};
 use wheelhouse_archive::{Archive, Archiver, Bucket, RecoveryPublicKey, Retention, Timeline};
 use wheelhouse_base::{Clock, SystemClock};
+use wheelhouse_fleet::cluster::NO_ARCHIVE;
 use wheelhouse_kinds::fleet::cluster::backup::RestoreStatus;
 use wheelhouse_pki::ClusterBundle;
 use wheelhouse_replication::ReplicatedStore;
@@ -41,8 +42,6 @@ pub(crate) use restore::Restorer;
 
 /// How long a stopping leader tries to upload its last changes.
 const LAST_UPLOAD: Duration = Duration::from_secs(3);
-
-const NO_ARCHIVE: &str = "backups are off: the host runs without --archive";
 
 /// Where a host archives.
 #[derive(Clone)]
