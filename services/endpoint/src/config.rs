@@ -1,6 +1,7 @@
 //! Flags.
 
 use std::net::SocketAddr;
+use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -34,6 +35,9 @@ pub struct Config {
     /// Maximum number of open connections per cluster.
     #[arg(long, default_value_t = 10_000)]
     pub cluster_connections: usize,
+    /// New connections per second and cluster, of which one client address gets a quarter. Further connections wait.
+    #[arg(long, default_value = "2000")]
+    pub cluster_connection_rate: NonZeroU32,
     /// Maximum number of open connections. Each uses two file descriptors.
     #[arg(long, default_value_t = 50_000)]
     pub connections: usize,

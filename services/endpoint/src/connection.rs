@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt, Interest};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tracing::Instrument;
@@ -30,11 +30,15 @@ const ANSWER_TIME: Duration = Duration::from_secs(10);
 /// Nothing in either direction for so long ends a connection: upstream's limit for idle streams (exec, port-forward).
 const IDLE_TIME: Duration = Duration::from_secs(4 * 60 * 60);
 
-/// A dead peer is noticed after 30 s idle and three probes of 10 s, or when sent bytes stay unacknowledged for 30 s.
+/// A dead peer is noticed after 30 s idle and three probes of 10 s, or when the kernel gives up retransmitting.
+///
+/// `TCP_USER_TIMEOUT` would be quicker, but Linux also applies it to a live peer that pauses reading, such as a log piped into a pager.
 const KEEPALIVE_IDLE: Duration = Duration::from_secs(30);
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 const KEEPALIVE_PROBES: u32 = 3;
-const UNACKNOWLEDGED: Duration = Duration::from_secs(30);
+
+/// Bounds the kernel memory for a peer that does not read. Bytes in flight do not count, so distant clients keep their throughput.
+const MAX_UNSENT: u32 = 256 * 1024;
 
 /// One read. Large answers are lists; bigger buffers bring nothing with a socket in between.
 const BUFFER: usize = 64 * 1024;
@@ -109,6 +113,11 @@ async fn pass_on(
     address: SocketAddr,
     hello: &[u8],
 ) -> &'static str {
+    tokio::select! {
+        biased;
+        () = endpoint.pacing.wait(&route.cluster, address.ip()) => {}
+        () = closed(&client) => return "closed",
+    }
     for candidate in endpoint.candidates(route) {
         let replica = match connect(&candidate).await {
             Ok(replica) => replica,
@@ -129,12 +138,21 @@ async fn pass_on(
                 return "ok";
             }
             Err(error) => {
-                tracing::info!(cluster = %route.cluster, host = %candidate.host, %error, "replica did not respond to the handshake");
-                endpoint.eject_replica(&route.cluster, &candidate.host);
+                // Logged once, because any client can fill a replica's handshake queue.
+                if endpoint.eject_replica(&route.cluster, &candidate.host) {
+                    tracing::info!(cluster = %route.cluster, host = %candidate.host, %error, "replica did not respond to the handshake");
+                }
             }
         }
     }
     refuse(&mut client, &hello::INTERNAL_ERROR, "no_replica").await
+}
+
+/// Resolves when a client closes its connection after the hello. Never resolves for a client that has sent more.
+async fn closed(client: &TcpStream) {
+    if client.peek(&mut [0]).await.is_ok_and(|read| read > 0) {
+        std::future::pending().await
+    }
 }
 
 async fn connect(candidate: &Candidate) -> io::Result<TcpStream> {
@@ -187,7 +205,7 @@ async fn one_way(from: &TcpStream, to: &TcpStream, on_read: impl Fn(u64)) -> io:
         while !rest.is_empty() {
             match to.try_write(rest) {
                 Ok(written) => rest = &rest[written..],
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => to.writable().await?,
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => wait_for_room(from, to).await?,
                 Err(error) => return Err(error),
             }
         }
@@ -196,6 +214,15 @@ async fn one_way(from: &TcpStream, to: &TcpStream, on_read: impl Fn(u64)) -> io:
             drop(buffer);
             tokio::task::yield_now().await;
         }
+    }
+}
+
+/// Waits until `to` takes more bytes. It may pause for as long as `from` keeps the connection: replicas drop clients that stall for too long.
+async fn wait_for_room(from: &TcpStream, to: &TcpStream) -> io::Result<()> {
+    tokio::select! {
+        biased;
+        writable = timeout(IDLE_TIME, to.writable()) => writable?,
+        _ = from.ready(Interest::ERROR) => Err(io::ErrorKind::ConnectionReset.into()),
     }
 }
 
@@ -209,7 +236,7 @@ fn tune(stream: &TcpStream) {
     let socket = socket2::SockRef::from(stream);
     let keepalive = socket2::TcpKeepalive::new().with_time(KEEPALIVE_IDLE).with_interval(KEEPALIVE_INTERVAL).with_retries(KEEPALIVE_PROBES);
     let _ = socket.set_tcp_keepalive(&keepalive);
-    let _ = socket.set_tcp_user_timeout(Some(UNACKNOWLEDGED));
+    let _ = socket.set_tcp_notsent_lowat(MAX_UNSENT);
 }
 
 /// A buffer out of the common store, returned when it is dropped.
@@ -228,6 +255,36 @@ impl Drop for Buffer {
         let mut spares = SPARES.lock();
         if spares.len() < SPARE_BUFFERS {
             spares.push(std::mem::take(&mut self.0));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    /// The endpoint's end of a connection, and its peer's.
+    async fn pair() -> (TcpStream, TcpStream) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let peer = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (ours, _) = listener.accept().await.unwrap();
+        tune(&ours);
+        (ours, peer)
+    }
+
+    #[tokio::test]
+    async fn a_client_that_does_not_read_stays_until_the_replica_resets_the_connection() {
+        let (from, replica) = pair().await;
+        let (mut to, _client) = pair().await;
+        assert_eq!(socket2::SockRef::from(&to).tcp_user_timeout().unwrap(), None);
+        while timeout(Duration::from_millis(100), to.write_all(&[0; BUFFER])).await.is_ok() {}
+        socket2::SockRef::from(&replica).set_linger(Some(Duration::ZERO)).unwrap();
+        drop(replica);
+        // A late acknowledgement may still make some room.
+        while timeout(Duration::from_secs(60), wait_for_room(&from, &to)).await.expect("the reset ends the wait").is_ok() {
+            let _ = to.try_write(&[0; BUFFER]);
         }
     }
 }

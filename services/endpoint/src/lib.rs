@@ -18,6 +18,7 @@ pub mod connection;
 pub mod hello;
 pub mod listener;
 pub mod metrics;
+mod pacing;
 pub mod program;
 mod silence;
 pub mod streams;

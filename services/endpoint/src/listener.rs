@@ -1,6 +1,7 @@
 //! Accepting connections, counting them, and letting them go.
 
 use std::collections::HashMap;
+use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
@@ -12,6 +13,7 @@ use wheelhouse_runtime::Tasks;
 
 use crate::connection;
 use crate::metrics::EndpointMetrics;
+use crate::pacing::Pacing;
 use crate::silence::SilentHosts;
 use crate::table::{Candidate, Route, Table};
 
@@ -26,6 +28,7 @@ pub struct Endpoint {
     pub base_domain: String,
     pub metrics: EndpointMetrics,
     pub table: RwLock<Table>,
+    pub(crate) pacing: Pacing,
     pub(crate) silent: SilentHosts,
     pub(crate) table_changed: tokio::sync::Notify,
     limits: Limits,
@@ -38,6 +41,8 @@ pub struct Endpoint {
 pub struct Limits {
     pub per_cluster: usize,
     pub total: usize,
+    /// The rate at which one cluster's new connections are passed on.
+    pub new_per_second: NonZeroU32,
 }
 
 #[derive(Default)]
@@ -58,6 +63,7 @@ impl Endpoint {
             base_domain,
             metrics,
             table: RwLock::new(table),
+            pacing: Pacing::new(limits.new_per_second),
             silent,
             table_changed,
             limits,
@@ -83,12 +89,12 @@ impl Endpoint {
         self.counts.lock().ejected.insert(host.clone(), Instant::now());
     }
 
-    /// Avoids `host` for one cluster only.
-    pub(crate) fn eject_replica(&self, cluster: &ClusterId, host: &HostName) {
+    /// Avoids `host` for one cluster only. Returns `false` if the cluster avoided it already.
+    pub(crate) fn eject_replica(&self, cluster: &ClusterId, host: &HostName) -> bool {
         self.metrics.ejections.increment();
         let ejected = &mut self.counts.lock().ejected_replicas;
         ejected.retain(|_, since| since.elapsed() < EJECTION);
-        ejected.insert((cluster.clone(), host.clone()), Instant::now());
+        ejected.insert((cluster.clone(), host.clone()), Instant::now()).is_none()
     }
 
     /// A host's stream says that it is there.

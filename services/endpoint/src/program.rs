@@ -32,7 +32,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let table = streams::load(&config.data_dir)?;
     anyhow::ensure!(table.hosts().next().is_some() || !config.hosts.is_empty(), "the routing table is empty; pass a host's peers address with --host");
 
-    let limits = Limits { per_cluster: config.cluster_connections, total: config.connections };
+    let limits = Limits { per_cluster: config.cluster_connections, total: config.connections, new_per_second: config.cluster_connection_rate };
     let metrics = EndpointMetrics::new(Metrics::default());
     let endpoint = Endpoint::new(config.base_domain.clone(), table, limits, metrics);
     let (accepting, connections, background) = (Tasks::new("accept"), Tasks::new("connections"), Tasks::new("endpoint"));

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "all of this is tests, their helpers too")]
 
 use std::net::SocketAddr;
+use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -98,7 +99,10 @@ impl World {
     }
 
     async fn endpoint(&self, seed: &Host, data: &std::path::Path) -> (Arc<Endpoint>, SocketAddr) {
-        let limits = Limits { per_cluster: 4, total: 8 };
+        self.endpoint_with(seed, data, Limits { per_cluster: 4, total: 8, new_per_second: NonZeroU32::MAX }).await
+    }
+
+    async fn endpoint_with(&self, seed: &Host, data: &std::path::Path, limits: Limits) -> (Arc<Endpoint>, SocketAddr) {
         let endpoint = Endpoint::new(BASE.to_owned(), streams::load(data).unwrap(), limits, EndpointMetrics::new(Metrics::default()));
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
@@ -223,6 +227,33 @@ async fn what_cannot_be_routed_is_answered() {
     until("connections are given back", || endpoint.open_connections() == 0).await;
     assert_eq!(world.greet(address, &format!("{}.{BASE}", cluster())).await.unwrap(), "a");
     world.tasks.stop(Duration::from_secs(1)).await;
+}
+
+#[tokio::test]
+async fn connections_over_the_rate_wait_and_leave_when_their_client_closes() {
+    let world = World::new();
+    let data = tempfile::tempdir().unwrap();
+    let replica = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let a = world.host("a", replica.local_addr().unwrap()).await;
+    let (endpoint, address) = world.endpoint_with(&a, data.path(), Limits { per_cluster: 8, total: 8, new_per_second: NonZeroU32::MIN }).await;
+    until("the host is known", || endpoint.table.read().fresh_hosts() == 1).await;
+
+    let config = tls::client_config(&world.authority.certificate_pem(), None, &[]).unwrap();
+    let name = ServerName::try_from(format!("{}.{BASE}", cluster())).unwrap();
+    let mut hello = Vec::new();
+    rustls::ClientConnection::new(config, name).unwrap().write_tls(&mut hello).unwrap();
+    let mut clients = Vec::new();
+    for _ in 0..8 {
+        let mut client = TcpStream::connect(address).await.unwrap();
+        client.write_all(&hello).await.unwrap();
+        clients.push(client);
+    }
+    let _first = replica.accept().await.unwrap();
+    until("all clients are accepted", || endpoint.open_connections() == 8).await;
+    drop(clients);
+    // The replica never answers, so a connection that has reached it stays for 10 s.
+    until("the waiting connections are given back", || endpoint.open_connections() <= 2).await;
+    world.tasks.stop(Duration::ZERO).await;
 }
 
 /// Clients that connect and say nothing, or stop within their hello, take the endpoint's places for some seconds and no longer.
