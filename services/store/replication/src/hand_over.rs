@@ -72,7 +72,9 @@ pub fn look(group: &Arc<Group>) {
         return;
     };
     let since = *memory.outreached.get_or_insert(now);
-    if now >= since + OUTREACHED && memory.may_try(now) {
+    // A hibernated group is not polled, so that time does not show that the other voter still reached more.
+    let observed = (now - since).min(group.parking.awake_for());
+    if observed >= OUTREACHED && memory.may_try(now) {
         group.tasks.spawn("hand-over", to_reach(group.clone(), better));
     }
 }

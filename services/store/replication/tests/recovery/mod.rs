@@ -115,3 +115,78 @@ async fn idle_group_elects_a_leader_after_a_lost_transfer() {
         assert_eq!(store.barrier().await.unwrap().len(), 1);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn rebase_survives_a_restart_and_reaches_a_replica_that_joins_by_snapshot() {
+    const REVISION: u64 = 1_000_000;
+    let (mut world, managers, stores, first) = acquainted(0).await;
+    assert_eq!(stores[first].commit(Command::Rebase { revision: REVISION }).await.unwrap(), Outcome::Compacted);
+    // Enough entries for the log to drop the first ones. They change nothing, so no later write carries the revision to the disk.
+    for _ in 0..400 {
+        stores[first].commit(Command::LeaseRevoke { id: 7 }).await.unwrap();
+    }
+    tokio::time::sleep(Duration::from_secs(2)).await;
+
+    for (i, manager) in managers.iter().enumerate() {
+        manager.shutdown().await;
+        world.network.down(&host(i));
+        manager.disk().close();
+        world.disks[i].crash(0);
+    }
+    world.disks.push(MemoryDisk::default());
+    let managers: Vec<_> = (0..4).map(|i| world.manager(i)).collect();
+    let mut stores = Vec::new();
+    for (i, manager) in managers.iter().enumerate() {
+        stores.push(manager.start(world.spec(i, if i < 3 { Start::Resume } else { Start::Join })).await.unwrap());
+    }
+    stores[0].barrier().await.unwrap();
+    let first = leader(&stores).await;
+    until_done(|| stores[first].add_learner(ReplicaId(3), host(3))).await;
+    until_done(|| stores[first].promote(ReplicaId(3))).await;
+    for store in &stores {
+        let state = store.barrier().await.unwrap();
+        assert_eq!((state.revision(), state.compacted(), state.len()), (REVISION, REVISION, 1));
+        store.check().unwrap();
+    }
+
+    stores[3].commit(put("/b", "1")).await.unwrap();
+    managers[3].stop(&world.id(3)).await;
+    let restarted = managers[3].start(world.spec(3, Start::Resume)).await.unwrap();
+    let state = restarted.barrier().await.unwrap();
+    assert_eq!((state.revision(), state.compacted(), state.len()), (REVISION + 1, REVISION, 2));
+}
+
+/// Each host notices a lost host, and its return, at its own time. In between, one of them seems to reach more members than the leader.
+#[tokio::test(start_paused = true)]
+async fn leader_stays_if_it_is_outreached_briefly_before_and_after_hibernation() {
+    const SKEW: Duration = Duration::from_millis(600);
+    // One of these makes the leader hibernate while it is outreached.
+    for idle_millis in [250, 500, 750, 1000, 1250] {
+        wheelhouse_replication::seed(0);
+        let world = World::new(3);
+        let limits = || Limits { park_after: Some(Duration::from_secs(2)), ..Limits::default() };
+        let managers: Vec<_> = (0..3).map(|i| world.manager_with(i, limits())).collect();
+        let mut stores = Vec::new();
+        for (i, manager) in managers.iter().enumerate() {
+            stores.push(manager.start(world.spec(i, if i == 0 { world.founding() } else { Start::Join })).await.unwrap());
+        }
+        until_parked(&stores).await;
+        let first = leader(&stores).await;
+        let (other, lost) = (host((first + 1) % 3), host((first + 2) % 3));
+        let before = *stores[first].leadership().borrow();
+
+        stores[first].commit(put("/a", "1")).await.unwrap();
+        tokio::time::sleep(Duration::from_millis(idle_millis)).await;
+        world.network.cut(&lost, &host(first));
+        tokio::time::sleep(SKEW).await;
+        world.network.cut(&lost, &other);
+        tokio::time::sleep(Duration::from_secs(20)).await;
+
+        world.network.mend(&lost, &other);
+        tokio::time::sleep(SKEW).await;
+        world.network.mend_all();
+        stores[first].commit(put("/a", "2")).await.unwrap();
+        until_parked(&stores).await;
+        assert_eq!(*stores[first].leadership().borrow(), before, "cut after {idle_millis} ms");
+    }
+}
