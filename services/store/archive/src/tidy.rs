@@ -1,5 +1,7 @@
 //! Keeps an archive small: merges short segments, and deletes what has expired once its replacement was read back.
 
+use std::time::Duration;
+
 use wheelhouse_base::Timestamp;
 
 use crate::catalog::Run;
@@ -12,6 +14,9 @@ const MERGED_BYTES: u64 = SEGMENT_BYTES as u64 / 4;
 
 /// A merge costs two requests and a deletion for each segment, which fewer segments are not worth.
 const MIN_MERGED: usize = 16;
+
+/// Older segments have had their turn. No segment expires this early.
+const MERGED_WITHIN: Duration = Duration::from_secs(6 * 3600);
 
 pub(crate) struct Tidied {
     /// A later pass will find something to delete, even if the cluster does not change.
@@ -47,7 +52,7 @@ impl Archive {
             self.delete(&parts).await?;
         }
         for run in &catalog.runs {
-            for group in merge_groups(run, &expiry.expired) {
+            for group in merge_groups(run, now) {
                 self.merge(&group).await?;
             }
         }
@@ -56,33 +61,37 @@ impl Archive {
 
     /// Bodies are simply joined: a reader skips the revisions that repeat.
     async fn merge(&self, group: &[Segment]) -> Result<(), ArchiveError> {
-        let [first, .., last] = group else { return Ok(()) };
-        let merged = Name::Segment(Segment { last: last.last, ..*first });
-        let names: Vec<Name> = group.iter().copied().map(Name::Segment).collect();
-        let mut body = Vec::new();
-        for name in &names {
-            body.extend_from_slice(&self.get(*name, Some).await?);
+        let (mut start, mut body) = (0, Vec::new());
+        for (index, segment) in group.iter().enumerate() {
+            body.extend_from_slice(&self.get(Name::Segment(*segment), Some).await?);
+            // The sizes in the listing say little about data that compresses well.
+            if body.len() >= SEGMENT_BYTES || index + 1 == group.len() {
+                self.replace(&group[start..=index], &std::mem::take(&mut body)).await?;
+                start = index + 1;
+            }
         }
-        self.put(merged, &body).await?;
+        Ok(())
+    }
+
+    async fn replace(&self, segments: &[Segment], body: &[u8]) -> Result<(), ArchiveError> {
+        let [first, .., last] = segments else { return Ok(()) };
+        let merged = Name::Segment(Segment { last: last.last, ..*first });
+        self.put(merged, body).await?;
         self.get(merged, |stored| (stored == body).then_some(())).await?;
-        self.delete(&names.into_iter().filter(|name| *name != merged).collect::<Vec<_>>()).await
+        self.delete(&segments.iter().copied().map(Name::Segment).collect::<Vec<_>>()).await
     }
 }
 
-/// Series of short segments without a hole.
-fn merge_groups(run: &Run, expired: &[Name]) -> Vec<Vec<Segment>> {
-    let mut groups: Vec<(Vec<Segment>, u64)> = Vec::new();
-    let expired_through = expired.iter().filter_map(|name| match name {
-        Name::Segment(segment) if segment.run == run.id => Some(segment.last.revision),
-        _ => None,
-    });
-    let mut end = expired_through.max().unwrap_or(0);
-    for (segment, bytes) in &run.segments {
+/// Series of short, recent segments without a hole. A series ends at a base, so that the log before it can expire.
+fn merge_groups(run: &Run, now: Timestamp) -> Vec<Vec<Segment>> {
+    let (mut groups, mut end) = (Vec::<(Vec<Segment>, u64)>::new(), 0);
+    for (segment, bytes) in run.segments.iter().filter(|(segment, _)| now.since(segment.last.time) < MERGED_WITHIN) {
         // A segment that its predecessors cover adds nothing; it expires with them.
         if segment.last.revision <= end {
             continue;
         }
-        match groups.last_mut().filter(|(_, size)| segment.first.revision <= end + 1 && size + bytes <= MERGED_BYTES) {
+        let spans_base = |group: &[Segment]| run.bases.iter().any(|base| (group[0].first.revision..=end).contains(&base.at.revision));
+        match groups.last_mut().filter(|(group, size)| segment.first.revision <= end + 1 && size + bytes <= MERGED_BYTES && !spans_base(group)) {
             Some((group, size)) => {
                 group.push(*segment);
                 *size += bytes;

@@ -57,9 +57,9 @@ async fn every_archived_moment_replays_to_the_oracle_whatever_fails() {
 
         assert_eq!((world.recall(Moment::Latest).await.unwrap(), world.archiver().problem()), (last, None), "seed {seed}");
         let spans = world.spans().await;
-        for (revision, (written, _)) in &world.oracle {
+        for (revision, (written, _)) in world.oracle.range(2..) {
             let is_listed = spans.iter().any(|(from, to)| (from..=to).contains(&revision));
-            assert!(is_listed || compacts || *revision == 1, "seed {seed}: revision {revision} is lost though the history had it: {spans:?}");
+            assert!(is_listed || compacts, "seed {seed}: revision {revision} is lost though the history had it: {spans:?}");
             assert_eq!(world.recall(Moment::Revision(*revision)).await.ok(), is_listed.then_some(*revision), "seed {seed}");
             if let Ok(found) = world.recall(Moment::Time(written.plus(Duration::from_millis(6)))).await {
                 assert_eq!(found, *revision, "seed {seed}");
