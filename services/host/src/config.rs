@@ -51,11 +51,28 @@ pub enum Command {
         out: PathBuf,
     },
     /// Read the latest state of every cluster from an archive, as a recovery would. Changes nothing.
-    CheckArchive(CheckArchive),
+    CheckArchive(ArchiveSource),
+    /// Write one moment of a cluster from an archive as an etcd snapshot. Needs no running service.
+    ExportArchive(ExportArchive),
 }
 
 #[derive(Clone, Debug, Args)]
-pub struct CheckArchive {
+pub struct ExportArchive {
+    #[command(flatten)]
+    pub source: ArchiveSource,
+    /// ID of the cluster, unless the archive has only one.
+    #[arg(long)]
+    pub cluster: Option<ClusterId>,
+    /// A time in RFC 3339, a revision, or `latest`.
+    #[arg(long, value_name = "MOMENT", default_value = "latest")]
+    pub at: Moment,
+    /// File to write. It must not exist.
+    #[arg(long, value_name = "FILE")]
+    pub out: PathBuf,
+}
+
+#[derive(Clone, Debug, Args)]
+pub struct ArchiveSource {
     /// Location of the archive, as for `run --archive`.
     #[arg(value_name = "URL")]
     pub archive: String,
@@ -78,6 +95,9 @@ pub struct ArchiveFlags {
     /// Days of which one state each can be restored.
     #[arg(long, env = "WHEELHOUSE_ARCHIVE_DAILY_DAYS", value_name = "DAYS", default_value_t = Retention::default().daily_days)]
     pub archive_daily_days: u32,
+    /// S3-compatible endpoints at which tenants may keep a copy of their archive, besides Amazon S3.
+    #[arg(long, env = "WHEELHOUSE_TENANT_BUCKET_ENDPOINTS", value_name = "URL,…", value_delimiter = ',')]
+    pub tenant_bucket_endpoints: Vec<String>,
 }
 
 impl ArchiveFlags {

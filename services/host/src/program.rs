@@ -6,7 +6,7 @@ use anyhow::Context;
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_runtime::telemetry;
 
-use crate::backup::recover;
+use crate::backup::{export, recover};
 use crate::config::{Cli, Command, CredentialKind, Identity};
 use crate::directory::Directory;
 use crate::{init, join, process, store_only, token};
@@ -60,6 +60,7 @@ pub async fn run(cli: Cli) -> anyhow::Result<()> {
         }
         Some(Command::RecoveryKey { out }) => recover::create_key(&out),
         Some(Command::CheckArchive(flags)) => recover::check(&flags).await,
+        Some(Command::ExportArchive(flags)) => export::run(&flags).await,
         Some(Command::Credentials(flags)) => {
             let directory = Directory::new(&flags.data_dir);
             let (keys, host) = (directory.keys()?, directory.host()?);

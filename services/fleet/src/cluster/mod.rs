@@ -33,7 +33,7 @@ use wheelhouse_kinds::reconciler::{Context, Reconciler, Trigger};
 use wheelhouse_kinds::view::{Key, ObjectChange, View};
 
 use self::custody::Custody;
-pub use self::restores::{NO_ARCHIVE, restore_patch};
+pub use self::restores::{NO_ARCHIVE, OWN_BUCKET, restore_patch};
 use crate::facts;
 use crate::host::Patience;
 use crate::names::{CLUSTER_LABEL, CLUSTERS, HOSTS, REPLICAS, ROLE_BINDINGS, ROLES, SECRETS, TENANTS, bundle_name, host_user};

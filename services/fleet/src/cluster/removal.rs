@@ -22,8 +22,7 @@ const ARCHIVE_TIMEOUT: Duration = Duration::from_secs(3600);
 pub(super) fn take_down(subject: &Subject<'_>) -> Plan {
     let mut plan = Plan::default();
     let deleted_at = subject.cluster.metadata.deletion_timestamp.as_ref().map_or(subject.now, |at| Timestamp::from_secs(at.0.as_second()));
-    let is_behind = !subject.is_suspended() && restores::archive_problem(subject).is_some_and(|problem| !["", restores::NO_ARCHIVE].contains(&problem));
-    if is_behind && subject.now.since(deleted_at) < ARCHIVE_TIMEOUT && !subject.replicas.iter().any(|replica| replica.is_deleting()) {
+    if restores::awaits_upload(subject) && subject.now.since(deleted_at) < ARCHIVE_TIMEOUT && !subject.replicas.iter().any(|replica| replica.is_deleting()) {
         plan.requeue_at = Some(subject.now.plus(LOOK_AGAIN));
         return plan;
     }

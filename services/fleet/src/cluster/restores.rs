@@ -16,6 +16,9 @@ const REFOUNDED_ANNOTATION: &str = "fleet.wheelhouse.dev/refounded-for";
 /// What a leader reports if its host has no archive.
 pub const NO_ARCHIVE: &str = "backups are off: the host runs without --archive";
 
+/// Starts what a leader reports about the copy in the tenant's own bucket.
+pub const OWN_BUCKET: &str = "the bucket in Secret kube-system/wheelhouse-backup-bucket: ";
+
 /// A restore's status as a merge patch, which names what became empty.
 pub fn restore_patch(status: Option<&RestoreStatus>) -> Value {
     status.map_or(Value::Null, |status| {
@@ -92,9 +95,15 @@ pub(super) fn readiness(subject: &Subject<'_>, restore: Option<&RestoreStatus>) 
 }
 
 /// What the leader says is wrong with the archive; empty if nothing is. `None` without an archive or a leader.
-pub(super) fn archive_problem<'a>(subject: &'a Subject<'_>) -> Option<&'a str> {
+fn archive_problem<'a>(subject: &'a Subject<'_>) -> Option<&'a str> {
     let leader = replicas::leader(&subject.replicas).filter(|leader| subject.settings.has_archive && subject.serves(leader))?;
     Some(&leader.status.as_ref()?.archive_problem)
+}
+
+/// Whether changes that an undelete would need are still on their way to the service's archive.
+pub(super) fn awaits_upload(subject: &Subject<'_>) -> bool {
+    let problem = archive_problem(subject).filter(|_| !subject.is_suspended());
+    problem.is_some_and(|problem| !["", NO_ARCHIVE].contains(&problem) && !problem.starts_with(OWN_BUCKET))
 }
 
 pub(super) fn archived(subject: &Subject<'_>) -> Option<Reading<'static>> {

@@ -5,11 +5,14 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wheelhouse_base::{Point, Revision};
 use wheelhouse_kinds::fleet::cluster::backup::RestoreStatus;
-use wheelhouse_mvcc::Snapshot;
+use wheelhouse_mvcc::{KeyRange, Snapshot};
+use wheelhouse_store::Store;
 
 pub use wheelhouse_apiserver::frozen::KEY as FROZEN;
 pub const FOUNDED: &str = "/wheelhouse/founded";
 pub const RESTORED: &str = "/wheelhouse/restored";
+
+const WATCH_RETRY: std::time::Duration = std::time::Duration::from_millis(500);
 
 /// The value of [`FROZEN`]. An import writes another one.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -45,4 +48,12 @@ pub fn read<T: DeserializeOwned>(state: &Snapshot, key: &str) -> Option<T> {
 
 pub fn encode(value: &impl Serialize) -> Bytes {
     serde_json::to_vec(value).expect("these types have string keys").into()
+}
+
+/// Returns when `key` may have changed after `revision`. A compaction or a failing store ends the wait too.
+pub async fn changed(store: &dyn Store, key: &'static str, revision: Revision) {
+    let change = async { store.watch(KeyRange::key(key), revision)?.next().await };
+    if change.await.is_err() {
+        tokio::time::sleep(WATCH_RETRY).await;
+    }
 }

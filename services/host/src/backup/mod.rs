@@ -11,8 +11,10 @@
 //! writes, the cost follows the difference and not the size of the cluster, and the next leader finishes what its predecessor began.
 
 mod escrow;
+pub mod export;
 mod keys;
 mod load;
+mod own_bucket;
 mod past;
 pub mod purge;
 pub mod recover;
@@ -25,10 +27,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::runtime::Handle;
 use wheelhouse_apiserver::{ApiServer, frozen};
-use wheelhouse_archive::{Archive, Archiver, Bucket, RecoveryPublicKey, Retention, Timeline};
+use wheelhouse_archive::{Archive, Archiver, ArchiverParts, Bucket, Escrow, RecoveryPublicKey, Retention, Timeline};
 use wheelhouse_base::{Clock, SystemClock};
-use wheelhouse_fleet::cluster::NO_ARCHIVE;
+use wheelhouse_fleet::cluster::{NO_ARCHIVE, OWN_BUCKET};
 use wheelhouse_kinds::fleet::cluster::backup::RestoreStatus;
 use wheelhouse_pki::ClusterBundle;
 use wheelhouse_replication::ReplicatedStore;
@@ -51,6 +54,9 @@ pub struct Backups {
     retention: Retention,
     /// The hash of the service's CA.
     service: String,
+    tenant_endpoints: Vec<String>,
+    /// The host's own, which outlives the threads of a throttled cluster.
+    runtime: Handle,
 }
 
 impl Backups {
@@ -58,7 +64,15 @@ impl Backups {
     pub fn open(flags: &ArchiveFlags, service: String) -> anyhow::Result<Option<Self>> {
         let Some((location, recipient)) = flags.checked()? else { return Ok(None) };
         let retention = Retention { days: flags.archive_days, daily_days: flags.archive_daily_days };
-        Ok(Some(Self { bucket: Bucket::open(location)?, recipient, retention, service }))
+        let tenant_endpoints = flags.tenant_bucket_endpoints.clone();
+        Ok(Some(Self { bucket: Bucket::open(location)?, recipient, retention, service, tenant_endpoints, runtime: Handle::current() }))
+    }
+
+    /// The replica's group must have its first state.
+    fn archiver(&self, replica: &Replica, archive: Archive, escrow: Escrow) -> Archiver {
+        let founded = keys::read::<keys::Founded>(&replica.store.snapshot(), keys::FOUNDED).map_or(0, |founded| founded.revision);
+        let (store, timeline) = (Arc::new(replica.store.clone()), replica.backup.timeline.clone());
+        Archiver::new(ArchiverParts { archive, store, timeline, escrow, retention: self.retention, founded, urgency: urgency::of })
     }
 
     /// The archive of `bundle`'s cluster, read and written at the expense of `server`'s.
@@ -73,6 +87,8 @@ pub(crate) struct ReplicaBackup {
     archive: Option<Archive>,
     /// Of this replica's latest leadership.
     archiver: Mutex<Option<Arc<Archiver>>>,
+    /// For the tenant's own bucket, or what is wrong with its settings.
+    copy: Mutex<Option<Result<Arc<Archiver>, String>>>,
     restore: Mutex<Option<RestoreStatus>>,
     loading: AtomicBool,
 }
@@ -91,7 +107,7 @@ impl ReplicaBackup {
         let past =
             past::ClusterPast { store: store.clone(), timeline: timeline.clone(), archive: archive.clone(), transit: server.transit().clone() };
         server.set_past(Arc::new(past));
-        Self { timeline, archive, archiver: Mutex::default(), restore: Mutex::default(), loading: AtomicBool::new(false) }
+        Self { timeline, archive, archiver: Mutex::default(), copy: Mutex::default(), restore: Mutex::default(), loading: AtomicBool::new(false) }
     }
 
     /// The quota does not apply meanwhile: a restore may be the way out of a full cluster, and its result was checked before.
@@ -101,7 +117,8 @@ impl ReplicaBackup {
 
     pub fn report(&self) -> BackupReport {
         let problem = if self.archive.is_none() { Some(NO_ARCHIVE.to_owned()) } else { self.archiver().and_then(|archiver| archiver.problem()) };
-        BackupReport { restore: self.restore.lock().clone(), archive_problem: problem.unwrap_or_default() }
+        let of_copy = || self.copy.lock().clone()?.map_or_else(Some, |archiver| archiver.problem()).map(|problem| format!("{OWN_BUCKET}{problem}"));
+        BackupReport { restore: self.restore.lock().clone(), archive_problem: problem.or_else(of_copy).unwrap_or_default() }
     }
 
     fn archiver(&self) -> Option<Arc<Archiver>> {

@@ -14,19 +14,19 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 use wheelhouse_apiserver::frozen::is_frozen;
 use wheelhouse_apiserver::past::{RecallError, Recalled};
-use wheelhouse_archive::{Archiver, ArchiverParts, Escrow};
+use wheelhouse_archive::{Archiver, Escrow};
 use wheelhouse_base::{Moment, Point, Revision, Term};
 use wheelhouse_kinds::fleet::cluster::backup::{Restore, RestorePhase, RestoreStatus};
 use wheelhouse_kinds::fleet::cluster::storage_quota;
-use wheelhouse_mvcc::{Fence, KeyRange, RECORD_OVERHEAD, Snapshot, Txn};
+use wheelhouse_mvcc::{Fence, RECORD_OVERHEAD, Snapshot, Txn};
 use wheelhouse_store::{CommitError, Store};
 
 use super::escrow::Escrowed;
-use super::keys::{self, FOUNDED, FROZEN, Founded, Marker, RESTORED, Restored};
+use super::keys::{self, FROZEN, Marker, RESTORED, Restored};
 use super::load::Loader;
 use super::past::ClusterPast;
 use super::rules::{self, Records};
-use super::{NO_ARCHIVE, urgency};
+use super::{NO_ARCHIVE, own_bucket};
 use crate::host::Host;
 use crate::replica::Replica;
 
@@ -71,7 +71,7 @@ impl<'a> Restorer<'a> {
                 None if !is_frozen(&state) => break,
                 Some(Marker::Archiving) => self.persist("", || self.loader.commit(Txn::default().delete(FROZEN))).await,
                 Some(Marker::Restoring { id, generation, target, before }) => self.resume(id, generation, target, before).await,
-                Some(Marker::Founding { .. }) | None => self.marker_change(state.revision()).await,
+                Some(Marker::Founding { .. }) | None => keys::changed(&self.replica.store, FROZEN, state.revision()).await,
             }
         }
         if let Some(restored) = keys::read::<Restored>(&self.state(), RESTORED) {
@@ -82,8 +82,8 @@ impl<'a> Restorer<'a> {
 
     /// Archives until it is dropped.
     pub async fn archive(&self) {
-        if let Some(archiver) = self.archiver() {
-            archiver.run().await;
+        if let Some((archiver, backups)) = self.archiver().zip(self.host.backups.as_ref()) {
+            tokio::join!(archiver.run(), own_bucket::run(backups, self.replica));
         }
         std::future::pending().await
     }
@@ -95,7 +95,7 @@ impl<'a> Restorer<'a> {
                 state if is_frozen(&state) => return,
                 state => state.revision(),
             };
-            self.marker_change(revision).await;
+            keys::changed(&self.replica.store, FROZEN, revision).await;
         }
     }
 
@@ -254,25 +254,10 @@ impl<'a> Restorer<'a> {
             let (bundle, orders) = (self.replica.bundle().clone(), self.replica.orders());
             let (host, operator_key) = (self.host.file.clone(), self.host.keys.operator.clone());
             let secrets = move || keys::encode(&Escrowed::new(&bundle, &orders.borrow(), &host, &operator_key.get())).to_vec().into();
-            Arc::new(Archiver::new(ArchiverParts {
-                archive,
-                store: Arc::new(self.replica.store.clone()),
-                timeline: backup.timeline.clone(),
-                escrow: Escrow { service: backups.service.clone(), recipient: backups.recipient.clone(), secrets: Box::new(secrets) },
-                retention: backups.retention,
-                founded: keys::read::<Founded>(&self.state(), FOUNDED).map_or(0, |founded| founded.revision),
-                urgency: urgency::of,
-            }))
+            let escrow = Escrow { service: backups.service.clone(), recipient: backups.recipient.clone(), secrets: Box::new(secrets) };
+            Arc::new(backups.archiver(self.replica, archive, escrow))
         };
         Some(Arc::clone(backup.archiver.lock().get_or_insert_with(start)))
-    }
-
-    /// Returns when the marker may have changed after `revision`.
-    async fn marker_change(&self, revision: Revision) {
-        let changed = async { self.replica.store.watch(KeyRange::key(FROZEN), revision)?.next().await };
-        if changed.await.is_err() {
-            sleep(RETRY).await;
-        }
     }
 
     fn report(&self, status: RestoreStatus) {

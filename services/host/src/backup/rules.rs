@@ -12,7 +12,7 @@ use wheelhouse_apiserver::stored;
 use wheelhouse_kinds::core::secret::bootstrap_token;
 use wheelhouse_mvcc::{KeyValue, Snapshot};
 
-use super::keys;
+use super::{keys, own_bucket};
 
 const VOLUMES: &str = "core/persistentvolumes/";
 const CLAIMS: &str = "core/persistentvolumeclaims/";
@@ -110,10 +110,11 @@ fn is_observation(record: &KeyValue) -> bool {
     OBSERVATIONS.iter().any(|prefix| is_under(record, prefix)) || (is_under(record, "discovery.k8s.io/endpointslices/") && is_derived())
 }
 
-/// The Secrets that keep kubeconfigs and node tokens valid.
+/// The Secrets that keep kubeconfigs and node tokens valid, and the one that opens the tenant's own bucket.
 fn is_credential(record: &KeyValue) -> bool {
     let name = path(record).and_then(|path| path.strip_prefix("core/secrets/kube-system/"));
-    name.is_some_and(|name| name.starts_with(credential::SECRET_PREFIX) || name.starts_with(bootstrap_token::NAME_PREFIX))
+    record.key == own_bucket::SECRET_KEY
+        || name.is_some_and(|name| name.starts_with(credential::SECRET_PREFIX) || name.starts_with(bootstrap_token::NAME_PREFIX))
 }
 
 /// False if the record's namespace does not exist in `past`. No controller would delete what is left in it.

@@ -51,7 +51,7 @@ impl Archive {
         let folder = cluster_folder(&self.cluster);
         let listed = self.bucket.objects.list(&folder).await?;
         let name = |name: &str| Name::parse(name.strip_prefix(&folder)?.strip_prefix('/')?);
-        Ok(Catalog::new(listed.iter().filter_map(|object| Some((name(&object.name)?, object.bytes, object.written)))))
+        Ok(self.compute(|| Catalog::new(listed.iter().filter_map(|object| Some((name(&object.name)?, object.bytes, object.written))))).await)
     }
 
     /// Stores a state as a run of its own.

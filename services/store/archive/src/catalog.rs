@@ -119,12 +119,20 @@ impl Run {
         }
     }
 
+    /// One pass over both lists: a tenant decides how many objects its own bucket has.
     pub(crate) fn spans(&self) -> Vec<Span> {
-        let mut spans: Vec<Span> = Vec::new();
+        let (mut spans, mut segments) = (Vec::<Span>::new(), self.segments.iter().map(|(segment, _)| segment).peekable());
         for base in &self.bases {
-            if spans.last().is_none_or(|span| span.to.revision < base.at.revision) {
-                spans.push(Span { from: base.at, to: self.chain(base.at.revision).last().map_or(base.at, |(segment, _)| segment.last) });
+            if spans.last().is_some_and(|span| span.to.revision >= base.at.revision) {
+                continue;
             }
+            let mut to = base.at;
+            while let Some(segment) = segments.next_if(|segment| segment.first.revision <= to.revision + 1) {
+                if segment.last.revision > to.revision {
+                    to = segment.last;
+                }
+            }
+            spans.push(Span { from: base.at, to });
         }
         spans
     }

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use wheelhouse_pki::SealingKey;
 
 use crate::ArchiveError;
+use crate::objects::MAX_OBJECT_BYTES;
 
 const FORMAT: u8 = 1;
 
@@ -36,7 +37,9 @@ impl Envelope {
         }
         let (_, key) = self.0.iter().find(|(fingerprint, _)| fingerprint == wanted).ok_or_else(|| damaged("is encrypted with another key"))?;
         let compressed = key.open(sealed, name).map_err(|_| damaged("is damaged"))?;
-        lz4_flex::decompress_size_prepended(&compressed).map(Bytes::from).map_err(|_| damaged("is malformed"))
+        // A tenant has the key of the copy in its own bucket, so even an authentic size is bounded.
+        let (size, block) = lz4_flex::block::uncompressed_size(&compressed).map_err(|_| damaged("is malformed"))?;
+        lz4_flex::decompress(block, size.min(MAX_OBJECT_BYTES)).map(Bytes::from).map_err(|_| damaged("is malformed"))
     }
 }
 

@@ -32,6 +32,7 @@ mod pending;
 mod recall;
 mod recovery_key;
 mod retention;
+mod tenant_bucket;
 mod tidy;
 mod timeline;
 
@@ -45,4 +46,5 @@ pub use pending::{CUT_AFTER, Urgency};
 pub use recall::{Recalled, Selection};
 pub use recovery_key::{InvalidKey, RecoveryKey, RecoveryPublicKey};
 pub use retention::Retention;
+pub use tenant_bucket::{TenantBucket, TenantBucketError};
 pub use timeline::Timeline;

@@ -18,6 +18,13 @@ pub(crate) struct Base {
     pub at: Point,
 }
 
+impl Base {
+    /// For ordered sets.
+    pub(crate) fn key(&self) -> (RunId, Revision, Timestamp) {
+        (self.run, self.at.revision, self.at.time)
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Segment {
     pub run: RunId,
@@ -36,7 +43,9 @@ impl Name {
     /// `None` for an object that this build does not know, which is then left alone.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let numbers = |text: &str| text.split('-').map(|number| number.parse().ok()).collect::<Option<Vec<u64>>>();
-        let point = |revision, micros| Some(Point { revision, time: Timestamp::from_micros(i64::try_from(micros).ok()?) });
+        let point = |revision, micros| {
+            Some(Point { revision: i64::try_from(revision).ok().and(Some(revision))?, time: Timestamp::from_micros(i64::try_from(micros).ok()?) })
+        };
         let [run, kind, points, rest @ ..] = &text.split('/').collect::<Vec<_>>()[..] else { return None };
         let [founded, random] = numbers(run)?[..] else { return None };
         let run = RunId { founded, random };

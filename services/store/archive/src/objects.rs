@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use futures::TryStreamExt;
+use futures::{StreamExt, TryStreamExt};
 use object_store::aws::AmazonS3Builder;
 use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::GoogleCloudStorageBuilder;
@@ -20,12 +20,11 @@ use wheelhouse_base::Timestamp;
 
 use crate::ArchiveError;
 
-/// Requests of one process at once. With objects of at most 10 MiB, this bounds their memory.
+/// Requests to one bucket at once.
 const MAX_REQUESTS: usize = 32;
 
-/// The callers retry too, and report a failure meanwhile, so the library gives up early.
-const RETRIES: usize = 2;
-const RETRY_TIMEOUT: Duration = Duration::from_secs(20);
+/// A tenant can put anything into its own bucket. Our objects have about 4 MiB.
+pub(crate) const MAX_OBJECT_BYTES: usize = 64 << 20;
 
 /// An object store. Names are relative paths.
 #[async_trait]
@@ -65,13 +64,18 @@ pub(crate) struct Remote {
     store: Arc<dyn ObjectStore>,
     runtime: Handle,
     requests: Arc<Semaphore>,
+    max_listed: usize,
 }
 
 impl Remote {
     /// Credentials come from the environment, as each cloud's own tools read them.
     pub(crate) fn open(location: &str) -> Result<Self, OpenError> {
         let store = if location.contains("://") { at_url(location)? } else { in_folder(location.as_ref())? };
-        Ok(Self { store, runtime: Handle::current(), requests: Arc::new(Semaphore::new(MAX_REQUESTS)) })
+        Ok(Self::new(store, Handle::current(), usize::MAX))
+    }
+
+    pub(crate) fn new(store: Arc<dyn ObjectStore>, runtime: Handle, max_listed: usize) -> Self {
+        Self { store, runtime, requests: Arc::new(Semaphore::new(MAX_REQUESTS)), max_listed }
     }
 
     async fn request<T, F>(&self, name: &str, send: impl FnOnce(Arc<dyn ObjectStore>, Path) -> F) -> Result<Option<T>, ArchiveError>
@@ -101,7 +105,11 @@ impl Objects for Remote {
     }
 
     async fn get(&self, name: &str) -> Result<Option<Bytes>, ArchiveError> {
-        self.request(name, |store, path| async move { store.get(&path).await?.bytes().await }).await
+        let get = |store: Arc<dyn ObjectStore>, path| async move {
+            let object = store.get(&path).await?;
+            if object.meta.size > MAX_OBJECT_BYTES as u64 { Ok(None) } else { object.bytes().await.map(Some) }
+        };
+        self.request(name, get).await?.map(|body| body.ok_or_else(|| ArchiveError::damaged(name, "is too large"))).transpose()
     }
 
     async fn list(&self, folder: &str) -> Result<Vec<Listed>, ArchiveError> {
@@ -110,8 +118,10 @@ impl Objects for Remote {
             bytes: meta.size,
             written: Timestamp::from_micros(meta.last_modified.timestamp_micros()),
         };
-        let list = self.request(folder, |store, path| async move { store.list(Some(&path)).map_ok(listed).try_collect().await }).await?;
-        list.ok_or_else(no_such_bucket)
+        let limit = self.max_listed;
+        let list = |store: Arc<dyn ObjectStore>, path| async move { store.list(Some(&path)).map_ok(listed).take(limit).try_collect().await };
+        let list: Vec<Listed> = self.request(folder, list).await?.ok_or_else(no_such_bucket)?;
+        if list.len() < limit { Ok(list) } else { Err(ArchiveError::damaged(folder, "has too many objects")) }
     }
 
     async fn delete(&self, name: &str) -> Result<(), ArchiveError> {
@@ -126,16 +136,24 @@ fn no_such_bucket() -> ArchiveError {
 fn at_url(location: &str) -> Result<Arc<dyn ObjectStore>, OpenError> {
     let invalid = || OpenError::Location(location.to_owned());
     let url = Url::parse(location).map_err(|_| invalid())?;
-    let retry = RetryConfig { max_retries: RETRIES, retry_timeout: RETRY_TIMEOUT, ..RetryConfig::default() };
     let store: Arc<dyn ObjectStore> = match url.scheme() {
         "file" => return in_folder(&url.to_file_path().map_err(|()| invalid())?),
         _ if !url.has_host() => return Err(invalid()),
-        "s3" => Arc::new(AmazonS3Builder::from_env().with_url(location).with_retry(retry).build()?),
-        "gs" => Arc::new(GoogleCloudStorageBuilder::from_env().with_url(location).with_retry(retry).build()?),
-        "az" => Arc::new(MicrosoftAzureBuilder::from_env().with_url(location).with_retry(retry).build()?),
+        "s3" => Arc::new(AmazonS3Builder::from_env().with_url(location).with_retry(retries()).build()?),
+        "gs" => Arc::new(GoogleCloudStorageBuilder::from_env().with_url(location).with_retry(retries()).build()?),
+        "az" => Arc::new(MicrosoftAzureBuilder::from_env().with_url(location).with_retry(retries()).build()?),
         _ => return Err(invalid()),
     };
-    Ok(Arc::new(PrefixStore::new(store, Path::from_url_path(url.path()).map_err(|_| invalid())?)))
+    Ok(prefixed(store, Path::from_url_path(url.path()).map_err(|_| invalid())?))
+}
+
+pub(crate) fn prefixed(store: Arc<dyn ObjectStore>, prefix: Path) -> Arc<dyn ObjectStore> {
+    Arc::new(PrefixStore::new(store, prefix))
+}
+
+/// The callers retry too, and report a failure meanwhile, so the library gives up early.
+pub(crate) fn retries() -> RetryConfig {
+    RetryConfig { max_retries: 2, retry_timeout: Duration::from_secs(20), ..RetryConfig::default() }
 }
 
 fn in_folder(folder: &std::path::Path) -> Result<Arc<dyn ObjectStore>, OpenError> {

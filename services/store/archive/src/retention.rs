@@ -1,6 +1,6 @@
 //! Which objects no restore needs any more. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use wheelhouse_base::Timestamp;
@@ -48,12 +48,16 @@ impl Retention {
             expiry.expired.extend(segments.map(|(segment, _)| Name::Segment(*segment)));
             expiry.anchors.extend(anchor.or(run.bases.first().filter(|_| Some(run.id) == newest)));
         }
-        let last_of_day: BTreeMap<i64, Base> = old_bases.iter().map(|base| (base.at.time.as_secs().div_euclid(86_400), *base)).collect();
-        old_bases.retain(|base| is_older(base.at.time, self.daily_days) || !last_of_day.values().any(|last| last == base));
+        let day = |base: &Base| base.at.time.as_secs().div_euclid(86_400);
+        let last_of_day: BTreeMap<i64, Base> = old_bases.iter().map(|base| (day(base), *base)).collect();
+        old_bases.retain(|base| is_older(base.at.time, self.daily_days) || last_of_day[&day(base)] != *base);
         expiry.expired.extend(old_bases.iter().copied().map(Name::Index));
 
-        let is_indexed = |base: &Base| catalog.runs.iter().any(|run| run.bases.contains(base));
-        let parts = catalog.parts.iter().filter(|(base, _, written)| old_bases.contains(base) || (!is_indexed(base) && is_older(*written, 0)));
+        // Parts without an index are left from an upload or a deletion that was interrupted.
+        let expired: BTreeSet<_> = old_bases.iter().map(Base::key).collect();
+        let indexed: BTreeSet<_> = catalog.runs.iter().flat_map(|run| &run.bases).map(Base::key).collect();
+        let is_expired = |base: &Base, written| expired.contains(&base.key()) || (!indexed.contains(&base.key()) && is_older(written, 0));
+        let parts = catalog.parts.iter().filter(|(base, _, written)| is_expired(base, *written));
         expiry.expired.extend(parts.map(|(base, number, _)| Name::Part(*base, *number)));
         expiry
     }

@@ -18,6 +18,9 @@ const MIN_MERGED: usize = 16;
 /// Older segments have had their turn. No segment expires this early.
 const MERGED_WITHIN: Duration = Duration::from_secs(6 * 3600);
 
+/// A pass gives up after this many damaged pieces.
+const MAX_DAMAGED: usize = 16;
+
 pub(crate) struct Tidied {
     /// A later pass will find something to delete, even if the cluster does not change.
     pub will_expire: bool,
@@ -31,7 +34,7 @@ impl Archive {
         let end = catalog.end();
         let mut damaged = Vec::new();
         while let Err(error) = self.tidy_once(&catalog, retention, now).await {
-            let Some(piece) = self.damaged_piece(&error).filter(|piece| !damaged.contains(piece)) else { return Err(error) };
+            let Some(piece) = self.damaged_piece(&error).filter(|_| damaged.len() < MAX_DAMAGED) else { return Err(error) };
             tracing::error!(cluster = %self.cluster, %error, "found a damaged piece in the archive");
             damaged.push(piece);
             catalog = self.catalog().await?;
@@ -90,7 +93,8 @@ fn merge_groups(run: &Run, now: Timestamp) -> Vec<Vec<Segment>> {
         if segment.last.revision <= end {
             continue;
         }
-        let spans_base = |group: &[Segment]| run.bases.iter().any(|base| (group[0].first.revision..=end).contains(&base.at.revision));
+        let last_base = run.bases[..run.bases.partition_point(|base| base.at.revision <= end)].last();
+        let spans_base = |group: &[Segment]| last_base.is_some_and(|base| base.at.revision >= group[0].first.revision);
         match groups.last_mut().filter(|(group, size)| segment.first.revision <= end + 1 && size + bytes <= MERGED_BYTES && !spans_base(group)) {
             Some((group, size)) => {
                 group.push(*segment);

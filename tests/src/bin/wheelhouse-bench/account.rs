@@ -56,6 +56,14 @@ impl Account {
         self.tenant.kubectl(cluster)
     }
 
+    /// Runs the CLI, and answers its time and output.
+    pub fn time(&self, arguments: &[&str]) -> Result<(Duration, String)> {
+        let started = Instant::now();
+        let ran = tokio::task::block_in_place(|| self.tenant.run(arguments));
+        anyhow::ensure!(ran.code == 0, "wheelhouse {}: {}", arguments.join(" "), ran.err);
+        Ok((started.elapsed(), ran.out))
+    }
+
     async fn post(&self, path: &str, body: Value) -> Result<Value> {
         Ok(self.api.request(Method::POST, path, Some("application/json"), Bytes::from(body.to_string())).await?)
     }

@@ -6,6 +6,7 @@
 //!   api        a service of its own: one cluster through HTTPS and the endpoint, then its leader's host killed and stopped
 //!   elections  a service of its own, twice: leader changes and a neighbour's writes while tenants apply large definitions
 //!   neighbours a service for each load: one cluster's latency while another gets the most expensive requests
+//!   backup     services of its own: the archive's lag and cost, a clone, an export and a restore of a gigabyte
 //!   console    a service of its own: the console's pages in Chromium
 //!   nodes      a service of its own: machines that join, pods that start on one of them, what the agent holds, commands in a pod, names
 //!   rules      no service: from a changed EndpointSlice to a rule in the kernel, among ten thousand services
@@ -20,6 +21,7 @@
 
 mod account;
 mod api;
+mod backup;
 mod clusters;
 mod console;
 mod elections;
@@ -48,11 +50,12 @@ use crate::upstream::Upstream;
 
 type Part = fn(&Runtime) -> Result<()>;
 
-const PARTS: [(&str, Part); 10] = [
+const PARTS: [(&str, Part); 11] = [
     ("clusters", clusters::run),
     ("api", through_the_endpoint),
     ("elections", elections::run),
     ("neighbours", neighbours::run),
+    ("backup", backup::run),
     ("console", console::run),
     ("nodes", nodes::run),
     ("rules", rules::run),

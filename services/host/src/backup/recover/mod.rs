@@ -6,7 +6,7 @@
 mod system_state;
 
 use std::collections::BTreeMap;
-use std::fs::OpenOptions;
+use std::fs::{File, OpenOptions};
 use std::io::Write;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
@@ -18,7 +18,7 @@ use wheelhouse_base::{Clock, ClusterId, Moment, SystemClock, rfc3339};
 use wheelhouse_pki::{ClusterBundle, SealingKey};
 
 use super::escrow::Escrowed;
-use crate::config::{CheckArchive, Init};
+use crate::config::{ArchiveSource, Init};
 use crate::directory::Directory;
 use crate::init;
 
@@ -74,7 +74,7 @@ pub async fn init(flags: &Init, location: &str, key_file: &Path) -> anyhow::Resu
 }
 
 /// `check-archive`: proves that a recovery would work, and changes nothing.
-pub async fn check(flags: &CheckArchive) -> anyhow::Result<()> {
+pub async fn check(flags: &ArchiveSource) -> anyhow::Result<()> {
     let (bucket, key) = (open_existing(&flags.archive)?, read_key(&flags.key)?);
     open_system(&bucket, &flags.archive, &key).await?;
     let mut failures = 0;
@@ -100,12 +100,16 @@ pub async fn check(flags: &CheckArchive) -> anyhow::Result<()> {
 /// `recovery-key`: writes a new key, and prints its public half.
 pub fn create_key(out: &Path) -> anyhow::Result<()> {
     let key = RecoveryKey::generate();
-    let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(out);
-    let mut file = file.with_context(|| format!("cannot create {}; an existing key is never overwritten", out.display()))?;
+    let mut file = create_private(out)?;
     file.write_all(key.to_file().as_bytes()).and_then(|()| file.sync_all()).with_context(|| format!("cannot write {}", out.display()))?;
     eprintln!("Wrote {}. Keep it away from the hosts and the bucket, and give the hosts this as --recovery-public-key:", out.display());
     println!("{}", key.public());
     Ok(())
+}
+
+pub(super) fn create_private(path: &Path) -> anyhow::Result<File> {
+    let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path);
+    file.with_context(|| format!("cannot create {} as a new file", path.display()))
 }
 
 pub(super) fn seed_folder(directory: &Directory) -> String {
@@ -121,12 +125,12 @@ pub(super) fn remove_seed(directory: &Directory) {
 }
 
 /// A mistyped folder is not created.
-fn open_existing(location: &str) -> anyhow::Result<Bucket> {
+pub(super) fn open_existing(location: &str) -> anyhow::Result<Bucket> {
     ensure!(location.contains("://") || Path::new(location).is_dir(), "{location} is not a folder");
     Ok(Bucket::open(location)?)
 }
 
-fn read_key(file: &Path) -> anyhow::Result<RecoveryKey> {
+pub(super) fn read_key(file: &Path) -> anyhow::Result<RecoveryKey> {
     let bytes = std::fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
     // The key is ASCII, so this also reads a file that was saved as UTF-16.
     let text: String = bytes.into_iter().filter(|byte| matches!(byte, 1..=127)).map(char::from).collect();
