@@ -47,6 +47,11 @@ groups:
         for: 1h
         labels: {severity: info}
         annotations: {summary: "Host {{ $labels.instance }} keeps {{ $value }} replicas that are not assigned to it."}
+      - alert: WheelhouseArchiveBehind
+        expr: max by (cluster) (wheelhouse_archive_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Changes of cluster {{ $labels.cluster }} have not been archived for {{ $value }} seconds."}
       - alert: WheelhouseFrequentElections
         expr: sum(increase(wheelhouse_consensus_elections_won_total[10m])) > 3 * sum(wheelhouse_host_leaders)
         for: 15m
