@@ -201,14 +201,25 @@ impl Archiver {
             match self.parts.archive.tidy(self.parts.retention, now).await {
                 Ok(tidied) => {
                     (uploads, next_pass) = (Some(uploaded), tidied.will_expire.then(|| now.plus(BASE_INTERVAL)));
-                    if let Some(run) = self.progress.lock().run.as_mut().filter(|_| tidied.needs_base) {
-                        run.base = Err(now);
-                        self.uploaded.notify_one();
+                    if tidied.needs_base {
+                        self.repair(now).await;
                     }
                 }
                 Err(error) => tracing::warn!(cluster = %self.parts.archive.cluster, error = error.detailed(), "failed to tidy the archive; retrying"),
             }
         }
+    }
+
+    /// Whatever removed a piece may have removed the keys too.
+    async fn repair(&self, now: Timestamp) {
+        self.log.lock().await.escrowed.clear();
+        while let Err(error) = self.flush_log().await {
+            self.back_off(&error).await;
+        }
+        if let Some(run) = &mut self.progress.lock().run {
+            run.base = Err(now);
+        }
+        self.uploaded.notify_one();
     }
 
     async fn back_off(&self, error: &ArchiveError) {

@@ -1,6 +1,6 @@
 //! Backups: the archive's lag and cost under writes, and the times of a clone, an export and a restore. The archive is a folder on the hosts' disk.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use base64::Engine;

@@ -113,6 +113,10 @@ async fn damaged_piece_names_the_reachable_moments_and_is_healed_by_a_new_base()
     world.bucket.objects.lock().remove(&name);
     sleep(Duration::from_secs(3600)).await;
     assert_eq!((world.recall(Moment::Latest).await.unwrap(), world.spans().await), (5, vec![(2, 3), (5, 5)]));
+
+    world.bucket.objects.lock().clear();
+    world.put("d", 3600).await;
+    assert_eq!((world.recall(Moment::Latest).await.unwrap(), world.bucket.names("/keys/").len()), (6, 1));
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,0 +1,70 @@
+//! Backups of a whole service: restores, clones, undeletes, and a recovery after every host is lost.
+
+#![allow(clippy::unwrap_used, reason = "helpers of tests may panic")]
+
+mod faults;
+mod s3;
+mod story;
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use wheelhouse_base::{Clock, SystemClock, rfc3339};
+use wheelhouse_tests::process::HOSTS;
+use wheelhouse_tests::{Kubectl, Service, Tenant, holds, until};
+
+const SOON: Duration = Duration::from_secs(120);
+
+fn create(tenant: &Tenant, name: &str) -> Kubectl {
+    tenant.run(&["cluster", "create", name, "--wait"]).ok();
+    tenant.kubectl(name)
+}
+
+fn set(kubectl: &Kubectl, name: &str, value: &str) {
+    kubectl.apply(&json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": "default"}, "data": {"value": value}}));
+}
+
+/// `None` if the ConfigMap does not exist. Waits while the cluster does not answer.
+fn get(kubectl: &Kubectl, name: &str) -> Option<String> {
+    until("the cluster answers", SOON, || {
+        let ran = kubectl.run(&["get", "configmap", name, "--ignore-not-found", "-o", "jsonpath={.data.value}"]);
+        (ran.code == 0).then(|| Some(ran.out).filter(|value| !value.is_empty()))
+    })
+}
+
+/// A time by which every replica has applied all earlier writes.
+fn now(kubectl: &Kubectl) -> String {
+    kubectl.run(&["get", "namespaces"]).ok();
+    rfc3339(SystemClock.now())
+}
+
+/// The operator's view of a cluster.
+fn object(service: &Service, name: &str) -> Value {
+    let clusters = service.operator().object(&["clusters", "-A"]);
+    clusters["items"].as_array().into_iter().flatten().find(|cluster| cluster["metadata"]["name"] == name).cloned().unwrap_or_default()
+}
+
+fn until_ready(service: &Service, name: &str) {
+    until(&format!("{name} is ready"), SOON, || holds(&object(service, name), "Ready").then_some(()));
+}
+
+/// Waits until every host has reported a lag of zero for every cluster, twice, because the leaders are asked one after the other.
+fn until_archived(service: &Service) {
+    let is_archived = |host: &&str| {
+        let page = service.metrics(host);
+        let lags: Vec<&str> = page.lines().filter(|line| line.starts_with("wheelhouse_archive_lag_seconds{")).collect();
+        !lags.is_empty() && lags.iter().all(|line| line.ends_with(" 0"))
+    };
+    until("the archive has caught up", SOON, || {
+        (HOSTS.iter().all(is_archived) && service.operator().object(&["hosts"]).is_object() && HOSTS.iter().all(is_archived)).then_some(())
+    });
+}
+
+/// All hosts lose their disks at once, without a chance to upload anything more.
+fn burn(service: &mut Service) {
+    let hosts = HOSTS.map(|name| service.host(name));
+    hosts.iter().for_each(|host| host.signal("STOP").unwrap());
+    HOSTS.iter().for_each(|name| std::fs::remove_dir_all(service.data().join(name)).unwrap());
+    hosts.iter().for_each(|host| host.signal("KILL").unwrap());
+    service.stop();
+}

@@ -1,0 +1,123 @@
+//! What docs/backup.md promises, in the order in which a bad week would need it.
+
+use std::process::Command;
+
+use serde_json::json;
+use wheelhouse_tests::{Kubectl, Ran, Service, Tenant, binary, until};
+
+use crate::{SOON, burn, create, get, now, object, set, until_archived, until_ready};
+
+const PASSWORD: &str = "correct-horse-battery";
+
+#[test]
+fn objects_clusters_and_the_whole_service_come_back_from_the_archive() {
+    let mut service = Service::start();
+    let tenant = service.tenant("acme");
+    let shop = create(&tenant, "shop");
+
+    let with_web = deleted_namespace_returns_alone(&tenant, &shop);
+    let copy = clone_is_held_and_has_no_credentials_of_the_original(&tenant, &shop);
+    restore_in_place_can_be_undone(&tenant, &shop);
+    deleted_cluster_is_undeleted(&service, &tenant, &shop);
+
+    set(&shop, "last", "before the fire");
+    let version = resource_version(&shop);
+    until_archived(&service);
+    burn(&mut service);
+    archive_is_encrypted_and_opens_only_with_its_key(&service);
+
+    service.up_with(&["--recover"]);
+    assert!(service.printed().contains("/shop (c-") && service.printed().contains("last archived change at"), "{}", service.printed());
+    ["system", "shop", "copy"].iter().for_each(|name| until_ready(&service, name));
+    assert_eq!((get(&shop, "last").as_deref(), get(&copy, "own").as_deref()), (Some("before the fire"), Some("the clone's")));
+    assert!(resource_version(&shop) > version + (1 << 32), "clients must not see resource versions go back");
+    let exported = tenant.run(&["cluster", "export", "shop", "--at", &with_web, "-n", "web", "deployments"]).ok();
+    assert!(exported.contains("name: front"), "moments from before the recovery stay reachable: {exported}");
+    create(&tenant, "new");
+}
+
+fn deleted_namespace_returns_alone(tenant: &Tenant, shop: &Kubectl) -> String {
+    shop.run(&["create", "namespace", "web"]).ok();
+    shop.run(&["-n", "web", "create", "deployment", "front", "--image=nginx"]).ok();
+    shop.run(&["-n", "web", "create", "secret", "generic", "db", &format!("--from-literal=password={PASSWORD}")]).ok();
+    let uid = shop.object(&["-n", "web", "deployment", "front"])["metadata"]["uid"].clone();
+    set(shop, "outside", "then");
+    let before = now(shop);
+    shop.run(&["delete", "namespace", "web"]).ok();
+    set(shop, "outside", "now");
+
+    tenant.run(&["cluster", "restore", "shop", "--at", &before, "--namespace", "web", "--yes"]).ok();
+    assert_eq!(shop.object(&["-n", "web", "deployment", "front"])["metadata"]["uid"], uid);
+    assert_eq!(shop.run(&["-n", "web", "get", "secret", "db", "--template={{.data.password | base64decode}}"]).ok(), PASSWORD);
+    assert_eq!(get(shop, "outside").as_deref(), Some("now"));
+    before
+}
+
+fn clone_is_held_and_has_no_credentials_of_the_original(tenant: &Tenant, shop: &Kubectl) -> Kubectl {
+    shop.run(&["create", "job", "mail", "--image=busybox"]).ok();
+    set(shop, "just-written", "yes");
+    tenant.run(&["cluster", "create", "copy", "--from", "shop", "--wait"]).ok();
+    let copy = tenant.kubectl("copy");
+    assert_eq!(get(&copy, "just-written").as_deref(), Some("yes"));
+    assert_ne!(copy.https().with_certificate_of(&shop.https()).get("/api/v1/namespaces").status, 200);
+    assert_eq!(tenant.api().get("/v1/clusters/copy/kubeconfigs").json()["items"].as_array().unwrap().len(), 1);
+
+    let pods = |namespace| copy.object(&["-n", namespace, "pods"])["items"].as_array().map_or(0, Vec::len);
+    until("the clone's Deployment has a pod", SOON, || (pods("web") == 1).then_some(()));
+    assert_eq!(pods("default"), 0, "a held cluster runs no Job");
+    tenant.run(&["cluster", "release", "copy"]).ok();
+    until("the released clone runs its Job", SOON, || (pods("default") == 1).then_some(()));
+    set(&copy, "own", "the clone's");
+    copy
+}
+
+fn restore_in_place_can_be_undone(tenant: &Tenant, shop: &Kubectl) {
+    let revoked = tenant.api().send(&wheelhouse_tests::Request::new("POST", "/v1/clusters/shop/kubeconfigs", json!({}).to_string())).json();
+    set(shop, "changed", "then");
+    let (then, old_version) = (now(shop), resource_version(shop));
+    set(shop, "changed", "now");
+    set(shop, "added", "now");
+    let path = format!("/v1/clusters/shop/kubeconfigs/{}", revoked["id"].as_str().unwrap());
+    assert!(tenant.api().send(&wheelhouse_tests::Request::new("DELETE", path, "")).status < 300);
+    let pod = shop.object(&["-n", "web", "pods"])["items"][0]["metadata"]["uid"].clone();
+    let before_restore = now(shop);
+
+    let refused = tenant.run(&["cluster", "restore", "shop", "--at", "2020-01-01T00:00:00Z", "--yes"]);
+    assert!(refused.code != 0 && refused.err.contains("these moments can be restored"), "{refused:?}");
+    tenant.run(&["cluster", "restore", "shop", "--at", &then, "--yes"]).ok();
+    assert_eq!((get(shop, "changed").as_deref(), get(shop, "added")), (Some("then"), None));
+    assert_eq!(shop.object(&["-n", "web", "pods"])["items"][0]["metadata"]["uid"], pod, "running pods are left alone");
+    assert!(!tenant.api().get("/v1/clusters/shop/kubeconfigs").body.contains(revoked["id"].as_str().unwrap()), "a revoked kubeconfig stays revoked");
+    let watch = shop.run(&["get", "--raw", &format!("/api/v1/configmaps?watch=1&timeoutSeconds=1&resourceVersion={old_version}")]);
+    assert!(format!("{watch:?}").contains("too old resource version"), "watchers must list again: {watch:?}");
+
+    tenant.run(&["cluster", "restore", "shop", "--at", &before_restore, "--yes"]).ok();
+    assert_eq!((get(shop, "changed").as_deref(), get(shop, "added").as_deref()), (Some("now"), Some("now")));
+}
+
+fn deleted_cluster_is_undeleted(service: &Service, tenant: &Tenant, shop: &Kubectl) {
+    set(shop, "final", "written just before the deletion");
+    tenant.run(&["cluster", "delete", "shop", "--yes"]).ok();
+    until("the cluster is gone", SOON, || (object(service, "shop").is_null() && !object(service, "copy").is_null()).then_some(()));
+    tenant.run(&["cluster", "undelete", "shop", "--wait"]).ok();
+    assert_eq!(get(shop, "final").as_deref(), Some("written just before the deletion"));
+}
+
+fn archive_is_encrypted_and_opens_only_with_its_key(service: &Service) {
+    let path = |name: &str| service.data().join(name).display().to_string();
+    let grep = Command::new("grep").args(["-rlE", "just-written|PRIVATE KEY|acme@example.com", &path("archive")]).output().unwrap();
+    assert_eq!((grep.status.code(), &grep.stdout[..]), (Some(1), &b""[..]));
+
+    let checked = service.host_tool(&["check-archive", &path("archive"), "--key", &path("recovery.key")]);
+    assert_eq!(checked.matches(": ok, ").count(), 3, "{checked}");
+    service.host_tool(&["recovery-key", "--out", &path("other.key")]);
+    let mut wrong_key = Command::new(binary("wheelhouse-host"));
+    wrong_key.args(["init", "--name", "a", "--data-dir", &path("other"), "--recover", &path("archive"), "--key", &path("other.key")]);
+    let (wrong_key, forgotten_flag) = (Ran::of_output(wrong_key.output().unwrap()), Ran::of_output(service.up_command().output().unwrap()));
+    assert!(wrong_key.code != 0 && wrong_key.err.contains("does not open with this recovery key"), "{wrong_key:?}");
+    assert!(forgotten_flag.code != 0 && forgotten_flag.err.contains("pass --recover"), "{forgotten_flag:?}");
+}
+
+fn resource_version(kubectl: &Kubectl) -> u64 {
+    kubectl.run(&["get", "--raw", "/api/v1/namespaces"]).json()["metadata"]["resourceVersion"].as_str().unwrap().parse().unwrap()
+}
