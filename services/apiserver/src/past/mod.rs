@@ -42,8 +42,8 @@ pub use source::{BackupStatus, Past, RecallError, Recalled};
 
 const PATH: &str = "/wheelhouse/backup";
 
-/// Replaces the ordinary request timeout. A restore writes some hundred objects a second and may wait for deletions.
-pub(crate) const TIMEOUT: Duration = Duration::from_secs(30 * 60);
+/// Replaces the ordinary request timeout. A restore may write tens of thousands of objects, and waits for deletions.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(10 * 60);
 
 /// The audit annotation that names the revision that was read.
 const REVISION: &str = "wheelhouse.dev/backup-revision";

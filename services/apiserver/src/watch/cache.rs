@@ -1,7 +1,8 @@
 //! Encoded events, shared by the watches of one cluster.
 //!
-//! No transaction that a watch sees writes two objects of one resource, so revision, resource, form and event name tell an encoding apart. The cache is
-//! empty while no resource has two watches, and bounded in bytes: watches run close together, so the newest few events are all that is asked for.
+//! No transaction that a watch sees writes two objects of one resource, so revision, resource, form and event name tell an encoding apart.
+//! The cache is empty while no resource has two watches, and bounded in bytes: watches run close together, so the newest few events are all that is
+//! asked for.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;

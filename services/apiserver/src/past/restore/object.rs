@@ -169,7 +169,10 @@ impl Attempt<'_> {
             writer.delete(&self.resource, live, propagation).await?;
             let is_gone = |current: Option<&Value>| current.is_none_or(|current| current.uid() != live.uid());
             let snapshot = writer.wait_until(self.stored, is_gone).await?.ok_or_else(|| still_deleting(&self.stored.of.kind, self.stored.name()))?;
-            outcome = Attempt { snapshot, ..self }.create(Some(live)).await?;
+            outcome = Attempt { snapshot, ..self }.create(Some(live)).await.map_err(|mut status| {
+                status.message.insert_str(0, "the object was deleted to be replaced, but could not be created: ");
+                status
+            })?;
         }
         outcome.notes.insert(0, immutable);
         Ok(Outcome { action: Action::Replace, ..outcome })
