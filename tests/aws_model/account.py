@@ -7,7 +7,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-from . import artefacts, modules
+from . import artefacts, modules, s3
 from .balancer import Balancer
 from .cloud import Cloud
 from .isolation import AWS_NAMES, ENDPOINT_NAME
@@ -25,13 +25,17 @@ class Account:
         self.cloud = Cloud(artefacts.ssm_agent(site.work))
         self.cloud.start(moto_server, *artefacts.issue(site.work, "aws", AWS_NAMES))
         self.secret = self.cloud.call("secretsmanager", "CreateSecret", Name="api", SecretString="not JSON")["ARN"]
-        variables = {"secret_arn": self.secret}
+        self.recovery_key = site.work / "recovery.key"
+        public_key = run(site.programs / "wheelhouse-host", "recovery-key", "--out", self.recovery_key)
+        variables = {"secret_arn": self.secret, "recovery_public_key": public_key}
         for name, content in (("service", artefacts.service_release()), ("node", artefacts.NODE_RELEASE)):
             # The user data must pass this key on unchanged.
             key = f"it's $HOME/{name}"
             self.cloud.upload(key, content)
             variables |= {f"{name}_key": key, f"{name}_sha256": sha256(content).hexdigest()}
         self.cloud.modules = modules.apply(site.work, aws_provider, site.programs, variables)
+        self.backups: str = self.cloud.modules["service"].one("aws_s3_bucket")["bucket"]
+        check(s3.create_bucket(self.backups), f"failed to create the bucket {self.backups}")
         self.balancer = Balancer(self.cloud.modules["service"])
         os.environ.update(WHEELHOUSE_ENDPOINT=f"https://{ENDPOINT_NAME}:7443", WHEELHOUSE_CA=str(site.work / "ca.crt"))
 

@@ -8,20 +8,18 @@ import threading
 from collections import deque
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qsl, quote, unquote
 
-from . import iam
+from . import iam, s3
 from .iam import Permission
 from .isolation import CLOUD, REGION
 from .modules import Module
+from .moto import PORT, moto
 from .support import check, until
 
-MOTO_PORT = 5000
-TARGETS = {"ssm": "AmazonSSM", "secretsmanager": "secretsmanager"}
 SSM_AGENT = re.compile(rf"/amazon-ssm-{REGION}/latest/debian_(amd|arm)64/amazon-ssm-agent\.deb")
 Response = tuple[int, bytes]
 
@@ -33,19 +31,6 @@ class Fault(Enum):
 
 def error(code: str) -> Response:
     return 400, json.dumps({"__type": code, "message": "from the model"}).encode()
-
-
-def moto(service: str, method: str, path: str, body: bytes = b"", operation: str = "") -> Response:
-    headers = {"Authorization": f"AWS4-HMAC-SHA256 Credential=model/20260101/{REGION}/{service}/aws4_request, SignedHeaders=host, Signature=0"}
-    if operation:
-        headers |= {"X-Amz-Target": f"{TARGETS[service]}.{operation}", "Content-Type": "application/x-amz-json-1.1"}
-    connection = HTTPConnection("127.0.0.1", MOTO_PORT)
-    try:
-        connection.request(method, path, body, headers)
-        response = connection.getresponse()
-        return response.status, response.read()
-    finally:
-        connection.close()
 
 
 @dataclass
@@ -60,9 +45,8 @@ class Cloud:
     parameter_keys: dict[str, str | None] = field(default_factory=dict)
 
     def start(self, moto_server: Path, certificate: Path, key: Path) -> None:
-        subprocess.Popen([moto_server, "-H", "127.0.0.1", "-p", str(MOTO_PORT)], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-        location = f"<CreateBucketConfiguration><LocationConstraint>{REGION}</LocationConstraint></CreateBucketConfiguration>"
-        until("moto creates a bucket", lambda: moto("s3", "PUT", "/releases", location.encode())[0] == 200)
+        subprocess.Popen([moto_server, "-H", "127.0.0.1", "-p", str(PORT)], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        until("moto creates a bucket", lambda: s3.create_bucket("releases"))
         server = ThreadingHTTPServer((CLOUD, 443), handler_for(self))
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(certificate, key)
@@ -88,6 +72,15 @@ class Cloud:
         missing = [permission for permission in needed if not iam.allows(caller.role_statements(), permission)]
         self.denied += missing
         return not missing
+
+    def backups(self, request: s3.Request) -> s3.Response:
+        """Serves the service module's bucket."""
+        signed = re.search(r"Credential=(\w+)/\d+/([\w-]+)/s3/", request.headers.get("authorization", ""))
+        if not signed or signed[2] != REGION:
+            return s3.DENIED
+        (encryption,) = self.modules["service"].one("aws_s3_bucket_server_side_encryption_configuration")["rule"]
+        key = encryption["apply_server_side_encryption_by_default"][0]["kms_master_key_id"]
+        return s3.forward(request) if self.permits(self.modules[signed[1]], *s3.permissions(request, key)) else s3.DENIED
 
     def respond(self, authorization: str, path: str, operation: str, body: bytes) -> Response:
         signed = re.search(r"Credential=(\w+)/\d+/[\w-]+/(\w+)/", authorization)
@@ -138,15 +131,20 @@ def handler_for(cloud: Cloud) -> type[BaseHTTPRequestHandler]:
             request = self.rfile.read(int(self.headers.get("Content-Length", 0)))
             operation = self.headers.get("X-Amz-Target", "").rpartition(".")[2]
             with one_at_a_time:
-                status, body = cloud.respond(self.headers.get("Authorization", ""), self.path, operation, request)
+                if self.headers.get("Host") == s3.HOST and not SSM_AGENT.fullmatch(self.path):
+                    sent = {name.lower(): value for name, value in self.headers.items()}
+                    status, headers, body = cloud.backups(s3.Request(self.command, self.path, sent, request))
+                else:
+                    status, body = cloud.respond(self.headers.get("Authorization", ""), self.path, operation, request)
+                    headers = {"last-modified": self.date_time_string()}
             self.send_response(status)
-            self.send_header("Content-Length", str(len(body)))
-            self.send_header("Last-Modified", self.date_time_string())
+            for name, value in ({"content-length": str(len(body))} | headers).items():
+                self.send_header(name, value)
             self.end_headers()
             if self.command != "HEAD":
                 self.wfile.write(body)
 
-        do_GET = do_HEAD = do_POST
+        do_GET = do_HEAD = do_PUT = do_DELETE = do_POST
 
         def log_message(self, format: str, *args: object) -> None:
             pass

@@ -30,6 +30,9 @@ def check_user_data(user_data: str) -> None:
     urls = re.findall(r"^METADATA_URL='(.*)'$", user_data, re.MULTILINE)
     check(len(urls) == 1 and is_loopback(urls[0]), "refusing to start: metadata_url is not a loopback address")
     check(not re.search(r"169\.254\.|fd00:ec2", user_data), "refusing to start: the user data contains a link-local address")
+    # The archive's S3 client ignores AWS_EC2_METADATA_DISABLED.
+    redirected = "AWS_METADATA_ENDPOINT=$METADATA_URL" in user_data
+    check(redirected or "WHEELHOUSE_ARCHIVE" not in user_data, "refusing to start: the archive does not use metadata_url")
 
 
 def check_routes(routes: str) -> None:

@@ -38,6 +38,7 @@ class Machine:
         self.folder = site.work / self.id
         self.root = self.folder / "root"
         self.metadata = {"instance-id": self.id, "local-ipv4": self.address, "autoscaling/target-lifecycle-state": "InService"}
+        self.metadata |= metadata.role_credentials(role)
         self.namespace = isolation.attach(self.id, self.address)
         metadata.serve(self.namespace, self.metadata)
         self.create_root(role, user_data)

@@ -1,6 +1,7 @@
 """An instance's metadata service (IMDSv2), on the loopback interface of its network namespace."""
 
 import ctypes
+import json
 import secrets
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -11,6 +12,12 @@ from .isolation import METADATA
 from .support import check
 
 CLONE_NEWNET = 0x40000000
+
+
+def role_credentials(role: str) -> dict[str, str]:
+    """The paths from which a program reads the credentials of the instance's role."""
+    credentials = {"AccessKeyId": role, "SecretAccessKey": "model", "Token": "model", "Expiration": "2100-01-01T00:00:00Z"}
+    return {"iam/security-credentials/": role, f"iam/security-credentials/{role}": json.dumps(credentials)}
 
 
 def serve(namespace: Path, values: dict[str, str]) -> None:
@@ -33,6 +40,7 @@ def serve(namespace: Path, values: dict[str, str]) -> None:
 
         def reply(self, body: str) -> None:
             self.send_response(200)
+            self.send_header("Content-Length", str(len(body.encode())))
             self.end_headers()
             self.wfile.write(body.encode())
 

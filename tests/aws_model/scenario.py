@@ -1,10 +1,12 @@
 """The life of a service on AWS. Each step builds on the previous ones."""
 
 import json
+import re
+import shutil
 import ssl
 from pathlib import Path
 
-from . import artefacts
+from . import artefacts, iam, s3
 from .account import Account
 from .cloud import Fault
 from .isolation import ENDPOINT_NAME
@@ -97,6 +99,41 @@ def the_replacement_holds_the_data_and_the_drained_node_is_deleted(account: Acco
     account.wait("the drained Node is deleted", lambda: not account.items("/api/v1/nodes"))
 
 
+def the_hosts_archive_into_the_bucket_without_the_recovery_key(account: Account) -> None:
+    cluster = json.loads(until("the cluster is read", lambda: account.wheelhouse("cluster", "get", "shop", "-o", "json")))["id"]
+    account.wait("the bucket holds the cluster", lambda: any(key.startswith("archive/") and cluster in key for key in s3.keys(account.backups)))
+    module = account.cloud.modules["service"]
+    (secret,) = re.findall(r"wheelhouse-recovery-secret-1:(\S+)", account.recovery_key.read_text())
+    check(secret not in json.dumps(module.resources) + "".join(module.user_data()), "the recovery key is in Terraform's state")
+    # Retention deletes nothing in a run this short, so the policy is asked directly.
+    anything = f"arn:aws:s3:::{account.backups}/archive/anything"
+    allowed = [iam.allows(module.role_statements(), iam.Permission(action, anything)) for action in ("s3:DeleteObject", "s3:DeleteObjectVersion")]
+    check(allowed == [True, False], "hosts must be able to delete objects, and not their versions")
+
+
+def all_hosts_are_lost_and_the_service_is_recovered_from_the_bucket(account: Account) -> None:
+    written = until("the ConfigMaps are read", lambda: account.items("/api/v1/namespaces/default/configmaps"))
+    revision = max(int(item["metadata"]["resourceVersion"]) for item in written)
+
+    def is_archived() -> bool:
+        spans = json.loads(account.wheelhouse("cluster", "backups", "shop", "-o", "json"))["spans"]
+        return any(span["to"]["revision"] >= revision for span in spans)
+
+    account.wait("the last write is archived", is_archived)
+    for host in account.hosts.values():
+        host.cut_power()
+    for zone in range(3):
+        account.launch_host(zone)
+    founder = account.hosts[0]
+    account.wait("a new host has its programs", lambda: (founder.root / "var/lib/wheelhouse.installed").exists())
+    # The key goes through the host's memory, as if it were pasted. The units' environment has the model's CA and credentials.
+    shutil.copy(account.recovery_key, f"/proc/{founder.init}/root/run/pasted")
+    founder.run("env", *founder.run("systemctl", "show-environment").splitlines(), "sh", "-c", "wheelhouse-instance recover </run/pasted")
+    check("wheelhouse-recovery." not in founder.run("ls", "/run"), "the host kept the recovery key")
+    account.write("recovered")
+    account.wait("the tenant's API key works", lambda: "shop" in account.wheelhouse("cluster", "list"))
+
+
 STEPS = (
     three_hosts_form_one_service_despite_failed_writes_and_an_invalid_secret,
     every_host_has_the_ssm_agent_and_operator_credentials,
@@ -106,6 +143,8 @@ STEPS = (
     the_founder_is_lost_and_replaced,
     a_renewed_certificate_is_served_and_a_mismatched_key_is_not,
     the_replacement_holds_the_data_and_the_drained_node_is_deleted,
+    the_hosts_archive_into_the_bucket_without_the_recovery_key,
+    all_hosts_are_lost_and_the_service_is_recovered_from_the_bucket,
 )
 
 

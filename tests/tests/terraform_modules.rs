@@ -29,9 +29,9 @@ fn chdir(module: &str) -> String {
 #[test]
 fn the_modules_pass_their_test_files() {
     let Some(terraform) = Terraform::new().with_aws_provider() else { return };
-    for module in ["service", "node-group"] {
+    for (module, runs) in [("service", 5), ("node-group", 2)] {
         let output = terraform.run(&[&chdir(module), "test"]).ok();
-        assert!(output.contains("2 passed, 0 failed") && !output.contains("Deprecated"), "{output}");
+        assert!(output.contains(&format!("{runs} passed, 0 failed")) && !output.contains("Deprecated"), "{output}");
     }
 }
 

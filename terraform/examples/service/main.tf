@@ -25,6 +25,12 @@ variable "api_certificate_secret_arn" {
   type        = string
 }
 
+variable "recovery_public_key" {
+  description = "The line that `wheelhouse-host recovery-key --out FILE` prints. Without it the service keeps no backups."
+  type        = string
+  default     = ""
+}
+
 variable "hosted_zone_id" {
   description = "ID of the Route 53 zone for the service's DNS name."
   type        = string
@@ -42,6 +48,7 @@ module "service" {
   endpoint_name              = "k8s.example.org"
   release                    = var.release
   api_certificate_secret_arn = var.api_certificate_secret_arn
+  recovery_public_key        = var.recovery_public_key
   tags                       = { team = "platform" }
 }
 

@@ -43,6 +43,13 @@ mock_resource "aws_launch_template" {
   }
 }
 
+mock_resource "aws_s3_bucket" {
+  defaults = {
+    bucket = "backups-mock"
+    arn    = "arn:aws:s3:::backups-mock"
+  }
+}
+
 mock_resource "aws_eip" {
   defaults = {
     public_ip = "203.0.113.7"

@@ -48,6 +48,8 @@ resource "aws_launch_template" "host" {
       KMS_KEY            = aws_kms_key.service.arn
       ENDPOINT           = "${var.endpoint_name}:443"
       CERTIFICATE_SECRET = var.api_certificate_secret_arn
+      ARCHIVE_URL        = local.archive_url
+      RECOVERY_PUBLIC    = local.recovery_public_key
     }
   }))
 
@@ -130,6 +132,8 @@ resource "aws_autoscaling_group" "host" {
     aws_iam_role_policy.host,
     aws_route_table_association.private,
     aws_route_table_association.public,
+    aws_s3_bucket_server_side_encryption_configuration.backups,
+    aws_s3_bucket_versioning.backups,
     aws_vpc_security_group_egress_rule.hosts,
     aws_vpc_security_group_ingress_rule.between_hosts,
   ]

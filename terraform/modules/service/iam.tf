@@ -1,5 +1,5 @@
-# What a host may do: read the release and its certificate, keep the parameters that hosts find one another by, write backups. Nothing else, and no
-# deletion of a backup.
+# What a host may do: read the release and its certificate, keep the parameters that hosts find one another by, write backups. Nothing else. Retention
+# deletes objects, but a host cannot delete their versions, which the bucket keeps for `backup_days`.
 
 data "aws_iam_policy_document" "assume" {
   statement {
@@ -51,7 +51,7 @@ data "aws_iam_policy_document" "host" {
 
   statement {
     sid       = "Backups"
-    actions   = ["s3:PutObject", "s3:GetObject"]
+    actions   = ["s3:PutObject", "s3:GetObject", "s3:DeleteObject"]
     resources = ["${aws_s3_bucket.backups.arn}/*"]
   }
 

@@ -23,6 +23,11 @@ output "backups_bucket" {
   value       = aws_s3_bucket.backups.bucket
 }
 
+output "archive_url" {
+  description = "Where the hosts archive their clusters. Empty without `recovery_public_key`."
+  value       = local.archive_url
+}
+
 output "vpc_id" {
   description = "ID of the service's VPC."
   value       = aws_vpc.service.id

@@ -7,6 +7,16 @@ data "aws_partition" "current" {}
 locals {
   # Not from aws_region: provider 6 deprecates its `name`, and provider 5 lacks its `region`.
   region = split(":", aws_kms_key.service.arn)[3]
+
+  recovery_public_key = trimspace(var.recovery_public_key)
+  archive_url         = local.recovery_public_key == "" ? "" : "s3://${aws_s3_bucket.backups.bucket}/archive"
+}
+
+check "backups" {
+  assert {
+    condition     = local.recovery_public_key != ""
+    error_message = "Backups are off, so losing two hosts at once loses every cluster. Run `wheelhouse-host recovery-key --out FILE` and set recovery_public_key."
+  }
 }
 
 resource "aws_kms_key" "service" {
@@ -124,6 +134,10 @@ resource "aws_s3_bucket_lifecycle_configuration" "backups" {
 
     noncurrent_version_expiration {
       noncurrent_days = var.backup_days
+    }
+
+    expiration {
+      expired_object_delete_marker = true
     }
 
     abort_incomplete_multipart_upload {

@@ -72,8 +72,20 @@ variable "allowed_cidrs" {
   default     = ["0.0.0.0/0"]
 }
 
+variable "recovery_public_key" {
+  description = "Turns backups on. The line that `wheelhouse-host recovery-key --out FILE` prints. Keep FILE outside this account: a recovery needs it."
+  type        = string
+  default     = ""
+  nullable    = false
+
+  validation {
+    condition     = can(regex("^(wheelhouse-recovery-public-1:[A-Za-z0-9_=-]+)?$", trimspace(var.recovery_public_key)))
+    error_message = "The key must be the public one, which starts with wheelhouse-recovery-public-1. Never give Terraform the key file."
+  }
+}
+
 variable "backup_days" {
-  description = "Days to keep a backup after a newer one replaces it."
+  description = "Days that the bucket keeps an object after the service has deleted or replaced it."
   type        = number
   default     = 30
 }

@@ -7,6 +7,7 @@ terraform {
 
 variable "metadata_url" {}
 variable "secret_arn" {}
+variable "recovery_public_key" {}
 variable "service_key" {}
 variable "service_sha256" {}
 variable "node_key" {}
@@ -20,6 +21,7 @@ module "service" {
   allowed_cidrs              = ["198.51.100.0/24"]
   release                    = { bucket = "releases", key = var.service_key, sha256 = var.service_sha256 }
   api_certificate_secret_arn = var.secret_arn
+  recovery_public_key        = var.recovery_public_key
   metadata_url               = var.metadata_url
 }
 

@@ -9,6 +9,7 @@ variables {
   allowed_cidrs              = ["198.51.100.0/24"]
   release                    = { bucket = "releases", key = "it's $(here)", sha256 = "0000000000000000000000000000000000000000000000000000000000000000" }
   metadata_url               = "http://127.0.0.1:8169"
+  recovery_public_key        = "wheelhouse-recovery-public-1:AAAA\n"
 }
 
 run "defaults" {
@@ -36,6 +37,40 @@ run "defaults" {
     condition     = output.outbound_addresses["eu-central-1a"] == "203.0.113.7"
     error_message = "The NAT gateways' addresses must be an output."
   }
+}
+
+run "backups" {
+  assert {
+    condition = alltrue([
+      for template in aws_launch_template.host :
+      strcontains(base64decode(template.user_data), "ARCHIVE_URL='s3://${output.backups_bucket}/archive'\n")
+      && strcontains(base64decode(template.user_data), "RECOVERY_PUBLIC='wheelhouse-recovery-public-1:AAAA'\n")
+    ])
+    error_message = "Every host must archive into the module's bucket."
+  }
+}
+
+run "without_a_recovery_key" {
+  variables {
+    recovery_public_key = ""
+  }
+
+  expect_failures = [check.backups]
+
+  assert {
+    condition     = alltrue([for template in aws_launch_template.host : strcontains(base64decode(template.user_data), "ARCHIVE_URL=''\n")])
+    error_message = "Hosts must start without an archive."
+  }
+}
+
+run "private_key" {
+  command = plan
+
+  variables {
+    recovery_public_key = "wheelhouse-recovery-secret-1:AAAA"
+  }
+
+  expect_failures = [var.recovery_public_key]
 }
 
 run "unprotected" {
