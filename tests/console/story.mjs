@@ -252,6 +252,16 @@ async function story(browser) {
   await page.getByRole("link", { name: "API keys" }).waitFor();
   await look(page, "not-found");
 
+  await page.goto("/clusters/demo/backups");
+  await page.getByRole("link", { name: "Restore in place…" }).click();
+  await page.getByLabel("Moment").fill("latest");
+  await page.getByLabel("Type demo to confirm").fill("demo");
+  await page.getByRole("button", { name: "Restore cluster" }).click();
+  await page.locator("#restore", { hasText: "Succeeded" }).waitFor();
+  await page.getByRole("group", { name: "Table of periods" }).waitFor();
+  await look(page, "backups");
+  say("restored");
+
   await page.goto("/clusters/demo/settings");
   await page.getByRole("link", { name: "Delete this cluster…" }).click();
   await page.getByLabel("Type demo to confirm").fill("dem");
@@ -264,6 +274,7 @@ async function story(browser) {
   await page.getByText("No clusters yet").waitFor();
   await list.getByText("No clusters yet").waitFor();
   check(await list.evaluate(() => window.untouched), "the list was never loaded again");
+  await page.getByRole("link", { name: "Undelete… demo" }).waitFor();
   say("deleted");
 
   await page.getByRole("button", { name: "Sign out" }).click();

@@ -1,5 +1,6 @@
 //! Managing Cluster and NodeGroup objects with the kubeconfig from `wheelhouse account kubeconfig`.
 
+mod backups;
 mod guards;
 
 use std::time::Duration;
@@ -53,11 +54,13 @@ fn an_account_kubeconfig_manages_only_its_own_objects() {
     let service = Service::start();
     let (owner, stranger) = (Account::new(&service, "owner"), Account::new(&service, "stranger"));
     apply_creates_and_updates(&owner);
+    backups::origin_and_restore_cannot_be_set(&owner, &service.operator());
     guards::quotas_and_validation_apply(&owner, &service.operator());
     guards::service_fields_are_protected(&owner, &service.operator());
     guards::every_route_is_isolated(&owner, &stranger);
     guards::published_limits_are_enforced(&owner.tenant.api());
     guards::a_burst_is_throttled_for_its_account_only(&stranger, &owner);
+    backups::deletion_protection_holds_until_it_is_turned_off(&owner);
     revoking_ends_a_watch(&owner);
     deleting_a_cluster_deletes_its_groups(&owner);
 }
