@@ -126,6 +126,10 @@ const PATHS: &[(&str, u16)] = &[
     ("/openid/v1/jwks", 403),
     ("/readyz", 200),
     ("/version", 200),
+    ("/wheelhouse/backup", 403),
+    ("/wheelhouse/backup/diff", 403),
+    ("/wheelhouse/backup/export", 403),
+    ("/wheelhouse/backup/restore", 403),
     ("/wheelhouse/tunnel", 403),
     ("/wheelhouse/tunnel/apiserver", 403),
     ("/wheelhouse/tunnel/replicas", 403),
@@ -203,7 +207,7 @@ impl World {
     fn belongings(&self) -> Value {
         let read = |path: &str| self.first.get(path).json();
         let mut cluster = read("/v1/clusters/alpha");
-        for field in ["resourceVersion", "conditions", "readyReplicas", "state"] {
+        for field in ["resourceVersion", "conditions", "readyReplicas", "state", "usage"] {
             cluster.as_object_mut().expect("a cluster is an object").remove(field);
         }
         let names: Vec<Value> = read("/v1/clusters")["items"].as_array().into_iter().flatten().map(|c| c["name"].clone()).collect();
