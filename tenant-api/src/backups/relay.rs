@@ -64,6 +64,10 @@ pub async fn send(app: &App, cluster: &Cluster, method: Method, path: &str, body
     if head.status.is_success() {
         return Ok(relayed);
     }
+    if head.status == StatusCode::FORBIDDEN {
+        // A cluster that has not loaded its objects has no role bindings.
+        require_ready(cluster)?;
+    }
     let status = relayed.collect(MAX_ERROR_BYTES).await.and_then(|body| serde_json::from_slice::<Status>(&body).ok());
     Err(refusal(head.status, status.map_or_else(|| format!("the cluster returned {}", head.status), |status| status.message)))
 }

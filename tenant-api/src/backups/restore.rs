@@ -14,7 +14,7 @@ use wheelhouse_client::PatchKind;
 use wheelhouse_kinds::fleet::cluster::backup::{Restore, RestorePhase};
 use wheelhouse_kinds::fleet::{Cluster, conditions};
 
-use super::{has_archived_condition, no_archive, past_moment, require_archive, require_not_deleting};
+use super::{has_archived_condition, past_moment, require_archive, require_not_deleting};
 use crate::auth::Caller;
 use crate::clusters::{PublicCluster, WRITE_ATTEMPTS, find, public, ready_replicas};
 use crate::idempotency::{Idempotency, reused};
@@ -138,7 +138,7 @@ fn check(cluster: &Cluster, lost: bool) -> Result<(), Problem> {
         format!("cluster {name:?} has not lost its quorum; restore it without `lost`")
     } else if lost && !has_archived_condition(cluster) {
         // The old replicas would be given up, with nothing to replace them.
-        return Err(no_archive(cluster));
+        format!("cluster {name:?} has never reported an archive, so it cannot be rebuilt from one")
     } else if !lost && has_failed_to_load {
         format!("cluster {name:?} could not be loaded from its archive; see `wheelhouse cluster get {name}`")
     } else if !lost && reason == conditions::reason::NO_QUORUM {

@@ -16,7 +16,7 @@ pub fn parameters(operation: &str) -> Vec<Value> {
     let parameter = |name: &str, schema: Value, description: &str| json!({"name": name, "in": "query", "description": description, "schema": schema});
     let single = |name, description: &str| parameter(name, json!({"type": "string"}), description);
     let mut parameters = match operation {
-        "exportCluster" => vec![single("at", &format!("The moment to export. {MOMENT}"))],
+        "exportCluster" => vec![with(single("at", &format!("The moment to export. {MOMENT}")), json!({"required": true}))],
         "diffCluster" => vec![
             with(single("from", &format!("The earlier moment. {MOMENT}")), json!({"required": true})),
             single("to", "The later moment. Defaults to now."),
