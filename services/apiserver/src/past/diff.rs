@@ -11,7 +11,6 @@ use super::state::{State, Stored};
 use super::{Request, stream};
 use crate::request::Answer;
 use crate::respond::Reply;
-use crate::transit;
 
 /// One key in two states.
 #[derive(Default)]
@@ -38,11 +37,10 @@ pub async fn diff(request: &Request<'_>) -> Answer<Reply> {
     let (before, before_charge) = from.objects(&selection, server.transit())?;
     let (after, after_charge) = to.objects(&selection, server.transit())?;
     let pairs = differing(before, after);
-    // Current records stay in memory for a slow client, also after the store has replaced them.
-    let current_bytes = pairs.iter().filter_map(|pair| pair.after.as_ref()).map(|object| object.record.value.len()).sum();
-    let to_charge = to.charge.unwrap_or_else(|| transit::charge_records(current_bytes, server.transit()));
     let head = format!(r#"{{"from":{},"to":{},"changes":["#, json!(from.point), json!(to.point));
-    Ok(stream::list_reply(server, head, pairs.into_iter().filter_map(change), (before_charge, after_charge, from.charge, to_charge)))
+    let from_charge = from.into_charge(pairs.iter().filter_map(|pair| pair.before.as_ref()), server.transit());
+    let to_charge = to.into_charge(pairs.iter().filter_map(|pair| pair.after.as_ref()), server.transit());
+    Ok(stream::list_reply(server, head, pairs.into_iter().filter_map(change), [before_charge, after_charge, from_charge, to_charge]))
 }
 
 fn differing(before: Vec<Stored>, after: Vec<Stored>) -> Vec<Pair> {

@@ -19,10 +19,12 @@ pub async fn export(request: &Request<'_>) -> Answer<Reply> {
     request.audit(then.point);
 
     let (objects, charge) = then.objects(&selection, server.transit())?;
+    let head = format!(r#"{{"at":{},"items":["#, json!(then.point));
+    let charges = (charge, then.into_charge(objects.iter(), server.transit()));
     let items = order::sort(objects).into_iter().filter_map(|(_, stored)| {
         let mut object = stored.decode()?;
         object.metadata_mut().remove("managedFields");
         Some(object)
     });
-    Ok(stream::list_reply(server, format!(r#"{{"at":{},"items":["#, json!(then.point)), items, (charge, then.charge)))
+    Ok(stream::list_reply(server, head, items, charges))
 }

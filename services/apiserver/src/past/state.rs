@@ -27,8 +27,8 @@ pub struct State {
     pub snapshot: Snapshot,
     /// Lacks custom resources if the selection cannot include any.
     pub types: Types,
-    /// The memory of a recalled snapshot.
-    pub charge: Option<Charge>,
+    /// The memory of a snapshot from the archive. One from the store shares its records with the store.
+    charge: Option<Charge>,
 }
 
 impl State {
@@ -76,6 +76,11 @@ impl State {
         let charge = account.try_charge(count * BYTES_PER_OBJECT).map_err(transit::too_many_requests)?;
         let objects = ranges.iter().flat_map(|(of, range)| self.snapshot.records(range).map(|record| Stored::new(of, record)));
         Ok((objects.filter(|object| !object.is_credential()).collect(), charge))
+    }
+
+    /// Drops the snapshot, and returns a charge for `kept`. A slow client keeps them in memory after the store has replaced them.
+    pub fn into_charge<'a>(self, kept: impl Iterator<Item = &'a Stored>, account: &Account) -> Charge {
+        self.charge.unwrap_or_else(|| transit::charge_records(kept.map(|object| object.record.value.len()).sum(), account))
     }
 
     pub fn get(&self, group: &str, plural: &str, namespace: &str, name: &str) -> Option<Stored> {

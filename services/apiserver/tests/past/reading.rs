@@ -51,7 +51,7 @@ async fn large_export_is_streamed_and_returns_its_memory() {
     }
     let path = format!("{EXPORT}?at=latest&kind=cm&namespace=web");
     let unread = cluster.send("GET", &path, Options::default()).await;
-    assert!(unread.body().is_stream() && cluster.server.transit().used() > 0);
+    assert!(unread.body().is_stream() && cluster.server.transit().used() > 12 * 60_000);
     drop(unread);
     assert_eq!(names(&cluster.get(&path).await.expect(200)).len(), 12);
     assert_eq!(cluster.server.transit().used(), 0);
