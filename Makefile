@@ -40,7 +40,7 @@ programs:
 	@tools/programs
 
 up: programs
-	@tools/up
+	@tools/up $(ARGS)
 
 package: programs
 	@tools/setup package

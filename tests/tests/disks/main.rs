@@ -10,6 +10,7 @@ mod full;
 mod hosts;
 mod model;
 mod mount;
+mod restore;
 mod store;
 
 use std::ops::Range;

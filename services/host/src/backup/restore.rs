@@ -160,6 +160,10 @@ impl<'a> Restorer<'a> {
     /// Returns the last revision before the restore, once that can be restored itself.
     async fn freeze(&self) -> Result<Revision, String> {
         let archiver = self.archiver().ok_or(NO_ARCHIVE)?;
+        // Small writes still pass on a host that is low on space, so the marker would, and the cluster would stay frozen.
+        if !self.replica.store.space_alarms().is_empty() {
+            return Err("a host of this cluster is short of disk space or memory; try again when the operator has made room".to_owned());
+        }
         self.loader.commit(Txn::default().put(FROZEN, keys::encode(&Marker::Archiving))).await.map_err(|error| error.to_string())?;
         sleep(SETTLE).await;
         let before = self.state().revision();

@@ -1,0 +1,56 @@
+//! A disk that fills up during a restore.
+
+use std::fs::{self, File};
+use std::io::{self, Read};
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::json;
+use wheelhouse_base::{Clock, SystemClock, rfc3339};
+use wheelhouse_tests::{Options, Request, Service, until};
+
+use crate::hosts::{SOON, until_all_replicas_serve};
+use crate::mount::Mount;
+
+const DISK_MIB: u64 = 2048;
+const OBJECTS: usize = 300;
+
+/// The tests' reserve of 64 MiB, and room for a part of the objects.
+const LEFT_MIB: u64 = 128;
+
+#[test]
+#[ignore = "writes 300 MB twice; `make soak ARGS=restore` runs it"]
+fn restore_waits_for_room_and_then_finishes() {
+    let Some(disk) = Mount::small(DISK_MIB) else { return };
+    let mut service = Service::stopped(Options::default());
+    std::os::unix::fs::symlink(disk.path(), service.data().join("host-b")).unwrap();
+    service.up();
+    let tenant = service.tenant("first");
+    tenant.run(&["cluster", "create", "demo", "--wait=3m"]).ok();
+    let kubectl = tenant.kubectl("demo");
+    until_all_replicas_serve(&service, 2);
+    for number in 0..OBJECTS {
+        let mut random = vec![0; 700_000];
+        File::open("/dev/urandom").unwrap().read_exact(&mut random).unwrap();
+        let object = json!({"metadata": {"name": format!("large-{number}")}, "data": {"value": STANDARD.encode(random)}});
+        kubectl.feed(&["create", "--raw", "/api/v1/namespaces/default/configmaps", "-f", "-"], &object.to_string()).ok();
+    }
+    let count = || kubectl.run(&["get", "configmaps", "--no-headers"]).out.matches("large-").count();
+    assert_eq!(count(), OBJECTS);
+    let full = rfc3339(SystemClock.now());
+    kubectl.run(&["delete", "--raw", "/api/v1/namespaces/default/configmaps"]).ok();
+
+    let (filler, space) = (disk.path().join("filler"), rustix::fs::statvfs(disk.path()).unwrap());
+    let mut zeros = io::repeat(0).take(space.f_bavail * space.f_frsize - (LEFT_MIB << 20));
+    io::copy(&mut zeros, &mut File::create(&filler).unwrap()).unwrap();
+    assert_eq!(tenant.api().send(&Request::new("POST", "/v1/clusters/demo/restore", json!({"at": full}).to_string())).status, 202);
+    let restore = || tenant.api().get("/v1/clusters/demo").json()["restore"].clone();
+    let delayed = until("the disk is full", SOON, || {
+        Some(restore()).filter(|restore| restore["phase"] != "Running" || restore.to_string().contains("disk space"))
+    });
+    assert_eq!((&delayed["phase"], count()), (&json!("Running"), 0), "{delayed}");
+
+    fs::remove_file(filler).unwrap();
+    until("the restore finishes", SOON, || (restore()["phase"] == "Succeeded").then_some(()));
+    until("every object is back", SOON, || (count() == OBJECTS).then_some(()));
+}
