@@ -3,9 +3,10 @@
 use aws_lc_rs::rand::{SecureRandom, SystemRandom};
 use x509_cert::ext::Extension;
 
-use crate::certificate::{CertificateInfo, Validity, spki_hash};
+use crate::certificate::{CertificateInfo, Validity, key_identifier, spki_hash};
 use crate::encode::{self, TbsCertificate, cannot_sign};
 use crate::keys::{EcKey, KeyError};
+use crate::private_key::PrivateKey;
 use crate::request::CertificateRequest;
 use crate::{AltName, Subject, pem};
 
@@ -50,23 +51,25 @@ pub struct Authority {
     certificate: Vec<u8>,
     /// The Name element, copied as issuer.
     name: Vec<u8>,
-    key: EcKey,
+    /// Verifiers match it with the authority key identifier of what this CA signs. Tools compute it in different ways.
+    key_id: Vec<u8>,
+    key: PrivateKey,
 }
 
 impl Authority {
     /// A new self-signed authority.
     pub fn create(common_name: &str, validity: Validity) -> Result<Self, AuthorityError> {
-        let key = EcKey::generate()?;
+        let key = PrivateKey::Ec(EcKey::generate()?);
         let name = encode::name(&Subject::new(common_name, &[])).map_err(cannot_sign)?;
         let public_key = key.public_key_der();
         let extensions = encode::authority_extensions(&public_key).map_err(cannot_sign)?;
         let certificate = sign(&key, &name, &name, &public_key, validity, extensions)?;
-        Ok(Self { certificate, name, key })
+        Ok(Self { certificate, name, key_id: key_identifier(&public_key), key })
     }
 
     /// From PEM texts; the first certificate counts.
     pub fn from_pem(certificate: &str, key: &str) -> Result<Self, AuthorityError> {
-        let key = EcKey::from_pem(key)?;
+        let key = PrivateKey::from_pem(key)?;
         let certificate = pem::certificates_from_pem(certificate).into_iter().next().ok_or(AuthorityError::NoCertificate)?;
         let info = CertificateInfo::parse(&certificate).map_err(|_| AuthorityError::NoCertificate)?;
         if !info.is_ca {
@@ -76,7 +79,8 @@ impl Authority {
             return Err(AuthorityError::Mismatch);
         }
         let name = raw_subject(&certificate).ok_or(AuthorityError::NoCertificate)?;
-        Ok(Self { certificate, name, key })
+        let key_id = subject_key_identifier(&certificate).unwrap_or_else(|| key_identifier(&info.public_key_der));
+        Ok(Self { certificate, name, key_id, key })
     }
 
     pub fn certificate_der(&self) -> &[u8] {
@@ -117,7 +121,7 @@ impl Authority {
     pub(crate) fn cross_certify(&self, other: &Self) -> Result<String, AuthorityError> {
         let public_key = other.key.public_key_der();
         let mut extensions = encode::authority_extensions(&public_key).map_err(cannot_sign)?;
-        extensions.push(encode::issuer_extension(&self.key.public_key_der()).map_err(cannot_sign)?);
+        extensions.push(encode::issuer_extension(&self.key_id).map_err(cannot_sign)?);
         let validity = CertificateInfo::parse(&self.certificate).map_err(|_| AuthorityError::NoCertificate)?.validity;
         let certificate = sign(&self.key, &self.name, &other.name, &public_key, validity, extensions)?;
         Ok(pem::certificates_to_pem([certificate.as_slice()]))
@@ -131,7 +135,7 @@ impl Authority {
         validity: Validity,
         public_key: &[u8],
     ) -> Result<Vec<u8>, AuthorityError> {
-        let extensions = encode::leaf_extensions(usage, alt_names, &self.key.public_key_der()).map_err(cannot_sign)?;
+        let extensions = encode::leaf_extensions(usage, alt_names, &self.key_id).map_err(cannot_sign)?;
         // An authority's certificates end with it: beyond that nobody would accept them.
         let own = CertificateInfo::parse(&self.certificate).map_err(|_| AuthorityError::NoCertificate)?.validity;
         let validity = Validity { not_after: validity.not_after.min(own.not_after), ..validity };
@@ -141,7 +145,7 @@ impl Authority {
 
 /// Version 3, a random serial, the given parts, and the signature around them.
 fn sign(
-    key: &EcKey,
+    key: &PrivateKey,
     issuer: &[u8],
     subject: &[u8],
     public_key: &[u8],
@@ -152,7 +156,7 @@ fn sign(
     SystemRandom::new().fill(&mut serial).map_err(|_| AuthorityError::Serial)?;
     // A clear top bit keeps the number positive at this length, a set second one keeps it from being short.
     serial[0] = (serial[0] & 0x7f) | 0x40;
-    let content = TbsCertificate { serial: &serial, issuer, subject, public_key, validity, extensions }.encode().map_err(cannot_sign)?;
+    let content = TbsCertificate { serial: &serial, issuer, subject, public_key, validity, extensions }.encode(key).map_err(cannot_sign)?;
     Ok(encode::signed(&content, key)?)
 }
 
@@ -160,6 +164,15 @@ fn raw_subject(certificate_der: &[u8]) -> Option<Vec<u8>> {
     use x509_parser::prelude::{FromDer, X509Certificate};
     let (_, parsed) = X509Certificate::from_der(certificate_der).ok()?;
     Some(parsed.subject().as_raw().to_vec())
+}
+
+fn subject_key_identifier(certificate_der: &[u8]) -> Option<Vec<u8>> {
+    use x509_parser::prelude::{FromDer, ParsedExtension, X509Certificate};
+    let (_, parsed) = X509Certificate::from_der(certificate_der).ok()?;
+    parsed.iter_extensions().find_map(|extension| match extension.parsed_extension() {
+        ParsedExtension::SubjectKeyIdentifier(id) => Some(id.0.to_vec()),
+        _ => None,
+    })
 }
 
 #[cfg(test)]

@@ -48,6 +48,9 @@ pub struct ClusterBundle {
     pub(crate) data_key: [u8; 32],
     #[serde(default, skip_serializing_if = "Rotations::never_rotated")]
     pub(crate) rotations: Rotations,
+    /// Further CAs whose client certificates an imported cluster accepts, until its CA is rotated.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) imported_client_cas: String,
 }
 
 impl ClusterBundle {
@@ -59,6 +62,10 @@ impl ClusterBundle {
 
     /// The same under an existing authority: the system cluster's is the operator's.
     pub fn with_authority(cluster: ClusterId, ca: &Authority, service_account_key: &RsaKey, now: Timestamp) -> Result<Self, BundleError> {
+        Self::assemble(cluster, ca, service_account_key.to_pem(), now)
+    }
+
+    pub(crate) fn assemble(cluster: ClusterId, ca: &Authority, service_account_key: String, now: Timestamp) -> Result<Self, BundleError> {
         let front_proxy = Authority::create("front-proxy-ca", Validity::lasting(now, AUTHORITY_LIFE))?;
         Ok(Self {
             cluster,
@@ -66,9 +73,10 @@ impl ClusterBundle {
             ca_key: ca.key_pem(),
             front_proxy_ca_certificate: front_proxy.certificate_pem(),
             front_proxy_ca_key: front_proxy.key_pem(),
-            service_account_key: service_account_key.to_pem(),
+            service_account_key,
             data_key: *SealingKey::generate()?.as_bytes(),
             rotations: Rotations::default(),
+            imported_client_cas: String::new(),
         })
     }
 

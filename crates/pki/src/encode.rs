@@ -22,7 +22,24 @@ use x509_cert::{AlgorithmIdentifier, Version};
 use crate::certificate::key_identifier;
 use crate::{AltName, EcKey, KeyError, Subject, Usage, Validity};
 
-const ECDSA_SHA256: AlgorithmIdentifier = AlgorithmIdentifier { oid: rfc5912::ECDSA_WITH_SHA_256, parameters: None };
+pub(crate) const ECDSA_SHA256: AlgorithmIdentifier = AlgorithmIdentifier { oid: rfc5912::ECDSA_WITH_SHA_256, parameters: None };
+
+/// A key that signs certificates or requests.
+pub(crate) trait Signer {
+    fn algorithm(&self) -> AlgorithmIdentifier;
+
+    fn signature(&self, message: &[u8]) -> std::result::Result<Vec<u8>, KeyError>;
+}
+
+impl Signer for EcKey {
+    fn algorithm(&self) -> AlgorithmIdentifier {
+        ECDSA_SHA256
+    }
+
+    fn signature(&self, message: &[u8]) -> std::result::Result<Vec<u8>, KeyError> {
+        self.sign(message)
+    }
+}
 
 /// The signed part of a certificate (RFC 5280, 4.1.2). Names and the public key are DER.
 pub(crate) struct TbsCertificate<'a> {
@@ -35,11 +52,11 @@ pub(crate) struct TbsCertificate<'a> {
 }
 
 impl TbsCertificate<'_> {
-    pub fn encode(self) -> Result<Vec<u8>> {
+    pub fn encode(self, signer: &impl Signer) -> Result<Vec<u8>> {
         let fields = vec![
             Any::encode_from(&explicit(0, Version::V3))?,
             Any::encode_from(&Uint::new(self.serial)?)?,
-            Any::encode_from(&ECDSA_SHA256)?,
+            Any::encode_from(&signer.algorithm())?,
             Any::from_der(self.issuer)?,
             Any::encode_from(&vec![time(self.validity.not_before), time(self.validity.not_after)])?,
             Any::from_der(self.subject)?,
@@ -63,9 +80,9 @@ pub(crate) fn request_info(subject: &Subject, alt_names: &[AltName], public_key:
 }
 
 /// Wraps the signed part of a certificate or request with its signature.
-pub(crate) fn signed(content: &[u8], key: &EcKey) -> std::result::Result<Vec<u8>, KeyError> {
-    let signature = key.sign(content)?;
-    let encode = || vec![Any::from_der(content)?, Any::encode_from(&ECDSA_SHA256)?, Any::encode_from(&BitString::from_bytes(&signature)?)?].to_der();
+pub(crate) fn signed(content: &[u8], key: &impl Signer) -> std::result::Result<Vec<u8>, KeyError> {
+    let signature = key.signature(content)?;
+    let encode = || vec![Any::from_der(content)?, Any::encode_from(&key.algorithm())?, Any::encode_from(&BitString::from_bytes(&signature)?)?].to_der();
     encode().map_err(cannot_sign)
 }
 
@@ -92,7 +109,7 @@ pub(crate) fn authority_extensions(public_key: &[u8]) -> Result<Vec<Extension>> 
     ])
 }
 
-pub(crate) fn leaf_extensions(usage: Usage, alt_names: &[AltName], issuer_public_key: &[u8]) -> Result<Vec<Extension>> {
+pub(crate) fn leaf_extensions(usage: Usage, alt_names: &[AltName], issuer_key_id: &[u8]) -> Result<Vec<Extension>> {
     let purposes = match usage {
         Usage::Server => vec![rfc5280::ID_KP_SERVER_AUTH],
         Usage::Client => vec![rfc5280::ID_KP_CLIENT_AUTH],
@@ -102,14 +119,14 @@ pub(crate) fn leaf_extensions(usage: Usage, alt_names: &[AltName], issuer_public
         critical(&KeyUsage(KeyUsages::DigitalSignature | KeyUsages::KeyEncipherment))?,
         extension(&ExtendedKeyUsage(purposes))?,
         critical(&BasicConstraints { ca: false, path_len_constraint: None })?,
-        issuer_extension(issuer_public_key)?,
+        issuer_extension(issuer_key_id)?,
     ];
     extensions.extend(alt_name_extension(alt_names)?);
     Ok(extensions)
 }
 
-pub(crate) fn issuer_extension(issuer_public_key: &[u8]) -> Result<Extension> {
-    extension(&AuthorityKeyIdentifier { key_identifier: Some(OctetString::new(key_identifier(issuer_public_key))?), ..Default::default() })
+pub(crate) fn issuer_extension(issuer_key_id: &[u8]) -> Result<Extension> {
+    extension(&AuthorityKeyIdentifier { key_identifier: Some(OctetString::new(issuer_key_id)?), ..Default::default() })
 }
 
 fn alt_name_extension(names: &[AltName]) -> Result<Option<Extension>> {

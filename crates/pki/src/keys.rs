@@ -35,7 +35,10 @@ const P256_SPKI_PREFIX: [u8; 26] = [
 
 impl EcKey {
     pub fn generate() -> Result<Self, KeyError> {
-        let pair = EcdsaKeyPair::generate(&ECDSA_P256_SHA256_ASN1_SIGNING).map_err(|_| KeyError::Generate)?;
+        Self::of(EcdsaKeyPair::generate(&ECDSA_P256_SHA256_ASN1_SIGNING).map_err(|_| KeyError::Generate)?)
+    }
+
+    pub(crate) fn of(pair: EcdsaKeyPair) -> Result<Self, KeyError> {
         let pkcs8 = pair.to_pkcs8v1().map_err(|_| KeyError::Generate)?.as_ref().to_vec();
         Ok(Self { pair, pkcs8 })
     }

@@ -8,19 +8,21 @@
 //! ```
 //!
 //! Certificates are written with `x509-cert` and read with `x509-parser`.
-//! EC keys are P-256, service-account keys RSA-2048 (cloud identity providers verify RS256).
+//! EC keys are P-256, service-account keys RSA-2048 (cloud identity providers verify RS256). An imported cluster brings its own, RSA or P-256.
 
 mod authority;
 mod bundle;
 mod certificate;
 mod encode;
 mod handover;
+mod import;
 mod key_pair;
 mod keys;
 mod kubeconfig;
 mod loopback;
 mod names;
 mod pem;
+mod private_key;
 mod request;
 mod rotation;
 mod seal;
@@ -30,6 +32,7 @@ pub use authority::{Authority, AuthorityError, Leaf, Usage};
 pub use bundle::{BundleError, ClusterBundle, SERVING_LIFE};
 pub use certificate::{CertificateError, CertificateInfo, Validity, is_signed_by, spki_hash};
 pub use handover::{Handover, KeyPair, SharedKey};
+pub use import::{IMPORTED_KEYS_ANNOTATION, ImportError, ImportField, ImportProblem, ImportedKeys};
 pub use key_pair::{KeyPairError, check_key_pair};
 pub use keys::{EcKey, KeyError, RsaKey};
 pub use kubeconfig::{Credential, Kubeconfig, cluster_info};

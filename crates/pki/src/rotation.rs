@@ -193,7 +193,10 @@ impl ClusterBundle {
             return;
         }
         match kind {
-            KeyKind::Ca => self.rotations.ca = None,
+            KeyKind::Ca => {
+                self.rotations.ca = None;
+                self.imported_client_cas.clear();
+            }
             KeyKind::FrontProxyCa => self.rotations.front_proxy_ca = None,
             KeyKind::ServiceAccount => self.rotations.service_account = None,
             KeyKind::Data => self.rotations.retired_archive_keys.extend(self.rotations.data.take().map(|old| archive_key(&old.other))),
@@ -210,6 +213,11 @@ impl ClusterBundle {
     /// PEM of the cluster CAs to trust. The one that signs is first.
     pub fn trusted_cas(&self) -> String {
         [self.ca_certificate.as_str(), other_certificate(self.rotations.ca.as_ref())].concat()
+    }
+
+    /// PEM of the CAs whose client certificates the Kubernetes API accepts.
+    pub fn trusted_client_cas(&self) -> String {
+        self.trusted_cas() + &self.imported_client_cas
     }
 
     /// PEM of the front-proxy CAs to trust. The one that signs is first.
