@@ -8,6 +8,7 @@ use wheelhouse_schema::untrusted;
 
 use super::claims::Claims;
 use super::keys::{SigningKey, VerifyingKey};
+use super::legacy::{self, LegacyClaims};
 
 /// A cluster's token issuer.
 #[derive(Clone)]
@@ -46,7 +47,8 @@ impl Issuer {
             return Err(SignatureError::Foreign);
         }
         let claims: Claims = jsonwebtoken::dangerous::insecure_decode_claims(token).map_err(|_| SignatureError::Foreign)?;
-        if claims.iss != self.url {
+        let is_legacy = claims.iss == legacy::ISSUER;
+        if claims.iss != self.url && !is_legacy {
             return Err(SignatureError::Foreign);
         }
         let header = decode_header(token).map_err(|_| SignatureError::Foreign)?;
@@ -55,7 +57,11 @@ impl Issuer {
             return Err(SignatureError::UnknownKey);
         }
         let verified = named.iter().find_map(|key| decode::<Claims>(token, &key.key, &signature_only(key.algorithm)).ok());
-        verified.map(|data| data.claims).ok_or(SignatureError::Forged)
+        let claims = verified.map(|data| data.claims).ok_or(SignatureError::Forged)?;
+        if !is_legacy {
+            return Ok(claims);
+        }
+        jsonwebtoken::dangerous::insecure_decode_claims::<LegacyClaims>(token).map(Claims::from).map_err(|_| SignatureError::Foreign)
     }
 
     fn keys(&self) -> impl Iterator<Item = &VerifyingKey> {

@@ -3,6 +3,7 @@
 mod claims;
 mod issuer;
 mod keys;
+pub(crate) mod legacy;
 pub mod request;
 
 pub use claims::{Bound, Claims, Reference, TimeError};
