@@ -36,7 +36,7 @@ impl Position {
 #[derive(Message)]
 pub(crate) struct Record {
     #[prost(bytes = "bytes", tag = "1")]
-    key: Bytes,
+    pub(crate) key: Bytes,
     #[prost(uint64, tag = "2")]
     create_revision: u64,
     #[prost(uint64, tag = "3")]
@@ -44,7 +44,7 @@ pub(crate) struct Record {
     #[prost(uint64, tag = "4")]
     version: u64,
     #[prost(bytes = "bytes", tag = "5")]
-    value: Bytes,
+    pub(crate) value: Bytes,
     #[prost(int64, tag = "6")]
     lease: i64,
 }

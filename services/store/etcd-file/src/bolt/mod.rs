@@ -6,8 +6,10 @@
 //! ```
 //!
 //! Give a [`Planner`] the keys and the sizes of the values, then give a [`Writer`] the same keys with the values. Both pack pages with the same code.
+//! [`Database`] reads a file, also one that bbolt itself wrote.
 
 mod page;
+mod read;
 mod tree;
 
 use bytes::Bytes;
@@ -16,6 +18,7 @@ use page::{Element, PageId, Payload};
 use tree::Packer;
 
 pub use page::PAGE_BYTES;
+pub use read::{Database, DatabaseError};
 
 /// bbolt's `MaxKeySize`.
 const MAX_KEY_BYTES: usize = 32_768;

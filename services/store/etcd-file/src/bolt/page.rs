@@ -13,17 +13,17 @@ use wheelhouse_base::fnv;
 
 pub const PAGE_BYTES: usize = 4096;
 pub(super) const HEADER_BYTES: usize = 16;
-const ELEMENT_BYTES: usize = 16;
+pub(super) const ELEMENT_BYTES: usize = 16;
 /// A bucket's value: its root page and its sequence number.
-const BUCKET_BYTES: usize = 16;
+pub(super) const BUCKET_BYTES: usize = 16;
 
 pub(super) type PageId = u64;
 
 const FREELIST_PAGE: PageId = 2;
 pub(super) const FIRST_TREE_PAGE: PageId = 3;
 
-const MAGIC: u32 = 0xED0C_DAED;
-const VERSION: u32 = 2;
+pub(super) const MAGIC: u32 = 0xED0C_DAED;
+pub(super) const VERSION: u32 = 2;
 
 /// The flags of a page.
 #[derive(Clone, Copy)]

@@ -1,6 +1,7 @@
 //! Reads back what the crate writes, with a reader that shares no code with it. `services/store/etcd` also tests the files with a real etcd.
 
 mod bolt;
+mod read;
 mod reader;
 mod snapshot;
 
