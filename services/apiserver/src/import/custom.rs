@@ -1,0 +1,70 @@
+//! Translates custom resources, which have the same keys and the same JSON in kube-apiserver's etcd.
+//!
+//! They are not validated against their schemas: those may have changed since the last write, and kube-apiserver serves such objects too.
+
+use bytes::Bytes;
+use serde::Deserialize;
+use serde_json::Value;
+use wheelhouse_meta::field::Path;
+use wheelhouse_meta::object::Object;
+use wheelhouse_meta::validation::{NameFormat, object_meta_create};
+use wheelhouse_schema::{FieldValidation, Schema, catalog, decode, decode_value};
+
+use crate::stored;
+
+/// What the objects of a CustomResourceDefinition must agree with.
+#[derive(Deserialize)]
+pub struct Definition {
+    group: String,
+    scope: String,
+    names: Names,
+    versions: Vec<Version>,
+}
+
+#[derive(Deserialize)]
+struct Names {
+    kind: String,
+}
+
+#[derive(Deserialize)]
+struct Version {
+    name: String,
+}
+
+impl Definition {
+    /// Parses a stored definition, without its schemas.
+    pub fn parse(value: &[u8]) -> Option<Self> {
+        #[derive(Deserialize)]
+        struct Stored {
+            spec: Definition,
+        }
+        let mut json = Vec::new();
+        stored::push_item(&mut json, 0, value);
+        serde_json::from_slice::<Stored>(&json).ok().map(|stored| stored.spec)
+    }
+
+    /// The value to store for an object. `path` is the end of its key.
+    pub fn translate(&self, path: &str, json: &[u8]) -> Result<Bytes, String> {
+        let mut object = decode(json, &Schema::Any, FieldValidation::Ignore).map_err(|error| error.to_string())?.value;
+        let is_defined = self.versions.iter().any(|version| object["apiVersion"] == format!("{}/{}", self.group, version.name));
+        if !is_defined || object["kind"] != self.names.kind {
+            return Err(format!("its definition does not have the kind {} in version {}", object["kind"], object["apiVersion"]));
+        }
+        let metadata = decode_value(object["metadata"].take(), &catalog().object_meta(), FieldValidation::Ignore);
+        object["metadata"] = metadata.map_err(|error| error.to_string())?.value;
+        check_identity(&object, path)?;
+        let errors = object_meta_create(&object["metadata"], self.scope == "Namespaced", NameFormat::Dns1123Subdomain, &Path::new("metadata"));
+        match errors.into_iter().next() {
+            Some(error) => Err(error.to_string()),
+            None => Ok(stored::encode_versioned(&object)),
+        }
+    }
+}
+
+/// Checks that an object has a uid, and the namespace and name of its key.
+pub fn check_identity(object: &Value, path: &str) -> Result<(), String> {
+    if path.split_once('/').unwrap_or(("", path)) != (object.namespace(), object.name()) || path.starts_with('/') {
+        return Err("its namespace and name differ from its key".to_owned());
+    }
+    if object.uid().is_empty() { Err("it has no uid".to_owned()) } else { Ok(()) }
+}

@@ -1,0 +1,230 @@
+//! Fills a new cluster with the records of another cluster's etcd.
+//!
+//! ```text
+//! empty store --open (the leader)--> frozen --start--> attempt --objects…--> finish --> bootstrap, controllers, clients
+//!                                                ^--------'  a new start discards what was sent
+//! ```
+//!
+//! The marker of [`crate::frozen`] is the only state. The routes exist only while it says `"import":true`, and only an empty store gets that value.
+//! So they never open on a cluster that is not an import, and never again once it has finished. Every write is conditional on the marker, so a
+//! late request of an earlier attempt changes nothing.
+//!
+//! The cluster has no RBAC objects yet, or only some. So the routes are authorized by the group of the administrators' certificates.
+
+mod custom;
+mod skip;
+mod translate;
+mod versions;
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use futures::{StreamExt, TryStreamExt, stream};
+use http::Method;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use wheelhouse_access::User;
+use wheelhouse_base::Revision;
+use wheelhouse_meta::{GroupResource, Status};
+use wheelhouse_mvcc::{Command, DeleteRange, KeyRange, Op, Snapshot, Txn};
+
+use crate::frozen;
+use crate::request::{Answer, media};
+use crate::resource::ROOT;
+use crate::respond::Reply;
+use crate::server::ApiServer;
+use translate::{Outcome, Record, Translator};
+
+const PATH: &str = "/wheelhouse/import/";
+
+/// The group of the tenant's credentials. Its binding is the last bootstrap object of a hosted cluster.
+const ADMINS_GROUP: &str = "wheelhouse:cluster-admins";
+
+/// Every cluster has this key and cannot delete it.
+const DEFAULT_NAMESPACE: &str = "/registry/core/namespaces/default";
+
+/// The source may have run on after the snapshot, and its clients remember those resource versions. This covers 49 days at 1,000 writes a second.
+const REVISION_GAP: Revision = 1 << 32;
+/// Keeps revisions exact in JSON numbers.
+const MAX_REVISION: Revision = 1 << 52;
+
+/// Bounds the work of a request, and the size of its response.
+const MAX_RECORDS: usize = 1000;
+/// Other clusters get their turn at the CPU slots after this many.
+const RECORDS_PER_SLOT: usize = 16;
+/// Each object gets its own transaction, because caches identify a record by its resource and revision. This many share a Raft entry.
+const CONCURRENT_COMMITS: usize = 128;
+
+#[derive(Deserialize, Serialize)]
+struct Marker {
+    import: bool,
+    /// Empty before the first start.
+    attempt: String,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Start {
+    /// The snapshot's.
+    revision: Revision,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Batch {
+    attempt: String,
+    records: Vec<Record>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Finish {
+    attempt: String,
+}
+
+/// What became of the records of one batch.
+#[derive(Default, Serialize)]
+struct Report {
+    imported: usize,
+    /// Counts by reason.
+    skipped: BTreeMap<String, usize>,
+    /// Messages by key.
+    invalid: BTreeMap<String, String>,
+}
+
+/// Freezes an empty store until it is imported. Does nothing to a store that is frozen or has objects, so every leader of an import calls it first.
+pub async fn open(server: &ApiServer) -> Answer<()> {
+    let state = server.storage.linearizable().await?;
+    if frozen::is_frozen(&state) || state.get(DEFAULT_NAMESPACE.as_bytes()).is_some() {
+        return Ok(());
+    }
+    let txn = Txn::default().if_mod_revision(frozen::KEY, 0).if_mod_revision(DEFAULT_NAMESPACE, 0).put(frozen::KEY, marker(""));
+    server.storage.commit(txn, None, &resource()).await.map(drop)
+}
+
+/// Whether the cluster is waiting for its objects.
+pub fn is_open(state: &Snapshot) -> bool {
+    Import::marker(state).is_some()
+}
+
+pub(crate) fn is_route(path: &str) -> bool {
+    path.starts_with(PATH)
+}
+
+pub(crate) fn authorize(user: &User) -> Answer<()> {
+    let refusal = || Status::forbidden(&resource(), "", format!("only the group {ADMINS_GROUP} may import")).into();
+    if user.in_group(ADMINS_GROUP) { Ok(()) } else { Err(refusal()) }
+}
+
+/// Answers an [authorized](authorize) request. Fails with 410 unless an import is open, and with 409 if a newer attempt has started.
+pub(crate) async fn serve(server: &ApiServer, method: &Method, path: &str, body: &Bytes) -> Answer<Reply> {
+    if method != Method::POST {
+        return Err(Status::method_not_allowed().into());
+    }
+    let import = Import::current(server).await?;
+    let answer = match path.strip_prefix(PATH) {
+        Some("start") => json!({"attempt": import.start(parse(body)?).await?}),
+        Some("objects") => json!(import.write(server.cpu().compute("import", || parse(body)).await?).await?),
+        Some("finish") => import.finish(parse(body)?).await.map(|()| json!({}))?,
+        _ => return Err(Status::path_not_found().into()),
+    };
+    Ok(Reply::ok(media::JSON, answer.to_string()))
+}
+
+/// An open import, as one request sees it.
+struct Import<'a> {
+    server: &'a ApiServer,
+    state: Snapshot,
+    attempt: String,
+    marker_revision: Revision,
+}
+
+impl<'a> Import<'a> {
+    async fn current(server: &'a ApiServer) -> Answer<Self> {
+        let state = server.storage.linearizable().await?;
+        let Some((marker, marker_revision)) = Self::marker(&state) else {
+            // The first leader has not frozen the store yet.
+            if state.get(DEFAULT_NAMESPACE.as_bytes()).is_none() {
+                return Err(Status::service_unavailable("the cluster is starting; try again shortly").into());
+            }
+            return Err(Status::gone("the cluster is not being imported").into());
+        };
+        Ok(Self { server, state, attempt: marker.attempt, marker_revision })
+    }
+
+    fn marker(state: &Snapshot) -> Option<(Marker, Revision)> {
+        let record = state.get(frozen::KEY.as_bytes())?;
+        let marker: Marker = serde_json::from_slice(&record.value).ok()?;
+        marker.import.then_some((marker, record.mod_revision))
+    }
+
+    async fn start(&self, Start { revision }: Start) -> Answer<String> {
+        if revision > MAX_REVISION {
+            return Err(Status::bad_request(format!("the revision must not exceed {MAX_REVISION}")).into());
+        }
+        let attempt = uuid::Uuid::new_v4().to_string();
+        let mut txn = Txn::default().put(frozen::KEY, marker(&attempt));
+        txn.success.push(Op::Delete(DeleteRange { range: KeyRange::prefix(ROOT), prev_kv: false }));
+        self.commit(txn).await?;
+        let rebase = self.server.store().commit(Command::Rebase { revision: revision + REVISION_GAP }).await;
+        rebase.map_err(|error| Status::service_unavailable(error.to_string()))?;
+        Ok(attempt)
+    }
+
+    /// Sending a batch again has the same result.
+    async fn write(&self, batch: Batch) -> Answer<Report> {
+        self.require(&batch.attempt)?;
+        if batch.records.len() > MAX_RECORDS {
+            return Err(Status::request_entity_too_large(format!("limit is {MAX_RECORDS} records")).into());
+        }
+        let mut translator = Translator::new(self.server, &self.state);
+        let mut report = Report::default();
+        let mut txns = Vec::new();
+        let mut translate = |record: &Record| match translator.record(record) {
+            Ok(Outcome::Write(txn)) => txns.push(txn),
+            Ok(Outcome::Skip(reason)) => *report.skipped.entry(reason).or_default() += 1,
+            Err(message) => drop(report.invalid.insert(record.key.clone(), message)),
+        };
+        for records in batch.records.chunks(RECORDS_PER_SLOT) {
+            self.server.cpu().compute("import", || records.iter().for_each(&mut translate)).await;
+        }
+        report.imported = txns.len();
+        stream::iter(txns).map(Ok).try_for_each_concurrent(CONCURRENT_COMMITS, |txn| self.commit(txn)).await?;
+        Ok(report)
+    }
+
+    async fn finish(&self, Finish { attempt }: Finish) -> Answer<()> {
+        self.require(&attempt)?;
+        // Without it, the next leader would open the import again.
+        if self.state.get(DEFAULT_NAMESPACE.as_bytes()).is_none() {
+            return Err(Status::bad_request("the namespace default has not been imported").into());
+        }
+        self.commit(Txn::default().delete(frozen::KEY)).await
+    }
+
+    fn require(&self, attempt: &str) -> Answer<()> {
+        if !attempt.is_empty() && attempt == self.attempt { Ok(()) } else { Err(superseded()) }
+    }
+
+    async fn commit(&self, txn: Txn) -> Answer<()> {
+        let outcome = self.server.storage.commit(txn.if_mod_revision(frozen::KEY, self.marker_revision), None, &resource()).await?;
+        if outcome.succeeded { Ok(()) } else { Err(superseded()) }
+    }
+}
+
+fn marker(attempt: &str) -> String {
+    json!(Marker { import: true, attempt: attempt.to_owned() }).to_string()
+}
+
+fn parse<T: DeserializeOwned>(body: &[u8]) -> Answer<T> {
+    serde_json::from_slice(body).map_err(|error| Status::bad_request(format!("the body is malformed: {error}")).into())
+}
+
+fn resource() -> GroupResource {
+    GroupResource::new("", "import")
+}
+
+fn superseded() -> Box<Status> {
+    Box::new(Status { message: "another attempt to import this cluster has started".to_owned(), ..Status::optimistic_lock(&resource(), "") })
+}

@@ -1,0 +1,125 @@
+//! `wheelhouse cluster import`
+//!
+//! ```text
+//! snapshot ── source (check, decrypt) ─┬─ settings ─┐
+//! --pki ───── keys ────────────────────┴────────────┴─▶ POST /v1/imports ─▶ upload ─▶ wait for Ready ─▶ what to change
+//! ```
+//!
+//! The files are read and checked here, before anything is created. The service never parses a database, and never sees the encryption keys.
+
+mod encryption;
+mod keys;
+mod settings;
+mod source;
+mod upload;
+
+use std::fmt::Write;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use crate::api::Api;
+use crate::args::Output;
+use crate::commands::cluster;
+use crate::error::CliError;
+use crate::output::{self, text};
+use encryption::Decryptor;
+use source::Source;
+use upload::{Report, Upload};
+
+/// The cluster has its objects by then, and only adds those of the bootstrap.
+const READY_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// A wrong flag can make every Service invalid.
+const MAX_LISTED: usize = 20;
+
+#[derive(Debug, clap::Args)]
+pub struct Import {
+    /// Name of the new cluster: lower-case letters, digits and hyphens.
+    name: String,
+    /// A file from `etcdctl snapshot save` or `k3s etcd-snapshot save`.
+    #[arg(long, value_name = "FILE")]
+    etcd_snapshot: PathBuf,
+    /// kubeadm's `/etc/kubernetes/pki` or k3s's `/var/lib/rancher/k3s/server/tls`. Without it, the cluster gets new keys.
+    #[arg(long, value_name = "DIR")]
+    pki: Option<PathBuf>,
+    /// The file of kube-apiserver's `--encryption-provider-config`, if objects are encrypted at rest.
+    #[arg(long, value_name = "FILE")]
+    encryption_config: Option<PathBuf>,
+    /// Control-plane replicas: 3 or 5.
+    #[arg(long, default_value_t = 3)]
+    replicas: u8,
+    /// Leave out objects that are invalid in this Kubernetes version, instead of stopping.
+    #[arg(long)]
+    skip_invalid: bool,
+    #[command(flatten)]
+    overrides: settings::Overrides,
+}
+
+pub async fn run(api: &Api, output: Output, import: Import) -> Result<(), CliError> {
+    let Import { name, etcd_snapshot, pki, encryption_config, replicas, skip_invalid, overrides } = import;
+    let decryptor = encryption_config.as_deref().map(Decryptor::read).transpose()?;
+    let source = Source::read(&etcd_snapshot, decryptor.as_ref())?;
+    let keys = pki.as_deref().map(|folder| keys::read(folder, &source)).transpose()?;
+    let settings = overrides.complete(&source)?;
+
+    let request = json!({"name": name, "replicas": replicas, "network": settings.network, "issuer": settings.issuer, "keys": keys});
+    let created = api.post("/v1/imports", &request).await?;
+    let upload = Upload::start(api, &name, source.revision).await.map_err(|error| unfinished(&name, error))?;
+    let report = upload.send(&source).await.map_err(|error| unfinished(&name, error))?;
+    if !report.invalid.is_empty() && !skip_invalid {
+        let message = format!("{}Correct them and save a new snapshot, or pass --skip-invalid to leave them out.", invalid_objects(&report));
+        return Err(unfinished(&name, CliError::Failed(message)));
+    }
+    upload.finish().await.map_err(|error| unfinished(&name, error))?;
+
+    let mut result = cluster::ready(api, &name, READY_TIMEOUT).await?;
+    result["import"] = json!({
+        "imported": report.imported, "skipped": report.skipped, "invalid": report.invalid,
+        "issuer": settings.issuer, "server": created["server"], "tlsServerName": created["tlsServerName"],
+    });
+    output::result(output, &result, &summary(&result, &report, keys.is_some()));
+    Ok(())
+}
+
+/// Adds what the user can do about a cluster that was created but not filled.
+fn unfinished(name: &str, error: CliError) -> CliError {
+    match error {
+        CliError::Refused { code: 401 | 403 | 404 | 410, .. } => error,
+        _ => CliError::Failed(format!(
+            "{error}\n  Cluster {name} serves nothing until its import finishes. Run the command again, or `wheelhouse cluster delete {name}`."
+        )),
+    }
+}
+
+fn invalid_objects(report: &Report) -> String {
+    let mut list = format!("invalid objects ({}):\n", report.invalid.len());
+    for (key, message) in report.invalid.iter().take(MAX_LISTED) {
+        let _ = writeln!(list, "  {}", source::printable(&format!("{key}: {message}")));
+    }
+    list + if report.invalid.len() > MAX_LISTED { "  …\n  " } else { "  " }
+}
+
+fn summary(cluster: &Value, report: &Report, kept_keys: bool) -> String {
+    let (name, network, import) = (text(cluster, "name"), &cluster["network"], &cluster["import"]);
+    let mut summary = format!("Cluster {name} is ready, with {} imported objects.\n", report.imported);
+    let [services, pods, dns] = ["serviceCIDR", "podCIDR", "dns"].map(|field| text(network, field));
+    let _ = writeln!(summary, "Services {services}, pods {pods}, DNS {dns}, issuer {}\n\nSkipped:", text(import, "issuer"));
+    for (reason, count) in &report.skipped {
+        let _ = writeln!(summary, "{count:>7}  {}", source::printable(reason));
+    }
+    if !report.invalid.is_empty() {
+        let _ = writeln!(summary, "\nLeft out {}", invalid_objects(report).trim_end());
+    }
+    if !kept_keys {
+        return format!(
+            "{summary}\nThe cluster has new keys, so it refuses old kubeconfigs, nodes and tokens.\nNext: wheelhouse cluster kubeconfig {name} --save"
+        );
+    }
+    let _ = writeln!(summary, "\nIn every kubeconfig, including each kubelet's and kube-proxy's, set:\n    server: {}", text(import, "server"));
+    if import["tlsServerName"] != "" {
+        let _ = writeln!(summary, "    tls-server-name: {}", text(import, "tlsServerName"));
+    }
+    summary
+}

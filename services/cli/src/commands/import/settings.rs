@@ -1,0 +1,166 @@
+//! Recovers the old control plane's flags from the cluster's objects.
+
+use std::fmt;
+use std::net::Ipv4Addr;
+use std::str::FromStr;
+
+use serde_json::Value;
+use wheelhouse_kinds::fleet::cluster::{DEFAULT_POD_CIDR, Network};
+
+use super::source::Source;
+use crate::error::CliError;
+
+/// k3s does not record its ranges, and both are this large by default.
+const GUESSED_PREFIX: u8 = 16;
+/// kubeadm and k3s give DNS this address of the Service range.
+const DNS_OFFSET: u32 = 10;
+
+#[derive(Debug, Default, clap::Args)]
+pub struct Overrides {
+    /// IPv4 range of Service addresses. Defaults to the snapshot's.
+    #[arg(long, value_name = "CIDR")]
+    service_cidr: Option<Cidr>,
+    /// IPv4 range of pod addresses. Defaults to the snapshot's.
+    #[arg(long, value_name = "CIDR")]
+    pod_cidr: Option<Cidr>,
+    /// Address of the cluster's DNS Service. Defaults to the snapshot's.
+    #[arg(long, value_name = "IP")]
+    dns: Option<Ipv4Addr>,
+    /// The `iss` of service-account tokens. Defaults to the snapshot's.
+    #[arg(long, value_name = "URL")]
+    issuer: Option<String>,
+}
+
+pub struct Settings {
+    pub network: Network,
+    pub issuer: String,
+}
+
+impl Overrides {
+    /// Takes what the flags leave open from the snapshot.
+    pub fn complete(self, source: &Source) -> Result<Settings, CliError> {
+        let wheelhouse = source.object("configmaps/kube-system/wheelhouse-network")["data"].take();
+        let kubeadm = source.object("configmaps/kube-system/kubeadm-config")["data"]["ClusterConfiguration"].take();
+        let kubeadm: Value = kubeadm.as_str().and_then(|text| serde_norway::from_str(text).ok()).unwrap_or_default();
+        let networking = &kubeadm["networking"];
+
+        let api_address: Option<Ipv4Addr> = first(&source.object("services/specs/default/kubernetes")["spec"]["clusterIP"]);
+        let addresses = source.objects("services/specs/").filter_map(|service| first(&service["spec"]["clusterIP"]));
+        let services = self
+            .service_cidr
+            .or_else(|| first(&source.object("servicecidrs/kubernetes")["spec"]["cidrs"]))
+            .or_else(|| first(&api_server_flag(source, "--service-cluster-ip-range=")))
+            .or_else(|| first(&networking["serviceSubnet"]))
+            .or_else(|| Cidr::around(addresses).filter(|guess| Some(guess.address(1)) == api_address))
+            .ok_or_else(|| CliError::Usage("the snapshot does not show an IPv4 range of Service addresses; pass --service-cidr".to_owned()))?;
+        if let Some(address) = api_address.filter(|address| *address != services.address(1)) {
+            return Err(CliError::Usage(format!(
+                "the Service kubernetes has {address}, which is not the first address of {services}; correct --service-cidr"
+            )));
+        }
+
+        let node_ranges = source.objects("minions/").filter_map(|node| first::<Cidr>(&node["spec"]["podCIDR"]));
+        let pods = self.pod_cidr.or_else(|| first(&wheelhouse["podCIDRs"])).or_else(|| first(&networking["podSubnet"]));
+        let pods = pods.or_else(|| Cidr::around(node_ranges.map(|range| range.base)));
+        let dns = self.dns.or_else(|| first(&wheelhouse["clusterDNS"]));
+        let dns = dns.or_else(|| first(&source.object("services/specs/kube-system/kube-dns")["spec"]["clusterIP"]));
+        let network = Network {
+            service_cidr: services.to_string(),
+            pod_cidr: pods.map_or_else(|| DEFAULT_POD_CIDR.to_owned(), |pods| pods.to_string()),
+            dns: dns.unwrap_or(services.address(DNS_OFFSET)).to_string(),
+        };
+        let issuer = self.issuer.or_else(|| api_server_flag(source, "--service-account-issuer=").as_str().map(str::to_owned));
+        let domain = networking["dnsDomain"].as_str().unwrap_or("cluster.local");
+        Ok(Settings { network, issuer: issuer.unwrap_or_else(|| format!("https://kubernetes.default.svc.{domain}")) })
+    }
+}
+
+/// The value of a flag in kube-apiserver's mirror pod, or null.
+fn api_server_flag(source: &Source, flag: &str) -> Value {
+    let of_pod =
+        |pod: Value| pod["spec"]["containers"][0]["command"].as_array()?.iter().find_map(|word| word.as_str()?.strip_prefix(flag)).map(Value::from);
+    source.objects("pods/kube-system/kube-apiserver-").find_map(of_pod).unwrap_or_default()
+}
+
+/// The first item that parses, of a list or of a string with commas. A dual-stack cluster has an IPv6 item too.
+fn first<T: FromStr>(value: &Value) -> Option<T> {
+    let items = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
+    items.iter().filter_map(Value::as_str).flat_map(|item| item.split(',')).find_map(|item| item.trim().parse().ok())
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Cidr {
+    base: Ipv4Addr,
+    prefix: u8,
+}
+
+impl Cidr {
+    fn new(address: Ipv4Addr, prefix: u8) -> Self {
+        let mask = u32::MAX.checked_shl(32 - u32::from(prefix)).unwrap_or(0);
+        Self { base: (address.to_bits() & mask).into(), prefix }
+    }
+
+    /// The smallest range that has all addresses and is no smaller than [`GUESSED_PREFIX`].
+    fn around(mut addresses: impl Iterator<Item = Ipv4Addr>) -> Option<Self> {
+        let first = addresses.next()?;
+        let common_bits = addresses.map(|address| (address.to_bits() ^ first.to_bits()).leading_zeros() as u8);
+        Some(Self::new(first, common_bits.fold(GUESSED_PREFIX, u8::min)))
+    }
+
+    fn address(self, offset: u32) -> Ipv4Addr {
+        self.base.to_bits().wrapping_add(offset).into()
+    }
+}
+
+impl FromStr for Cidr {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let parse = |(address, prefix): (&str, &str)| Some(Self::new(address.parse().ok()?, prefix.parse().ok().filter(|prefix| *prefix <= 32)?));
+        text.split_once('/').and_then(parse).ok_or("expected an IPv4 range such as 10.96.0.0/12")
+    }
+}
+
+impl fmt::Display for Cidr {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.base, self.prefix)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn complete(overrides: Overrides, objects: &[(&str, Value)]) -> Result<String, String> {
+        let records = objects.iter().map(|(path, object)| (format!("/registry/{path}"), object.to_string().into())).collect();
+        let Settings { network, issuer } =
+            overrides.complete(&Source { revision: 1, records, foreign_keys: 0 }).map_err(|error| error.to_string())?;
+        Ok(format!("{} {} {} {issuer}", network.service_cidr, network.pod_cidr, network.dns))
+    }
+
+    #[test]
+    fn kubeadm_configuration_and_mirror_pod_give_the_settings() {
+        let config = "networking: {serviceSubnet: 'fd00::/108,10.96.0.0/12', podSubnet: 192.168.0.0/17}";
+        let objects = [
+            ("configmaps/kube-system/kubeadm-config", json!({"data": {"ClusterConfiguration": config}})),
+            ("pods/kube-system/kube-apiserver-a", json!({"spec": {"containers": [{"command": ["--service-account-issuer=https://a.example"]}]}})),
+        ];
+        assert_eq!(complete(Overrides::default(), &objects).as_deref(), Ok("10.96.0.0/12 192.168.0.0/17 10.96.0.10 https://a.example"));
+    }
+
+    #[test]
+    fn k3s_ranges_follow_from_services_and_nodes() {
+        let objects = [
+            ("services/specs/default/kubernetes", json!({"spec": {"clusterIP": "10.43.0.1"}})),
+            ("services/specs/kube-system/kube-dns", json!({"spec": {"clusterIP": "10.43.0.53"}})),
+            ("minions/a", json!({"spec": {"podCIDR": "10.42.3.0/24"}})),
+        ];
+        let expected = "10.43.0.0/16 10.42.0.0/16 10.43.0.53 https://kubernetes.default.svc.cluster.local";
+        assert_eq!(complete(Overrides::default(), &objects).as_deref(), Ok(expected));
+        let wrong = Overrides { service_cidr: "10.96.0.0/12".parse().ok(), ..Overrides::default() };
+        assert!(complete(wrong, &objects).is_err_and(|error| error.contains("10.43.0.1")));
+        assert!(complete(Overrides::default(), &[]).is_err_and(|error| error.contains("pass --service-cidr")));
+    }
+}
