@@ -89,6 +89,7 @@ fn objects_are_kept(shop: &Value, admin: &Https) {
     for (path, uid) in [
         ("/api/v1/namespaces/default", "namespaces/default"),
         ("/api/v1/nodes/n1", "minions/n1"),
+        ("/api/v1/namespaces/shop/pods/debugged", "pods/shop/debugged"),
         ("/api/v1/namespaces/shop/configmaps/large", "configmaps/shop/large"),
         ("/apis/acme.io/v1/namespaces/shop/widgets/w", "acme.io/widgets/shop/w"),
     ] {
@@ -188,6 +189,7 @@ fn records(ca: &str) -> Vec<(String, Vec<u8>)> {
     let service = |ip: &str, kind: &str, port: Value| json!({"spec": {"type": kind, "clusterIP": ip, "clusterIPs": [ip], "ports": [port]}});
     let flags = ["--service-cluster-ip-range=10.96.0.0/12", &format!("--service-account-issuer={ISSUER}")];
     let mirror = json!({"labels": {"tier": "control-plane"}, "annotations": {"kubernetes.io/config.mirror": "a"}});
+    let container = |name: &str| json!({"name": name, "image": "a"});
     let names = json!({"plural": "widgets", "singular": "widget", "kind": "Widget", "listKind": "WidgetList"});
     let definition = json!({
         "spec": {
@@ -203,6 +205,7 @@ fn records(ca: &str) -> Vec<(String, Vec<u8>)> {
         core("services/specs/shop/web", "Service", service("10.100.0.7", "NodePort", json!({"port": 80, "nodePort": 30080}))),
         core("services/endpoints/default/kubernetes", "Endpoints", json!({"subsets": [{"addresses": [{"ip": "192.0.2.1"}]}]})),
         core("pods/kube-system/kube-apiserver-a", "Pod", json!({"metadata": mirror, "spec": {"containers": [{"command": flags}]}})),
+        core("pods/shop/debugged", "Pod", json!({"spec": {"containers": [container("a")], "ephemeralContainers": [container("b")]}})),
         core("events/shop/a", "Event", json!({})),
         core("configmaps/kube-system/kube-root-ca.crt", "ConfigMap", json!({"data": {"ca.crt": ca}})),
         core("configmaps/shop/large", "ConfigMap", json!({"data": {"a": "x".repeat(600_000)}})),

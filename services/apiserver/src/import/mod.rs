@@ -14,6 +14,7 @@
 mod custom;
 mod skip;
 mod translate;
+mod validate;
 mod versions;
 
 use std::collections::BTreeMap;
@@ -28,12 +29,13 @@ use wheelhouse_access::User;
 use wheelhouse_base::Revision;
 use wheelhouse_meta::{GroupResource, Status};
 use wheelhouse_mvcc::{Command, DeleteRange, KeyRange, Op, Snapshot, Txn};
+use wheelhouse_store::{CommitError, Store};
 
-use crate::frozen;
 use crate::request::{Answer, media};
 use crate::resource::ROOT;
 use crate::respond::Reply;
 use crate::server::ApiServer;
+use crate::{frozen, storage};
 use translate::{Outcome, Record, Translator};
 
 const PATH: &str = "/wheelhouse/import/";
@@ -53,7 +55,7 @@ const MAX_REVISION: Revision = 1 << 52;
 const MAX_RECORDS: usize = 1000;
 /// Other clusters get their turn at the CPU slots after this many.
 const RECORDS_PER_SLOT: usize = 16;
-/// Each object gets its own transaction, because caches identify a record by its resource and revision. This many share a Raft entry.
+/// Each object gets its own transaction and resource version, as in any cluster. This many share a Raft entry.
 const CONCURRENT_COMMITS: usize = 128;
 
 #[derive(Deserialize, Serialize)]
@@ -94,17 +96,17 @@ struct Report {
 }
 
 /// Freezes an empty store until it is imported. Does nothing to a store that is frozen or has objects, so every leader of an import calls it first.
-pub async fn open(server: &ApiServer) -> Answer<()> {
-    let state = server.storage.linearizable().await?;
+pub async fn open(store: &dyn Store) -> Result<(), CommitError> {
+    let state = store.snapshot();
     if frozen::is_frozen(&state) || state.get(DEFAULT_NAMESPACE.as_bytes()).is_some() {
         return Ok(());
     }
     let txn = Txn::default().if_mod_revision(frozen::KEY, 0).if_mod_revision(DEFAULT_NAMESPACE, 0).put(frozen::KEY, marker(""));
-    server.storage.commit(txn, None, &resource()).await.map(drop)
+    store.commit(Command::Txn { txn, fence: None }).await.map(drop)
 }
 
 /// Whether the cluster is waiting for its objects.
-pub fn is_open(state: &Snapshot) -> bool {
+pub(crate) fn is_open(state: &Snapshot) -> bool {
     Import::marker(state).is_some()
 }
 
@@ -132,7 +134,7 @@ pub(crate) async fn serve(server: &ApiServer, method: &Method, path: &str, body:
     Ok(Reply::ok(media::JSON, answer.to_string()))
 }
 
-/// An open import, as one request sees it.
+/// An open import, as one request sees it. It uses the store directly, because [`storage::Storage`] refuses a frozen one.
 struct Import<'a> {
     server: &'a ApiServer,
     state: Snapshot,
@@ -142,7 +144,7 @@ struct Import<'a> {
 
 impl<'a> Import<'a> {
     async fn current(server: &'a ApiServer) -> Answer<Self> {
-        let state = server.storage.linearizable().await?;
+        let state = server.store().barrier().await.map_err(|error| storage::read_status(&error))?;
         let Some((marker, marker_revision)) = Self::marker(&state) else {
             // The first leader has not frozen the store yet.
             if state.get(DEFAULT_NAMESPACE.as_bytes()).is_none() {
@@ -208,7 +210,8 @@ impl<'a> Import<'a> {
     }
 
     async fn commit(&self, txn: Txn) -> Answer<()> {
-        let outcome = self.server.storage.commit(txn.if_mod_revision(frozen::KEY, self.marker_revision), None, &resource()).await?;
+        let txn = txn.if_mod_revision(frozen::KEY, self.marker_revision);
+        let outcome = storage::txn_outcome(self.server.store().commit(Command::Txn { txn, fence: None }).await, &resource())?;
         if outcome.succeeded { Ok(()) } else { Err(superseded()) }
     }
 }

@@ -15,24 +15,23 @@ use bytes::Bytes;
 use serde::Deserialize;
 use serde_json::Value;
 use wheelhouse_base::limits::MAX_VALUE_BYTES;
+use wheelhouse_kinds::KindInfo;
 use wheelhouse_kinds::framework::cluster_state::{ApiResult, ClusterContext, ClusterState, Reservation};
 use wheelhouse_kinds::framework::service_network::ServiceNetwork;
-use wheelhouse_kinds::{KindInfo, RequestContext};
 use wheelhouse_meta::Status;
 use wheelhouse_meta::object::{Object, fill_system_fields};
 use wheelhouse_mvcc::{KeyRange, Snapshot, Txn};
 use wheelhouse_schema::{FieldValidation, Schema, Wording, decode, decode_value, protobuf};
 
 use super::custom::{Definition, check_identity};
-use super::{skip, versions};
+use super::{skip, validate, versions};
 use crate::custom::CustomResources;
-use crate::registry::meta;
 use crate::request::decode::set_type;
 use crate::resource::{ROOT, Resource, prefix_of};
 use crate::server::ApiServer;
 use crate::{repair, stored};
 
-/// Hosts compile the objects of these groups, and an update skips the cost checks of what it leaves unchanged.
+/// The objects of these groups count against [`crate::definition_limit`].
 const COMPILED_GROUPS: [&str; 2] = ["admissionregistration.k8s.io", "apiextensions.k8s.io"];
 
 /// A message may quote a whole value.
@@ -109,7 +108,7 @@ impl<'a> Translator<'a> {
             return Ok(Outcome::Skip(reason.to_owned()));
         }
         check_identity(&object, path)?;
-        self.validate(resource, &object)?;
+        validate::check(resource, &object, self.server.clock.now())?;
 
         let key = resource.key(object.namespace(), object.name());
         let value = stored::encode_worded(&object, &wording, &resource.stored_schema);
@@ -154,23 +153,6 @@ impl<'a> Translator<'a> {
         served.or(versions::is_compatible(api_version, kind).then_some(resource)).ok_or_else(|| {
             format!("it is stored as {api_version}, which is too old; rewrite it with `kubectl get -o json | kubectl replace -f -` and save a new snapshot")
         })
-    }
-
-    /// Validates the object as an update that changes nothing. The rules for creation are stricter than those for objects that exist.
-    fn validate(&self, resource: &Resource, object: &Value) -> Result<(), String> {
-        let info = resource.info();
-        let request = RequestContext { now: self.server.clock.now(), group: info.group, version: info.version, ..RequestContext::default() };
-        let mut old = object.clone();
-        old.metadata_mut().insert("resourceVersion".into(), "1".into());
-        let mut new = old.clone();
-        let verdict = if COMPILED_GROUPS.contains(&info.group) {
-            resource.kind().prepare_create(&mut new, &request)
-        } else {
-            resource.kind().prepare_update(&mut new, &old, &request)
-        };
-        let mut errors = meta::check_new(resource, object);
-        errors.extend(verdict.errors);
-        if errors.is_empty() { Ok(()) } else { Err(Status::invalid(&resource.group_kind, object.name(), &errors).message) }
     }
 
     /// Adds the records of the addresses and node ports that the object has. An imported IPAddress stays as it is.
