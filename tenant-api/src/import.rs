@@ -68,12 +68,16 @@ pub struct Import {
 pub async fn create(State(app): State<App>, caller: Caller, bytes: Bytes) -> Result<(StatusCode, Json<Import>), Problem> {
     let request: Create = body(&bytes)?;
     let hash = sha256(&json!(request).to_string());
+    // Zero values get the defaults of a Cluster.
     let mut object = json!({
         "apiVersion": fleet::API_VERSION, "kind": "Cluster",
         "metadata": {
             "name": request.name, "namespace": caller.namespace(), "finalizers": [fleet::cluster::FINALIZER], "annotations": {REQUEST_ANNOTATION: hash},
         },
-        "spec": {"replicas": request.replicas, "network": request.network, "issuer": request.issuer, "origin": {"kind": OriginKind::Import}},
+        "spec": {
+            "replicas": request.replicas.unwrap_or_default(), "network": request.network.unwrap_or_default(),
+            "issuer": request.issuer.unwrap_or_default(), "origin": {"kind": OriginKind::Import},
+        },
     });
     if let Some(keys) = &request.keys {
         object["metadata"]["annotations"][IMPORTED_KEYS_ANNOTATION] = seal(&app, &caller, &request.name, keys).await?.into();

@@ -1,8 +1,8 @@
 //! `wheelhouse cluster import`
 //!
 //! ```text
-//! snapshot ── source (check, decrypt) ─┬─ settings ─┐
-//! --pki ───── keys ────────────────────┴────────────┴─▶ POST /v1/imports ─▶ upload ─▶ wait for Ready ─▶ what to change
+//! snapshot --source (check, decrypt)--> settings --+
+//! --pki ------keys---------------------------------+--> POST /v1/imports --> upload --> wait for Ready --> what to change
 //! ```
 //!
 //! The files are read and checked here, before anything is created. The service never parses a database, and never sees the encryption keys.
