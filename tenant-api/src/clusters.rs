@@ -150,7 +150,7 @@ pub async fn create(State(app): State<App>, caller: Caller, headers: HeaderMap, 
 }
 
 /// What a refusal over the quota is to the tenant. The system control plane holds the quota, so that no two processes exceed it together.
-fn quota(caller: &Caller, error: &ClientError) -> Option<Problem> {
+pub(crate) fn quota(caller: &Caller, error: &ClientError) -> Option<Problem> {
     if error.code() != 403 || !error.to_string().contains("exceeded quota") {
         return None;
     }

@@ -22,6 +22,7 @@ pub mod credentials;
 mod deletion_protection;
 pub mod draw;
 pub mod idempotency;
+mod import;
 pub mod kubeconfig_server;
 pub mod kubeconfigs;
 mod kubernetes;
@@ -71,6 +72,10 @@ pub fn router(app: App) -> Router {
         .route("/v1/clusters/{name}/release", post(backups::clone::release))
         .route("/v1/deleted-clusters", get(backups::deleted::list))
         .route("/v1/deleted-clusters/{id}/undelete", post(backups::deleted::undelete))
+        .route("/v1/imports", post(import::create))
+        .route("/v1/clusters/{name}/import/start", post(import::start))
+        .route("/v1/clusters/{name}/import/objects", post(import::objects))
+        .route("/v1/clusters/{name}/import/finish", post(import::finish))
         .route("/v1/providers", get(providers::list))
         .route("/v1/versions", get(versions::list))
         .route("/openapi.json", get(openapi::document))

@@ -93,6 +93,9 @@ pub async fn per_address(
 
 /// Reads the whole body before anything is done about the request, so that a slow or an endless one holds no more than its own connection.
 pub async fn whole_body(request: Request, next: Next) -> Result<Response, Problem> {
+    if crate::import::is_upload(&request) {
+        return Ok(next.run(request).await);
+    }
     let (parts, mut body) = request.into_parts();
     let announced = parts.headers.get(CONTENT_LENGTH).and_then(|length| length.to_str().ok()?.parse::<usize>().ok());
     let (max_drained, drain_time) = if parts.version == Version::HTTP_2 { (MAX_DRAINED_HTTP2, BODY_TIME) } else { (MAX_DRAINED, DRAIN_TIME) };

@@ -2,6 +2,7 @@
 
 mod backups;
 mod fields;
+mod import;
 #[cfg(test)]
 mod manual;
 pub(crate) mod schemas;
@@ -73,6 +74,10 @@ pub const OPERATIONS: &[Operation] = &[
     operation("post", "/v1/clusters/{name}/release", "releaseCluster", "Let a held cluster act outside itself", "", (200, "Cluster")),
     operation("get", "/v1/deleted-clusters", "listDeletedClusters", "List the clusters that can be undeleted", "", (200, "DeletedClusters")),
     operation("post", UNDELETE, "undeleteCluster", "Undelete a cluster", "UndeleteRequest", (202, "Cluster")),
+    operation("post", "/v1/imports", "createImport", "Create a cluster to import into", "ImportRequest", (202, "Import")),
+    operation("post", "/v1/clusters/{name}/import/start", "startImport", "Start an import, or start it again", "ImportStart", (200, "ImportAttempt")),
+    operation("post", "/v1/clusters/{name}/import/objects", "importObjects", "Store records of etcd", "ImportBatch", (200, "ImportReport")),
+    operation("post", "/v1/clusters/{name}/import/finish", "finishImport", "Open an imported cluster to clients", "ImportAttempt", (204, "")),
     operation("post", KUBECONFIGS, "createKubeconfig", "Create a kubeconfig", "CredentialRequest", (201, "NewKubeconfig")),
     operation("get", KUBECONFIGS, "listKubeconfigs", "List a cluster's kubeconfigs", "", (200, "CredentialList")),
     operation("delete", KUBECONFIG, "revokeKubeconfig", "Revoke a kubeconfig", "", (204, "")),

@@ -11,6 +11,7 @@ use wheelhouse_pki::SealingKey;
 use crate::cluster_reader::ReadPermits;
 use crate::config::Config;
 use crate::console::Live;
+use crate::import::Uploads;
 use crate::kubernetes::Gateway;
 use crate::limits::Buckets;
 
@@ -36,6 +37,7 @@ pub struct Parts {
     pub(crate) gateway: Gateway,
     pub(crate) read_permits: ReadPermits,
     pub(crate) relay_permits: ReadPermits,
+    pub(crate) uploads: Uploads,
     pub clock: Arc<dyn Clock>,
     /// What the console's viewers see change.
     pub live: Arc<Live>,
@@ -74,6 +76,7 @@ impl App {
             gateway: Gateway::new(config.kubeconfig.clone()),
             read_permits: ReadPermits::default(),
             relay_permits: ReadPermits::default(),
+            uploads: Uploads::default(),
             clock: Arc::new(SystemClock),
         }))
     }

@@ -42,6 +42,10 @@ const ROUTES: &[(&str, &str, &str, Stranger)] = &[
     ("post", "/v1/clusters/{name}/release", "", NotFound),
     ("get", "/v1/deleted-clusters", "", OwnOnly(200)),
     ("post", "/v1/deleted-clusters/{id}/undelete", r#"{"name":"taken"}"#, NotFound),
+    ("post", "/v1/imports", r#"{"name":"imported"}"#, OwnOnly(202)),
+    ("post", "/v1/clusters/{name}/import/start", r#"{"revision":1}"#, NotFound),
+    ("post", "/v1/clusters/{name}/import/objects", r#"{"attempt":"a","records":[]}"#, NotFound),
+    ("post", "/v1/clusters/{name}/import/finish", r#"{"attempt":"a"}"#, NotFound),
     ("get", "/v1/versions", "", OwnOnly(200)),
     ("post", "/v1/clusters", r#"{"name":"alpha","replicas":3}"#, OwnOnly(202)),
     ("get", "/v1/clusters", "", OwnOnly(200)),
@@ -281,7 +285,8 @@ fn strangers_of_the_tenant_api(world: &World) {
     }
     let clusters = world.second.get("/v1/clusters").json();
     let names: BTreeSet<_> = clusters["items"].as_array().into_iter().flatten().map(|cluster| cluster["name"].as_str()).collect();
-    assert_eq!(names, BTreeSet::from([Some("alpha"), Some("beta")]), "the stranger's own, one of them of the same name");
+    assert_eq!(names, BTreeSet::from([Some("alpha"), Some("beta"), Some("imported")]), "the stranger's own, one of them of the same name");
+    assert_eq!(world.second.send(&Request::new("DELETE", "/v1/clusters/imported", "")).status, 202);
     assert_eq!(world.second.send(&Request::new("DELETE", "/v1/clusters/alpha", "")).status, 202, "it may delete its own");
 
     let leaver = leaver.expect("a row signs up");

@@ -37,7 +37,8 @@ pub(crate) fn check(state: &Snapshot) -> Answer<()> {
     if !is_frozen(state) {
         return Ok(());
     }
-    Err(with_retry(Status::service_unavailable("the cluster is being restored; try again shortly"), RETRY_AFTER_REFUSAL).into())
+    let work = if crate::import::is_open(state) { "imported" } else { "restored" };
+    Err(with_retry(Status::service_unavailable(format!("the cluster is being {work}; try again shortly")), RETRY_AFTER_REFUSAL).into())
 }
 
 /// Whether a frozen cluster serves this path.

@@ -37,6 +37,7 @@ pub mod frozen;
 mod health;
 mod heavy;
 mod held;
+pub mod import;
 mod leases;
 mod list;
 mod metrics;

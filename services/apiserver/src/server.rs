@@ -395,6 +395,15 @@ impl ApiServer {
         incoming.warnings.lock().extend(crate::warnings::ignored_bearer_token(&incoming.parts.headers, authenticated.as_ref().ok()));
         let authenticated = authenticated?;
         incoming.trail.authenticated(&authenticated);
+        if crate::import::is_route(&incoming.info.path) {
+            crate::import::authorize(&authenticated)?;
+            let work = async {
+                let (bytes, _charge) = transit::read_body(incoming.parts, body, &self.transit).await?;
+                crate::import::serve(self, &incoming.parts.method, &incoming.info.path, &bytes).await
+            };
+            // Boxed, so that the futures of all other requests do not grow.
+            return Box::pin(within(self.config.limits.request_timeout, work)).await;
+        }
         if !incoming.origin.is_in_process() {
             self.usage_history.count_request(&authenticated.name);
         }

@@ -190,7 +190,7 @@ fn unfrozen(snapshot: Snapshot) -> Answer<Snapshot> {
     frozen::check(&snapshot).map(|()| snapshot)
 }
 
-fn txn_outcome(committed: Result<Outcome, CommitError>, resource: &GroupResource) -> Answer<TxnOutcome> {
+pub(crate) fn txn_outcome(committed: Result<Outcome, CommitError>, resource: &GroupResource) -> Answer<TxnOutcome> {
     match committed {
         Ok(Outcome::Txn(outcome)) => Ok(outcome),
         Ok(Outcome::Fenced { term }) => {
@@ -274,7 +274,7 @@ pub(crate) fn with_retry(mut status: Status, seconds: u32) -> Status {
     status
 }
 
-fn read_status(error: &ReadError) -> Status {
+pub(crate) fn read_status(error: &ReadError) -> Status {
     match error {
         ReadError::Unavailable | ReadError::Stopped => with_retry(Status::service_unavailable(error.to_string()), RETRY_WITHOUT_LEADER),
         ReadError::Behind { requested, current } => Status::resource_version_too_large(*requested, *current),

@@ -172,6 +172,8 @@ pub enum Cluster {
         #[command(flatten)]
         wait: Wait,
     },
+    /// Create a cluster from the etcd snapshot and the keys of a kubeadm, k3s or Wheelhouse cluster.
+    Import(crate::commands::import::Import),
     /// List clusters.
     #[command(visible_alias = "ls")]
     List {

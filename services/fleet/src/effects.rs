@@ -18,6 +18,7 @@ use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
 use wheelhouse_kinds::plan::{Effect, EffectKind};
 use wheelhouse_pki::{ClusterBundle, Credential, Kubeconfig, SealingKey, SharedKey, Subject};
 
+use crate::import::SealedKeys;
 use crate::key_pool::KeyPool;
 use crate::names::{BUNDLE_KEY, CLUSTER_ADMINS_GROUP, NODE_GROUPS_USER, OPERATORS_GROUP, bundle_name};
 use crate::node_group_access::LIFE as ACCESS_LIFE;
@@ -59,6 +60,7 @@ impl EffectHandler for FleetEffects {
 struct IssueInput {
     #[serde(rename = "clusterID")]
     cluster: ClusterId,
+    imported: Option<SealedKeys>,
 }
 
 #[derive(Deserialize)]
@@ -74,8 +76,10 @@ struct Reach {
 impl FleetEffects {
     async fn issue(&self, input: &Value) -> Result<Value, String> {
         let input = IssueInput::deserialize(input).map_err(text)?;
-        let rsa = self.keys.take().await.map_err(text)?;
-        let bundle = ClusterBundle::create(input.cluster, &rsa, self.clock.now()).map_err(text)?;
+        let bundle = match input.imported {
+            Some(keys) => keys.bundle(input.cluster, &self.operator_key.get(), self.clock.now()).map_err(text)?,
+            None => ClusterBundle::create(input.cluster, &self.keys.take().await.map_err(text)?, self.clock.now()).map_err(text)?,
+        };
         wrap_bundle(&bundle, &self.operator_key.get())
     }
 

@@ -13,6 +13,7 @@ pub mod cluster;
 pub mod effects;
 pub mod facts;
 pub mod host;
+mod import;
 pub mod key_pool;
 pub mod names;
 pub mod node_group_access;

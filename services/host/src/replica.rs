@@ -293,7 +293,7 @@ fn credentials(spec: &ReplicaSpec, bundle: &ClusterBundle) -> Result<Credentials
     let other = bundle.other_service_account_key().map(|pem| SigningKey::from_pem(pem.as_bytes())).transpose();
     let retired = other.map_err(|e| ReplicaError::Keys(e.to_string()))?.iter().map(|key| key.public().clone()).collect();
     let issuer = Issuer { url: spec.issuer.clone(), audiences: vec![spec.issuer.clone()], signing, retired };
-    Ok(Credentials::new(certificates_from_pem(&bundle.trusted_cas()), issuer))
+    Ok(Credentials::new(certificates_from_pem(&bundle.trusted_client_cas()), issuer))
 }
 
 pub(crate) fn data_key(bundle: &ClusterBundle) -> DataKey {

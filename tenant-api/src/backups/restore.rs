@@ -53,7 +53,9 @@ impl PublicRestore {
         match reported.filter(|reported| asked.as_ref().is_none_or(|id| *id == reported.id)) {
             Some(status) => Some(Self { id: status.id, phase: status.phase, restored: status.restored, message: status.message }),
             None => {
-                let id = asked.or_else(|| cluster.spec.origin.as_ref().map(|origin| origin.id()))?;
+                // An import loads no archive, so the leader reports nothing about it.
+                let loaded = cluster.spec.origin.as_ref().filter(|origin| origin.source.is_some());
+                let id = asked.or_else(|| loaded.map(|origin| origin.id()))?;
                 Some(Self { id, phase: RestorePhase::Running, restored: None, message: String::new() })
             }
         }
@@ -170,7 +172,7 @@ mod tests {
         assert_eq!(shown(json!({}), Value::Null), None);
         assert_eq!(shown(asked.clone(), done("a")), Some(("b".into(), RestorePhase::Running)));
         assert_eq!(shown(asked, done("b")), Some(("b".into(), RestorePhase::Succeeded)));
-        assert_eq!(shown(json!({"origin": {"kind": "Clone"}}), Value::Null), Some(("origin-0".into(), RestorePhase::Running)));
+        assert_eq!(shown(json!({"origin": {"kind": "Clone", "sourceID": "c-aaaaaaaaaa"}}), Value::Null), Some(("origin-0".into(), RestorePhase::Running)));
     }
 
     #[test]

@@ -49,6 +49,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
                 output::hint(&format!("Next: wheelhouse cluster kubeconfig {name} --save && kubectl get ns"));
             }
         }
+        Cluster::Import(import) => super::import::run(&api, output, import).await?,
         Cluster::Backup(command) => backup::run(&api, output, command).await?,
         Cluster::List { deleted: true } => backup::deleted::list(&api, output).await?,
         Cluster::List { deleted: false } => {

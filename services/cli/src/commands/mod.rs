@@ -9,6 +9,7 @@ pub mod completion;
 pub mod etcd;
 pub mod events;
 pub mod host;
+pub mod import;
 pub mod key;
 pub mod login;
 pub mod node_group;

@@ -128,6 +128,7 @@ impl Reconciler for ClusterReconciler {
         let settled = subject.order_members(&placement, &mut plan);
         let keyed = subject.ensure_keys(cx, memory, &mut plan);
         if settled && keyed {
+            plan.operations.extend(crate::import::forget_keys(&subject.cluster));
             subject.grant_keys(&mut plan);
             replicas::bring_about(&subject, &mut plan);
         }
@@ -196,7 +197,8 @@ impl Subject<'_> {
                 plan.requeue_no_later_than(self.now.plus(RETRY));
             }
             None => {
-                plan.effects.push(Effect { kind: EffectKind::IssueClusterKeys, id: effect(memory.attempts), input: json!({"clusterID": self.id}) })
+                let input = json!({"clusterID": self.id, "imported": crate::import::SealedKeys::of(&self.cluster)});
+                plan.effects.push(Effect { kind: EffectKind::IssueClusterKeys, id: effect(memory.attempts), input });
             }
         }
         false

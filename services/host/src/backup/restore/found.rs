@@ -30,7 +30,11 @@ impl Restorer<'_> {
     /// Returns whether it loaded the origin. It does not return while that fails: an empty cluster must never pass for the old one.
     pub(super) async fn found(&self) -> bool {
         let origin = self.replica.orders().borrow().origin.clone();
-        let Some(origin) = origin.filter(|origin| origin.kind != OriginKind::Import) else { return false };
+        let Some(origin) = origin else { return false };
+        if origin.kind == OriginKind::Import {
+            self.persist("", || wheelhouse_apiserver::import::open(&self.replica.store)).await;
+            return false;
+        }
         let id = origin.id();
         let done = keys::read::<Founded>(&self.state(), FOUNDED);
         let founded = match done {
