@@ -14,7 +14,6 @@
 
 use std::cell::Cell;
 use std::future::poll_fn;
-use std::num::NonZero;
 use std::sync::Arc;
 use std::task::Poll;
 use std::time::{Duration, Instant};
@@ -48,8 +47,7 @@ pub struct CpuPool {
 impl Default for CpuPool {
     /// Two slots per core, of which one cluster may use a quarter; at least four and two.
     fn default() -> Self {
-        let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
-        let slots = (2 * cores).clamp(2 * MIN_CLUSTER_SLOTS, MAX_SLOTS);
+        let slots = (2 * lanes::cores()).clamp(2 * MIN_CLUSTER_SLOTS, MAX_SLOTS);
         Self::new(slots, MIN_CLUSTER_SLOTS.max(slots / 4))
     }
 }

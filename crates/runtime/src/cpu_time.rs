@@ -22,6 +22,7 @@ use rustix::time::{ClockId, clock_gettime};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
+use crate::headroom::RecentWork;
 use crate::lanes::{self, LANES, LaneThreads, Lanes, Place, SHARED, nanos};
 
 /// A cluster moves to a lane when its rate needs this long to pay off what it used: after a burst of 50 ms at 100 millicores.
@@ -54,6 +55,8 @@ struct Ledger {
     /// When the rate will have paid for everything used so far.
     paid_at: AtomicU64,
     used: AtomicU64,
+    /// What it has used on the shared runtime, where it counts as the busy clusters' neighbour.
+    as_neighbour: RecentWork,
     place: AtomicUsize,
     /// Polls that run or pause in a lane. They are not charged yet, so the debt alone would let the cluster leave in the middle of its load.
     polls_in_lane: AtomicUsize,
@@ -63,9 +66,9 @@ struct Ledger {
 
 impl CpuBudget {
     pub fn new(lanes: Arc<Lanes>, millicores: u64) -> Self {
-        let (paid_at, used, polls_in_lane, visited) = Default::default();
+        let (paid_at, used, as_neighbour, polls_in_lane, visited) = Default::default();
         let (millicores, place) = (AtomicU64::new(millicores), AtomicUsize::new(SHARED));
-        Self(Arc::new(Ledger { lanes, millicores, paid_at, used, place, polls_in_lane, visited }))
+        Self(Arc::new(Ledger { lanes, millicores, paid_at, used, as_neighbour, place, polls_in_lane, visited }))
     }
 
     pub fn set_millicores(&self, millicores: u64) {
@@ -125,12 +128,15 @@ impl CpuBudget {
     }
 
     fn charge(&self, now: u64, time: u64) {
-        let Ledger { lanes, millicores, paid_at, used, place, .. } = &*self.0;
+        let Ledger { lanes, millicores, paid_at, used, as_neighbour, place, .. } = &*self.0;
         used.fetch_add(time, Ordering::Relaxed);
         let (millicores, place) = (millicores.load(Ordering::Relaxed), place.load(Ordering::Relaxed));
         let price = time.saturating_mul(1000) / millicores.max(1);
         let later = |before: u64| before.max(now).saturating_add(price).min(now + MAX_DEBT).max(before);
         let (Ok(before) | Err(before)) = paid_at.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |before| Some(later(before)));
+        if place == SHARED {
+            return lanes.headroom.record_neighbour(as_neighbour, now, time);
+        }
         lanes.occupy(place, later(before));
         lanes.charge(place, now, time, millicores);
     }
@@ -157,6 +163,7 @@ impl CpuBudget {
             return SHARED;
         };
         self.0.visited[place].get_or_init(|| threads);
+        self.0.lanes.headroom.forget_neighbour(&self.0.as_neighbour);
         place
     }
 
@@ -289,6 +296,17 @@ mod tests {
         budget.charge(0, 5000 * MILLISECOND);
         assert_eq!([0, 900, 901].map(|millis| budget.place(millis * MILLISECOND)), [1, 1, SHARED]);
         assert_eq!(budget.used(), Duration::from_millis(5050));
+    }
+
+    #[tokio::test]
+    async fn a_cluster_that_enters_a_lane_does_not_lift_the_limit_that_protects_a_neighbour() {
+        let [first, second, neighbour] = budgets();
+        let neighbours_work = || neighbour.0.lanes.headroom.neighbours_work(0);
+        first.charge(0, 100 * MILLISECOND);
+        assert_eq!((first.place(0), neighbours_work()), (1, false), "it is not its own neighbour");
+        neighbour.charge(0, MILLISECOND);
+        second.charge(0, 100 * MILLISECOND);
+        assert_eq!((second.place(0), neighbours_work()), (2, true));
     }
 
     #[tokio::test]

@@ -25,8 +25,8 @@ const PERIOD: u64 = nanos(Duration::from_millis(100));
 /// Neighbours work if they use this many millicores together. The timers of a few idle clusters use less.
 const WORKING_MILLICORES: u64 = 3;
 
-/// How long neighbours count as working afterwards, so that pauses between their requests do not lift the limit.
-const WORKING_FOR: u64 = nanos(Duration::from_secs(1));
+/// For how many periods neighbours count as working, so that pauses between their requests do not lift the limit.
+const WORKING_PERIODS: usize = 10;
 
 /// An older sample says nothing about the present. Longer than a lane's longest pause.
 const STALE_AFTER: u64 = nanos(Duration::from_secs(3));
@@ -39,8 +39,8 @@ pub(crate) const UNLIMITED: u64 = u64::MAX;
 
 /// Times are nanoseconds on the clock of the lanes.
 pub(crate) struct Headroom {
-    /// What clusters within their budget have used.
-    neighbours_used: AtomicU64,
+    /// What clusters within their budget have used, together.
+    neighbours: RecentWork,
     allowance: AtomicU64,
     next_adjustment: AtomicU64,
     controller: Mutex<Controller>,
@@ -49,18 +49,19 @@ pub(crate) struct Headroom {
 impl Headroom {
     pub fn new(cores: usize) -> Self {
         let controller = Mutex::new(Controller::new(cores as u64));
-        Self { neighbours_used: AtomicU64::new(0), allowance: AtomicU64::new(UNLIMITED), next_adjustment: AtomicU64::new(0), controller }
+        Self { neighbours: RecentWork::default(), allowance: AtomicU64::new(UNLIMITED), next_adjustment: AtomicU64::new(0), controller }
     }
 
-    pub fn record_neighbour(&self, time: u64) {
-        self.neighbours_used.fetch_add(time, Ordering::Relaxed);
+    /// Records the work of a cluster that is within its budget. `own` keeps that cluster's part of it.
+    pub fn record_neighbour(&self, own: &RecentWork, now: u64, time: u64) {
+        self.neighbours.add(now / PERIOD, time);
+        own.add(now / PERIOD, time);
     }
 
-    /// Called when a cluster moves to a lane. Until then it counted as a neighbour, and it must not be held back for its own sake.
-    pub fn forget_neighbours(&self) {
-        let mut controller = self.controller.lock();
-        controller.forget_neighbours();
-        self.next_adjustment.store(0, Ordering::Relaxed);
+    /// Called when a cluster moves to a lane, so that it is not held back for its own sake. Only its own work is forgotten: otherwise a tenant could
+    /// lift the limit by moving a second cluster in and out of a lane.
+    pub fn forget_neighbour(&self, own: &RecentWork) {
+        self.neighbours.subtract(own);
     }
 
     /// The millicores that each lane may use at `now`.
@@ -70,17 +71,71 @@ impl Headroom {
             && now >= self.next_adjustment.load(Ordering::Relaxed)
         {
             self.next_adjustment.store(now + PERIOD, Ordering::Relaxed);
-            let sample = Sample { at: now, neighbours_used: self.neighbours_used.load(Ordering::Relaxed), ticks: Ticks::read().unwrap_or_default() };
+            let sample = Sample { at: now, neighbours_work: self.neighbours.is_working(now), ticks: Ticks::read().unwrap_or_default() };
             self.allowance.store(controller.adjust(sample), Ordering::Relaxed);
         }
         self.allowance.load(Ordering::Relaxed)
     }
 }
 
+/// The CPU time used in each of the last periods, as a ring. Every poll on the shared runtime adds to it, so it takes no lock.
+#[derive(Default)]
+pub(crate) struct RecentWork([AtomicU64; WORKING_PERIODS]);
+
+impl RecentWork {
+    fn add(&self, period: u64, time: u64) {
+        let time = u32::try_from(time).unwrap_or(u32::MAX);
+        let slot = &self.0[(period % WORKING_PERIODS as u64) as usize];
+        Slot::update(slot, |old| match Slot::number(period) {
+            period if period == old.period => Slot { period, time: old.time.saturating_add(time) },
+            period => Slot { period, time },
+        });
+    }
+
+    /// Empties `part` and takes its time out of this sum.
+    fn subtract(&self, part: &Self) {
+        for (slot, part) in self.0.iter().zip(&part.0) {
+            let part = Slot::unpack(part.swap(0, Ordering::Relaxed));
+            Slot::update(slot, |old| if old.period == part.period { Slot { time: old.time.saturating_sub(part.time), ..old } } else { old });
+        }
+    }
+
+    fn is_working(&self, now: u64) -> bool {
+        let is_recent = |slot: &Slot| Slot::number(now / PERIOD).wrapping_sub(slot.period) < WORKING_PERIODS as u32;
+        let slots = self.0.iter().map(|slot| Slot::unpack(slot.load(Ordering::Relaxed)));
+        slots.filter(is_recent).any(|slot| u64::from(slot.time) * 1000 >= PERIOD * WORKING_MILLICORES)
+    }
+}
+
+/// The nanoseconds used in one period. Both halves share one atomic.
+#[derive(Clone, Copy)]
+struct Slot {
+    period: u32,
+    time: u32,
+}
+
+impl Slot {
+    /// Wraps after 13 years.
+    fn number(period: u64) -> u32 {
+        period as u32
+    }
+
+    fn unpack(bits: u64) -> Self {
+        Self { period: (bits >> 32) as u32, time: bits as u32 }
+    }
+
+    fn update(slot: &AtomicU64, change: impl Fn(Self) -> Self) {
+        let _ = slot.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |bits| {
+            let Self { period, time } = change(Self::unpack(bits));
+            Some(u64::from(period) << 32 | u64::from(time))
+        });
+    }
+}
+
 #[derive(Clone, Copy, Default)]
 struct Sample {
     at: u64,
-    neighbours_used: u64,
+    neighbours_work: bool,
     ticks: Ticks,
 }
 
@@ -111,7 +166,6 @@ struct Controller {
     idle_percent: u64,
     allowance: u64,
     previous: Option<Sample>,
-    neighbours_work_until: u64,
 }
 
 impl Controller {
@@ -119,23 +173,13 @@ impl Controller {
         // The spare capacity that keeps a queue short grows with the square root of its servers: one idle core of 2, two of 8, four of 32.
         let idle_percent = (5000 / cores.max(2)).isqrt();
         let (floor, ceiling) = (cores * FLOOR_MILLICORES_PER_CORE, cores * 1000);
-        Self { floor, ceiling, idle_percent, allowance: UNLIMITED, previous: None, neighbours_work_until: 0 }
-    }
-
-    fn forget_neighbours(&mut self) {
-        self.previous = None;
-        self.neighbours_work_until = 0;
+        Self { floor, ceiling, idle_percent, allowance: UNLIMITED, previous: None }
     }
 
     fn adjust(&mut self, sample: Sample) -> u64 {
         let recent = self.previous.replace(sample).filter(|previous| (1..STALE_AFTER).contains(&sample.at.saturating_sub(previous.at)));
-        if let Some(previous) = recent
-            && (sample.neighbours_used - previous.neighbours_used) * 1000 >= (sample.at - previous.at) * WORKING_MILLICORES
-        {
-            self.neighbours_work_until = sample.at + WORKING_FOR;
-        }
         self.allowance = match recent {
-            Some(previous) if sample.at < self.neighbours_work_until => self.follow(previous.ticks, sample.ticks),
+            Some(previous) if sample.neighbours_work => self.follow(previous.ticks, sample.ticks),
             _ => UNLIMITED,
         };
         self.allowance
@@ -162,15 +206,20 @@ mod tests {
             self.next_adjustment.store(u64::MAX, Ordering::Relaxed);
             self.allowance.store(millicores, Ordering::Relaxed);
         }
+
+        pub fn neighbours_work(&self, now: u64) -> bool {
+            self.neighbours.is_working(now)
+        }
     }
 
     /// The allowances of a machine with two cores. Each period gives the neighbours' millicores and the idle percentage.
     fn allowances(periods: &[(u64, u64)]) -> Vec<u64> {
-        let (mut controller, mut sample) = (Controller::new(2), Sample::default());
+        let (mut controller, mut sample, work) = (Controller::new(2), Sample::default(), RecentWork::default());
         assert_eq!(controller.adjust(sample), UNLIMITED);
         let adjust = |&(millicores, idle): &(u64, u64)| {
             sample.at += PERIOD;
-            sample.neighbours_used += PERIOD * millicores / 1000;
+            work.add(sample.at / PERIOD, PERIOD * millicores / 1000);
+            sample.neighbours_work = work.is_working(sample.at);
             sample.ticks = Ticks { idle: sample.ticks.idle + idle, total: sample.ticks.total + 100 };
             controller.adjust(sample)
         };
@@ -204,18 +253,23 @@ mod tests {
         let mut controller = Controller::new(2);
         controller.adjust(Sample::default());
         let saturated = Ticks { idle: 0, total: 100 };
-        assert_eq!(controller.adjust(Sample { at: 10 * WORKING_FOR, neighbours_used: WORKING_FOR, ticks: saturated }), UNLIMITED);
-        assert_eq!(controller.adjust(Sample { at: 11 * WORKING_FOR, neighbours_used: 2 * WORKING_FOR, ticks: Ticks::default() }), UNLIMITED);
+        assert_eq!(controller.adjust(Sample { at: 2 * STALE_AFTER, neighbours_work: true, ticks: saturated }), UNLIMITED);
+        assert_eq!(controller.adjust(Sample { at: 2 * STALE_AFTER + PERIOD, neighbours_work: true, ticks: Ticks::default() }), UNLIMITED);
     }
 
     #[test]
-    fn a_cluster_is_not_held_back_for_what_it_used_before_it_moved() {
-        let sample = |periods: u64, neighbours_used| Sample { at: periods * PERIOD, neighbours_used, ticks: Ticks { idle: 0, total: periods } };
-        let mut controller = Controller::new(2);
-        controller.adjust(sample(0, 0));
-        assert_eq!(controller.adjust(sample(1, PERIOD)), 100);
-        controller.forget_neighbours();
-        assert_eq!([2, 3].map(|periods| controller.adjust(sample(periods, 2 * PERIOD))), [UNLIMITED; 2]);
+    fn a_cluster_that_moves_to_a_lane_takes_only_its_own_work_along() {
+        let (headroom, first, second) = (Headroom::new(2), RecentWork::default(), RecentWork::default());
+        for period in 0..25 {
+            headroom.record_neighbour(&first, period * PERIOD, PERIOD / 2);
+        }
+        headroom.record_neighbour(&second, 20 * PERIOD, PERIOD / 100);
+        for _ in 0..2 {
+            headroom.forget_neighbour(&first);
+            assert!(headroom.neighbours_work(25 * PERIOD), "the second cluster still works");
+        }
+        headroom.forget_neighbour(&second);
+        assert!(!headroom.neighbours_work(25 * PERIOD));
     }
 
     #[test]

@@ -92,7 +92,6 @@ impl Lanes {
         let (place, mut running) = (index + 1, self.lanes[index].threads.lock());
         let threads = running.upgrade().or_else(|| start(place, self.nice).map(Arc::new))?;
         *running = Arc::downgrade(&threads);
-        self.headroom.forget_neighbours();
         Some((place, threads))
     }
 
@@ -103,10 +102,9 @@ impl Lanes {
         }
     }
 
-    /// Charges a poll in a lane to its [allowance](crate::headroom), or to the cluster's own `millicores` if those are more. Any other poll is the
-    /// work of a neighbour.
+    /// Charges a poll in a lane to its [allowance](crate::headroom), or to the cluster's own `millicores` if those are more.
     pub(crate) fn charge(&self, place: Place, now: u64, time: u64, millicores: u64) {
-        let Some(lane) = self.lane(place) else { return self.headroom.record_neighbour(time) };
+        let Some(lane) = self.lane(place) else { return };
         let price = time.saturating_mul(1000) / self.headroom.allowance(now).max(millicores).max(1);
         if price > 0 {
             // The poll's own time counts towards its price.
@@ -181,7 +179,7 @@ fn start(place: Place, nice: i32) -> Option<LaneThreads> {
     Some(LaneThreads { handle: runtime.handle().clone(), runtime: Some(runtime) })
 }
 
-fn cores() -> usize {
+pub(crate) fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, NonZero::get)
 }
 
@@ -224,6 +222,21 @@ mod tests {
             assert_eq!(lanes.lanes[0].paused_until.load(Ordering::Relaxed).saturating_sub(now), millis(paused));
             assert_eq!([1, 2].map(|place| lanes.is_paused(place, now)), [paused > 0, false]);
         }
+    }
+
+    #[tokio::test]
+    async fn pause_blocks_only_the_lane_that_is_ahead_and_until_it_has_paid() {
+        let lanes = Lanes::beside_current_runtime();
+        lanes.headroom.fix_allowance(100);
+        // An hour ahead: a pause in the wrong place would not end.
+        lanes.charge(2, nanos(Duration::from_secs(3600)), MIN_PAUSE, 10);
+        lanes.pause(SHARED);
+        lanes.pause(1);
+
+        let began = lanes.now();
+        lanes.charge(1, began, 2 * MIN_PAUSE, 10);
+        lanes.pause(1);
+        assert!(lanes.now() > began + 16 * MIN_PAUSE, "a poll costs ten times its length at 100 millicores");
     }
 
     #[tokio::test]
