@@ -6,7 +6,7 @@ use wheelhouse_tests::Request;
 use super::limits::{CONFIG_MAPS, large};
 use super::*;
 
-const DEFINITIONS: &str = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
+pub const DEFINITIONS: &str = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const MEMORY_LIMIT: &str = "WHEELHOUSE_MEMORY_LIMIT_MIB";
 
 /// A definition of 900 kB.

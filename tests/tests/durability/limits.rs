@@ -65,3 +65,37 @@ fn rewriting_a_large_object_costs_under_300_mib_per_host() {
     println!("largest growth: {peak} MiB; resident before {before:?}, after {:?}", resident());
     assert!(peak < 300);
 }
+
+#[test]
+#[ignore = "restarts the service; unit tests cover the pattern cache, and `make soak` runs it"]
+fn a_definition_with_1000_patterns_costs_under_100_mib_per_host() {
+    let fields = |value: fn(usize) -> Value| (0..1000).map(|number| (format!("f{number}"), value(number))).collect::<serde_json::Map<_, _>>();
+    let schema = json!({"type": "object", "properties": fields(|number| json!({"type": "string", "pattern": format!(r"^\w{{20}}a{number}$")}))});
+    let version = json!({"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": schema}});
+    let spec = json!({"group": "example.test", "scope": "Cluster", "names": {"plural": "things", "kind": "Thing"}, "versions": [version]});
+    let definition = json!({"metadata": {"name": "things.example.test"}, "spec": spec});
+    let mut thing = json!(fields(|number| format!("{}a{number}", "x".repeat(20)).into()));
+    (thing["apiVersion"], thing["kind"], thing["metadata"]) = (json!("example.test/v1"), json!("Thing"), json!({"generateName": "thing-"}));
+    let create_thing = Request::new("POST", "/apis/example.test/v1/things", thing.to_string());
+
+    let mut service = Service::start();
+    let tenant = service.tenant("first");
+    let kubectl = World::create(&service, &tenant).kubectl;
+    let api = kubectl.https();
+    let resident = |service: &Service| UP.map(|host| service.host(host).memory().unwrap().rss >> 20);
+    let before = resident(&service);
+    let check = |service: &Service, when: &str| {
+        // Patterns are compiled at their first use. The endpoint spreads these connections over the replicas.
+        for _ in 0..4 * UP.len() {
+            until("an object is validated", SOON, || (api.send(&create_thing).status == 201).then_some(()));
+        }
+        let after = resident(service);
+        println!("resident MiB before the definition {before:?}, {when} {after:?}");
+        assert!(before.iter().zip(after).all(|(before, after)| after < before + 100));
+    };
+    assert_eq!(api.send(&Request::new("POST", budgets::DEFINITIONS, definition.to_string())).status, 201);
+    check(&service, "with it");
+    service.stop();
+    service.up();
+    check(&service, "after a restart");
+}
