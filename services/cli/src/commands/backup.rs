@@ -86,6 +86,7 @@ async fn list(api: &Api, output: Output, name: &str) -> Result<(), CliError> {
         Output::Table | Output::Wide => {
             output::list(output, spans, &SPAN_COLUMNS, "Nothing is archived yet.");
             output::print_text(&format!("\nArchive lag: {:.1} s\n", status["lagSeconds"].as_f64().unwrap_or_default()));
+            output::hint("The last period ends with the last archived change. While the cluster runs, later moments can be restored too.");
         }
     }
     Ok(())

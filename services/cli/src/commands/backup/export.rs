@@ -22,6 +22,14 @@ const JOB_UID_LABELS: [&str; 2] = ["controller-uid", "batch.kubernetes.io/contro
 const DEPENDENT_KINDS: [(&str, &str); 5] =
     [("v1", "Pod"), ("apps/v1", "ReplicaSet"), ("apps/v1", "ControllerRevision"), ("batch/v1", "Job"), ("discovery.k8s.io/v1", "EndpointSlice")];
 
+/// Objects in which a cluster publishes its own address, CA and networks. They would be wrong in any other cluster.
+const CLUSTER_IDENTITY: [(&str, &str); 4] = [
+    ("default", "kubernetes"),
+    ("kube-public", "cluster-info"),
+    ("kube-system", "extension-apiserver-authentication"),
+    ("kube-system", "wheelhouse-network"),
+];
+
 const LIST_START: &str = "{\n  \"apiVersion\": \"v1\",\n  \"kind\": \"List\",\n  \"items\": [";
 
 pub async fn run(api: &Api, output: Output, args: Export) -> Result<(), CliError> {
@@ -74,9 +82,12 @@ impl Printer for Manifests {
 
 fn is_generated(object: &Value) -> bool {
     let metadata = &object["metadata"];
+    let field = |name: &str| metadata[name].as_str().unwrap_or_default();
     let is_controlled = metadata["ownerReferences"].as_array().into_iter().flatten().any(|owner| owner["controller"] == true);
     match (object["apiVersion"].as_str().unwrap_or_default(), object["kind"].as_str().unwrap_or_default()) {
-        ("v1" | "events.k8s.io/v1", "Event") => true,
+        ("v1" | "events.k8s.io/v1", "Event") | ("coordination.k8s.io/v1", "Lease") | ("networking.k8s.io/v1", "IPAddress") => true,
+        ("v1", "ConfigMap") if field("name") == "kube-root-ca.crt" => true,
+        (_, "ConfigMap" | "Service" | "Endpoints" | "EndpointSlice") if CLUSTER_IDENTITY.contains(&(field("namespace"), field("name"))) => true,
         ("v1", "Endpoints") => metadata["labels"]["endpoints.kubernetes.io/managed-by"].is_string(),
         kind => is_controlled && DEPENDENT_KINDS.contains(&kind),
     }

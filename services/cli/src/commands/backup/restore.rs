@@ -1,5 +1,7 @@
 //! `wheelhouse cluster restore` of a whole cluster, in place.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
 use wheelhouse_base::{Clock, Moment, SystemClock};
 
@@ -11,6 +13,9 @@ use crate::error::CliError;
 use crate::moment::{describe, describe_point};
 use crate::output::{self, Progress, text};
 
+/// A cluster that cannot name its revision in this time must not delay its own restore.
+const REVISION_TIMEOUT: Duration = Duration::from_secs(5);
+
 pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliError> {
     let Restore { name, at, lost, yes, wait, .. } = args;
     let path = format!("/v1/clusters/{name}");
@@ -19,7 +24,7 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
         let effect = if lost { "Its replicas are given up, with any writes that were not archived." } else { "Its API is unavailable meanwhile." };
         confirm(&name, &format!("This returns cluster {name} to {} and undoes all later changes. {effect}", describe(at)))?;
     }
-    let undo = Moment::Time(SystemClock.now());
+    let undo = if lost { None } else { Some(present(api, &path).await) };
     let accepted = api.post(&format!("{path}/restore"), &json!({"at": at, "lost": lost})).await?;
 
     let mut progress = Progress::default();
@@ -28,12 +33,19 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
     let mut cluster = restored?;
 
     let mut message = format!("Cluster {name} restored to {}.", describe_point(&cluster["restore"]["restored"]));
-    if !lost {
+    if let Some(undo) = undo {
         message.push_str(&format!("\nTo undo: wheelhouse cluster restore {name} --at {undo}"));
         cluster["undoAt"] = json!(undo);
     }
     output::result(output, &cluster, &message);
     Ok(())
+}
+
+/// The cluster's current revision, which the smallest diff reports. This machine's clock is the fallback, because it may be ahead of the service's.
+async fn present(api: &Api, cluster_path: &str) -> Moment {
+    let path = format!("{cluster_path}/backup/diff?from=latest&kind=namespaces&namespace=default");
+    let diff = tokio::time::timeout(REVISION_TIMEOUT, api.get(&path)).await.ok().and_then(Result::ok);
+    diff.and_then(|diff| diff["to"]["revision"].as_u64()).map_or_else(|| Moment::Time(SystemClock.now()), Moment::Revision)
 }
 
 /// What a restore that has not failed is doing.
