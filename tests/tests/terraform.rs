@@ -34,6 +34,7 @@ fn clusters_by_terraform() {
     what_is_wrong_with_the_connection_is_said(&tenant, &terraform);
     broken_connections_change_nothing(&tenant);
     destroyed_is_gone(&tenant, &terraform);
+    terraform_provider::backups::a_cluster_is_cloned_restored_and_protected(&tenant);
     interrupted_and_repeated(&service, &tenant);
 }
 
@@ -411,6 +412,9 @@ fn every_attribute_out_of_range_is_told_where_it_is() {
         ("ttl", ("name = \"a\"\n  kubeconfig_ttl = \"2y\"", "kubeconfig_ttl must be a duration")),
         ("long", ("name = \"a\"\n  kubeconfig_ttl = \"400d\"", "kubeconfig_ttl must be from 1m to 365d, not 400d")),
         ("timeout", ("name = \"a\"\n  timeouts = { create = \"soon\" }", "timeouts.create must be a duration")),
+        ("age", ("name = \"a\"\n  from = { cluster = \"b\", at = \"10m\" }", "from.at must be a time like")),
+        ("held", ("name = \"a\"\n  held = true", "held can only be true for a clone")),
+        ("clone", ("name = \"a\"\n  from = { cluster = \"b\" }\n  version = \"v1.36\"", "version cannot be set with `from`")),
         ("pods", ("name = \"a\"\n  network = { pod_cidr = \"10.0.0.0/30\" }", "network.pod_cidr:")),
         ("dns", ("name = \"a\"\n  network = { dns = \"192.0.2.1\" }", "network.dns:")),
     ]);

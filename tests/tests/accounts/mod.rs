@@ -1,6 +1,7 @@
 //! Accounts, the command line and `wheelhouse up`, against a running service.
 
 mod api;
+mod backups;
 mod cli;
 mod up;
 
@@ -27,6 +28,7 @@ fn accounts_and_clusters_are_managed_from_the_command_line() {
     cli::output_suits_scripts(&tenant);
     cli::credentials_accept_a_bare_file_name(&service);
     cli::operators_can_look_up_the_quota(&service);
+    backups::past_states_are_read_and_restored(&service.tenant("restorer"));
 
     assert_eq!(run(&tenant, "cluster suspend demo")["state"], "Suspended");
     until("the fleet has suspended it", SOON, || run(&tenant, "cluster get demo")["conditions"].to_string().contains("Suspended").then_some(()));

@@ -1,5 +1,6 @@
 //! The provider against Terraform's contract: other releases, edge values, imports, lists and the plugin's lifetime.
 
+pub mod backups;
 mod edge_values;
 mod plugin;
 mod releases;
