@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use wheelhouse_kinds::fleet::cluster::backup::{Origin, Restore, RestorePhase, RestoreStatus};
+use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind, Restore, RestorePhase, RestoreStatus};
 use wheelhouse_kinds::fleet::conditions::{ARCHIVED, READY, Reading, reason};
 use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica};
 use wheelhouse_kinds::plan::Operation;
@@ -30,6 +30,12 @@ pub fn restore_patch(status: Option<&RestoreStatus>) -> Value {
 /// Replicas up to this id belong to earlier groups.
 pub(super) fn after_replica_id(cluster: &Cluster) -> u64 {
     cluster.spec.origin.as_ref().map_or(0, |origin| origin.after_replica_id)
+}
+
+/// Such a cluster never had a state, so there is nothing to undelete.
+pub(super) fn is_failed_clone(cluster: &Cluster) -> bool {
+    let failed = cluster.status.as_ref().and_then(|status| status.restore.as_ref()).filter(|restore| restore.phase == RestorePhase::Failed);
+    cluster.spec.origin.as_ref().zip(failed).is_some_and(|(origin, failed)| origin.kind == OriginKind::Clone && failed.id == origin.id())
 }
 
 /// The restore in place that the leader is to carry out.

@@ -115,3 +115,16 @@ fn origin_cannot_reach_another_tenants_cluster_or_one_that_runs() {
         assert_eq!((world.view.get::<Cluster>(KEY.0, KEY.1), world.roster()), (None, before));
     }
 }
+
+#[test]
+fn clone_that_failed_to_load_leaves_nothing_behind() {
+    let mut world = archived();
+    world.ask(json!({"spec": {"origin": Origin::clone_of(ClusterId::from_random(1), Moment::Latest)}}));
+    world.replica_reports(1, json!({"restore": {"id": "origin-0", "phase": "Failed"}}));
+    let id = world.cluster().cluster_id();
+    world.ask(json!({"metadata": {"deletionTimestamp": wheelhouse_base::rfc3339(world.now)}}));
+    world.destroy_deleted();
+    world.settle();
+    assert!(world.view.get::<Secret>(SYSTEM_NAMESPACE, &bundle_name(&id)).is_none());
+    assert!(world.view.get::<ConfigMap>(KEY.0, &DeletedCluster::config_map_name(&id)).is_none());
+}
