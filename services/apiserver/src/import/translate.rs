@@ -211,7 +211,6 @@ fn put(key: Bytes, value: Bytes) -> Result<Txn, String> {
     }
 }
 
-#[expect(clippy::boxed_local, reason = "passed to map_err")]
 fn message(status: Box<Status>) -> String {
     status.message
 }
