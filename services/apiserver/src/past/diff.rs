@@ -94,7 +94,8 @@ fn is_newer(entry: &Value, earlier: &[Value]) -> bool {
 /// Whether a `FieldsV1` set includes a value that differs. Times have whole seconds, so they miss a second write within one.
 fn owns_difference(fields: &Value, before: &Value, after: &Value) -> bool {
     let Some(fields) = fields.as_object().filter(|_| before != after) else { return false };
-    fields.is_empty()
+    // An empty set on a map owns the map, and not the entries that others put into it.
+    (fields.is_empty() && !(before.is_object() && after.is_object()))
         || fields.iter().any(|(element, inner)| match element.split_once(':') {
             Some(("f", name)) => owns_difference(inner, &before[name], &after[name]),
             Some(("k", key)) => {
@@ -120,6 +121,7 @@ mod tests {
         let pod = |image: &str| json!({"containers": [{"name": "a", "image": image}, {"name": "b", "image": "fixed"}]});
         let owning = |name: &str| json!({"f:containers": {format!(r#"k:{{"name":"{name}"}}"#): {".": {}, "f:image": {}}}});
         assert!(owns_difference(&owning("a"), &pod("1"), &pod("2")));
+        assert!(!owns_difference(&json!({"f:data": {}}), &json!({"data": {"a": "1"}}), &json!({"data": {"a": "2"}})));
         assert!(!owns_difference(&owning("b"), &pod("1"), &pod("2")));
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use wheelhouse_base::{Clock, Moment, SystemClock};
+use wheelhouse_base::{Clock, Moment, Span, SystemClock};
 
 use super::args::Restore;
 use crate::api::Api;
@@ -33,7 +33,8 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
     let mut cluster = restored?;
 
     let mut message = format!("Cluster {name} restored to {}.", describe_point(&cluster["restore"]["restored"]));
-    if let Some(undo) = undo {
+    if let Some(before_request) = undo {
+        let undo = end_of_period(api, &path, before_request).await.unwrap_or(before_request);
         message.push_str(&format!("\nTo undo: wheelhouse cluster restore {name} --at {undo}"));
         cluster["undoAt"] = json!(undo);
     }
@@ -46,6 +47,14 @@ async fn present(api: &Api, cluster_path: &str) -> Moment {
     let path = format!("{cluster_path}/backup/diff?from=latest&kind=namespaces&namespace=default");
     let diff = tokio::time::timeout(REVISION_TIMEOUT, api.get(&path)).await.ok().and_then(Result::ok);
     diff.and_then(|diff| diff["to"]["revision"].as_u64()).map_or_else(|| Moment::Time(SystemClock.now()), Moment::Revision)
+}
+
+/// A restore ends a period of the archive. Its last revision includes the writes between the request and the freeze.
+async fn end_of_period(api: &Api, cluster_path: &str, within: Moment) -> Option<Moment> {
+    let Moment::Revision(revision) = within else { return None };
+    let mut backup = tokio::time::timeout(REVISION_TIMEOUT, api.get(&format!("{cluster_path}/backup"))).await.ok()?.ok()?;
+    let spans: Vec<Span> = serde_json::from_value(backup["spans"].take()).ok()?;
+    spans.iter().rfind(|span| (span.from.revision..=span.to.revision).contains(&revision)).map(|span| Moment::Revision(span.to.revision))
 }
 
 /// What a restore that has not failed is doing.
