@@ -82,7 +82,8 @@ pub(crate) fn request_info(subject: &Subject, alt_names: &[AltName], public_key:
 /// Wraps the signed part of a certificate or request with its signature.
 pub(crate) fn signed(content: &[u8], key: &impl Signer) -> std::result::Result<Vec<u8>, KeyError> {
     let signature = key.signature(content)?;
-    let encode = || vec![Any::from_der(content)?, Any::encode_from(&key.algorithm())?, Any::encode_from(&BitString::from_bytes(&signature)?)?].to_der();
+    let encode =
+        || vec![Any::from_der(content)?, Any::encode_from(&key.algorithm())?, Any::encode_from(&BitString::from_bytes(&signature)?)?].to_der();
     encode().map_err(cannot_sign)
 }
 

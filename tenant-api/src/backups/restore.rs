@@ -172,7 +172,10 @@ mod tests {
         assert_eq!(shown(json!({}), Value::Null), None);
         assert_eq!(shown(asked.clone(), done("a")), Some(("b".into(), RestorePhase::Running)));
         assert_eq!(shown(asked, done("b")), Some(("b".into(), RestorePhase::Succeeded)));
-        assert_eq!(shown(json!({"origin": {"kind": "Clone", "sourceID": "c-aaaaaaaaaa"}}), Value::Null), Some(("origin-0".into(), RestorePhase::Running)));
+        assert_eq!(
+            shown(json!({"origin": {"kind": "Clone", "sourceID": "c-aaaaaaaaaa"}}), Value::Null),
+            Some(("origin-0".into(), RestorePhase::Running))
+        );
     }
 
     #[test]

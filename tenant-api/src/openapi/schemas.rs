@@ -13,7 +13,9 @@ const DNS_LABEL: &str = "[a-z0-9]([-a-z0-9]*[a-z0-9])?";
 
 /// `components.schemas` of the REST API.
 pub fn all() -> Value {
-    [tenants(), api_keys(), clusters(), node_groups(), credentials(), usage(), backups::schemas(), service()].into_iter().fold(super::import::schemas(), with)
+    [tenants(), api_keys(), clusters(), node_groups(), credentials(), usage(), backups::schemas(), service()]
+        .into_iter()
+        .fold(super::import::schemas(), with)
 }
 
 /// The Cluster object as tenants see it.
