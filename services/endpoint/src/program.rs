@@ -30,10 +30,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let identity = files.load().context("--credentials")?;
     let tls = tls::client_config(&credential("ca.crt")?, Some(identity.clone()), &[ALPN])?;
     let table = streams::load(&config.data_dir)?;
-    anyhow::ensure!(
-        table.hosts().next().is_some() || !config.hosts.is_empty(),
-        "the routing table is empty; pass a host's peers address with --host"
-    );
+    anyhow::ensure!(table.hosts().next().is_some() || !config.hosts.is_empty(), "the routing table is empty; pass a host's peers address with --host");
 
     let limits = Limits { per_cluster: config.cluster_connections, total: config.connections, new_per_second: config.cluster_connection_rate };
     let metrics = EndpointMetrics::new(Metrics::default());
