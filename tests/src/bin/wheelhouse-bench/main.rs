@@ -64,13 +64,17 @@ const PARTS: [(&str, Part); 11] = [
     ("terraform", terraform::run),
 ];
 
+/// Its five minutes would take a plain `make bench` past half an hour.
+const ONLY_BY_NAME: &str = "backup";
+
 fn main() -> ExitCode {
     raise_handle_limit();
     let chosen: Vec<String> = std::env::args().skip(1).collect();
     let runtime = Runtime::new().expect("a process that just started can start threads");
     let mut code = ExitCode::SUCCESS;
     for (name, part) in PARTS {
-        if !chosen.is_empty() && !chosen.iter().any(|wanted| wanted == name) {
+        let is_wanted = if chosen.is_empty() { name != ONLY_BY_NAME } else { chosen.iter().any(|wanted| wanted == name) };
+        if !is_wanted {
             continue;
         }
         // The other parts do not depend on this one.
