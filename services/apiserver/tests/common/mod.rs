@@ -89,7 +89,8 @@ impl Harness {
     }
 
     pub async fn call(&self, method: &str, path: &str, options: Options<'_>) -> Answer {
-        let (parts, body) = self.send(method, path, options).await.into_parts();
+        // Boxed: unoptimised, each call in a test has its own copy of this large future on the stack.
+        let (parts, body) = Box::pin(self.send(method, path, options)).await.into_parts();
         let text = body.collect().await.unwrap().to_bytes().to_vec();
         let body = serde_json::from_slice(&text).unwrap_or(Value::Null);
         Answer { code: parts.status.as_u16(), headers: parts.headers, text, body }
