@@ -35,8 +35,9 @@ fn bucket_that_is_away_delays_no_write(service: &Service, shop: &Kubectl) {
     until("the archive has caught up", SOON, || holds(&object(service, "shop"), "Archived").then_some(()));
 }
 
+/// Retries, because hosts write to one of the folders meanwhile.
 fn copy_into(from: &std::path::Path, to: &std::path::Path) {
-    assert!(Command::new("cp").arg("-aT").args([from, to]).status().unwrap().success());
+    until("the folder is copied", SOON, || Command::new("cp").arg("-aT").args([from, to]).status().unwrap().success().then_some(()));
 }
 
 fn next_leader_finishes_restore_and_clone(service: &Service, tenant: &Tenant, shop: &Kubectl) {

@@ -9,7 +9,6 @@ mod story;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use wheelhouse_base::{Clock, SystemClock, rfc3339};
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Kubectl, Service, Tenant, holds, until};
 
@@ -20,8 +19,10 @@ fn create(tenant: &Tenant, name: &str) -> Kubectl {
     tenant.kubectl(name)
 }
 
+/// Retries, because a cluster may be electing a leader.
 fn set(kubectl: &Kubectl, name: &str, value: &str) {
-    kubectl.apply(&json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": "default"}, "data": {"value": value}}));
+    let object = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name, "namespace": "default"}, "data": {"value": value}});
+    until("the write succeeds", SOON, || (kubectl.feed(&["apply", "-f", "-"], &object.to_string()).code == 0).then_some(()));
 }
 
 /// `None` if the ConfigMap does not exist. Waits while the cluster does not answer.
@@ -32,10 +33,14 @@ fn get(kubectl: &Kubectl, name: &str) -> Option<String> {
     })
 }
 
-/// A time by which every replica has applied all earlier writes.
+fn revision(kubectl: &Kubectl) -> u64 {
+    let list = until("the cluster answers", SOON, || Some(kubectl.run(&["get", "--raw", "/api/v1/namespaces"])).filter(|ran| ran.code == 0));
+    list.json()["metadata"]["resourceVersion"].as_str().unwrap().parse().unwrap()
+}
+
+/// The present as a moment. A revision is exact however late a replica notes its time.
 fn now(kubectl: &Kubectl) -> String {
-    kubectl.run(&["get", "namespaces"]).ok();
-    rfc3339(SystemClock.now())
+    revision(kubectl).to_string()
 }
 
 /// The operator's view of a cluster.
@@ -64,7 +69,7 @@ fn until_archived(service: &Service) {
 fn burn(service: &mut Service) {
     let hosts = HOSTS.map(|name| service.host(name));
     hosts.iter().for_each(|host| host.signal("STOP").unwrap());
-    HOSTS.iter().for_each(|name| std::fs::remove_dir_all(service.data().join(name)).unwrap());
+    HOSTS.iter().for_each(|name| until("the host's folder is gone", SOON, || std::fs::remove_dir_all(service.data().join(name)).ok()));
     hosts.iter().for_each(|host| host.signal("KILL").unwrap());
     service.stop();
 }

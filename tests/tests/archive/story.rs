@@ -3,9 +3,10 @@
 use std::process::Command;
 
 use serde_json::json;
+use wheelhouse_base::{Clock, SystemClock, rfc3339};
 use wheelhouse_tests::{Kubectl, Ran, Service, Tenant, binary, until};
 
-use crate::{SOON, burn, create, get, now, object, set, until_archived, until_ready};
+use crate::{SOON, burn, create, get, now, object, revision, set, until_archived, until_ready};
 
 const PASSWORD: &str = "correct-horse-battery";
 
@@ -21,7 +22,7 @@ fn objects_clusters_and_the_whole_service_come_back_from_the_archive() {
     deleted_cluster_is_undeleted(&service, &tenant, &shop);
 
     set(&shop, "last", "before the fire");
-    let version = resource_version(&shop);
+    let version = revision(&shop);
     until_archived(&service);
     burn(&mut service);
     archive_is_encrypted_and_opens_only_with_its_key(&service);
@@ -30,7 +31,7 @@ fn objects_clusters_and_the_whole_service_come_back_from_the_archive() {
     assert!(service.printed().contains("/shop (c-") && service.printed().contains("last archived change at"), "{}", service.printed());
     ["system", "shop", "copy"].iter().for_each(|name| until_ready(&service, name));
     assert_eq!((get(&shop, "last").as_deref(), get(&copy, "own").as_deref()), (Some("before the fire"), Some("the clone's")));
-    assert!(resource_version(&shop) > version + (1 << 32), "clients must not see resource versions go back");
+    assert!(revision(&shop) > version + (1 << 32), "clients must not see resource versions go back");
     let exported = tenant.run(&["cluster", "export", "shop", "--at", &with_web, "-n", "web", "deployments"]).ok();
     assert!(exported.contains("name: front"), "moments from before the recovery stay reachable: {exported}");
     create(&tenant, "new");
@@ -42,7 +43,8 @@ fn deleted_namespace_returns_alone(tenant: &Tenant, shop: &Kubectl) -> String {
     shop.run(&["-n", "web", "create", "secret", "generic", "db", &format!("--from-literal=password={PASSWORD}")]).ok();
     let uid = shop.object(&["-n", "web", "deployment", "front"])["metadata"]["uid"].clone();
     set(shop, "outside", "then");
-    let before = now(shop);
+    until("the Deployment has a pod", SOON, || shop.object(&["-n", "web", "pods"])["items"].get(0).map(drop));
+    let before = rfc3339(SystemClock.now());
     shop.run(&["delete", "namespace", "web"]).ok();
     set(shop, "outside", "now");
 
@@ -74,12 +76,12 @@ fn clone_is_held_and_has_no_credentials_of_the_original(tenant: &Tenant, shop: &
 fn restore_in_place_can_be_undone(tenant: &Tenant, shop: &Kubectl) {
     let revoked = tenant.api().send(&wheelhouse_tests::Request::new("POST", "/v1/clusters/shop/kubeconfigs", json!({}).to_string())).json();
     set(shop, "changed", "then");
-    let (then, old_version) = (now(shop), resource_version(shop));
+    let (then, old_version) = (now(shop), revision(shop));
     set(shop, "changed", "now");
     set(shop, "added", "now");
     let path = format!("/v1/clusters/shop/kubeconfigs/{}", revoked["id"].as_str().unwrap());
     assert!(tenant.api().send(&wheelhouse_tests::Request::new("DELETE", path, "")).status < 300);
-    let pod = shop.object(&["-n", "web", "pods"])["items"][0]["metadata"]["uid"].clone();
+    let pod = until("a pod", SOON, || Some(shop.object(&["-n", "web", "pods"])["items"].get(0)?["metadata"]["uid"].clone()));
     let before_restore = now(shop);
 
     let refused = tenant.run(&["cluster", "restore", "shop", "--at", "2020-01-01T00:00:00Z", "--yes"]);
@@ -116,8 +118,4 @@ fn archive_is_encrypted_and_opens_only_with_its_key(service: &Service) {
     let (wrong_key, forgotten_flag) = (Ran::of_output(wrong_key.output().unwrap()), Ran::of_output(service.up_command().output().unwrap()));
     assert!(wrong_key.code != 0 && wrong_key.err.contains("does not open with this recovery key"), "{wrong_key:?}");
     assert!(forgotten_flag.code != 0 && forgotten_flag.err.contains("pass --recover"), "{forgotten_flag:?}");
-}
-
-fn resource_version(kubectl: &Kubectl) -> u64 {
-    kubectl.run(&["get", "--raw", "/api/v1/namespaces"]).json()["metadata"]["resourceVersion"].as_str().unwrap().parse().unwrap()
 }

@@ -172,8 +172,9 @@ impl Archiver {
             }
             match store.wait_for(pending.scanned + 1, wait).await.map(drop) {
                 Err(ReadError::Stopped) => return,
-                Err(_) => {}
-                Ok(()) => sleep(SCAN_PAUSE).await,
+                // The first change is scanned at once, so that the lag never reads zero while one waits.
+                Ok(()) if pending.first_change.is_some() => sleep(SCAN_PAUSE).await,
+                _ => {}
             }
         }
     }
