@@ -153,8 +153,10 @@ impl Archiver {
 
     async fn write_segments(&self) {
         let ArchiverParts { store, timeline, urgency, .. } = &self.parts;
+        // After a restore, the history since the cursor is gone, which makes a new run due at once.
+        let archived = self.log.lock().await.cursor.map(|cursor| cursor.revision);
+        let mut pending = Pending::after(archived.unwrap_or_else(|| store.snapshot().revision()));
         // The previous leader may have left changes behind.
-        let mut pending = Pending::after(store.snapshot().revision());
         pending.due = Some(Instant::now() + CUT_AFTER);
         self.progress.lock().waiting_since.get_or_insert(timeline.now());
         loop {
@@ -276,9 +278,12 @@ impl Archiver {
             return Ok(cursor);
         }
         // The archive may be ahead only because this replica was deposed. After a barrier, it is not.
-        *state = self.parts.store.barrier().await.map_err(|_| ArchiveError::NoQuorum)?;
-        if let Some(cursor) = self.resume(&catalog, state).await? {
-            return Ok(cursor);
+        // A state that is ahead needs none, which matters to the last upload of a deleted cluster, whose quorum is gone.
+        if catalog.runs.last().is_some_and(|run| run.end().revision > state.revision()) {
+            *state = self.parts.store.barrier().await.map_err(|_| ArchiveError::NoQuorum)?;
+            if let Some(cursor) = self.resume(&catalog, state).await? {
+                return Ok(cursor);
+            }
         }
         let run = RunId { founded: self.parts.founded, random: rand::random() };
         let cursor = Cursor { run, revision: state.revision(), digest: self.parts.archive.digest(state).await };

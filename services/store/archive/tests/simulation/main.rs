@@ -155,6 +155,27 @@ async fn deposed_leader_and_superseded_group_cannot_replace_the_latest_state() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn restored_state_is_archived_at_once_and_also_without_a_quorum() {
+    let mut world = World::new(0);
+    let archiver = Archiver::new(world.parts());
+    archiver.flush().await.unwrap();
+    let restore = async |world: &mut World| {
+        world.put("a", 1).await;
+        let revision = world.put("b", 1).await;
+        world.compact().await;
+        revision
+    };
+    let restored = restore(&mut world).await;
+    assert!(tokio::time::timeout(Duration::from_millis(10), archiver.run()).await.is_err());
+    assert_eq!(world.recall(Moment::Latest).await.unwrap(), restored);
+
+    let restored = restore(&mut world).await;
+    world.store.stop();
+    archiver.flush().await.unwrap();
+    assert_eq!(world.recall(Moment::Latest).await.unwrap(), restored);
+}
+
+#[tokio::test(start_paused = true)]
 async fn selection_reads_only_its_parts_within_its_budget() {
     let mut world = World::new(0);
     for (namespace, number) in ["a", "b", "c"].into_iter().flat_map(|namespace| (0..5).map(move |number| (namespace, number))) {
