@@ -122,9 +122,14 @@ pub(crate) fn page(url: &str) -> String {
 }
 
 /// A port that nobody listens on now. Tests of one run do not overlap, and others rarely take high ports in the moment between.
+/// The kernel may offer one twice before it is used, so none is returned twice.
 pub(crate) fn free_port() -> u16 {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
-    listener.local_addr().expect("a bound address").port()
+    static GIVEN: parking_lot::Mutex<Vec<u16>> = parking_lot::Mutex::new(Vec::new());
+    let offered = || TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr()).expect("a free port").port();
+    let mut given = GIVEN.lock();
+    let port = std::iter::repeat_with(offered).find(|port| !given.contains(port)).expect("the iterator has no end");
+    given.push(port);
+    port
 }
 
 /// A start for the hosts' ports, of which several in a row and another row 3000 higher are used.
