@@ -47,7 +47,8 @@ impl Pending {
         };
         for batch in batches {
             for event in &batch.events {
-                self.bytes += event.kv.key.len() + event.kv.value.len();
+                // Old values count too, because they fill the history: a mass deletion would get it compacted before the upload.
+                self.bytes += event.kv.key.len() + event.kv.value.len() + event.prev.as_ref().map_or(0, |prev| prev.value.len());
                 self.note(batch.revision, urgency(event), now);
             }
             self.scanned = batch.revision;

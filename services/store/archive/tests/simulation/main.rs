@@ -176,6 +176,23 @@ async fn restored_state_is_archived_at_once_and_also_without_a_quorum() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn mass_deletion_is_uploaded_before_the_history_is_compacted() {
+    let mut world = archived().await;
+    for number in 0..5 {
+        world.write(Txn::default().put(format!("{number}"), vec![0; 1 << 20])).await;
+    }
+    sleep(Duration::from_secs(10)).await;
+    let just_before = world.put("small", 1).await;
+    for number in 0..5 {
+        world.write(Txn::default().delete(format!("{number}"))).await;
+    }
+    sleep(Duration::from_millis(200)).await;
+    world.compact().await;
+    sleep(Duration::from_secs(10)).await;
+    assert_eq!(world.recall(Moment::Revision(just_before)).await.unwrap(), just_before);
+}
+
+#[tokio::test(start_paused = true)]
 async fn selection_reads_only_its_parts_within_its_budget() {
     let mut world = World::new(0);
     for (namespace, number) in ["a", "b", "c"].into_iter().flat_map(|namespace| (0..5).map(move |number| (namespace, number))) {
