@@ -23,7 +23,7 @@ use crate::ArchiveError;
 /// Requests to one bucket at once.
 const MAX_REQUESTS: usize = 32;
 
-/// A tenant can put anything into its own bucket. Our objects have about 4 MiB.
+/// A tenant can put anything into its own bucket. Our objects have at most about 6 MiB.
 pub(crate) const MAX_OBJECT_BYTES: usize = 64 << 20;
 
 /// An object store. Names are relative paths.

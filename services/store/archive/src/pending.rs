@@ -13,8 +13,8 @@ pub const CUT_AFTER: Duration = Duration::from_secs(5);
 /// less than one upload in five minutes.
 const HEARTBEATS_AFTER: Duration = Duration::from_secs(6 * 60);
 
-/// A segment ends with the revision that takes it past this size.
-pub(crate) const SEGMENT_BYTES: usize = 4 << 20;
+/// A segment ends with the revision that takes it past this size. Its buffers stay in the allocator, so 4 MiB cost a busy leader 70 MiB more.
+pub(crate) const SEGMENT_BYTES: usize = 1 << 20;
 
 /// How soon a change must be in the archive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -8,7 +8,7 @@ use tokio::runtime::Handle;
 use crate::Bucket;
 use crate::objects::{Remote, prefixed, retries};
 
-/// Bounds the memory of a listing to about 60 MiB. A week of a thousand writes a second makes 150,000 objects.
+/// Bounds the memory of a listing to about 60 MiB. That is a week of 400 KiB of changes a second.
 const MAX_LISTED: usize = 250_000;
 
 #[derive(Clone, Copy)]
