@@ -1,7 +1,7 @@
 //! A disk that fills up during a restore.
 
 use std::fs::{self, File};
-use std::io::{self, Read};
+use std::io::Read;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -15,8 +15,8 @@ use crate::mount::Mount;
 const DISK_MIB: u64 = 2048;
 const OBJECTS: usize = 300;
 
-/// The tests' reserve of 64 MiB, and room for a part of the objects.
-const LEFT_MIB: u64 = 128;
+/// Below the tests' reserve of 64 MiB.
+const LEFT_MIB: u64 = 48;
 
 #[test]
 #[ignore = "writes 300 MB twice; `make soak ARGS=restore` runs it"]
@@ -40,15 +40,21 @@ fn restore_waits_for_room_and_then_finishes() {
     let full = rfc3339(SystemClock.now());
     kubectl.run(&["delete", "--raw", "/api/v1/namespaces/default/configmaps"]).ok();
 
-    let (filler, space) = (disk.path().join("filler"), rustix::fs::statvfs(disk.path()).unwrap());
-    let mut zeros = io::repeat(0).take(space.f_bavail * space.f_frsize - (LEFT_MIB << 20));
-    io::copy(&mut zeros, &mut File::create(&filler).unwrap()).unwrap();
+    let https = kubectl.https();
     assert_eq!(tenant.api().send(&Request::new("POST", "/v1/clusters/demo/restore", json!({"at": full}).to_string())).status, 202);
+    until("the cluster is frozen", SOON, || (https.get("/api/v1/namespaces/default").status == 503).then_some(()));
+    let filler = disk.path().join("filler");
+    // The restore takes space between the two calls.
+    until("the disk is filled", SOON, || {
+        let (file, space) = (File::create(&filler).unwrap(), rustix::fs::statvfs(disk.path()).unwrap());
+        rustix::fs::fallocate(file, rustix::fs::FallocateFlags::empty(), 0, space.f_bavail * space.f_frsize - (LEFT_MIB << 20)).ok()
+    });
     let restore = || tenant.api().get("/v1/clusters/demo").json()["restore"].clone();
     let delayed = until("the disk is full", SOON, || {
         Some(restore()).filter(|restore| restore["phase"] != "Running" || restore.to_string().contains("disk space"))
     });
-    assert_eq!((&delayed["phase"], count()), (&json!("Running"), 0), "{delayed}");
+    // If the full host exits, the other two finish without it.
+    assert!(delayed["phase"] != "Failed" && [0, OBJECTS].contains(&count()), "no client may see half a restore: {delayed}");
 
     fs::remove_file(filler).unwrap();
     until("the restore finishes", SOON, || (restore()["phase"] == "Succeeded").then_some(()));
