@@ -22,7 +22,7 @@ use crate::request::Answer;
 use crate::server::RETRY_AFTER_REFUSAL;
 use crate::storage::with_retry;
 
-/// The marker's key. Its value belongs to whoever wrote it.
+/// The marker's key. A restore and an import each define their own value.
 pub const KEY: &str = "/wheelhouse/frozen";
 
 /// An import freezes the cluster and then sends its objects.

@@ -50,7 +50,7 @@ impl Loader<'_> {
         }
     }
 
-    /// Drops the history, so that watchers list again and nobody reads the states in between.
+    /// Drops the history, so that watchers list again and clients cannot read the states in between.
     pub async fn compact(&self) -> Result<(), CommitError> {
         self.store.commit(Command::Compact { revision: self.store.snapshot().revision() }).await.map(drop)
     }

@@ -18,7 +18,7 @@ const VOLUMES: &str = "core/persistentvolumes/";
 const CLAIMS: &str = "core/persistentvolumeclaims/";
 const SNAPSHOT_CONTENTS: &str = "snapshot.storage.k8s.io/volumesnapshotcontents/";
 
-/// What nodes and controllers observe, below `/registry/`. A clone has none of it: the machines and disks are the original's.
+/// What nodes and controllers observe, below `/registry/`. A clone omits these: the machines and disks are the original's.
 const OBSERVATIONS: [&str; 11] = [
     "core/pods/",
     "core/nodes/",

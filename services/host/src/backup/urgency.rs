@@ -3,7 +3,7 @@
 use wheelhouse_archive::Urgency;
 use wheelhouse_mvcc::{Event, EventKind};
 
-/// Written by the readiness probe, and by a clone in its source. Whoever waits for it finds all earlier changes in the archive with it.
+/// Written by the readiness probe, and by a clone in its source. Once it is archived, so are all earlier changes.
 const PROOF: &[u8] = b"/registry/core/configmaps/kube-system/wheelhouse-proof";
 
 /// Records that only accompany other writes, or that count usage.

@@ -66,7 +66,7 @@ impl Bucket {
         self.objects.put(&name, sealed.into()).await
     }
 
-    /// The newest secrets of a cluster. `None` if the bucket has none.
+    /// The newest secrets of a cluster. `None` if they are not in the bucket.
     pub async fn open_escrow(&self, cluster: &ClusterId, key: &RecoveryKey) -> Result<Option<Zeroizing<Vec<u8>>>, ArchiveError> {
         let Some(name) = self.escrows(cluster).await?.pop() else { return Ok(None) };
         let sealed = self.objects.get(&name).await?.unwrap_or_default();

@@ -22,7 +22,7 @@ pub const DELETED_LABEL: &str = "fleet.wheelhouse.dev/deleted-cluster";
 #[serde(rename_all = "camelCase")]
 pub struct Origin {
     pub kind: OriginKind,
-    /// The cluster whose archive is read. It must belong to the same tenant. An import has none.
+    /// The cluster whose archive is read. It must belong to the same tenant. Unset for an import.
     #[serde(default, rename = "sourceID", skip_serializing_if = "Option::is_none")]
     pub source: Option<ClusterId>,
     #[serde(default)]

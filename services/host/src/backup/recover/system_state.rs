@@ -103,7 +103,7 @@ impl Edit {
     fn adopt(&mut self, id: &ClusterId, escrowed: &Escrowed) -> Cluster {
         let (namespace, name) = (&escrowed.cluster_ref.namespace, &escrowed.cluster_ref.name);
         if let Some(tenant) = tenant_of_namespace(namespace).filter(|tenant| !self.has(&tenant_key(tenant))) {
-            // Nobody has its API key. The operator finds out whose it is.
+            // Its API keys are lost, so it stays suspended until the operator identifies the owner.
             let spec =
                 TenantSpec { display_name: "recovered".into(), email: "unknown@recovered.invalid".into(), suspended: true, ..Default::default() };
             let mut object: Tenant = Object::new("Tenant", "", tenant, spec);
