@@ -14,6 +14,7 @@ mod stream;
 mod terraform;
 mod vm;
 mod wait;
+pub mod workload;
 mod writer;
 
 pub use history::{Load, Settled};

@@ -128,6 +128,12 @@ pub struct Node {
     pub disk_reserve: u64,
     #[command(flatten)]
     pub images: crate::image_flags::ImageFlags,
+    #[command(flatten)]
+    pub containers: crate::container_flags::ContainerFlags,
+    #[command(flatten)]
+    pub pinning: crate::pinning_flags::PinningFlags,
+    #[command(flatten)]
+    pub shutdown: crate::shutdown_flags::ShutdownFlags,
 }
 
 #[derive(Clone, Debug, Args)]

@@ -50,6 +50,8 @@ pub enum JoinError {
     Run(#[from] RunError),
     #[error(transparent)]
     Providers(#[from] wheelhouse_kubelet::images::ProviderConfigError),
+    #[error("{0}")]
+    Flags(String),
 }
 
 impl JoinError {
@@ -171,6 +173,9 @@ fn node_file(flags: &Join) -> Result<NodeFile, JoinError> {
     }
     Ok(NodeFile {
         images: flags.node.images.settings()?,
+        containers: flags.node.containers.settings().map_err(JoinError::Flags)?,
+        pinning: flags.node.pinning.settings().map_err(JoinError::Flags)?,
+        shutdown: flags.node.shutdown.settings().map_err(JoinError::Flags)?,
         endpoint,
         server_name: flags.server_name.clone(),
         node_name,

@@ -11,6 +11,9 @@ use serde::{Deserialize, Serialize};
 use wheelhouse_client::Client;
 use wheelhouse_kubelet::KubeletConfig;
 use wheelhouse_kubelet::images::ImageSettings;
+use wheelhouse_kubelet::pinning::PinningSettings;
+use wheelhouse_kubelet::shutdown::ShutdownSettings;
+use wheelhouse_kubelet::spec::settings::ContainerSettings;
 use wheelhouse_tunnel::TunnelConfig;
 
 use crate::args::Place;
@@ -49,6 +52,16 @@ pub struct NodeFile {
     /// Omitted by default, because the first release refuses unknown fields.
     #[serde(default, skip_serializing_if = "ImageSettings::is_default")]
     pub images: ImageSettings,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub containers: ContainerSettings,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub pinning: PinningSettings,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub shutdown: ShutdownSettings,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -246,6 +259,9 @@ impl Layout {
             port: file.port,
             authority,
             images: file.images.clone(),
+            containers: file.containers.clone(),
+            pinning: file.pinning.clone(),
+            shutdown: file.shutdown.clone(),
         }
     }
 }

@@ -9,7 +9,10 @@ use serde_json::{Value, json};
 
 use crate::images::ImageSettings;
 use crate::observed::Container;
+use crate::pinning::PinningSettings;
+use crate::shutdown::ShutdownSettings;
 use crate::spec::meta;
+use crate::spec::settings::ContainerSettings;
 
 /// Upstream's `--max-pods`.
 pub const MAX_PODS: u32 = 110;
@@ -45,6 +48,9 @@ pub struct KubeletConfig {
     /// PEM of the cluster's CA: whose client certificates count.
     pub authority: String,
     pub images: ImageSettings,
+    pub containers: ContainerSettings,
+    pub pinning: PinningSettings,
+    pub shutdown: ShutdownSettings,
 }
 
 impl KubeletConfig {

@@ -16,9 +16,11 @@ use wheelhouse_runtime::{Stop, Tasks};
 
 use crate::config::KubeletConfig;
 use crate::cri::Runtime;
+use crate::managers::{Context, Managers};
 use crate::node::heartbeat::Heartbeat;
 use crate::node::housekeeping::Housekeeping;
 use crate::node::{derived, machine};
+use crate::plugins::Plugins;
 use crate::pods::{ApiPods, Command, Executor, ExecutorParts, Manager, Services, Shared, files};
 use crate::probes::Prober;
 use crate::server::{Parts as ServerParts, Server};
@@ -61,7 +63,7 @@ pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Ar
     let runtime = Runtime::new(&config.socket);
     let pressure = Arc::new(Mutex::default());
     let (held_sender, held) = watch::channel(None);
-    let heartbeat = Heartbeat {
+    let mut heartbeat = Heartbeat {
         config: Arc::clone(&config),
         client: client.clone(),
         runtime: runtime.clone(),
@@ -70,10 +72,30 @@ pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Ar
         ips,
         pressure: Arc::clone(&pressure),
         held,
+        managers: Managers::default(),
+        status_changed: Arc::default(),
     };
     let facts = Arc::new(ArcSwap::from_pointee(heartbeat.node_facts()));
     let services = Arc::new(Services::default());
     let (events, recording) = EventRecorder::new(client.clone(), "kubelet", Arc::clone(&clock)).queue();
+    let shared = Arc::new(Shared::default());
+    let (commands, received) = mpsc::channel(COMMANDS);
+    let context = Context {
+        config: Arc::clone(&config),
+        client: client.clone(),
+        runtime: runtime.clone(),
+        clock: Arc::clone(&clock),
+        events: events.clone(),
+        facts: Arc::clone(&facts),
+        shared: Arc::clone(&shared),
+        commands: commands.clone(),
+        plugins: Plugins::default(),
+        status_changed: Arc::clone(&heartbeat.status_changed),
+        tasks: tasks.clone(),
+    };
+    let managers = Managers::start(&context);
+    heartbeat.managers = managers.clone();
+    tasks.spawn("plugins", context.plugins.watch(config.root.join("plugins_registry"), tasks.stop_signal()));
     let executor = Arc::new(Executor::new(ExecutorParts {
         config: Arc::clone(&config),
         client: client.clone(),
@@ -83,8 +105,8 @@ pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Ar
         clock: Arc::clone(&clock),
         facts: Arc::clone(&facts),
         services: Arc::clone(&services),
+        managers,
     }));
-    let shared = Arc::new(Shared::default());
     let server = Server::new(ServerParts {
         config: Arc::clone(&config),
         shared: Arc::clone(&shared),
@@ -96,7 +118,6 @@ pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Ar
     });
     let (api_sender, api) = watch::channel(None);
     let (files_sender, files) = watch::channel(BTreeMap::new());
-    let (commands, received) = mpsc::channel(COMMANDS);
     let mirrored = (api.clone(), files.clone());
     let registered = Arc::new(ArcSwap::from_pointee(None));
     let images = Arc::clone(&executor.images);

@@ -15,14 +15,21 @@
 
 pub mod config;
 pub mod cri;
+pub mod csi;
+pub mod devices;
 pub mod images;
 pub mod lifecycle;
 pub mod logs;
+pub mod managers;
 pub mod node;
 pub mod observed;
+pub mod pinning;
+pub mod plugins;
 pub mod pods;
 pub mod probes;
 pub mod server;
+pub mod shutdown;
+pub mod socket;
 pub mod spec;
 pub mod volumes;
 

@@ -256,6 +256,9 @@ mod tests {
     fn file() -> NodeFile {
         NodeFile {
             images: Default::default(),
+            containers: Default::default(),
+            pinning: Default::default(),
+            shutdown: Default::default(),
             endpoint: "203.0.113.7:6443".into(),
             server_name: "c-abc.wheelhouse.internal".into(),
             node_name: "vm-1".into(),

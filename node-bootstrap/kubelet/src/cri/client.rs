@@ -3,14 +3,13 @@
 use std::path::Path;
 use std::time::Duration;
 
-use hyper_util::rt::TokioIo;
-use tokio::net::UnixStream;
-use tonic::transport::{Channel, Endpoint, Uri};
-use tonic::{Code, Request};
+use tonic::Code;
+use tonic::transport::Channel;
 
 use super::api::image_service_client::ImageServiceClient;
 use super::api::runtime_service_client::RuntimeServiceClient;
 use super::api::{self, AuthConfig, ContainerConfig, PodSandboxConfig};
+use crate::socket::within;
 
 /// Upstream's `--runtime-request-timeout`.
 const CALL: Duration = Duration::from_secs(120);
@@ -100,22 +99,10 @@ pub struct Runtime {
     images: ImageServiceClient<Channel>,
 }
 
-fn within<T>(message: T, limit: Duration) -> Request<T> {
-    let mut request = Request::new(message);
-    request.set_timeout(limit);
-    request
-}
-
 impl Runtime {
     /// Connects when first used, and again when the runtime was restarted.
     pub fn new(socket: &Path) -> Self {
-        let path = socket.to_owned();
-        // The address only fills the authority; the connector knows the socket.
-        let endpoint = Endpoint::from_static("http://localhost").connect_timeout(LOOK);
-        Self::over(endpoint.connect_with_connector_lazy(tower::service_fn(move |_: Uri| {
-            let path = path.clone();
-            async move { UnixStream::connect(path).await.map(TokioIo::new) }
-        })))
+        Self::over(crate::socket::channel(socket))
     }
 
     pub(crate) fn over(channel: Channel) -> Self {

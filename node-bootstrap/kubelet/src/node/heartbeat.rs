@@ -14,7 +14,7 @@ use k8s_openapi::api::core::v1::{Node, NodeStatus};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use wheelhouse_base::{Clock, Timestamp};
 use wheelhouse_client::{Client, ClientError, PatchKind, TransportError};
 use wheelhouse_kinds::time::micro_time;
@@ -25,6 +25,7 @@ use super::machine::{self, Machine};
 use super::object::{self, Facts, Pressure};
 use crate::config::{KubeletConfig, LEASE_EVERY};
 use crate::cri::{Runtime, RuntimeState};
+use crate::managers::Managers;
 use crate::spec::{NodeFacts, Resolver};
 
 const LEASE_NAMESPACE: &str = "kube-node-lease";
@@ -51,14 +52,16 @@ pub struct Heartbeat {
     pub pressure: Arc<Mutex<Pressure>>,
     /// The node's status as the API holds it, as far as that is known.
     pub held: watch::Receiver<Option<NodeStatus>>,
+    pub managers: Managers,
+    pub status_changed: Arc<Notify>,
 }
 
 async fn answered<T>(asking: impl Future<Output = Result<T, ClientError>>) -> Result<T, ClientError> {
     tokio::time::timeout(ANSWER, asking).await.unwrap_or_else(|_| Err(TransportError::Timeout(ANSWER).into()))
 }
 
-/// Until the next look is due, or the API is seen to hold something else than was written.
-async fn pause(wait: Duration, written: Option<&NodeStatus>, held: &mut watch::Receiver<Option<NodeStatus>>) {
+/// Until the next look is due, a manager has news, or the API is seen to hold something else than was written.
+async fn pause(wait: Duration, written: Option<&NodeStatus>, held: &mut watch::Receiver<Option<NodeStatus>>, changed: &Notify) {
     let contradicted = async {
         // Somebody else who writes the same conditions is not answered more often than this.
         tokio::time::sleep(RETRY).await;
@@ -70,6 +73,7 @@ async fn pause(wait: Duration, written: Option<&NodeStatus>, held: &mut watch::R
     tokio::select! {
         () = tokio::time::sleep(wait) => {}
         () = contradicted => {}
+        () = changed.notified() => {}
     }
 }
 
@@ -189,7 +193,7 @@ impl Heartbeat {
         let mut node = node;
         let mut listed: Option<Timestamp> = None;
         let mut held = self.held.clone();
-        while stop.or(pause(wait, written.as_ref().map(|(status, _)| status), &mut held)).await.is_some() {
+        while stop.or(pause(wait, written.as_ref().map(|(status, _)| status), &mut held, &self.status_changed)).await.is_some() {
             let other = held.borrow_and_update().clone().filter(|held| written.as_ref().is_some_and(|(own, _)| object::contradicts(held, own)));
             if other.is_some() {
                 // What holds again has changed now.
@@ -261,7 +265,9 @@ impl Heartbeat {
             images: &images,
             now: self.clock.now(),
         };
-        object::status(&facts, old)
+        let mut status = object::status(&facts, old);
+        self.managers.report(&mut status);
+        status
     }
 }
 
@@ -358,6 +364,8 @@ mod tests {
             ips: vec!["10.0.0.7".parse().unwrap()],
             pressure: Arc::default(),
             held,
+            managers: Managers::default(),
+            status_changed: Arc::default(),
         };
         let (handle, stop) = wheelhouse_runtime::shutdown::stop_pair();
         let running = tokio::spawn(heartbeat.run(stop, Arc::default()));

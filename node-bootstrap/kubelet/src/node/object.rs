@@ -235,6 +235,9 @@ pub(crate) mod tests {
             port: 10250,
             authority: String::new(),
             images: Default::default(),
+            containers: Default::default(),
+            pinning: Default::default(),
+            shutdown: Default::default(),
         }
     }
 

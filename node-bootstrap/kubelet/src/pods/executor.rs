@@ -25,6 +25,7 @@ use crate::config::KubeletConfig;
 use crate::cri::{Image, Runtime};
 use crate::images::Images;
 use crate::lifecycle::{Action, Outcome, Resized, Why, find, restart_all};
+use crate::managers::Managers;
 use crate::observed::PodRuntime;
 use crate::probes::{Prober, Target};
 use crate::spec::env::{self, Environment};
@@ -55,6 +56,7 @@ pub struct Executor {
     /// Changes with the node's addresses and allocatable resources.
     pub facts: Arc<ArcSwap<NodeFacts>>,
     pub services: Arc<Services>,
+    pub managers: Managers,
     pub(super) references: ReferenceReader,
     pub images: Arc<Images>,
     /// Uids of the pods whose pulls are cancelled.
@@ -66,12 +68,12 @@ pub struct Executor {
 
 /// A step of an action failed: the reason that the status shows, and why.
 pub(super) struct Refusal {
-    reason: &'static str,
+    reason: String,
     message: String,
 }
 
 pub(super) fn refusal(reason: &'static str) -> impl Fn(String) -> Refusal {
-    move |message| Refusal { reason, message }
+    move |message| Refusal { reason: reason.to_owned(), message }
 }
 
 fn text(error: impl std::error::Error) -> String {
@@ -97,17 +99,34 @@ pub struct Parts {
     pub clock: Arc<dyn Clock>,
     pub facts: Arc<ArcSwap<NodeFacts>>,
     pub services: Arc<Services>,
+    pub managers: Managers,
 }
 
 impl Executor {
     pub fn new(parts: Parts) -> Self {
-        let Parts { config, client, runtime, prober, events, clock, facts, services } = parts;
+        let Parts { config, client, runtime, prober, events, clock, facts, services, managers } = parts;
         let references = ReferenceReader::new(client.clone());
         let images = Arc::new(Images::new(&config.root, &config.images));
         let terminating = watch::Sender::default();
         let (starts, sandboxes) = (Semaphore::new(STARTS), Semaphore::new(SANDBOXES));
         let image_mounts = tokio::sync::Mutex::default();
-        Self { config, client, runtime, prober, events, clock, facts, services, references, images, terminating, starts, sandboxes, image_mounts }
+        Self {
+            config,
+            client,
+            runtime,
+            prober,
+            events,
+            clock,
+            facts,
+            services,
+            managers,
+            references,
+            images,
+            terminating,
+            starts,
+            sandboxes,
+            image_mounts,
+        }
     }
 
     /// Does it, whatever it takes, and says what became of it.
@@ -128,7 +147,7 @@ impl Executor {
             Err(Refusal { reason, message }) => {
                 tracing::debug!(pod = crate::spec::full_name(pod), ?action, reason, message, "pod action failed");
                 if matches!(action, Action::Prepare | Action::StopContainer { .. } | Action::StopSandbox { .. } | Action::CleanUp) {
-                    self.event(pod, EventType::Warning, reason, message.clone());
+                    self.event(pod, EventType::Warning, &reason, message.clone());
                 }
                 if matches!(
                     action,
@@ -136,7 +155,7 @@ impl Executor {
                 ) {
                     tokio::time::sleep(STOP_RETRY).await;
                 }
-                Outcome::Failed { reason: reason.to_owned(), message }
+                Outcome::Failed { reason, message }
             }
         }
     }
@@ -175,6 +194,7 @@ impl Executor {
             refusal("FailedCreatePodContainer")(format!("unable to ensure pod container exists: {cause}"))
         })?;
         let (references, tokens) = self.pod_references(pod).await.map_err(&failed)?;
+        self.managers.prepare(pod).await.map_err(|refused| Refusal { reason: refused.reason, message: refused.message })?;
         // After a restart of the agent the pod may be running, and fsGroup must not be applied to its files again.
         let ips = if runtime.ready_sandbox().is_some() { pod_ips(runtime, &facts, pod) } else { Vec::new() };
         self.volumes(pod, &ips, &references, &tokens).await.map(drop).map_err(failed)
@@ -375,6 +395,7 @@ impl Executor {
             part.mount().await.map_err(|error| failed(format!("failed to prepare subPath {:?}: {error}", part.path)))?;
         }
         let mut config = container::config(&parts).map_err(|error| failed(error.0))?;
+        self.managers.configure(pod, wanted, &mut config).await.map_err(&failed)?;
         let round = pod.spec.as_ref().map_or(0, |spec| restart_all::round(spec, runtime));
         config.annotations.insert(labels::ROUND.to_owned(), round.to_string());
         let sandbox = sandbox::config(pod, &facts, attempt, &self.logs(pod).display().to_string());
@@ -461,6 +482,7 @@ impl Executor {
             // What is left of it is taken off below, and containerd forgets its part after a day.
             let _ = mounts::remove_image(&self.config.socket, &image_place(&self.folder(pod), &volume.name)).await;
         }
+        self.managers.release(pod).await.map_err(refusal("FailedCleanUp"))?;
         tear_down(&self.folder(pod)).await.map_err(failed)?;
         self.references.forget(meta(&pod.metadata.uid));
         cgroup::remove(pod, &self.facts.load()).map_err(failed)
@@ -474,6 +496,9 @@ impl Executor {
             if let Err(error) = self.runtime.remove_sandbox(&sandbox.id).await {
                 tracing::info!(pod = crate::spec::full_name(pod), error = &error as &dyn std::error::Error, "failed to remove a pod sandbox");
             }
+        }
+        if let Err(error) = self.managers.release(pod).await {
+            tracing::info!(pod = crate::spec::full_name(pod), error, "failed to release the resources of a pod");
         }
         let removed = [(self.folder(pod), remove_orphan(&self.folder(pod)).await), (self.logs(pod), std::fs::remove_dir_all(self.logs(pod)))];
         for (folder, result) in removed {

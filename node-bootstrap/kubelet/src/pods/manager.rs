@@ -277,7 +277,7 @@ impl Manager {
         let facts = self.executor.facts.load();
         let pressure = self.pressure.lock().clone();
         let host = admit::Host { facts: &facts, max_pods: self.executor.config.max_pods, pressure: &pressure };
-        admit::check(pod, &others, &host).err().map(|refused| {
+        admit::check(pod, &others, &host).and_then(|()| self.executor.managers.admit(pod)).err().map(|refused| {
             let why = Why::Failed { reason: refused.reason, message: refused.message };
             (why, Some(Duration::ZERO))
         })

@@ -109,6 +109,7 @@ fn executor(runtime: Runtime) -> Executor {
         clock,
         facts: Arc::new(ArcSwap::default()),
         services: Arc::default(),
+        managers: Default::default(),
     })
 }
 

@@ -8,6 +8,7 @@ pub mod labels;
 pub mod resources;
 pub mod sandbox;
 pub mod security;
+pub mod settings;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;

@@ -1,0 +1,9 @@
+//! CSI volumes.
+
+use std::sync::Arc;
+
+use crate::managers::{Context, ResourceManager};
+
+pub fn start(_context: &Context) -> Vec<Arc<dyn ResourceManager>> {
+    Vec::new()
+}

@@ -1,0 +1,132 @@
+//! Resource managers give pods what the container runtime does not: CSI volumes, devices, exclusive CPUs.
+//!
+//! ```text
+//! admit -> prepare -> configure, for each container -> release
+//! ```
+//!
+//! A restarted agent calls `prepare` again for running pods, and `release` for pods that it never prepared, so both must be idempotent.
+
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use async_trait::async_trait;
+use k8s_openapi::api::core::v1::{Container, NodeStatus, Pod};
+use tokio::sync::{Notify, mpsc};
+use wheelhouse_base::Clock;
+use wheelhouse_client::Client;
+use wheelhouse_client::events::EventQueue;
+use wheelhouse_runtime::Tasks;
+
+use crate::config::KubeletConfig;
+use crate::cri::Runtime;
+use crate::cri::api::ContainerConfig;
+use crate::node::admit::Refused;
+use crate::node::machine::Space;
+use crate::plugins::Plugins;
+use crate::pods::{Command, Shared};
+use crate::spec::NodeFacts;
+
+#[async_trait]
+pub trait ResourceManager: Send + Sync {
+    /// Decides whether the node takes a new pod. A refused pod fails for good.
+    fn admit(&self, _pod: &Pod) -> Result<(), Refused> {
+        Ok(())
+    }
+
+    /// Runs before the pod's sandbox is created. A failure becomes an event, and is retried.
+    async fn prepare(&self, _pod: &Pod) -> Result<(), Refused> {
+        Ok(())
+    }
+
+    /// Amends a container before it is created.
+    async fn configure(&self, _pod: &Pod, _container: &Container, _config: &mut ContainerConfig) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// Runs when the pod's containers have ended for good. Of an orphaned pod only name, namespace and uid are known.
+    async fn release(&self, _pod: &Pod) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// Amends the Node's status before it is written.
+    fn report(&self, _status: &mut NodeStatus) {}
+
+    async fn volume_usage(&self, _pod: &Pod) -> Vec<VolumeUsage> {
+        Vec::new()
+    }
+}
+
+pub struct VolumeUsage {
+    /// The volume's name in the pod.
+    pub name: String,
+    pub claim: Option<String>,
+    pub space: Space,
+}
+
+/// The parts of the kubelet that a manager can use.
+#[derive(Clone)]
+pub struct Context {
+    pub config: Arc<KubeletConfig>,
+    pub client: Client,
+    pub runtime: Runtime,
+    pub clock: Arc<dyn Clock>,
+    pub events: EventQueue,
+    pub facts: Arc<ArcSwap<NodeFacts>>,
+    pub shared: Arc<Shared>,
+    pub commands: mpsc::Sender<Command>,
+    pub plugins: Plugins,
+    /// Makes the kubelet write the Node's status now.
+    pub status_changed: Arc<Notify>,
+    pub tasks: Tasks,
+}
+
+/// All managers of a node, called in order.
+#[derive(Clone, Default)]
+pub struct Managers(Arc<[Arc<dyn ResourceManager>]>);
+
+impl Managers {
+    pub fn start(context: &Context) -> Self {
+        Self([crate::shutdown::start(context), crate::csi::start(context), crate::devices::start(context)].concat().into())
+    }
+
+    pub fn admit(&self, pod: &Pod) -> Result<(), Refused> {
+        self.0.iter().try_for_each(|manager| manager.admit(pod))
+    }
+
+    pub async fn prepare(&self, pod: &Pod) -> Result<(), Refused> {
+        for manager in self.0.iter() {
+            manager.prepare(pod).await?;
+        }
+        Ok(())
+    }
+
+    pub async fn configure(&self, pod: &Pod, container: &Container, config: &mut ContainerConfig) -> Result<(), String> {
+        for manager in self.0.iter() {
+            manager.configure(pod, container, config).await?;
+        }
+        Ok(())
+    }
+
+    /// Calls every manager, so that one dead driver does not keep the resources of the others. Returns the first failure.
+    pub async fn release(&self, pod: &Pod) -> Result<(), String> {
+        let mut result = Ok(());
+        for manager in self.0.iter().rev() {
+            result = result.and(manager.release(pod).await);
+        }
+        result
+    }
+
+    pub fn report(&self, status: &mut NodeStatus) {
+        for manager in self.0.iter() {
+            manager.report(status);
+        }
+    }
+
+    pub async fn volume_usage(&self, pod: &Pod) -> Vec<VolumeUsage> {
+        let mut usage = Vec::new();
+        for manager in self.0.iter() {
+            usage.extend(manager.volume_usage(pod).await);
+        }
+        usage
+    }
+}
