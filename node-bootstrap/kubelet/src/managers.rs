@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
-use k8s_openapi::api::core::v1::{Container, NodeStatus, Pod};
+use k8s_openapi::api::core::v1::{Container, NodeStatus, Pod, PodStatus};
 use tokio::sync::{Notify, mpsc};
 use wheelhouse_base::Clock;
 use wheelhouse_client::Client;
@@ -33,6 +33,11 @@ pub trait ResourceManager: Send + Sync {
         Ok(())
     }
 
+    /// Decides whether a running pod may be resized. A refusal is final.
+    fn admit_resize(&self, _pod: &Pod) -> Result<(), String> {
+        Ok(())
+    }
+
     /// Runs before the pod's sandbox is created. A failure becomes an event, and is retried.
     async fn prepare(&self, _pod: &Pod) -> Result<(), Refused> {
         Ok(())
@@ -50,6 +55,9 @@ pub trait ResourceManager: Send + Sync {
 
     /// Amends the Node's status before it is written.
     fn report(&self, _status: &mut NodeStatus) {}
+
+    /// Amends a pod's status before it is written.
+    fn report_pod(&self, _pod: &Pod, _status: &mut PodStatus) {}
 
     async fn volume_usage(&self, _pod: &Pod) -> Vec<VolumeUsage> {
         Vec::new()
@@ -93,6 +101,10 @@ impl Managers {
         self.0.iter().try_for_each(|manager| manager.admit(pod))
     }
 
+    pub fn admit_resize(&self, pod: &Pod) -> Result<(), String> {
+        self.0.iter().try_for_each(|manager| manager.admit_resize(pod))
+    }
+
     pub async fn prepare(&self, pod: &Pod) -> Result<(), Refused> {
         for manager in self.0.iter() {
             manager.prepare(pod).await?;
@@ -119,6 +131,12 @@ impl Managers {
     pub fn report(&self, status: &mut NodeStatus) {
         for manager in self.0.iter() {
             manager.report(status);
+        }
+    }
+
+    pub fn report_pod(&self, pod: &Pod, status: &mut PodStatus) {
+        for manager in self.0.iter() {
+            manager.report_pod(pod, status);
         }
     }
 
