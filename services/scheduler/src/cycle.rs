@@ -41,9 +41,7 @@ pub fn decide(pod: &PodInfo, snapshot: &mut Snapshot, cursor: &mut Cursor, seed:
     if order.is_empty() {
         return Decision::Unschedulable(diagnosis);
     }
-    if let Err(why) = volume_binding::state(pod, &snapshot.storage) {
-        diagnosis.prefilter = Some(why);
-        diagnosis.rejected_by.insert(Plugin::VolumeBinding);
+    if !prefilter(pod, snapshot, &mut diagnosis) {
         return Decision::Unschedulable(diagnosis);
     }
     let (soft, require_all) = pod_topology_spread::soft_constraints(pod, snapshot);
@@ -62,6 +60,34 @@ pub fn decide(pod: &PodInfo, snapshot: &mut Snapshot, cursor: &mut Cursor, seed:
             ties[usize::try_from(seed % ties.len() as u64).unwrap_or(0)]
         }
     };
+    fits(&filters, snapshot, best)
+}
+
+/// The first of `nodes` that passes the filters. The diagnosis counts only these nodes.
+pub fn first_fit(pod: &PodInfo, snapshot: &mut Snapshot, nodes: &[NodeId]) -> Decision {
+    let mut diagnosis = Diagnosis { nodes: nodes.len(), ..Diagnosis::default() };
+    if !prefilter(pod, snapshot, &mut diagnosis) {
+        return Decision::Unschedulable(diagnosis);
+    }
+    let order = snapshot.order();
+    prepare(pod, &[], snapshot);
+    let filters = Filters::new(pod, snapshot, &order);
+    match filter(pod, &filters, snapshot, &order, nodes, 1, &mut diagnosis).0.first() {
+        Some(id) => fits(&filters, snapshot, *id),
+        None => Decision::Unschedulable(diagnosis),
+    }
+}
+
+/// Whether the pod's claims allow it on any node; if not, the diagnosis says why.
+fn prefilter(pod: &PodInfo, snapshot: &Snapshot, diagnosis: &mut Diagnosis) -> bool {
+    if let Err(why) = volume_binding::state(pod, &snapshot.storage) {
+        diagnosis.prefilter = Some(why);
+        diagnosis.rejected_by.insert(Plugin::VolumeBinding);
+    }
+    diagnosis.prefilter.is_none()
+}
+
+fn fits(filters: &Filters, snapshot: &Snapshot, best: NodeId) -> Decision {
     // A node that passed has what the claims need.
     let volumes =
         filters.storage.as_ref().and_then(|state| volume_binding::steps(state, &snapshot.storage, snapshot.facts(best))).unwrap_or_default();

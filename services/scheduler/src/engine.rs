@@ -23,8 +23,8 @@ use crate::snapshot::{Budget, Snapshot};
 
 #[derive(Default)]
 pub struct Engine {
-    snapshot: Snapshot,
-    queue: Queue,
+    pub(crate) snapshot: Snapshot,
+    pub(crate) queue: Queue,
     cursor: Cursor,
     random: u64,
 }
@@ -165,13 +165,7 @@ impl Engine {
         let seed = self.next_random();
         Some(match decide(&pod, &mut self.snapshot, &mut self.cursor, seed) {
             Decision::Fits { node, volumes } => {
-                self.snapshot.withdraw_nomination(&pod.key);
-                self.snapshot.assume(pod.clone(), &node);
-                for step in &volumes {
-                    if let VolumeStep::Reserve { volume, claim } = step {
-                        self.snapshot.storage.promise(volume.metadata.name.as_deref().unwrap_or_default(), &volume_binding::key_of(claim));
-                    }
-                }
+                self.assume(&pod, &node, &volumes);
                 Step::Bind { pod, node, volumes }
             }
             Decision::Unschedulable(mut diagnosis) => {
@@ -201,6 +195,17 @@ impl Engine {
                 Step::Report { pod, report }
             }
         })
+    }
+
+    /// Counts a pod on its node before the binding is written, with the volumes that it gets there.
+    pub(crate) fn assume(&mut self, pod: &Arc<PodInfo>, node: &str, volumes: &[VolumeStep]) {
+        self.snapshot.withdraw_nomination(&pod.key);
+        self.snapshot.assume(pod.clone(), node);
+        for step in volumes {
+            if let VolumeStep::Reserve { volume, claim } = step {
+                self.snapshot.storage.promise(volume.metadata.name.as_deref().unwrap_or_default(), &volume_binding::key_of(claim));
+            }
+        }
     }
 
     /// What had to be written about volumes was not: they are free again.

@@ -22,6 +22,7 @@ pub mod plugins;
 pub mod pod;
 pub mod queue;
 pub mod resources;
+pub mod simulation;
 pub mod snapshot;
 pub mod terms;
 pub mod volumes;

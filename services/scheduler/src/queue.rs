@@ -213,6 +213,11 @@ impl Queue {
         Waiting { active, backoff, unschedulable, gated: self.gated }
     }
 
+    /// All pods, in flight or not, in no particular order.
+    pub fn pods(&self) -> impl Iterator<Item = &Arc<PodInfo>> {
+        self.entries.values().map(|entry| &entry.pod)
+    }
+
     /// Pods known, in flight or not.
     pub fn len(&self) -> usize {
         self.entries.len()
