@@ -6,6 +6,8 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand};
 use k8s_openapi::api::core::v1::Taint;
 
+pub const DEFAULT_STATE_DIR: &str = "/var/lib/wheelhouse-node";
+
 /// Run this machine as a node of a hosted cluster.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "wheelhouse-node", version)]
@@ -37,7 +39,7 @@ pub enum Command {
 #[derive(Clone, Debug, Args)]
 pub struct Place {
     /// Directory for credentials, images and volumes. Must survive a reboot.
-    #[arg(long, value_name = "DIR", default_value = "/var/lib/wheelhouse-node")]
+    #[arg(long, value_name = "DIR", default_value = DEFAULT_STATE_DIR)]
     pub state_dir: PathBuf,
     /// Directory for sockets and the container runtime's temporary state.
     #[arg(long, value_name = "DIR", default_value = "/run/wheelhouse-node")]
@@ -93,6 +95,9 @@ pub struct Node {
     /// CRI socket of an existing container runtime. By default the node starts its own containerd.
     #[arg(long, value_name = "unix://PATH")]
     pub runtime_endpoint: Option<String>,
+    /// Directory for pods' volumes and plugins' sockets. Defaults to /var/lib/kubelet, or to `kubelet` in a --state-dir that you choose.
+    #[arg(long, value_name = "DIR", value_parser = absolute)]
+    pub kubelet_dir: Option<PathBuf>,
     /// Directory for container logs.
     #[arg(long, value_name = "DIR", default_value = "/var/log/pods")]
     pub log_dir: PathBuf,
@@ -171,6 +176,10 @@ pub struct Check {
 /// `host:port` of an endpoint's URL.
 pub fn endpoint_address(url: &str) -> String {
     url.trim_start_matches("https://").trim_end_matches('/').to_owned()
+}
+
+pub(crate) fn absolute(path: &str) -> std::io::Result<PathBuf> {
+    std::path::absolute(path)
 }
 
 fn label(text: &str) -> Result<(String, String), String> {

@@ -6,6 +6,8 @@ use std::path::PathBuf;
 use clap::Args;
 use wheelhouse_kubelet::images::{DEFAULT_PARALLEL_PULLS, ImageSettings, ProviderConfigError, Providers};
 
+use crate::args::absolute;
+
 #[derive(Clone, Debug, Args)]
 pub struct ImageFlags {
     /// Maximum number of images to pull at the same time.
@@ -29,8 +31,4 @@ impl ImageFlags {
         };
         Providers::load(&settings).map(|_| settings)
     }
-}
-
-fn absolute(path: &str) -> std::io::Result<PathBuf> {
-    std::path::absolute(path)
 }

@@ -13,6 +13,7 @@ use crate::args::{Join, Node as NodeFlags, endpoint_address};
 use crate::check;
 use crate::clock;
 use crate::credentials::{self, CredentialError, Purpose};
+use crate::kubelet_dir::{self, KubeletDirError};
 use crate::layout::{Layout, LayoutError, NodeFile};
 use crate::processes;
 use crate::run::{self, RunError};
@@ -38,6 +39,8 @@ pub enum JoinError {
     Credential(#[from] CredentialError),
     #[error(transparent)]
     Layout(#[from] LayoutError),
+    #[error(transparent)]
+    KubeletDir(#[from] KubeletDirError),
     #[error(transparent)]
     Identity(#[from] IdentityError),
     #[error("this machine is already node {name} of cluster {server_name}; run `wheelhouse-node leave` first")]
@@ -86,7 +89,11 @@ pub async fn join(flags: &Join) -> Result<(), JoinError> {
     if !missing.is_empty() {
         return Err(JoinError::Machine(missing.join("\n")));
     }
+    let kubelet_dir = kubelet_dir::choose(&layout, flags.node.kubelet_dir.as_deref())?;
     enrol_in_time(&layout, &file, flags).await?;
+    if let Some(directory) = kubelet_dir {
+        kubelet_dir::claim(&layout, &directory)?;
+    }
     layout.write(&file)?;
     println!("node {} has joined {}", file.node_name, file.server_name);
     if flags.no_start {

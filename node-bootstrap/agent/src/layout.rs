@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{self, Write};
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
@@ -62,6 +62,15 @@ pub struct NodeFile {
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
+}
+
+/// The address at which this machine reaches a server that is bound to `bound`.
+fn local_address(bound: IpAddr) -> IpAddr {
+    match bound {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => Ipv6Addr::LOCALHOST.into(),
+        address => address,
+    }
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -186,8 +195,19 @@ impl Layout {
         file.runtime_socket.is_none() && !file.foreign_cni
     }
 
-    pub fn kubelet_root(&self) -> PathBuf {
+    /// The kubelet's directory, or a symbolic link to it.
+    pub fn kubelet_link(&self) -> PathBuf {
         self.state.join("kubelet")
+    }
+
+    /// The kubelet's directory by the path that CSI drivers mount; see [`crate::kubelet_dir`].
+    pub fn kubelet_root(&self) -> PathBuf {
+        fs::read_link(self.kubelet_link()).ok().filter(|target| target.is_absolute()).unwrap_or_else(|| self.kubelet_link())
+    }
+
+    /// Exists while the agent has bind-mounted the kubelet's directory on itself.
+    pub fn kubelet_bind_marker(&self) -> PathBuf {
+        self.run.join("kubelet-dir.bound")
     }
 
     pub fn read(&self) -> Result<NodeFile, LayoutError> {
@@ -232,7 +252,7 @@ impl Layout {
             node_name: file.node_name.clone(),
             ca: self.ca(),
             identity: self.client(),
-            kubelet: SocketAddr::from((Ipv4Addr::LOCALHOST, file.port)),
+            kubelet: SocketAddr::new(local_address(file.bind_address), file.port),
             client,
             api_listen: SocketAddr::from((wheelhouse_tunnel::API_ADDRESS, wheelhouse_tunnel::API_PORT)),
         }

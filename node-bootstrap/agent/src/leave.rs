@@ -7,7 +7,7 @@
 //! A node may not delete Nodes, its own included; it marks itself as leaving, and the control plane deletes it once it is silent. Without an API server
 //! the machine is cleaned up all the same.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,6 +21,7 @@ use wheelhouse_kubelet::volumes::mounts;
 
 use crate::args::Leave;
 use crate::containerd;
+use crate::kubelet_dir;
 use crate::layout::{Layout, LayoutError, NodeFile};
 use crate::network::{self, ClusterNetwork};
 use crate::processes;
@@ -176,6 +177,9 @@ async fn clean_up(layout: &Layout, file: &NodeFile) {
     }
     let _ = wheelhouse_kubelet::pods::cgroup::remove_path(&file.cgroup_root, wheelhouse_kubelet::pods::cgroup::is_v2());
     let _ = wheelhouse_kubelet::logs::links::sync(&layout.kubelet(file, &ClusterNetwork::default(), String::new()), std::iter::empty());
+    if let Err(error) = clean_kubelet_dir(layout).await {
+        eprintln!("failed to clean {}: {error:#}", layout.kubelet_root().display());
+    }
     let volumes = layout.volumes();
     // Succeeds only if there are no volumes.
     let _ = std::fs::remove_dir(&volumes);
@@ -189,17 +193,35 @@ async fn clean_up(layout: &Layout, file: &NodeFile) {
     }
 }
 
-/// Removes a directory except for `kept`. Deletes nothing while a filesystem is mounted in it, because that may be a user's volume.
-async fn remove_folder(folder: &Path, kept: &Path) -> std::io::Result<()> {
-    let Ok(folder) = folder.canonicalize() else { return Ok(()) };
-    let mounted = || mounts::below(&folder).map(|all| all.into_iter().filter(|mount| !mount.starts_with(kept)).collect::<Vec<_>>());
+/// Removes the node's files from a kubelet directory outside the state directory. The directory itself stays.
+async fn clean_kubelet_dir(layout: &Layout) -> anyhow::Result<()> {
+    let entries = kubelet_dir::own_entries(layout)?;
+    let root = layout.kubelet_root().canonicalize().unwrap_or_default();
+    let is_own = |mount: &Path| entries.iter().any(|entry| mount.starts_with(entry));
+    unmount_below(&root, is_own).await?;
+    for entry in &entries {
+        remove(entry)?;
+    }
+    Ok(kubelet_dir::unshare(layout).await?)
+}
+
+/// Unmounts the chosen mounts below a directory, and fails if one remains.
+async fn unmount_below(folder: &Path, is_chosen: impl Fn(&Path) -> bool) -> std::io::Result<()> {
+    let mounted = || mounts::below(folder).map(|all| all.into_iter().filter(|mount| is_chosen(mount)).collect::<Vec<PathBuf>>());
     for mount in mounted()?.iter().rev() {
         // One unmount can propagate to others, so the check below decides.
         let _ = mounts::unmount(mount).await;
     }
-    if let Some(mount) = mounted()?.first() {
-        return Err(std::io::Error::other(format!("{} is still mounted; unmount it first", mount.display())));
+    match mounted()?.first() {
+        Some(mount) => Err(std::io::Error::other(format!("{} is still mounted; unmount it first", mount.display()))),
+        None => Ok(()),
     }
+}
+
+/// Removes a directory except for `kept`. Deletes nothing while a filesystem is mounted in it, because that may be a user's volume.
+async fn remove_folder(folder: &Path, kept: &Path) -> std::io::Result<()> {
+    let Ok(folder) = folder.canonicalize() else { return Ok(()) };
+    unmount_below(&folder, |mount| !mount.starts_with(kept)).await?;
     // Processes that are exiting may still write files for a moment.
     let started = tokio::time::Instant::now();
     loop {
@@ -215,9 +237,12 @@ fn remove_except(path: &Path, kept: &Path) -> std::io::Result<()> {
         Ok(())
     } else if kept.starts_with(path) && kept.exists() {
         std::fs::read_dir(path)?.try_for_each(|entry| remove_except(&entry?.path(), kept))
-    } else if path.symlink_metadata()?.is_dir() {
-        std::fs::remove_dir_all(path)
     } else {
-        std::fs::remove_file(path)
+        remove(path)
     }
+}
+
+/// Does not follow symbolic links.
+fn remove(path: &Path) -> std::io::Result<()> {
+    if path.symlink_metadata()?.is_dir() { std::fs::remove_dir_all(path) } else { std::fs::remove_file(path) }
 }

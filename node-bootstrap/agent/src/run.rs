@@ -14,10 +14,12 @@ use crate::args::Place;
 use crate::authority::{self, Follower};
 use crate::containerd::{self, ContainerdError};
 use crate::credentials::{self, Purpose};
+use crate::kubelet_dir;
 use crate::layout::{Layout, LayoutError};
 use crate::network::{self, ClusterNetwork, PartError, Parts};
 use crate::node_disk::NodeDisk;
 use crate::processes;
+use crate::program_log;
 use crate::serving;
 use crate::stock::{self, StockError};
 use crate::transport::{IdentityError, NodeTransport};
@@ -55,6 +57,10 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         return Err(RunError::Running(other));
     }
     layout.save(&layout.pid(), &std::process::id().to_string())?;
+    if let Err(error) = kubelet_dir::share(&layout).await {
+        let directory = layout.kubelet_root();
+        tracing::warn!(directory = %directory.display(), %error, "failed to make the kubelet's directory a shared mount; CSI drivers may not start");
+    }
     let runtime = Runtime::new(&layout.socket(&file));
     if file.runtime_socket.is_none() {
         network::link_plugins(&layout.cni_plugins())?;
@@ -66,6 +72,8 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
     let transport = NodeTransport::new(target, authority.clone(), &layout.text(&layout.client())?)?;
     let client = Client::new(Arc::clone(&transport) as Arc<dyn wheelhouse_client::Transport>).user_agent("wheelhouse-node");
     let tasks = Tasks::new("node");
+    let logs = stock::logs(&layout, &file).into_iter().chain([layout.containerd_log()]).collect();
+    tasks.spawn("program logs", program_log::limit(logs, tasks.stop_signal()));
     let (failures, mut failed) = mpsc::channel(1);
     let running = async {
         let network = ClusterNetwork::of_cluster(&client, &layout).await;

@@ -89,6 +89,11 @@ pub async fn restart(layout: &Layout, file: &NodeFile) {
     }
 }
 
+/// The files that both programs log to.
+pub fn logs(layout: &Layout, file: &NodeFile) -> [PathBuf; 2] {
+    programs(layout, file).map(|program| program.log)
+}
+
 /// The kubelet's client and serving certificates.
 pub fn certificate_files(layout: &Layout) -> [PathBuf; 2] {
     [CURRENT, SERVING].map(|name| folder(layout).join("pki").join(name))

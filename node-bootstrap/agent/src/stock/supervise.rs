@@ -1,6 +1,6 @@
 //! Keeps a program running: started again when it ends, asked to end when the agent does.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use wheelhouse_base::Backoff;
 use wheelhouse_runtime::Stop;
 
-use crate::processes;
+use crate::{processes, program_log};
 
 /// Between an end and the next start: at first, and at most.
 const FIRST_WAIT: Duration = Duration::from_secs(1);
@@ -70,9 +70,7 @@ pub async fn run(program: Program, mut stop: Stop) {
 }
 
 fn start(program: &Program) -> std::io::Result<Child> {
-    std::fs::create_dir_all(program.log.parent().unwrap_or(Path::new("/")))?;
-    let log = std::fs::OpenOptions::new().create(true).append(true).open(&program.log)?;
-    let errors = log.try_clone()?;
+    let (log, errors) = program_log::open(&program.log)?;
     let mut command = Command::new(&program.program);
     // A group of its own, so that signals reach it in the agent's order. Dropped with the agent's tasks it dies, since another one could not start beside it.
     command.args(&program.arguments).stdin(Stdio::null()).stdout(log).stderr(errors).process_group(0).kill_on_drop(true);
@@ -92,6 +90,7 @@ async fn end(child: &mut Child) {
 mod tests {
     use super::*;
     use std::os::unix::fs::PermissionsExt;
+    use std::path::Path;
     use wheelhouse_runtime::shutdown::stop_pair;
 
     /// A stand-in: writes a line when it starts, and ends by itself the first time.

@@ -25,6 +25,19 @@ mount --bind "$folder/resolv.conf" "$names"
 mkdir -p "$folder/var-log/pods" "$folder/logs"
 mount --bind "$folder/var-log" /var/log
 mount --bind "$folder/logs" /var/log/pods
+# CSI drivers and device plugins mount /var/lib/kubelet and expect this node's directory there.
+if mkdir -p "$folder/kubelet" /var/lib/kubelet; then
+  if [ -d "$folder/state/kubelet" ] && [ ! -L "$folder/state/kubelet" ]; then
+    # The machine joined with an older build. No pod runs yet, so the directory can move.
+    mv -T "$folder/state/kubelet" "$folder/kubelet"
+  fi
+  [ ! -e "$folder/state/node.json" ] || ln -sfT /var/lib/kubelet "$folder/state/kubelet"
+  mount --bind "$folder/kubelet" /var/lib/kubelet
+  # A peer group of its own, or every volume would also be mounted in the machine's folder.
+  mount --make-private /var/lib/kubelet
+  mount --make-shared /var/lib/kubelet
+  set -- "$@" --kubelet-dir /var/lib/kubelet
+fi
 
 while :; do
   "$@" || true
