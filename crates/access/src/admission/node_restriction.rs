@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::pod::{is_mirror, text};
 use super::{Operation, Request};
+use crate::attributes::{Attributes, Target};
 use crate::authorizer::node::{is_node, node_name};
 use crate::lookups::{Answer, Lookups};
 
@@ -42,6 +43,8 @@ pub fn validate(request: &Request<'_>, object: Option<&Value>, lookups: &dyn Loo
         ("", "pods", "status") => check.pod_status(),
         ("", "pods", "eviction") => check.eviction(),
         ("", "nodes", _) => check.node(),
+        ("", "persistentvolumeclaims", "status") => check.claim_status(),
+        ("resource.k8s.io", "resourceslices", _) => check.resource_slice(),
         ("", "serviceaccounts", "token") => check.token(),
         ("coordination.k8s.io", "leases", _) => check.lease(),
         ("storage.k8s.io", "csinodes", _) => check.csi_node(),
@@ -137,6 +140,40 @@ impl Check<'_> {
         if self.object.is_some_and(|new| labels(new) != labels(old)) {
             return self.refuse(format!("node {:?} cannot update labels through pod status", self.node));
         }
+        // These fields decide which ResourceClaims the node may read.
+        for (field, what) in [("resourceClaimStatuses", "resource claim statuses"), ("extendedResourceClaimStatus", "extended resource claim status")]
+        {
+            if self.object.is_some_and(|new| new["status"][field] != old["status"][field]) {
+                return self.refuse(format!("node {:?} cannot update {what}", self.node));
+            }
+        }
+        Ok(())
+    }
+
+    /// A node reports only the progress of an expansion.
+    fn claim_status(&self) -> Answer<()> {
+        let (Some(old), Some(new)) = (self.request.old, self.object) else { return Ok(()) };
+        let protected = |claim: &Value| {
+            let mut status = claim["status"].as_object().cloned().unwrap_or_default();
+            status.retain(|field, _| !matches!(field.as_str(), "capacity" | "conditions" | "allocatedResources" | "allocatedResourceStatuses"));
+            (status, ["labels", "annotations", "finalizers", "ownerReferences"].map(|field| claim["metadata"][field].clone()))
+        };
+        if protected(old) == protected(new) {
+            return Ok(());
+        }
+        self.refuse(format!("node {:?} is not allowed to update fields other than status.quantity and status.conditions", self.node))
+    }
+
+    fn resource_slice(&self) -> Answer<()> {
+        let (verb, slice) = match self.request.operation {
+            Operation::Create => ("create", self.object),
+            Operation::Delete => ("delete", self.request.old),
+            // The node name is immutable.
+            _ => return Ok(()),
+        };
+        if slice.is_some_and(|slice| slice["spec"]["nodeName"] != self.node) {
+            return self.refuse(format!("can only {verb} ResourceSlice with the same NodeName as the requesting node"));
+        }
         Ok(())
     }
 
@@ -217,7 +254,7 @@ impl Check<'_> {
         self.audience(token, &pod)
     }
 
-    /// A node asks for the audiences that its pods ask for (`ServiceAccountNodeAudienceRestriction`).
+    /// A node asks for the audiences that its pods or their CSI drivers ask for, or that RBAC grants it (`ServiceAccountNodeAudienceRestriction`).
     fn audience(&self, token: &Value, pod: &Value) -> Answer<()> {
         let asked: Vec<&str> =
             token["spec"]["audiences"].as_array().into_iter().flatten().filter_map(Value::as_str).filter(|a| !a.is_empty()).collect();
@@ -229,10 +266,32 @@ impl Check<'_> {
         if sources.into_iter().any(|source| source["serviceAccountToken"]["audience"] == audience) {
             return Ok(());
         }
+        let volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
+        let mut drivers = volumes.filter_map(|volume| self.csi_driver(pod, volume));
+        if drivers.any(|driver| driver["spec"]["tokenRequests"].as_array().into_iter().flatten().any(|request| request["audience"] == audience)) {
+            return Ok(());
+        }
+        let (user, namespace, name) = (self.request.attributes.user, self.namespace(), self.request.attributes.name());
+        let target = Target::Resource { group: "", version: "v1", resource: audience, subresource: "", namespace, name };
+        if self.request.server.authorize(&Attributes::new(user, "request-serviceaccounts-token-audience", target)).allowed() {
+            return Ok(());
+        }
         self.refuse(format!(
-            "audience {audience:?} not found in pod spec volume, service account {} not authorized to request this audience",
-            self.request.attributes.name()
+            "audience {audience:?} not found in pod spec volume, {} is not authorized to request tokens for this audience",
+            user.name
         ))
+    }
+
+    /// The CSIDriver of an inline volume, or of the volume that a claim is bound to.
+    fn csi_driver(&self, pod: &Value, volume: &Value) -> Option<Value> {
+        let driver = |source: &Value| self.lookups.get("storage.k8s.io", "csidrivers", "", source["csi"]["driver"].as_str()?);
+        let claim = match volume["persistentVolumeClaim"]["claimName"].as_str() {
+            Some(claim) => claim.to_owned(),
+            None if volume["ephemeral"].is_object() => format!("{}-{}", text(&pod["metadata"], "name"), text(volume, "name")),
+            None => return driver(volume),
+        };
+        let claim = self.stored("persistentvolumeclaims", &claim)?;
+        driver(&self.lookups.get("", "persistentvolumes", "", claim["spec"]["volumeName"].as_str()?)?["spec"])
     }
 
     fn lease(&self) -> Answer<()> {
@@ -273,7 +332,6 @@ fn is_own_label(key: &str) -> bool {
 mod tests {
     use super::*;
     use crate::admission::server::Alone;
-    use crate::attributes::{Attributes, Target};
     use crate::lookups::MemoryLookups;
     use crate::user::User;
     use serde_json::json;
@@ -282,13 +340,17 @@ mod tests {
     fn world() -> MemoryLookups {
         let pod = |name: &str, node: &str| {
             json!({"metadata": {"name": name, "namespace": "ns", "uid": format!("u-{name}")}, "spec": {"nodeName": node,
-            "volumes": [{"projected": {"sources": [{"serviceAccountToken": {"audience": "vault"}}]}}]}})
+            "volumes": [{"projected": {"sources": [{"serviceAccountToken": {"audience": "vault"}}]}},
+                {"csi": {"driver": "inline"}}, {"name": "disk", "ephemeral": {}}]}})
         };
-        MemoryLookups::default().with("", "pods", pod("mine", "n1")).with("", "pods", pod("other", "n2")).with(
-            "",
-            "nodes",
-            json!({"metadata": {"name": "n1", "uid": "u-n1"}}),
-        )
+        let driver = |name: &str| json!({"metadata": {"name": name}, "spec": {"tokenRequests": [{"audience": name}]}});
+        let world = MemoryLookups::default()
+            .with("", "pods", pod("mine", "n1"))
+            .with("", "pods", pod("other", "n2"))
+            .with("", "nodes", json!({"metadata": {"name": "n1", "uid": "u-n1"}}))
+            .with("", "persistentvolumeclaims", json!({"metadata": {"name": "mine-disk", "namespace": "ns"}, "spec": {"volumeName": "pv"}}))
+            .with("", "persistentvolumes", json!({"metadata": {"name": "pv"}, "spec": {"csi": {"driver": "bound"}}}));
+        ["inline", "bound", "unused"].into_iter().fold(world, |world, name| world.with("storage.k8s.io", "csidrivers", driver(name)))
     }
 
     fn check(
@@ -359,6 +421,26 @@ mod tests {
         assert!(ask(bound("mine"), json!([])) && ask(bound("mine"), json!(["vault"])));
         assert!(!ask(bound("mine"), json!(["sts"])) && !ask(bound("other"), json!([])) && !ask(Value::Null, json!([])));
         assert!(!ask(json!({"kind": "Pod", "name": "mine", "uid": "another"}), json!([])));
+        assert!(ask(bound("mine"), json!(["inline"])) && ask(bound("mine"), json!(["bound"])) && !ask(bound("mine"), json!(["unused"])));
+    }
+
+    #[test]
+    fn a_node_writes_only_the_expansion_fields_of_a_claim() {
+        let old = json!({"status": {"phase": "Bound", "capacity": {"storage": "1Gi"}, "conditions": [{"type": "FileSystemResizePending"}]}});
+        let write = |new: Value| check(Operation::Update, ("", "persistentvolumeclaims", "status"), ("ns", "c"), Some(&old), Some(&new)).is_ok();
+        assert!(write(json!({"status": {"phase": "Bound", "capacity": {"storage": "2Gi"}}})));
+        assert!(!write(json!({"status": {"phase": "Lost"}})));
+    }
+
+    #[test]
+    fn a_node_cannot_give_itself_claims_or_publish_slices_of_others() {
+        let old = json!({"spec": {"nodeName": "n1"}});
+        let new = json!({"spec": {"nodeName": "n1"}, "status": {"resourceClaimStatuses": [{"name": "a", "resourceClaimName": "b"}]}});
+        assert!(check(Operation::Update, ("", "pods", "status"), ("ns", "mine"), Some(&old), Some(&new)).is_err());
+        for (node, allowed) in [("n1", true), ("n2", false)] {
+            let slice = json!({"spec": {"nodeName": node}});
+            assert_eq!(check(Operation::Create, ("resource.k8s.io", "resourceslices", ""), ("", ""), None, Some(&slice)).is_ok(), allowed);
+        }
     }
 
     #[test]

@@ -158,6 +158,7 @@ fn references(pod: &Value, pod_name: &str, found: &mut dyn FnMut(Kind, &str)) {
     });
     each(&spec["resourceClaims"], |claim| note(Kind::ResourceClaim, &claim["resourceClaimName"]));
     each(&pod["status"]["resourceClaimStatuses"], |claim| note(Kind::ResourceClaim, &claim["resourceClaimName"]));
+    note(Kind::ResourceClaim, &pod["status"]["extendedResourceClaimStatus"]["resourceClaimName"]);
 }
 
 fn each(list: &Value, mut call: impl FnMut(&Value)) {
@@ -179,6 +180,7 @@ pub fn authorize(nodes: Nodes<'_>, attributes: &Attributes<'_>) -> Decision {
         ("", "persistentvolumeclaims") => asked.get(|| asked.relates(Kind::Claim)),
         ("", "persistentvolumes") => asked.get(|| asked.volume()),
         ("resource.k8s.io", "resourceclaims") => asked.get(|| asked.relates(Kind::ResourceClaim)),
+        ("resource.k8s.io", "resourceslices") => asked.resource_slice(attributes),
         ("storage.k8s.io", "volumeattachments") => asked.get(|| asked.attachment()),
         ("", "serviceaccounts") => asked.account(),
         ("coordination.k8s.io", "leases") => asked.lease(),
@@ -323,6 +325,29 @@ impl Asked<'_> {
         allow()
     }
 
+    fn resource_slice(&self, attributes: &Attributes<'_>) -> Decision {
+        if !self.subresource.is_empty() {
+            return no_opinion("cannot authorize ResourceSlice subresources");
+        }
+        match self.verb {
+            // NodeRestriction checks the node name in the body.
+            "create" => allow(),
+            "get" | "update" | "patch" | "delete" => self.related(|| {
+                let slice = self.nodes.lookups.get("resource.k8s.io", "resourceslices", "", self.name);
+                slice.is_some_and(|slice| slice["spec"]["nodeName"] == self.node)
+            }),
+            "list" | "watch" | "deletecollection" if self.selects_own(attributes) => allow(),
+            "list" | "watch" | "deletecollection" => no_opinion("can only list/watch/deletecollection resourceslices with nodeName field selector"),
+            _ => no_opinion(
+                "only the following verbs are allowed for a ResourceSlice: get, watch, list, create, update, patch, delete, deletecollection",
+            ),
+        }
+    }
+
+    fn selects_own(&self, attributes: &Attributes<'_>) -> bool {
+        attributes.field_selector.iter().any(|r| r.field == "spec.nodeName" && !r.negated && r.value == self.node)
+    }
+
     fn own_node(&self) -> Decision {
         match (self.subresource, self.verb) {
             ("", "create" | "update" | "patch") | ("status", "update" | "patch") => allow(),
@@ -338,10 +363,8 @@ impl Asked<'_> {
     fn pod(&self, attributes: &Attributes<'_>) -> Decision {
         match (self.subresource, self.verb) {
             ("", "get") => self.get(|| self.relates(Kind::Pod)),
-            ("", "list" | "watch") => {
-                let own = attributes.field_selector.iter().any(|r| r.field == "spec.nodeName" && !r.negated && r.value == self.node);
-                if own { allow() } else { no_opinion("can only list/watch pods with spec.nodeName field selector") }
-            }
+            ("", "list" | "watch") if self.selects_own(attributes) => allow(),
+            ("", "list" | "watch") => no_opinion("can only list/watch pods with spec.nodeName field selector"),
             ("", "create" | "delete") | ("status", "update" | "patch") | ("eviction", "create") => allow(),
             _ => no_opinion(""),
         }
@@ -360,7 +383,8 @@ fn volume_secrets(spec: &Value, claim_namespace: &str) -> BTreeSet<(String, Stri
     for source in ["cephfs", "flexVolume", "iscsi", "rbd", "scaleIO", "storageos"] {
         note(&spec[source]["secretRef"]);
     }
-    for reference in ["controllerPublishSecretRef", "nodeStageSecretRef", "nodePublishSecretRef", "nodeExpandSecretRef"] {
+    // The controller's secrets are not for nodes.
+    for reference in ["nodeStageSecretRef", "nodePublishSecretRef", "nodeExpandSecretRef"] {
         note(&spec["csi"][reference]);
     }
     let azure = &spec["azureFile"];
@@ -398,8 +422,10 @@ mod tests {
             .with(
                 "",
                 "persistentvolumes",
-                json!({"metadata": {"name": "pv"}, "spec": {"claimRef": {"namespace": "ns", "name": "claim"}, "csi": {"nodePublishSecretRef": {"name": "csi", "namespace": "other"}}}}),
+                json!({"metadata": {"name": "pv"}, "spec": {"claimRef": {"namespace": "ns", "name": "claim"}, "csi": {"nodePublishSecretRef": {"name": "csi", "namespace": "other"},
+                    "controllerPublishSecretRef": {"name": "attacher", "namespace": "other"}}}}),
             )
+            .with("resource.k8s.io", "resourceslices", json!({"metadata": {"name": "gpus"}, "spec": {"nodeName": "n1"}}))
             .with("storage.k8s.io", "volumeattachments", json!({"metadata": {"name": "va"}, "spec": {"nodeName": "n1"}}))
     }
 
@@ -446,6 +472,29 @@ mod tests {
         mirror["metadata"] = json!({"annotations": {"kubernetes.io/config.mirror": "x"}});
         graph.upsert("ns", "m", &mirror);
         assert!(!decide(&graph, &node("n1"), "get", target("", "secrets", "", "ns", "env"), &[]).allowed());
+    }
+
+    #[test]
+    fn a_node_reads_extended_resource_claims_but_not_controller_secrets() {
+        let (mut graph, mut pod) = (NodeGraph::default(), pod("n1"));
+        pod["status"] = json!({"extendedResourceClaimStatus": {"resourceClaimName": "gpu"}});
+        graph.upsert("ns", "p", &pod);
+        assert!(decide(&graph, &node("n1"), "get", target("resource.k8s.io", "resourceclaims", "", "ns", "gpu"), &[]).allowed());
+        assert!(!decide(&graph, &node("n1"), "get", target("", "secrets", "", "other", "attacher"), &[]).allowed());
+    }
+
+    #[test]
+    fn a_node_manages_only_its_own_resource_slices() {
+        let allowed = |user: &str, verb: &str, name: &str, selector: &[FieldRequirement]| {
+            decide(&NodeGraph::default(), &node(user), verb, target("resource.k8s.io", "resourceslices", "", "", name), selector).allowed()
+        };
+        let own = [FieldRequirement { field: "spec.nodeName".into(), negated: false, value: "n1".into() }];
+        for verb in ["list", "watch", "deletecollection"] {
+            assert!(allowed("n1", verb, "", &own) && !allowed("n2", verb, "", &own) && !allowed("n1", verb, "", &[]), "{verb}");
+        }
+        for verb in ["get", "update", "patch", "delete"] {
+            assert!(allowed("n1", verb, "gpus", &[]) && !allowed("n2", verb, "gpus", &[]), "{verb}");
+        }
     }
 
     /// `i-auth/node-authorizer.json` and `reviews.json`.
