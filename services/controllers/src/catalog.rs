@@ -58,6 +58,8 @@ pub fn with_nodes(ca: &str, pods: NodeIpamController, grace: Duration) -> Vec<Ar
         Arc::new(storage::volumeattributesclass::reconcile::VacProtectionController),
         Arc::new(crate::storage::DefaultStorageClassController),
         Arc::new(crate::storage::NodeDiskProvisioner),
+        Arc::new(crate::storage::ExpandController),
+        Arc::new(crate::attach::AttachDetachController),
         Arc::new(crate::load_balancer::LoadBalancerController),
         Arc::new(crate::garbage_collector::GarbageCollector),
         Arc::new(csr::ApprovingController),

@@ -8,6 +8,7 @@
 //! The reconcilers themselves are pure and live with their kinds; this crate holds the loop around them and the one that spans all kinds
 //! (`garbage_collector`).
 
+pub mod attach;
 pub mod catalog;
 pub mod driver;
 pub mod effects;

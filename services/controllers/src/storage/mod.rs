@@ -1,8 +1,10 @@
 //! Built-in storage: the default StorageClass, and its provisioner of directories on the nodes' disks.
 //!
 //! Both controllers are idle until a node agent labels its Node, so a cluster without such nodes behaves like a bare Kubernetes control plane.
+//! [`ExpandController`] serves volumes of any provisioner.
 
 mod default_class;
+mod expander;
 mod provisioner;
 #[cfg(test)]
 mod tests;
@@ -12,6 +14,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use wheelhouse_kinds::view::ResourceName;
 
 pub use default_class::DefaultStorageClassController;
+pub use expander::ExpandController;
 pub use provisioner::NodeDiskProvisioner;
 
 const SERVICE_ACCOUNT: &str = "node-disk-provisioner";

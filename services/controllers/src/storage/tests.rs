@@ -4,7 +4,7 @@ use wheelhouse_kinds::reconciler::Reconciler;
 use wheelhouse_kinds::reconciler::testing::{World, context};
 use wheelhouse_kinds::view::Key;
 
-use super::{DefaultStorageClassController, NodeDiskProvisioner};
+use super::{DefaultStorageClassController, ExpandController, NodeDiskProvisioner};
 
 const REQUEST: &str = "volumes.wheelhouse.dev/pvc-c1";
 const IS_DEFAULT: &str = "storageclass.kubernetes.io/is-default-class";
@@ -136,4 +136,14 @@ fn failures_become_events_of_the_claim() {
         |claim: Value, step| plan(&NodeDiskProvisioner, &Key::new("a", "pvc-c1"), &[class(), claim, node("a", step)]).events.remove(0).message;
     assert_eq!(event(claim(), Some("create: disk full")), "failed to create the volume on node a: disk full");
     assert_eq!(event(with(claim(), json!({"spec": {"volumeMode": "Block"}})), None), "wheelhouse.dev/node-disk does not support volumeMode Block");
+}
+
+#[test]
+fn claim_that_outgrows_its_volume_waits_for_a_resizer() {
+    let reasons = |size: &str| {
+        let claim = with(claim(), json!({"spec": {"volumeName": "pvc-c1", "resources": {"requests": {"storage": size}}}}));
+        plan(&ExpandController, &Key::new("n", "c"), &[claim, volume("Bound")]).events.into_iter().map(|event| event.reason).collect::<Vec<_>>()
+    };
+    assert_eq!(reasons("2Gi"), ["ExternalExpanding"]);
+    assert!(reasons("1024Mi").is_empty());
 }
