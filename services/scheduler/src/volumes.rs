@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::PersistentVolumeClaim;
+use k8s_openapi::api::core::v1::{Node, PersistentVolume, PersistentVolumeClaim};
 use serde_json::{Value, json};
 use wheelhouse_client::{Client, ClientError, ListOptions, PatchKind, WatchEvent};
+use wheelhouse_kinds::core::persistentvolume::matching::{self, OnNode};
 
-use crate::plugins::volume_binding::{COMPLETED, SELECTED_NODE, VolumeStep};
+use crate::plugins::volume_binding::{COMPLETED, SELECTED_NODE, VolumeStep, selected_node};
 
 /// Upstream's `bindTimeoutSeconds`: a provisioner gets as long.
 const LONGEST: Duration = Duration::from_secs(600);
@@ -22,6 +23,8 @@ pub enum VolumeError {
     /// The provisioner gave the node back.
     #[error("binding volumes: selectedNode annotation reset for PVC {0:?}")]
     Refused(String),
+    #[error("binding volumes: pv {volume:?} node affinity doesn't match node {node:?}")]
+    Unreachable { volume: String, node: String },
 }
 
 /// Writes what was decided, and answers once every claim is bound.
@@ -31,7 +34,9 @@ pub async fn bind(client: &Client, steps: &[VolumeStep], node: &str) -> Result<(
             write(client, step, node).await?;
         }
         for step in steps {
-            await_bound(client, step.claim(), matches!(step, VolumeStep::SelectNode { .. })).await?;
+            let selected = matches!(step, VolumeStep::SelectNode { .. }).then_some(node);
+            let volume = await_bound(client, step.claim(), selected).await?;
+            check_reachable(client, &volume, node).await?;
         }
         Ok(())
     };
@@ -49,22 +54,37 @@ async fn write(client: &Client, step: &VolumeStep, node: &str) -> Result<(), Cli
             let volumes = client.api("", "v1", "persistentvolumes", "");
             volumes.patch::<Value>(volume.metadata.name.as_deref().unwrap_or_default(), "", PatchKind::Merge, "", &patch).await.map(drop)
         }
+        VolumeStep::SelectNode { claim } if selected_node(claim) == Some(node) => Ok(()),
         VolumeStep::SelectNode { claim } => {
-            let patch = json!({"metadata": {"uid": claim.metadata.uid, "annotations": {SELECTED_NODE: node}}});
+            let patch = json!({"metadata": {"resourceVersion": claim.metadata.resource_version, "annotations": {SELECTED_NODE: node}}});
             let claims = client.api("", "v1", "persistentvolumeclaims", claim.metadata.namespace.as_deref().unwrap_or_default());
-            claims.patch::<Value>(claim.metadata.name.as_deref().unwrap_or_default(), "", PatchKind::Merge, "", &patch).await.map(drop)
+            match claims.patch::<Value>(claim.metadata.name.as_deref().unwrap_or_default(), "", PatchKind::Merge, "", &patch).await {
+                // Another pod of the same claim may have selected a node first. The wait checks whether it is the same node.
+                Err(error) if error.is_conflict() => Ok(()),
+                other => other.map(drop),
+            }
         }
     }
 }
 
-/// Watches one claim. `selected` tells whether a provisioner is at work for it.
-async fn await_bound(client: &Client, claim: &PersistentVolumeClaim, selected: bool) -> Result<(), VolumeError> {
+/// A provisioner may ignore the selected node, and a claim may be bound to another volume meanwhile.
+async fn check_reachable(client: &Client, volume: &str, node: &str) -> Result<(), VolumeError> {
+    let bound: PersistentVolume = client.api("", "v1", "persistentvolumes", "").get(volume).await?;
+    let labels = client.api("", "v1", "nodes", "").get::<Node>(node).await?.metadata.labels.unwrap_or_default();
+    if matching::is_reachable(&bound, OnNode { name: node, labels: &labels }) {
+        return Ok(());
+    }
+    Err(VolumeError::Unreachable { volume: volume.to_owned(), node: node.to_owned() })
+}
+
+/// Watches one claim until it is bound, and returns its volume's name. `selected` is the node that a provisioner should be at work for.
+async fn await_bound(client: &Client, claim: &PersistentVolumeClaim, selected: Option<&str>) -> Result<String, VolumeError> {
     let name = claim.metadata.name.clone().unwrap_or_default();
     let claims = client.api("", "v1", "persistentvolumeclaims", claim.metadata.namespace.as_deref().unwrap_or_default());
     loop {
         let now: Value = claims.get(&name).await?;
-        if is_bound(&now, &name, selected)? {
-            return Ok(());
+        if let Some(volume) = bound_volume(&now, &name, selected)? {
+            return Ok(volume);
         }
         let options = ListOptions {
             field_selector: format!("metadata.name={name}"),
@@ -75,8 +95,8 @@ async fn await_bound(client: &Client, claim: &PersistentVolumeClaim, selected: b
         while let Some(event) = watch.next().await {
             match event? {
                 WatchEvent::Added(object) | WatchEvent::Modified(object) => {
-                    if is_bound(&object, &name, selected)? {
-                        return Ok(());
+                    if let Some(volume) = bound_volume(&object, &name, selected)? {
+                        return Ok(volume);
                     }
                 }
                 WatchEvent::Deleted(_) => return Err(VolumeError::Gone(name)),
@@ -86,16 +106,16 @@ async fn await_bound(client: &Client, claim: &PersistentVolumeClaim, selected: b
     }
 }
 
-fn is_bound(claim: &Value, name: &str, selected: bool) -> Result<bool, VolumeError> {
-    let annotation = |key: &str| !claim["metadata"]["annotations"][key].is_null();
+fn bound_volume(claim: &Value, name: &str, selected: Option<&str>) -> Result<Option<String>, VolumeError> {
+    let annotation = |key: &str| claim["metadata"]["annotations"][key].as_str();
     if !claim["metadata"]["deletionTimestamp"].is_null() {
         return Err(VolumeError::Gone(name.to_owned()));
     }
-    let bound = annotation(COMPLETED) && claim["spec"]["volumeName"].as_str().is_some_and(|volume| !volume.is_empty());
-    if selected && !bound && !annotation(SELECTED_NODE) {
+    let volume = claim["spec"]["volumeName"].as_str().filter(|volume| !volume.is_empty() && annotation(COMPLETED).is_some());
+    if volume.is_none() && selected.is_some() && annotation(SELECTED_NODE) != selected {
         return Err(VolumeError::Refused(name.to_owned()));
     }
-    Ok(bound)
+    Ok(volume.map(str::to_owned))
 }
 
 #[cfg(test)]
@@ -105,11 +125,12 @@ mod tests {
     #[test]
     fn a_claim_is_bound_when_the_control_plane_says_so() {
         let bound = json!({"metadata": {"annotations": {COMPLETED: "yes"}}, "spec": {"volumeName": "v"}});
-        assert!(is_bound(&bound, "c", true).unwrap());
+        assert_eq!(bound_volume(&bound, "c", Some("n")).unwrap().as_deref(), Some("v"));
         let waiting = json!({"metadata": {"annotations": {SELECTED_NODE: "n"}}, "spec": {}});
-        assert!(!is_bound(&waiting, "c", true).unwrap());
-        assert!(matches!(is_bound(&json!({"metadata": {}}), "c", true), Err(VolumeError::Refused(_))));
-        assert!(!is_bound(&json!({"metadata": {}}), "c", false).unwrap());
-        assert!(matches!(is_bound(&json!({"metadata": {"deletionTimestamp": "x"}}), "c", false), Err(VolumeError::Gone(_))));
+        assert_eq!(bound_volume(&waiting, "c", Some("n")).unwrap(), None);
+        assert!(matches!(bound_volume(&waiting, "c", Some("other")), Err(VolumeError::Refused(_))));
+        assert!(matches!(bound_volume(&json!({"metadata": {}}), "c", Some("n")), Err(VolumeError::Refused(_))));
+        assert_eq!(bound_volume(&json!({"metadata": {}}), "c", None).unwrap(), None);
+        assert!(matches!(bound_volume(&json!({"metadata": {"deletionTimestamp": "x"}}), "c", None), Err(VolumeError::Gone(_))));
     }
 }

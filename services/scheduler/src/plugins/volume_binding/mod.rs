@@ -16,6 +16,7 @@ use std::sync::Arc;
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim, TopologySelectorTerm};
 use wheelhouse_kinds::core::persistentvolume::matching::{self, OnNode, Search, class_of};
 use wheelhouse_kinds::view::Key;
+use wheelhouse_meta::Quantity;
 
 pub use storage::{CsiVolume, Storage};
 
@@ -33,6 +34,7 @@ const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 
 const NOT_REACHABLE: &str = "node(s) didn't match PersistentVolume's node affinity";
 const NONE_FREE: &str = "node(s) didn't find available persistent volumes to bind";
+const NO_SPACE: &str = "node(s) did not have enough free storage";
 const GONE: &str = "node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)";
 
 /// A claim that a pod names.
@@ -104,6 +106,10 @@ pub fn state(pod: &PodInfo, storage: &Storage) -> Result<Option<State>, NoNode> 
         if claim.metadata.deletion_timestamp.is_some() {
             return Err(format!("persistentvolumeclaim \"{name}\" is being deleted").into());
         }
+        let mut owners = claim.metadata.owner_references.iter().flatten();
+        if *ephemeral && !owners.any(|owner| owner.controller == Some(true) && owner.uid == pod.uid) {
+            return Err(format!("PVC {} was not created for pod {} (pod is not owner)", asked.key(pod), pod.key).into());
+        }
         let volume = claim.spec.as_ref().and_then(|spec| spec.volume_name.as_deref()).unwrap_or_default();
         if claim.status.as_ref().is_some_and(|status| status.phase.as_deref() == Some("Lost")) {
             return Err(format!("persistentvolumeclaim \"{name}\" bound to non-existent persistentvolume \"{volume}\"").into());
@@ -133,43 +139,62 @@ pub fn filter(state: &State, storage: &Storage, node: &NodeFacts) -> Result<(), 
     if !state.bound.iter().flatten().all(|volume| matching::is_reachable(volume, here)) {
         return reject(NOT_REACHABLE);
     }
-    if steps(state, storage, node).is_none() {
-        return reject(NONE_FREE);
-    }
-    Ok(())
+    plan(state, storage, node).map(drop).or_else(reject)
 }
 
 /// What the waiting claims need on this node; `None` where one of them cannot have it.
 pub fn steps(state: &State, storage: &Storage, node: &NodeFacts) -> Option<Vec<VolumeStep>> {
+    plan(state, storage, node).ok()
+}
+
+/// The error is the reason for rejecting the node.
+fn plan(state: &State, storage: &Storage, node: &NodeFacts) -> Result<Vec<VolumeStep>, &'static str> {
     let here = OnNode { name: &node.name, labels: &node.labels };
     let mut taken = BTreeSet::new();
     let mut steps = Vec::new();
     for claim in &state.waiting {
+        // A provisioner is already at work for the selected node.
+        let selected = selected_node(claim);
+        if selected.is_some_and(|selected| selected != &*node.name) {
+            return Err(NONE_FREE);
+        }
         let key = key_of(claim);
         let mut unavailable = storage.promised_to_others(&key);
         unavailable.extend(taken.iter().cloned());
-        let found = matching::best(claim, storage.volumes(), Search::Scheduler(here), &unavailable);
-        let found = found.and_then(|volume| storage.volume(volume.metadata.name.as_deref()?));
-        match found {
+        let found = matching::best(claim, storage.volumes(), Search::Scheduler(here), &unavailable).filter(|_| selected.is_none());
+        match found.and_then(|volume| storage.volume(volume.metadata.name.as_deref()?)) {
             Some(volume) => {
                 taken.extend(volume.metadata.name.clone());
                 steps.push(VolumeStep::Reserve { volume: Arc::clone(volume), claim: Arc::clone(claim) });
             }
-            None if can_be_provisioned(claim, storage, node) => steps.push(VolumeStep::SelectNode { claim: Arc::clone(claim) }),
-            None => return None,
+            None => {
+                check_provisioning(claim, storage, node)?;
+                steps.push(VolumeStep::SelectNode { claim: Arc::clone(claim) });
+            }
         }
     }
-    Some(steps)
+    Ok(steps)
 }
 
-/// Whether the claim's class has a provisioner that may make volumes for this node. One that was asked for another node is at work there.
-fn can_be_provisioned(claim: &PersistentVolumeClaim, storage: &Storage, node: &NodeFacts) -> bool {
-    let Some(class) = storage.class(class_of(claim)) else { return false };
-    let elsewhere = claim.metadata.annotations.as_ref().and_then(|all| all.get(SELECTED_NODE)).is_some_and(|chosen| **chosen != *node.name);
+/// Checks that the claim's class has a provisioner that may make a volume for this node, and has room for it.
+fn check_provisioning(claim: &PersistentVolumeClaim, storage: &Storage, node: &NodeFacts) -> Result<(), &'static str> {
+    let class = storage.class(class_of(claim)).filter(|class| !matches!(class.provisioner.as_str(), "" | NO_PROVISIONER)).ok_or(NONE_FREE)?;
     let topologies = class.allowed_topologies.as_deref().unwrap_or_default();
-    !matches!(class.provisioner.as_str(), "" | NO_PROVISIONER)
-        && !elsewhere
-        && (topologies.is_empty() || topologies.iter().any(|term| holds(term, node)))
+    if !topologies.is_empty() && !topologies.iter().any(|term| holds(term, node)) {
+        return Err(NONE_FREE);
+    }
+    if requested(claim).is_some_and(|size| !storage.has_capacity(class, &size, &node.labels)) {
+        return Err(NO_SPACE);
+    }
+    Ok(())
+}
+
+pub fn selected_node(claim: &PersistentVolumeClaim) -> Option<&str> {
+    claim.metadata.annotations.as_ref()?.get(SELECTED_NODE).map(String::as_str)
+}
+
+fn requested(claim: &PersistentVolumeClaim) -> Option<Quantity> {
+    Quantity::parse(&claim.spec.as_ref()?.resources.as_ref()?.requests.as_ref()?.get("storage")?.0).ok()
 }
 
 fn holds(term: &TopologySelectorTerm, node: &NodeFacts) -> bool {
@@ -269,10 +294,36 @@ mod tests {
     }
 
     #[test]
+    fn a_driver_that_tracks_capacity_gets_a_node_with_room() {
+        let mut world = world("csi.example.com");
+        world.node("c", json!({"metadata": {"labels": {"zone": "east"}}}));
+        let pod = with_claim("c");
+        world.snapshot.storage.set_claim(&Key::new("default", "c"), Some(claim("c", json!({}), "")));
+        let driver = json!({"apiVersion": "storage.k8s.io/v1", "kind": "CSIDriver", "metadata": {}, "spec": {"storageCapacity": true}});
+        world.snapshot.storage.set_driver("csi.example.com", Some(Arc::new(serde_json::from_value(driver).unwrap())));
+        let full = format!("0/3 nodes are available: 3 {NO_SPACE}.");
+        for (class, largest, expected) in [("other", "1Gi", &*full), ("local", "1023Mi", &*full), ("local", "1Gi", "c")] {
+            let capacity = json!({"apiVersion": "storage.k8s.io/v1", "kind": "CSIStorageCapacity", "metadata": {}, "storageClassName": class,
+                "capacity": "1Ti", "maximumVolumeSize": largest, "nodeTopology": {"matchLabels": {"zone": "east"}}});
+            world.snapshot.storage.set_capacity(&Key::new("kube-system", "east"), Some(Arc::new(serde_json::from_value(capacity).unwrap())));
+            assert_eq!(told(&mut world, &pod), expected);
+        }
+    }
+
+    #[test]
+    fn an_ephemeral_volume_does_not_use_a_claim_of_another_owner() {
+        let mut world = world("csi.example.com");
+        let pod = pod("p", json!({"spec": {"volumes": [{"name": "v", "ephemeral": {}}]}}));
+        world.snapshot.storage.set_claim(&Key::new("default", "p-v"), Some(claim("p-v", json!({}), "")));
+        assert_eq!(told(&mut world, &pod), "0/2 nodes are available: PVC default/p-v was not created for pod default/p (pod is not owner).");
+    }
+
+    #[test]
     fn a_provisioner_is_told_the_node() {
         let mut world = world("csi.example.com");
         let pod = with_claim("c");
         world.snapshot.storage.set_claim(&Key::new("default", "c"), Some(claim("c", json!({SELECTED_NODE: "b"}), "")));
+        world.snapshot.storage.set_volume("v", Some(volume("v", "a")));
         let Decision::Fits { node, volumes } = decide(&pod, &mut world.snapshot, &mut Cursor::default(), 0) else { panic!() };
         assert_eq!(&*node, "b", "it is at work there");
         assert!(matches!(&volumes[..], [VolumeStep::SelectNode { .. }]));

@@ -7,15 +7,24 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{PersistentVolume, PersistentVolumeClaim};
-use k8s_openapi::api::storage::v1::{CSINode, StorageClass, VolumeAttachment};
+use k8s_openapi::api::storage::v1::{CSIDriver, CSINode, CSIStorageCapacity, StorageClass, VolumeAttachment};
 use wheelhouse_kinds::core::persistentvolume::matching::class_of;
+use wheelhouse_kinds::owned;
 use wheelhouse_kinds::view::Key;
+use wheelhouse_meta::{LabelSelector, Quantity};
 
 /// A volume as its driver knows it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CsiVolume {
     pub driver: String,
     handle: String,
+}
+
+/// The largest volume of a class that a driver can create for some nodes.
+struct Capacity {
+    class: String,
+    nodes: LabelSelector,
+    largest: Quantity,
 }
 
 #[derive(Default)]
@@ -29,6 +38,9 @@ pub struct Storage {
     limits: HashMap<String, BTreeMap<String, usize>>,
     /// Node and volume, by the attachment's own name.
     attachments: BTreeMap<String, (String, String)>,
+    /// Drivers that publish CSIStorageCapacity objects.
+    tracks_capacity: BTreeSet<String>,
+    capacities: HashMap<Key, Capacity>,
 }
 
 impl Storage {
@@ -73,6 +85,32 @@ impl Storage {
             Some(place) => drop(self.attachments.insert(name.to_owned(), place)),
             None => drop(self.attachments.remove(name)),
         }
+    }
+
+    pub fn set_driver(&mut self, name: &str, driver: Option<Arc<CSIDriver>>) {
+        if driver.is_some_and(|driver| driver.spec.storage_capacity == Some(true)) {
+            self.tracks_capacity.insert(name.to_owned());
+        } else {
+            self.tracks_capacity.remove(name);
+        }
+    }
+
+    pub fn set_capacity(&mut self, key: &Key, capacity: Option<Arc<CSIStorageCapacity>>) {
+        let capacity = capacity.and_then(|object| {
+            let largest = Quantity::parse(&object.maximum_volume_size.as_ref().or(object.capacity.as_ref())?.0).ok()?;
+            Some(Capacity { class: object.storage_class_name.clone(), nodes: owned::selector(Some(object.node_topology.as_ref()?)), largest })
+        });
+        match capacity {
+            Some(capacity) => drop(self.capacities.insert(key.clone(), capacity)),
+            None => drop(self.capacities.remove(key)),
+        }
+    }
+
+    /// Whether the class's driver can create a volume of this size for a node with these labels. True for drivers that publish no capacity.
+    pub fn has_capacity(&self, class: &StorageClass, size: &Quantity, labels: &BTreeMap<String, String>) -> bool {
+        let mut of_class = self.capacities.values().filter(|capacity| Some(&capacity.class) == class.metadata.name.as_ref());
+        !self.tracks_capacity.contains(&class.provisioner)
+            || of_class.any(|capacity| capacity.largest >= *size && owned::matches(&capacity.nodes, Some(labels)))
     }
 
     /// `None` for a node without limits.
