@@ -1,5 +1,11 @@
 //! CSI volumes.
 
+/// Compiled from `proto/` by `make generate`, and checked in.
+#[allow(clippy::all, clippy::unwrap_used)]
+pub mod api {
+    include!("../generated/csi.v1.rs");
+}
+
 use std::sync::Arc;
 
 use crate::managers::{Context, ResourceManager};

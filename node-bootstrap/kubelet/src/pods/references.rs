@@ -15,6 +15,7 @@ use wheelhouse_client::{Client, ClientError};
 
 use super::remembered::{Place, Remembered};
 use crate::spec::{References, meta};
+use crate::volumes::claims::{self, Claimed};
 use crate::volumes::payload::{TokenWish, token_wishes};
 
 /// Upstream renews a token after a day at the latest.
@@ -58,6 +59,23 @@ impl ReferenceReader {
             }
         }
         Ok(references)
+    }
+
+    /// The PersistentVolumes that the pod's claims are bound to.
+    pub(super) async fn claimed(&self, pod: &Pod) -> Result<Claimed, String> {
+        let mut claimed = Claimed::new();
+        let namespace = meta(&pod.metadata.namespace);
+        for volume in pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten()) {
+            let Some(name) = claims::name(pod, volume) else { continue };
+            let claim = self.claim(pod, &name).await.map_err(|error| format!("failed to fetch PVC {namespace}/{name}: {error}"))?;
+            let claim = claim.ok_or_else(|| format!("persistentvolumeclaim \"{name}\" not found"))?;
+            let bound = claims::bound_volume(pod, volume, &claim)?;
+            let found = self.volume(pod, bound).await.map_err(|error| format!("failed to fetch PV {bound}: {error}"))?;
+            let found = found.ok_or_else(|| format!("persistentvolume \"{bound}\" not found"))?;
+            claims::check(pod, volume, &claim, &found)?;
+            claimed.insert(volume.name.clone(), found);
+        }
+        Ok(claimed)
     }
 
     pub(super) async fn claim(&self, pod: &Pod, name: &str) -> Result<Option<PersistentVolumeClaim>, ClientError> {

@@ -9,6 +9,7 @@
 //! memory: secrets and tokens never reach the disk.
 
 pub mod atomic;
+pub mod claims;
 pub mod mounts;
 mod ownership;
 pub mod payload;
