@@ -10,6 +10,7 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;
 use wheelhouse_kubelet::cri::Runtime;
+use wheelhouse_kubelet::spec::settings::CgroupDriver;
 use wheelhouse_runtime::Stop;
 
 use crate::layout::{Layout, LayoutError, NodeFile};
@@ -49,11 +50,12 @@ pub struct Facts {
     pub network: PathBuf,
     pub plugins: PathBuf,
     pub sandbox_image: String,
+    pub cgroup_driver: CgroupDriver,
 }
 
 impl Facts {
     /// Looks at this machine.
-    pub async fn read((network, plugins): (PathBuf, PathBuf)) -> Result<Self, ContainerdError> {
+    pub async fn read((network, plugins): (PathBuf, PathBuf), cgroup_driver: CgroupDriver) -> Result<Self, ContainerdError> {
         let version = Command::new("containerd").arg("--version").output().await.map_err(|_| ContainerdError::Missing)?;
         let text = String::from_utf8_lossy(&version.stdout).into_owned();
         Ok(Self {
@@ -61,6 +63,7 @@ impl Facts {
             sys_resource: has_sys_resource(),
             network,
             plugins,
+            cgroup_driver,
             sandbox_image: if pause::archive(pause::NAME).is_some() { pause::NAME.to_owned() } else { "registry.k8s.io/pause:3.10".to_owned() },
         })
     }
@@ -89,25 +92,35 @@ pub fn config(layout: &Layout, facts: &Facts) -> String {
     let (image, restrict) = (&facts.sandbox_image, !facts.sys_resource);
     let format = if facts.version >= (2, 0) { 3 } else { 2 };
     let head = format!("version = {format}\nroot = {root}\nstate = {state}\n\n[grpc]\n  address = {socket}\n\n");
+    // Without an explicit driver, 2.x may report systemd's and still use cgroupfs.
+    let runc = |plugin: &str| {
+        let (table, systemd) = (format!("plugins.'{plugin}'.containerd.runtimes.runc"), facts.cgroup_driver == CgroupDriver::Systemd);
+        format!("  [{table}]\n    runtime_type = \"io.containerd.runc.v2\"\n  [{table}.options]\n    SystemdCgroup = {systemd}\n")
+    };
     if format == 3 {
+        let runc = runc("io.containerd.cri.v1.runtime");
         // 2.0 ignores `bin_dirs`, and 2.1 deprecates `bin_dir`.
         let plugins = if facts.version >= (2, 1) { format!("bin_dirs = [{plugins}]") } else { format!("bin_dir = {plugins}") };
         return format!(
             "{head}[plugins.'io.containerd.cri.v1.images'.pinned_images]\n  sandbox = \"{image}\"\n\n[plugins.'io.containerd.cri.v1.images'.registry]\n  \
              config_path = \"{REGISTRIES}\"\n\n[plugins.'io.containerd.cri.v1.runtime']\n  restrict_oom_score_adj = {restrict}\n  \
-             [plugins.'io.containerd.cri.v1.runtime'.cni]\n    {plugins}\n    conf_dir = {cni}\n"
+             disable_hugetlb_controller = false\n  [plugins.'io.containerd.cri.v1.runtime'.cni]\n    {plugins}\n    conf_dir = {cni}\n{runc}"
         );
     }
+    // 1.6 lacks CDI, and 2.x enables it by default.
+    let cdi = if facts.version >= (1, 7) { "  enable_cdi = true\n" } else { "" };
+    let runc = runc("io.containerd.grpc.v1.cri");
     format!(
         "{head}[plugins.\"io.containerd.grpc.v1.cri\"]\n  sandbox_image = \"{image}\"\n  restrict_oom_score_adj = {restrict}\n  \
-         enable_unprivileged_ports = true\n  [plugins.\"io.containerd.grpc.v1.cri\".cni]\n    bin_dir = {plugins}\n    conf_dir = {cni}\n  \
-         [plugins.\"io.containerd.grpc.v1.cri\".registry]\n    config_path = \"{REGISTRIES}\"\n"
+         enable_unprivileged_ports = true\n  disable_hugetlb_controller = false\n{cdi}  \
+         [plugins.\"io.containerd.grpc.v1.cri\".cni]\n    bin_dir = {plugins}\n    conf_dir = {cni}\n  \
+         [plugins.\"io.containerd.grpc.v1.cri\".registry]\n    config_path = \"{REGISTRIES}\"\n{runc}"
     )
 }
 
 /// Makes sure that the node's containerd answers, with the pause image in it.
 pub async fn ensure(layout: &Layout, file: &NodeFile, runtime: &Runtime) -> Result<(), ContainerdError> {
-    let facts = Facts::read(layout.cni_folders(file)).await?;
+    let facts = Facts::read(layout.cni_folders(file), file.containers.cgroup_driver).await?;
     let text = config(layout, &facts);
     let path = layout.containerd_config();
     if std::fs::read_to_string(&path).ok().as_deref() != Some(&text) {
@@ -216,14 +229,22 @@ mod tests {
     #[test]
     fn both_generations_get_their_own_form() {
         let layout = Layout::new(&Place { state_dir: "/s".into(), run_dir: "/r".into() });
-        let facts =
-            |version| Facts { version, sys_resource: false, network: "/n".into(), plugins: "/usr/lib/cni".into(), sandbox_image: pause::NAME.into() };
+        let facts = |version| Facts {
+            version,
+            sys_resource: false,
+            network: "/n".into(),
+            plugins: "/usr/lib/cni".into(),
+            sandbox_image: pause::NAME.into(),
+            cgroup_driver: CgroupDriver::Systemd,
+        };
         let old = config(&layout, &facts((1, 6)));
         assert!(old.starts_with("version = 2\nroot = \"/s/containerd\"\nstate = \"/r/containerd\"\n"), "{old}");
         assert!(old.contains("restrict_oom_score_adj = true") && old.contains("bin_dir = \"/usr/lib/cni\""), "{old}");
         assert!(config(&layout, &facts((2, 0))).contains("bin_dir = \"/usr/lib/cni\""));
         let new = config(&layout, &facts((2, 1)));
         assert!(new.contains("bin_dirs = [\"/usr/lib/cni\"]") && new.contains("sandbox = \"wheelhouse.local/pause:1\""), "{new}");
+        assert!(!old.contains("enable_cdi") && config(&layout, &facts((1, 7))).contains("enable_cdi = true"));
+        assert!(old.contains("SystemdCgroup = true") && new.contains("SystemdCgroup = true"), "{old}\n{new}");
         assert!([&old, &new].iter().all(|text| text.contains("config_path = \"/etc/containerd/certs.d\"")), "{old}\n{new}");
         assert_eq!(
             (parse_version("containerd github.com/containerd/containerd 1.6.20~ds1"), parse_version("containerd x v2.1.0 y")),

@@ -16,7 +16,7 @@ pub struct PodRuntime {
     pub containers: Vec<Container>,
 }
 
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Sandbox {
     pub id: String,
     pub attempt: u32,
@@ -24,9 +24,11 @@ pub struct Sandbox {
     pub created_at: Timestamp,
     /// Empty with the host's network.
     pub ips: Vec<IpAddr>,
+    /// The runtime handler; empty for the default.
+    pub handler: String,
 }
 
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Container {
     pub id: String,
     pub sandbox_id: String,
@@ -43,9 +45,19 @@ pub struct Container {
     pub applied: Option<Applied>,
     /// How often the whole pod had restarted before; see [`crate::lifecycle::restart_all`].
     pub round: u32,
+    /// `None` if the runtime does not report it, as containerd before 2.0.
+    pub user: Option<User>,
 }
 
+/// The identity that a container's first process started with.
 #[derive(Clone, Debug, PartialEq)]
+pub struct User {
+    pub uid: i64,
+    pub gid: i64,
+    pub groups: Vec<i64>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq)]
 pub enum State {
     /// Made and not yet started.
     Created,
@@ -54,6 +66,7 @@ pub enum State {
     },
     Exited(Exit),
     /// The runtime lost track of it.
+    #[default]
     Unknown,
 }
 
@@ -72,6 +85,11 @@ impl PodRuntime {
     /// The newest sandbox if it works.
     pub fn ready_sandbox(&self) -> Option<&Sandbox> {
         self.sandboxes.first().filter(|sandbox| sandbox.ready)
+    }
+
+    /// The runtime handler of the newest sandbox.
+    pub fn handler(&self) -> &str {
+        self.sandboxes.first().map_or("", |sandbox| &sandbox.handler)
     }
 
     /// The newest container of this name.

@@ -1,11 +1,14 @@
 //! Calls of the runtime, with the deadlines that a hung one must not exceed.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
+use arc_swap::ArcSwapOption;
 use tonic::Code;
 use tonic::transport::Channel;
 
+use super::Profile;
 use super::api::image_service_client::ImageServiceClient;
 use super::api::runtime_service_client::RuntimeServiceClient;
 use super::api::{self, AuthConfig, ContainerConfig, PodSandboxConfig};
@@ -80,8 +83,7 @@ pub struct Usage {
 pub struct RuntimeState {
     /// Conditions that do not hold, as texts; empty when the runtime and its network are ready.
     pub unready: Vec<String>,
-    /// Empty where the runtime does not tell, as containerd before 2.0.
-    pub handlers: Vec<Handler>,
+    pub profile: Arc<Profile>,
 }
 
 /// A way of running containers that a RuntimeClass may name. The default one has an empty name.
@@ -97,6 +99,8 @@ pub struct Handler {
 pub struct Runtime {
     runtime: RuntimeServiceClient<Channel>,
     images: ImageServiceClient<Channel>,
+    /// From the latest call of `state`.
+    profile: Arc<ArcSwapOption<Profile>>,
 }
 
 impl Runtime {
@@ -109,6 +113,7 @@ impl Runtime {
         Self {
             runtime: RuntimeServiceClient::new(channel.clone()).max_decoding_message_size(MAX_MESSAGE),
             images: ImageServiceClient::new(channel).max_decoding_message_size(MAX_MESSAGE),
+            profile: Arc::default(),
         }
     }
 
@@ -121,14 +126,24 @@ impl Runtime {
 
     /// Whether the runtime and its network are ready, and what it can do.
     pub async fn state(&self) -> Result<RuntimeState, CriError> {
-        let answer = self.runtime.clone().status(within(api::StatusRequest { verbose: false }, LOOK)).await?.into_inner();
-        let conditions = answer.status.map(|status| status.conditions).unwrap_or_default();
-        let unready = unready(&conditions);
-        let handlers = answer.runtime_handlers.into_iter().map(|handler| {
-            let features = handler.features.unwrap_or_default();
-            Handler { name: handler.name, recursive_read_only: features.recursive_read_only_mounts, user_namespaces: features.user_namespaces }
-        });
-        Ok(RuntimeState { unready, handlers: handlers.collect() })
+        let mut client = self.runtime.clone();
+        let version = client.version(within(api::VersionRequest { version: "v1".into() }, LOOK)).await?.into_inner();
+        let status = client.status(within(api::StatusRequest { verbose: false }, LOOK)).await?.into_inner();
+        let config = match client.runtime_config(within(api::RuntimeConfigRequest {}, LOOK)).await {
+            Err(status) if status.code() == Code::Unimplemented => None,
+            answer => answer?.into_inner().linux,
+        };
+        let profile = Arc::new(Profile::new(version, &status, config));
+        self.profile.store(Some(Arc::clone(&profile)));
+        Ok(RuntimeState { unready: unready(&status.status.unwrap_or_default().conditions), profile })
+    }
+
+    /// What the runtime supports. The heartbeat keeps it current, so that an upgrade of the runtime takes effect by itself.
+    pub async fn profile(&self) -> Result<Arc<Profile>, CriError> {
+        match self.profile.load_full() {
+            Some(profile) => Ok(profile),
+            None => Ok(self.state().await?.profile),
+        }
     }
 
     pub async fn sandboxes(&self, pod_uid: Option<&str>) -> Result<Vec<api::PodSandbox>, CriError> {
@@ -227,6 +242,14 @@ impl Runtime {
 
     pub async fn reopen_log(&self, id: &str) -> Result<(), CriError> {
         self.runtime.clone().reopen_container_log(within(api::ReopenContainerLogRequest { container_id: id.to_owned() }, LOOK)).await?;
+        Ok(())
+    }
+
+    /// Writes a running container's state to the archive `location`.
+    pub async fn checkpoint(&self, id: &str, location: &str, limit: Duration) -> Result<(), CriError> {
+        let timeout = i64::try_from(limit.as_secs()).unwrap_or(i64::MAX);
+        let request = api::CheckpointContainerRequest { container_id: id.to_owned(), location: location.to_owned(), timeout };
+        self.runtime.clone().checkpoint_container(within(request, limit + LOOK)).await?;
         Ok(())
     }
 

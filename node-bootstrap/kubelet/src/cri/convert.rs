@@ -8,7 +8,7 @@ use wheelhouse_base::Timestamp;
 use super::api::{self, ContainerState, PodSandboxState};
 use super::{CriError, Runtime};
 use crate::logs::{Options, Reader};
-use crate::observed::{Container, Exit, PodRuntime, Sandbox, State};
+use crate::observed::{Container, Exit, PodRuntime, Sandbox, State, User};
 use crate::spec::labels;
 use crate::spec::resources::Applied;
 
@@ -101,7 +101,8 @@ impl Runtime {
                 }
             }
             let attempt = sandbox.metadata.map_or(0, |metadata| metadata.attempt);
-            pod.sandboxes.push(Sandbox { id: sandbox.id, attempt, ready, created_at: nanos(sandbox.created_at), ips });
+            let handler = sandbox.runtime_handler;
+            pod.sandboxes.push(Sandbox { id: sandbox.id, attempt, ready, created_at: nanos(sandbox.created_at), ips, handler });
         }
         for container in self.containers(Some(uid)).await? {
             match self.container_status(&container.id).await {
@@ -142,6 +143,7 @@ fn read(sandbox_id: String, status: api::ContainerStatus) -> Container {
         hash: status.annotations.get(labels::CONTAINER_HASH).cloned().unwrap_or_default(),
         applied: status.annotations.get(labels::RESOURCES).and_then(|text| Applied::parse(text)),
         round: status.annotations.get(labels::ROUND).and_then(|text| text.parse().ok()).unwrap_or(0),
+        user: status.user.and_then(|user| user.linux).map(|user| User { uid: user.uid, gid: user.gid, groups: user.supplemental_groups }),
     }
 }
 
@@ -197,7 +199,7 @@ mod tests {
         let labels =
             [(labels::POD_UID, "u"), (labels::POD_NAMESPACE, "a"), (labels::POD_NAME, "p")].map(|(key, value)| (key.to_owned(), value.to_owned()));
         let mut relist = Relist::default();
-        let sandbox = Sandbox { id: "s".into(), attempt: 0, ready: true, created_at: Timestamp::from_secs(1), ips: Vec::new() };
+        let sandbox = Sandbox { id: "s".into(), attempt: 0, ready: true, ..Sandbox::default() };
         let mut known = PodRuntime { sandboxes: vec![sandbox], containers: Vec::new() };
         assert!(relist.shows("u", &PodRuntime::default()) && !relist.shows("u", &known));
         relist.note(&labels.into(), "s".into(), PodSandboxState::SandboxReady as i32);

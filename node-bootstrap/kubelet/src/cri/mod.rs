@@ -4,6 +4,7 @@
 
 mod client;
 mod convert;
+mod profile;
 
 /// Compiled from `proto/` by `make generate`, and checked in.
 #[allow(clippy::all, clippy::unwrap_used)]
@@ -13,3 +14,4 @@ pub mod api {
 
 pub use client::{CriError, Handler, Image, Runtime, RuntimeState, Usage};
 pub use convert::{PodIdentity, Relist};
+pub use profile::Profile;

@@ -44,6 +44,8 @@ pub enum Why {
     },
     /// Evicted because the node is short of a resource. Unlike `Failed`, this counts as a disruption.
     NodePressure(String),
+    /// The machine is shutting down. This counts as a disruption too.
+    NodeShutdown(String),
     /// A container's exit matched a `RestartAllContainers` rule.
     RestartAll,
     DeadlineExceeded,

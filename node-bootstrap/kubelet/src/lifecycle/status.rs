@@ -3,8 +3,8 @@
 use std::net::IpAddr;
 
 use k8s_openapi::api::core::v1::{
-    Container, ContainerState, ContainerStateRunning, ContainerStateTerminated, ContainerStateWaiting, ContainerStatus, HostIP, Pod, PodIP, PodSpec,
-    PodStatus,
+    Container, ContainerState, ContainerStateRunning, ContainerStateTerminated, ContainerStateWaiting, ContainerStatus, ContainerUser, HostIP,
+    LinuxContainerUser, Pod, PodIP, PodSpec, PodStatus, VolumeMount, VolumeMountStatus,
 };
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::core::pod::restart;
@@ -13,14 +13,24 @@ use wheelhouse_kinds::time::api_time;
 use super::containers::{Role, all_containers, progress, restarts};
 use super::memory::{ERROR_SHOWN, Ending, Memory, Operation, Why};
 use super::{Progress, Stage, conditions, restart_all};
+use crate::cri::Profile;
 use crate::observed::{self, Exit, PodRuntime, State};
+use crate::spec::container::is_recursively_read_only;
 
 /// Prefix of container ids in the API; the runtime's name.
 pub const ID_SCHEME: &str = "containerd://";
+/// The termination messages of a pod's containers share this many bytes equally, as in the kubelet.
+const POD_MESSAGES_MAX: usize = 12 << 10;
+
+/// A container's id in the API: `containerd://ID`.
+pub fn container_id(profile: &Profile, id: &str) -> String {
+    format!("{}://{id}", profile.name)
+}
 
 /// What the status says beside the runtime's facts.
 pub struct Surroundings<'a> {
     pub host_ips: &'a [IpAddr],
+    pub profile: &'a Profile,
     pub now: Timestamp,
     pub stage: Stage,
     /// Why the node does not give what the spec asks for now: reason and message.
@@ -31,7 +41,7 @@ pub struct Surroundings<'a> {
 pub fn of(pod: &Pod, runtime: &PodRuntime, memory: &Memory, around: &Surroundings<'_>) -> PodStatus {
     let Some(spec) = &pod.spec else { return PodStatus::default() };
     let old = pod.status.clone().unwrap_or_default();
-    let view = View { pod, spec, runtime, memory, now: around.now, ended: around.stage == Stage::Ended };
+    let view = View { pod, spec, runtime, profile: around.profile, memory, now: around.now, ended: around.stage == Stage::Ended };
     let list = |role: Role| {
         let containers = all_containers(spec).filter(|(_, r)| *r == role);
         let all: Vec<ContainerStatus> = containers.map(|(container, _)| view.reported(&container, role)).collect();
@@ -44,6 +54,9 @@ pub fn of(pod: &Pod, runtime: &PodRuntime, memory: &Memory, around: &Surrounding
         _ if view.deadline() => Some(("DeadlineExceeded".to_owned(), "Pod was active on the node longer than the specified deadline".to_owned())),
         Some(Why::Failed { reason, message }) => Some((reason.clone(), message.clone())),
         Some(Why::NodePressure(message)) => Some(("Evicted".to_owned(), message.clone())),
+        // A failed pod is replaced at once, so a StatefulSet would run two of it while this one drains.
+        Some(Why::NodeShutdown(_)) if runtime.containers.iter().any(observed::Container::is_running) => None,
+        Some(Why::NodeShutdown(message)) => Some(("Terminated".to_owned(), message.clone())),
         _ => None,
     };
     let phase = view.phase(&main, old.phase.as_deref(), failed.is_some());
@@ -76,7 +89,7 @@ pub fn of(pod: &Pod, runtime: &PodRuntime, memory: &Memory, around: &Surrounding
     };
     let mut conditions = conditions::of(pod, spec, &status, runtime, around.now);
     conditions.extend(conditions::of_resize(pod, around.resize_pending, &view.resizing(), memory.failure(&Operation::Resize), around.now));
-    if let Some(Ending { why: Why::NodePressure(message), since, .. }) = &memory.ending {
+    if let Some(Ending { why: Why::NodePressure(message) | Why::NodeShutdown(message), since, .. }) = &memory.ending {
         let disruption = conditions::disruption(pod, message, *since);
         conditions.retain(|condition| condition.type_ != disruption.type_);
         conditions.push(disruption);
@@ -89,6 +102,7 @@ struct View<'a> {
     pod: &'a Pod,
     spec: &'a PodSpec,
     runtime: &'a PodRuntime,
+    profile: &'a Profile,
     memory: &'a Memory,
     now: Timestamp,
     ended: bool,
@@ -161,6 +175,7 @@ impl View<'_> {
             return status.clone();
         }
         let previous = self.runtime.of_name(&container.name).nth(1);
+        let terminated = |container: &observed::Container| self.terminated(container);
         let (state, last) = match latest {
             None if self.ended && self.was_due(&container.name, role) => (terminated_unknown(), None),
             None => (self.waiting(container, None), None),
@@ -189,13 +204,14 @@ impl View<'_> {
         let ready = match role {
             Role::Init if !super::is_sidecar(container) => latest.and_then(|latest| latest.exit()).is_some_and(|exit| exit.exit_code == 0),
             Role::Ephemeral => false,
+            _ if matches!(self.memory.ending, Some(Ending { why: Why::NodeShutdown(_), .. })) => false,
             _ => running && latest.is_some_and(|latest| self.memory.is_ready(container, &latest.id)),
         };
         ContainerStatus {
             name: container.name.clone(),
             image: latest.map(|latest| latest.image.clone()).filter(|i| !i.is_empty()).or_else(|| container.image.clone()).unwrap_or_default(),
             image_id: latest.map(|latest| latest.image_id.clone()).unwrap_or_default(),
-            container_id: latest.map(|latest| format!("{ID_SCHEME}{}", latest.id)),
+            container_id: latest.map(|latest| container_id(self.profile, &latest.id)),
             restart_count: latest.map_or(0, |latest| i32::try_from(latest.attempt).unwrap_or(i32::MAX)),
             state: Some(state),
             last_state: Some(last.unwrap_or_default()),
@@ -203,8 +219,40 @@ impl View<'_> {
             started: (role != Role::Ephemeral).then_some(started),
             allocated_resources: container.resources.as_ref().and_then(|r| r.requests.clone()).filter(|_| running),
             resources: latest.filter(|_| running).and_then(|latest| self.resources(container, &latest.id)),
+            user: latest.and_then(|latest| latest.user.as_ref()).map(user),
+            volume_mounts: self.volume_mounts(container),
             ..ContainerStatus::default()
         }
+    }
+
+    /// Reported only if a mount sets `recursiveReadOnly`: otherwise the status would just repeat the spec.
+    fn volume_mounts(&self, container: &Container) -> Option<Vec<VolumeMountStatus>> {
+        let mounts = container.volume_mounts.as_ref().filter(|mounts| mounts.iter().any(|mount| mount.recursive_read_only.is_some()))?;
+        let is_supported = self.profile.has_recursive_read_only(self.runtime.handler());
+        let status = |mount: &VolumeMount| {
+            let mode = if is_recursively_read_only(mount, is_supported) == Ok(true) { "Enabled" } else { "Disabled" };
+            let read_only = mount.read_only.filter(|read_only| *read_only);
+            let (name, mount_path) = (mount.name.clone(), mount.mount_path.clone());
+            VolumeMountStatus { name, mount_path, read_only, recursive_read_only: read_only.map(|_| mode.to_owned()), ..Default::default() }
+        };
+        Some(mounts.iter().map(status).collect())
+    }
+
+    fn terminated(&self, container: &observed::Container) -> Option<ContainerState> {
+        let exit = container.exit()?;
+        let spec = self.spec;
+        let count = spec.containers.len() + spec.init_containers.iter().flatten().count() + spec.ephemeral_containers.iter().flatten().count();
+        let message = &exit.message[..exit.message.floor_char_boundary(POD_MESSAGES_MAX / count.max(1))];
+        let terminated = ContainerStateTerminated {
+            container_id: Some(container_id(self.profile, &container.id)),
+            exit_code: exit.exit_code,
+            reason: Some(exit.reason.clone()).filter(|reason| !reason.is_empty()),
+            message: (!message.is_empty()).then(|| message.to_owned()),
+            started_at: Some(api_time(exit.started_at.unwrap_or(Timestamp::from_secs(0)))),
+            finished_at: Some(api_time(exit.finished_at)),
+            signal: None,
+        };
+        Some(ContainerState { terminated: Some(terminated), ..ContainerState::default() })
     }
 
     fn starts_again(&self, container: &Container, role: Role, exit: &Exit) -> bool {
@@ -315,16 +363,7 @@ fn terminated_unknown() -> ContainerState {
     ContainerState { terminated: Some(terminated), ..ContainerState::default() }
 }
 
-fn terminated(container: &observed::Container) -> Option<ContainerState> {
-    let exit = container.exit()?;
-    let terminated = ContainerStateTerminated {
-        container_id: Some(format!("{ID_SCHEME}{}", container.id)),
-        exit_code: exit.exit_code,
-        reason: Some(exit.reason.clone()).filter(|reason| !reason.is_empty()),
-        message: Some(exit.message.clone()).filter(|message| !message.is_empty()),
-        started_at: Some(api_time(exit.started_at.unwrap_or(Timestamp::from_secs(0)))),
-        finished_at: Some(api_time(exit.finished_at)),
-        signal: None,
-    };
-    Some(ContainerState { terminated: Some(terminated), ..ContainerState::default() })
+fn user(user: &observed::User) -> ContainerUser {
+    let supplemental_groups = (!user.groups.is_empty()).then(|| user.groups.clone());
+    ContainerUser { linux: Some(LinuxContainerUser { uid: user.uid, gid: user.gid, supplemental_groups }) }
 }

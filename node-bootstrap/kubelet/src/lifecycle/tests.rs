@@ -69,6 +69,7 @@ impl World {
                     ready: true,
                     created_at: self.now,
                     ips: vec!["10.0.0.2".parse().unwrap()],
+                    handler: String::new(),
                 });
             }
             Action::StartContainer { name, attempt, sandbox_id } => {
@@ -76,6 +77,7 @@ impl World {
                 let round = restart_all::round(self.pod.spec.as_ref().unwrap(), &self.runtime);
                 self.runtime.containers.push(Container {
                     round,
+                    user: None,
                     id: format!("{name}{attempt}"),
                     sandbox_id: sandbox_id.clone(),
                     name: name.clone(),
@@ -121,8 +123,9 @@ impl World {
     }
 
     fn status(&mut self) -> PodStatus {
-        let around =
-            status::Surroundings { host_ips: &["192.168.0.1".parse().unwrap()], now: self.now, stage: self.decide().stage, resize_pending: None };
+        let profile = &crate::cri::Profile { name: "containerd".into(), ..Default::default() };
+        let host_ips = &["192.168.0.1".parse().unwrap()];
+        let around = status::Surroundings { host_ips, profile, now: self.now, stage: self.decide().stage, resize_pending: None };
         let status = status::of(&self.pod, &self.runtime, &self.memory, &around);
         self.pod.status = Some(status.clone());
         status
@@ -610,4 +613,15 @@ fn pressure_eviction_is_a_disruption_and_its_status_outlives_the_containers() {
     assert_eq!((status.reason.as_deref(), disruption.reason.as_deref()), (Some("Evicted"), Some("TerminationByKubelet")));
     world.runtime.containers.clear();
     assert_eq!(world.status(), status);
+}
+
+#[test]
+fn termination_messages_of_a_pod_share_twelve_kibibytes() {
+    let containers: Vec<Value> = (0..7).map(|index| json!({"name": format!("c{index}"), "image": "i"})).collect();
+    let mut world = World::new(pod(json!({"restartPolicy": "Never", "containers": containers})));
+    world.settle();
+    let exit = Exit { exit_code: 1, reason: String::new(), message: "ä".repeat(2048), started_at: None, finished_at: world.now };
+    world.runtime.containers[0].state = State::Exited(exit);
+    let state = world.status().container_statuses.unwrap().remove(0).state.unwrap();
+    assert_eq!(state.terminated.unwrap().message.unwrap().len(), 1754, "a seventh, less half a character");
 }

@@ -6,8 +6,10 @@ use k8s_openapi::api::core::v1::{Container, Pod, PodSpec};
 use wheelhouse_kinds::core::pod::qos::qos_class;
 
 use super::object::Pressure;
-use crate::spec::NodeFacts;
+use crate::cri::Profile;
+use crate::cri::api::SupplementalGroupsPolicy;
 use crate::spec::resources::request;
+use crate::spec::{NodeFacts, security, sysctls};
 
 /// A refusal as the pod's status shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,21 +18,6 @@ pub struct Refused {
     pub message: String,
 }
 
-/// Kernel settings that a pod may have since they concern nobody else; all others are refused, as upstream's without `--allowed-unsafe-sysctls`.
-const SAFE_SYSCTLS: &[&str] = &[
-    "kernel.shm_rmid_forced",
-    "net.ipv4.ip_local_port_range",
-    "net.ipv4.ip_local_reserved_ports",
-    "net.ipv4.ip_unprivileged_port_start",
-    "net.ipv4.ping_group_range",
-    "net.ipv4.tcp_fin_timeout",
-    "net.ipv4.tcp_keepalive_intvl",
-    "net.ipv4.tcp_keepalive_probes",
-    "net.ipv4.tcp_keepalive_time",
-    "net.ipv4.tcp_rmem",
-    "net.ipv4.tcp_syncookies",
-    "net.ipv4.tcp_wmem",
-];
 /// Pods with at least this priority come even to a node that is short of something: `system-cluster-critical`.
 const CRITICAL: i32 = 2_000_000_000;
 
@@ -46,7 +33,7 @@ pub fn check(pod: &Pod, others: &[Arc<Pod>], host: &Host<'_>) -> Result<(), Refu
     let Some(spec) = &pod.spec else { return Ok(()) };
     let Host { facts: node, max_pods, .. } = *host;
     pressed(spec, host.pressure)?;
-    sysctls(spec)?;
+    sysctls::check(spec, &node.settings.allowed_unsafe_sysctls).map_err(|message| Refused { reason: "SysctlForbidden".into(), message })?;
     if !node.app_armor && wants_app_armor(spec) {
         return Err(Refused { reason: "AppArmor".into(), message: "Cannot enforce AppArmor: AppArmor is not enabled on the host".into() });
     }
@@ -66,6 +53,7 @@ pub fn check(pod: &Pod, others: &[Arc<Pod>], host: &Host<'_>) -> Result<(), Refu
             return Err(short(name, asked, used, capacity));
         }
     }
+    check_huge_pages(spec, &running, node)?;
     let taken: Vec<HostPort> = running.iter().filter_map(|other| other.spec.as_ref()).flat_map(host_ports).collect();
     if host_ports(spec).any(|wanted| taken.iter().any(|taken| wanted.meets(taken))) {
         let message = "Pod was rejected: Predicate NodePorts failed: node(s) didn't have free ports for the requested pod ports".to_owned();
@@ -91,19 +79,32 @@ fn pressed(spec: &PodSpec, pressure: &Pressure) -> Result<(), Refused> {
     Err(Refused { reason: "Evicted".into(), message: format!("The node had condition: [{}]. ", names.join(" ")) })
 }
 
-fn sysctls(spec: &PodSpec) -> Result<(), Refused> {
-    let wanted = spec.security_context.iter().flat_map(|context| context.sysctls.iter().flatten());
-    for sysctl in wanted {
-        let why = if !SAFE_SYSCTLS.contains(&sysctl.name.replace('/', ".").as_str()) {
-            "not allowlisted"
-        } else if sysctl.name.starts_with("net") && spec.host_network == Some(true) {
-            "not allowed with host net enabled"
-        } else if sysctl.name.starts_with("kernel") && spec.host_ipc == Some(true) {
-            "not allowed with host ipc enabled"
-        } else {
-            continue;
-        };
-        return Err(Refused { reason: "SysctlForbidden".into(), message: format!("forbidden sysctl: {:?} {why}", sysctl.name) });
+/// Refuses a pod that the runtime would run with less isolation than it asks for. Separate from [`check`], which cannot wait for the runtime.
+pub fn check_runtime(pod: &Pod, runtime: &Profile) -> Result<(), Refused> {
+    let policy = pod.spec.as_ref().and_then(|spec| spec.security_context.as_ref()).map(security::groups_policy);
+    if policy == Some(SupplementalGroupsPolicy::Strict) && !runtime.supplemental_groups_policy {
+        let message = "SupplementalGroupsPolicy=Strict is not supported in this node".to_owned();
+        return Err(Refused { reason: "SupplementalGroupsPolicyNotSupported".into(), message });
+    }
+    Ok(())
+}
+
+/// The bytes of one size of huge pages, such as `hugepages-2Mi`, that a pod needs.
+pub fn huge_pages(spec: &PodSpec, resource: &str) -> i64 {
+    requested(spec, resource, |quantity| quantity.value())
+}
+
+fn check_huge_pages(spec: &PodSpec, running: &[&Arc<Pod>], node: &NodeFacts) -> Result<(), Refused> {
+    let containers = spec.containers.iter().chain(spec.init_containers.iter().flatten());
+    let all = containers.filter_map(|container| container.resources.as_ref()).chain(&spec.resources);
+    let names = all.flat_map(|resources| resources.requests.iter().flatten()).map(|(name, _)| name);
+    for name in names.filter(|name| name.starts_with("hugepages-")) {
+        let capacity = node.huge_pages.iter().find(|pages| pages.resource() == *name).map_or(0, |pages| pages.bytes());
+        let used: i64 = running.iter().filter_map(|other| other.spec.as_ref()).map(|other| huge_pages(other, name)).sum();
+        let asked = huge_pages(spec, name);
+        if asked > 0 && used.saturating_add(asked) > capacity {
+            return Err(short(name, asked, used, capacity));
+        }
     }
     Ok(())
 }
@@ -267,5 +268,16 @@ mod tests {
         let with = |cpu: &str| of(json!({"containers": [{"name": "c", "resources": {"requests": {"cpu": cpu}}}]}));
         let reason = |cpu: &str| resize(&with(cpu), &[with("1500m")], &node).map_err(|(reason, _)| reason);
         assert_eq!((reason("500m"), reason("600m"), reason("3")), (Ok(()), Err("Deferred".into()), Err("Infeasible".into())));
+    }
+
+    #[test]
+    fn huge_pages_are_not_overcommitted() {
+        let node = NodeFacts { huge_pages: vec![crate::spec::memory::HugePages { size_kib: 2048, count: 3 }], ..NodeFacts::default() };
+        let with = |name: &str, bytes: &str| of(json!({"containers": [{"name": "c", "resources": {"requests": {name: bytes}}}]}));
+        let host = Host { facts: &node, max_pods: 10, pressure: &Pressure::default() };
+        let reason = |name, bytes| check(&with(name, bytes), &[with("hugepages-2Mi", "4Mi")], &host).map_err(|refused| refused.reason);
+        assert_eq!(reason("hugepages-2Mi", "2Mi"), Ok(()));
+        assert_eq!(reason("hugepages-2Mi", "4Mi"), Err("OutOfhugepages-2Mi".into()));
+        assert_eq!(reason("hugepages-1Gi", "1Gi"), Err("OutOfhugepages-1Gi".into()));
     }
 }

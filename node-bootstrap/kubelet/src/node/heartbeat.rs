@@ -24,7 +24,7 @@ use super::csi;
 use super::machine::{self, Machine};
 use super::object::{self, Facts, Pressure};
 use crate::config::{KubeletConfig, LEASE_EVERY};
-use crate::cri::{Runtime, RuntimeState};
+use crate::cri::{Profile, Runtime, RuntimeState};
 use crate::managers::Managers;
 use crate::spec::{NodeFacts, Resolver};
 
@@ -80,7 +80,8 @@ async fn pause(wait: Duration, written: Option<&NodeStatus>, held: &mut watch::R
 impl Heartbeat {
     /// What pods get to know of the node.
     pub fn node_facts(&self) -> NodeFacts {
-        let (cpu, memory) = object::allocatable(&self.machine);
+        let (cpu, memory) = object::allocatable(&self.machine, self.config.containers.system_reserved);
+        let signed = |bytes: u64| i64::try_from(bytes).unwrap_or(i64::MAX);
         NodeFacts {
             name: self.config.node_name.clone(),
             ips: self.ips.clone(),
@@ -89,10 +90,18 @@ impl Heartbeat {
             resolver: Resolver::parse(&std::fs::read_to_string(&self.config.resolv_conf).unwrap_or_default()),
             allocatable_cpu_milli: cpu,
             allocatable_memory: memory,
+            allocatable_ephemeral_storage: signed(object::allocatable_storage(machine::space(&self.config.root))),
+            memory_capacity: signed(self.machine.memory),
+            swap_capacity: signed(self.machine.swap),
+            huge_pages: self.machine.reserved_huge_pages().collect(),
             cgroup_root: self.config.cgroup_root.clone(),
             cgroup_v2: crate::pods::cgroup::is_v2(),
             seccomp_folder: self.config.root.join("seccomp").display().to_string(),
             app_armor: machine::app_armor(),
+            selinux: machine::selinux(),
+            swap_controller: crate::pods::cgroup::has_swap_controller(),
+            settings: self.config.containers.clone(),
+            runtime: Profile::default(),
         }
     }
 
@@ -240,12 +249,8 @@ impl Heartbeat {
     }
 
     async fn status(&self, old: Option<&NodeStatus>) -> NodeStatus {
-        let version = self.runtime.version().await;
-        let down = |error: &crate::cri::CriError| vec![format!("container runtime is down: {error}")];
-        let state = match &version {
-            Ok(_) => self.runtime.state().await.unwrap_or_else(|error| RuntimeState { unready: down(&error), ..RuntimeState::default() }),
-            Err(error) => RuntimeState { unready: down(error), ..RuntimeState::default() },
-        };
+        let down = |error: crate::cri::CriError| vec![format!("container runtime is down: {error}")];
+        let state = self.runtime.state().await.unwrap_or_else(|error| RuntimeState { unready: down(error), ..RuntimeState::default() });
         let mut unready = state.unready;
         unready.extend(crate::pods::cgroup::problem());
         if !Path::new(&self.config.root).is_dir() {
@@ -258,8 +263,7 @@ impl Heartbeat {
             machine: &self.machine,
             disk: machine::space(&self.config.root),
             ips: &self.ips,
-            runtime_version: version.as_deref().unwrap_or("containerd://"),
-            handlers: &state.handlers,
+            runtime: &state.profile,
             unready: &unready,
             pressure: &pressure,
             images: &images,
@@ -410,15 +414,16 @@ mod tests {
     async fn a_node_that_was_called_silent_speaks_at_once() {
         let (api, mut held) = watch::channel(Some(ready("True")));
         let (start, written) = (Instant::now(), ready("True"));
-        pause(LOOK, Some(&written), &mut held).await;
+        let changed = Notify::new();
+        pause(LOOK, Some(&written), &mut held, &changed).await;
         assert_eq!(start.elapsed(), LOOK);
         let silenced = async {
             tokio::time::sleep(Duration::from_secs(3)).await;
             api.send_replace(Some(ready("Unknown")));
         };
-        tokio::join!(pause(LOOK, Some(&written), &mut held), silenced);
+        tokio::join!(pause(LOOK, Some(&written), &mut held, &changed), silenced);
         assert_eq!(start.elapsed(), LOOK + Duration::from_secs(3));
-        pause(LOOK, Some(&written), &mut held).await;
+        pause(LOOK, Some(&written), &mut held, &changed).await;
         assert_eq!(start.elapsed(), LOOK + Duration::from_secs(3) + RETRY, "somebody else insists");
         // A node that looks twice a second anyway sees it then.
         let running = tokio::spawn(run_with(20, 0.0..0.0, held));

@@ -4,12 +4,15 @@ use std::fs;
 use std::net::IpAddr;
 use std::path::Path;
 
+use crate::spec::memory::HugePages;
+
 /// Facts that hold until the next boot.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Machine {
     pub cpus: u32,
     /// Bytes.
     pub memory: u64,
+    pub swap: u64,
     pub machine_id: String,
     pub system_uuid: String,
     pub boot_id: String,
@@ -19,6 +22,13 @@ pub struct Machine {
     pub huge_pages: Vec<(u64, u64)>,
     /// `amd64`, `arm64`, as the API names them.
     pub architecture: &'static str,
+}
+
+impl Machine {
+    /// The sizes of which the kernel has set pages aside.
+    pub fn reserved_huge_pages(&self) -> impl Iterator<Item = HugePages> {
+        self.huge_pages.iter().filter(|(_, count)| *count > 0).map(|&(size_kib, count)| HugePages { size_kib, count })
+    }
 }
 
 /// A filesystem's size and what is left, in bytes and inodes.
@@ -50,6 +60,7 @@ pub fn read() -> Machine {
     Machine {
         cpus: u32::try_from(cpus.max(1)).unwrap_or(u32::MAX),
         memory: memory().total,
+        swap: meminfo_bytes(&fs::read_to_string("/proc/meminfo").unwrap_or_default(), "SwapTotal"),
         system_uuid: if uuid.is_empty() { machine_id.clone() } else { uuid },
         machine_id,
         boot_id: line("/proc/sys/kernel/random/boot_id"),
@@ -84,11 +95,12 @@ pub fn memory() -> Memory {
 }
 
 fn parse_memory(text: &str) -> Memory {
-    let kib = |name: &str| {
-        let line = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
-        line.and_then(|rest| rest.split_whitespace().next()?.parse::<u64>().ok()).unwrap_or(0) * 1024
-    };
-    Memory { total: kib("MemTotal"), available: kib("MemAvailable") }
+    Memory { total: meminfo_bytes(text, "MemTotal"), available: meminfo_bytes(text, "MemAvailable") }
+}
+
+fn meminfo_bytes(text: &str, name: &str) -> u64 {
+    let line = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
+    line.and_then(|rest| rest.split_whitespace().next()?.parse::<u64>().ok()).unwrap_or(0) * 1024
 }
 
 /// The kernel's unit of CPU time in `/proc`: a hundredth of a second on every architecture.
@@ -131,6 +143,10 @@ pub fn process() -> Process {
 
 pub fn app_armor() -> bool {
     line("/sys/module/apparmor/parameters/enabled") == "Y"
+}
+
+pub fn selinux() -> bool {
+    Path::new("/sys/fs/selinux/enforce").exists()
 }
 
 /// The highest process id, and so the number of processes that there can be.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use k8s_openapi::api::core::v1::{
-    ContainerImage, DaemonEndpoint, Node, NodeAddress, NodeCondition, NodeDaemonEndpoints, NodeRuntimeHandler, NodeRuntimeHandlerFeatures, NodeSpec,
-    NodeStatus, NodeSystemInfo,
+    ContainerImage, DaemonEndpoint, Node, NodeAddress, NodeCondition, NodeDaemonEndpoints, NodeFeatures, NodeRuntimeHandler,
+    NodeRuntimeHandlerFeatures, NodeSpec, NodeStatus, NodeSwapStatus, NodeSystemInfo,
 };
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -14,7 +14,9 @@ use wheelhouse_kinds::time::api_time;
 
 use super::machine::{Machine, Space};
 use crate::config::KubeletConfig;
-use crate::cri::{Handler, Image};
+use crate::cri::{Handler, Image, Profile};
+use crate::spec::memory::HugePages;
+use crate::spec::settings::Reserved;
 
 /// The version that the node reports: the API's, so that nobody takes it for skewed.
 pub const VERSION: &str = "v1.36.2-wheelhouse.0";
@@ -39,9 +41,7 @@ pub struct Facts<'a> {
     pub machine: &'a Machine,
     pub disk: Space,
     pub ips: &'a [IpAddr],
-    /// `containerd://1.6.20`
-    pub runtime_version: &'a str,
-    pub handlers: &'a [Handler],
+    pub runtime: &'a Profile,
     /// Why the node is not ready; empty when it is.
     pub unready: &'a [String],
     pub pressure: &'a Pressure,
@@ -64,9 +64,15 @@ fn binary(kib: u64) -> String {
 }
 
 /// Milli-CPUs and bytes that pods may use.
-pub fn allocatable(machine: &Machine) -> (i64, i64) {
-    let memory = machine.memory.saturating_sub(MEMORY_RESERVE);
-    (i64::from(machine.cpus) * 1000, i64::try_from(memory).unwrap_or(i64::MAX))
+pub fn allocatable(machine: &Machine, reserved: Reserved) -> (i64, i64) {
+    let memory = i64::try_from(machine.memory.saturating_sub(MEMORY_RESERVE)).unwrap_or(i64::MAX);
+    let huge_pages: i64 = machine.reserved_huge_pages().map(HugePages::bytes).sum();
+    ((i64::from(machine.cpus) * 1000 - reserved.cpu_milli).max(0), (memory - huge_pages).saturating_sub(reserved.memory).max(0))
+}
+
+/// Bytes of the node's disk that pods may use.
+pub fn allocatable_storage(disk: Space) -> u64 {
+    disk.size - disk.size / DISK_RESERVE
 }
 
 pub fn node(config: &KubeletConfig, machine: &Machine) -> Node {
@@ -86,12 +92,12 @@ pub fn node(config: &KubeletConfig, machine: &Machine) -> Node {
 
 /// The status; conditions keep the transition times of `old` where nothing changed.
 pub fn status(facts: &Facts<'_>, old: Option<&NodeStatus>) -> NodeStatus {
-    let Facts { config, machine, disk, .. } = facts;
-    let (_, memory) = allocatable(machine);
-    let resources = |memory: u64, storage: u64| -> BTreeMap<String, Quantity> {
+    let Facts { config, machine, disk, runtime, .. } = facts;
+    let (cpu, memory) = allocatable(machine, config.containers.system_reserved);
+    let resources = |cpu: i64, memory: u64, storage: u64| -> BTreeMap<String, Quantity> {
         let huge = machine.huge_pages.iter().map(|(kib, count)| (format!("hugepages-{}", binary(*kib)), quantity(binary(kib * count))));
         let plain = [
-            ("cpu", quantity(machine.cpus.to_string())),
+            ("cpu", quantity(if cpu % 1000 == 0 { (cpu / 1000).to_string() } else { format!("{cpu}m") })),
             ("memory", quantity(format!("{}Ki", memory / 1024))),
             ("pods", quantity(config.max_pods.to_string())),
             ("ephemeral-storage", quantity(format!("{}Ki", storage / 1024))),
@@ -102,26 +108,27 @@ pub fn status(facts: &Facts<'_>, old: Option<&NodeStatus>) -> NodeStatus {
     let mut addresses: Vec<NodeAddress> = facts.ips.iter().map(|ip| NodeAddress { type_: "InternalIP".into(), address: ip.to_string() }).collect();
     addresses.push(NodeAddress { type_: "Hostname".into(), address: config.node_name.clone() });
     NodeStatus {
-        capacity: Some(resources(machine.memory, disk.size)),
-        allocatable: Some(resources(u64::try_from(memory).unwrap_or(0), disk.size - disk.size / DISK_RESERVE)),
+        capacity: Some(resources(i64::from(machine.cpus) * 1000, machine.memory, disk.size)),
+        allocatable: Some(resources(cpu, u64::try_from(memory).unwrap_or(0), allocatable_storage(*disk))),
         addresses: Some(addresses),
         conditions: Some(conditions(facts, old)),
         daemon_endpoints: Some(NodeDaemonEndpoints { kubelet_endpoint: Some(DaemonEndpoint { port: i32::from(config.port) }) }),
         node_info: Some(NodeSystemInfo {
             architecture: machine.architecture.to_owned(),
             boot_id: machine.boot_id.clone(),
-            container_runtime_version: facts.runtime_version.to_owned(),
+            container_runtime_version: format!("{}://{}", if runtime.name.is_empty() { "containerd" } else { &runtime.name }, runtime.version),
             kernel_version: machine.kernel.clone(),
             kube_proxy_version: String::new(),
             kubelet_version: VERSION.to_owned(),
             machine_id: machine.machine_id.clone(),
             operating_system: "linux".to_owned(),
             os_image: machine.os_image.clone(),
-            swap: None,
+            swap: (machine.swap > 0).then(|| NodeSwapStatus { capacity: i64::try_from(machine.swap).ok() }),
             system_uuid: machine.system_uuid.clone(),
         }),
         images: Some(images(facts.images)),
-        runtime_handlers: (!facts.handlers.is_empty()).then(|| handlers(facts.handlers)),
+        runtime_handlers: (!runtime.handlers.is_empty()).then(|| handlers(&runtime.handlers)),
+        features: Some(NodeFeatures { supplemental_groups_policy: Some(runtime.supplemental_groups_policy) }),
         ..NodeStatus::default()
     }
 }
@@ -245,21 +252,21 @@ pub(crate) mod tests {
     fn a_status_keeps_its_transition_times_and_counts_reserves_out() {
         let (config, machine) = (config(), Machine { cpus: 2, memory: 1 << 30, huge_pages: vec![(2048, 3), (1 << 20, 0)], ..Machine::default() });
         let (ips, pressed) = (["10.0.0.7".parse().unwrap()], Pressure { memory: true, ..Pressure::default() });
-        let handlers = [Handler { name: String::new(), recursive_read_only: true, user_namespaces: false }];
+        let handlers = vec![Handler { name: String::new(), recursive_read_only: true, user_namespaces: false }];
+        let runtime = Profile { handlers, ..Profile::default() };
         let facts = |unready: &'static [String], seconds| Facts {
             config: &config,
             machine: &machine,
             disk: Space { size: 10 << 30, ..Space::default() },
             ips: &ips,
-            runtime_version: "containerd://1.6.20",
-            handlers: &handlers,
+            runtime: &runtime,
             unready,
             pressure: &pressed,
             images: &[],
             now: Timestamp::from_secs(seconds),
         };
         let first = status(&facts(&[], 100), None);
-        assert_eq!(first.allocatable.as_ref().unwrap()["memory"].0, format!("{}Ki", (1 << 20) - (100 << 10)));
+        assert_eq!(first.allocatable.as_ref().unwrap()["memory"].0, format!("{}Ki", (1 << 20) - (106 << 10)), "less huge pages too");
         assert_eq!(first.capacity.as_ref().unwrap()["memory"].0, "1048576Ki");
         let capacity = first.capacity.as_ref().unwrap();
         assert_eq!((capacity["hugepages-2Mi"].0.as_str(), capacity["hugepages-1Gi"].0.as_str()), ("6Mi", "0"));

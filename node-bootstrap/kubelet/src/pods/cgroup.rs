@@ -1,4 +1,4 @@
-//! The cgroups of pods, on either hierarchy. Containers' own are the runtime's.
+//! The cgroups of pods, on either hierarchy and with either driver. Containers' own are the runtime's.
 
 use std::fs;
 use std::io;
@@ -6,13 +6,19 @@ use std::path::{Path, PathBuf};
 
 use k8s_openapi::api::core::v1::Pod;
 
-use crate::spec::NodeFacts;
-use crate::spec::resources::{pod_cgroup, pod_limits, weight};
+use super::slices;
+use crate::node::admit;
+use crate::node::object::MEMORY_RESERVE;
+use crate::spec::resources::{MIN_SHARES, PodLimits, pod_limits, shares, weight};
+use crate::spec::settings::CgroupDriver;
+use crate::spec::{NodeFacts, cgroups};
 
 /// Where the kernel's hierarchies are mounted.
 pub(super) const MOUNT: &str = "/sys/fs/cgroup";
 /// Those in which a pod gets a group of the old hierarchy.
 const V1_CONTROLLERS: &[&str] = &["cpu", "cpuacct", "memory", "pids"];
+/// Those that a pod needs of the unified one.
+const CONTROLLERS: &str = "+cpu +memory +pids";
 
 /// Whether the machine uses the unified hierarchy for resources.
 pub fn is_v2() -> bool {
@@ -33,53 +39,103 @@ fn missing_controllers(mount: &Path) -> Vec<&'static str> {
     }
 }
 
+/// Whether cgroups have `memory.swap.max`. The root cgroup never has, unless it is a container's.
+pub fn has_swap_controller() -> bool {
+    let children = fs::read_dir(MOUNT).into_iter().flatten().flatten().map(|entry| entry.path());
+    is_v2() && children.chain([MOUNT.into()]).any(|folder| folder.join("memory.swap.max").exists())
+}
+
 /// Makes the pod's cgroup with its limits.
-pub fn create(pod: &Pod, node: &NodeFacts) -> io::Result<()> {
-    let path = pod_cgroup(pod, node);
-    let limits = pod_limits(pod);
-    if node.cgroup_v2 {
-        let folder = Path::new(MOUNT).join(path.trim_start_matches('/'));
-        delegate(&path)?;
-        fs::create_dir_all(&folder)?;
-        fs::write(folder.join("cpu.weight"), weight(limits.shares).to_string())?;
-        if let Some(quota) = limits.quota {
-            fs::write(folder.join("cpu.max"), format!("{quota} 100000"))?;
-        }
-        if let Some(memory) = limits.memory {
-            fs::write(folder.join("memory.max"), memory.to_string())?;
-        }
+pub async fn create(pod: &Pod, node: &NodeFacts) -> io::Result<()> {
+    let path = cgroups::pod(pod, node);
+    apply(&path, pod_limits(pod), node).await?;
+    limit_huge_pages(&path, pod, node)
+}
+
+/// Lifts the limits of the pod's cgroup; [`create`] sets them again.
+pub async fn loosen(pod: &Pod, node: &NodeFacts) -> io::Result<()> {
+    apply(&cgroups::pod(pod, node), PodLimits { quota: None, memory: None, ..pod_limits(pod) }, node).await
+}
+
+/// Removes the CPU limit of the pod's cgroup.
+pub async fn lift_cpu_quota(pod: &Pod, node: &NodeFacts) -> io::Result<()> {
+    apply(&cgroups::pod(pod, node), PodLimits { quota: None, ..pod_limits(pod) }, node).await
+}
+
+/// Sets the CPU weights of the QoS classes, and keeps all pods together out of what the system reserves.
+pub async fn apply_to_parents(burstable_shares: i64, node: &NodeFacts) -> io::Result<()> {
+    for (class, shares) in [("Burstable", burstable_shares), ("BestEffort", MIN_SHARES)] {
+        apply(&cgroups::class(class, node), PodLimits { shares, quota: None, memory: None }, node).await?;
+    }
+    let root = cgroups::root(node);
+    if root.is_empty() {
         return Ok(());
     }
-    for folder in v1_folders(&path) {
+    // The eviction threshold is added back, so that pods are evicted before the kernel kills them.
+    let memory = node.allocatable_memory.saturating_add_unsigned(MEMORY_RESERVE);
+    apply(&root, PodLimits { shares: shares(node.allocatable_cpu_milli), quota: None, memory: Some(memory) }, node).await
+}
+
+/// Creates a cgroup if necessary, and sets or lifts each limit.
+async fn apply(path: &str, limits: PodLimits, node: &NodeFacts) -> io::Result<()> {
+    if node.cgroup_driver() == CgroupDriver::Systemd {
+        return slices::apply(path, limits).await;
+    }
+    let or = |limit: Option<i64>, unlimited: &str| limit.map_or_else(|| unlimited.to_owned(), |limit| limit.to_string());
+    if node.cgroup_v2 {
+        let folder = folder("", path);
+        delegate(path, CONTROLLERS)?;
+        fs::create_dir_all(&folder)?;
+        fs::write(folder.join("cpu.weight"), weight(limits.shares).to_string())?;
+        write_limit(&folder.join("cpu.max"), limits.quota, &format!("{} 100000", or(limits.quota, "max")))?;
+        return fs::write(folder.join("memory.max"), or(limits.memory, "max"));
+    }
+    for folder in v1_folders(path) {
         fs::create_dir_all(folder)?;
     }
-    let within = |controller: &str| Path::new(MOUNT).join(controller).join(path.trim_start_matches('/'));
-    fs::write(within("cpu").join("cpu.shares"), limits.shares.to_string())?;
-    if let Some(quota) = limits.quota {
-        fs::write(within("cpu").join("cpu.cfs_quota_us"), quota.to_string())?;
+    fs::write(folder("cpu", path).join("cpu.shares"), limits.shares.to_string())?;
+    write_limit(&folder("cpu", path).join("cpu.cfs_quota_us"), limits.quota, &or(limits.quota, "-1"))?;
+    if node.swap_capacity > 0 {
+        // The closest that cgroup v1 has to NoSwap for containers without a limit. They inherit it.
+        fs::write(folder("memory", path).join("memory.swappiness"), "0")?;
     }
-    if let Some(memory) = limits.memory {
-        fs::write(within("memory").join("memory.limit_in_bytes"), memory.to_string())?;
+    fs::write(folder("memory", path).join("memory.limit_in_bytes"), or(limits.memory, "-1"))
+}
+
+/// A kernel without the file can still run pods without the limit.
+fn write_limit(file: &Path, limit: Option<i64>, content: &str) -> io::Result<()> {
+    if limit.is_none() && !file.exists() { Ok(()) } else { fs::write(file, content) }
+}
+
+/// systemd ignores the hugetlb controller, so this writes its files for both drivers.
+fn limit_huge_pages(path: &str, pod: &Pod, node: &NodeFacts) -> io::Result<()> {
+    let Some(spec) = pod.spec.as_ref().filter(|_| !node.huge_pages.is_empty()) else { return Ok(()) };
+    let (folder, suffix) = if node.cgroup_v2 { (folder("", path), "max") } else { (folder("hugetlb", path), "limit_in_bytes") };
+    let controllers = fs::read_to_string(Path::new(MOUNT).join("cgroup.controllers")).unwrap_or_default();
+    if controllers.contains("hugetlb") {
+        delegate(path, "+hugetlb")?;
+    } else if Path::new(MOUNT).join("hugetlb").is_dir() {
+        fs::create_dir_all(&folder)?;
+    }
+    for pages in &node.huge_pages {
+        // The limit on reservations (Linux 5.7) makes mmap fail, where the other one alone raises SIGBUS later.
+        let files = ["", ".rsvd"].map(|kind| folder.join(format!("hugetlb.{}{kind}.{suffix}", pages.cgroup_name())));
+        for file in files.iter().filter(|file| file.exists()) {
+            fs::write(file, admit::huge_pages(spec, &pages.resource()).to_string())?;
+        }
     }
     Ok(())
 }
 
-/// Sets the CPU weight of a QoS class, `burstable` or `besteffort`, against Guaranteed pods.
-pub fn set_class_shares(class: &str, shares: i64, node: &NodeFacts) -> io::Result<()> {
-    let path = format!("{}/{class}", node.cgroup_root.trim_end_matches('/'));
-    if node.cgroup_v2 {
-        delegate(&path)?;
-    }
-    let (hierarchy, file, value) = if node.cgroup_v2 { ("", "cpu.weight", weight(shares)) } else { ("cpu", "cpu.shares", shares) };
-    let folder = Path::new(MOUNT).join(hierarchy).join(path.trim_start_matches('/'));
-    fs::create_dir_all(&folder)?;
-    fs::write(folder.join(file), value.to_string())
+/// `hierarchy` is empty for cgroup v2.
+fn folder(hierarchy: &str, path: &str) -> PathBuf {
+    Path::new(MOUNT).join(hierarchy).join(path.trim_start_matches('/'))
 }
 
 /// Makes the group that all pods lie below, in every hierarchy there is: upstream's kubelet wants to find it.
 pub fn create_root(path: &str) -> io::Result<()> {
     if is_v2() {
-        delegate(path)?;
+        delegate(path, CONTROLLERS)?;
         return fs::create_dir_all(Path::new(MOUNT).join(path.trim_start_matches('/')));
     }
     for mounted in fs::read_dir(MOUNT)?.filter_map(Result::ok).map(|entry| entry.path()).filter(|path| path.is_dir()) {
@@ -97,24 +153,12 @@ pub fn create_root(path: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// Lifts the limits of the pod's cgroup; [`create`] sets them again.
-pub fn loosen(pod: &Pod, node: &NodeFacts) -> io::Result<()> {
-    let path = pod_cgroup(pod, node);
-    let within = |controller: &str| Path::new(MOUNT).join(controller).join(path.trim_start_matches('/'));
-    if node.cgroup_v2 {
-        fs::write(within("").join("cpu.max"), "max")?;
-        return fs::write(within("").join("memory.max"), "max");
-    }
-    fs::write(within("cpu").join("cpu.cfs_quota_us"), "-1")?;
-    fs::write(within("memory").join("memory.limit_in_bytes"), "-1")
-}
-
 /// Every group on the way down must pass its controllers on.
-fn delegate(path: &str) -> io::Result<()> {
+fn delegate(path: &str, controllers: &str) -> io::Result<()> {
     let mut folder = PathBuf::from(MOUNT);
     for part in path.trim_matches('/').split('/') {
         fs::create_dir_all(&folder)?;
-        fs::write(folder.join("cgroup.subtree_control"), "+cpu +memory +pids")?;
+        fs::write(folder.join("cgroup.subtree_control"), controllers)?;
         folder.push(part);
     }
     Ok(())
@@ -126,8 +170,32 @@ fn v1_folders(path: &str) -> impl Iterator<Item = PathBuf> + '_ {
 }
 
 /// Removes the pod's cgroup with whatever empty groups are left below it. A group that still holds processes stays, and is an error.
-pub fn remove(pod: &Pod, node: &NodeFacts) -> io::Result<()> {
-    remove_path(&pod_cgroup(pod, node), node.cgroup_v2)
+pub async fn remove(pod: &Pod, node: &NodeFacts) -> io::Result<()> {
+    // The spec of an orphaned pod is lost, and its class with it.
+    let is_orphan = pod.spec.as_ref().is_none_or(|spec| spec.containers.is_empty());
+    let everywhere = || ["Guaranteed", "Burstable", "BestEffort"].map(|class| cgroups::pod_in_class(pod, class, node)).to_vec();
+    for path in if is_orphan { everywhere() } else { vec![cgroups::pod(pod, node)] } {
+        if node.cgroup_driver() == CgroupDriver::Systemd {
+            // Without systemd no slice was created, and the pod must still be deletable.
+            slices::remove(&path).await.or_else(|error| if has_slice(&path) { Err(error) } else { Ok(()) })?;
+        }
+        remove_path(&path, node.cgroup_v2)?;
+    }
+    Ok(())
+}
+
+/// Removes the slice that the systemd driver uses for the configured `root`, if it exists.
+pub async fn remove_slice(root: &str) -> io::Result<()> {
+    let path = cgroups::path(root, &[], CgroupDriver::Systemd);
+    if path.is_empty() || !has_slice(&path) {
+        return Ok(());
+    }
+    slices::remove(&path).await?;
+    remove_path(&path, is_v2())
+}
+
+fn has_slice(path: &str) -> bool {
+    folder(if is_v2() { "" } else { "systemd" }, path).is_dir()
 }
 
 pub fn remove_path(path: &str, v2: bool) -> io::Result<()> {

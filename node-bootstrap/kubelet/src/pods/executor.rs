@@ -17,19 +17,22 @@ use wheelhouse_kinds::plan::{EventNote, EventType};
 use wheelhouse_kinds::view::Key;
 
 use super::cgroup;
+use super::id_ranges::IdRanges;
 use super::images;
 use super::references::ReferenceReader;
 use super::services::Services;
 use super::usage;
 use crate::config::KubeletConfig;
-use crate::cri::{Image, Runtime};
+use crate::cri::api::{ImageSpec, PodSandboxConfig};
+use crate::cri::{CriError, Image, Runtime};
 use crate::images::Images;
 use crate::lifecycle::{Action, Outcome, Resized, Why, find, restart_all};
 use crate::managers::Managers;
 use crate::observed::PodRuntime;
 use crate::probes::{Prober, Target};
 use crate::spec::env::{self, Environment};
-use crate::spec::{NodeFacts, References, container, labels, meta, resources, sandbox};
+use crate::spec::user_namespace::{self, IdRange};
+use crate::spec::{NodeFacts, References, cgroups, container, labels, meta, resources, sandbox};
 use crate::volumes::payload::{Inputs, TokenWish};
 use crate::volumes::{Volumes, image_place, mounts, remove_orphan, sub_path, tear_down};
 
@@ -64,6 +67,14 @@ pub struct Executor {
     starts: Semaphore,
     sandboxes: Semaphore,
     image_mounts: tokio::sync::Mutex<()>,
+    id_ranges: IdRanges,
+}
+
+/// The images of a container, present on the node.
+struct Pulled {
+    image: Image,
+    /// The image volumes that the runtime mounts itself, by name.
+    volumes: BTreeMap<String, ImageSpec>,
 }
 
 /// A step of an action failed: the reason that the status shows, and why.
@@ -110,6 +121,7 @@ impl Executor {
         let terminating = watch::Sender::default();
         let (starts, sandboxes) = (Semaphore::new(STARTS), Semaphore::new(SANDBOXES));
         let image_mounts = tokio::sync::Mutex::default();
+        let id_ranges = IdRanges::new(config.root.join("pods"));
         Self {
             config,
             client,
@@ -126,7 +138,17 @@ impl Executor {
             starts,
             sandboxes,
             image_mounts,
+            id_ranges,
         }
+    }
+
+    /// Copies what the runtime supports into the node's facts.
+    pub(super) async fn update_profile(&self) -> Result<(), CriError> {
+        let profile = self.runtime.profile().await?;
+        if self.facts.load().runtime != *profile {
+            self.facts.rcu(|facts| NodeFacts { runtime: (*profile).clone(), ..NodeFacts::clone(facts) });
+        }
+        Ok(())
     }
 
     /// Does it, whatever it takes, and says what became of it.
@@ -189,7 +211,7 @@ impl Executor {
             std::fs::create_dir_all(&folder).map_err(|error| failed(format!("failed to create {}: {error}", folder.display())))?;
         }
         let facts = self.facts.load_full();
-        cgroup::create(pod, &facts).map_err(|error| {
+        cgroup::create(pod, &facts).await.map_err(|error| {
             let cause = cgroup::problem().unwrap_or_else(|| error.to_string());
             refusal("FailedCreatePodContainer")(format!("unable to ensure pod container exists: {cause}"))
         })?;
@@ -256,18 +278,16 @@ impl Executor {
     }
 
     async fn create_sandbox(&self, pod: &Pod, attempt: u32) -> Result<(), Refusal> {
-        let config = sandbox::config(pod, &self.facts.load(), attempt, &self.logs(pod).display().to_string());
-        let made = match self.handler(pod).await {
-            Ok(_) if config.hostname.len() > sandbox::KERNEL_MAX => {
-                Err(format!("the pod's FQDN {} exceeds the host name limit of {} characters", config.hostname, sandbox::KERNEL_MAX))
+        let made = async {
+            let handler = self.handler(pod).await?;
+            let (config, _) = self.sandbox_config(pod, attempt, &handler)?;
+            if config.hostname.len() > sandbox::KERNEL_MAX {
+                return Err(format!("the pod's FQDN {} exceeds the host name limit of {} characters", config.hostname, sandbox::KERNEL_MAX));
             }
-            Ok(handler) => {
-                let _turn = tokio::time::timeout(SANDBOX_TURN, self.sandboxes.acquire()).await;
-                self.runtime.run_sandbox(config, handler).await.map_err(text)
-            }
-            Err(why) => Err(why),
+            let _turn = tokio::time::timeout(SANDBOX_TURN, self.sandboxes.acquire()).await;
+            self.runtime.run_sandbox(config, handler).await.map_err(text)
         };
-        if let Err(why) = made {
+        if let Err(why) = made.await {
             let message = format!("Failed to create pod sandbox: {why}");
             self.event(pod, EventType::Warning, "FailedCreatePodSandBox", message.clone());
             return Err(refusal("CreatePodSandboxError")(message));
@@ -275,13 +295,26 @@ impl Executor {
         Ok(())
     }
 
+    /// The sandbox, and the ids of its user namespace if it has one.
+    fn sandbox_config(&self, pod: &Pod, attempt: u32, handler: &str) -> Result<(PodSandboxConfig, Option<IdRange>), String> {
+        let facts = self.facts.load();
+        let mut config = sandbox::config(pod, &facts, attempt, &self.logs(pod).display().to_string());
+        if !user_namespace::is_wanted(pod) {
+            return Ok((config, None));
+        }
+        // Such a runtime would ignore the request, and run the pod with the node's users.
+        if !facts.runtime.has_user_namespaces(handler) {
+            let subject = if handler.is_empty() { "runtime".to_owned() } else { format!("RuntimeClass handler {handler:?}") };
+            return Err(format!("can't set `spec.hostUsers: false`, {subject} does not support user namespaces"));
+        }
+        let ids = self.id_ranges.assign(meta(&pod.metadata.uid)).map_err(text)?;
+        ids.apply_to_sandbox(&mut config);
+        Ok((config, Some(ids)))
+    }
+
     /// The runtime's handler that the pod's RuntimeClass names; empty without one.
     async fn handler(&self, pod: &Pod) -> Result<String, String> {
         let spec = pod.spec.as_ref();
-        if spec.and_then(|spec| spec.host_users) == Some(false) {
-            // Running it in the host's would be less than the pod was promised.
-            return Err("this node does not support user namespaces".to_owned());
-        }
         let Some(name) = spec.and_then(|spec| spec.runtime_class_name.as_deref()).filter(|name| !name.is_empty()) else { return Ok(String::new()) };
         let class = self.references.runtime_class(pod, name).await.map_err(text)?;
         class.map(|class| class.handler).ok_or_else(|| format!("failed to get runtime class: RuntimeClass.node.k8s.io \"{name}\" not found"))
@@ -292,11 +325,11 @@ impl Executor {
             return Err(refusal("CreateContainerConfigError")(format!("container {name} not found in the pod spec")));
         };
         let pulled = match self.image(pod, meta(&wanted.image), images::policy(&wanted)).await {
-            Ok(image) => self.image_volumes(pod, &wanted).await.map(|()| image),
+            Ok(image) => self.image_volumes(pod, &wanted).await.map(|volumes| Pulled { image, volumes }),
             Err(refusal) => Err(refusal),
         };
-        let image = match pulled {
-            Ok(image) => image,
+        let pulled = match pulled {
+            Ok(pulled) => pulled,
             Err(Refusal { reason, message }) => {
                 self.event(pod, EventType::Warning, "Failed", format!("Error: {reason}"));
                 return Err(Refusal { reason, message });
@@ -304,7 +337,7 @@ impl Executor {
         };
         // Neither a pull nor a hook holds others up: both may take as long as they like.
         let turn = self.starts.acquire().await;
-        let made = self.create(pod, runtime, &wanted, attempt, sandbox_id, &image).await;
+        let made = self.create(pod, runtime, &wanted, attempt, sandbox_id, &pulled).await;
         let id = match made {
             Ok(id) => id,
             Err(Refusal { reason, message }) => {
@@ -330,14 +363,21 @@ impl Executor {
         Ok(())
     }
 
-    /// Pulls and mounts the images that are volumes of the container, each once for the pod.
-    async fn image_volumes(&self, pod: &Pod, wanted: &Container) -> Result<(), Refusal> {
+    /// Pulls the images that are volumes of the container. Returns those that the runtime mounts, and mounts the others once for the pod.
+    async fn image_volumes(&self, pod: &Pod, wanted: &Container) -> Result<BTreeMap<String, ImageSpec>, Refusal> {
+        let mut for_runtime = BTreeMap::new();
         for volume in pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten()) {
             let Some(source) = volume.image.as_ref().filter(|_| wanted.volume_mounts.iter().flatten().any(|mount| mount.name == volume.name)) else {
                 continue;
             };
             let reference = meta(&source.reference);
             let image = self.image(pod, reference, images::policy_of(reference, source.pull_policy.as_deref())).await?;
+            let mut uses = wanted.volume_mounts.iter().flatten().filter(|mount| mount.name == volume.name);
+            let has_sub_path = uses.any(|mount| !meta(&mount.sub_path).is_empty() || !meta(&mount.sub_path_expr).is_empty());
+            if self.facts.load().runtime.mounts_images(has_sub_path) {
+                for_runtime.insert(volume.name.clone(), ImageSpec { image: image.id, user_specified_image: reference.into(), ..Default::default() });
+                continue;
+            }
             let (folder, place) = (self.folder(pod), image_place(&self.folder(pod), &volume.name));
             let failed = |error: std::io::Error| refusal("CreateContainerError")(format!("failed to mount image volume {:?}: {error}", volume.name));
             // Containers of a pod start side by side, and only one may mount it.
@@ -346,7 +386,7 @@ impl Executor {
                 mounts::image(&self.config.socket, &image.id, &place).await.map_err(failed)?;
             }
         }
-        Ok(())
+        Ok(for_runtime)
     }
 
     async fn create(
@@ -356,7 +396,7 @@ impl Executor {
         wanted: &Container,
         attempt: u32,
         sandbox_id: &str,
-        image: &Image,
+        Pulled { image, volumes: image_volumes }: &Pulled,
     ) -> Result<String, Refusal> {
         let failed = refusal("CreateContainerConfigError");
         let facts = self.facts.load_full();
@@ -390,6 +430,8 @@ impl Executor {
             hosts_file: Some(&hosts),
             message_file: &message_file,
             target_id: &target,
+            handler: runtime.handler(),
+            image_volumes,
         };
         for part in container::sub_paths(&parts).map_err(|error| failed(error.0))? {
             part.mount().await.map_err(|error| failed(format!("failed to prepare subPath {:?}: {error}", part.path)))?;
@@ -398,7 +440,10 @@ impl Executor {
         self.managers.configure(pod, wanted, &mut config).await.map_err(&failed)?;
         let round = pod.spec.as_ref().map_or(0, |spec| restart_all::round(spec, runtime));
         config.annotations.insert(labels::ROUND.to_owned(), round.to_string());
-        let sandbox = sandbox::config(pod, &facts, attempt, &self.logs(pod).display().to_string());
+        let (sandbox, ids) = self.sandbox_config(pod, attempt, runtime.handler()).map_err(&failed)?;
+        if let Some(ids) = ids {
+            ids.apply_to_container(&mut config);
+        }
         let id = self.runtime.create_container(sandbox_id, config, sandbox).await.map_err(|error| refusal("CreateContainerError")(text(error)))?;
         self.event(pod, EventType::Normal, "Created", "Container created".to_owned());
         Ok(id)
@@ -449,22 +494,25 @@ impl Executor {
     async fn resize(&self, pod: &Pod, containers: &[Resized]) -> Result<(), Refusal> {
         let failed = refusal("ResizeError");
         let facts = self.facts.load_full();
-        cgroup::loosen(pod, &facts).map_err(|error| failed(error.to_string()))?;
+        cgroup::loosen(pod, &facts).await.map_err(|error| failed(error.to_string()))?;
         let mut result = Ok(());
         for Resized { id, name, to } in containers {
-            let used = usage::read(&format!("{}/{id}", resources::pod_cgroup(pod, &facts)), facts.cgroup_v2).map_or(0, |usage| usage.memory);
+            let used = usage::read(&cgroups::container(pod, &facts, id), facts.cgroup_v2).map_or(0, |usage| usage.memory);
             let limit = u64::try_from(to.memory).unwrap_or(0);
             // The kernel would kill it to make it fit.
             let done = if limit > 0 && limit < used {
                 Err(format!("attempting to set the memory limit of container {name} ({limit}) below its current usage ({used})"))
             } else {
-                self.runtime.update_resources(id, resources::of_applied(to)).await.map_err(text)
+                // With the swap limit, which the runtime would otherwise reset.
+                let wanted = pod.spec.as_ref().and_then(|spec| find(spec, name));
+                let resources = wanted.map_or_else(|| resources::of_applied(to), |(wanted, _)| resources::of_container(pod, &wanted, &facts));
+                self.runtime.update_resources(id, resources).await.map_err(text)
             };
             if let Err(why) = done {
                 result = Err(failed(why));
             }
         }
-        let held = cgroup::create(pod, &facts).map_err(|error| failed(error.to_string()));
+        let held = cgroup::create(pod, &facts).await.map_err(|error| failed(error.to_string()));
         result.and(held)
     }
 
@@ -485,7 +533,8 @@ impl Executor {
         self.managers.release(pod).await.map_err(refusal("FailedCleanUp"))?;
         tear_down(&self.folder(pod)).await.map_err(failed)?;
         self.references.forget(meta(&pod.metadata.uid));
-        cgroup::remove(pod, &self.facts.load()).map_err(failed)
+        cgroup::remove(pod, &self.facts.load_full()).await.map_err(failed)?;
+        self.id_ranges.release(meta(&pod.metadata.uid)).map_err(failed)
     }
 
     /// Leaves nothing of a pod on the node: for one whose object is gone.

@@ -4,12 +4,14 @@ mod back_off;
 pub mod cgroup;
 mod executor;
 pub mod files;
+mod id_ranges;
 mod images;
 mod manager;
 mod pull;
 mod references;
 mod remembered;
 mod services;
+mod slices;
 #[cfg(test)]
 mod stop_tests;
 pub mod usage;

@@ -133,6 +133,7 @@ async fn stopped(grace: u64, hook: u64, winds_up: u64) -> Vec<(&'static str, u64
         hash: String::new(),
         applied: None,
         round: 0,
+        user: None,
     };
     let runtime = PodRuntime { sandboxes: Vec::new(), containers: vec![container] };
     let stop = Action::StopContainer { id: "c0".into(), name: "c".into(), grace: seconds(grace), why: Why::Deleted };

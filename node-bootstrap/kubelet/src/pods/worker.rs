@@ -269,7 +269,8 @@ impl Worker {
         if had != wanted {
             let uid = &self.pod.metadata.uid;
             let others: Vec<Arc<Pod>> = self.shared.pods().into_values().map(|view| view.pod).filter(|other| other.metadata.uid != *uid).collect();
-            if let Err(why) = admit::resize(&self.pod, &others, &self.executor.facts.load()) {
+            let pinned = self.executor.managers.admit_resize(&self.pod).map_err(|message| ("Infeasible".to_owned(), message));
+            if let Err(why) = pinned.and_then(|()| admit::resize(&self.pod, &others, &self.executor.facts.load())) {
                 self.refused = Some((why, now.plus(RESIZE_RETRY)));
                 if let Some(spec) = &mut self.pod.spec {
                     resize::give(spec, &had);
@@ -282,11 +283,21 @@ impl Worker {
     }
 
     async fn look(&mut self) -> bool {
-        match self.executor.runtime.pod(&self.uid).await {
+        let observed = async {
+            self.executor.update_profile().await?;
+            self.executor.runtime.pod(&self.uid).await
+        };
+        match observed.await {
             Ok(runtime) => {
                 self.runtime = runtime;
                 self.stale = false;
                 self.memory.forget_gone(&self.runtime);
+                if self.runtime.is_empty()
+                    && let Err(admit::Refused { reason, message }) = admit::check_runtime(&self.pod, &self.executor.facts.load().runtime)
+                {
+                    let since = self.now();
+                    self.memory.ending.get_or_insert(Ending { since, why: Why::Failed { reason, message }, grace: Some(Duration::ZERO) });
+                }
                 true
             }
             Err(error) => {
@@ -357,7 +368,7 @@ impl Worker {
 
     /// What the API last said of this very container: a restarted kubelet goes on from there.
     fn known(&self, id: &str) -> ProbeFacts {
-        let full = format!("{}{id}", status::ID_SCHEME);
+        let full = status::container_id(&self.executor.facts.load().runtime, id);
         let status = self.pod.status.as_ref();
         let all = status.iter().flat_map(|s| s.container_statuses.iter().flatten().chain(s.init_container_statuses.iter().flatten()));
         let found = all.into_iter().find(|status| status.container_id.as_deref() == Some(full.as_str()));
@@ -433,8 +444,10 @@ impl Worker {
     fn report(&mut self, stage: Stage) {
         let facts = self.executor.facts.load();
         let now = self.now();
-        let around = status::Surroundings { host_ips: &facts.ips, now, stage, resize_pending: self.refused.as_ref().map(|(why, _)| why) };
-        let computed = status::of(&self.pod, &self.runtime, &self.memory, &around);
+        let resize_pending = self.refused.as_ref().map(|(why, _)| why);
+        let around = status::Surroundings { host_ips: &facts.ips, profile: &facts.runtime, now, stage, resize_pending };
+        let mut computed = status::of(&self.pod, &self.runtime, &self.memory, &around);
+        self.executor.managers.report_pod(&self.pod, &mut computed);
         let name = format!("{}_{}({})", meta(&self.pod.metadata.name), meta(&self.pod.metadata.namespace), self.uid);
         for (kind, message) in back_off::begun(self.pod.status.as_ref(), &computed, &name) {
             self.executor.note(&self.pod, kind, "BackOff", message);

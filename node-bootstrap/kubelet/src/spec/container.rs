@@ -37,6 +37,10 @@ pub struct Parts<'a> {
     pub message_file: &'a Path,
     /// For an ephemeral container: whose processes it sees.
     pub target_id: &'a str,
+    /// The runtime handler of the sandbox.
+    pub handler: &'a str,
+    /// The image volumes that the runtime mounts itself, by name.
+    pub image_volumes: &'a BTreeMap<String, ImageSpec>,
 }
 
 /// Of the part of the spec that a running container cannot take over.
@@ -102,6 +106,7 @@ fn mounts(parts: &Parts<'_>, message_path: &str) -> Result<Vec<Mount>, ConfigErr
         container_path: path.to_owned(),
         host_path: file.display().to_string(),
         readonly,
+        selinux_relabel: parts.node.selinux,
         ..Mount::default()
     };
     if let Some(file) = parts.hosts_file.filter(|_| !taken(&mounts, "/etc/hosts")) {
@@ -122,6 +127,12 @@ pub fn sub_paths(parts: &Parts<'_>) -> Result<Vec<SubPath>, ConfigError> {
 
 fn sub_path(parts: &Parts<'_>, index: usize, mount: &VolumeMount) -> Result<Option<SubPath>, ConfigError> {
     let volume = volume_of(parts, mount)?;
+    let path = path_in_volume(parts, mount)?;
+    let at = part_place(parts.pod_folder, &mount.name, &parts.container.name, index);
+    Ok((!path.is_empty() && !parts.image_volumes.contains_key(&mount.name)).then(|| SubPath { volume: volume.clone(), path, at }))
+}
+
+fn path_in_volume(parts: &Parts<'_>, mount: &VolumeMount) -> Result<String, ConfigError> {
     let path = match mount.sub_path_expr.as_deref().filter(|text| !text.is_empty()) {
         Some(text) => parts.environment.expand_known(text).map_err(|name| ConfigError(format!("missing value for {name:?}")))?,
         None => mount.sub_path.clone().unwrap_or_default(),
@@ -129,8 +140,18 @@ fn sub_path(parts: &Parts<'_>, index: usize, mount: &VolumeMount) -> Result<Opti
     if path.starts_with('/') || path.split('/').any(|part| part == "..") {
         return Err(ConfigError(format!("subPath \"{path}\" must be a relative path without '..'")));
     }
-    let at = part_place(parts.pod_folder, &mount.name, &parts.container.name, index);
-    Ok((!path.is_empty()).then(|| SubPath { volume: volume.clone(), path, at }))
+    Ok(path)
+}
+
+/// Whether the submounts of a mount are read-only too (KEP-3857).
+pub fn is_recursively_read_only(mount: &VolumeMount, is_supported: bool) -> Result<bool, ConfigError> {
+    match mount.recursive_read_only.as_deref() {
+        Some("Enabled") if !is_supported => {
+            Err(ConfigError(format!("volume {:?} requested recursive read-only mode, but it is not supported by the runtime", mount.name)))
+        }
+        Some("Enabled" | "IfPossible") => Ok(is_supported),
+        _ => Ok(false),
+    }
 }
 
 fn volume_of<'a>(parts: &Parts<'a>, mount: &VolumeMount) -> Result<&'a PathBuf, ConfigError> {
@@ -151,12 +172,25 @@ fn volume_mount(parts: &Parts<'_>, index: usize, mount: &VolumeMount) -> Result<
     let container_path = if mount.mount_path.starts_with('/') { mount.mount_path.clone() } else { format!("/{}", mount.mount_path) };
     // What the kubelet writes is nobody else's to write, and a claim may be taken read-only by the whole pod.
     let mut volumes = parts.pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten());
-    let fixed = volumes.find(|volume| volume.name == mount.name).is_some_and(|volume| {
+    let volume = volumes.find(|volume| volume.name == mount.name);
+    let fixed = volume.is_some_and(|volume| {
         let claim = volume.persistent_volume_claim.as_ref();
         is_payload(volume) || volume.image.is_some() || claim.is_some_and(|claim| claim.read_only == Some(true))
     });
     let readonly = mount.read_only == Some(true) || fixed;
-    Ok(Mount { container_path, host_path: host_path.display().to_string(), readonly, propagation: propagation as i32, ..Mount::default() })
+    let image = parts.image_volumes.get(&mount.name).cloned();
+    Ok(Mount {
+        container_path,
+        host_path: if image.is_some() { String::new() } else { host_path.display().to_string() },
+        image_sub_path: if image.is_some() { path_in_volume(parts, mount)? } else { String::new() },
+        image,
+        readonly,
+        recursive_read_only: is_recursively_read_only(mount, parts.node.runtime.has_recursive_read_only(parts.handler))?,
+        // Only volumes of this pod alone: a new label would lock the node, or other pods, out of a shared one.
+        selinux_relabel: parts.node.selinux && volume.is_some_and(|volume| is_payload(volume) || volume.empty_dir.is_some()),
+        propagation: propagation as i32,
+        ..Mount::default()
+    })
 }
 
 #[cfg(test)]
@@ -166,7 +200,8 @@ mod tests {
 
     fn made_of<T>(container: serde_json::Value, of: fn(&Parts<'_>) -> Result<T, ConfigError>) -> Result<T, ConfigError> {
         let pod: Pod = serde_json::from_value(json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p", "namespace": "n", "uid": "u"},
-            "spec": {"containers": [container], "volumes": [{"name": "v", "emptyDir": {}}, {"name": "s", "secret": {"secretName": "s"}}]}}))
+            "spec": {"containers": [container], "volumes": [{"name": "v", "emptyDir": {}}, {"name": "s", "secret": {"secretName": "s"}},
+                {"name": "h", "hostPath": {"path": "/vol/h"}}]}}))
         .unwrap();
         let mut environment = Environment::default();
         environment.set("POD", "p".into());
@@ -174,15 +209,17 @@ mod tests {
             pod: &pod,
             container: &pod.spec.as_ref().unwrap().containers[0],
             attempt: 2,
-            node: &NodeFacts::default(),
+            node: &NodeFacts { selinux: true, ..NodeFacts::default() },
             environment: &environment,
             image: "sha256:1",
             image_user: &ImageUser::default(),
-            volumes: &BTreeMap::from([("v".to_owned(), PathBuf::from("/vol/v")), ("s".to_owned(), PathBuf::from("/vol/s"))]),
+            volumes: &["v", "s", "h"].map(|name| (name.to_owned(), Path::new("/vol").join(name))).into(),
             pod_folder: Path::new("/pod"),
             hosts_file: Some(Path::new("/pod/hosts")),
             message_file: Path::new("/pod/msg"),
             target_id: "",
+            handler: "",
+            image_volumes: &BTreeMap::new(),
         })
     }
 
@@ -211,5 +248,20 @@ mod tests {
         assert_eq!(unset.unwrap_err().0, "missing value for \"NONE\"");
         let unknown = made_of(json!({"name": "c", "volumeMounts": [{"name": "w", "mountPath": "/d"}]}), config);
         assert_eq!(unknown.unwrap_err().0, "cannot find volume \"w\" to mount into container \"c\"");
+    }
+
+    #[test]
+    fn selinux_relabels_only_the_pods_own_volumes() {
+        let mounts = ["v", "s", "h"].map(|name| json!({"name": name, "mountPath": name}));
+        let mounts = made_of(json!({"name": "c", "volumeMounts": mounts}), config).unwrap().mounts;
+        let relabeled: Vec<&str> = mounts.iter().filter(|mount| mount.selinux_relabel).map(|mount| mount.container_path.as_str()).collect();
+        assert_eq!(relabeled, ["/v", "/s", "/etc/hosts", "/dev/termination-log"]);
+    }
+
+    #[test]
+    fn recursive_read_only_is_an_error_only_if_required() {
+        let with = |mode: &str| json!({"name": "c", "volumeMounts": [{"name": "h", "mountPath": "/h", "readOnly": true, "recursiveReadOnly": mode}]});
+        assert!(!made_of(with("IfPossible"), config).unwrap().mounts[0].recursive_read_only);
+        assert!(made_of(with("Enabled"), config).unwrap_err().0.ends_with("not supported by the runtime"));
     }
 }

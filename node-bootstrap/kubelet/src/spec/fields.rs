@@ -3,6 +3,7 @@
 use k8s_openapi::api::core::v1::{Container, ObjectFieldSelector, Pod, ResourceFieldSelector};
 use wheelhouse_meta::Quantity;
 
+use super::resources::limit;
 use super::{ConfigError, NodeFacts, meta};
 use crate::lifecycle::find;
 
@@ -45,7 +46,7 @@ fn lines(map: &Option<std::collections::BTreeMap<String, String>>) -> String {
     lines.join("\n")
 }
 
-/// The text of a resource, divided and rounded up. A limit that is not set is what the node could give.
+/// The text of a resource, divided and rounded up. A limit that is not set is the pod's, or what the node could give.
 pub fn resource(pod: &Pod, node: &NodeFacts, own: Option<&Container>, selector: &ResourceFieldSelector) -> Result<String, ConfigError> {
     let named = selector.container_name.as_deref().filter(|name| !name.is_empty());
     let container = match named {
@@ -59,13 +60,19 @@ pub fn resource(pod: &Pod, node: &NodeFacts, own: Option<&Container>, selector: 
     let requests = resources.and_then(|r| r.requests.as_ref());
     let map = if list == "limits" { limits } else { requests };
     let set = map.and_then(|map| map.get(name)).and_then(|quantity| Quantity::parse(&quantity.0).ok());
+    let of_pod = || limit(pod.spec.as_ref()?.resources.as_ref(), name).filter(|_| list == "limits" && matches!(name, "cpu" | "memory"));
+    let set = set.filter(|quantity| !quantity.is_zero()).or_else(of_pod);
     let divisor = selector.divisor.as_ref().and_then(|divisor| Quantity::parse(&divisor.0).ok()).filter(|divisor| !divisor.is_zero());
     if name == "cpu" {
         let milli = set.map_or(if list == "limits" { node.allocatable_cpu_milli } else { 0 }, |quantity| quantity.milli_value());
         let by = divisor.map_or(1000, |divisor| divisor.milli_value().max(1));
         return Ok(divide_up(milli, by).to_string());
     }
-    let fallback = if list == "limits" && name == "memory" { node.allocatable_memory } else { 0 };
+    let fallback = match selector.resource.as_str() {
+        "limits.memory" => node.allocatable_memory,
+        "limits.ephemeral-storage" => node.allocatable_ephemeral_storage,
+        _ => 0,
+    };
     let value = set.map_or(fallback, |quantity| quantity.value());
     let by = divisor.map_or(1, |divisor| divisor.value().max(1));
     Ok(divide_up(value, by).to_string())
@@ -107,5 +114,13 @@ mod tests {
         assert_eq!(resource("limits.cpu", Some("1m")), "1500");
         assert_eq!(resource("limits.memory", Some("1Mi")), "64");
         assert_eq!(resource("requests.cpu", Some("1m")), "0");
+    }
+
+    #[test]
+    fn a_missing_limit_is_the_pods_or_the_nodes() {
+        let node = NodeFacts { allocatable_memory: 1 << 30, allocatable_ephemeral_storage: 5000, ..NodeFacts::default() };
+        let pod = serde_json::from_value(json!({"metadata": {}, "spec": {"resources": {"limits": {"memory": "1Ki"}}, "containers": []}})).unwrap();
+        let of = |name: &str| resource(&pod, &node, Some(&Container::default()), &ResourceFieldSelector { resource: name.into(), ..Default::default() });
+        assert_eq!(["limits.memory", "limits.ephemeral-storage", "requests.memory"].map(|name| of(name).unwrap()), ["1024", "5000", "0"]);
     }
 }

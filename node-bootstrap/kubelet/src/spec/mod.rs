@@ -1,19 +1,27 @@
 //! From a pod's spec to what the container runtime is asked for. All pure.
 
+pub mod cgroups;
 pub mod container;
 pub mod env;
 mod env_file;
 pub mod fields;
 pub mod labels;
+pub mod memory;
 pub mod resources;
 pub mod sandbox;
 pub mod security;
 pub mod settings;
+pub mod sysctls;
+pub mod user_namespace;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret};
+
+use crate::cri::Profile;
+use memory::HugePages;
+use settings::{CgroupDriver, ContainerSettings};
 
 /// Objects that a pod refers to, as they were read for it. Absent is known to be absent.
 #[derive(Clone, Debug, Default)]
@@ -36,7 +44,13 @@ pub struct NodeFacts {
     /// Milli-CPUs and bytes that pods may use: what a limit is that nobody set.
     pub allocatable_cpu_milli: i64,
     pub allocatable_memory: i64,
-    /// Cgroup below which all pods lie, e.g. `/kubepods`.
+    pub allocatable_ephemeral_storage: i64,
+    /// Bytes.
+    pub memory_capacity: i64,
+    pub swap_capacity: i64,
+    /// The sizes of which the machine has pages.
+    pub huge_pages: Vec<HugePages>,
+    /// The parent of all pods as configured, e.g. `/kubepods`. [`cgroups::root`] has its path.
     pub cgroup_root: String,
     /// Whether the machine has the unified hierarchy.
     pub cgroup_v2: bool,
@@ -44,6 +58,18 @@ pub struct NodeFacts {
     pub seccomp_folder: String,
     /// Whether the kernel confines by AppArmor.
     pub app_armor: bool,
+    pub selinux: bool,
+    /// Whether cgroups have `memory.swap.max`.
+    pub swap_controller: bool,
+    pub settings: ContainerSettings,
+    /// Known before the first action of any pod.
+    pub runtime: Profile,
+}
+
+impl NodeFacts {
+    pub fn cgroup_driver(&self) -> CgroupDriver {
+        self.runtime.cgroup_driver.unwrap_or(self.settings.cgroup_driver)
+    }
 }
 
 /// The content of a resolv.conf.

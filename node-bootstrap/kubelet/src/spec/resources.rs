@@ -4,7 +4,7 @@ use k8s_openapi::api::core::v1::{Container, Pod, PodSpec, ResourceRequirements};
 use wheelhouse_kinds::core::pod::qos::qos_class;
 use wheelhouse_meta::Quantity;
 
-use super::{NodeFacts, meta};
+use super::{NodeFacts, cgroups, memory};
 use crate::cri::api::LinuxContainerResources;
 
 const SHARES_PER_CPU: i64 = 1024;
@@ -15,9 +15,6 @@ const MAX_SHARES: i64 = 262_144;
 const PERIOD: i64 = 100_000;
 /// Below this the kernel refuses.
 const MIN_QUOTA: i64 = 1000;
-/// Highest bound for what can be killed first; 1000 is what BestEffort gets.
-const BEST_EFFORT_OOM: i64 = 1000;
-const GUARANTEED_OOM: i64 = -997;
 
 fn amount(map: Option<&std::collections::BTreeMap<String, k8s_openapi::apimachinery::pkg::api::resource::Quantity>>, name: &str) -> Option<Quantity> {
     map.and_then(|map| map.get(name)).and_then(|quantity| Quantity::parse(&quantity.0).ok())
@@ -78,7 +75,15 @@ impl Applied {
 
 /// What a container's cgroup gets.
 pub fn of_container(pod: &Pod, container: &Container, node: &NodeFacts) -> LinuxContainerResources {
-    LinuxContainerResources { oom_score_adj: oom_score(pod, container, node), ..of_applied(&Applied::of(container)) }
+    let swap = memory::swap_limit(pod, container, node);
+    let applied = Applied::of(container);
+    LinuxContainerResources {
+        oom_score_adj: memory::oom_score(pod, container, node),
+        hugepage_limits: memory::huge_page_limits(pod, container, node),
+        unified: memory::unified(swap, node),
+        memory_swap_limit_in_bytes: if applied.memory > 0 { applied.memory.saturating_add(swap) } else { 0 },
+        ..of_applied(&applied)
+    }
 }
 
 /// The same for the part that can change.
@@ -94,32 +99,17 @@ pub fn of_applied(applied: &Applied) -> LinuxContainerResources {
     }
 }
 
-/// Upstream's order of dying: the less a Burstable container asked for, the earlier.
-fn oom_score(pod: &Pod, container: &Container, node: &NodeFacts) -> i64 {
-    let Some(spec) = &pod.spec else { return BEST_EFFORT_OOM };
-    if spec.priority.is_some_and(|priority| priority >= 2_000_000_000) {
-        return GUARANTEED_OOM;
-    }
-    match qos_class(spec) {
-        "Guaranteed" => GUARANTEED_OOM,
-        "BestEffort" => BEST_EFFORT_OOM,
-        _ => {
-            let asked = request(container.resources.as_ref(), "memory").map_or(0, |quantity| quantity.value());
-            let share = 1000_i64.saturating_mul(asked).checked_div(node.allocatable_memory).unwrap_or(0);
-            (1000 - share).clamp(1000 + GUARANTEED_OOM, BEST_EFFORT_OOM - 1)
-        }
-    }
+/// The cgroup of a pod, below the node's root.
+pub fn pod_cgroup(pod: &Pod, node: &NodeFacts) -> String {
+    cgroups::pod(pod, node)
 }
 
-/// The cgroup of a pod, below the node's root: Guaranteed pods lie in the root itself.
-pub fn pod_cgroup(pod: &Pod, node: &NodeFacts) -> String {
-    let class = pod.spec.as_ref().map_or("BestEffort", qos_class);
-    let uid = meta(&pod.metadata.uid);
-    let root = node.cgroup_root.trim_end_matches('/');
-    match class {
-        "Guaranteed" => format!("{root}/pod{uid}"),
-        class => format!("{root}/{}/pod{uid}", class.to_lowercase()),
-    }
+/// The limits of a sandbox and its overhead. Runtimes that start a virtual machine size it by them.
+pub fn of_sandbox(spec: &PodSpec) -> (LinuxContainerResources, LinuxContainerResources) {
+    let limits = pod_limits(&Pod { spec: Some(PodSpec { overhead: None, ..spec.clone() }), ..Pod::default() });
+    let containers = Applied { shares: limits.shares, quota: limits.quota.unwrap_or(0), memory: limits.memory.unwrap_or(0) };
+    let overhead = ResourceRequirements { limits: spec.overhead.clone(), ..ResourceRequirements::default() };
+    (of_applied(&containers), of_applied(&Applied::of(&Container { resources: Some(overhead), ..Container::default() })))
 }
 
 /// What a whole pod's cgroup gets: the sum of its containers, a limit only where each has one.
@@ -150,7 +140,7 @@ pub fn pod_limits(pod: &Pod) -> PodLimits {
 }
 
 /// The largest sum over containers that run at the same time (KEP-753), or `None` if any container has no value.
-fn peak(spec: &PodSpec, value: impl Fn(&Container) -> Option<i64>) -> Option<i64> {
+pub(super) fn peak(spec: &PodSpec, value: impl Fn(&Container) -> Option<i64>) -> Option<i64> {
     let mut sidecars = 0_i64;
     let mut peak = 0;
     for container in spec.init_containers.iter().flatten() {
@@ -182,7 +172,7 @@ mod tests {
 
     #[test]
     fn classes_decide_cgroup_and_order_of_dying() {
-        let node = NodeFacts { cgroup_root: "/vm/kubepods".into(), allocatable_memory: 1000 << 20, ..NodeFacts::default() };
+        let node = NodeFacts { cgroup_root: "/vm/kubepods".into(), memory_capacity: 1000 << 20, ..NodeFacts::default() };
         let guaranteed =
             pod(json!([{"name": "a", "resources": {"limits": {"cpu": "500m", "memory": "64Mi"}, "requests": {"cpu": "500m", "memory": "64Mi"}}}]));
         let burstable = pod(json!([{"name": "a", "resources": {"requests": {"memory": "100Mi"}}}]));
@@ -224,5 +214,12 @@ mod tests {
         let best_effort = pod(json!([{"name": "a"}]));
         assert_eq!(burstable_shares([&half, &half, &half, &best_effort].into_iter()), 1536);
         assert_eq!(burstable_shares([&best_effort].into_iter()), 2);
+    }
+
+    #[test]
+    fn sandbox_limits_keep_the_overhead_apart() {
+        let spec = json!({"overhead": {"memory": "100Mi"}, "containers": [{"name": "c", "resources": {"limits": {"memory": "10Mi"}}}]});
+        let (containers, overhead) = of_sandbox(&serde_json::from_value(spec).unwrap());
+        assert_eq!((containers.memory_limit_in_bytes, overhead.memory_limit_in_bytes), (10 << 20, 100 << 20));
     }
 }

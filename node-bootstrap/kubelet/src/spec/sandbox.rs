@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use k8s_openapi::api::core::v1::Pod;
 
-use super::{NodeFacts, Resolver, labels, meta, resources, security};
+use super::{NodeFacts, Resolver, labels, meta, resources, security, sysctls};
 use crate::cri::api::{DnsConfig, LinuxPodSandboxConfig, PodSandboxConfig, PodSandboxMetadata, PortMapping, Protocol};
 
 /// Of a label of DNS.
@@ -21,6 +21,7 @@ pub fn config(pod: &Pod, node: &NodeFacts, attempt: u32, log_directory: &str) ->
     }
     let host_network = spec.host_network == Some(true);
     let sysctls = spec.security_context.iter().flat_map(|context| context.sysctls.iter().flatten());
+    let (resources, overhead) = spec.runtime_class_name.as_ref().map(|_| resources::of_sandbox(&spec)).unzip();
     PodSandboxConfig {
         metadata: Some(PodSandboxMetadata { name: name.into(), uid: uid.into(), namespace: namespace.into(), attempt }),
         // With the host's network the host's name is used.
@@ -34,8 +35,9 @@ pub fn config(pod: &Pod, node: &NodeFacts, attempt: u32, log_directory: &str) ->
             cgroup_parent: resources::pod_cgroup(pod, node),
             security_context: Some(security::of_sandbox(pod)),
             // Either separator may be written, and the runtime knows the point.
-            sysctls: sysctls.map(|sysctl| (sysctl.name.replace('/', "."), sysctl.value.clone())).collect(),
-            ..LinuxPodSandboxConfig::default()
+            sysctls: sysctls.map(|sysctl| (sysctls::normalize(&sysctl.name), sysctl.value.clone())).collect(),
+            resources,
+            overhead,
         }),
         windows: None,
     }

@@ -1,6 +1,6 @@
 //! Security contexts: a container's own settings over the pod's.
 
-use k8s_openapi::api::core::v1::{AppArmorProfile, Container, Pod, SeccompProfile};
+use k8s_openapi::api::core::v1::{AppArmorProfile, Container, Pod, PodSecurityContext, SELinuxOptions, SeccompProfile};
 
 use super::{ConfigError, NodeFacts};
 use crate::cri::api::{
@@ -63,6 +63,15 @@ fn app_armor(profile: &AppArmorProfile) -> SecurityProfile {
     SecurityProfile { profile_type: kind as i32, localhost_ref: name }
 }
 
+fn selinux(options: &SELinuxOptions) -> SeLinuxOption {
+    let text = |value: &Option<String>| value.clone().unwrap_or_default();
+    SeLinuxOption { user: text(&options.user), role: text(&options.role), r#type: text(&options.type_), level: text(&options.level) }
+}
+
+pub fn groups_policy(context: &PodSecurityContext) -> SupplementalGroupsPolicy {
+    if context.supplemental_groups_policy.as_deref() == Some("Strict") { SupplementalGroupsPolicy::Strict } else { SupplementalGroupsPolicy::Merge }
+}
+
 pub fn of_sandbox(pod: &Pod) -> LinuxSandboxSecurityContext {
     let spec = pod.spec.as_ref();
     let context = spec.and_then(|spec| spec.security_context.clone()).unwrap_or_default();
@@ -77,6 +86,8 @@ pub fn of_sandbox(pod: &Pod) -> LinuxSandboxSecurityContext {
         run_as_user: context.run_as_user.map(|value| Int64Value { value }),
         run_as_group: context.run_as_group.filter(|_| context.run_as_user.is_some()).map(|value| Int64Value { value }),
         supplemental_groups: groups,
+        supplemental_groups_policy: groups_policy(&context) as i32,
+        selinux_options: context.se_linux_options.as_ref().map(selinux),
         privileged,
         seccomp: Some(SecurityProfile { profile_type: ProfileType::RuntimeDefault as i32, localhost_ref: String::new() }),
         ..LinuxSandboxSecurityContext::default()
@@ -112,8 +123,6 @@ pub fn of_container(
     if !target_id.is_empty() {
         (namespaces.pid, namespaces.target_id) = (NamespaceMode::Target as i32, target_id.to_owned());
     }
-    let selinux = own.se_linux_options.as_ref().or(whole.se_linux_options.as_ref());
-    let text = |value: &Option<String>| value.clone().unwrap_or_default();
     let group = own.run_as_group.or(whole.run_as_group);
     // CRI accepts a group only together with a user.
     let (user, run_as_username) = match (user, group) {
@@ -129,17 +138,13 @@ pub fn of_container(
         }),
         privileged,
         namespace_options: Some(namespaces),
-        selinux_options: selinux.map(|s| SeLinuxOption { user: text(&s.user), role: text(&s.role), r#type: text(&s.type_), level: text(&s.level) }),
+        selinux_options: own.se_linux_options.as_ref().or(whole.se_linux_options.as_ref()).map(selinux),
         run_as_user: user.map(|value| Int64Value { value }),
         run_as_username,
         run_as_group: group.map(|value| Int64Value { value }),
         readonly_rootfs: own.read_only_root_filesystem == Some(true),
         supplemental_groups: groups,
-        supplemental_groups_policy: if whole.supplemental_groups_policy.as_deref() == Some("Strict") {
-            SupplementalGroupsPolicy::Strict as i32
-        } else {
-            SupplementalGroupsPolicy::Merge as i32
-        },
+        supplemental_groups_policy: groups_policy(&whole) as i32,
         no_new_privs: own.allow_privilege_escalation == Some(false),
         masked_paths: paths(MASKED),
         readonly_paths: paths(READ_ONLY),
