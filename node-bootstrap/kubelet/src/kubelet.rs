@@ -23,7 +23,9 @@ use crate::node::{derived, machine};
 use crate::plugins::Plugins;
 use crate::pods::{ApiPods, Command, Executor, ExecutorParts, Manager, Services, Shared, files};
 use crate::probes::Prober;
+use crate::server::instruments::Instruments;
 use crate::server::{Parts as ServerParts, Server};
+use crate::shutdown::Shutdown;
 
 /// Evictions that wait for the manager.
 const COMMANDS: usize = 64;
@@ -38,6 +40,7 @@ pub struct Kubelet {
     pub runtime: Runtime,
     /// Runs once there is a certificate to serve with.
     pub server: Server,
+    pub shutdown: Arc<Shutdown>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -61,6 +64,7 @@ pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Ar
     let ips =
         if config.node_ips.is_empty() { vec![machine::address_towards(api_address).ok_or(StartError::NoAddress)?] } else { config.node_ips.clone() };
     let runtime = Runtime::new(&config.socket);
+    let instruments = Instruments::default();
     let pressure = Arc::new(Mutex::default());
     let (held_sender, held) = watch::channel(None);
     let mut heartbeat = Heartbeat {
@@ -90,10 +94,12 @@ pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Ar
         shared: Arc::clone(&shared),
         commands: commands.clone(),
         plugins: Plugins::default(),
+        instruments: instruments.clone(),
         status_changed: Arc::clone(&heartbeat.status_changed),
         tasks: tasks.clone(),
     };
-    let managers = Managers::start(&context);
+    let shutdown = Shutdown::new(context.clone());
+    let managers = Managers::start(&context, Arc::clone(&shutdown));
     heartbeat.managers = managers.clone();
     tasks.spawn("plugins", context.plugins.watch(config.root.join("plugins_registry"), tasks.stop_signal()));
     let executor = Arc::new(Executor::new(ExecutorParts {
@@ -105,7 +111,7 @@ pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Ar
         clock: Arc::clone(&clock),
         facts: Arc::clone(&facts),
         services: Arc::clone(&services),
-        managers,
+        managers: managers.clone(),
     }));
     let server = Server::new(ServerParts {
         config: Arc::clone(&config),
@@ -113,9 +119,12 @@ pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Ar
         runtime: runtime.clone(),
         facts: Arc::clone(&facts),
         client: client.clone(),
+        managers,
+        instruments: instruments.clone(),
         clock: Arc::clone(&clock),
         tasks: tasks.clone(),
     });
+    tasks.spawn("health port", server.clone().run_health());
     let (api_sender, api) = watch::channel(None);
     let (files_sender, files) = watch::channel(BTreeMap::new());
     let mirrored = (api.clone(), files.clone());
@@ -147,10 +156,19 @@ pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Ar
     });
     tasks.spawn("mirror pods", mirror(client.clone(), mirrored, registered, stop()));
     tasks.spawn("derived state", derived::run(Arc::clone(&config), facts.load_full(), Arc::clone(&shared), stop()));
-    let keeping =
-        Housekeeping { facts, images, config, runtime: runtime.clone(), clock, pressure, shared: Arc::clone(&shared), commands: commands.clone() };
+    let keeping = Housekeeping {
+        facts,
+        images,
+        instruments,
+        config,
+        runtime: runtime.clone(),
+        clock,
+        pressure,
+        shared: Arc::clone(&shared),
+        commands: commands.clone(),
+    };
     tasks.spawn("housekeeping", keeping.run(stop()));
-    Ok(Kubelet { shared, commands, runtime, server })
+    Ok(Kubelet { shared, commands, runtime, server, shutdown })
 }
 
 /// Passes on all objects of a core resource after each change.

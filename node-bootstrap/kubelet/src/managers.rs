@@ -1,16 +1,17 @@
 //! Resource managers give pods what the container runtime does not: CSI volumes, devices, exclusive CPUs.
 //!
 //! ```text
-//! admit -> prepare -> configure, for each container -> release
+//! admit -> prepare -> mount -> configure, for each container -> release
 //! ```
 //!
 //! A restarted agent calls `prepare` again for running pods, and `release` for pods that it never prepared, so both must be idempotent.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
-use k8s_openapi::api::core::v1::{Container, NodeStatus, Pod, PodStatus};
+use k8s_openapi::api::core::v1::{Container, NodeStatus, PersistentVolume, Pod, PodStatus};
 use tokio::sync::{Notify, mpsc};
 use wheelhouse_base::Clock;
 use wheelhouse_client::Client;
@@ -24,6 +25,8 @@ use crate::node::admit::Refused;
 use crate::node::machine::Space;
 use crate::plugins::Plugins;
 use crate::pods::{Command, Shared};
+use crate::server::instruments::Instruments;
+use crate::shutdown::Shutdown;
 use crate::spec::NodeFacts;
 
 #[async_trait]
@@ -40,6 +43,11 @@ pub trait ResourceManager: Send + Sync {
 
     /// Runs before the pod's sandbox is created. A failure becomes an event, and is retried.
     async fn prepare(&self, _pod: &Pod) -> Result<(), Refused> {
+        Ok(())
+    }
+
+    /// Runs after `prepare`, with the PersistentVolumes of the pod's claims by volume name. A failure becomes an event, and is retried.
+    async fn mount(&self, _pod: &Pod, _claimed: &BTreeMap<String, PersistentVolume>) -> Result<(), String> {
         Ok(())
     }
 
@@ -83,6 +91,7 @@ pub struct Context {
     pub shared: Arc<Shared>,
     pub commands: mpsc::Sender<Command>,
     pub plugins: Plugins,
+    pub instruments: Instruments,
     /// Makes the kubelet write the Node's status now.
     pub status_changed: Arc<Notify>,
     pub tasks: Tasks,
@@ -93,8 +102,9 @@ pub struct Context {
 pub struct Managers(Arc<[Arc<dyn ResourceManager>]>);
 
 impl Managers {
-    pub fn start(context: &Context) -> Self {
-        Self([crate::shutdown::start(context), crate::csi::start(context), crate::devices::start(context)].concat().into())
+    pub fn start(context: &Context, shutdown: Arc<Shutdown>) -> Self {
+        let shutdown: Arc<dyn ResourceManager> = shutdown;
+        Self([vec![shutdown], crate::csi::start(context), crate::devices::start(context)].concat().into())
     }
 
     pub fn admit(&self, pod: &Pod) -> Result<(), Refused> {
@@ -108,6 +118,13 @@ impl Managers {
     pub async fn prepare(&self, pod: &Pod) -> Result<(), Refused> {
         for manager in self.0.iter() {
             manager.prepare(pod).await?;
+        }
+        Ok(())
+    }
+
+    pub async fn mount(&self, pod: &Pod, claimed: &BTreeMap<String, PersistentVolume>) -> Result<(), String> {
+        for manager in self.0.iter() {
+            manager.mount(pod, claimed).await?;
         }
         Ok(())
     }

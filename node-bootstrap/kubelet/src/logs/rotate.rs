@@ -8,6 +8,10 @@ const MAX_FILES: usize = 5;
 
 /// Sets the log aside if it is too large; the caller then has the runtime reopen it. `stamp` orders the old files.
 pub fn set_aside(log: &Path, stamp: &str) -> io::Result<bool> {
+    // The agent died between the two steps, or somebody deleted the log: the runtime writes to a file that nobody rotates.
+    if !log.try_exists()? {
+        return Ok(true);
+    }
     if std::fs::metadata(log)?.len() < MAX_BYTES {
         return Ok(false);
     }
@@ -65,6 +69,7 @@ mod tests {
         names.sort();
         assert_eq!(names, ["0.log", "0.log.16", "0.log.17", "0.log.18", "0.log.19"]);
         std::fs::remove_file(&log).unwrap();
+        assert!(set_aside(&log, "99").unwrap(), "a missing log is reopened");
         restore(&log).unwrap();
         assert!(log.exists() && !folder.path().join("0.log.19").exists());
         remove(&log).unwrap();

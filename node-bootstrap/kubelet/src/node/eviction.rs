@@ -24,14 +24,38 @@ pub enum Resource {
     Disk,
     /// The disk of images and writable layers, if it is a separate one.
     ImageDisk,
+    Inodes,
+    ImageInodes,
 }
 
 impl Resource {
+    pub const ALL: [Self; 5] = [Self::Memory, Self::Disk, Self::ImageDisk, Self::Inodes, Self::ImageInodes];
+
+    /// The name of the eviction signal.
+    pub fn signal(self) -> &'static str {
+        match self {
+            Resource::Memory => "memory.available",
+            Resource::Disk => "nodefs.available",
+            Resource::ImageDisk => "imagefs.available",
+            Resource::Inodes => "nodefs.inodesFree",
+            Resource::ImageInodes => "imagefs.inodesFree",
+        }
+    }
+
+    pub fn is_of_image_disk(self) -> bool {
+        matches!(self, Resource::ImageDisk | Resource::ImageInodes)
+    }
+
+    pub fn is_inodes(self) -> bool {
+        matches!(self, Resource::Inodes | Resource::ImageInodes)
+    }
+
     /// The name in messages.
     fn name(self) -> &'static str {
         match self {
             Resource::Memory => "memory",
             Resource::Disk | Resource::ImageDisk => "ephemeral-storage",
+            Resource::Inodes | Resource::ImageInodes => "inodes",
         }
     }
 }
@@ -45,6 +69,11 @@ pub struct Measured {
     pub images: Option<Space>,
 }
 
+/// Per cent of a separate image disk to keep free: Kubernetes' 15 for its 10 of the node's disk.
+pub fn image_reserve(reserve: u64) -> u64 {
+    reserve + reserve.min(DISK_RESERVE) / 2
+}
+
 /// What is short now; `reserve` is per cent of the disk.
 pub fn short(measured: &Measured, reserve: u64) -> Vec<Resource> {
     let Measured { memory, disk, images } = measured;
@@ -54,9 +83,14 @@ pub fn short(measured: &Measured, reserve: u64) -> Vec<Resource> {
         short.push(Resource::Memory);
     }
     let below = |left: u64, of: u64, percent: u64| of > 0 && left < of / 100 * percent;
-    let is_full = |disk: &Space| below(disk.available, disk.size, reserve) || below(disk.inodes_free, disk.inodes, reserve / 2);
-    short.extend(is_full(disk).then_some(Resource::Disk));
-    short.extend(images.filter(is_full).map(|_| Resource::ImageDisk));
+    let images = images.unwrap_or_default();
+    let disks = [
+        (Resource::Disk, below(disk.available, disk.size, reserve)),
+        (Resource::ImageDisk, below(images.available, images.size, image_reserve(reserve))),
+        (Resource::Inodes, below(disk.inodes_free, disk.inodes, reserve / 2)),
+        (Resource::ImageInodes, below(images.inodes_free, images.inodes, reserve / 2)),
+    ];
+    short.extend(disks.into_iter().filter_map(|(resource, is_short)| is_short.then_some(resource)));
     short
 }
 
@@ -72,7 +106,7 @@ impl Seen {
         for resource in short {
             match resource {
                 Resource::Memory => self.memory = Some(now),
-                Resource::Disk | Resource::ImageDisk => self.disk = Some(now),
+                _ => self.disk = Some(now),
             }
         }
         let held = |at: Option<Timestamp>| at.is_some_and(|at| now.since(at) < HOLD);
@@ -80,7 +114,7 @@ impl Seen {
     }
 }
 
-/// A pod with what it uses of the resource, in bytes.
+/// A pod with what it uses of the resource, in bytes or inodes.
 #[derive(Clone, Debug)]
 pub struct Candidate {
     pub pod: Arc<Pod>,
@@ -97,7 +131,7 @@ pub fn choose(resource: Resource, candidates: &[Candidate]) -> Option<&Candidate
     let rank = |candidate: &&Candidate| {
         let used = match resource {
             Resource::Memory => candidate.memory,
-            Resource::Disk | Resource::ImageDisk => candidate.disk,
+            _ => candidate.disk,
         };
         let over = i128::from(used) - i128::from(requested(&candidate.pod, resource));
         let priority = candidate.pod.spec.as_ref().and_then(|spec| spec.priority).unwrap_or(0);
@@ -115,7 +149,8 @@ fn requested(pod: &Pod, resource: Resource) -> i64 {
 pub fn message(resource: Resource, pod: &Pod, used: u64) -> String {
     let class = pod.spec.as_ref().map_or("BestEffort", qos_class);
     let asked = requested(pod, resource);
-    format!("The node was low on resource: {name}. The pod ({class}) was using {used} bytes, request is {asked}.", name = resource.name())
+    let unit = if resource.is_inodes() { "inodes" } else { "bytes" };
+    format!("The node was low on resource: {name}. The pod ({class}) was using {used} {unit}, request is {asked}.", name = resource.name())
 }
 
 #[cfg(test)]
@@ -150,8 +185,10 @@ mod tests {
             disk: Space { size: 1000, available: 500, inodes: 100, inodes_free: 3 },
             images: None,
         };
-        assert_eq!(short(&Measured { images: Some(measured.disk), ..Measured::default() }, DISK_RESERVE), [Resource::ImageDisk]);
-        assert_eq!(short(&measured, DISK_RESERVE), [Resource::Memory, Resource::Disk]);
+        assert_eq!(short(&Measured { images: Some(measured.disk), ..Measured::default() }, DISK_RESERVE), [Resource::ImageInodes]);
+        let tight = Space { size: 1000, available: 140, ..Space::default() };
+        assert_eq!(short(&Measured { disk: tight, images: Some(tight), ..Measured::default() }, DISK_RESERVE), [Resource::ImageDisk]);
+        assert_eq!(short(&measured, DISK_RESERVE), [Resource::Memory, Resource::Inodes]);
         assert!(short(&Measured::default(), DISK_RESERVE).is_empty());
         let (mut seen, now) = (Seen::default(), Timestamp::from_secs(1000));
         assert!(seen.note(&short(&measured, DISK_RESERVE), now).memory);

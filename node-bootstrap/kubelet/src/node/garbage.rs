@@ -36,7 +36,8 @@ impl Known {
         }
     }
 
-    /// Images to remove, least recently used first, until the disk is below the low threshold. `now` all when the disk is short already.
+    /// Images to remove, least recently used first, until the disk is below the low threshold. If `pressed`, all unused images, however
+    /// young: the alternative is to evict pods.
     pub fn surplus(&self, images: &[Image], used: &BTreeSet<String>, disk: Space, pressed: bool, now: Timestamp) -> Vec<String> {
         let taken = disk.size.saturating_sub(disk.available);
         if disk.size == 0 || (!pressed && taken < disk.size / 100 * HIGH) {
@@ -47,7 +48,7 @@ impl Known {
             .iter()
             .filter(|image| !used.contains(&image.id) && !image.pinned && !is_pause(image))
             .filter_map(|image| self.0.get(&image.id).map(|times| (image, times)))
-            .filter(|(_, times)| now.since(times.first_seen) >= LEAST_AGE)
+            .filter(|(_, times)| pressed || now.since(times.first_seen) >= LEAST_AGE)
             .collect();
         unused.sort_by_key(|(_, times)| (times.last_used, times.first_seen));
         let mut surplus = Vec::new();
@@ -90,5 +91,6 @@ mod tests {
         assert_eq!(surplus(140, false, at), ["a", "b"], "60 to free take two of 40");
         assert_eq!(surplus(200, true, at), ["a", "b"], "all that nobody uses");
         assert!(surplus(100, false, Timestamp::from_secs(150)).is_empty(), "too young");
+        assert_eq!(surplus(50, true, Timestamp::from_secs(150)), ["a", "b"], "age does not protect under pressure");
     }
 }

@@ -1,6 +1,7 @@
 //! Measures the machine, says what it is short of, evicts, and removes images that nobody uses.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -25,8 +26,10 @@ use crate::images::Images;
 use crate::lifecycle::Why;
 use crate::logs::rotate;
 use crate::pods::{Command, PodView, Shared, usage};
+use crate::server::instruments::Instruments;
 use crate::spec::resources::pod_cgroup;
 use crate::spec::{NodeFacts, meta};
+use crate::volumes::mounts;
 
 /// Upstream's monitoring interval.
 const LOOK: Duration = Duration::from_secs(10);
@@ -35,6 +38,8 @@ const IMAGES_EVERY: u32 = 30;
 
 /// For a pod that took too much of the disk: upstream's least.
 const LOCAL_GRACE: Duration = Duration::from_secs(1);
+/// The eviction signal of a pod that exceeds its own storage limits.
+const LIMIT_SIGNAL: &str = "ephemeralpodfs.limit";
 /// How long an evicted pod may take to free its resources before the next one is evicted.
 const EVICTION: Duration = Duration::from_secs(30);
 /// containerd frees the space of removed containers and images in the background.
@@ -45,6 +50,7 @@ pub struct Housekeeping {
     pub config: Arc<KubeletConfig>,
     pub runtime: Runtime,
     pub images: Arc<Images>,
+    pub instruments: Instruments,
     pub clock: Arc<dyn Clock>,
     pub pressure: Arc<Mutex<Pressure>>,
     pub shared: Arc<Shared>,
@@ -56,6 +62,9 @@ impl Housekeeping {
         let mut look = tokio::time::interval(LOOK);
         look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let (mut seen, mut known, mut round) = (Seen::default(), Known::default(), 0_u32);
+        for signal in Resource::ALL.map(Resource::signal).into_iter().chain([LIMIT_SIGNAL]) {
+            self.instruments.evictions(signal);
+        }
         let mut victim: Option<(String, Instant)> = None;
         while stop.or(look.tick()).await.is_some() {
             let is_evicting =
@@ -65,7 +74,8 @@ impl Housekeeping {
             *self.pressure.lock() = seen.note(&short, self.clock.now());
             if short.iter().any(|resource| *resource != Resource::Memory) {
                 self.remove_finished_containers().await;
-                self.remove_images(&mut known, &measured, measured.images.is_none() || short.contains(&Resource::ImageDisk)).await;
+                let images_help = measured.images.is_none() || short.iter().any(|resource| resource.is_of_image_disk());
+                self.remove_images(&mut known, &measured, images_help).await;
                 stop.or(tokio::time::sleep(RECLAIM)).await;
                 measured = self.measure().await;
                 if eviction::short(&measured, self.config.disk_reserve).is_empty() {
@@ -128,10 +138,14 @@ impl Housekeeping {
         let Ok(containers) = self.runtime.containers(None).await else { return };
         let mut used: BTreeSet<String> =
             containers.into_iter().flat_map(|container| [container.image_ref, container.image.unwrap_or_default().image]).collect();
-        for reference in self.shared.pods().values().flat_map(|view| image_volumes(&view.pod)) {
-            // An image that cannot be looked at now is not removed either.
-            let Ok(image) = self.runtime.image(&reference).await else { return };
-            used.extend(image.map(|image| image.id));
+        let references: BTreeSet<String> = self.shared.pods().values().filter(|view| !view.finished).flat_map(|view| images_of(&view.pod)).collect();
+        for reference in references {
+            match self.runtime.image(&reference).await {
+                Ok(image) => used.extend(image.map(|image| image.id)),
+                // One pod's invalid image name must not stop the collection.
+                Err(_) if self.runtime.version().await.is_ok() => {}
+                Err(_) => return,
+            }
         }
         let now = self.clock.now();
         known.note(&images, &used, now);
@@ -154,6 +168,7 @@ impl Housekeeping {
         for view in limited {
             if let Some(message) = local_storage::exceeded(&view.pod, &self.disk_usage(&view, &usage).await) {
                 tracing::warn!(pod = crate::spec::full_name(&view.pod), cause = message, "evicting a pod");
+                self.instruments.evictions(LIMIT_SIGNAL).increment();
                 evicted = self.send_eviction(&view.pod, Why::Failed { reason: "Evicted".to_owned(), message }, LOCAL_GRACE);
             }
         }
@@ -163,16 +178,22 @@ impl Housekeeping {
     /// A pod's disk-backed emptyDirs and logs, plus the writable layers in `usage` of its newest containers.
     async fn disk_usage(&self, view: &PodView, usage: &[Usage]) -> Used {
         let m = &view.pod.metadata;
-        let volumes = self.config.pod_folder(meta(&m.uid)).join("volumes/kubernetes.io~empty-dir");
+        let volumes = local_storage::empty_dir_root(&self.config, &view.pod);
         let logs = self.config.pod_logs(meta(&m.namespace), meta(&m.name), meta(&m.uid));
         let layer = |id: &str| usage.iter().find(|usage| usage.container_id == id).map_or(0, |usage| usage.disk_used);
         let mut used = Used {
             empty_dirs: local_storage::empty_dirs(&view.pod).map(|volume| (volume.name.clone(), 0)).collect(),
             containers: view.runtime.all_latest().into_iter().map(|(name, container)| (name.to_owned(), layer(&container.id))).collect(),
+            inodes: 0,
         };
         let measuring = tokio::task::spawn_blocking(move || {
-            used.empty_dirs.iter_mut().for_each(|(name, bytes)| *bytes += local_storage::measure(&volumes.join(name)));
-            used.containers.iter_mut().for_each(|(name, bytes)| *bytes += local_storage::measure(&logs.join(name)));
+            for (parent, entries) in [(volumes, &mut used.empty_dirs), (logs, &mut used.containers)] {
+                for (name, bytes) in entries {
+                    let footprint = local_storage::measure(&parent.join(name));
+                    *bytes += footprint.bytes;
+                    used.inodes += footprint.inodes;
+                }
+            }
             used
         });
         measuring.await.unwrap_or_default()
@@ -187,24 +208,37 @@ impl Housekeeping {
             let uid = entry.file_name().to_string_lossy().into_owned();
             // Asked after the folder was seen: a pod is known before it has a folder.
             if self.shared.pod(&uid).is_none()
-                && let Err(error) = crate::volumes::remove_orphan(&entry.path()).await
+                && let Err(error) = self.remove_orphan(&uid, &entry.path()).await
             {
                 tracing::info!(folder = %entry.path().display(), %error, "failed to remove an orphaned pod directory");
             }
         }
     }
 
+    /// Removes an orphaned pod's directory and logs. Only its driver may unmount a CSI volume, so the directory stays until then.
+    async fn remove_orphan(&self, uid: &str, folder: &Path) -> io::Result<()> {
+        if let Some(mount) = mounts::below(folder)?.into_iter().find(|mount| is_of_driver(folder, mount)) {
+            return Err(io::Error::other(format!("CSI volume {} is still mounted", mount.display())));
+        }
+        let suffix = format!("_{uid}");
+        for logs in std::fs::read_dir(&self.config.logs)?.flatten().filter(|entry| entry.file_name().to_string_lossy().ends_with(&suffix)) {
+            std::fs::remove_dir_all(logs.path())?;
+        }
+        crate::volumes::remove_orphan(folder).await
+    }
+
     /// Evicts one pod and returns its uid.
     async fn evict(&self, resource: Resource, measured: &Measured) -> Option<String> {
-        let counts_layers = resource == Resource::ImageDisk || (resource == Resource::Disk && measured.images.is_none());
+        let counts_layers = resource.is_of_image_disk() || (resource != Resource::Memory && measured.images.is_none());
         let layers = if counts_layers { self.runtime.usage().await.unwrap_or_default() } else { Vec::new() };
         let facts = self.facts.load_full();
         let mut candidates = Vec::new();
         for view in self.shared.pods().into_values().filter(is_active) {
-            let mut disk: u64 = layers.iter().filter(|usage| usage.pod_uid == meta(&view.pod.metadata.uid)).map(|usage| usage.disk_used).sum();
-            if resource == Resource::Disk {
+            let own = layers.iter().filter(|usage| usage.pod_uid == meta(&view.pod.metadata.uid));
+            let mut disk: u64 = own.map(|usage| if resource.is_inodes() { usage.inodes_used } else { usage.disk_used }).sum();
+            if matches!(resource, Resource::Disk | Resource::Inodes) {
                 let files = self.disk_usage(&view, &[]).await;
-                disk += files.empty_dirs.values().chain(files.containers.values()).sum::<u64>();
+                disk += if resource.is_inodes() { files.inodes } else { files.empty_dirs.values().chain(files.containers.values()).sum() };
             }
             let memory = usage::read(&pod_cgroup(&view.pod, &facts), facts.cgroup_v2).map_or(0, |cgroup| cgroup.working_set);
             candidates.push(Candidate { pod: view.pod, memory, disk });
@@ -213,6 +247,7 @@ impl Housekeeping {
         let used = if resource == Resource::Memory { chosen.memory } else { chosen.disk };
         let message = eviction::message(resource, &chosen.pod, used);
         tracing::warn!(pod = crate::spec::full_name(&chosen.pod), cause = message, "evicting a pod");
+        self.instruments.evictions(resource.signal()).increment();
         self.send_eviction(&chosen.pod, Why::NodePressure(message), Duration::ZERO)
     }
 
@@ -223,10 +258,15 @@ impl Housekeeping {
     }
 }
 
-/// Images that a pod has as volumes.
-fn image_volumes(pod: &Pod) -> Vec<String> {
+fn is_of_driver(folder: &Path, mount: &Path) -> bool {
+    ["volumes/kubernetes.io~csi", "volumeDevices"].iter().any(|part| mount.starts_with(folder.join(part)))
+}
+
+/// The images of a pod's containers and volumes, including those that it does not use yet.
+fn images_of(pod: &Pod) -> Vec<String> {
+    let containers = pod.spec.iter().flat_map(crate::lifecycle::all_containers).filter_map(|(container, _)| container.image);
     let volumes = pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten());
-    volumes.filter_map(|volume| volume.image.as_ref()?.reference.clone()).collect()
+    containers.chain(volumes.filter_map(|volume| volume.image.as_ref()?.reference.clone())).collect()
 }
 
 /// Includes pods in a crash loop, which still hold disk space.

@@ -3,11 +3,14 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use k8s_openapi::api::core::v1::{Pod, Volume};
+use k8s_openapi::api::core::v1::{Container, Pod, Volume};
 use wheelhouse_meta::Quantity;
 
+use crate::config::KubeletConfig;
+use crate::lifecycle::is_sidecar;
+use crate::spec::meta;
 use crate::spec::resources::limit;
 
 const RESOURCE: &str = "ephemeral-storage";
@@ -19,11 +22,20 @@ pub struct Used {
     pub empty_dirs: BTreeMap<String, u64>,
     /// By container: what it wrote into its own root, and its logs.
     pub containers: BTreeMap<String, u64>,
+    /// Inodes of all of them.
+    pub inodes: u64,
+}
+
+/// What a directory tree takes of its filesystem.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Footprint {
+    pub bytes: u64,
+    pub inodes: u64,
 }
 
 /// Whether the pod has a limit at all: only then is it worth measuring.
 pub fn is_limited(pod: &Pod) -> bool {
-    empty_dirs(pod).any(|volume| size_limit(volume).is_some()) || container_limits(pod).next().is_some()
+    empty_dirs(pod).any(|volume| size_limit(volume).is_some()) || pod_limit(pod).is_some()
 }
 
 /// What the pod's status says when it is evicted for it; `None` while it keeps within its limits. The texts are upstream's.
@@ -37,8 +49,7 @@ pub fn exceeded(pod: &Pod, used: &Used) -> Option<String> {
     }
     let limits: Vec<(&str, Quantity)> = container_limits(pod).collect();
     let whole: u64 = used.empty_dirs.values().chain(used.containers.values()).sum();
-    let allowed: i64 = limits.iter().map(|(_, limit)| limit.value()).sum();
-    if !limits.is_empty() && i128::from(whole) > i128::from(allowed) {
+    if let Some(allowed) = pod_limit(pod).filter(|allowed| i128::from(whole) > i128::from(*allowed)) {
         let total = if allowed % (1 << 20) == 0 { format!("{}Mi", allowed >> 20) } else { allowed.to_string() };
         return Some(format!("Pod ephemeral local storage usage exceeds the total limit of containers {total}. "));
     }
@@ -48,9 +59,30 @@ pub fn exceeded(pod: &Pod, used: &Used) -> Option<String> {
         .map(|(name, limit)| format!("Container {name} exceeded its local ephemeral storage limit {:?}. ", limit.to_string()))
 }
 
+/// The most that the containers may use at one time (KEP-753); `None` if none of them has a limit.
+fn pod_limit(pod: &Pod) -> Option<i64> {
+    let spec = pod.spec.as_ref()?;
+    let own = |container: &Container| limit(container.resources.as_ref(), RESOURCE).map_or(0, |limit| limit.value());
+    let (mut sidecars, mut peak) = (0_i64, 0);
+    for init in spec.init_containers.iter().flatten() {
+        let running = sidecars.saturating_add(own(init));
+        peak = peak.max(running);
+        if is_sidecar(init) {
+            sidecars = running;
+        }
+    }
+    let is_limited = peak > 0 || container_limits(pod).next().is_some();
+    is_limited.then(|| spec.containers.iter().map(own).fold(sidecars, i64::saturating_add).max(peak))
+}
+
+/// The directory that holds a pod's emptyDirs.
+pub fn empty_dir_root(config: &KubeletConfig, pod: &Pod) -> PathBuf {
+    config.pod_folder(meta(&pod.metadata.uid)).join("volumes/kubernetes.io~empty-dir")
+}
+
 pub fn empty_dirs(pod: &Pod) -> impl Iterator<Item = &Volume> {
     let volumes = pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten());
-    volumes.filter(|volume| volume.empty_dir.as_ref().is_some_and(|empty| empty.medium.as_deref() != Some("Memory")))
+    volumes.filter(|volume| volume.empty_dir.as_ref().is_some_and(|empty| empty.medium.as_deref().unwrap_or_default().is_empty()))
 }
 
 /// With the text that it was written as.
@@ -60,15 +92,15 @@ fn size_limit(volume: &Volume) -> Option<(Quantity, &str)> {
 }
 
 fn container_limits(pod: &Pod) -> impl Iterator<Item = (&str, Quantity)> {
-    let sidecars = pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten()).filter(|init| crate::lifecycle::is_sidecar(init));
+    let sidecars = pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten()).filter(|init| is_sidecar(init));
     let containers = pod.spec.iter().flat_map(|spec| &spec.containers).chain(sidecars);
     containers.filter_map(|container| Some((container.name.as_str(), limit(container.resources.as_ref(), RESOURCE)?)))
 }
 
-/// Bytes that a tree takes on its disk; a file with several names counts once, another filesystem in it not at all.
-pub fn measure(folder: &Path) -> u64 {
-    let Ok(root) = fs::symlink_metadata(folder) else { return 0 };
-    let (mut total, mut seen, mut open) = (0, std::collections::BTreeSet::new(), vec![folder.to_owned()]);
+/// What a tree takes on its disk; a file with several names counts once, another filesystem in it not at all.
+pub fn measure(folder: &Path) -> Footprint {
+    let Ok(root) = fs::symlink_metadata(folder) else { return Footprint::default() };
+    let (mut total, mut seen, mut open) = (Footprint::default(), std::collections::BTreeSet::new(), vec![folder.to_owned()]);
     while let Some(folder) = open.pop() {
         for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
             // Files come and go while they are counted.
@@ -76,7 +108,8 @@ pub fn measure(folder: &Path) -> u64 {
             if metadata.dev() != root.dev() || (metadata.nlink() > 1 && !metadata.is_dir() && !seen.insert(metadata.ino())) {
                 continue;
             }
-            total += metadata.blocks() * 512;
+            total.bytes += metadata.blocks() * 512;
+            total.inodes += 1;
             if metadata.is_dir() {
                 open.push(entry.path());
             }
@@ -101,8 +134,8 @@ mod tests {
     fn each_limit_counts() {
         let told = |volume: u64, a: u64, b: u64| {
             let mib = |count: u64| count << 20;
-            let used =
-                Used { empty_dirs: [("v".to_owned(), mib(volume))].into(), containers: [("a".to_owned(), mib(a)), ("b".to_owned(), mib(b))].into() };
+            let containers = [("a".to_owned(), mib(a)), ("b".to_owned(), mib(b))].into();
+            let used = Used { empty_dirs: [("v".to_owned(), mib(volume))].into(), containers, inodes: 0 };
             exceeded(&pod(), &used).unwrap_or_default()
         };
         assert_eq!(told(2, 2, 1), "");
@@ -115,14 +148,28 @@ mod tests {
     }
 
     #[test]
+    fn sidecars_and_init_containers_count_towards_the_pod_limit() {
+        let limited = |name: &str, size: &str| json!({"name": name, "resources": {"limits": {"ephemeral-storage": size}}});
+        let mut sidecar = limited("sidecar", "10Mi");
+        sidecar["restartPolicy"] = "Always".into();
+        let is_evicted = |init: serde_json::Value, name: &str, mib: u64| {
+            let pod = serde_json::from_value(json!({"spec": {"initContainers": init, "containers": [limited("main", "1Mi")]}})).unwrap();
+            exceeded(&pod, &Used { containers: [(name.to_owned(), mib << 20)].into(), ..Used::default() }).is_some()
+        };
+        assert!(!is_evicted(json!([sidecar]), "sidecar", 10) && is_evicted(json!([sidecar]), "sidecar", 11));
+        let both = json!([sidecar, limited("init", "20Mi")]);
+        assert!(!is_evicted(both.clone(), "init", 20) && is_evicted(both, "init", 31));
+    }
+
+    #[test]
     fn what_is_measured_is_what_the_disk_gives() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::create_dir(folder.path().join("d")).unwrap();
         std::fs::write(folder.path().join("d/f"), vec![1; 1 << 20]).unwrap();
         let once = measure(folder.path());
-        assert!((1 << 20..1 << 21).contains(&once), "{once}");
+        assert!((1 << 20..1 << 21).contains(&once.bytes) && once.inodes == 2, "{once:?}");
         std::fs::hard_link(folder.path().join("d/f"), folder.path().join("again")).unwrap();
         assert_eq!(measure(folder.path()), once);
-        assert_eq!(measure(&folder.path().join("none")), 0);
+        assert_eq!(measure(&folder.path().join("none")), Footprint::default());
     }
 }

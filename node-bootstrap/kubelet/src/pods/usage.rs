@@ -1,5 +1,6 @@
 //! What pods use, read from their cgroups on either hierarchy and from the network of their sandboxes: no call of the runtime is needed.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -20,6 +21,7 @@ pub struct CgroupUsage {
     pub processes: u64,
     /// Bytes of page cache.
     pub cache: u64,
+    pub swap: u64,
     /// Enforcement periods of the CPU limit, and those in which it throttled.
     pub periods: u64,
     pub throttled_periods: u64,
@@ -69,6 +71,7 @@ fn read_v2(folder: &Path) -> Option<CgroupUsage> {
         working_set: memory.saturating_sub(value(&stat, "inactive_file")),
         rss: value(&stat, "anon"),
         cache: value(&stat, "file"),
+        swap: number(&folder.join("memory.swap.current")).unwrap_or(0),
         periods: value(&cpu, "nr_periods"),
         throttled_periods: value(&cpu, "nr_throttled"),
         throttled_nanos: value(&cpu, "throttled_usec") * 1000,
@@ -90,6 +93,7 @@ fn read_v1(path: &str) -> Option<CgroupUsage> {
         working_set: memory.saturating_sub(value(&stat, "total_inactive_file")),
         rss: value(&stat, "total_rss"),
         cache: value(&stat, "total_cache"),
+        swap: value(&stat, "total_swap"),
         periods: value(&cpu, "nr_periods"),
         throttled_periods: value(&cpu, "nr_throttled"),
         throttled_nanos: value(&cpu, "throttled_time"),
@@ -99,9 +103,53 @@ fn read_v1(path: &str) -> Option<CgroupUsage> {
     })
 }
 
-/// The network of the sandbox that lies in the pod's cgroup; `None` when it has none of its own or is gone.
-pub fn network(pod_cgroup: &str, sandbox_id: &str, v2: bool) -> Option<Vec<Interface>> {
-    let folder = below(if v2 { "" } else { "memory" }, pod_cgroup).join(sandbox_id);
+/// A cgroup's completed operations on one block device.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct DiskIo {
+    pub reads: u64,
+    pub writes: u64,
+    pub read_bytes: u64,
+    pub written_bytes: u64,
+}
+
+/// By device, such as `/dev/vda`.
+pub fn disks(path: &str, v2: bool) -> BTreeMap<String, DiskIo> {
+    let text = |controller: &str, file: &str| fs::read_to_string(below(controller, path).join(file)).unwrap_or_default();
+    let by_number = if v2 {
+        disks_v2(&text("", "io.stat"))
+    } else {
+        disks_v1(&text("blkio", "blkio.throttle.io_serviced"), &text("blkio", "blkio.throttle.io_service_bytes"))
+    };
+    let device = |number: &str| {
+        let uevent = fs::read_to_string(format!("/sys/dev/block/{number}/uevent")).ok()?;
+        uevent.lines().find_map(|line| line.strip_prefix("DEVNAME=")).map(|name| format!("/dev/{name}"))
+    };
+    by_number.into_iter().map(|(number, disk)| (device(&number).unwrap_or(number), disk)).collect()
+}
+
+/// Parses lines such as `8:0 rbytes=1 wbytes=2 rios=3 wios=4`.
+fn disks_v2(text: &str) -> BTreeMap<String, DiskIo> {
+    let disks = text.lines().filter_map(|line| line.split_once(' ')).map(|(number, fields)| {
+        let field = |name: &str| fields.split(' ').find_map(|field| field.strip_prefix(name)?.parse().ok()).unwrap_or(0);
+        (number.to_owned(), DiskIo { reads: field("rios="), writes: field("wios="), read_bytes: field("rbytes="), written_bytes: field("wbytes=") })
+    });
+    disks.collect()
+}
+
+/// Parses two files of lines such as `8:0 Read 3`.
+fn disks_v1(operations: &str, bytes: &str) -> BTreeMap<String, DiskIo> {
+    let numbers = operations.lines().filter_map(|line| line.split_once(" Total ")).map(|(number, _)| number);
+    let disks = numbers.map(|number| {
+        let of = |text: &str, kind: &str| value(text, &format!("{number} {kind}"));
+        let (reads, writes) = (of(operations, "Read"), of(operations, "Write"));
+        (number.to_owned(), DiskIo { reads, writes, read_bytes: of(bytes, "Read"), written_bytes: of(bytes, "Write") })
+    });
+    disks.collect()
+}
+
+/// The network of the sandbox in this cgroup; `None` when it has none of its own or is gone.
+pub fn network(sandbox_cgroup: &str, v2: bool) -> Option<Vec<Interface>> {
+    let folder = below(if v2 { "" } else { "memory" }, sandbox_cgroup);
     let process = fs::read_to_string(folder.join("cgroup.procs")).ok()?.lines().next()?.to_owned();
     fs::read_to_string(format!("/proc/{process}/net/dev")).ok().map(|text| interfaces(&text))
 }
@@ -147,6 +195,7 @@ mod tests {
         write("memory.current", "4096000\n");
         write("memory.stat", "anon 1000000\nfile 3000000\ninactive_anon 7\ninactive_file 96000\npgfault 12\npgmajfault 3\n");
         write("pids.current", "4\n");
+        write("memory.swap.current", "8192\n");
         let expected = CgroupUsage {
             cpu_nanos: 1_500_000,
             memory: 4_096_000,
@@ -156,11 +205,20 @@ mod tests {
             major_page_faults: 3,
             processes: 4,
             cache: 3_000_000,
+            swap: 8192,
             periods: 9,
             throttled_periods: 2,
             throttled_nanos: 7000,
         };
         assert_eq!(read_v2(folder.path()), Some(expected));
+    }
+
+    #[test]
+    fn disk_operations_are_read_from_both_hierarchies() {
+        let expected = BTreeMap::from([("8:0".to_owned(), DiskIo { reads: 3, writes: 4, read_bytes: 100, written_bytes: 200 })]);
+        assert_eq!(disks_v2("8:0 rbytes=100 wbytes=200 rios=3 wios=4 dbytes=9 dios=9\n"), expected);
+        let operations = "8:0 Read 3\n8:0 Write 4\n8:0 Sync 7\n8:0 Total 7\nTotal 7\n";
+        assert_eq!(disks_v1(operations, "8:0 Read 100\n8:0 Write 200\n8:0 Total 300\nTotal 300\n"), expected);
     }
 
     #[test]

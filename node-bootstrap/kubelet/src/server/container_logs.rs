@@ -11,7 +11,7 @@ use super::State;
 use super::answer::{self, Answer};
 use super::query::Query;
 use super::route::Named;
-use crate::lifecycle::{self, status::ID_SCHEME};
+use crate::lifecycle;
 use crate::logs::{self, Options, Reader, Writer};
 use crate::pods::PodView;
 use crate::spec::meta;
@@ -143,14 +143,14 @@ pub(super) fn serve(state: &std::sync::Arc<State>, named: &Named, query: &Query)
     if pod.spec.as_ref().and_then(|spec| lifecycle::find(spec, name)).is_none() {
         return answer::text(StatusCode::NOT_FOUND, format!("container {name:?} not found in pod {:?}\n", named.pod));
     }
-    let id = match container_id(&named.pod, name, status_of(&pod, name), asked.previous) {
+    let full_id = match container_id(&named.pod, name, status_of(&pod, name), asked.previous) {
         Ok(id) => id,
         Err(why) => return answer::text(StatusCode::BAD_REQUEST, why),
     };
-    let id = id.strip_prefix(ID_SCHEME).unwrap_or(&id).to_owned();
+    let id = full_id.split_once("://").map_or(full_id.as_str(), |(_, id)| id).to_owned();
     let Some(attempt) = runtime.containers.iter().find(|container| container.id == id).map(|container| container.attempt) else {
         // The container was collected, and its log with it.
-        return answer::text(StatusCode::BAD_REQUEST, format!("unable to retrieve container logs for {ID_SCHEME}{id}"));
+        return answer::text(StatusCode::BAD_REQUEST, format!("unable to retrieve container logs for {full_id}"));
     };
     let m = &pod.metadata;
     let folder = state.config.pod_logs(meta(&m.namespace), meta(&m.name), meta(&m.uid)).join(name);

@@ -5,22 +5,25 @@
 //!     containerLogs: the log's file, followed      exec, attach, portForward: joined to the runtime's stream      the rest: pages
 //! ```
 //!
-//! It speaks HTTP/1.1: upgrades to SPDY and WebSocket need it, and few clients ask for anything else. There is no port without authentication, and
-//! authorization comes before routing, so that a stranger does not learn which pods there are.
+//! It speaks HTTP/1.1: upgrades to SPDY and WebSocket need it, and few clients ask for anything else. Only the health port on the loopback
+//! interface has no authentication. Authorization comes before routing, so that a stranger does not learn which pods there are.
 
 mod answer;
 mod container_logs;
 mod gate;
+mod health;
+pub mod instruments;
 mod node_logs;
 mod pages;
 mod query;
 mod route;
 mod stats;
 mod streams;
+mod volume_stats;
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -38,15 +41,18 @@ use wheelhouse_runtime::tls::{self, CertificateSlot};
 use wheelhouse_runtime::{Metrics, Tasks};
 
 use crate::config::KubeletConfig;
-use crate::cri::{Relist, Runtime};
+use crate::cri::Runtime;
 use crate::logs::FolderWatches;
+use crate::managers::Managers;
 use crate::pods::{PodView, Shared};
 use crate::spec::NodeFacts;
 use answer::Answer;
 use gate::{Gate, Refused};
+use instruments::Instruments;
 use query::Query;
 use route::{Lost, Page, Route};
 use stats::Rates;
+use volume_stats::VolumeStats;
 
 /// Connections at once, long streams among them. A pod's logs are followed by few.
 const MAX_CONNECTIONS: usize = 512;
@@ -65,10 +71,15 @@ struct State {
     shared: Arc<Shared>,
     runtime: Runtime,
     facts: Arc<ArcSwap<NodeFacts>>,
+    managers: Managers,
+    instruments: Instruments,
     gate: Gate,
     watches: FolderWatches,
     metrics: Metrics,
+    /// Renders the metrics of the program around the kubelet.
+    included: OnceLock<Box<dyn Fn() -> String + Send + Sync>>,
     rates: Rates,
+    volumes: VolumeStats,
     clock: Arc<dyn Clock>,
     started: Timestamp,
     tasks: Tasks,
@@ -85,6 +96,8 @@ pub struct Parts {
     pub runtime: Runtime,
     pub facts: Arc<ArcSwap<NodeFacts>>,
     pub client: Client,
+    pub managers: Managers,
+    pub instruments: Instruments,
     pub clock: Arc<dyn Clock>,
     /// Connections and streams are tasks of these.
     pub tasks: Tasks,
@@ -92,12 +105,26 @@ pub struct Parts {
 
 impl Server {
     pub fn new(parts: Parts) -> Self {
-        let Parts { config, shared, runtime, facts, client, clock, tasks } = parts;
+        let Parts { config, shared, runtime, facts, client, managers, instruments, clock, tasks } = parts;
         let gate = Gate::new(client, &config.node_name, &config.authority, Arc::clone(&clock));
         let (watches, started) = (FolderWatches::new(), clock.now());
         tasks.spawn("watch logs", watches.clone().run(tasks.stop_signal()));
         let (metrics, rates) = (Metrics::default(), Rates::default());
-        Self(Arc::new(State { config, shared, runtime, facts, gate, watches, metrics, rates, clock, started, tasks }))
+        let (included, volumes) = (OnceLock::new(), VolumeStats::new());
+        let state =
+            State { config, shared, runtime, facts, managers, instruments, gate, watches, metrics, included, rates, volumes, clock, started, tasks };
+        Self(Arc::new(state))
+    }
+
+    /// Appends what `page` renders to `/metrics`. Only the first call counts.
+    pub fn include(&self, page: impl Fn() -> String + Send + Sync + 'static) {
+        self.0.included.get_or_init(|| Box::new(page));
+    }
+
+    /// Serves `/healthz` on the loopback interface until stopped. It needs no certificate.
+    pub async fn run_health(self) {
+        let mut stop = self.0.tasks.stop_signal();
+        stop.or(health::serve(self.0)).await;
     }
 
     /// Replaces the CAs (PEM) whose client certificates new connections may use.
@@ -196,10 +223,16 @@ impl State {
         match route {
             Route::Healthz => self.health(),
             Route::Pods => answer::json(&self.pods()),
-            Route::RunningPods => self.running_pods().await,
+            Route::RunningPods => self.running_pods(),
             Route::Configz => answer::json(&json!({"kubeletconfig": self.config.configz()})),
-            Route::Summary => answer::json(&stats::current(self).await),
-            Route::Metrics(Page::Kubelet) => answer::metrics(pages::kubelet(self)),
+            Route::Summary => {
+                volume_stats::refresh(self).await;
+                answer::json(&stats::current(self).await)
+            }
+            Route::Metrics(Page::Kubelet) => {
+                volume_stats::refresh(self).await;
+                answer::metrics(pages::kubelet(self))
+            }
             Route::Metrics(Page::Resource) => answer::metrics(pages::resource(&stats::read(self).await)),
             Route::Metrics(Page::Cadvisor) => {
                 let cpus = u32::try_from(self.facts.load().allocatable_cpu_milli / 1000).unwrap_or(0);
@@ -238,15 +271,11 @@ impl State {
     }
 
     /// What the runtime runs, whoever asked for it.
-    async fn running_pods(&self) -> Answer {
-        let relist = match Relist::take(&self.runtime).await {
-            Ok(relist) => relist,
-            Err(error) => return answer::text(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()),
-        };
+    fn running_pods(&self) -> Answer {
         let views = self.shared.pods();
-        let items = relist.pods.values().filter_map(|(identity, _)| {
-            let view = views.get(&identity.uid);
-            let running = view.iter().flat_map(|view| &view.runtime.containers).filter(|container| container.is_running());
+        let items = views.values().filter_map(|view| {
+            let identity = &view.pod.metadata;
+            let running = view.runtime.containers.iter().filter(|container| container.is_running());
             let containers: Vec<Value> =
                 running.map(|container| json!({"name": container.name, "image": container.image_id, "resources": {}})).collect();
             let metadata = json!({"name": identity.name, "namespace": identity.namespace, "uid": identity.uid, "creationTimestamp": null});

@@ -1,11 +1,13 @@
 //! Pages of metrics in the Prometheus text format, under upstream's names.
 
+use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
 
 use super::State;
 use super::stats::{self, Reading};
-use crate::node::machine;
-use crate::pods::usage::Interface;
+use super::volume_stats::Volume;
+use crate::node::{machine, object};
+use crate::pods::usage::{DiskIo, Interface};
 use crate::probes::Kind;
 use crate::spec::meta;
 
@@ -78,7 +80,50 @@ pub(super) fn kubelet(state: &State) -> String {
     page.sample("process_open_fds", &[], own.open_files, None);
     page.family("process_start_time_seconds", "gauge", "[STABLE] Start time of the process since unix epoch in seconds.");
     page.sample("process_start_time_seconds", &[], state.started.as_secs(), None);
-    page.0 + &state.metrics.render()
+    page.family("kubernetes_build_info", "gauge", "The Kubernetes version. The value is always 1.");
+    let mut version = object::VERSION.trim_start_matches('v').split('.');
+    let labels = [("git_version", object::VERSION), ("major", version.next().unwrap_or_default()), ("minor", version.next().unwrap_or_default())];
+    page.sample("kubernetes_build_info", &labels, 1, None);
+    volume_counts(&mut page, state);
+    claims(&mut page, state);
+    page.0 + &state.metrics.render() + &state.instruments.render() + &state.included.get().map(|page| page()).unwrap_or_default()
+}
+
+/// A pod's volumes count as mounted while it has a sandbox.
+fn volume_counts(page: &mut Page, state: &State) {
+    let (mut desired, mut actual) = (0, 0);
+    for view in state.shared.pods().values().filter(|view| !view.finished) {
+        let count = view.pod.spec.as_ref().and_then(|spec| spec.volumes.as_ref()).map_or(0, Vec::len);
+        desired += count;
+        actual += view.runtime.ready_sandbox().map_or(0, |_| count);
+    }
+    page.family("volume_manager_total_volumes", "gauge", "Volumes that pods need, and volumes that are mounted.");
+    page.sample("volume_manager_total_volumes", &[("state", "desired_state_of_world")], desired, None);
+    page.sample("volume_manager_total_volumes", &[("state", "actual_state_of_world")], actual, None);
+}
+
+/// One series per claim, however many pods mount it.
+fn claims(page: &mut Page, state: &State) {
+    let mut claims = BTreeMap::new();
+    for view in state.shared.pods().values() {
+        let namespace = meta(&view.pod.metadata.namespace);
+        claims.extend(state.volumes.of(&view.pod).into_iter().filter_map(|volume| Some(((namespace.to_owned(), volume.claim.clone()?), volume))));
+    }
+    type Of = fn(&Volume) -> u64;
+    let families: [(&str, &str, Of); 6] = [
+        ("kubelet_volume_stats_capacity_bytes", "Size of the volume.", |volume| volume.space.size),
+        ("kubelet_volume_stats_available_bytes", "Free bytes in the volume.", |volume| volume.space.available),
+        ("kubelet_volume_stats_used_bytes", "Used bytes in the volume.", |volume| volume.used.bytes),
+        ("kubelet_volume_stats_inodes", "Inodes of the volume.", |volume| volume.space.inodes),
+        ("kubelet_volume_stats_inodes_free", "Free inodes in the volume.", |volume| volume.space.inodes_free),
+        ("kubelet_volume_stats_inodes_used", "Used inodes in the volume.", |volume| volume.used.inodes),
+    ];
+    for (name, help, of) in families {
+        page.family(name, "gauge", help);
+        for ((namespace, claim), volume) in &claims {
+            page.sample(name, &[("namespace", namespace), ("persistentvolumeclaim", claim)], of(volume), None);
+        }
+    }
 }
 
 /// `/metrics/resource`: what metrics-server reads.
@@ -134,10 +179,11 @@ pub(super) fn cadvisor(reading: &Reading, cpus: u32) -> String {
     let mut page = Page::default();
     let millis = Some(reading.at.as_micros() / 1000);
     type Of = fn(&stats::ContainerReading) -> String;
-    let families: [(&str, &str, &str, Of); 10] = [
+    let families: [(&str, &str, &str, Of); 11] = [
         ("container_cpu_cfs_periods_total", "counter", "Enforcement periods of the CPU limit.", |c| c.cgroup.periods.to_string()),
         ("container_cpu_cfs_throttled_periods_total", "counter", "Periods with throttling.", |c| c.cgroup.throttled_periods.to_string()),
         ("container_cpu_cfs_throttled_seconds_total", "counter", "Time spent throttled.", |c| seconds(c.cgroup.throttled_nanos).to_string()),
+        ("container_memory_swap", "gauge", "Swap in bytes.", |c| c.cgroup.swap.to_string()),
         ("container_memory_cache", "gauge", "Page cache in bytes.", |c| c.cgroup.cache.to_string()),
         ("container_cpu_usage_seconds_total", "counter", "Cumulative cpu time consumed in seconds.", |c| seconds(c.usage.cpu_nanos).to_string()),
         ("container_memory_usage_bytes", "gauge", "Current memory usage in bytes, including all memory regardless of when it was accessed", |c| {
@@ -155,16 +201,25 @@ pub(super) fn cadvisor(reading: &Reading, cpus: u32) -> String {
     for (name, kind, help, of) in families {
         page.family(name, kind, help);
         for pod in &reading.pods {
-            let m = &pod.view.pod.metadata;
             for container in &pod.containers {
-                let labels = [
-                    ("container", container.usage.name.as_str()),
-                    ("image", &container.image),
-                    ("name", &container.usage.container_id),
-                    ("namespace", meta(&m.namespace)),
-                    ("pod", meta(&m.name)),
-                ];
-                page.sample(name, &labels, of(container), millis);
+                page.sample(name, &container_labels(pod, container), of(container), millis);
+            }
+        }
+    }
+    type Io = fn(&DiskIo) -> u64;
+    let disks: [(&str, &str, Io); 4] = [
+        ("container_fs_reads_total", "Completed reads.", |disk| disk.reads),
+        ("container_fs_writes_total", "Completed writes.", |disk| disk.writes),
+        ("container_fs_reads_bytes_total", "Bytes read.", |disk| disk.read_bytes),
+        ("container_fs_writes_bytes_total", "Bytes written.", |disk| disk.written_bytes),
+    ];
+    for (name, help, of) in disks {
+        page.family(name, "counter", help);
+        for (pod, container) in reading.pods.iter().flat_map(|pod| pod.containers.iter().map(move |container| (pod, container))) {
+            for (device, disk) in &container.disks {
+                let mut labels = container_labels(pod, container);
+                labels.insert(1, ("device", device));
+                page.sample(name, &labels, of(disk), millis);
             }
         }
     }
@@ -198,6 +253,18 @@ pub(super) fn cadvisor(reading: &Reading, cpus: u32) -> String {
     page.family("machine_memory_bytes", "gauge", "Amount of memory installed on the machine.");
     page.sample("machine_memory_bytes", &[], reading.node.memory.total, None);
     page.0
+}
+
+fn container_labels<'a>(pod: &'a stats::PodReading, container: &'a stats::ContainerReading) -> Vec<(&'a str, &'a str)> {
+    let m = &pod.view.pod.metadata;
+    vec![
+        ("container", container.usage.name.as_str()),
+        ("id", &container.cgroup_path),
+        ("image", &container.image),
+        ("name", &container.usage.container_id),
+        ("namespace", meta(&m.namespace)),
+        ("pod", meta(&m.name)),
+    ]
 }
 
 /// `/metrics/probes`.

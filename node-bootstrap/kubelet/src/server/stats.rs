@@ -13,10 +13,11 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_meta::time::rfc3339;
 
 use super::State;
+use super::volume_stats::Volume;
 use crate::cri::Usage;
 use crate::node::machine::{self, Space};
 use crate::pods::PodView;
-use crate::pods::usage::{self, CgroupUsage, Interface};
+use crate::pods::usage::{self, CgroupUsage, DiskIo, Interface};
 use crate::spec::meta;
 use crate::spec::resources::pod_cgroup;
 
@@ -48,11 +49,14 @@ pub(super) struct PodReading {
     pub(super) usage: Option<CgroupUsage>,
     pub(super) network: Option<Vec<Interface>>,
     pub(super) containers: Vec<ContainerReading>,
+    pub(super) volumes: Vec<Volume>,
 }
 
 pub(super) struct ContainerReading {
     pub(super) usage: Usage,
+    pub(super) cgroup_path: String,
     pub(super) cgroup: CgroupUsage,
+    pub(super) disks: BTreeMap<String, DiskIo>,
     pub(super) started: Option<Timestamp>,
     pub(super) image: String,
     pub(super) log_bytes: u64,
@@ -76,8 +80,10 @@ pub(super) async fn read(state: &State) -> Reading {
                     _ => None,
                 };
                 let log_bytes = log_bytes(state, &view.pod, &container.name);
-                let cgroup = usage::read(&format!("{cgroup}/{}", container.id), facts.cgroup_v2).unwrap_or_default();
-                Some(ContainerReading { usage, cgroup, started, image: container.image.clone(), log_bytes })
+                let cgroup_path = format!("{cgroup}/{}", container.id);
+                let cgroup = usage::read(&cgroup_path, facts.cgroup_v2).unwrap_or_default();
+                let disks = usage::disks(&cgroup_path, facts.cgroup_v2);
+                Some(ContainerReading { usage, cgroup_path, cgroup, disks, started, image: container.image.clone(), log_bytes })
             })
             .collect();
         if containers.is_empty() && view.runtime.ready_sandbox().is_none() {
@@ -85,8 +91,8 @@ pub(super) async fn read(state: &State) -> Reading {
         }
         let own_network = view.pod.spec.as_ref().and_then(|spec| spec.host_network) != Some(true);
         let sandbox = view.runtime.ready_sandbox().filter(|_| own_network).map(|sandbox| sandbox.id.clone());
-        let network = sandbox.and_then(|id| usage::network(&cgroup, &id, facts.cgroup_v2));
-        pods.push(PodReading { usage: usage::read(&cgroup, facts.cgroup_v2), network, containers, view });
+        let network = sandbox.and_then(|id| usage::network(&format!("{cgroup}/{id}"), facts.cgroup_v2));
+        pods.push(PodReading { usage: usage::read(&cgroup, facts.cgroup_v2), network, containers, volumes: state.volumes.of(&view.pod), view });
     }
     let node = NodeReading {
         cpu_nanos: machine::cpu_nanos(),
@@ -219,9 +225,25 @@ fn pod_stats(pod: &PodReading, time: &str, cpu: &impl Fn(&str, u64) -> Value, di
     if let Some(network) = &pod.network {
         out["network"] = network_stats(network, time);
     }
-    let written: u64 = pod.containers.iter().map(|container| container.usage.disk_used + container.log_bytes).sum();
+    if !pod.volumes.is_empty() {
+        out["volume"] = pod.volumes.iter().map(|volume| volume_stats(volume, meta(&m.namespace), time)).collect();
+    }
+    let is_empty_dir = |volume: &&Volume| crate::node::local_storage::empty_dirs(&pod.view.pod).any(|empty| empty.name == volume.name);
+    let empty_dirs = pod.volumes.iter().filter(is_empty_dir).map(|volume| volume.used.bytes);
+    let written: u64 = pod.containers.iter().map(|container| container.usage.disk_used + container.log_bytes).chain(empty_dirs).sum();
     out["ephemeral-storage"] = json!({"time": time, "availableBytes": disk.available, "capacityBytes": disk.size, "usedBytes": written});
     out
+}
+
+fn volume_stats(volume: &Volume, namespace: &str, time: &str) -> Value {
+    let mut stats = space(volume.space, time);
+    stats["name"] = volume.name.as_str().into();
+    stats["usedBytes"] = volume.used.bytes.into();
+    stats["inodesUsed"] = volume.used.inodes.into();
+    if let Some(claim) = &volume.claim {
+        stats["pvcRef"] = json!({"name": claim, "namespace": namespace});
+    }
+    stats
 }
 
 fn memory_stats(usage: &CgroupUsage, time: &str) -> Value {
