@@ -36,6 +36,8 @@ const LEFTOVER_GRACE: i64 = 30;
 pub enum Command {
     /// End a pod within `grace`.
     Evict { uid: String, why: Why, grace: Option<Duration> },
+    /// Compute a pod's status again.
+    Refresh { uid: String },
 }
 
 /// A pod as its worker last saw it.
@@ -51,6 +53,8 @@ pub struct PodView {
 #[derive(Default)]
 pub struct Shared {
     pods: RwLock<BTreeMap<String, PodView>>,
+    /// The same pods as the API or their file has them.
+    latest: RwLock<BTreeMap<String, Arc<Pod>>>,
     /// Wakes those who follow a container.
     changed: watch::Sender<()>,
     /// When the manager last went round, in microseconds.
@@ -84,6 +88,7 @@ impl Shared {
 
     pub(super) fn forget(&self, uid: &str) {
         self.pods.write().remove(uid);
+        self.latest.write().remove(uid);
         self.probes.lock().retain(|probed, _| probed.uid != uid);
         self.changed.send_replace(());
     }
@@ -104,6 +109,11 @@ impl Shared {
 
     pub fn pod(&self, uid: &str) -> Option<PodView> {
         self.pods.read().get(uid).cloned()
+    }
+
+    /// The pod with the status fields that others write, which its worker does not keep.
+    pub fn latest(&self, uid: &str) -> Option<Arc<Pod>> {
+        self.latest.read().get(uid).cloned()
     }
 
     /// The newest pod of this name; while one is replaced there may be two.
@@ -169,6 +179,17 @@ struct Running {
     relist: Option<Relist>,
 }
 
+impl Running {
+    fn pass_on(&self, command: Command) {
+        let (Command::Evict { uid, .. } | Command::Refresh { uid }) = &command;
+        let Some(worker) = self.workers.get(uid) else { return };
+        match command {
+            Command::Evict { why, grace, .. } => worker.desired.send_modify(|desired| desired.end = Some((why, grace))),
+            Command::Refresh { .. } => worker.changed.notify_one(),
+        }
+    }
+}
+
 impl Manager {
     /// Runs until stopped. Containers run on.
     pub async fn run(mut self, mut stop: Stop) {
@@ -181,10 +202,7 @@ impl Manager {
                 changed = self.api.changed() => if changed.is_err() { return },
                 changed = self.files.changed() => if changed.is_err() { return },
                 Some(command) = self.commands.recv() => {
-                    let Command::Evict { uid, why, grace } = command;
-                    if let Some(worker) = running.workers.get(&uid) {
-                        worker.desired.send_modify(|desired| desired.end = Some((why, grace)));
-                    }
+                    running.pass_on(command);
                     continue;
                 }
                 Some(ended) = running.tasks.join_next() => {
@@ -237,6 +255,7 @@ impl Manager {
                         let newer = !Arc::ptr_eq(&desired.pod, pod) || desired.removed;
                         if newer {
                             (desired.pod, desired.removed) = (Arc::clone(pod), false);
+                            self.shared.latest.write().insert(uid.to_owned(), Arc::clone(pod));
                         }
                         newer
                     });
@@ -288,6 +307,7 @@ impl Manager {
         let changed = Arc::new(Notify::new());
         // Known from the first moment, so that the next pod is measured against it.
         self.shared.update(&uid, &desired.pod, &PodRuntime::default(), false);
+        self.shared.latest.write().insert(uid.clone(), Arc::clone(&desired.pod));
         let worker = Worker::new(desired.clone(), Arc::clone(&self.executor), Arc::clone(&self.shared));
         let (sender, receiver) = watch::channel(desired);
         let signals = Signals { desired: receiver, changed: Arc::clone(&changed) };
