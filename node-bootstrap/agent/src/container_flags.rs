@@ -2,12 +2,9 @@
 
 use clap::Args;
 use wheelhouse_kubelet::node::{machine, object};
-use wheelhouse_kubelet::pods::cgroup;
+use wheelhouse_kubelet::pods::{cgroup, is_systemd_running};
 use wheelhouse_kubelet::spec::settings::{CgroupDriver, ContainerSettings, Reserved, SwapBehavior};
 use wheelhouse_kubelet::spec::sysctls;
-
-/// Exists if systemd is the init system; see sd_booted(3).
-const SYSTEMD_RUNTIME: &str = "/run/systemd/system";
 
 #[derive(Clone, Debug, Args)]
 pub struct ContainerFlags {
@@ -31,7 +28,7 @@ pub struct ContainerFlags {
 impl ContainerFlags {
     /// Checks the flags against this machine, so that a mistake fails `join` and not every pod.
     pub fn settings(&self) -> Result<ContainerSettings, String> {
-        if self.cgroup_driver == CgroupDriver::Systemd && !std::path::Path::new(SYSTEMD_RUNTIME).is_dir() {
+        if self.cgroup_driver == CgroupDriver::Systemd && !is_systemd_running() {
             return Err("--cgroup-driver systemd needs a machine that runs systemd".to_owned());
         }
         if self.swap_behavior == SwapBehavior::LimitedSwap && !cgroup::has_swap_controller() {

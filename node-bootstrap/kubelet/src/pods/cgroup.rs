@@ -79,6 +79,7 @@ pub async fn apply_to_parents(burstable_shares: i64, node: &NodeFacts) -> io::Re
 /// Creates a cgroup if necessary, and sets or lifts each limit.
 async fn apply(path: &str, limits: PodLimits, node: &NodeFacts) -> io::Result<()> {
     if node.cgroup_driver() == CgroupDriver::Systemd {
+        slices::keep_during_shutdown(&cgroups::root(node))?;
         return slices::apply(path, limits).await;
     }
     let or = |limit: Option<i64>, unlimited: &str| limit.map_or_else(|| unlimited.to_owned(), |limit| limit.to_string());

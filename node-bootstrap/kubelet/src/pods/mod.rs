@@ -20,3 +20,4 @@ mod worker;
 pub use executor::{Executor, Parts as ExecutorParts};
 pub use manager::{ApiPods, Command, Manager, PodView, ProbeCounts, Probed, Shared, is_static};
 pub use services::Services;
+pub use slices::is_systemd_running;

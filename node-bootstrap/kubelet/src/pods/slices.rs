@@ -23,6 +23,27 @@ pub(super) async fn apply(path: &str, limits: PodLimits) -> io::Result<()> {
     systemctl(&["set-property", "--runtime", "--", unit, &weight, &quota, &memory]).await
 }
 
+/// Keeps systemd from stopping the slice at `root` and its descendants when a shutdown begins, before the agent has terminated the pods.
+///
+/// systemd reads this when it loads a slice, so it must precede [`apply`].
+pub(super) fn keep_during_shutdown(root: &str) -> io::Result<()> {
+    let Some(name) = unit(root).strip_suffix(".slice").filter(|_| is_systemd_running()) else { return Ok(()) };
+    // A name that ends in a dash matches all units with that prefix.
+    for folder in [format!("{name}.slice.d"), format!("{name}-.slice.d")].map(|folder| Path::new(PROPERTIES).join(folder)) {
+        let file = folder.join("10-wheelhouse.conf");
+        if !file.exists() {
+            std::fs::create_dir_all(&folder)?;
+            std::fs::write(file, "[Unit]\nDefaultDependencies=no\n")?;
+        }
+    }
+    Ok(())
+}
+
+/// As sd_booted(3).
+pub fn is_systemd_running() -> bool {
+    Path::new("/run/systemd/system").is_dir()
+}
+
 /// Stops the slice at `path` with everything in it.
 pub(super) async fn remove(path: &str) -> io::Result<()> {
     let unit = unit(path);
