@@ -148,8 +148,7 @@ async fn start(layout: &Layout, facts: &Facts) -> Result<(), ContainerdError> {
     folder(layout.run())?;
     // It watches the folder, and cannot while it is not there.
     folder(&facts.network)?;
-    let log = std::fs::OpenOptions::new().create(true).append(true).open(layout.containerd_log()).map_err(ContainerdError::Start)?;
-    let errors = log.try_clone().map_err(ContainerdError::Start)?;
+    let (log, errors) = crate::program_log::open(&layout.containerd_log()).map_err(ContainerdError::Start)?;
     tracing::info!(socket = %layout.containerd_socket().display(), "starting containerd");
     let child = Command::new("containerd")
         .arg("--config")

@@ -12,6 +12,7 @@ use super::Profile;
 use super::api::image_service_client::ImageServiceClient;
 use super::api::runtime_service_client::RuntimeServiceClient;
 use super::api::{self, AuthConfig, ContainerConfig, PodSandboxConfig};
+use crate::server::instruments::{Instruments, MeasuredChannel};
 use crate::socket::within;
 
 /// Upstream's `--runtime-request-timeout`.
@@ -97,8 +98,9 @@ pub struct Handler {
 /// The runtime. Cloning is cheap; calls run side by side.
 #[derive(Clone)]
 pub struct Runtime {
-    runtime: RuntimeServiceClient<Channel>,
-    images: ImageServiceClient<Channel>,
+    runtime: RuntimeServiceClient<MeasuredChannel>,
+    images: ImageServiceClient<MeasuredChannel>,
+    pub instruments: Instruments,
     /// From the latest call of `state`.
     profile: Arc<ArcSwapOption<Profile>>,
 }
@@ -110,9 +112,12 @@ impl Runtime {
     }
 
     pub(crate) fn over(channel: Channel) -> Self {
+        let instruments = Instruments::default();
+        let channel = MeasuredChannel::new(channel, instruments.clone());
         Self {
             runtime: RuntimeServiceClient::new(channel.clone()).max_decoding_message_size(MAX_MESSAGE),
             images: ImageServiceClient::new(channel).max_decoding_message_size(MAX_MESSAGE),
+            instruments,
             profile: Arc::default(),
         }
     }

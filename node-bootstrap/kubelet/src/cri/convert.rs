@@ -40,6 +40,7 @@ fn identity(labels: &std::collections::HashMap<String, String>) -> Option<PodIde
 
 impl Relist {
     pub async fn take(runtime: &Runtime) -> Result<Self, CriError> {
+        let _timer = runtime.instruments.relist();
         let mut relist = Self::default();
         for sandbox in runtime.sandboxes(None).await? {
             relist.note(&sandbox.labels, sandbox.id, sandbox.state);

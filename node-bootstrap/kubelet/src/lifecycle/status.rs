@@ -17,8 +17,6 @@ use crate::cri::Profile;
 use crate::observed::{self, Exit, PodRuntime, State};
 use crate::spec::container::is_recursively_read_only;
 
-/// Prefix of container ids in the API; the runtime's name.
-pub const ID_SCHEME: &str = "containerd://";
 /// The termination messages of a pod's containers share this many bytes equally, as in the kubelet.
 const POD_MESSAGES_MAX: usize = 12 << 10;
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use k8s_openapi::api::core::v1::{Container, PersistentVolume, Pod};
+use k8s_openapi::api::core::v1::{Container, Pod};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
 use wheelhouse_base::Clock;
@@ -33,6 +33,7 @@ use crate::probes::{Prober, Target};
 use crate::spec::env::{self, Environment};
 use crate::spec::user_namespace::{self, IdRange};
 use crate::spec::{NodeFacts, References, cgroups, container, labels, meta, resources, sandbox};
+use crate::volumes::claims::Claimed;
 use crate::volumes::payload::{Inputs, TokenWish};
 use crate::volumes::{Volumes, image_place, mounts, remove_orphan, sub_path, tear_down};
 
@@ -211,15 +212,19 @@ impl Executor {
             std::fs::create_dir_all(&folder).map_err(|error| failed(format!("failed to create {}: {error}", folder.display())))?;
         }
         let facts = self.facts.load_full();
+        let timer = self.runtime.instruments.cgroup("create");
         cgroup::create(pod, &facts).await.map_err(|error| {
             let cause = cgroup::problem().unwrap_or_else(|| error.to_string());
             refusal("FailedCreatePodContainer")(format!("unable to ensure pod container exists: {cause}"))
         })?;
+        drop(timer);
         let (references, tokens) = self.pod_references(pod).await.map_err(&failed)?;
         self.managers.prepare(pod).await.map_err(|refused| Refusal { reason: refused.reason, message: refused.message })?;
+        let claimed = self.references.claimed(pod).await.map_err(&failed)?;
+        self.managers.mount(pod, &claimed).await.map_err(&failed)?;
         // After a restart of the agent the pod may be running, and fsGroup must not be applied to its files again.
         let ips = if runtime.ready_sandbox().is_some() { pod_ips(runtime, &facts, pod) } else { Vec::new() };
-        self.volumes(pod, &ips, &references, &tokens).await.map(drop).map_err(failed)
+        self.volumes(pod, &ips, &references, &tokens, &claimed).await.map(drop).map_err(failed)
     }
 
     async fn pod_references(&self, pod: &Pod) -> Result<(References, BTreeMap<TokenWish, String>), String> {
@@ -235,12 +240,12 @@ impl Executor {
         ips: &[String],
         references: &References,
         tokens: &BTreeMap<TokenWish, String>,
+        claimed: &Claimed,
     ) -> Result<BTreeMap<String, PathBuf>, String> {
         let facts = self.facts.load_full();
-        let claimed = self.claimed(pod).await?;
         let inputs = Inputs { pod, node: &facts, ips, references, tokens };
         // A pod has an address as soon as it has a sandbox.
-        let volumes = Volumes { folder: self.folder(pod), inputs, claimed: &claimed, first: ips.is_empty(), now: self.clock.now() };
+        let volumes = Volumes { folder: self.folder(pod), inputs, claimed, first: ips.is_empty(), now: self.clock.now() };
         volumes.prepare().await.map_err(|error| error.to_string())
     }
 
@@ -256,25 +261,6 @@ impl Executor {
         let inputs = Inputs { pod, node: &facts, ips: &ips, references: &references, tokens: &tokens };
         let volumes = Volumes { folder: self.folder(pod), inputs, claimed: &BTreeMap::new(), first: false, now: self.clock.now() };
         volumes.refresh().map_err(|error| error.to_string())
-    }
-
-    async fn claimed(&self, pod: &Pod) -> Result<BTreeMap<String, PersistentVolume>, String> {
-        let mut claimed = BTreeMap::new();
-        let namespace = meta(&pod.metadata.namespace);
-        for volume in pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten()) {
-            let own = || volume.ephemeral.as_ref().map(|_| format!("{}-{}", meta(&pod.metadata.name), volume.name));
-            let Some(claim) = volume.persistent_volume_claim.as_ref().map(|source| source.claim_name.clone()).or_else(own) else { continue };
-            let Some(found) = self.references.claim(pod, &claim).await.map_err(text)? else {
-                return Err(format!("persistentvolumeclaim \"{claim}\" not found"));
-            };
-            let bound = found.spec.and_then(|spec| spec.volume_name).filter(|name| !name.is_empty());
-            let Some(bound) = bound else { return Err(format!("PVC {namespace}/{claim} is not bound")) };
-            let Some(found) = self.references.volume(pod, &bound).await.map_err(text)? else {
-                return Err(format!("persistentvolume \"{bound}\" not found"));
-            };
-            claimed.insert(volume.name.clone(), found);
-        }
-        Ok(claimed)
     }
 
     async fn create_sandbox(&self, pod: &Pod, attempt: u32) -> Result<(), Refusal> {
@@ -404,7 +390,8 @@ impl Executor {
         let services = services.ok_or_else(|| failed("services have not yet been read at least once, cannot construct envvars".into()))?;
         let (references, tokens) = self.pod_references(pod).await.map_err(&failed)?;
         let ips = pod_ips(runtime, &facts, pod);
-        let volumes = self.volumes(pod, &ips, &references, &tokens).await.map_err(&failed)?;
+        let claimed = self.references.claimed(pod).await.map_err(&failed)?;
+        let volumes = self.volumes(pod, &ips, &references, &tokens, &claimed).await.map_err(&failed)?;
         let files = env_files(wanted, &volumes);
         let inputs = env::Inputs { pod, node: &facts, ips: &ips, references: &references, services: &services, files: &files };
         let environment: Environment = env::of(wanted, &inputs).map_err(|error| failed(error.0))?;
@@ -533,6 +520,7 @@ impl Executor {
         self.managers.release(pod).await.map_err(refusal("FailedCleanUp"))?;
         tear_down(&self.folder(pod)).await.map_err(failed)?;
         self.references.forget(meta(&pod.metadata.uid));
+        let _timer = self.runtime.instruments.cgroup("destroy");
         cgroup::remove(pod, &self.facts.load_full()).await.map_err(failed)?;
         self.id_ranges.release(meta(&pod.metadata.uid)).map_err(failed)
     }

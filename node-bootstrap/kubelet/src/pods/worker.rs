@@ -325,6 +325,7 @@ impl Worker {
             self.memory.begin(action, failed_at, now);
             let (executor, pod, runtime, action) = (Arc::clone(&self.executor), self.pod.clone(), self.runtime.clone(), action.clone());
             self.operations.spawn(async move {
+                let _timer = executor.runtime.instruments.pod_action(&action);
                 let outcome = executor.carry_out(&pod, &runtime, &action).await;
                 (action, outcome)
             });
@@ -452,6 +453,7 @@ impl Worker {
         for (kind, message) in back_off::begun(self.pod.status.as_ref(), &computed, &name) {
             self.executor.note(&self.pod, kind, "BackOff", message);
         }
+        self.executor.runtime.instruments.pod_status(self.pod.status.as_ref(), &computed, now.since(self.memory.first_seen));
         self.pod.status = Some(computed.clone());
         // Until the API server has the final status, only the containers prove that the pod ran. An eviction cannot wait for that.
         let is_recorded = self.written.as_ref() == Some(&computed) || computed.reason.as_deref() == Some("Evicted");
