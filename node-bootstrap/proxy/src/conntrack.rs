@@ -40,6 +40,14 @@ pub async fn remove(flows: &BTreeSet<StaleFlow>) -> Result<(), ConntrackError> {
     Ok(())
 }
 
+/// What `conntrack` prints. It fails when no entry matches, so its status is ignored.
+pub async fn output(arguments: &[&str]) -> Result<String, ConntrackError> {
+    let mut command = Command::new("conntrack");
+    command.args(arguments).stdin(Stdio::null()).kill_on_drop(true);
+    let output = tokio::time::timeout(TIMEOUT, command.output()).await.map_err(|_| ConntrackError::Timeout)?.map_err(ConntrackError::Spawn)?;
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
 async fn delete(flow: &StaleFlow, only_from: bool) -> Result<(), ConntrackError> {
     let mut command = Command::new("conntrack");
     command.args(["-D", "-f", if flow.from.is_ipv4() { "ipv4" } else { "ipv6" }, "-p", "udp", "--orig-port-dst", &flow.port.to_string()]);

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use k8s_openapi::api::core::v1::{Node, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
-use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 use wheelhouse_client::informer::{Change, Resource, forward};
 use wheelhouse_client::{Client, ListOptions};
@@ -15,9 +14,10 @@ use wheelhouse_net::{Cidr, Family, Feature, KernelSupport, Patch, Ruleset};
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
 
 use crate::facts::{NodeFacts, ServiceFacts, SliceFacts};
-use crate::health::{self, HealthServers};
+use crate::health::{self, HealthServers, ProxyHealth, Rules};
+use crate::metrics::ProxyMetrics;
 use crate::planner::Planner;
-use crate::{TABLE, announce, conntrack};
+use crate::{TABLE, announce, conntrack, half_open};
 
 /// Changes that wait for the planner. A slower planner slows the watches down.
 const CHANGES: usize = 256;
@@ -32,9 +32,8 @@ const RETRY: Duration = Duration::from_secs(1);
 /// Time for health checks under way at the end.
 const STOP_GRACE: Duration = Duration::from_secs(1);
 
-/// Seconds from a change's arrival to its rule.
-const BUCKETS: &[f64] = &[0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0];
-
+/// The taint of a node that an autoscaler drains.
+const TO_BE_DELETED: &str = "ToBeDeletedByClusterAutoscaler";
 const EXCLUDE_FROM_LOAD_BALANCERS: &str = "node.kubernetes.io/exclude-from-external-load-balancers";
 
 const SERVICES: Resource = Resource { group: "", version: "v1", plural: "services" };
@@ -48,7 +47,7 @@ pub struct Config {
     pub cluster_cidrs: Vec<String>,
     /// Service addresses that this node answers at itself, such as DNS.
     pub own_addresses: BTreeSet<IpAddr>,
-    /// Where `/healthz` is answered; upstream's port is 10256. None: nowhere.
+    /// Where `/healthz` and `/livez` are answered; upstream's port is 10256. None: nowhere.
     pub health_listen: Option<SocketAddr>,
 }
 
@@ -78,10 +77,16 @@ pub async fn run(client: Client, config: Config, metrics: &Metrics, stop: Stop) 
 /// Like [`run`], but leaves out the rules that the kernel does not support.
 pub async fn run_on(kernel: KernelSupport, client: Client, config: Config, metrics: &Metrics, mut stop: Stop) -> Result<(), ProxyError> {
     let tasks = Tasks::new("kube-proxy");
-    let (synced, answers) = watch::channel(health::proxy_answer(false));
+    let (status, observed) = watch::channel(ProxyHealth { rules: Rules::NeverSynced, is_node_eligible: true });
     if let Some(address) = config.health_listen {
-        let listener = TcpListener::bind(address).await.map_err(|source| ProxyError::Listen(address, source))?;
-        health::serve(&tasks, listener, answers);
+        let listener = health::listen(address).await.map_err(|source| ProxyError::Listen(address, source))?;
+        let (observed, metrics) = (observed.clone(), metrics.clone());
+        health::serve(&tasks, listener, move |path| {
+            let answer = observed.borrow().answer(path, Instant::now());
+            let name = if path == "/livez" { "kubeproxy_proxy_livez_total" } else { "kubeproxy_proxy_healthz_total" };
+            metrics.counter(name, "Health checks by status code.", &[("code", answer.0.as_str())]).increment();
+            answer
+        });
     }
     // Is nft there at all? A node without it is told so at once.
     if let Err(error @ NftError::Spawn(_)) = nft::exists(&format!("ip {TABLE}")).await {
@@ -91,17 +96,22 @@ pub async fn run_on(kernel: KernelSupport, client: Client, config: Config, metri
     let node = NodeFacts { name: config.node_name, zone: None };
     let (announced, addresses) = watch::channel(BTreeSet::new());
     tasks.spawn("announce", announce::run(addresses, tasks.stop_signal()));
+    let (removed_endpoints, to_clean) = mpsc::channel(half_open::QUEUE);
+    tasks.spawn("half-open connections", half_open::run(to_clean, tasks.stop_signal()));
     let mut proxy = Proxy {
+        status,
+        removed_endpoints,
+        measured: ProxyMetrics::new(metrics),
         announced,
         is_excluded: false,
         families: families(&kernel, &config.cluster_cidrs),
         planner: Planner::for_kernel(&kernel, node, &config.cluster_cidrs, config.own_addresses),
         listed: Listed::default(),
         is_loaded: false,
-        health: HealthServers::default(),
+        health: HealthServers::new(observed),
         metrics: metrics.clone(),
     };
-    let ended = stop.or(proxy.drive(&mut events, &synced)).await;
+    let ended = stop.or(proxy.drive(&mut events)).await;
     tasks.stop(STOP_GRACE).await;
     proxy.health.update(&Default::default()).await;
     ended.unwrap_or(Ok(()))
@@ -156,21 +166,14 @@ struct Proxy {
     announced: watch::Sender<BTreeSet<IpAddr>>,
     /// The Node has the label that excludes it from load balancers.
     is_excluded: bool,
+    status: watch::Sender<ProxyHealth>,
+    removed_endpoints: mpsc::Sender<BTreeSet<IpAddr>>,
     metrics: Metrics,
+    measured: ProxyMetrics,
 }
 
 impl Proxy {
-    async fn drive(
-        &mut self,
-        events: &mut mpsc::Receiver<Event>,
-        synced: &watch::Sender<(hyper::StatusCode, serde_json::Value)>,
-    ) -> Result<(), ProxyError> {
-        let latency = self.metrics.histogram(
-            "kubeproxy_sync_proxy_rules_duration_seconds",
-            "Seconds from receiving a change to applying its rules.",
-            BUCKETS,
-            &[],
-        );
+    async fn drive(&mut self, events: &mut mpsc::Receiver<Event>) -> Result<(), ProxyError> {
         let mut last = None;
         loop {
             let wait = if self.is_ready() && !self.is_loaded { RETRY } else { VERIFY };
@@ -186,7 +189,7 @@ impl Proxy {
                     }
                     if self.is_ready() && (self.planner.is_dirty() || !self.is_loaded) {
                         self.sync().await;
-                        latency.observe(arrived.elapsed().as_secs_f64());
+                        self.measured.change_synced(arrived);
                         last = Some(tokio::time::Instant::now());
                     }
                 }
@@ -201,7 +204,7 @@ impl Proxy {
             }
             if self.is_loaded {
                 announce::publish(&self.announced, if self.is_excluded { BTreeSet::new() } else { self.planner.announceable() });
-                synced.send_if_modified(|answer| std::mem::replace(answer, health::proxy_answer(true)).0 != hyper::StatusCode::OK);
+                self.measured.caught_up();
             }
         }
     }
@@ -211,6 +214,12 @@ impl Proxy {
     }
 
     fn learn(&mut self, event: Event) {
+        match &event {
+            Event::Service(Change::Stored(_) | Change::Deleted(_)) => self.measured.service_changes.increment(),
+            Event::Slice(Change::Stored(slice)) => self.measured.slice_changed(slice, true),
+            Event::Slice(Change::Deleted(slice)) => self.measured.slice_changed(slice, false),
+            _ => {}
+        }
         match event {
             Event::Service(Change::Listed(services)) => {
                 self.planner.retain_services(&services.iter().map(ServiceFacts::name_of).collect());
@@ -239,12 +248,14 @@ impl Proxy {
             }
             Event::Node(Change::Stored(node)) => self.learn_node(&node),
             // The node's own object went: its name and zone have not changed, and its pods are still here.
-            Event::Node(Change::Deleted(_)) => {}
+            Event::Node(Change::Deleted(_)) => self.status.send_modify(|status| status.is_node_eligible = false),
         }
     }
 
     fn learn_node(&mut self, node: &Node) {
         self.is_excluded = node.metadata.labels.as_ref().is_some_and(|labels| labels.contains_key(EXCLUDE_FROM_LOAD_BALANCERS));
+        let is_drained = node.spec.iter().flat_map(|spec| spec.taints.iter().flatten()).any(|taint| taint.key == TO_BE_DELETED);
+        self.status.send_modify(|status| status.is_node_eligible = !is_drained && node.metadata.deletion_timestamp.is_none());
         self.planner.set_node(NodeFacts::of(node));
     }
 
@@ -255,6 +266,12 @@ impl Proxy {
     }
 
     async fn sync(&mut self) {
+        self.measured.sync_began();
+        self.status.send_modify(|status| {
+            if let Rules::Current = status.rules {
+                status.rules = Rules::StaleSince(Instant::now());
+            }
+        });
         let commit = self.planner.commit();
         let whole = || transaction(&self.families, self.planner.rulesets().each_ref().map(Ruleset::render));
         let mut result = if self.is_loaded {
@@ -270,8 +287,14 @@ impl Proxy {
         self.is_loaded = result.is_ok();
         if let Err(error) = result {
             tracing::error!(%error, "failed to apply the Service rules; retrying");
-            self.metrics.counter("kubeproxy_sync_proxy_rules_failures_total", "Failed nftables transactions.", &[]).increment();
+            self.measured.sync_failures.increment();
             return;
+        }
+        self.measured.sync_succeeded();
+        self.status.send_modify(|status| status.rules = Rules::Current);
+        if !commit.removed_tcp_endpoints.is_empty() {
+            // If the queue is full, the entries expire by themselves.
+            let _ = self.removed_endpoints.try_send(commit.removed_tcp_endpoints);
         }
         if let Err(error) = conntrack::remove(&commit.stale_flows).await {
             tracing::warn!(%error, "failed to delete stale conntrack entries");

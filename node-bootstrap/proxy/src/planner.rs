@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use wheelhouse_net::{Family, KernelSupport, Patch, Ruleset};
 
 use crate::claims::Claims;
-use crate::facts::{NodeFacts, ServiceFacts, ServiceName, SliceFacts};
+use crate::facts::{NodeFacts, Protocol, ServiceFacts, ServiceName, SliceFacts};
 use crate::resolve::{ResolvedPort, resolve};
 use crate::rules::{self, Frontends, PortId};
 
@@ -51,6 +51,8 @@ pub struct Commit {
     pub patches: [Patch; 2],
     /// To be removed after the patches are in force.
     pub stale_flows: BTreeSet<StaleFlow>,
+    /// Endpoints that a Service no longer sends TCP connections to.
+    pub removed_tcp_endpoints: BTreeSet<IpAddr>,
 }
 
 impl Planner {
@@ -124,11 +126,19 @@ impl Planner {
 
     /// Plans what changed. The answer is to be carried out, or followed by a whole [`Planner::rulesets`].
     pub fn commit(&mut self) -> Commit {
-        let mut stale_flows = BTreeSet::new();
+        let (mut stale_flows, mut removed_tcp_endpoints) = (BTreeSet::new(), BTreeSet::new());
         for name in std::mem::take(&mut self.dirty) {
+            let before = self.tcp_endpoints(&name);
             self.plan(&name, &mut stale_flows);
+            removed_tcp_endpoints.extend(before.difference(&self.tcp_endpoints(&name)));
         }
-        Commit { patches: self.claims.each_mut().map(Claims::take_patch), stale_flows }
+        Commit { patches: self.claims.each_mut().map(Claims::take_patch), stale_flows, removed_tcp_endpoints }
+    }
+
+    fn tcp_endpoints(&self, name: &ServiceName) -> BTreeSet<IpAddr> {
+        let ports = self.services.get(name).and_then(|known| known.planned.as_ref()).into_iter().flat_map(|planned| &planned.ports);
+        let tcp = ports.filter(|(_, port)| port.port.protocol == Protocol::Tcp);
+        tcp.flat_map(|(_, port)| port.cluster.iter().chain(&port.local)).map(|endpoint| endpoint.ip()).collect()
     }
 
     fn plan(&mut self, name: &ServiceName, stale_flows: &mut BTreeSet<StaleFlow>) {
@@ -239,7 +249,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::facts::{EndpointFacts, PortFacts, Protocol, SlicePort};
+    use crate::facts::{EndpointFacts, PortFacts, SlicePort};
 
     /// Services 0 to 4, of which some share an external address, with their slices.
     #[derive(Clone, Debug)]

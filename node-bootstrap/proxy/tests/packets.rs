@@ -65,7 +65,7 @@ impl World {
             node_name: "n1".into(),
             cluster_cidrs: vec!["10.244.0.0/16".into()],
             own_addresses: BTreeSet::new(),
-            health_listen: Some("127.0.0.1:10256".parse().unwrap()),
+            health_listen: Some("0.0.0.0:10256".parse().unwrap()),
         };
         let kernel = self.kernel.clone();
         let thread = std::thread::spawn(move || {
@@ -213,6 +213,59 @@ fn from_outside() {
     world.endpoints("lb", "TCP", &[(3, "n2")]);
     let _ = wait_for(|| health(31999), |answer| answer.as_ref().is_ok_and(|text| text.contains("503")));
     world.assert_no_patch_was_refused();
+}
+
+/// The status code of a GET from the node, or 0.
+fn status(world: &World, address: &str, path: &str) -> u16 {
+    let answer = world.node.enter(|| {
+        let mut stream = std::net::TcpStream::connect_timeout(&address.parse().unwrap(), PATIENCE)?;
+        std::io::Write::write_all(&mut stream, format!("GET {path} HTTP/1.1\r\nHost: x\r\n\r\n").as_bytes())?;
+        std::io::read_to_string(stream)
+    });
+    answer.ok().and_then(|text| text.split(' ').nth(1)?.parse().ok()).unwrap_or(0)
+}
+
+#[test]
+fn health_checks_answer_in_both_families_and_follow_the_node() {
+    if !can_run() {
+        return;
+    }
+    let world = World::new();
+    let until = |expected: [u16; 2]| wait_for(|| ["/healthz", "/livez"].map(|path| status(&world, "[::1]:10256", path)), |seen| *seen == expected);
+    let node = |metadata: &str, spec: &str| world.put(&format!("{{apiVersion: v1, kind: Node, metadata: {{name: n1, {metadata}}}, spec: {{{spec}}}}}"));
+    until([200, 200]);
+    node("", "taints: [{key: ToBeDeletedByClusterAutoscaler, effect: NoSchedule}]");
+    until([503, 200]);
+    node("", "unschedulable: true");
+    until([200, 200]);
+    node("deletionTimestamp: '2030-01-01T00:00:00Z'", "");
+    until([503, 200]);
+
+    world.service("lb", "type: LoadBalancer, clusterIP: 10.96.0.72, externalTrafficPolicy: Local, healthCheckNodePort: 31999, ports: [{port: 80}]");
+    world.endpoints("lb", "TCP", &[(2, "n1")]);
+    wait_for(|| ["127.0.0.1:31999", "[::1]:31999"].map(|address| status(&world, address, "/")), |seen| *seen == [200, 200]);
+}
+
+#[test]
+fn unanswered_connections_to_a_removed_endpoint_are_forgotten_and_established_ones_are_not() {
+    if !can_run() {
+        return;
+    }
+    let world = World::new();
+    let entries = |state: &str| world.node.run("conntrack", &["-L", "-p", "tcp", "--state", state, "--reply-src", "10.244.1.3"], "").lines().count();
+    world.service("web", "clusterIP: 10.96.0.50, ports: [{port: 80, targetPort: 8080}]");
+    world.endpoints("web", "TCP", &[(3, "n2")]);
+    World::until(&world.a, "10.96.0.50:80", &["b 10.244.1.2"]);
+    // The server closes its half at once; the client's half stays open.
+    let mut open = world.a.enter(|| std::net::TcpStream::connect("10.96.0.50:80")).unwrap();
+    std::io::read_to_string(&mut open).unwrap();
+    world.b.run("nft", &["-f", "-"], "table ip dead { chain input { type filter hook input priority 0; policy drop; }; }");
+    assert!(world.a.call("10.96.0.50:80", SILENCE).is_err());
+    assert_eq!(entries("SYN_SENT"), 1);
+    world.endpoints("web", "TCP", &[(2, "n1")]);
+    wait_for(|| entries("SYN_SENT"), |entries| *entries == 0);
+    let port = open.local_addr().unwrap().port().to_string();
+    assert_eq!(world.node.run("conntrack", &["-L", "-p", "tcp", "--sport", &port], "").lines().count(), 1);
 }
 
 #[test]
