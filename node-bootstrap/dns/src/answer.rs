@@ -58,6 +58,10 @@ impl Origin {
         Ok(Self { name, labels, addresses, networks: networks.iter().filter_map(|text| text.parse().ok()).collect() })
     }
 
+    pub(crate) fn name(&self) -> &Name {
+        &self.name
+    }
+
     fn absolute(&self, labels: &[String]) -> Option<Name> {
         Name::from_labels(labels.iter().map(String::as_bytes)).ok()?.append_name(&self.name).ok()
     }

@@ -14,6 +14,7 @@ use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
 
 use crate::answer::{Origin, OriginError};
+use crate::config_map::Follower;
 use crate::forward::Upstreams;
 use crate::interface::{self, InterfaceError};
 use crate::server::Server;
@@ -86,7 +87,8 @@ pub async fn run(client: Client, config: Config, metrics: &Metrics, mut stop: St
             }
         }
     };
-    stop.or(async { tokio::join!(following, learning) }).await;
+    let configuring = Follower::new(client.clone(), &server, &config.addresses).run();
+    stop.or(async { tokio::join!(following, learning, configuring) }).await;
     tasks.stop(STOP_GRACE).await;
     Ok(())
 }

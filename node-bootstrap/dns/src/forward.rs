@@ -1,17 +1,18 @@
-//! Asks the node's own resolvers.
+//! Asks the node's own resolvers, or those that the cluster configures.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant, SystemTime};
 
 use hickory_proto::op::{Edns, Message, MessageType, OpCode, Query};
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpStream, UdpSocket};
 
 use crate::answer::MAX_DATAGRAM;
 use crate::cache::Upstream;
+use crate::forwarding::Forwarding;
 
 /// How long one server may take. Two servers and two rounds fit into the five seconds after which resolvers give up.
 const TIMEOUT: Duration = Duration::from_millis(1200);
@@ -20,12 +21,12 @@ const TIMEOUT: Duration = Duration::from_millis(1200);
 const ROUNDS: usize = 2;
 
 /// Servers of one file that are used, as in the C library.
-const MAX_SERVERS: usize = 3;
+pub const MAX_SERVERS: usize = 3;
 
 /// How often the file is looked at.
 const RELOAD: Duration = Duration::from_secs(5);
 
-const PORT: u16 = 53;
+pub const PORT: u16 = 53;
 
 /// The servers of a `resolv.conf`, read again when the file changes.
 pub struct Upstreams {
@@ -33,8 +34,9 @@ pub struct Upstreams {
     /// Our own addresses: asking ourselves would go in a circle.
     own: Vec<IpAddr>,
     state: Mutex<State>,
-    /// The server that answered last goes first.
-    preferred: AtomicUsize,
+    pub forwarding: RwLock<Forwarding>,
+    /// Servers whose last query failed go last.
+    failed: Mutex<BTreeSet<SocketAddr>>,
 }
 
 struct State {
@@ -55,7 +57,8 @@ enum AskError {
 
 impl Upstreams {
     pub fn new(file: PathBuf, own: Vec<IpAddr>) -> Self {
-        Self { file, own, state: Mutex::new(State { servers: Vec::new(), modified: None, looked: None }), preferred: AtomicUsize::new(0) }
+        let state = Mutex::new(State { servers: Vec::new(), modified: None, looked: None });
+        Self { file, own, state, forwarding: RwLock::default(), failed: Mutex::default() }
     }
 
     fn servers(&self) -> Vec<SocketAddr> {
@@ -74,19 +77,28 @@ impl Upstreams {
         state.servers.clone()
     }
 
+    fn servers_for(&self, question: &Query) -> Vec<SocketAddr> {
+        let forwarding = self.forwarding.read();
+        let mut servers = forwarding.stub_servers(&question.name).or(forwarding.upstreams()).map_or_else(|| self.servers(), <[_]>::to_vec);
+        let failed = self.failed.lock();
+        servers.sort_by_key(|server| failed.contains(server));
+        servers
+    }
+
     /// The answer of the first server that gives one; SERVFAIL when none does.
     pub async fn ask(&self, question: &Query, dnssec: bool) -> Upstream {
-        let servers = self.servers();
-        let first = self.preferred.load(Ordering::Relaxed);
+        let servers = self.servers_for(question);
         for _ in 0..ROUNDS {
-            for offset in 0..servers.len() {
-                let at = (first + offset) % servers.len();
-                match ask(servers[at], question, dnssec).await {
+            for server in &servers {
+                match ask(*server, question, dnssec).await {
                     Ok(message) => {
-                        self.preferred.store(at, Ordering::Relaxed);
+                        self.failed.lock().remove(server);
                         return Upstream::of(message);
                     }
-                    Err(error) => tracing::debug!(server = %servers[at], name = %question.name, %error, "query to an upstream resolver failed"),
+                    Err(error) => {
+                        tracing::debug!(%server, name = %question.name, %error, "query to an upstream resolver failed");
+                        self.failed.lock().insert(*server);
+                    }
                 }
             }
         }

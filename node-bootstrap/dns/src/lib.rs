@@ -1,4 +1,4 @@
-//! The cluster's DNS, on every node: `cluster.local` from the API, everything else from the node's own resolvers, with a cache.
+//! The cluster's DNS, on every node: `cluster.local` from the API, everything else from the node's own resolvers or configured ones, with a cache.
 //!
 //! ```text
 //! Services, EndpointSlices --watch--> Zone
@@ -14,8 +14,10 @@
 
 pub mod answer;
 mod cache;
+mod config_map;
 mod driver;
 mod forward;
+mod forwarding;
 mod interface;
 mod server;
 mod transport;

@@ -9,6 +9,7 @@ use wheelhouse_runtime::metrics::{Counter, Metrics};
 use crate::answer::{Decision, Origin, decide, decode, encode_datagram};
 use crate::cache::{Cache, Upstream};
 use crate::forward::Upstreams;
+use crate::forwarding::Forwarding;
 use crate::zone::Zone;
 
 pub struct Server {
@@ -72,6 +73,15 @@ impl Server {
             from_zone: counter("zone"),
             from_cache: counter("cache"),
             forwarded: counter("upstream"),
+        }
+    }
+
+    /// A change also empties the cache, which holds the previous servers' answers.
+    pub fn set_forwarding(&self, forwarding: Forwarding) {
+        if *self.upstreams.forwarding.read() != forwarding {
+            tracing::info!("applied a new DNS configuration");
+            *self.upstreams.forwarding.write() = forwarding;
+            *self.cache.lock() = Cache::default();
         }
     }
 
