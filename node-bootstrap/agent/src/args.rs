@@ -132,6 +132,8 @@ pub struct Node {
     #[arg(long, value_name = "PERCENT", default_value_t = wheelhouse_kubelet::node::eviction::DISK_RESERVE)]
     pub disk_reserve: u64,
     #[command(flatten)]
+    pub network: crate::network_flags::NetworkFlags,
+    #[command(flatten)]
     pub images: crate::image_flags::ImageFlags,
     #[command(flatten)]
     pub containers: crate::container_flags::ContainerFlags,
@@ -163,6 +165,9 @@ pub struct Check {
     /// CRI socket of an existing container runtime. Skips the check for containerd.
     #[arg(long, value_name = "unix://PATH")]
     pub runtime_endpoint: Option<String>,
+    /// Also look for what a CNI plugin such as flannel needs.
+    #[arg(long)]
+    pub foreign_cni: bool,
     /// Also check that this endpoint is reachable.
     pub endpoint: Option<String>,
     /// TLS server name of the cluster. With --ca-cert-hash, also verifies the cluster's CA and this machine's clock.

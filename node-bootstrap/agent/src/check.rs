@@ -12,7 +12,7 @@ use wheelhouse_net::Family;
 use crate::args::{Check, endpoint_address};
 use crate::kernel::Components;
 use crate::transport::anonymous;
-use crate::{clock, network, ports, trust};
+use crate::{clock, network, ports, trust, warnings};
 
 /// How long the endpoint gets to answer.
 const REACH: Duration = Duration::from_secs(5);
@@ -151,6 +151,9 @@ pub async fn command(flags: &Check) -> anyhow::Result<()> {
     }
     for row in &rows {
         println!("{:<16} {}", row.what, row.problem.as_deref().unwrap_or("ok"));
+    }
+    for (what, warning) in warnings::all(Path::new("/etc/resolv.conf"), flags.foreign_cni) {
+        println!("{what:<16} {}", warning.map_or_else(|| "ok".to_owned(), |warning| format!("warning: {warning}")));
     }
     let missing = rows.iter().filter(|row| row.problem.is_some()).count();
     anyhow::ensure!(missing == 0, "{missing} of {} checks failed", rows.len());

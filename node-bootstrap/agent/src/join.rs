@@ -19,6 +19,7 @@ use crate::processes;
 use crate::run::{self, RunError};
 use crate::transport::{IdentityError, NodeTransport, anonymous};
 use crate::trust::{self, TrustError};
+use crate::warnings;
 
 /// Between attempts at an endpoint that does not answer.
 const RETRY: Duration = Duration::from_secs(1);
@@ -88,6 +89,9 @@ pub async fn join(flags: &Join) -> Result<(), JoinError> {
     let missing = check::problems(&check::Wanted { port: file.port, own_runtime: file.runtime_socket.is_none(), state: layout.state() });
     if !missing.is_empty() {
         return Err(JoinError::Machine(missing.join("\n")));
+    }
+    for warning in warnings::all(&file.resolv_conf, file.foreign_cni).into_iter().filter_map(|(_, warning)| warning) {
+        eprintln!("warning: {warning}");
     }
     let kubelet_dir = kubelet_dir::choose(&layout, flags.node.kubelet_dir.as_deref())?;
     enrol_in_time(&layout, &file, flags).await?;
@@ -183,6 +187,7 @@ fn node_file(flags: &Join) -> Result<NodeFile, JoinError> {
         containers: flags.node.containers.settings().map_err(JoinError::Flags)?,
         pinning: flags.node.pinning.settings().map_err(JoinError::Flags)?,
         shutdown: flags.node.shutdown.settings().map_err(JoinError::Flags)?,
+        network: flags.node.network.clone(),
         endpoint,
         server_name: flags.server_name.clone(),
         node_name,

@@ -18,10 +18,12 @@ use wheelhouse_tunnel::TunnelConfig;
 
 use crate::args::Place;
 use crate::network::ClusterNetwork;
+use crate::network_flags::NetworkFlags;
+use crate::resolver;
 
 /// Where plugins that are installed by DaemonSets put themselves.
 const FOREIGN_CONFIG: &str = "/etc/cni/net.d";
-const FOREIGN_PLUGINS: &str = "/opt/cni/bin";
+pub const FOREIGN_PLUGINS: &str = "/opt/cni/bin";
 
 /// What a joined node knows of itself.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -58,10 +60,19 @@ pub struct NodeFile {
     pub pinning: PinningSettings,
     #[serde(default, skip_serializing_if = "is_default")]
     pub shutdown: ShutdownSettings,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub network: NetworkFlags,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
+}
+
+/// In a cluster with IPv6, 0.0.0.0 means both families, as it does for Kubernetes' kubelet.
+fn listen_address(configured: IpAddr, network: &ClusterNetwork) -> IpAddr {
+    let has_ipv6 = network.pods.iter().chain(&network.services).any(|cidr| cidr.contains(':'));
+    let is_dual_stack = || fs::read_to_string("/proc/sys/net/ipv6/bindv6only").is_ok_and(|only| only.trim() == "0");
+    if configured.is_unspecified() && has_ipv6 && is_dual_stack() { Ipv6Addr::UNSPECIFIED.into() } else { configured }
 }
 
 /// The address at which this machine reaches a server that is bound to `bound`.
@@ -272,10 +283,10 @@ impl Layout {
             cgroup_root: file.cgroup_root.clone(),
             cluster_dns: network.dns.clone(),
             cluster_domain: network.domain.clone(),
-            resolv_conf: file.resolv_conf.clone(),
+            resolv_conf: resolver::for_pods(&file.resolv_conf),
             max_pods: file.max_pods,
             disk_reserve: file.disk_reserve,
-            bind_address: file.bind_address,
+            bind_address: listen_address(file.bind_address, network),
             port: file.port,
             authority,
             images: file.images.clone(),

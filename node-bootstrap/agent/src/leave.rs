@@ -176,6 +176,7 @@ async fn clean_up(layout: &Layout, file: &NodeFile) {
         eprintln!("failed to remove kube-proxy's rules: {error}");
     }
     let _ = wheelhouse_kubelet::pods::cgroup::remove_path(&file.cgroup_root, wheelhouse_kubelet::pods::cgroup::is_v2());
+    let _ = wheelhouse_kubelet::pods::cgroup::remove_slice(&file.cgroup_root).await;
     let _ = wheelhouse_kubelet::logs::links::sync(&layout.kubelet(file, &ClusterNetwork::default(), String::new()), std::iter::empty());
     if let Err(error) = clean_kubelet_dir(layout).await {
         eprintln!("failed to clean {}: {error:#}", layout.kubelet_root().display());

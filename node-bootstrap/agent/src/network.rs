@@ -26,6 +26,7 @@ use wheelhouse_runtime::{Metrics, Tasks};
 
 use crate::kernel::{self, Components};
 use crate::layout::{Layout, LayoutError, NodeFile};
+use crate::proxy_metrics;
 
 const NAMESPACE: &str = "kube-system";
 const NAME: &str = "wheelhouse-network";
@@ -170,6 +171,7 @@ impl Parts<'_> {
     pub async fn start(&self) -> Result<(), PartError> {
         let components = Components { proxy: !self.file.stock, cni: self.layout.attaches_pods(self.file) };
         let support = self.probe_kernel(components).await;
+        kernel::tune_conntrack().await;
         if components.cni {
             self.attach_pods(support.clone())?;
         }
@@ -201,7 +203,7 @@ impl Parts<'_> {
             node_name: file.node_name.clone(),
             cluster_cidrs: network.pods.iter().map(|range| range.parse()).collect::<Result<_, _>>()?,
             routing: if file.always_tunnel { Routing::Tunnel } else { Routing::Auto },
-            mtu: wheelhouse_cni::plugin::DEFAULT_MTU,
+            mtu: file.network.mtu,
             cni_directory: layout.cni_config(),
             data_directory: layout.cni_data(),
             dns: network.dns.clone(),
@@ -218,6 +220,7 @@ impl Parts<'_> {
             health_listen: Some(SocketAddr::from((Ipv4Addr::UNSPECIFIED, HEALTH_PORT))),
         };
         let (client, metrics, failed, stop) = (self.client.clone(), self.metrics.clone(), self.failures.clone(), self.tasks.stop_signal());
+        self.tasks.spawn("metrics", proxy_metrics::serve(self.file.network.metrics_address(), metrics.clone(), self.tasks.clone()));
         self.tasks.spawn("kube-proxy", async move {
             if let Err(error) = wheelhouse_proxy::run_on(support, client, config, &metrics, stop).await {
                 let _ = failed.send(error.into()).await;

@@ -1,13 +1,14 @@
 //! Runs a node that has joined: its runtime, its kubelet, its network parts, and the renewal of its certificates.
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use tokio::sync::{mpsc, watch};
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Client, Target};
 use wheelhouse_kubelet::cri::Runtime;
+use wheelhouse_runtime::metrics::Counter;
 use wheelhouse_runtime::{Metrics, Stop, Tasks, shutdown};
 
 use crate::args::Place;
@@ -16,6 +17,7 @@ use crate::containerd::{self, ContainerdError};
 use crate::credentials::{self, Purpose};
 use crate::kubelet_dir;
 use crate::layout::{Layout, LayoutError};
+use crate::metrics::{self, MeasuredTransport};
 use crate::network::{self, ClusterNetwork, PartError, Parts};
 use crate::node_disk::NodeDisk;
 use crate::processes;
@@ -70,14 +72,17 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
     let target = Target { address: file.endpoint.clone(), server_name: file.server_name.clone() };
     let authority = layout.text(&layout.ca())?;
     let transport = NodeTransport::new(target, authority.clone(), &layout.text(&layout.client())?)?;
-    let client = Client::new(Arc::clone(&transport) as Arc<dyn wheelhouse_client::Transport>).user_agent("wheelhouse-node");
+    let metrics = Metrics::default();
+    let measured = MeasuredTransport::new(Arc::clone(&transport), &file.endpoint, metrics.clone());
+    let client = Client::new(Arc::new(measured)).user_agent("wheelhouse-node");
     let tasks = Tasks::new("node");
     let logs = stock::logs(&layout, &file).into_iter().chain([layout.containerd_log()]).collect();
     tasks.spawn("program logs", program_log::limit(logs, tasks.stop_signal()));
     let (failures, mut failed) = mpsc::channel(1);
+    let graceful = OnceLock::new();
     let running = async {
         let network = ClusterNetwork::of_cluster(&client, &layout).await;
-        let (clock, metrics): (Arc<dyn Clock>, _) = (Arc::new(SystemClock), Metrics::default());
+        let clock: Arc<dyn Clock> = Arc::new(SystemClock);
         let (renew_now, woken) = watch::channel(());
         let kubelet = if file.stock {
             stock::start(&layout, &file, &network, &tasks).await?;
@@ -85,7 +90,10 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         } else {
             let config = layout.kubelet(&file, &network, authority);
             let kubelet = wheelhouse_kubelet::start(config, client.clone(), &file.endpoint, clock, &tasks)?;
-            let serving = serving::keep(layout.clone(), file.node_name.clone(), client.clone(), kubelet.server.clone(), woken.clone(), tasks.clone());
+            graceful.get_or_init(|| Arc::clone(&kubelet.shutdown));
+            kubelet.server.include(metrics::page(layout.clone(), metrics.clone()));
+            let (name, server, errors) = (file.node_name.clone(), kubelet.server.clone(), metrics::renewal_errors(&metrics, &Purpose::Serving(&[])));
+            let serving = serving::keep(layout.clone(), name, client.clone(), server, errors, woken.clone(), tasks.clone());
             tasks.spawn("serving certificate", serving);
             Some(kubelet.server)
         };
@@ -104,9 +112,10 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         let disk = NodeDisk { client: client.clone(), node_name: file.node_name.clone(), root: layout.volumes() };
         tasks.spawn("node-disk volumes", disk.run(tasks.stop_signal()));
         tasks.spawn("tunnel", wheelhouse_tunnel::run(layout.tunnel(&file, client.clone()), tasks.stop_signal()));
+        let errors = metrics::renewal_errors(&metrics, &Purpose::Client);
         tasks.spawn(
             "renew certificate",
-            renew(layout.clone(), file.node_name.clone(), client.clone(), Arc::clone(&transport), woken, tasks.stop_signal()),
+            renew(layout.clone(), file.node_name.clone(), client.clone(), Arc::clone(&transport), errors, woken, tasks.stop_signal()),
         );
         if file.runtime_socket.is_none() {
             tasks.spawn("containerd", containerd::keep(layout.clone(), file.clone(), runtime, tasks.stop_signal()));
@@ -121,13 +130,24 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         ended = running => ended,
         requested = shutdown::requested() => requested.map_err(RunError::Signals),
     };
+    if let Some(graceful) = graceful.get().filter(|_| ended.is_ok()) {
+        graceful.run_if_machine_stops().await;
+    }
     tasks.stop(wheelhouse_kubelet::STOP_GRACE).await;
     let _ = std::fs::remove_file(layout.pid());
     ended
 }
 
 /// Keeps the client certificate fresh.
-async fn renew(layout: Layout, node_name: String, client: Client, transport: Arc<NodeTransport>, mut woken: watch::Receiver<()>, mut stop: Stop) {
+async fn renew(
+    layout: Layout,
+    node_name: String,
+    client: Client,
+    transport: Arc<NodeTransport>,
+    errors: Counter,
+    mut woken: watch::Receiver<()>,
+    mut stop: Stop,
+) {
     loop {
         let now = SystemClock.now();
         let current = layout.text(&layout.client()).ok().filter(|pem| authority::is_current_on(&layout, pem));
@@ -143,6 +163,7 @@ async fn renew(layout: Layout, node_name: String, client: Client, transport: Arc
                 Ok(()) => tracing::info!("renewed the client certificate"),
                 Err(error) => {
                     tracing::warn!(error = format!("{error:#}"), "failed to renew the client certificate; retrying");
+                    errors.increment();
                     wait = RENEWAL_RETRY;
                 }
             }

@@ -12,6 +12,7 @@ use wheelhouse_client::Client;
 use wheelhouse_kubelet::server::Server;
 use wheelhouse_pki::AltName;
 use wheelhouse_runtime::Tasks;
+use wheelhouse_runtime::metrics::Counter;
 use wheelhouse_runtime::tls::CertificateSlot;
 
 use crate::authority;
@@ -23,7 +24,7 @@ use crate::run::{RENEWAL_LOOK, RENEWAL_RETRY};
 const COMING_UP: Duration = Duration::from_millis(500);
 
 /// Runs until stopped; starts `server` once there is a certificate. `woken` signals that the cluster's CA has changed.
-pub async fn keep(layout: Layout, node_name: String, client: Client, server: Server, mut woken: watch::Receiver<()>, tasks: Tasks) {
+pub async fn keep(layout: Layout, node_name: String, client: Client, server: Server, errors: Counter, mut woken: watch::Receiver<()>, tasks: Tasks) {
     let mut stop = tasks.stop_signal();
     let mut server = Some(server);
     let mut slot: Option<CertificateSlot> = None;
@@ -65,6 +66,7 @@ pub async fn keep(layout: Layout, node_name: String, client: Client, server: Ser
             }
             Some(Err(error)) => {
                 tracing::info!(error = format!("{error:#}"), "failed to renew the serving certificate; retrying");
+                errors.add(u64::from(pem.is_some()));
                 if pem.is_some() { RENEWAL_RETRY } else { 2 * COMING_UP }
             }
         };

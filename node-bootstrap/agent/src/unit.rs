@@ -7,9 +7,10 @@ use crate::layout::Layout;
 pub fn systemd(place: &Place) -> String {
     let program = std::env::current_exe().unwrap_or_else(|_| "/usr/local/bin/wheelhouse-node".into());
     format!(
-        "[Unit]\nDescription=Wheelhouse node\nAfter=network-online.target\nWants=network-online.target\nRequiresMountsFor={} {}\n\n[Service]\n\
-         ExecStart={} run --state-dir {} --run-dir {}\nRestart=always\nRestartSec=2\nKillMode=process\nDelegate=yes\n\
-         OOMScoreAdjust=-999\nLimitNOFILE=1048576\nLimitNPROC=infinity\nLimitCORE=infinity\nTasksMax=infinity\n\n[Install]\nWantedBy=multi-user.target\n",
+        "[Unit]\nDescription=Wheelhouse node\nAfter=network-online.target remote-fs.target containerd.service crio.service\n\
+         Wants=network-online.target\nRequiresMountsFor={} {}\n\n[Service]\n\
+         ExecStart={} run --state-dir {} --run-dir {}\nRestart=always\nRestartSec=2\nTimeoutStopSec=630\nKillMode=process\nDelegate=yes\n\
+         OOMScoreAdjust=-999\nLimitNOFILE=1048576\nLimitNPROC=infinity\nLimitCORE=infinity\nMemorySwapMax=0\nTasksMax=infinity\n\n[Install]\nWantedBy=multi-user.target\n",
         place.state_dir.display(),
         Layout::new(place).kubelet_root().display(),
         program.display(),
@@ -31,7 +32,7 @@ mod tests {
     fn both_units_protect_the_agent_from_the_oom_killer_and_lift_its_limits() {
         let printed = systemd(&Place { state_dir: "/s".into(), run_dir: "/r".into() });
         let packaged = include_str!("../../../tools/package/systemd/wheelhouse-node.service");
-        for setting in ["OOMScoreAdjust=-999", "LimitNPROC=infinity", "LimitCORE=infinity", "KillMode=process", "Delegate=yes"] {
+        for setting in ["OOMScoreAdjust=-999", "LimitNPROC=infinity", "LimitCORE=infinity", "KillMode=process", "TimeoutStopSec=630"] {
             assert!([printed.as_str(), packaged].iter().all(|unit| unit.lines().any(|line| line == setting)), "{setting}");
         }
     }

@@ -102,7 +102,7 @@ impl Programs {
         })
     }
 
-    fn run(&self, program: &'static str, arguments: &[&str], input: &str) -> Result<String, ProgramError> {
+    pub(crate) fn run(&self, program: &'static str, arguments: &[&str], input: &str) -> Result<String, ProgramError> {
         self.inside_thread(|| run(program, arguments, input))
     }
 

@@ -132,8 +132,29 @@ fn a_failed_add_takes_nothing_and_garbage_is_collected() {
     assert_eq!(node.call("STATUS", "", None, json!({})), Ok(None));
     assert_eq!(node.call("STATUS", "", None, json!({"podCIDRs": []})).unwrap_err()["code"], 7);
     let full = Node::new(&["10.244.7.0/30"]);
+    assert_eq!(full.call("STATUS", "", None, json!({})), Ok(None));
     full.add("one", &pods[0], json!({}));
+    assert_eq!(full.call("STATUS", "", None, json!({})).unwrap_err()["code"], 50);
     assert_eq!(full.call("ADD", "two", Some(&pods[1]), json!({})).unwrap_err()["code"], 11);
+}
+
+#[test]
+fn forwarding_keeps_router_advertisements_and_sends_pods_no_redirects() {
+    if !can_run() {
+        return;
+    }
+    let node = Node::new(&["10.244.7.0/24", "fd00:244:7::/64"]);
+    let [pod, outside] = ["pod", "outside"].map(Namespace::new);
+    for link in ["eth0", "static"] {
+        node.namespace.join(link, "", &outside, link, "");
+    }
+    node.namespace.sysctl("net.ipv6.conf.eth0.accept_ra", "1");
+    node.namespace.sysctl("net.ipv6.conf.static.accept_ra", "0");
+    node.namespace.sysctl("net.ipv4.conf.all.send_redirects", "1");
+    node.add("p", &pod, json!({}));
+    let read = |sysctl: String| node.namespace.enter(|| std::fs::read_to_string(format!("/proc/sys/net/{sysctl}"))).unwrap().trim().to_owned();
+    assert_eq!(["eth0", "static", "wheelhouse0"].map(|link| read(format!("ipv6/conf/{link}/accept_ra"))), ["2", "0", "0"]);
+    assert_eq!(["all", "wheelhouse0"].map(|link| read(format!("ipv4/conf/{link}/send_redirects"))), ["0", "0"]);
 }
 
 #[test]

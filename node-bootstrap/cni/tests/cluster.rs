@@ -39,7 +39,7 @@ impl Node {
             node_name: self.name.into(),
             cluster_cidrs: vec!["10.244.0.0/16".parse().unwrap()],
             routing: Routing::Auto,
-            mtu: 1450,
+            mtu: None,
             cni_directory: self.directory.path().join("net.d"),
             data_directory: self.directory.path().join("data"),
             dns: vec!["10.96.0.10".parse().unwrap()],
@@ -183,6 +183,33 @@ fn pods_of_all_nodes_reach_each_other() {
     // The test's own namespaces are called so too, where the other end of the cable is.
     let left = left.replace("link-netns whl", "");
     assert!(!left.contains("wheelhouse") && !left.contains("whl") && !left.contains("10.244."), "{left}");
+}
+
+/// What Docker leaves with the nftables backend of iptables.
+const DOCKER_FORWARD: &str = "table ip filter { chain FORWARD { type filter hook forward priority filter; policy drop; iifname docker0 accept; }; }";
+
+#[test]
+fn pods_pass_a_forward_policy_of_drop_and_the_rules_leave_with_the_node() {
+    if !can_run() {
+        return;
+    }
+    let mut cluster = Cluster::new();
+    let rules = |node: &Node| node.namespace.run("nft", &["--stateless", "list", "table", "ip", "filter"], "");
+    let [near, far] = ["near", "far"].map(Namespace::new);
+    let (from, to) = (cluster.a.attach(&near), cluster.c.attach(&far));
+    far.serve("far", &format!("{to}:80"));
+    cluster.a.stop();
+    cluster.a.namespace.run("nft", &["-f", "-"], DOCKER_FORWARD);
+    let before = rules(&cluster.a);
+    assert!(near.call(&format!("{to}:80"), SILENCE).is_err());
+    for _ in 0..2 {
+        cluster.a.start(&cluster.api, KernelSupport::default());
+        wait_for(|| near.call(&format!("{to}:80"), SILENCE).ok(), |answer| *answer == Some(format!("far {from}")));
+        cluster.a.stop();
+    }
+    assert_eq!(rules(&cluster.a).matches("10.244.0.0/16").count(), 2);
+    cluster.a.namespace.enter(|| tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(daemon::remove()).unwrap());
+    assert_eq!(rules(&cluster.a), before);
 }
 
 #[test]

@@ -8,6 +8,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 
 use crate::images::ImageSettings;
+use crate::node::eviction;
 use crate::observed::Container;
 use crate::pinning::PinningSettings;
 use crate::shutdown::ShutdownSettings;
@@ -53,17 +54,27 @@ pub struct KubeletConfig {
     pub shutdown: ShutdownSettings,
 }
 
+/// Adds the fields of each object in `parts` to the object `config`.
+pub fn add_fields(config: &mut Value, parts: impl IntoIterator<Item = Value>) {
+    for part in parts {
+        if let (Value::Object(config), Value::Object(fields)) = (&mut *config, part) {
+            config.extend(fields);
+        }
+    }
+}
+
 impl KubeletConfig {
     /// What `/configz` shows: upstream's `KubeletConfiguration` as far as this kubelet has the setting or keeps to the value.
     pub fn configz(&self) -> Value {
         let hard = json!({"memory.available": "100Mi", "nodefs.available": format!("{}%", self.disk_reserve),
-            "nodefs.inodesFree": format!("{}%", self.disk_reserve / 2)});
-        json!({
+            "nodefs.inodesFree": format!("{}%", self.disk_reserve / 2),
+            "imagefs.available": format!("{}%", eviction::image_reserve(self.disk_reserve)), "imagefs.inodesFree": format!("{}%", self.disk_reserve / 2)});
+        let mut config = json!({
             "address": self.bind_address, "port": self.port, "readOnlyPort": 0,
             "authentication": {"anonymous": {"enabled": false}, "webhook": {"enabled": true, "cacheTTL": "2m0s"}},
             "authorization": {"mode": "Webhook", "webhook": {"cacheAuthorizedTTL": "5m0s", "cacheUnauthorizedTTL": "30s"}},
             "serverTLSBootstrap": true, "rotateCertificates": true,
-            "staticPodPath": self.manifests, "cgroupRoot": self.cgroup_root, "cgroupDriver": "cgroupfs",
+            "staticPodPath": self.manifests, "cgroupRoot": self.cgroup_root,
             "containerRuntimeEndpoint": format!("unix://{}", self.socket.display()), "resolvConf": self.resolv_conf,
             "clusterDNS": self.cluster_dns, "clusterDomain": self.cluster_domain, "maxPods": self.max_pods,
             "nodeStatusUpdateFrequency": "10s", "nodeStatusReportFrequency": "5m0s", "nodeLeaseDurationSeconds": 40,
@@ -71,7 +82,13 @@ impl KubeletConfig {
             "imageMinimumGCAge": "2m0s", "imageGCHighThresholdPercent": 85, "imageGCLowThresholdPercent": 80,
             "serializeImagePulls": false, "maxParallelImagePulls": self.images.max_parallel_pulls,
             "evictionHard": hard, "evictionPressureTransitionPeriod": "5m0s",
-        })
+        });
+        let more = json!({
+            "healthzBindAddress": "127.0.0.1", "healthzPort": 10248, "shutdownGracePeriod": format!("{}s", self.shutdown.grace_period_seconds),
+            "shutdownGracePeriodCriticalPods": format!("{}s", self.shutdown.critical_pods_seconds),
+        });
+        add_fields(&mut config, [more, self.containers.kubelet_configuration()]);
+        config
     }
 
     pub fn pod_folder(&self, uid: &str) -> PathBuf {

@@ -1,11 +1,15 @@
 //! Probes the kernel for the nftables features that this node's components need.
 
 mod condition;
+mod conntrack;
+mod version;
 
 use wheelhouse_net::probe::ProbeError;
 use wheelhouse_net::{Family, Features, KernelSupport, Ruleset};
 
 pub use condition::report;
+pub use conntrack::tune_conntrack;
+pub use version::Version;
 
 /// The components that write rules on this node.
 #[derive(Clone, Copy, Debug)]

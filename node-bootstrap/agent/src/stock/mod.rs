@@ -17,11 +17,15 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
+use wheelhouse_kubelet::config::add_fields;
+use wheelhouse_kubelet::node::eviction;
 use wheelhouse_runtime::Tasks;
 
 use crate::authority::is_current_on;
+use crate::kernel::Version;
 use crate::layout::{Layout, LayoutError, NodeFile};
 use crate::network::{ClusterNetwork, HEALTH_PORT};
+use crate::resolver;
 
 use supervise::Program;
 
@@ -33,8 +37,8 @@ const CURRENT: &str = "kubelet-client-current.pem";
 const SERVING: &str = "kubelet-server-current.pem";
 /// What `CURRENT` points to first; the kubelet's own are named after the time of their making.
 const FIRST: &str = "kubelet-client-joined.pem";
-/// How many connections the kernel follows: one number for the whole machine, which a container or network namespace may not change.
-const CONNTRACK_MAX: &str = "/proc/sys/net/netfilter/nf_conntrack_max";
+/// kube-proxy refuses its nftables mode on older kernels, which get its iptables mode.
+const NFTABLES_MODE: Version = Version(5, 13);
 /// Below this much available memory pods are evicted, as upstream's default and this program's own kubelet have it.
 const MEMORY_RESERVE: &str = "100Mi";
 
@@ -119,6 +123,9 @@ pub async fn renew_certificates(layout: &Layout, file: &NodeFile) -> Result<(), 
 
 /// Removes the rules that upstream's kube-proxy leaves behind when it ends.
 pub async fn remove_rules() -> Result<(), wheelhouse_net::nft::NftError> {
+    if Version::running() < NFTABLES_MODE {
+        tokio::process::Command::new("kube-proxy").arg("--cleanup").output().await.map_err(wheelhouse_net::nft::NftError::Spawn)?;
+    }
     wheelhouse_net::nft::remove_tables(&["kube-proxy"]).await
 }
 
@@ -133,7 +140,7 @@ fn write(layout: &Layout, file: &NodeFile, network: &ClusterNetwork) -> Result<(
     for (name, content) in [
         ("kubelet.yaml", kubelet(layout, file, network)),
         ("kubelet.kubeconfig", kubeconfig(layout, file, &current)),
-        ("kube-proxy.yaml", proxy(layout, file, network, std::fs::OpenOptions::new().write(true).open(CONNTRACK_MAX).is_ok())),
+        ("kube-proxy.yaml", proxy(layout, file, network, Version::running())),
         ("kube-proxy.kubeconfig", kubeconfig(layout, file, &layout.client())),
     ] {
         layout.save(&at.join(name), &format!("{content:#}\n"))?;
@@ -158,7 +165,6 @@ fn kubelet(layout: &Layout, file: &NodeFile, network: &ClusterNetwork) -> Value 
         "address": file.bind_address,
         "authentication": {"anonymous": {"enabled": false}, "webhook": {"enabled": true}, "x509": {"clientCAFile": layout.ca()}},
         "authorization": {"mode": "Webhook"},
-        "cgroupDriver": "cgroupfs",
         "cgroupRoot": if file.cgroup_root == DEFAULT_CGROUP { "/" } else { file.cgroup_root.as_str() },
         "clusterDNS": network.dns,
         "clusterDomain": network.domain,
@@ -167,6 +173,8 @@ fn kubelet(layout: &Layout, file: &NodeFile, network: &ClusterNetwork) -> Value 
             "memory.available": MEMORY_RESERVE,
             "nodefs.available": format!("{}%", file.disk_reserve),
             "nodefs.inodesFree": format!("{}%", file.disk_reserve.div_ceil(2)),
+            "imagefs.available": format!("{}%", eviction::image_reserve(file.disk_reserve)),
+            "imagefs.inodesFree": format!("{}%", file.disk_reserve.div_ceil(2)),
         },
         // Machines without the unified hierarchy are served too.
         "failCgroupV1": false,
@@ -176,10 +184,13 @@ fn kubelet(layout: &Layout, file: &NodeFile, network: &ClusterNetwork) -> Value 
         "maxPods": file.max_pods,
         "podLogsDir": file.log_dir,
         "port": file.port,
-        "resolvConf": file.resolv_conf,
+        "resolvConf": resolver::for_pods(&file.resolv_conf),
         "rotateCertificates": true,
         "serverTLSBootstrap": true,
+        "shutdownGracePeriod": format!("{}s", file.shutdown.grace_period_seconds),
+        "shutdownGracePeriodCriticalPods": format!("{}s", file.shutdown.critical_pods_seconds),
     });
+    add_fields(&mut config, [file.containers.kubelet_configuration()]);
     if let Some(manifests) = &file.manifests {
         config["staticPodPath"] = json!(manifests);
     }
@@ -190,21 +201,19 @@ fn kubelet(layout: &Layout, file: &NodeFile, network: &ClusterNetwork) -> Value 
 }
 
 /// `KubeProxyConfiguration` of `kubeproxy.config.k8s.io/v1alpha1`.
-fn proxy(layout: &Layout, file: &NodeFile, network: &ClusterNetwork, owns_conntrack: bool) -> Value {
-    let mut config = json!({
+fn proxy(layout: &Layout, file: &NodeFile, network: &ClusterNetwork, kernel: Version) -> Value {
+    json!({
         "apiVersion": "kubeproxy.config.k8s.io/v1alpha1",
         "kind": "KubeProxyConfiguration",
         "clientConnection": {"kubeconfig": folder(layout).join("kube-proxy.kubeconfig")},
         "clusterCIDR": network.pods.join(","),
         "healthzBindAddress": format!("0.0.0.0:{HEALTH_PORT}"),
         "hostnameOverride": file.node_name,
-        "mode": "nftables",
-    });
-    if !owns_conntrack {
-        // It ends where it cannot set its own.
-        config["conntrack"] = json!({"maxPerCore": 0});
-    }
-    config
+        "metricsBindAddress": file.network.metrics_address(),
+        "mode": if kernel < NFTABLES_MODE { "iptables" } else { "nftables" },
+        // The agent sizes the table. kube-proxy would exit where it may not, as in a container.
+        "conntrack": {"maxPerCore": 0},
+    })
 }
 
 /// The node's way to the API server, as whoever the file with certificate and key says.
@@ -264,6 +273,7 @@ mod tests {
             containers: Default::default(),
             pinning: Default::default(),
             shutdown: Default::default(),
+            network: Default::default(),
             endpoint: "203.0.113.7:6443".into(),
             server_name: "c-abc.wheelhouse.internal".into(),
             node_name: "vm-1".into(),
@@ -313,6 +323,8 @@ mod tests {
             ("/authentication/x509/clientCAFile", json!(layout.ca())),
             ("/serverTLSBootstrap", json!(true)),
             ("/failCgroupV1", json!(false)),
+            ("/cgroupDriver", json!("cgroupfs")),
+            ("/evictionHard/imagefs.available", json!("15%")),
             ("/evictionHard/nodefs.inodesFree", json!("5%")),
         ] {
             assert_eq!(kubelet.pointer(pointer), Some(&wanted), "{pointer}");
@@ -321,8 +333,8 @@ mod tests {
             (read("kube-proxy.yaml")["mode"].as_str(), read("kube-proxy.yaml")["clusterCIDR"].as_str()),
             (Some("nftables"), Some("10.244.0.0/16"))
         );
-        let own = |owns| proxy(&layout, &file(), &network(), owns)["conntrack"]["maxPerCore"].as_i64();
-        assert_eq!((own(true), own(false)), (None, Some(0)), "upstream's default, or hands off");
+        assert_eq!(read("kube-proxy.yaml")["conntrack"]["maxPerCore"], 0);
+        assert_eq!(proxy(&layout, &file(), &network(), Version(5, 10))["mode"], "iptables");
         // The kubelet wants a symbolic link, which it points elsewhere when it rotates; what it made is not undone by the next start.
         let current = at.join("pki").join(CURRENT);
         assert_eq!(read("kubelet.kubeconfig")["users"][0]["user"]["client-key"], json!(current));

@@ -9,7 +9,7 @@ use wheelhouse_net::{Chain, Cidr, Family, Ruleset, Set};
 
 use crate::BRIDGE;
 use crate::daemon::fabric::{self, Fabric, NodeNetwork, PROTOCOL, Routing, TUNNEL};
-use crate::daemon::{Config, NetworkError};
+use crate::daemon::{Config, NetworkError, firewall, mtu};
 use crate::plugin::{HOST_PORTS, HOST_PREFIX, ensure_bridge};
 use crate::programs::{ProgramError, Programs};
 
@@ -38,25 +38,34 @@ pub fn masquerade(family: Family, own: &[Cidr], cluster: &[Cidr]) -> Ruleset {
     table
 }
 
-/// Makes bridge, tunnel and routes what `me` and `others` ask for.
-pub fn apply(me: &NodeNetwork, others: &[NodeNetwork], routing: Routing, mtu: u32) -> Result<(), ProgramError> {
-    ensure_bridge(&me.pod_cidrs, mtu)?;
+/// Makes bridge, tunnel and routes what `me` and `others` ask for. Returns the MTU for new pods.
+pub fn apply(me: &NodeNetwork, others: &[NodeNetwork], routing: Routing, configured_mtu: Option<u32>) -> Result<u32, ProgramError> {
     let here = Programs::here();
-    let fabric = fabric::plan(me, others, &links(&here, &me.addresses)?, routing);
+    let shown = here.ip_query(&["addr", "show"])?.unwrap_or_default();
+    let mtu = mtu::choose(configured_mtu, me, &shown);
+    for link in shown.as_array().into_iter().flatten().filter(|link| link["mtu"] != mtu) {
+        if let Some(name @ (BRIDGE | TUNNEL)) = link["ifname"].as_str() {
+            // The kernel refuses an MTU that the tunnel's link cannot carry; routes matter more.
+            if let Err(error) = here.ip(&format!("link set {name} mtu {mtu}\n")) {
+                tracing::warn!(link = name, mtu, %error, "failed to change the MTU");
+            }
+        }
+    }
+    ensure_bridge(&me.pod_cidrs, mtu)?;
+    let fabric = fabric::plan(me, others, &links(&shown, &me.addresses), routing);
     ensure_tunnel(&here, &fabric, mtu)?;
     here.ip(&fabric.route_lines(&present_routes(&here)?))?;
     if fabric.tunnel.is_some() {
         here.bridge(&fabric.forwarding_lines(&present_forwarding(&here)?))?;
     }
-    Ok(())
+    Ok(mtu)
 }
 
 /// Networks of the links that carry one of `addresses`.
-fn links(here: &Programs, addresses: &[IpAddr]) -> Result<Vec<Cidr>, ProgramError> {
-    let shown = here.ip_query(&["addr", "show"])?.unwrap_or_default();
+fn links(shown: &Value, addresses: &[IpAddr]) -> Vec<Cidr> {
     let infos = shown.as_array().into_iter().flatten().flat_map(|link| link["addr_info"].as_array().into_iter().flatten());
     let networks = infos.filter_map(|info| format!("{}/{}", info["local"].as_str()?, info["prefixlen"]).parse::<Cidr>().ok());
-    Ok(networks.filter(|network| addresses.iter().any(|address| network.contains(address))).collect())
+    networks.filter(|network| addresses.iter().any(|address| network.contains(address))).collect()
 }
 
 fn ensure_tunnel(here: &Programs, fabric: &Fabric, mtu: u32) -> Result<(), ProgramError> {
@@ -93,11 +102,11 @@ fn present_forwarding(here: &Programs) -> Result<BTreeSet<(String, IpAddr)>, Pro
 }
 
 /// Writes the runtime's configuration where it is not so already: runtimes load it anew at each change.
-pub fn write_configuration(config: &Config, pod_cidrs: &[Cidr]) -> Result<(), NetworkError> {
+pub fn write_configuration(config: &Config, pod_cidrs: &[Cidr], mtu: u32) -> Result<(), NetworkError> {
     let plugin = json!({
         "type": crate::PLUGIN,
         "podCIDRs": pod_cidrs.iter().map(Cidr::to_string).collect::<Vec<_>>(),
-        "mtu": config.mtu,
+        "mtu": mtu,
         "dataDir": config.data_directory,
         "capabilities": {"portMappings": true, "bandwidth": true},
     });
@@ -114,10 +123,10 @@ pub fn write_configuration(config: &Config, pod_cidrs: &[Cidr]) -> Result<(), Ne
     written.map_err(|source| NetworkError::Write { path, source })
 }
 
-/// Removes what this crate ever writes to the kernel: tables, tunnel, routes, bridge and whatever still hangs on it.
+/// Removes what this crate ever writes to the kernel: tables, firewall rules, tunnel, routes, bridge and whatever still hangs on it.
 pub async fn remove() -> Result<(), NetworkError> {
     wheelhouse_net::nft::remove_tables(&[TABLE, crate::policy::TABLE, HOST_PORTS]).await?;
-    let done = tokio::task::spawn_blocking(remove_links).await;
+    let done = tokio::task::spawn_blocking(|| remove_links().and(firewall::close())).await;
     Ok(done.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))?)
 }
 

@@ -8,7 +8,9 @@
 //! The runtime's configuration is written last: with it containerd calls the network ready, and the kubelet starts pods.
 
 mod fabric;
+pub mod firewall;
 mod kernel;
+mod mtu;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -54,8 +56,8 @@ pub struct Config {
     /// Networks of all pods of the cluster: what goes elsewhere is masqueraded.
     pub cluster_cidrs: Vec<Cidr>,
     pub routing: Routing,
-    /// Of pods' interfaces. [`crate::plugin::DEFAULT_MTU`] fits a network of 1500 bytes with the tunnel's header.
-    pub mtu: u32,
+    /// Of pods' interfaces. Unset, it follows the MTU of the node's link.
+    pub mtu: Option<u32>,
     /// Where the runtime looks for network configurations, usually `/etc/cni/net.d`.
     pub cni_directory: PathBuf,
     /// Where the plugin keeps its records; see [`crate::plugin::DATA_DIR`].
@@ -94,6 +96,7 @@ pub async fn run(client: Client, config: Config, stop: Stop) {
 /// Like [`run`], but leaves out the rules that the kernel does not support.
 pub async fn run_on(support: KernelSupport, client: Client, config: Config, mut stop: Stop) {
     let tasks = Tasks::new("network");
+    tasks.spawn("firewall", firewall::keep_open(config.cluster_cidrs.clone(), tasks.stop_signal()));
     let (sender, mut events) = mpsc::channel(CHANGES);
     spawn(&tasks, &client, NODES, sender.clone(), Event::Node);
     spawn(&tasks, &client, PODS, sender.clone(), Event::Pod);
@@ -211,8 +214,8 @@ impl Network {
         let (config, own) = (self.config.clone(), me.clone());
         // Programs are waited for on a thread for that; there is one call at a time.
         let done = tokio::task::spawn_blocking(move || kernel::apply(&own, &others, config.routing, config.mtu)).await;
-        done.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))?;
-        kernel::write_configuration(&self.config, &me.pod_cidrs)
+        let mtu = done.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()))?;
+        kernel::write_configuration(&self.config, &me.pod_cidrs, mtu)
     }
 
     async fn enforce(&mut self) -> Result<(), NftError> {

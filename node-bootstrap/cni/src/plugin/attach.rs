@@ -82,9 +82,14 @@ pub fn ensure_bridge(networks: &[Cidr], mtu: u32) -> Result<(), ProgramError> {
     let here = Programs::here();
     if !here.has_link(BRIDGE)? {
         here.ip(&bridge_lines(networks, mtu))?;
-        // Packets between pods leave by the interface they came from, which is no news that senders should hear.
-        here.sysctl(&format!("ipv4/conf/{BRIDGE}/send_redirects"), "0")?;
     }
+    // Packets between pods leave by the interface they came from, which is no news that senders should hear. The kernel sends redirects if either
+    // sysctl is set, so other links keep their own setting.
+    for link in [BRIDGE, "all"] {
+        here.sysctl(&format!("ipv4/conf/{link}/send_redirects"), "0")?;
+    }
+    // A pod must not become the node's router.
+    here.sysctl(&format!("ipv6/conf/{BRIDGE}/accept_ra"), "0")?;
     // Bridge netfilter would translate a service's address before the bridge looks at it, and then bridge the packet to a port that is isolated. Whoever loads
     // it switches it on, so this is repeated at every call.
     for family in ["iptables", "ip6tables"] {
@@ -92,7 +97,21 @@ pub fn ensure_bridge(networks: &[Cidr], mtu: u32) -> Result<(), ProgramError> {
     }
     here.sysctl("ipv4/ip_forward", "1")?;
     if networks.iter().any(|network| network.first().is_ipv6()) {
+        keep_router_advertisements(&here)?;
         here.sysctl("ipv6/conf/all/forwarding", "1")?;
+    }
+    Ok(())
+}
+
+/// A link that forwards ignores router advertisements, and loses its default route, unless `accept_ra` is 2.
+fn keep_router_advertisements(here: &Programs) -> Result<(), ProgramError> {
+    for link in std::fs::read_dir("/proc/sys/net/ipv6/conf").into_iter().flatten().flatten() {
+        let name = link.file_name().to_string_lossy().into_owned();
+        let is = |sysctl: &str, value: &str| std::fs::read_to_string(link.path().join(sysctl)).is_ok_and(|text| text.trim() == value);
+        let is_machines = !["all", "default", "lo"].contains(&name.as_str()) && !name.starts_with(HOST_PREFIX);
+        if is_machines && is("forwarding", "0") && is("accept_ra", "1") {
+            here.sysctl(&format!("ipv6/conf/{name}/accept_ra"), "2")?;
+        }
     }
     Ok(())
 }

@@ -32,6 +32,11 @@ pub enum IpamError {
     Full(Cidr),
 }
 
+/// The offset after the last address that is handed out. An IPv4 network's last address is its broadcast address.
+fn end_of(network: &Cidr) -> u128 {
+    network.size().min(MAX_TRIED) - u128::from(network.size() <= MAX_TRIED)
+}
+
 /// The record of addresses, locked for as long as it lives.
 pub struct Ipam {
     directory: PathBuf,
@@ -84,8 +89,7 @@ impl Ipam {
     }
 
     fn take(&self, network: &Cidr, attachment: &Attachment) -> Result<IpAddr, IpamError> {
-        // An IPv4 network's last address is its broadcast address.
-        let end = network.size().min(MAX_TRIED) - u128::from(network.size() <= MAX_TRIED);
+        let end = end_of(network);
         let last_path = self.directory.join(format!("last-{}", network.first()));
         let last = fs::read_to_string(&last_path)
             .ok()
@@ -106,6 +110,13 @@ impl Ipam {
             }
         }
         Err(IpamError::Full(*network))
+    }
+
+    /// The first of the networks that has no free address.
+    pub fn exhausted(&self, networks: &[Cidr]) -> Result<Option<Cidr>, IpamError> {
+        let held = self.held()?;
+        let used = |network: &Cidr| held.iter().filter(|(address, _)| network.contains(address)).count() as u128;
+        Ok(networks.iter().copied().find(|network| FIRST + used(network) >= end_of(network)))
     }
 
     /// Every address in use with its owner. A file that a crash left half-written belongs to nobody that exists.

@@ -219,8 +219,10 @@ impl Plugin {
     }
 
     fn status(&self) -> Result<(), CniError> {
-        self.networks()?;
-        Ipam::lock(&self.directory()).map_err(ipam_error)?;
+        let networks = self.networks()?;
+        if let Some(full) = Ipam::lock(&self.directory()).and_then(|ipam| ipam.exhausted(&networks)).map_err(ipam_error)? {
+            return Err(CniError::new(code::NOT_AVAILABLE, "no free IP address in the pod CIDR", IpamError::Full(full)));
+        }
         Programs::here().check().map_err(|error| CniError::new(code::NOT_AVAILABLE, "a required program is not installed", error))
     }
 }
