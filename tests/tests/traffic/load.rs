@@ -1,0 +1,78 @@
+//! Clients outside the cluster that open a new connection for each request and never retry.
+
+use std::fmt;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+
+use wheelhouse_tests::fetch;
+
+const CLIENTS: usize = 2;
+
+/// Between a client's requests during a change, so that the load leaves CPU time to the cluster.
+const PACE: std::time::Duration = std::time::Duration::from_millis(5);
+
+#[derive(Default)]
+pub struct Tally {
+    pub sent: usize,
+    pub failures: Vec<String>,
+}
+
+impl Tally {
+    pub fn assert_none_failed(&self, what: &str) {
+        eprintln!("{what}: {self}");
+        assert!(self.sent > 0 && self.failures.is_empty(), "{what}: {self}: {:?}", self.failures.first());
+    }
+}
+
+impl fmt::Display for Tally {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{} of {} requests failed", self.failures.len(), self.sent)
+    }
+}
+
+/// Sends requests for as long as `change` runs.
+pub fn count_requests(address: &str, change: impl FnOnce()) -> Tally {
+    /// Also stops the clients when `change` panics.
+    struct Finish<'a>(&'a AtomicBool);
+    impl Drop for Finish<'_> {
+        fn drop(&mut self) {
+            self.0.store(true, Ordering::Relaxed);
+        }
+    }
+    let is_finished = AtomicBool::new(false);
+    std::thread::scope(|scope| {
+        let clients = scope.spawn(|| {
+            run_clients(address, || {
+                std::thread::park_timeout(PACE);
+                !is_finished.load(Ordering::Relaxed)
+            })
+        });
+        {
+            let _finish = Finish(&is_finished);
+            change();
+        }
+        clients.join().unwrap()
+    })
+}
+
+/// Sends `count` requests as fast as they are answered.
+pub fn send_requests(address: &str, count: usize) -> Tally {
+    let sent = AtomicUsize::new(0);
+    run_clients(address, || sent.fetch_add(1, Ordering::Relaxed) < count)
+}
+
+fn run_clients(address: &str, should_send: impl Fn() -> bool + Sync) -> Tally {
+    let tally = parking_lot::Mutex::new(Tally::default());
+    std::thread::scope(|scope| {
+        for _ in 0..CLIENTS {
+            scope.spawn(|| {
+                while should_send() {
+                    let failure = fetch(address, "/").err();
+                    let mut tally = tally.lock();
+                    tally.sent += 1;
+                    tally.failures.extend(failure.map(|error| error.to_string()));
+                }
+            });
+        }
+    });
+    tally.into_inner()
+}
