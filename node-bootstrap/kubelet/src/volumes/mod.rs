@@ -9,11 +9,15 @@
 //! memory: secrets and tokens never reach the disk.
 
 pub mod atomic;
+pub mod block;
 pub mod claims;
+mod huge_pages;
+pub mod local;
 pub mod mounts;
-mod ownership;
+pub mod ownership;
 pub mod payload;
 mod prepare;
 pub mod sub_path;
+mod unsupported;
 
-pub use prepare::{VolumeError, Volumes, image_place, part_place, remove_orphan, tear_down};
+pub use prepare::{VolumeError, Volumes, image_place, part_place, remove_orphan, tear_down, unmount_sub_paths};

@@ -3,14 +3,23 @@
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::process::Command;
+
+/// The kernel has refused tmpfs's option `noswap`, which came with Linux 6.4.
+static LACKS_NOSWAP: AtomicBool = AtomicBool::new(false);
 
 /// Everything that is mounted below a folder, in the order in which it was.
 pub fn below(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let Ok(real) = folder.canonicalize() else { return Ok(Vec::new()) };
     let table = std::fs::read_to_string("/proc/self/mountinfo")?;
     Ok(points(&table).filter_map(|point| point.strip_prefix(&real).map(|place| folder.join(place)).ok()).filter(|place| place != folder).collect())
+}
+
+/// Reads the mount table instead of the path, which would hang on a dead network filesystem.
+pub fn is_mount_point(path: &Path) -> bool {
+    path.parent().and_then(|parent| below(parent).ok()).is_some_and(|points| points.iter().any(|point| point == path))
 }
 
 /// The fifth column of `/proc/self/mountinfo`, in which blanks are written as octal numbers.
@@ -24,7 +33,21 @@ pub(super) async fn memory(place: &Path, bytes: i64, group: Option<u32>) -> io::
     let access = group.map_or("mode=1777".to_owned(), |group| format!("mode=3777,gid={group}"));
     let size = if bytes > 0 { format!(",size={bytes}") } else { String::new() };
     let options = format!("{access}{size}");
-    run(Command::new("mount").args(["-t", "tmpfs", "-o", &options, "tmpfs"]).arg(place)).await
+    if !LACKS_NOSWAP.load(Ordering::Relaxed) && filesystem("tmpfs", &format!("{options},noswap"), place).await.is_ok() {
+        return Ok(());
+    }
+    filesystem("tmpfs", &options, place).await?;
+    LACKS_NOSWAP.store(true, Ordering::Relaxed);
+    Ok(())
+}
+
+/// A hugetlbfs with pages of `page_size` bytes. The pod's cgroup limits how many it holds.
+pub(super) async fn huge_pages(place: &Path, page_size: i64, group: Option<u32>) -> io::Result<()> {
+    filesystem("hugetlbfs", &format!("pagesize={page_size},mode=777,gid={}", group.unwrap_or(0)), place).await
+}
+
+async fn filesystem(kind: &str, options: &str, place: &Path) -> io::Result<()> {
+    run(Command::new("mount").args(["-t", kind, "-o", options, kind]).arg(place)).await
 }
 
 /// Puts what was opened at another place.

@@ -3,14 +3,35 @@
 use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::{MetadataExt, PermissionsExt, lchown};
-use std::path::Path;
+use std::path::{Path, PathBuf};
+
+use k8s_openapi::api::core::v1::Pod;
 
 const FILE: u32 = 0o660;
 /// What is made in a directory later belongs to the group, too.
 const DIRECTORY: u32 = 0o2770;
 
+/// A pod's `fsGroup` and `fsGroupChangePolicy`.
+#[derive(Clone, Copy, Debug)]
+pub struct FsGroup {
+    pub id: u32,
+    on_root_mismatch: bool,
+}
+
+impl FsGroup {
+    pub fn of(pod: &Pod) -> Option<Self> {
+        let context = pod.spec.as_ref()?.security_context.as_ref()?;
+        let on_root_mismatch = context.fs_group_change_policy.as_deref() == Some("OnRootMismatch");
+        Some(Self { id: u32::try_from(context.fs_group?).ok()?, on_root_mismatch })
+    }
+
+    pub async fn apply(self, root: PathBuf) -> io::Result<()> {
+        tokio::task::spawn_blocking(move || give(&root, self.id, self.on_root_mismatch)).await?
+    }
+}
+
 /// With `only_if_new` nothing is looked at below a root that is the group's already: big volumes take long.
-pub fn give(root: &Path, group: u32, only_if_new: bool) -> io::Result<()> {
+fn give(root: &Path, group: u32, only_if_new: bool) -> io::Result<()> {
     let metadata = fs::metadata(root)?;
     if only_if_new && metadata.gid() == group && metadata.mode() & DIRECTORY == DIRECTORY {
         return Ok(());

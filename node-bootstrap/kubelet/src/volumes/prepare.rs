@@ -10,10 +10,12 @@ use k8s_openapi::api::core::v1::{EmptyDirVolumeSource, HostPathVolumeSource, Per
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::Quantity;
 
+use super::ownership::FsGroup;
 use super::payload::{self, Inputs};
-use super::{atomic, mounts, ownership};
-use crate::spec::ConfigError;
+use super::{atomic, claims, huge_pages, mounts, unsupported};
+use crate::csi::layout;
 use crate::spec::resources::pod_limits;
+use crate::spec::{ConfigError, meta};
 
 #[derive(Debug, thiserror::Error)]
 pub enum VolumeError {
@@ -84,13 +86,7 @@ impl Volumes<'_> {
     }
 
     fn group(&self) -> Option<u32> {
-        let context = self.inputs.pod.spec.as_ref()?.security_context.as_ref()?;
-        u32::try_from(context.fs_group?).ok()
-    }
-
-    fn on_root_mismatch(&self) -> bool {
-        let context = self.inputs.pod.spec.as_ref().and_then(|spec| spec.security_context.as_ref());
-        context.and_then(|context| context.fs_group_change_policy.as_deref()) == Some("OnRootMismatch")
+        FsGroup::of(self.inputs.pod).map(|group| group.id)
     }
 
     async fn one(&self, volume: &Volume, mounted: &[PathBuf]) -> Result<PathBuf, VolumeError> {
@@ -114,18 +110,20 @@ impl Volumes<'_> {
             return host_path(source).map_err(unusable);
         }
         if let Some(persistent) = self.claimed.get(&volume.name) {
-            let path = local_path(persistent).ok_or_else(|| unusable("this node supports only local and hostPath PersistentVolumes".to_owned()))?;
-            if !path.is_dir() {
-                return Err(unusable(format!("path {:?} does not exist", path.display().to_string())));
+            if persistent.spec.as_ref().is_some_and(|spec| spec.csi.is_some()) {
+                return layout::published(&self.folder, meta(&persistent.metadata.name)).map_err(unusable);
             }
+            let path = local_path(persistent).ok_or_else(|| unusable(unsupported::message(&persistent.spec)))?;
+            check_local(&path, claims::is_block(persistent)).map_err(unusable)?;
             let is_local = persistent.spec.as_ref().is_some_and(|spec| spec.local.is_some());
-            let read_only = volume.persistent_volume_claim.as_ref().is_some_and(|claim| claim.read_only == Some(true));
-            if let Some(group) = self.group().filter(|_| is_local && self.first && !read_only) {
-                let (root, only_if_new) = (path.clone(), self.on_root_mismatch());
-                let given = tokio::task::spawn_blocking(move || ownership::give(&root, group, only_if_new)).await;
-                given.map_err(io::Error::other).and_then(|given| given).map_err(disk)?;
+            let has_writable_files = !claims::is_read_only(volume) && !claims::is_block(persistent);
+            if let Some(group) = FsGroup::of(self.inputs.pod).filter(|_| is_local && self.first && has_writable_files) {
+                group.apply(path.clone()).await.map_err(disk)?;
             }
             return Ok(path);
+        }
+        if volume.csi.is_some() {
+            return layout::published(&self.folder, &volume.name).map_err(unusable);
         }
         if volume.persistent_volume_claim.is_some() || volume.ephemeral.is_some() {
             return Err(unusable("the claim is not bound".to_owned()));
@@ -133,11 +131,18 @@ impl Volumes<'_> {
         // A volume without a source is an empty directory, by the API's default.
         let empty = volume.empty_dir.clone().unwrap_or_default();
         if volume.empty_dir.is_none() && has_source(volume) {
-            return Err(unusable("this node does not support this volume type".to_owned()));
+            return Err(unusable(unsupported::message(volume)));
         }
         match empty.medium.as_deref().unwrap_or_default() {
             "" => empty_directory(&place, self.group()).map_err(disk)?,
             "Memory" => self.in_memory(&place, mounted, Some(&empty)).await.map_err(disk)?,
+            medium if medium.starts_with(huge_pages::MEDIUM) => {
+                let page_size = huge_pages::page_size(self.inputs.pod, medium).map_err(unusable)?;
+                if !mounted.contains(&place) {
+                    fs::create_dir_all(&place).map_err(disk)?;
+                    mounts::huge_pages(&place, page_size, self.group()).await.map_err(disk)?;
+                }
+            }
             medium => return Err(unusable(format!("this node does not support the emptyDir medium {medium:?}"))),
         }
         Ok(place)
@@ -195,6 +200,16 @@ fn local_path(volume: &PersistentVolume) -> Option<PathBuf> {
     Some(PathBuf::from(path))
 }
 
+/// Checks that the path of a local PersistentVolume fits its volume mode.
+fn check_local(path: &Path, is_block: bool) -> Result<(), String> {
+    let Ok(metadata) = fs::metadata(path) else { return Err(format!("path {path:?} does not exist")) };
+    match is_block {
+        true if !metadata.file_type().is_block_device() => Err(format!("path {path:?} is not a block device")),
+        false if !metadata.is_dir() => Err(format!("path {path:?} is not a directory; mount a device first, or use volumeMode Block")),
+        _ => Ok(()),
+    }
+}
+
 fn host_path(source: &HostPathVolumeSource) -> Result<PathBuf, String> {
     let path = PathBuf::from(&source.path);
     let kind = source.type_.as_deref().unwrap_or_default();
@@ -222,20 +237,31 @@ fn host_path(source: &HostPathVolumeSource) -> Result<PathBuf, String> {
     if good { Ok(path) } else { Err(format!("hostPath type check failed: {} is not a {}", source.path, kind.to_lowercase())) }
 }
 
-/// Takes everything of a pod's volumes away. What lies on the host itself stays.
+/// Takes everything of a pod's volumes away. What lies on the host itself stays. Fails, and changes nothing, until its CSI volumes are unpublished.
 pub async fn tear_down(folder: &Path) -> io::Result<()> {
+    layout::remove_unpublished(folder)?;
+    unmount_below(folder).await?;
+    for part in ["volumes", "volumeDevices", PARTS] {
+        match fs::remove_dir_all(folder.join(part)) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// Unmounts the subPaths of a pod whose containers have ended.
+pub async fn unmount_sub_paths(folder: &Path) -> io::Result<()> {
+    unmount_below(&folder.join(PARTS)).await
+}
+
+async fn unmount_below(folder: &Path) -> io::Result<()> {
     // The last first: one may lie in another.
     for place in mounts::below(folder)?.iter().rev() {
         mounts::unmount(place).await?;
     }
     if let Some(place) = mounts::below(folder)?.first() {
         return Err(io::Error::other(format!("{} is still mounted", place.display())));
-    }
-    for part in ["volumes", PARTS] {
-        match fs::remove_dir_all(folder.join(part)) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            _ => {}
-        }
     }
     Ok(())
 }
@@ -269,5 +295,20 @@ mod tests {
         empty_directory(&place, None).unwrap();
         assert_eq!(mode(), 0o700, "a container may close it to others");
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+    }
+
+    #[tokio::test]
+    async fn an_orphan_keeps_its_files_while_a_csi_volume_has_a_record_or_content() {
+        let root = tempfile::tempdir().unwrap();
+        let folder = root.path().join("pod");
+        let volume = folder.join("volumes/kubernetes.io~csi/pv");
+        fs::create_dir_all(volume.join("mount")).unwrap();
+        for file in ["vol_data.json", "mount/rows"].map(|name| volume.join(name)) {
+            fs::write(&file, "").unwrap();
+            assert!(remove_orphan(&folder).await.is_err());
+            fs::remove_file(file).expect("the file is kept");
+        }
+        remove_orphan(&folder).await.unwrap();
+        assert!(!folder.exists());
     }
 }

@@ -1,0 +1,224 @@
+//! What the node may have done with each volume of each pod: a write-ahead log with one `vol_data.json` per entry.
+//!
+//! A step is recorded before the driver is called, and a record is removed after the driver has undone everything. So after a crash, a power cut
+//! or a timeout a record can overstate what happened but never understate it, and the driver's calls are idempotent.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+
+use super::layout::{self, NEW_RECORD, PLUGIN, POD_DEVICES, POD_VOLUMES, RECORD, TARGET};
+use super::volume::{Volume, sha256};
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Key {
+    pub(super) pod_uid: String,
+    pub(super) volume: String,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) enum Progress {
+    /// The driver has done nothing. Such a record is only in memory, where it keeps the volume in the Node's `volumesInUse`.
+    Wanted,
+    /// The volume may be staged, and is not published.
+    Staged,
+    /// The volume may be staged and published. A record that the stock kubelet wrote says no more than this.
+    #[default]
+    Published,
+    /// The volume was published and has its `fsGroup`.
+    Ready,
+}
+
+/// The kubelet's fields, plus `volumeMode` and `progress`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Record {
+    #[serde(rename = "specVolID")]
+    pub(super) name: String,
+    pub(super) driver_name: String,
+    pub(super) volume_handle: String,
+    #[serde(default)]
+    node_name: String,
+    #[serde(rename = "attachmentID", skip_serializing_if = "Option::is_none")]
+    pub(super) attachment: Option<String>,
+    #[serde(default)]
+    volume_lifecycle_mode: String,
+    #[serde(default)]
+    volume_mode: String,
+    #[serde(default)]
+    pub(super) progress: Progress,
+}
+
+impl Record {
+    pub(super) fn wanted(volume: &Volume, node: &str, attachment: Option<String>) -> Self {
+        Self {
+            name: volume.name.clone(),
+            driver_name: volume.driver.clone(),
+            volume_handle: volume.handle.clone(),
+            node_name: node.to_owned(),
+            attachment,
+            volume_lifecycle_mode: if volume.is_inline() { "Ephemeral" } else { "Persistent" }.to_owned(),
+            volume_mode: if volume.is_block { "Block" } else { "Filesystem" }.to_owned(),
+            progress: Progress::Wanted,
+        }
+    }
+
+    /// The name in the Node's `volumesInUse` and `volumesAttached`.
+    pub(super) fn unique_name(&self) -> String {
+        format!("kubernetes.io/csi/{}^{}", self.driver_name, self.volume_handle)
+    }
+
+    pub(super) fn is_inline(&self) -> bool {
+        self.volume_lifecycle_mode == "Ephemeral"
+    }
+
+    pub(super) fn is_block(&self) -> bool {
+        self.volume_mode == "Block"
+    }
+}
+
+pub(super) struct Records {
+    root: PathBuf,
+    all: Mutex<BTreeMap<Key, Record>>,
+}
+
+impl Records {
+    /// An unreadable record is logged, and keeps its pod's directory on disk.
+    pub(super) fn load(root: &Path) -> Self {
+        let entries = |folder: PathBuf| fs::read_dir(folder).into_iter().flatten().flatten();
+        let mut all = BTreeMap::new();
+        for pod in entries(root.join("pods")) {
+            for volume in entries(pod.path().join(POD_VOLUMES)) {
+                let path = volume.path().join(RECORD);
+                let key = Key { pod_uid: pod.file_name().to_string_lossy().into(), volume: volume.file_name().to_string_lossy().into() };
+                match fs::read(&path).and_then(|bytes| Ok(serde_json::from_slice::<Record>(&bytes)?)) {
+                    Ok(record) => drop(all.insert(key, record)),
+                    Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                    Err(error) => tracing::warn!(path = %path.display(), %error, "failed to read the record of a CSI volume"),
+                }
+            }
+        }
+        Self { root: root.to_owned(), all: Mutex::new(all) }
+    }
+
+    pub(super) fn get(&self, key: &Key) -> Option<Record> {
+        self.all.lock().get(key).cloned()
+    }
+
+    pub(super) fn keys(&self) -> Vec<Key> {
+        self.all.lock().keys().cloned().collect()
+    }
+
+    /// The volumes that must not be detached.
+    pub(super) fn in_use(&self) -> Vec<String> {
+        let all = self.all.lock();
+        let attached = all.values().filter(|record| record.attachment.is_some() && !record.is_inline());
+        attached.map(Record::unique_name).collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    /// Whether another record will unstage the volume in its turn.
+    pub(super) fn is_staged_by_other(&self, key: &Key, record: &Record) -> bool {
+        let staging = self.staging(record);
+        self.all.lock().iter().any(|(other, record)| other != key && record.progress > Progress::Wanted && self.staging(record) == staging)
+    }
+
+    /// Adds a record unless there is one, and returns the one that counts.
+    pub(super) fn want(&self, key: &Key, record: Record) -> Record {
+        self.all.lock().entry(key.clone()).or_insert(record).clone()
+    }
+
+    /// Durably records the progress.
+    pub(super) async fn set(&self, key: &Key, record: &mut Record, progress: Progress) -> io::Result<()> {
+        if record.progress == progress {
+            return Ok(());
+        }
+        let (folder, changed) = (self.folder(key), Record { progress, ..record.clone() });
+        if progress == Progress::Wanted {
+            [folder.join(RECORD), folder.join(NEW_RECORD), folder].iter().try_for_each(|path| layout::remove(path))?;
+        } else {
+            let (bytes, is_first) = (serde_json::to_vec(&changed)?, record.progress == Progress::Wanted);
+            tokio::task::spawn_blocking(move || write(&folder, &bytes, is_first)).await??;
+        }
+        self.all.lock().insert(key.clone(), changed.clone());
+        *record = changed;
+        Ok(())
+    }
+
+    /// Drops a record whose progress is `Wanted`.
+    pub(super) fn forget(&self, key: &Key) {
+        self.all.lock().remove(key);
+    }
+
+    fn folder(&self, key: &Key) -> PathBuf {
+        self.root.join("pods").join(&key.pod_uid).join(POD_VOLUMES).join(&key.volume)
+    }
+
+    pub(super) fn staging(&self, record: &Record) -> PathBuf {
+        if record.is_block() {
+            return self.root.join(PLUGIN).join("volumeDevices/staging").join(&record.name);
+        }
+        self.root.join(PLUGIN).join(&record.driver_name).join(sha256(&[&record.volume_handle])).join("globalmount")
+    }
+
+    pub(super) fn target(&self, key: &Key, record: &Record) -> PathBuf {
+        if record.is_block() {
+            return self.root.join(PLUGIN).join("volumeDevices/publish").join(&key.volume).join(&key.pod_uid);
+        }
+        self.folder(key).join(TARGET)
+    }
+
+    pub(super) fn device_link(&self, key: &Key) -> PathBuf {
+        self.root.join("pods").join(&key.pod_uid).join(POD_DEVICES).join(&key.volume)
+    }
+}
+
+fn write(folder: &Path, bytes: &[u8], is_first: bool) -> io::Result<()> {
+    layout::create(folder)?;
+    let mut file = File::create(folder.join(NEW_RECORD))?;
+    file.write_all(bytes)?;
+    file.sync_all()?;
+    fs::rename(folder.join(NEW_RECORD), folder.join(RECORD))?;
+    // The directories up to `pods` may be as new as the first record.
+    folder.ancestors().take(if is_first { 5 } else { 1 }).try_for_each(|folder| File::open(folder)?.sync_all())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn key(pod: &str) -> Key {
+        Key { pod_uid: pod.into(), volume: "pv".into() }
+    }
+
+    fn wanted() -> Record {
+        let volume = Volume { name: "pv".into(), claim: Some("c".into()), driver: "d".into(), handle: "h".into(), ..Volume::default() };
+        Record::wanted(&volume, "node", Some("csi-1".into()))
+    }
+
+    #[tokio::test]
+    async fn only_steps_that_reached_the_driver_survive_a_restart() {
+        let root = tempfile::tempdir().unwrap();
+        let records = Records::load(root.path());
+        let (mut first, second) = (records.want(&key("a"), wanted()), records.want(&key("b"), wanted()));
+        assert_eq!(records.in_use(), ["kubernetes.io/csi/d^h"]);
+        records.set(&key("a"), &mut first, Progress::Staged).await.unwrap();
+        assert!(records.is_staged_by_other(&key("b"), &second) && !records.is_staged_by_other(&key("a"), &first));
+
+        let restarted = Records::load(root.path());
+        assert_eq!((restarted.keys(), restarted.get(&key("a"))), (vec![key("a")], Some(first.clone())));
+        restarted.set(&key("a"), &mut first, Progress::Wanted).await.unwrap();
+        assert!(Records::load(root.path()).in_use().is_empty());
+    }
+
+    #[test]
+    fn a_record_of_the_stock_kubelet_counts_as_published() {
+        let text =
+            r#"{"attachmentID":"csi-1","driverName":"d","nodeName":"n","specVolID":"pv","volumeHandle":"h","volumeLifecycleMode":"Persistent"}"#;
+        let record: Record = serde_json::from_str(text).unwrap();
+        assert_eq!((record.progress, record.is_block(), record.attachment.as_deref()), (Progress::Published, false, Some("csi-1")));
+    }
+}
