@@ -23,7 +23,6 @@ use crate::node::{derived, machine};
 use crate::plugins::Plugins;
 use crate::pods::{ApiPods, Command, Executor, ExecutorParts, Manager, Services, Shared, files};
 use crate::probes::Prober;
-use crate::server::instruments::Instruments;
 use crate::server::{Parts as ServerParts, Server};
 use crate::shutdown::Shutdown;
 
@@ -64,7 +63,7 @@ pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Ar
     let ips =
         if config.node_ips.is_empty() { vec![machine::address_towards(api_address).ok_or(StartError::NoAddress)?] } else { config.node_ips.clone() };
     let runtime = Runtime::new(&config.socket);
-    let instruments = Instruments::default();
+    let instruments = runtime.instruments.clone();
     let pressure = Arc::new(Mutex::default());
     let (held_sender, held) = watch::channel(None);
     let mut heartbeat = Heartbeat {
@@ -155,7 +154,7 @@ pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Ar
         }
     });
     tasks.spawn("mirror pods", mirror(client.clone(), mirrored, registered, stop()));
-    tasks.spawn("derived state", derived::run(Arc::clone(&config), facts.load_full(), Arc::clone(&shared), stop()));
+    tasks.spawn("derived state", derived::maintain(Arc::clone(&config), Arc::clone(&facts), Arc::clone(&shared), stop()));
     let keeping = Housekeeping {
         facts,
         images,

@@ -75,7 +75,8 @@ impl Housekeeping {
             if short.iter().any(|resource| *resource != Resource::Memory) {
                 self.remove_finished_containers().await;
                 let images_help = measured.images.is_none() || short.iter().any(|resource| resource.is_of_image_disk());
-                self.remove_images(&mut known, &measured, images_help).await;
+                // Before the first list of pods, an image that looks unused may be about to be used.
+                self.remove_images(&mut known, &measured, images_help && self.shared.is_complete()).await;
                 stop.or(tokio::time::sleep(RECLAIM)).await;
                 measured = self.measure().await;
                 if eviction::short(&measured, self.config.disk_reserve).is_empty() {

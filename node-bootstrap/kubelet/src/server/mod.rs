@@ -9,6 +9,7 @@
 //! interface has no authentication. Authorization comes before routing, so that a stranger does not learn which pods there are.
 
 mod answer;
+mod checkpoint;
 mod container_logs;
 mod gate;
 mod health;
@@ -245,6 +246,7 @@ impl State {
             Route::Attach(named) => streams::serve(self, streams::Kind::Attach, &named, &query, request).await,
             Route::PortForward(named) => streams::serve(self, streams::Kind::PortForward, &named, &query, request).await,
             Route::Run(named) => self.run_command(&named, &query).await,
+            Route::Checkpoint(named) => checkpoint::serve(self, &named, &query).await,
         }
     }
 

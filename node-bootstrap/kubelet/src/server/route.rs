@@ -27,6 +27,7 @@ pub enum Route {
     Attach(Named),
     PortForward(Named),
     Run(Named),
+    Checkpoint(Named),
 }
 
 /// Pages of metrics.
@@ -61,6 +62,7 @@ impl Route {
             ["metrics", "cadvisor"] => Self::Metrics(Page::Cadvisor),
             ["metrics", "probes"] => Self::Metrics(Page::Probes),
             ["containerLogs", namespace, pod, container] => Self::Logs(named(namespace, pod, None, container)?),
+            ["checkpoint", namespace, pod, container] => Self::Checkpoint(named(namespace, pod, None, container)?),
             ["logs", ref rest @ ..] => Self::NodeLogs(rest.join("/")),
             ["exec", ref rest @ ..] => Self::Exec(container(rest)?),
             ["attach", ref rest @ ..] => Self::Attach(container(rest)?),
@@ -72,7 +74,7 @@ impl Route {
         // A WebSocket begins with GET, SPDY with POST.
         let allowed: &[Method] = match route {
             Self::Exec(_) | Self::Attach(_) | Self::PortForward(_) => &[Method::GET, Method::POST],
-            Self::Run(_) => &[Method::POST],
+            Self::Run(_) | Self::Checkpoint(_) => &[Method::POST],
             _ => &[Method::GET],
         };
         if allowed.contains(method) { Ok(route) } else { Err(Lost::MethodNotAllowed) }
@@ -96,6 +98,7 @@ impl Route {
             Self::Attach(_) => "attach",
             Self::PortForward(_) => "portForward",
             Self::Run(_) => "run",
+            Self::Checkpoint(_) => "checkpoint",
         }
     }
 }
@@ -169,9 +172,10 @@ mod tests {
         assert_eq!(get("/exec/ns/p/u/c"), Ok(Route::Exec(named(Some("u"), "c"))));
         assert_eq!(Route::of(&Method::POST, "/portForward/ns/p"), Ok(Route::PortForward(named(None, ""))));
         assert_eq!(get("/runningpods/"), Ok(Route::RunningPods));
+        assert_eq!(Route::of(&Method::POST, "/checkpoint/ns/p/c"), Ok(Route::Checkpoint(named(None, "c"))));
         assert_eq!(get("/run/ns/p/c"), Err(Lost::MethodNotAllowed));
         assert_eq!(get("/containerLogs/ns//c"), Err(Lost::Missing("Missing podID.")));
-        for nowhere in ["/", "/exec/ns/p", "/checkpoint/ns/p/c", "/metrics/other"] {
+        for nowhere in ["/", "/exec/ns/p", "/checkpoint/ns/p", "/metrics/other"] {
             assert_eq!(get(nowhere), Err(Lost::NotFound), "{nowhere}");
         }
     }

@@ -18,8 +18,8 @@ use crate::cri::Usage;
 use crate::node::machine::{self, Space};
 use crate::pods::PodView;
 use crate::pods::usage::{self, CgroupUsage, DiskIo, Interface};
-use crate::spec::meta;
 use crate::spec::resources::pod_cgroup;
+use crate::spec::{cgroups, meta};
 
 /// Two readings closer than this make no rate: the one before is answered again.
 const LEAST_MICROS: i64 = 1_000_000;
@@ -80,7 +80,7 @@ pub(super) async fn read(state: &State) -> Reading {
                     _ => None,
                 };
                 let log_bytes = log_bytes(state, &view.pod, &container.name);
-                let cgroup_path = format!("{cgroup}/{}", container.id);
+                let cgroup_path = cgroups::container(&view.pod, &facts, &container.id);
                 let cgroup = usage::read(&cgroup_path, facts.cgroup_v2).unwrap_or_default();
                 let disks = usage::disks(&cgroup_path, facts.cgroup_v2);
                 Some(ContainerReading { usage, cgroup_path, cgroup, disks, started, image: container.image.clone(), log_bytes })
@@ -91,13 +91,13 @@ pub(super) async fn read(state: &State) -> Reading {
         }
         let own_network = view.pod.spec.as_ref().and_then(|spec| spec.host_network) != Some(true);
         let sandbox = view.runtime.ready_sandbox().filter(|_| own_network).map(|sandbox| sandbox.id.clone());
-        let network = sandbox.and_then(|id| usage::network(&format!("{cgroup}/{id}"), facts.cgroup_v2));
+        let network = sandbox.and_then(|id| usage::network(&cgroups::container(&view.pod, &facts, &id), facts.cgroup_v2));
         pods.push(PodReading { usage: usage::read(&cgroup, facts.cgroup_v2), network, containers, volumes: state.volumes.of(&view.pod), view });
     }
     let node = NodeReading {
         cpu_nanos: machine::cpu_nanos(),
         memory: machine::memory(),
-        pods: usage::read(&facts.cgroup_root, facts.cgroup_v2),
+        pods: usage::read(&cgroups::root(&facts), facts.cgroup_v2),
         network: usage::node_network(),
         disk: machine::space(&state.config.root),
         images,

@@ -76,8 +76,7 @@ impl Shutdown {
         for view in shared.pods().into_values().filter(|view| Class::of(&view.pod) == class) {
             let uid = meta(&view.pod.metadata.uid).to_owned();
             if !matches!(phase(&view.pod), "Succeeded" | "Failed") {
-                let why =
-                    Why::Failed { reason: "Terminated".to_owned(), message: "Pod was terminated in response to imminent node shutdown.".to_owned() };
+                let why = Why::NodeShutdown("Pod was terminated in response to imminent node shutdown.".to_owned());
                 // This fails only if the pod manager is gone, and then the timeout ends the wait.
                 let _ = commands.send(Command::Evict { uid: uid.clone(), why, grace: Some(settings::grace(&view.pod, period)) }).await;
             }
