@@ -51,6 +51,11 @@ impl Process {
         Self::with_arguments(&["--kubeconfig", "--data-dir", &data.join("nodes").display().to_string()])
     }
 
+    /// The `kubelet` or `kube-proxy` of a node that joined with `--stock` and keeps its state in `state`.
+    pub fn of_stock(state: &Path, name: &str) -> Option<Self> {
+        Self::with_arguments(&[&format!("--config={}/stock/{name}.yaml", state.display())])
+    }
+
     /// The program and its arguments.
     pub fn command_line(self) -> Result<Vec<String>> {
         let path = format!("/proc/{}/cmdline", self.0);

@@ -11,11 +11,13 @@ pub struct Figure {
     unit: &'static str,
     target: Option<&'static str>,
     peer: Option<(&'static str, f64)>,
+    /// The environment variable that would give the figure its peer.
+    missing: Option<&'static str>,
 }
 
 impl Figure {
     pub fn new(name: impl Into<String>, value: f64, unit: &'static str) -> Self {
-        Self { name: name.into(), value, unit, target: None, peer: None }
+        Self { name: name.into(), value, unit, target: None, peer: None, missing: None }
     }
 
     /// In milliseconds.
@@ -32,6 +34,14 @@ impl Figure {
         Self { peer: Some((name, value)), ..self }
     }
 
+    pub fn without_peer(self, variable: &'static str) -> Self {
+        Self { missing: Some(variable), ..self }
+    }
+
+    pub fn value(&self) -> f64 {
+        self.value
+    }
+
     pub fn print(self) {
         let mut line = json!({"name": self.name, "value": rounded(self.value), "unit": self.unit});
         if let Some(target) = self.target {
@@ -40,6 +50,9 @@ impl Figure {
         if let Some((name, value)) = self.peer {
             line["peer"] = json!({"name": name, "value": rounded(value)});
             line["ratio"] = json!(rounded(self.value / value));
+        }
+        if let Some(variable) = self.missing {
+            line["note"] = json!(format!("set {variable} to compare"));
         }
         println!("{line}");
     }

@@ -16,7 +16,8 @@
 //! ```
 //!
 //! `wheelhouse-bench PART...` runs some parts alone. The programs are those beside this one; `WHEELHOUSE_ETCD` names the folder of a real etcd,
-//! `WHEELHOUSE_BROWSER` that of the modules which drive Chromium, `WHEELHOUSE_KUBE_APISERVER` an upstream `kube-apiserver` of your own to compare with.
+//! `WHEELHOUSE_BROWSER` that of the modules which drive Chromium, `WHEELHOUSE_KUBE_APISERVER` an upstream `kube-apiserver` of your own to compare with,
+//! `WHEELHOUSE_STOCK_NODE` the folder of its `kubelet` and `kube-proxy`.
 //! The load comes from this process, on the same processors: rates are of the service and its clients together.
 
 mod account;

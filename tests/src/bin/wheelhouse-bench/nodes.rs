@@ -1,40 +1,40 @@
-//! Machines that join, and pods that start on one.
+//! Machines that join, and pods that start on one: first with this project's kubelet and proxy, then with Kubernetes' own.
 
-use std::collections::BTreeMap;
+mod contender;
+mod pods;
+mod traffic;
+
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use k8s_openapi::api::core::v1::Pod;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tokio::runtime::Runtime;
-use tokio::sync::mpsc;
-use wheelhouse_client::informer::{Change, Resource, follow};
-use wheelhouse_client::{Client, ListOptions};
-use wheelhouse_kinds::plan::DeleteOptions;
-use wheelhouse_tests::images::{self, BUSYBOX};
+use wheelhouse_client::Client;
 use wheelhouse_tests::{Kubectl, Lan, Options, Service, Vm, can_run, holds};
 
 use crate::account::Account;
 use crate::figure::{Figure, percentile};
 use crate::inside;
+use contender::Contender;
 
-const JOINS: usize = 20;
-/// Pods on one node, created at this rate.
-const PODS: usize = 100;
-const PODS_PER_SECOND: u32 = 10;
+/// Names the directory of Kubernetes' `kubelet` and `kube-proxy`.
+const STOCK: &str = "WHEELHOUSE_STOCK_NODE";
+/// Overrides the number of pods on one node.
+const PODS: &str = "WHEELHOUSE_BENCH_PODS";
+const DEFAULT_PODS: usize = 100;
+/// For each machine that joins, and for each pod that starts alone.
+const PODS_PER_JOIN: usize = 5;
+const PODS_PER_SINGLE: usize = 10;
 const LOOK: Duration = Duration::from_millis(50);
 const LIMIT: Duration = Duration::from_secs(120);
-/// After the last change until the agent's memory is read.
-const SETTLE: Duration = Duration::from_secs(15);
-/// More than there are, and room for the pods that are going.
-const MAX_PODS: &str = "250";
 const MIB: f64 = 1024.0 * 1024.0;
-const RESOURCE: Resource = Resource { group: "", version: "v1", plural: "pods" };
 
 pub fn run(runtime: &Runtime) -> Result<()> {
     if !can_run() {
         return Ok(());
     }
+    let (count, stock) = (pod_count()?, std::env::var_os(STOCK).map(PathBuf::from));
     let lan = Lan::new();
     let service = Service::start_with(Options { address: Some(lan.host()), ..Options::default() });
     let account = Account::sign_up(&service, "bench")?;
@@ -42,14 +42,28 @@ pub fn run(runtime: &Runtime) -> Result<()> {
         account.create("nodes").await?;
         let client = account.connection("nodes").await?.client()?;
         let command = account.join_command("nodes").await?;
-        joins(&lan, &client, &command).await?;
-        pods(&lan, &account.kubectl("nodes"), &client, &command).await
+        joins(&lan, &client, &command, count / PODS_PER_JOIN).await?;
+        let ours = measure(Contender::join(&lan, &client, &command, None).await?, count, Some(&account.kubectl("nodes"))).await?;
+        let Some(stock) = stock else {
+            ours.into_iter().for_each(|figure| figure.without_peer(STOCK).print());
+            return Ok(());
+        };
+        let theirs = async { measure(Contender::join(&lan, &client, &command, Some(&stock)).await?, count, None).await }.await;
+        // Our figures are printed even if the stock node failed.
+        let mut peers = theirs.iter().flatten();
+        for figure in ours {
+            match peers.next() {
+                Some(peer) => figure.peer("kubelet and kube-proxy", peer.value()).print(),
+                None => figure.print(),
+            }
+        }
+        theirs.map(drop).context("the stock node")
     })
 }
 
-async fn joins(lan: &Lan, client: &Client, command: &str) -> Result<()> {
+async fn joins(lan: &Lan, client: &Client, command: &str, count: usize) -> Result<()> {
     let mut took = Vec::new();
-    for number in 0..JOINS {
+    for number in 0..count {
         let name = format!("join-{number}");
         let mut vm = Vm::new(lan, &name);
         let started = Instant::now();
@@ -78,86 +92,42 @@ async fn until_ready(client: &Client, vm: &mut Vm) -> Result<()> {
     }
 }
 
-async fn pods(lan: &Lan, kubectl: &Kubectl, client: &Client, command: &str) -> Result<()> {
-    let mut vm = Vm::new(lan, "busy");
-    vm.join(command, &["--max-pods", MAX_PODS]);
-    until_ready(client, &mut vm).await?;
-    let archive = vm.at("busybox.tar");
-    std::fs::write(&archive, images::busybox())?;
-    vm.import(&archive);
-    tokio::time::sleep(SETTLE).await;
-    let empty = vm.agent().memory()?;
-    Figure::new("agent_memory_no_pods_rss", empty.rss as f64 / MIB, "MiB").target("<= 40").print();
-    Figure::new("agent_memory_no_pods_pss", empty.pss as f64 / MIB, "MiB").print();
-
-    let (sender, mut changes) = mpsc::channel(PODS);
-    let following = tokio::spawn(follow::<Pod>(client.clone(), RESOURCE, ListOptions::default(), sender));
-    let creating = {
-        let client = client.clone();
-        tokio::spawn(async move {
-            let mut created = BTreeMap::new();
-            let mut ticks = tokio::time::interval(Duration::from_secs(1) / PODS_PER_SECOND);
-            for number in 0..PODS {
-                ticks.tick().await;
-                let name = format!("pod-{number}");
-                created.insert(name.clone(), Instant::now());
-                client.api("", "v1", "pods", "default").create::<Value>(&pod(&name)).await?;
-            }
-            Ok::<_, wheelhouse_client::ClientError>(created)
-        })
-    };
-    let mut running: BTreeMap<String, Instant> = BTreeMap::new();
-    let deadline = tokio::time::Instant::now() + LIMIT;
-    while running.len() < PODS {
-        let change = tokio::time::timeout_at(deadline, changes.recv()).await.with_context(|| format!("{} of {PODS} pods run", running.len()))?;
-        let now = Instant::now();
-        let seen = match change.context("the watch ended")? {
-            Change::Listed(pods) => pods,
-            Change::Stored(pod) => vec![pod],
-            Change::Deleted(_) => Vec::new(),
-        };
-        for pod in seen.iter().filter(|pod| pod.status.as_ref().is_some_and(|status| status.phase.as_deref() == Some("Running"))) {
-            running.entry(pod.metadata.name.clone().unwrap_or_default()).or_insert(now);
-        }
+/// The figures that both kinds of node have. With `kubectl`, it also prints those that only ours has.
+async fn measure(mut node: Contender, count: usize, kubectl: Option<&Kubectl>) -> Result<Vec<Figure>> {
+    let empty = node.at_rest().await?;
+    let mut singles = Vec::new();
+    for number in 0..count / PODS_PER_SINGLE {
+        singles.extend(pods::start(&node, number..number + 1).await?);
     }
-    following.abort();
-    let created = creating.await.context("the creating task")??;
-    let took: Vec<Duration> = created.iter().filter_map(|(name, at)| Some(running.get(name)?.duration_since(*at))).collect();
-    Figure::time("pod_create_to_running_p50", percentile(&took, 50)).target("<= 1000").print();
-    Figure::time("pod_create_to_running_p99", percentile(&took, 99)).target("<= 3000").print();
-    tokio::time::sleep(SETTLE).await;
-    let full = vm.agent().memory()?;
-    Figure::new(format!("agent_memory_{PODS}_pods_rss"), full.rss as f64 / MIB, "MiB").print();
-    Figure::new("agent_memory_per_pod", full.pss.saturating_sub(empty.pss) as f64 / PODS as f64 / 1024.0, "KiB PSS").target("<= 100").print();
-    let before = vm.agent().cpu()?;
-    tokio::time::sleep(SETTLE).await;
-    let used = vm.agent().cpu()?.saturating_sub(before).as_secs_f64() / SETTLE.as_secs_f64();
-    Figure::new(format!("agent_cpu_{PODS}_pods"), used * 100.0, "% of one core").print();
-
-    inside::commands(kubectl, "pod-0")?;
-    inside::names(&vm)?;
-
+    pods::delete(&node, singles.len()).await?;
     let started = Instant::now();
-    let options = DeleteOptions::default();
-    for name in created.keys() {
-        client.api("", "v1", "pods", "default").delete(name, &options).await?;
+    let took = pods::start(&node, 0..count).await?;
+    let all_running = started.elapsed();
+    let full = node.at_rest().await?;
+    let per_pod = full.memory.pss.saturating_sub(empty.memory.pss) as f64 / count as f64 / 1024.0;
+    let mut figures = vec![
+        Figure::new("agent_memory_no_pods_rss", empty.memory.rss as f64 / MIB, "MiB").target("<= 30"),
+        Figure::new("agent_memory_no_pods_pss", empty.memory.pss as f64 / MIB, "MiB"),
+        Figure::new("agent_cpu_no_pods", empty.cpu, "% of one core").target("<= 1"),
+        Figure::time("single_pod_create_to_running_p50", percentile(&singles, 50)),
+        Figure::time("pod_create_to_running_p50", percentile(&took, 50)).target("<= 1000"),
+        Figure::time("pod_create_to_running_p99", percentile(&took, 99)).target("<= 3000"),
+        Figure::time(format!("start_{count}_pods"), all_running),
+        Figure::new(format!("agent_memory_{count}_pods_rss"), full.memory.rss as f64 / MIB, "MiB"),
+        Figure::new("agent_memory_per_pod", per_pod, "KiB PSS").target("<= 100"),
+        Figure::new(format!("agent_cpu_{count}_pods"), full.cpu, "% of one core"),
+    ];
+    figures.extend(traffic::measure(&node).await?);
+    if let Some(kubectl) = kubectl {
+        inside::commands(kubectl, &pods::name(0))?;
+        inside::names(&node.vm)?;
     }
-    loop {
-        let left: Value = client.api("", "v1", "pods", "default").list(&ListOptions::default()).await?;
-        if left["items"].as_array().is_some_and(Vec::is_empty) {
-            break;
-        }
-        if started.elapsed() > LIMIT {
-            bail!("pods are not gone within {LIMIT:?}");
-        }
-        tokio::time::sleep(LOOK).await;
-    }
-    Figure::time(format!("delete_{PODS}_pods"), started.elapsed()).print();
-    Ok(())
+    figures.push(Figure::time(format!("delete_{count}_pods"), pods::delete(&node, count).await?));
+    node.vm.leave(&["--force"]);
+    Ok(figures)
 }
 
-fn pod(name: &str) -> Value {
-    json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "namespace": "default"}, "spec": {
-        "nodeSelector": {"kubernetes.io/hostname": "busy"}, "terminationGracePeriodSeconds": 1,
-        "containers": [{"name": "c", "image": BUSYBOX, "command": ["/bin/sleep", "100000"]}]}})
+fn pod_count() -> Result<usize> {
+    let Ok(text) = std::env::var(PODS) else { return Ok(DEFAULT_PODS) };
+    text.parse().ok().filter(|count| (10..=200).contains(count)).with_context(|| format!("{PODS} must be a number from 10 to 200"))
 }
