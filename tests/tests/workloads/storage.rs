@@ -59,7 +59,7 @@ fn agent_restart_keeps_permissions(cluster: &Cluster, node: &mut Vm, file: &Path
     node.kill_agent();
     node.start();
     // An ephemeral container starts only after the new agent has set up the pod's volumes.
-    cluster.run(&format!("debug db-0 --profile=baseline --image={} -- true", crate::BUSYBOX));
+    cluster.run(&format!("debug db-0 --profile=baseline --image={} -- true", wheelhouse_tests::images::BUSYBOX));
     cluster.wait("pod/db-0", "is adopted", |pod| pod["status"]["ephemeralContainerStatuses"][0]["containerID"].is_string());
     let metadata = fs::metadata(file).unwrap();
     assert_eq!((metadata.uid(), metadata.gid(), metadata.mode() & 0o777), (999, 2000, 0o600));
