@@ -48,7 +48,7 @@ impl Reconciler for LoadBalancerController {
 
     fn reconcile(&self, _: &Key, view: &View, cx: &Context<'_>, (): &mut ()) -> Plan {
         let mut allocator = view.get::<ConfigMap>(NAMESPACE, CONFIG).map(|config| Allocator::new(&config, view));
-        let is_foreign = |service: &Service| !is_assigned(service) && ingress(service).next().is_some();
+        let is_foreign = |service: &Service| is_for_aws(service) || (!is_assigned(service) && ingress(service).next().is_some());
         let mut services: Vec<_> = view.list::<Service>(None).filter(|service| is_relevant(service)).collect();
         // Requests for a specific address go first, then the oldest Service.
         services.sort_by_key(|service| (service.spec.as_ref().and_then(requested).is_none(), service.metadata.creation_timestamp.clone()));
@@ -172,6 +172,12 @@ fn update_status(service: &Service, outcome: Option<Outcome>, now: Timestamp, pl
 
 fn served_spec(service: &Service) -> Option<&ServiceSpec> {
     service.spec.as_ref().filter(|spec| text(&spec.type_) == "LoadBalancer" && spec.load_balancer_class.is_none())
+}
+
+/// Whether the AWS load balancer controller takes this Service even though it has no class.
+fn is_for_aws(service: &Service) -> bool {
+    let kind = service.metadata.annotations.as_ref().and_then(|all| all.get("service.beta.kubernetes.io/aws-load-balancer-type"));
+    kind.is_some_and(|kind| ["external", "nlb-ip"].contains(&kind.as_str()))
 }
 
 fn requested(spec: &ServiceSpec) -> Option<&str> {

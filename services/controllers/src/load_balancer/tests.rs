@@ -56,3 +56,13 @@ fn addresses_survive_an_invalid_pool_and_foreign_services_are_untouched() {
     world.remove(&ObjectRef { resource: ResourceName::of::<ConfigMap>(), key: Key::new(NAMESPACE, CONFIG) });
     assert_eq!(reconcile(&mut world), ["", "", "10.0.0.1"]);
 }
+
+#[test]
+fn services_of_the_aws_load_balancer_controller_get_no_address() {
+    let mut world = World::new();
+    configure(&mut world, "10.0.0.1-10.0.0.3");
+    add(&mut world, "a", json!({"metadata": {"annotations": {"service.beta.kubernetes.io/aws-load-balancer-type": "external"}}}));
+    add(&mut world, "b", json!({"spec": {"loadBalancerClass": "service.k8s.aws/nlb"}}));
+    add(&mut world, "c", json!({}));
+    assert_eq!(reconcile(&mut world), ["", "", "10.0.0.1"]);
+}
