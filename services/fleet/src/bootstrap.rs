@@ -68,9 +68,14 @@ pub fn hosted_cluster() -> Vec<Wanted> {
     const CSRS: &str = "system:certificates.k8s.io:certificatesigningrequests";
     let nodes = json!([
         {"apiGroups": [""], "resources": ["nodes"], "verbs": ["get", "list", "patch", "delete"]},
-        {"apiGroups": [""], "resources": ["pods"], "verbs": ["list"]},
+        {"apiGroups": [""], "resources": ["pods"], "verbs": ["list", "watch"]},
         {"apiGroups": [""], "resources": ["pods/eviction"], "verbs": ["create"]},
         {"apiGroups": ["policy"], "resources": ["poddisruptionbudgets"], "verbs": ["list"]},
+        // The autoscaler reads what the scheduler's filters read, and explains its decisions.
+        {"apiGroups": [""], "resources": ["namespaces", "persistentvolumeclaims", "persistentvolumes"], "verbs": ["list"]},
+        {"apiGroups": ["apps"], "resources": ["daemonsets"], "verbs": ["list"]},
+        {"apiGroups": ["storage.k8s.io", "resource.k8s.io"], "resources": ["*"], "verbs": ["list"]},
+        {"apiGroups": [""], "resources": ["events"], "verbs": ["create", "patch"]},
     ]);
     let [tokens, tokens_bound] = node_groups_in("kube-system", json!([{"apiGroups": [""], "resources": ["secrets"], "verbs": ["create"]}]));
     let approver = json!([{"kind": "ServiceAccount", "name": "certificate-controller", "namespace": "kube-system"}]);

@@ -19,6 +19,7 @@ pub mod names;
 pub mod node_group_access;
 pub mod placement;
 pub mod rotation;
+pub mod scaling;
 pub mod tenant;
 
 use std::sync::Arc;

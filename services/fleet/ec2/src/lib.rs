@@ -17,5 +17,6 @@ pub mod http;
 pub mod notices;
 pub mod places;
 pub mod provider;
+mod shape;
 pub mod tags;
 pub mod template;

@@ -9,17 +9,19 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use wheelhouse_kinds::fleet::node_group::{Launch, NodeGroupSpec, Provider as Name};
 use wheelhouse_node_groups::cluster::Join;
-use wheelhouse_node_groups::provider::{Found, Owner, Provider, ProviderError};
+use wheelhouse_node_groups::provider::{Found, Owner, Provider, ProviderError, Shape};
 use wheelhouse_node_groups::world::{Instance, Notice, Phase};
 
 use crate::config::Settings;
 use crate::error::{code_of, explain, is_missing};
-use crate::{notices, places, tags, template};
+use crate::{notices, places, shape, tags, template};
 
 /// EC2's limit.
 const PAGE: i32 = 1000;
 /// Hexadecimal digits of a client token; EC2 takes 64 characters.
 const TOKEN_DIGITS: usize = 56;
+/// EC2's error for stopping an instance that is starting, or the reverse.
+const IN_TRANSITION: &str = "IncorrectInstanceState";
 
 pub struct Ec2 {
     ec2: Client,
@@ -73,6 +75,7 @@ impl Provider for Ec2 {
         let spot = ids(&|instance| instance.instance_lifecycle() == Some(&InstanceLifecycleType::Spot));
         let announced = notices::read(&self.ec2, &ids(&|_| true), &spot).await?;
         for instance in &mut instances {
+            instance.region = shape::region(&self.ec2);
             instance.notice = instance.notice.take().or_else(|| announced.get(&instance.id).cloned());
         }
         Ok(instances)
@@ -111,6 +114,24 @@ impl Provider for Ec2 {
             Err(error) if !is_missing(code_of(&error)) => Err(explain("TerminateInstances", &error)),
             _ => Ok(()),
         }
+    }
+
+    async fn stop(&self, instance: &str) -> Result<(), ProviderError> {
+        match self.ec2.stop_instances().instance_ids(instance).send().await {
+            Err(error) if code_of(&error) != Some(IN_TRANSITION) => Err(explain("StopInstances", &error)),
+            _ => Ok(()),
+        }
+    }
+
+    async fn start(&self, instance: &str) -> Result<(), ProviderError> {
+        match self.ec2.start_instances().instance_ids(instance).send().await {
+            Err(error) if code_of(&error) != Some(IN_TRANSITION) => Err(explain("StartInstances", &error)),
+            _ => Ok(()),
+        }
+    }
+
+    async fn shape(&self, owner: &Owner, spec: &NodeGroupSpec) -> Result<Shape, ProviderError> {
+        shape::describe(&self.ec2, &self.settings, owner, spec).await
     }
 
     async fn console(&self, instance: &str) -> Result<String, ProviderError> {
@@ -170,6 +191,9 @@ fn seen(instance: &types::Instance) -> Instance {
         launched: launched(instance),
         instance_type: instance.instance_type().map_or_else(String::new, |kind| kind.as_str().to_owned()),
         zone: instance.placement().and_then(|placement| placement.availability_zone()).unwrap_or_default().to_owned(),
+        region: String::new(),
+        spot: instance.instance_lifecycle() == Some(&InstanceLifecycleType::Spot),
+        stopped: stopped.is_some(),
         notice: stopped.map(|what| Notice { what: what.to_owned(), at: launched(instance), survives: false }),
         state_reason: instance.state_reason().and_then(|reason| reason.message()).unwrap_or_default().to_owned(),
     }

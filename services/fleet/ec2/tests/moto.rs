@@ -191,6 +191,8 @@ async fn node_groups_on_an_emulated_ec2() {
     budgets_and_events(&mut bench).await;
     killed_at_each_step(&mut bench).await;
     trouble_that_passes(&mut bench).await;
+    nodes_get_their_cloud_identity(&mut bench).await;
+    suspension_stops_and_starts_the_same_instances(&mut bench).await;
     strays(&mut bench).await;
 }
 
@@ -252,6 +254,37 @@ async fn deleting_the_cluster_terminates_its_instances(bench: &mut Bench) {
     bench.cluster.change(|state| state.gone = true);
     bench.delete(&key).await;
     assert_eq!((bench.living().await.len(), bench.templates().await), (0, 0));
+}
+
+async fn nodes_get_their_cloud_identity(bench: &mut Bench) {
+    let key = bench.group(json!({"desired": 1, "instanceTypes": ["m6g.xlarge", "m6g.large"]}));
+    bench.settle(&key).await;
+    let machine = bench.status(&key).instances.remove(0);
+    bench.cluster.change(|state| state.nodes.get_mut(&machine.id).unwrap().uninitialized = true);
+    bench.round(&key).await;
+    let (provider_id, labels) = bench.cluster.change(|state| state.initialized[&machine.id].clone());
+    assert_eq!(provider_id, format!("aws:///{}/{}", machine.zone, machine.id));
+    assert_eq!(labels.values().collect::<Vec<_>>(), ["m6g.xlarge", "us-east-1", machine.zone.as_str()]);
+
+    let group = bench.records.get(&key).unwrap();
+    let shape = bench.controller.provider.shape(&wheelhouse_node_groups::provider::Owner::of(&group), &group.spec).await.unwrap();
+    assert_eq!((shape.cpus, shape.memory >> 30, shape.placements.len()), (2, 7, 1), "the smaller type, in the one default subnet");
+    assert_eq!((&shape.placements[0]["kubernetes.io/arch"], &shape.placements[0]["topology.kubernetes.io/zone"]), (&"arm64".into(), &machine.zone));
+    bench.delete(&key).await;
+}
+
+async fn suspension_stops_and_starts_the_same_instances(bench: &mut Bench) {
+    let key = bench.group(json!({"desired": 2}));
+    bench.settle(&key).await;
+    let before = bench.living().await;
+    for (suspended, expected) in [(true, InstanceStateName::Stopped), (false, InstanceStateName::Running)] {
+        bench.cluster.change(|state| state.suspended = suspended);
+        bench.settle(&key).await;
+        assert_eq!(bench.living().await, before);
+        let answer = bench.ec2.describe_instances().instance_ids(&before[0].0).send().await.unwrap();
+        assert_eq!(answer.reservations()[0].instances()[0].state().unwrap().name(), Some(&expected));
+    }
+    bench.delete(&key).await;
 }
 
 async fn places_and_capacity(bench: &mut Bench) {

@@ -44,6 +44,9 @@ pub struct Record {
     pub token: String,
     /// It is to go, and will not run again.
     pub ending: bool,
+    /// It is switched off until its cluster is resumed.
+    #[serde(default)]
+    pub stopped: bool,
 }
 
 /// What the machines of a group are started with.

@@ -59,7 +59,11 @@ fn step(directory: &Directory, record: &Record, link: &Link, program: &Path) -> 
         machine.stop(link)?;
         return directory.bury(record).map_err(|error| MachineError::File(directory.machine(&record.id), error));
     }
-    if machine.runs() { Ok(()) } else { machine.start(link, program) }
+    match (record.stopped, machine.runs()) {
+        (true, true) => machine.stop(link),
+        (false, false) => machine.start(link, program),
+        _ => Ok(()),
+    }
 }
 
 impl Keeper {

@@ -8,9 +8,11 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use wheelhouse_base::{Clock, SystemClock, fnv};
 use wheelhouse_kinds::fleet::node_group::{Launch, NodeGroupSpec, Provider as Name};
+use wheelhouse_kubelet::node::machine;
 use wheelhouse_node_groups::cluster::Join;
-use wheelhouse_node_groups::provider::{Found, Owner, Provider, ProviderError};
+use wheelhouse_node_groups::provider::{Found, Owner, Provider, ProviderError, Shape};
 use wheelhouse_node_groups::user_data::node_flags;
+use wheelhouse_node_groups::well_known::{ARCH_LABEL, INSTANCE_TYPE_LABEL, REGION_LABEL, ZONE_LABEL};
 use wheelhouse_node_groups::world::{Instance, Phase};
 
 use crate::directory::{Directory, Record, Template};
@@ -19,6 +21,8 @@ use crate::machine::Machine;
 
 /// Digits of a machine's name that tell groups of the same name apart.
 const DIGITS: usize = 6;
+/// The instance type, zone and region of every machine.
+const LOCAL: &str = "local";
 
 /// Machines of this machine. Clones are the same.
 #[derive(Clone)]
@@ -69,6 +73,7 @@ impl Local {
             arguments: template.arguments.into_iter().chain(named).collect(),
             token: template.token,
             ending: false,
+            stopped: false,
             id: id.clone(),
         };
         self.directory.write(&record).map_err(unavailable)?;
@@ -80,6 +85,15 @@ impl Local {
         let _writing = self.writing.lock();
         if let Some(record) = self.directory.find(id)?.filter(|record| !record.ending) {
             self.directory.write(&Record { ending: true, ..record })?;
+            self.changed.notify_one();
+        }
+        Ok(())
+    }
+
+    fn switch(&self, id: &str, stopped: bool) -> io::Result<()> {
+        let _writing = self.writing.lock();
+        if let Some(record) = self.directory.find(id)?.filter(|record| !record.ending) {
+            self.directory.write(&Record { stopped, ..record })?;
             self.changed.notify_one();
         }
         Ok(())
@@ -100,6 +114,10 @@ fn instance(record: &Record, phase: Phase) -> Instance {
         node: record.node.clone(),
         phase,
         launched: record.launched,
+        instance_type: LOCAL.to_owned(),
+        zone: LOCAL.to_owned(),
+        region: LOCAL.to_owned(),
+        stopped: record.stopped,
         ..Instance::default()
     }
 }
@@ -145,6 +163,28 @@ impl Provider for Local {
 
     async fn terminate(&self, instance: &str) -> Result<(), ProviderError> {
         self.end(instance).map_err(unavailable)
+    }
+
+    async fn stop(&self, instance: &str) -> Result<(), ProviderError> {
+        self.switch(instance, true).map_err(unavailable)
+    }
+
+    async fn start(&self, instance: &str) -> Result<(), ProviderError> {
+        self.switch(instance, false).map_err(unavailable)
+    }
+
+    /// Every node reports the whole of this machine.
+    async fn shape(&self, _: &Owner, _: &NodeGroupSpec) -> Result<Shape, ProviderError> {
+        let machine = machine::read();
+        let disk = machine::space(&self.directory.images());
+        let labels = [(ARCH_LABEL, machine.architecture), (INSTANCE_TYPE_LABEL, LOCAL), (REGION_LABEL, LOCAL), (ZONE_LABEL, LOCAL)];
+        Ok(Shape {
+            cpus: machine.cpus.into(),
+            memory: machine.memory.try_into().unwrap_or(i64::MAX),
+            disk: disk.size.try_into().unwrap_or(i64::MAX),
+            placements: vec![labels.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()],
+            ..Shape::default()
+        })
     }
 
     async fn console(&self, instance: &str) -> Result<String, ProviderError> {

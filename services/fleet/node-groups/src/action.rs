@@ -1,5 +1,6 @@
 //! What is to be done about a group, as plain data.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use wheelhouse_base::Timestamp;
@@ -26,6 +27,16 @@ pub enum Action {
     ReadConsole { instance: String },
     /// Ends machines.
     Terminate { instance: String, why: String },
+    /// Switches a machine off and keeps its disks.
+    Stop { instance: String },
+    /// Switches a stopped machine on.
+    Start { instance: String },
+    /// Sets a Node's provider ID and labels where it lacks them, and removes its `uninitialized` taint.
+    Initialize { node: String, provider_id: String, labels: BTreeMap<&'static str, String> },
+    /// Labels a Node so that load balancer controllers deregister it.
+    ExcludeFromLoadBalancers { node: String },
+    /// Records a warning event about a Node.
+    Warn { node: String, uid: String, reason: &'static str, message: String },
     /// Removes the Node of a machine that is no more.
     DeleteNode { node: String },
     /// Removes what machines are started from, and the group's tokens.
@@ -58,6 +69,11 @@ impl fmt::Display for Action {
             Action::Evict { namespace, name } => write!(f, "evict {namespace}/{name}"),
             Action::ReadConsole { instance } => write!(f, "read console of {instance}"),
             Action::Terminate { instance, why } => write!(f, "terminate {instance}: {why}"),
+            Action::Stop { instance } => write!(f, "stop {instance}"),
+            Action::Start { instance } => write!(f, "start {instance}"),
+            Action::Initialize { node, provider_id, labels } => write!(f, "initialize {node} as {provider_id} with {labels:?}"),
+            Action::ExcludeFromLoadBalancers { node } => write!(f, "exclude {node} from load balancers"),
+            Action::Warn { node, reason, message, .. } => write!(f, "warn {node} {reason}: {message}"),
             Action::DeleteNode { node } => write!(f, "delete node {node}"),
             Action::CleanUp => f.write_str("clean up"),
         }

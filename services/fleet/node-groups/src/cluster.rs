@@ -1,29 +1,34 @@
 //! The tenant's cluster: what is seen of a group there, and what is done to it.
 //!
 //! The credential is the fleet's: a certificate of `wheelhouse:node-groups` for this one cluster, valid for a day, which the fleet's `node-group-access`
-//! controller keeps in the namespace `wheelhouse-node-groups` of the system control plane. In the cluster that user may read nodes, pods and budgets, mark and
-//! delete nodes, evict pods, and create Secrets in `kube-system`, which is how node tokens are made; it can read no Secret.
+//! controller keeps in the namespace `wheelhouse-node-groups` of the system control plane. In the cluster that user may read what the scheduler reads, mark and
+//! delete nodes, evict pods, record events, and create Secrets in `kube-system`, which is how node tokens are made; it can read no Secret.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use aws_lc_rs::rand::{SecureRandom, SystemRandom};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use k8s_openapi::api::core::v1::{Node, Pod};
+use k8s_openapi::api::core::v1::{Node, PersistentVolume, Pod};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use wheelhouse_base::{Clock, SystemClock, Timestamp};
+use wheelhouse_client::events::EventRecorder;
 use wheelhouse_client::kubeconfig::Connection;
 use wheelhouse_client::{Client, ClientError, ListOptions, PatchKind};
 use wheelhouse_kinds::core::secret::bootstrap_token::BootstrapToken;
+use wheelhouse_kinds::fleet::conditions::{self, READY, reason::SUSPENDED};
 use wheelhouse_kinds::fleet::node_group::NODE_LABEL;
 use wheelhouse_kinds::fleet::{Cluster, NodeGroup};
-use wheelhouse_kinds::plan::DeleteOptions;
+use wheelhouse_kinds::plan::{DeleteOptions, EventNote};
 use wheelhouse_kinds::time::api_time;
 
-use crate::world::{BudgetSeen, ClusterSeen, DRAIN_ANNOTATION, NodeSeen, PodSeen};
+use crate::well_known::{EXCLUDE_FROM_LOAD_BALANCERS_LABEL, UNINITIALIZED_TAINT};
+use crate::world::{BudgetSeen, ClusterSeen, DRAIN_ANNOTATION, NodeSeen, PodSeen, volume_hosts};
 
 /// Where the fleet keeps the credentials.
 pub const ACCESS_NAMESPACE: &str = "wheelhouse-node-groups";
@@ -56,12 +61,16 @@ impl Join {
 /// One cluster, for one group.
 #[async_trait]
 pub trait TenantCluster: Send + Sync {
-    /// Nodes always; pods and budgets where `busy` says that somebody may have to move.
+    /// Nodes and volumes always; pods and budgets where `busy` says that somebody may have to move.
     async fn look(&self, group: &str, busy: bool) -> ClusterSeen;
     async fn cordon(&self, node: &str, reason: &str, since: Timestamp) -> Result<(), ClientError>;
     /// `Ok(false)`: a budget refused it.
     async fn evict(&self, namespace: &str, pod: &str) -> Result<bool, ClientError>;
     async fn delete_node(&self, node: &str) -> Result<(), ClientError>;
+    /// Sets the provider ID and the labels that the node lacks, and removes its `uninitialized` taint.
+    async fn initialize(&self, node: &str, provider_id: &str, labels: &BTreeMap<&'static str, String>) -> Result<(), ClientError>;
+    async fn exclude_from_load_balancers(&self, node: &str) -> Result<(), ClientError>;
+    async fn record(&self, event: &EventNote) -> Result<(), ClientError>;
     /// A fresh token for the nodes of this group.
     async fn token(&self, group: &str, life: Duration) -> Result<Join, ClientError>;
 }
@@ -81,6 +90,22 @@ pub struct FleetClusters {
 #[async_trait]
 impl Clusters for FleetClusters {
     async fn open(&self, group: &NodeGroup) -> Result<Box<dyn TenantCluster>, ClusterSeen> {
+        Ok(Box::new(self.connect(group).await?))
+    }
+}
+
+/// Whether the tenant suspended the cluster, or the operator suspended the tenant.
+pub fn is_suspended(cluster: &Cluster) -> bool {
+    cluster.status.as_ref().and_then(|status| conditions::find(&status.conditions, READY)).is_some_and(|ready| ready.reason == SUSPENDED)
+}
+
+impl FleetClusters {
+    /// A client of the group's cluster.
+    pub async fn client(&self, group: &NodeGroup) -> Result<Client, ClusterSeen> {
+        Ok(self.connect(group).await?.client)
+    }
+
+    async fn connect(&self, group: &NodeGroup) -> Result<ThroughEndpoint, ClusterSeen> {
         let unreachable = |what: &str, error: &dyn std::fmt::Display| ClusterSeen::Unreachable(format!("{what}: {error}"));
         let clusters = self.system.api(wheelhouse_kinds::fleet::GROUP, wheelhouse_kinds::fleet::VERSION, "clusters", group.namespace());
         let cluster: Option<Cluster> =
@@ -89,6 +114,9 @@ impl Clusters for FleetClusters {
         // One of the same name that was made later is another cluster.
         let cluster = cluster.filter(|cluster| !cluster.is_deleting() && owner.is_none_or(|owner| owner.uid == cluster.uid()));
         let Some(cluster) = cluster else { return Err(ClusterSeen::Gone) };
+        if is_suspended(&cluster) {
+            return Err(ClusterSeen::Suspended);
+        }
         let secrets = self.system.api("", "v1", "secrets", ACCESS_NAMESPACE);
         let secret: Option<Value> =
             secrets.find(cluster.cluster_id().as_str()).await.map_err(|error| unreachable("failed to read the cluster's kubeconfig", &error))?;
@@ -100,7 +128,7 @@ impl Clusters for FleetClusters {
         let ca_cert_hash =
             ca_cert_hash.ok_or_else(|| ClusterSeen::Unreachable("the cluster's kubeconfig does not contain a CA certificate".into()))?;
         let (endpoint, server_name) = (connection.target.address.clone(), connection.target.server_name.clone());
-        Ok(Box::new(ThroughEndpoint { client: client.user_agent("wheelhouse-node-groups"), endpoint, server_name, ca_cert_hash }))
+        Ok(ThroughEndpoint { client: client.user_agent("wheelhouse-node-groups"), endpoint, server_name, ca_cert_hash })
     }
 }
 
@@ -120,8 +148,11 @@ impl ThroughEndpoint {
         let selector = ListOptions { label_selector: format!("{NODE_LABEL}={group}"), ..ListOptions::default() };
         let nodes: Vec<Node> = self.all("", "nodes", selector).await?;
         let nodes: Vec<NodeSeen> = nodes.iter().map(NodeSeen::of).collect();
+        // During an upgrade, the cluster's role may not allow this yet.
+        let volumes: Option<Vec<PersistentVolume>> = self.all("", "persistentvolumes", ListOptions::default()).await.ok();
+        let volume_hosts = volumes.as_deref().map(volume_hosts);
         if !busy && nodes.iter().all(|node| node.drain.is_none()) {
-            return Ok(ClusterSeen::Seen { nodes, pods: Vec::new(), budgets: Vec::new() });
+            return Ok(ClusterSeen::Seen { nodes, pods: Vec::new(), budgets: Vec::new(), volume_hosts });
         }
         let budgets: Vec<PodDisruptionBudget> = self.all("policy", "poddisruptionbudgets", ListOptions::default()).await?;
         let mut pods = Vec::new();
@@ -130,7 +161,7 @@ impl ThroughEndpoint {
             let found: Vec<Pod> = self.all("", "pods", on_node).await?;
             pods.extend(found.iter().filter_map(|pod| PodSeen::of(pod, &budgets)));
         }
-        Ok(ClusterSeen::Seen { nodes, pods, budgets: budgets.iter().map(BudgetSeen::of).collect() })
+        Ok(ClusterSeen::Seen { nodes, pods, budgets: budgets.iter().map(BudgetSeen::of).collect(), volume_hosts })
     }
 }
 
@@ -160,6 +191,29 @@ impl TenantCluster for ThroughEndpoint {
 
     async fn delete_node(&self, node: &str) -> Result<(), ClientError> {
         gone_is_fine(self.client.api("", "v1", "nodes", "").delete(node, &DeleteOptions::default()).await)
+    }
+
+    async fn initialize(&self, node: &str, provider_id: &str, labels: &BTreeMap<&'static str, String>) -> Result<(), ClientError> {
+        let nodes = self.client.api("", "v1", "nodes", "");
+        let Some(stored) = nodes.find::<Node>(node).await? else { return Ok(()) };
+        let spec = stored.spec.unwrap_or_default();
+        let has_label = |key: &str| stored.metadata.labels.as_ref().is_some_and(|all| all.contains_key(key));
+        let labels: BTreeMap<_, _> = labels.iter().filter(|(key, _)| !has_label(key)).collect();
+        let taints: Vec<_> = spec.taints.iter().flatten().filter(|taint| taint.key != UNINITIALIZED_TAINT).collect();
+        let provider_id = spec.provider_id.as_deref().filter(|id| !id.is_empty()).unwrap_or(provider_id);
+        // A merge patch replaces the whole list of taints, which other controllers also write.
+        let metadata = json!({"resourceVersion": stored.metadata.resource_version, "labels": labels});
+        let patch = json!({"metadata": metadata, "spec": {"providerID": provider_id, "taints": taints}});
+        gone_is_fine(nodes.patch::<Value>(node, "", PatchKind::Merge, "", &patch).await)
+    }
+
+    async fn exclude_from_load_balancers(&self, node: &str) -> Result<(), ClientError> {
+        let patch = json!({"metadata": {"labels": {EXCLUDE_FROM_LOAD_BALANCERS_LABEL: "true"}}});
+        gone_is_fine(self.client.api("", "v1", "nodes", "").patch::<Value>(node, "", PatchKind::Merge, "", &patch).await)
+    }
+
+    async fn record(&self, event: &EventNote) -> Result<(), ClientError> {
+        EventRecorder::new(self.client.clone(), "node-group-controller", Arc::new(SystemClock)).record(event).await
     }
 
     async fn token(&self, group: &str, life: Duration) -> Result<Join, ClientError> {

@@ -9,8 +9,10 @@ use std::time::Duration;
 
 use wheelhouse_base::{Backoff, Clock, Timestamp};
 use wheelhouse_client::ClientError;
+use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::{Blocker, Template, reason, state};
+use wheelhouse_kinds::plan::{EventNote, EventType};
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_kinds::view::Key;
 
@@ -19,7 +21,7 @@ use crate::cluster::{Clusters, TenantCluster};
 use crate::planner::plan;
 use crate::provider::{Owner, Provider, ProviderError};
 use crate::records::Records;
-use crate::world::{Instance, Memory, Outcome, Phase, World};
+use crate::world::{ClusterSeen, Instance, Memory, Outcome, Phase, World};
 
 /// A template's token outlives the join deadline of a machine that starts with it by at least this.
 const TOKEN_MARGIN: Duration = Duration::from_secs(30 * 60);
@@ -113,7 +115,8 @@ impl Controller {
         if instances.is_some() && !acts && waited {
             well(memory);
         }
-        if acts || state(&group) != "Ready" { Next::Busy(plan.again_at) } else { Next::Settled(plan.again_at) }
+        let at_rest = state(&group) == "Ready" || seen == ClusterSeen::Suspended;
+        if acts || !at_rest { Next::Busy(plan.again_at) } else { Next::Settled(plan.again_at) }
     }
 
     async fn carry_out(
@@ -160,6 +163,28 @@ impl Controller {
                 memory.consoles.remove(instance);
                 self.provider.terminate(instance).await.map_err(|error| self.trouble(memory, &error))
             }
+            Action::Stop { instance } => self.switched(memory, self.provider.stop(instance).await),
+            Action::Start { instance } => self.switched(memory, self.provider.start(instance).await),
+            Action::Initialize { node, provider_id, labels } => {
+                // A new node's taints change often. After a conflict, the next reconcile tries again.
+                let initialized = cluster.ok_or(Cut::Failed)?.initialize(node, provider_id, labels).await;
+                self.asked(initialized.or_else(|error| if error.is_conflict() { Ok(()) } else { Err(error) }))
+            }
+            Action::ExcludeFromLoadBalancers { node } => self.asked(cluster.ok_or(Cut::Failed)?.exclude_from_load_balancers(node).await),
+            Action::Warn { node, uid, reason, message } => {
+                let event = EventNote {
+                    api_version: "v1".into(),
+                    kind: "Node".into(),
+                    key: Key::cluster(node.as_str()),
+                    uid: uid.clone(),
+                    kind_of_event: EventType::Warning,
+                    reason: (*reason).to_owned(),
+                    message: message.clone(),
+                };
+                // Nothing depends on an event.
+                let _ = self.asked(cluster.ok_or(Cut::Failed)?.record(&event).await);
+                Ok(())
+            }
             Action::CleanUp => self.provider.clean_up(owner).await.map_err(|error| self.trouble(memory, &error)),
             Action::Cordon { node, reason, since } => match cluster {
                 Some(cluster) => self.asked(cluster.cordon(node, reason, *since).await),
@@ -198,6 +223,14 @@ impl Controller {
         let (token, expires) = (join.token_id().to_owned(), Some(api_time(join.expires)));
         well(memory);
         memory.template = Some(Template { id, fingerprint: fingerprint.to_owned(), token, expires });
+        Ok(())
+    }
+
+    /// A machine that fails to stop or start is reported, and does not hold up the others.
+    fn switched(&self, memory: &mut Memory, result: Result<(), ProviderError>) -> Result<(), Cut> {
+        if let Err(error) = result {
+            self.trouble(memory, &error);
+        }
         Ok(())
     }
 
@@ -288,7 +321,9 @@ fn is_busy(group: &NodeGroup, instances: Option<&[Instance]>) -> bool {
     let there: Vec<_> = instances.into_iter().flatten().filter(|i| matches!(i.phase, Phase::Pending | Phase::Running)).collect();
     let fingerprint = group.spec.fingerprint();
     let count = i64::try_from(there.len()).unwrap_or(i64::MAX);
-    group.is_deleting() || count != group.spec.wanted() || there.iter().any(|i| i.fingerprint != fingerprint || i.notice.is_some())
+    let removals = scaling::removals(group);
+    let may_go = |i: &&Instance| i.fingerprint != fingerprint || i.notice.is_some() || removals.contains(i.id.as_str());
+    group.is_deleting() || count != group.spec.wanted() || there.iter().any(may_go)
 }
 
 /// The last lines, whole ones where there are several.
@@ -311,7 +346,7 @@ mod tests {
 
     use super::*;
     use crate::cluster::Join;
-    use crate::provider::Found;
+    use crate::provider::{Found, Shape};
     use crate::testing::{MemoryCluster, MemoryRecords, Shifted, group};
 
     /// Machines that are there, each with its group's uid, until they are ended.
@@ -347,6 +382,18 @@ mod tests {
         async fn terminate(&self, instance: &str) -> Result<(), ProviderError> {
             self.0.lock().retain(|found| found.instance != instance);
             Ok(())
+        }
+
+        async fn stop(&self, _: &str) -> Result<(), ProviderError> {
+            unreachable!("a sweep only terminates")
+        }
+
+        async fn start(&self, _: &str) -> Result<(), ProviderError> {
+            unreachable!("a sweep only terminates")
+        }
+
+        async fn shape(&self, _: &Owner, _: &NodeGroupSpec) -> Result<Shape, ProviderError> {
+            unreachable!("a sweep makes nothing")
         }
 
         async fn console(&self, _: &str) -> Result<String, ProviderError> {

@@ -8,18 +8,20 @@
 //! Two controllers of one provider at once would make no machine that nobody finds, since every request means the same whoever makes it. But one may
 //! end what the other has just made, so one is at work and the others wait for its lease.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::{Notify, Semaphore, mpsc};
 use tokio::task::JoinSet;
-use wheelhouse_client::informer::{Change, Resource, follow};
+use wheelhouse_client::informer::{Change, Resource, forward};
 use wheelhouse_client::{Client, ListOptions};
-use wheelhouse_kinds::fleet::{self, NodeGroup, SYSTEM_NAMESPACE};
+use wheelhouse_kinds::fleet::{self, Cluster, NodeGroup, SYSTEM_NAMESPACE};
 use wheelhouse_kinds::view::Key;
 use wheelhouse_runtime::{Stop, Tasks};
 
+use crate::autoscaler::Autoscalers;
+use crate::cluster::is_suspended;
 use crate::controller::{Controller, Next, Strays};
 use crate::election::Election;
 use crate::world::Memory;
@@ -36,6 +38,11 @@ const AT_ONCE: usize = 16;
 const WAITING: usize = 256;
 /// What a round gets to end when the process is stopped.
 const GRACE: Duration = Duration::from_secs(10);
+
+enum Event {
+    Groups(Box<Change<NodeGroup>>),
+    Clusters(Box<Change<Cluster>>),
+}
 
 struct Group {
     changed: Arc<Notify>,
@@ -83,12 +90,24 @@ impl Work {
     /// Starts and wakes a task for each group, as long as it is polled.
     async fn follow(&mut self, controller: &Arc<Controller>, system: &Client) {
         let turns = Arc::new(Semaphore::new(AT_ONCE));
-        let (sender, mut changes) = mpsc::channel::<Change<NodeGroup>>(WAITING);
+        let (sender, mut changes) = mpsc::channel::<Event>(WAITING);
         let narrow = ListOptions { field_selector: format!("spec.provider={}", controller.provider.name().as_str()), ..ListOptions::default() };
         let resource = Resource { group: fleet::GROUP, version: fleet::VERSION, plural: "nodegroups" };
-        self.tasks.spawn("groups", follow(system.clone(), resource, narrow, sender));
+        self.tasks.spawn("groups", forward(system.clone(), resource, narrow, sender.clone(), |change| Event::Groups(Box::new(change))));
+        let clusters = Resource { plural: "clusters", ..resource };
+        self.tasks.spawn("clusters", forward(system.clone(), clusters, ListOptions::default(), sender, |change| Event::Clusters(Box::new(change))));
         self.tasks.spawn("sweep", sweep(Arc::clone(controller), self.tasks.stop_signal()));
-        while let Some(change) = changes.recv().await {
+        let mut autoscalers = Autoscalers::new(system.clone(), Arc::clone(&controller.provider), Arc::clone(&controller.clock));
+        let mut suspended = BTreeSet::new();
+        while let Some(event) = changes.recv().await {
+            let change = match event {
+                Event::Groups(change) => *change,
+                Event::Clusters(change) => {
+                    self.wake_on_suspension(*change, &mut suspended);
+                    continue;
+                }
+            };
+            autoscalers.apply(&change);
             let changed = match change {
                 Change::Listed(all) => all,
                 // One that is gone is looked at once more, which ends its task.
@@ -103,6 +122,26 @@ impl Work {
                     Group { changed, tasks }
                 });
                 entry.changed.notify_one();
+            }
+        }
+    }
+
+    /// Wakes the groups of clusters that were suspended or resumed. `suspended` holds the uids of the suspended ones.
+    fn wake_on_suspension(&self, change: Change<Cluster>, suspended: &mut BTreeSet<String>) {
+        let clusters = match change {
+            Change::Listed(all) => all,
+            Change::Stored(cluster) => vec![cluster],
+            Change::Deleted(cluster) => {
+                suspended.remove(cluster.uid());
+                return;
+            }
+        };
+        for cluster in clusters {
+            let flipped = if is_suspended(&cluster) { suspended.insert(cluster.uid().to_owned()) } else { suspended.remove(cluster.uid()) };
+            if flipped {
+                let prefix = NodeGroup::object_name(cluster.name(), "");
+                let own = self.groups.iter().filter(|(key, _)| *key.namespace == *cluster.namespace() && key.name.starts_with(&prefix));
+                own.for_each(|(_, group)| group.changed.notify_one());
             }
         }
     }

@@ -11,13 +11,16 @@
 //! written on condition that nobody else wrote it, and requests mean the same whoever makes them.
 
 pub mod action;
+pub mod autoscaler;
 pub mod cluster;
 pub mod controller;
 pub mod driver;
 pub mod election;
+pub mod externalgrpc;
 pub mod planner;
 pub mod provider;
 pub mod records;
 pub mod testing;
 pub mod user_data;
+pub mod well_known;
 pub mod world;

@@ -1,5 +1,7 @@
 //! Who makes machines.
 
+use std::collections::BTreeMap;
+
 use async_trait::async_trait;
 use wheelhouse_kinds::fleet::node_group::{Launch, NodeGroupSpec, Provider as Name};
 use wheelhouse_kinds::fleet::{NodeGroup, tenant_of_namespace};
@@ -33,6 +35,20 @@ impl Owner {
 pub struct Found {
     pub instance: String,
     pub uid: String,
+}
+
+/// What a new machine of a group offers to pods, for the autoscaler.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Shape {
+    pub cpus: i64,
+    /// Bytes that the kernel can use.
+    pub memory: i64,
+    /// Bytes of the root file system.
+    pub disk: i64,
+    /// Extended resources that a device plugin is expected to report.
+    pub devices: BTreeMap<String, i64>,
+    /// The labels that the machine would get, once for each zone that it may start in. Never empty.
+    pub placements: Vec<BTreeMap<String, String>>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -75,6 +91,15 @@ pub trait Provider: Send + Sync + 'static {
 
     /// Ends a machine. One that is no more is no error.
     async fn terminate(&self, instance: &str) -> Result<(), ProviderError>;
+
+    /// Switches a machine off and keeps its disks. Does nothing while the machine is still starting.
+    async fn stop(&self, instance: &str) -> Result<(), ProviderError>;
+
+    /// Switches a stopped machine on. Does nothing while the machine is still stopping.
+    async fn start(&self, instance: &str) -> Result<(), ProviderError>;
+
+    /// Describes the smallest machine that a launch of this group may create.
+    async fn shape(&self, owner: &Owner, spec: &NodeGroupSpec) -> Result<Shape, ProviderError>;
 
     /// The end of what the machine wrote on its console; empty if there is nothing yet.
     async fn console(&self, instance: &str) -> Result<String, ProviderError>;

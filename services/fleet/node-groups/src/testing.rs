@@ -1,6 +1,6 @@
 //! Groups and clusters in memory, for tests of providers: everything around a provider, without a service.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use wheelhouse_client::{ClientError, TransportError};
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::{FINALIZER, NodeGroupKind, NodeGroupStatus, Provider};
 use wheelhouse_kinds::kind::TypedKind;
+use wheelhouse_kinds::plan::EventNote;
 use wheelhouse_kinds::view::Key;
 use wheelhouse_meta::Status;
 
@@ -109,6 +110,9 @@ pub struct ClusterState {
     pub away: bool,
     /// It was deleted.
     pub gone: bool,
+    pub suspended: bool,
+    /// The provider ID and labels of each node that was initialized.
+    pub initialized: BTreeMap<String, (String, BTreeMap<&'static str, String>)>,
     /// Tokens that were made.
     pub tokens: usize,
     /// The moment, for tokens' ends.
@@ -129,6 +133,9 @@ impl MemoryCluster {
 #[async_trait]
 impl Clusters for MemoryCluster {
     async fn open(&self, _: &NodeGroup) -> Result<Box<dyn TenantCluster>, ClusterSeen> {
+        if self.0.lock().suspended {
+            return Err(ClusterSeen::Suspended);
+        }
         if self.0.lock().gone { Err(ClusterSeen::Gone) } else { Ok(Box::new(self.clone())) }
     }
 }
@@ -140,6 +147,7 @@ impl TenantCluster for MemoryCluster {
             nodes: state.nodes.values().cloned().collect(),
             pods: state.pods.values().cloned().collect(),
             budgets: state.budgets.clone(),
+            volume_hosts: Some(BTreeSet::new()),
         });
         seen.unwrap_or_else(|error| ClusterSeen::Unreachable(error.to_string()))
     }
@@ -172,6 +180,23 @@ impl TenantCluster for MemoryCluster {
         self.answer(|state| {
             state.nodes.remove(node);
         })
+    }
+
+    async fn initialize(&self, node: &str, provider_id: &str, labels: &BTreeMap<&'static str, String>) -> Result<(), ClientError> {
+        self.answer(|state| {
+            state.nodes.entry(node.to_owned()).and_modify(|node| node.uninitialized = false);
+            state.initialized.insert(node.to_owned(), (provider_id.to_owned(), labels.clone()));
+        })
+    }
+
+    async fn exclude_from_load_balancers(&self, node: &str) -> Result<(), ClientError> {
+        self.answer(|state| {
+            state.nodes.entry(node.to_owned()).and_modify(|node| node.excluded_from_load_balancers = true);
+        })
+    }
+
+    async fn record(&self, _: &EventNote) -> Result<(), ClientError> {
+        self.answer(|_| ())
     }
 
     async fn token(&self, _: &str, life: Duration) -> Result<Join, ClientError> {

@@ -5,6 +5,7 @@ use wheelhouse_kinds::validation::text;
 
 use crate::cluster::Join;
 use crate::provider::Owner;
+use crate::well_known::UNINITIALIZED_TAINT;
 
 /// The same that `wheelhouse-node cloud-init` prints.
 const TEMPLATE: &str = include_str!("../../../../node-bootstrap/agent/src/cloud-init.yaml");
@@ -39,15 +40,13 @@ pub fn render(source: &Source<'_>, owner: &Owner, spec: &NodeGroupSpec, join: &J
 pub fn node_flags(owner: &Owner, spec: &NodeGroupSpec) -> Vec<String> {
     let mut labels = vec![format!("{NODE_LABEL}={}", owner.group)];
     labels.extend(spec.labels.iter().map(|(key, value)| format!("{key}={value}")));
-    let mut words = vec!["--labels".to_owned(), labels.join(",")];
-    if !spec.taints.is_empty() {
-        let taints = spec.taints.iter().map(|taint| match text(&taint.value) {
-            "" => format!("{}:{}", taint.key, taint.effect),
-            value => format!("{}={value}:{}", taint.key, taint.effect),
-        });
-        words.extend(["--taints".to_owned(), taints.collect::<Vec<_>>().join(",")]);
-    }
-    words
+    let taints = spec.taints.iter().filter(|taint| taint.key != UNINITIALIZED_TAINT).map(|taint| match text(&taint.value) {
+        "" => format!("{}:{}", taint.key, taint.effect),
+        value => format!("{}={value}:{}", taint.key, taint.effect),
+    });
+    // The controller removes this one when it has labelled the node.
+    let taints: Vec<String> = taints.chain([format!("{UNINITIALIZED_TAINT}=true:NoSchedule")]).collect();
+    vec!["--labels".to_owned(), labels.join(","), "--taints".to_owned(), taints.join(",")]
 }
 
 /// A JSON string is a YAML one.
@@ -77,7 +76,7 @@ mod tests {
         assert!(text.starts_with("## template: jinja\n#cloud-config\n"), "cloud-init looks at the first line alone");
         let line = "- [wheelhouse-node, join, \"https://api.example.com:443\", --server-name, \"c-abc.example.com\", --token, \"abcdef.0123456789abcdef\", \
                     --ca-cert-hash, \"sha256:00\", \"--node-name\", \"{{ v1.instance_id }}\", \"--labels\", \"wheelhouse.dev/node-group=workers,a=TOKEN\", \
-                    \"--taints\", \"k=v:NoSchedule\", --always-tunnel, --no-start]\n";
+                    \"--taints\", \"k=v:NoSchedule,node.cloudprovider.kubernetes.io/uninitialized=true:NoSchedule\", --always-tunnel, --no-start]\n";
         assert!(text.contains(line), "{text}");
         let left = text.split(|c: char| !(c.is_ascii_uppercase() || c == '_')).find(|word| word.len() > 3 && word.contains('_'));
         assert_eq!(left, None, "a word of the template is left");

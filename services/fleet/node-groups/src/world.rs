@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use k8s_openapi::api::core::v1::{Node, Pod};
+use k8s_openapi::api::core::v1::{Node, PersistentVolume, Pod};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use serde::{Deserialize, Serialize};
 use wheelhouse_base::Timestamp;
@@ -10,6 +10,8 @@ use wheelhouse_kinds::core::pod::state::phase;
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::Blocker;
 use wheelhouse_kinds::validation::{items, selects, text};
+
+use crate::well_known::{EXCLUDE_FROM_LOAD_BALANCERS_LABEL, UNINITIALIZED_TAINT};
 
 /// On a node that is to go: when that was decided and why, `<seconds since 1970> <reason>`. It outlives the controller, so that a drain goes on.
 pub const DRAIN_ANNOTATION: &str = "wheelhouse.dev/drain";
@@ -29,6 +31,11 @@ pub struct Instance {
     pub launched: i64,
     pub instance_type: String,
     pub zone: String,
+    pub region: String,
+    /// The provider may reclaim it, and cannot stop it.
+    pub spot: bool,
+    /// It is switched off, or is shutting down, and keeps its disks.
+    pub stopped: bool,
     pub notice: Option<Notice>,
     /// Why the machine stopped or terminated, if the provider reports it.
     pub state_reason: String,
@@ -63,12 +70,19 @@ pub struct Notice {
 #[serde(rename_all = "camelCase", default)]
 pub struct NodeSeen {
     pub name: String,
+    pub uid: String,
+    /// False while it has the `uninitialized` taint.
     pub ready: bool,
     pub unschedulable: bool,
     /// Seconds since 1970.
     pub created: i64,
     /// [`DRAIN_ANNOTATION`]: since when it is to go, and why.
     pub drain: Option<(i64, String)>,
+    /// It lacks a provider ID, or has the `uninitialized` taint.
+    pub uninitialized: bool,
+    /// It may be a target of a cloud's load balancers.
+    pub in_cloud: bool,
+    pub excluded_from_load_balancers: bool,
 }
 
 /// A pod on one of the group's nodes that has to move before the node may go.
@@ -105,11 +119,16 @@ pub enum ClusterSeen {
     Unreachable(String),
     /// It is being deleted, or is no more: there is nothing left to drain for.
     Gone,
+    /// Its tenant or the operator suspended it.
+    Suspended,
     Seen {
         nodes: Vec<NodeSeen>,
         /// Of the group's nodes, and only those that have to move.
         pods: Vec<PodSeen>,
         budgets: Vec<BudgetSeen>,
+        /// See [`volume_hosts`]. `None` if the volumes were not listed.
+        #[serde(default, rename = "volumeHosts")]
+        volume_hosts: Option<BTreeSet<String>>,
     },
 }
 
@@ -131,6 +150,14 @@ pub struct Memory {
     pub crowded_until: Option<i64>,
     /// The provider's last capacity or quota error.
     pub capacity_error: String,
+    /// Since when each machine has been NotReady, in seconds since 1970.
+    pub not_ready_since: BTreeMap<String, i64>,
+    /// Since when each drained node has been excluded from load balancers.
+    pub excluded_since: BTreeMap<String, i64>,
+    /// When a machine was last asked to stop.
+    pub stopped_at: Option<i64>,
+    /// Nodes that held no volume when the cluster was last read.
+    pub without_volumes: BTreeSet<String>,
 }
 
 /// What a provider answered to a launch.
@@ -161,6 +188,29 @@ pub struct World<'a> {
     pub now: Timestamp,
 }
 
+impl ClusterSeen {
+    /// Whether a PersistentVolume has its data on `node`. `None` if that is unknown.
+    pub fn holds_volumes(&self, node: &str) -> Option<bool> {
+        match self {
+            ClusterSeen::Seen { volume_hosts, .. } => volume_hosts.as_ref().map(|hosts| hosts.contains(node)),
+            _ => None,
+        }
+    }
+}
+
+/// The names in the node affinity of volumes that are, or were, claimed. Each driver of local volumes has its own topology key, but all use the
+/// node's name as the value.
+pub fn volume_hosts(volumes: &[PersistentVolume]) -> BTreeSet<String> {
+    let claimed = volumes.iter().filter_map(|volume| volume.spec.as_ref()).filter(|spec| spec.claim_ref.is_some());
+    let terms = claimed.filter_map(|spec| spec.node_affinity.as_ref()?.required.as_ref()).flat_map(|selector| &selector.node_selector_terms);
+    let requirements = terms.flat_map(|term| items(&term.match_expressions).iter().chain(items(&term.match_fields)));
+    requirements.filter(|requirement| requirement.operator == "In").flat_map(|requirement| items(&requirement.values)).cloned().collect()
+}
+
+pub fn has_taint(node: &Node, key: &str) -> bool {
+    node.spec.as_ref().is_some_and(|spec| items(&spec.taints).iter().any(|taint| taint.key == key))
+}
+
 impl NodeSeen {
     pub fn of(node: &Node) -> Self {
         let ready = node.status.as_ref().is_some_and(|s| s.conditions.iter().flatten().any(|c| c.type_ == "Ready" && c.status == "True"));
@@ -168,9 +218,15 @@ impl NodeSeen {
             let (at, reason) = value.split_once(' ').unwrap_or((value, ""));
             (at.parse().unwrap_or(0), reason.to_owned())
         });
+        let tainted = has_taint(node, UNINITIALIZED_TAINT);
+        let provider_id = node.spec.as_ref().map_or("", |spec| text(&spec.provider_id));
         Self {
             name: text(&node.metadata.name).to_owned(),
-            ready,
+            uid: text(&node.metadata.uid).to_owned(),
+            ready: ready && !tainted,
+            uninitialized: tainted || provider_id.is_empty(),
+            in_cloud: provider_id.starts_with("aws://"),
+            excluded_from_load_balancers: node.metadata.labels.as_ref().is_some_and(|all| all.contains_key(EXCLUDE_FROM_LOAD_BALANCERS_LABEL)),
             unschedulable: node.spec.as_ref().and_then(|spec| spec.unschedulable).unwrap_or(false),
             created: node.metadata.creation_timestamp.as_ref().map_or(0, |t| t.0.as_second()),
             drain,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use wheelhouse_base::Timestamp;
+use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::node_group::reason;
 
 use super::Round;
@@ -37,15 +38,23 @@ impl<'w> Round<'w, '_> {
             budgets.iter().map(|budget| ((budget.namespace.as_str(), budget.name.as_str()), (budget.allowed, budget))).collect();
         let mut evictions = 0;
         let mut blocked: Vec<String> = Vec::new();
+        let removals = scaling::removals(self.world.group);
         for at in 0..self.machines.len() {
             let machine = &self.machines[at];
             let (Some((_, since)), false) = (machine.going.clone(), machine.ending) else { continue };
+            // An autoscaler chose it, and a volume may have been provisioned on it since.
+            let instance = machine.instance;
+            if removals.contains(instance.id.as_str()) && !self.deleting() && self.keeps_for_volumes(&instance.node) {
+                continue;
+            }
+            let machine = &self.machines[at];
             let left: Vec<&PodSeen> = pods.iter().filter(|pod| pod.node == machine.instance.node).collect();
             let limit = self.limit(at, since);
             // A node that was not closed yet when it was looked at may have got another pod since.
             let empty = left.is_empty() && machine.node.is_none_or(|node| node.unschedulable);
-            if machine.node.is_none() || empty || limit.is_some_and(|limit| limit <= self.world.now) {
-                self.machines[at].ending = true;
+            let expired = limit.is_some_and(|limit| limit <= self.world.now);
+            if machine.node.is_none() || empty || expired {
+                self.machines[at].ending = expired || !self.awaits_deregistration(at);
                 continue;
             }
             if let Some(limit) = limit {
@@ -83,7 +92,7 @@ impl<'w> Round<'w, '_> {
     fn limit(&self, at: usize, since: Timestamp) -> Option<Timestamp> {
         let own = u64::try_from(self.spec.drain_timeout_seconds).ok().filter(|seconds| *seconds > 0).map(Duration::from_secs);
         let own = own.or_else(|| self.deleting().then_some(DELETION_LIMIT)).map(|limit| since.plus(limit));
-        let notice = self.machines[at].instance.notice.as_ref().filter(|notice| !notice.survives).map(|notice| Timestamp::from_secs(notice.at));
+        let notice = self.machines[at].notice.filter(|notice| !notice.survives).map(|notice| Timestamp::from_secs(notice.at));
         [own, notice].into_iter().flatten().min()
     }
 

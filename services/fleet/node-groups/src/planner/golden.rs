@@ -21,6 +21,8 @@ struct Case {
     status: Value,
     #[serde(default)]
     deleting: bool,
+    #[serde(default)]
+    annotations: Value,
     cluster: ClusterSeen,
     /// `null` for a provider that does not answer.
     instances: Option<Vec<Instance>>,
@@ -47,6 +49,7 @@ fn group(case: &Case) -> NodeGroup {
     if case.status.is_object() {
         object["status"] = case.status.clone();
     }
+    object["metadata"]["annotations"] = case.annotations.clone();
     if case.deleting {
         object["metadata"]["deletionTimestamp"] = json!("1970-01-01T00:00:00Z");
     }

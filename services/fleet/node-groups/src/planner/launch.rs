@@ -42,6 +42,11 @@ impl Round<'_, '_> {
             self.plan.look_at(gone_at);
             match self.memory.launches.get(&launch.ordinal).filter(|(attempt, _)| *attempt == launch.attempt).cloned() {
                 Some((_, Outcome::Started(id))) => launch.instance = id,
+                // The group has shrunk since, and this attempt created nothing.
+                Some((_, Outcome::Crowded(_))) if self.serving_count() + count(kept.iter()) >= self.wanted() => {
+                    self.memory.launches.remove(&launch.ordinal);
+                    continue;
+                }
                 Some((_, Outcome::Crowded(why))) => {
                     launch.attempt += 1;
                     // Each attempt has its own time to show a machine.

@@ -3,12 +3,13 @@
 use std::time::Duration;
 
 use wheelhouse_base::Timestamp;
+use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::conditions::reason::DELETING;
 use wheelhouse_kinds::fleet::node_group::{NodeGroupStatus, reason};
 
 use super::{Round, count};
 use crate::action::Action;
-use crate::world::{ClusterSeen, Instance, NodeSeen, Phase};
+use crate::world::{ClusterSeen, Instance, NodeSeen, Notice, Phase};
 
 /// A notice that leaves less time than this is acted upon at once; one that leaves more waits for its turn in a rolling replacement.
 const URGENT: Duration = Duration::from_secs(3600);
@@ -25,11 +26,24 @@ pub(super) struct Machine<'w> {
     pub going: Option<(String, Timestamp)>,
     /// Nothing keeps it any more: this plan ends it.
     pub ending: bool,
+    pub power: Power,
+    /// The provider's notice, unless it only reports that this controller stopped the machine.
+    pub notice: Option<&'w Notice>,
+}
+
+/// What the cluster's suspension did to a machine.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Power {
+    On,
+    /// It is off, or was asked to stop.
+    Stopped,
+    /// The cluster has resumed, and the node is not ready yet.
+    Starting,
 }
 
 impl Machine<'_> {
     pub fn ready(&self) -> bool {
-        self.node.is_some_and(|node| node.ready)
+        !self.instance.stopped && self.node.is_some_and(|node| node.ready)
     }
 }
 
@@ -40,13 +54,21 @@ pub(super) fn of<'w>(instances: &'w [Instance], nodes: &'w [NodeSeen], old: &Nod
             let node = nodes.iter().find(|node| node.name == instance.node);
             let known = old.instances.iter().find(|known| known.id == instance.id);
             let was_ready = known.is_some_and(|known| ["Ready", "NotReady", "Draining"].contains(&known.state.as_str()));
+            let power = match known.map(|known| known.state.as_str()) {
+                Some("Stopped") => Power::Stopped,
+                Some("Starting") => Power::Starting,
+                _ => Power::On,
+            };
+            let notice = instance.notice.as_ref().filter(|_| power == Power::On || !instance.stopped);
             Machine {
                 instance,
                 node,
-                joined: was_ready || node.is_some_and(|node| node.ready),
-                updated: instance.fingerprint == fingerprint && instance.notice.is_none(),
+                joined: was_ready || power != Power::On || node.is_some_and(|node| node.ready),
+                updated: instance.fingerprint == fingerprint && notice.is_none(),
                 going: node.and_then(|node| node.drain.clone()).map(|(since, why)| (why, Timestamp::from_secs(since))),
                 ending: false,
+                power,
+                notice,
             }
         })
         .collect();
@@ -59,6 +81,7 @@ impl Round<'_, '_> {
     pub(super) fn decide_who_goes(&mut self) {
         let now = self.now();
         let all = if self.deleting() { Some(DELETING) } else { self.cluster_is_gone().then_some("its cluster is gone") };
+        let removals = scaling::removals(self.world.group);
         for at in 0..self.machines.len() {
             let machine = &self.machines[at];
             if machine.going.is_some() {
@@ -66,7 +89,9 @@ impl Round<'_, '_> {
             }
             if let Some(why) = all {
                 self.send_away(at, why);
-            } else if let Some(notice) = machine.instance.notice.clone().filter(|notice| !notice.survives) {
+            } else if removals.contains(machine.instance.id.as_str()) {
+                self.send_away(at, reason::SCALING_DOWN);
+            } else if let Some(notice) = machine.notice.filter(|notice| !notice.survives) {
                 let urgent_from = Timestamp::from_secs(notice.at.saturating_sub(i64::try_from(URGENT.as_secs()).unwrap_or(0)));
                 if urgent_from <= now {
                     self.send_away(at, &notice.what);
@@ -150,9 +175,11 @@ impl Round<'_, '_> {
         }
     }
 
-    /// Those above the wanted number: first what is not as it should be, then what carries least, then the newest.
+    /// Those above the wanted number: first what is not as it should be, then what holds no volume, then what carries least, then the newest.
+    ///
+    /// Launches do not count: one that waits for capacity must not displace a running machine.
     pub(super) fn choose_surplus(&mut self) {
-        let surplus = self.serving_count() + self.launches() - self.wanted();
+        let surplus = self.serving_count() - self.wanted();
         let pods = |node: &str| match self.world.cluster {
             ClusterSeen::Seen { pods, .. } => count(pods.iter().filter(|pod| pod.node == node)),
             _ => 0,
@@ -160,7 +187,8 @@ impl Round<'_, '_> {
         let mut candidates: Vec<_> = (0..self.machines.len()).filter(|at| self.machines[*at].going.is_none()).collect();
         candidates.sort_by_key(|at| {
             let machine = &self.machines[*at];
-            (machine.updated, machine.ready(), pods(&machine.instance.node), -machine.instance.ordinal)
+            let holds_volumes = self.world.cluster.holds_volumes(&machine.instance.node);
+            (machine.updated, machine.ready(), holds_volumes, pods(&machine.instance.node), -machine.instance.ordinal)
         });
         for at in candidates.into_iter().take(usize::try_from(surplus).unwrap_or(0)) {
             self.send_away(at, reason::SCALING_DOWN);
@@ -169,7 +197,7 @@ impl Round<'_, '_> {
 
     /// Machines that are not as the spec wants them, as many at once as may be away. Those that are no ready node serve nobody: they go first and at once.
     pub(super) fn choose_outdated(&mut self) {
-        if !self.cluster_is_seen() || self.wanted() == 0 {
+        if !self.cluster_is_seen() || self.wanted() == 0 || self.machines.iter().any(|machine| machine.power != Power::On) {
             return;
         }
         let ready = count(self.serving().filter(|machine| machine.ready()));
@@ -177,7 +205,7 @@ impl Round<'_, '_> {
         let mut outdated: Vec<_> = (0..self.machines.len()).filter(|at| self.machines[*at].going.is_none() && !self.machines[*at].updated).collect();
         outdated.sort_by_key(|at| (self.machines[*at].ready(), self.machines[*at].instance.ordinal));
         for at in outdated {
-            let why = self.machines[at].instance.notice.as_ref().map_or(reason::REPLACING.to_owned(), |notice| notice.what.clone());
+            let why = self.machines[at].notice.map_or(reason::REPLACING.to_owned(), |notice| notice.what.clone());
             if !self.machines[at].ready() {
                 self.send_away(at, &why);
             } else if may_go > 0 {

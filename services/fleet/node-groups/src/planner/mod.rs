@@ -10,14 +10,18 @@
 //! A group never has more machines than `spec.max`, those that are being drained included. A replacement therefore begins with a drain unless there is
 //! room below `max`; then the new machine comes while the old one empties.
 
+mod cloud_node;
 mod drain;
 mod launch;
 mod machines;
+mod repair;
 mod status;
+mod suspend;
 
 use std::time::Duration;
 
 use wheelhouse_base::Timestamp;
+use wheelhouse_fleet::scaling::CLUSTER_SUSPENDED;
 use wheelhouse_kinds::fleet::node_group::{Blocker, FINALIZER, NodeGroupSpec, NodeGroupStatus, reason};
 
 use crate::action::{Action, Plan};
@@ -57,12 +61,20 @@ pub fn plan(world: &World<'_>, memory: &mut Memory) -> Plan {
     if let Some(instances) = world.instances {
         round.settle_launches(instances);
         round.count_early_termination(instances);
+        if *world.cluster == ClusterSeen::Suspended {
+            round.memory.not_ready_since.clear();
+            round.suspend();
+            return round.finish();
+        }
+        round.resume();
         round.decide_who_goes();
+        round.repair();
         round.choose_surplus();
         round.choose_outdated();
         round.drain();
         round.launch();
         round.forget_nodes(instances);
+        round.initialize_nodes();
     }
     round.finish()
 }
@@ -117,6 +129,7 @@ impl<'w, 'm> Round<'w, 'm> {
         match self.world.cluster {
             ClusterSeen::NotReady => self.block(reason::CLUSTER_NOT_READY, "waiting for the cluster to become ready"),
             ClusterSeen::Unreachable(why) => self.block(reason::CLUSTER_UNREACHABLE, format!("cannot reach the cluster: {why}")),
+            ClusterSeen::Suspended => self.block(CLUSTER_SUSPENDED, "the machines are stopped until the cluster is resumed"),
             ClusterSeen::Gone | ClusterSeen::Seen { .. } => {}
         }
         if let Some((blocker, until)) = self.memory.trouble.clone() {

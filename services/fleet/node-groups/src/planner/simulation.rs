@@ -96,7 +96,7 @@ impl Sim {
             ClusterSeen::Unreachable("timed out".into())
         } else {
             let pods = self.pods.values().cloned().collect();
-            ClusterSeen::Seen { nodes: self.nodes.values().cloned().collect(), pods, budgets: vec![self.budget()] }
+            ClusterSeen::Seen { nodes: self.nodes.values().cloned().collect(), pods, budgets: vec![self.budget()], volume_hosts: Some(BTreeSet::new()) }
         };
         let world = World {
             group: &group,
@@ -159,6 +159,7 @@ impl Sim {
                 self.nodes.remove(&node);
             }
             Action::CleanUp => {}
+            other => panic!("nothing in this simulation calls for {other}"),
         }
         Ok(())
     }

@@ -3,6 +3,7 @@
 use wheelhouse_kinds::fleet::conditions::{self, PROGRESSING, READY, Reading, reason::SETTLED};
 use wheelhouse_kinds::fleet::node_group::{InstanceStatus, reason};
 
+use super::machines::Power;
 use super::{Round, count};
 use crate::world::{ClusterSeen, Instance, Phase};
 
@@ -69,12 +70,14 @@ impl Round<'_, '_> {
             updated,
             reason: why.to_owned(),
         };
-        let unseen = matches!(self.world.cluster, ClusterSeen::Unreachable(_));
+        let unseen = matches!(self.world.cluster, ClusterSeen::Unreachable(_) | ClusterSeen::Suspended);
         let known = |id: &str| self.old.instances.iter().find(|known| known.id == id);
         let there = self.machines.iter().map(|machine| {
             let why = machine.going.as_ref().map_or("", |(why, _)| why.as_str());
             let state = match machine.instance.phase {
                 _ if machine.ending => "Terminating",
+                _ if machine.power == Power::Stopped => "Stopped",
+                _ if machine.power == Power::Starting => "Starting",
                 _ if !why.is_empty() => "Draining",
                 _ if machine.ready() => "Ready",
                 _ if unseen && known(&machine.instance.id).is_some() => known(&machine.instance.id).map_or("", |known| known.state.as_str()),

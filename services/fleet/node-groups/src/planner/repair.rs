@@ -1,0 +1,78 @@
+//! Replaces machines whose node stays NotReady.
+//!
+//! A network fault between the nodes and the control plane looks the same as dead machines. So only one machine is replaced at a time, and the next
+//! only after the replacement has joined, which it cannot do during such a fault.
+
+use std::time::Duration;
+
+use wheelhouse_base::Timestamp;
+
+use super::Round;
+use super::machines::Machine;
+use crate::action::Action;
+
+/// Why such a machine is terminated.
+const NOT_READY: &str = "NotReady";
+/// The reason of the blocker for a machine that is kept because of its data.
+const HOLDS_VOLUMES: &str = "NodeHoldsVolumes";
+
+impl Round<'_, '_> {
+    pub(super) fn repair(&mut self) {
+        if !self.cluster_is_seen() {
+            return self.memory.not_ready_since.clear();
+        }
+        for at in self.overdue() {
+            let machine = &self.machines[at];
+            let node = machine.instance.node.clone();
+            // A user who cordoned the node is probably working on it.
+            let is_cordoned = machine.going.is_none() && machine.node.is_some_and(|node| node.unschedulable);
+            if is_cordoned || self.keeps_for_volumes(&node) {
+                continue;
+            }
+            if self.machines[at].going.is_none() {
+                if !self.is_complete() {
+                    continue;
+                }
+                let (seconds, instance) = (self.spec.join_deadline_seconds, &self.machines[at].instance.id);
+                let message = format!("terminating and replacing machine {instance}: its node has not been ready for {seconds} s");
+                let uid = self.machines[at].node.map(|node| node.uid.clone()).unwrap_or_default();
+                self.actions.push(Action::Warn { node, uid, reason: "ReplacingNotReadyNode", message });
+                self.machines[at].going = Some((NOT_READY.to_owned(), self.now()));
+            }
+            // No drain: pods on a dead node never finish terminating.
+            self.machines[at].ending = true;
+        }
+    }
+
+    /// Whether `node` may hold the data of a PersistentVolume. If so, reports a blocker.
+    pub(super) fn keeps_for_volumes(&mut self, node: &str) -> bool {
+        let message = match self.world.cluster.holds_volumes(node) {
+            Some(false) => return false,
+            Some(true) => format!("{node} holds the data of PersistentVolumes and is not terminated; delete their claims and volumes to release it"),
+            None => format!("{node} is not terminated until the cluster's PersistentVolumes can be listed"),
+        };
+        self.block(HOLDS_VOLUMES, message);
+        true
+    }
+
+    /// Machines that have been NotReady for the group's join deadline, as this controller has observed it.
+    fn overdue(&mut self) -> Vec<usize> {
+        let is_down = |machine: &Machine<'_>| machine.joined && !machine.ready() && !machine.instance.stopped;
+        let deadline = Duration::from_secs(self.spec.join_deadline_seconds.unsigned_abs());
+        let known = std::mem::take(&mut self.memory.not_ready_since);
+        let mut overdue = Vec::new();
+        for (at, machine) in self.machines.iter().enumerate().filter(|(_, machine)| is_down(machine)) {
+            let since = known.get(&machine.instance.id).copied().unwrap_or(self.world.now.as_secs());
+            self.memory.not_ready_since.insert(machine.instance.id.clone(), since);
+            if Timestamp::from_secs(since).plus(deadline) <= self.world.now {
+                overdue.push(at);
+            }
+        }
+        overdue
+    }
+
+    /// Whether every wanted machine exists and has joined, and none is leaving.
+    fn is_complete(&self) -> bool {
+        self.serving_count() >= self.wanted() && self.machines.iter().all(|machine| machine.joined && machine.going.is_none())
+    }
+}

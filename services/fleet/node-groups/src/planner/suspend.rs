@@ -1,0 +1,56 @@
+//! Stops a group's machines while its cluster is suspended, and starts them when it resumes.
+//!
+//! A suspended cluster cannot report which machines hold volumes, so machines are stopped with their disks and not terminated. The status marks a
+//! machine as `Stopped` before the provider is asked, which distinguishes it from a machine that someone else stopped and that must be replaced.
+
+use std::time::Duration;
+
+use wheelhouse_base::Timestamp;
+use wheelhouse_fleet::scaling::CLUSTER_SUSPENDED;
+
+use super::Round;
+use super::machines::Power;
+use crate::action::Action;
+
+/// EC2 can report an instance as running for some seconds after it accepted the request to stop it.
+const STOP_VISIBLE_AFTER: Duration = Duration::from_secs(30);
+
+impl Round<'_, '_> {
+    pub(super) fn suspend(&mut self) {
+        let (now, may_ask) = (self.now(), !self.in_trouble());
+        for machine in &mut self.machines {
+            let instance = machine.instance.id.clone();
+            // EC2 cannot stop a one-time Spot Instance, so one that may hold data keeps running.
+            if machine.joined && machine.instance.spot && !self.memory.without_volumes.contains(&machine.instance.node) {
+                continue;
+            }
+            if machine.instance.spot || !machine.joined {
+                machine.going = Some((CLUSTER_SUSPENDED.to_owned(), now));
+                machine.ending = true;
+                self.actions.push(Action::Terminate { instance, why: CLUSTER_SUSPENDED.to_owned() });
+                continue;
+            }
+            machine.power = Power::Stopped;
+            if may_ask && !machine.instance.stopped {
+                self.memory.stopped_at = Some(now.as_secs());
+                self.actions.push(Action::Stop { instance });
+            }
+        }
+    }
+
+    pub(super) fn resume(&mut self) {
+        if !self.cluster_is_seen() {
+            return;
+        }
+        let without_volumes = self.nodes.iter().filter(|node| self.world.cluster.holds_volumes(&node.name) == Some(false));
+        self.memory.without_volumes = without_volumes.map(|node| node.name.clone()).collect();
+        let may_ask = !self.in_trouble();
+        let stops_are_visible = self.memory.stopped_at.is_none_or(|at| self.now().since(Timestamp::from_secs(at)) >= STOP_VISIBLE_AFTER);
+        for machine in self.machines.iter_mut().filter(|machine| machine.power != Power::On) {
+            machine.power = if machine.ready() && stops_are_visible { Power::On } else { Power::Starting };
+            if may_ask && machine.instance.stopped {
+                self.actions.push(Action::Start { instance: machine.instance.id.clone() });
+            }
+        }
+    }
+}
