@@ -96,7 +96,7 @@ impl Idempotency {
     /// Creates `object`, or answers what a request with the same key made under that name.
     pub async fn create<T: DeserializeOwned>(&self, api: &Api<'_>, name: &str, object: &mut Value) -> Result<T, ClientError> {
         let Some(key) = &self.key else { return api.create(object).await };
-        object["metadata"]["annotations"] = json!({ANNOTATION: key});
+        object["metadata"]["annotations"][ANNOTATION] = json!(key);
         stamp(object, self.fingerprint.as_deref());
         if let Some(made) = already_made(api, name, key).await? {
             return Ok(made);

@@ -28,6 +28,7 @@ pub mod kubeconfigs;
 mod kubernetes;
 mod last_key;
 pub mod limits;
+mod node_group_scaling;
 pub mod node_groups;
 pub mod node_tokens;
 pub mod openapi;

@@ -13,6 +13,7 @@ use k8s_openapi::api::core::v1::Taint;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use wheelhouse_client::{ClientError, ListOptions, PatchKind};
+use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::node_group::{self, Blocker, Provider};
 use wheelhouse_kinds::fleet::{self, NodeGroup};
 use wheelhouse_kinds::plan::DeleteOptions;
@@ -21,10 +22,13 @@ use crate::auth::Caller;
 use crate::changes::Wait;
 use crate::clusters;
 use crate::idempotency::Idempotency;
+use crate::node_group_scaling;
 use crate::pages::{Items, Page, body, page};
 use crate::problem::Problem;
 
 const WHAT: &str = "node group";
+/// A group's controller writes its status several times a second while it launches machines.
+const ATTEMPTS: usize = 8;
 
 /// What may change while a group lives.
 #[derive(Default, Deserialize, Serialize)]
@@ -56,6 +60,13 @@ pub struct Settings {
     pub join_deadline_seconds: Option<i64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drain_timeout_seconds: Option<i64>,
+    // These are not fields of the spec.
+    #[serde(default, skip_serializing)]
+    pub autoscaling: Option<bool>,
+    #[serde(default, skip_serializing)]
+    pub scale_down_delay_seconds: Option<i64>,
+    #[serde(default, skip_serializing)]
+    pub remove_instances: Option<Vec<String>>,
 }
 
 /// What is said once: a [`Settings`] with the group's name and provider beside it.
@@ -118,6 +129,10 @@ pub async fn make(caller: &Caller, cluster: &str, request: Create, idempotency: 
         "metadata": {"name": name, "namespace": caller.namespace(), "ownerReferences": [owner]},
         "spec": spec,
     });
+    let annotations = node_group_scaling::create(&request.settings)?;
+    if !annotations.is_empty() {
+        object["metadata"]["annotations"] = json!(annotations);
+    }
     idempotency.check_reuse(&caller.node_groups(), WHAT, &format!("spec.clusterRef={cluster}")).await?;
     let made = idempotency.create(&caller.node_groups(), &name, &mut object).await;
     made.map_err(|error| problem(caller, &request.name, &error))
@@ -164,13 +179,27 @@ pub async fn get(caller: Caller, Path((cluster, name)): Path<(String, String)>, 
 
 pub async fn change(caller: &Caller, cluster: &str, name: &str, request: &Settings) -> Result<NodeGroup, Problem> {
     let object = object_name(cluster, name)?;
-    let changes: Vec<Value> =
-        request.fields().into_iter().map(|(field, value)| json!({"op": "add", "path": format!("/spec/{field}"), "value": value})).collect();
-    if changes.is_empty() {
+    let add = |path: &str, value: Value| json!({"op": "add", "path": path, "value": value});
+    let fields: Vec<Value> = request.fields().into_iter().map(|(field, value)| add(&format!("/spec/{field}"), value)).collect();
+    if fields.is_empty() && request.autoscaling.is_none() && request.scale_down_delay_seconds.is_none() && request.remove_instances.is_none() {
         return Err(Problem::bad_request("the patch is empty; set a field such as `desired`"));
     }
-    let patched = caller.node_groups().patch::<NodeGroup>(&object, "", PatchKind::Json, "", &changes).await;
-    patched.map_err(|error| problem(caller, name, &error))
+    let mut attempt = 1;
+    loop {
+        let group: NodeGroup = caller.node_groups().get(&object).await.map_err(|error| problem(caller, name, &error))?;
+        let update = node_group_scaling::update(&group, request)?;
+        let mut changes = fields.clone();
+        // Only a change that depends on what was read is conditional.
+        if update.desired.is_some() || update.annotations != group.metadata.annotations.unwrap_or_default() {
+            changes.push(add("/metadata/resourceVersion", json!(group.metadata.resource_version)));
+            changes.push(add("/metadata/annotations", json!(update.annotations)));
+            changes.extend(update.desired.map(|desired| add("/spec/desired", json!(desired))));
+        }
+        match caller.node_groups().patch::<NodeGroup>(&object, "", PatchKind::Json, "", &changes).await {
+            Err(error) if error.is_conflict() && attempt < ATTEMPTS => attempt += 1,
+            patched => return patched.map_err(|error| problem(caller, name, &error)),
+        }
+    }
 }
 
 pub async fn patch(caller: Caller, Path((cluster, name)): Path<(String, String)>, bytes: Bytes) -> Result<Json<Value>, Problem> {
@@ -230,6 +259,8 @@ pub fn public(group: &NodeGroup) -> Value {
         "min": spec.min,
         "desired": spec.wanted(),
         "max": spec.ceiling(),
+        "autoscaling": scaling::is_enabled(group),
+        "scaleDownDelaySeconds": scaling::scale_down_delay(group).as_secs(),
         "labels": spec.labels,
         "taints": spec.taints,
         "maxUnavailable": spec.max_unavailable,

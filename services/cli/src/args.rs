@@ -293,7 +293,7 @@ pub enum NodeGroup {
         /// Provider of the machines: ec2, or local for nodes on the service's own machine.
         #[arg(long, default_value = "ec2")]
         provider: String,
-        /// Desired number of nodes.
+        /// Desired number of nodes. Omit it and set --min and --max for a group that scales itself.
         #[arg(long)]
         desired: Option<u32>,
         /// Minimum number of nodes.
@@ -323,7 +323,7 @@ pub enum NodeGroup {
         #[command(flatten)]
         wait: Wait,
     },
-    /// Change the number of nodes.
+    /// Set the number of nodes; turns autoscaling off.
     Scale {
         /// Name of the cluster.
         cluster: String,
@@ -359,6 +359,14 @@ pub enum NodeGroup {
         machine: Machine,
         #[command(flatten)]
         wait: Wait,
+    },
+    /// Serve a cluster's node groups to cluster-autoscaler, as its externalgrpc cloud provider.
+    Externalgrpc {
+        /// Name of the cluster.
+        cluster: String,
+        /// Loopback address to listen on.
+        #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8086")]
+        listen: std::net::SocketAddr,
     },
     /// Drain and terminate a group's machines, then delete it.
     #[command(visible_alias = "rm")]
@@ -409,6 +417,12 @@ pub struct Machine {
     /// Stop waiting for pod evictions after this time, e.g. 1h; 0 waits forever.
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     pub drain_timeout: Option<Duration>,
+    /// Add nodes for pending pods and remove unneeded ones: `--autoscaling` or `--autoscaling=false`.
+    #[arg(long, num_args = 0..=1, require_equals = true, default_missing_value = "true", value_name = "BOOL")]
+    pub autoscaling: Option<bool>,
+    /// With autoscaling, remove a node that has been unneeded for this time, e.g. 10m.
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    pub scale_down_delay: Option<Duration>,
 }
 
 #[derive(Debug, Subcommand)]

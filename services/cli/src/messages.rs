@@ -5,6 +5,7 @@ use wheelhouse_tenant_client::{FieldProblem, Problem};
 /// Fields of the tenant API, and the flags that set them.
 const FLAGS: &[(&str, &str)] = &[
     ("at", "--at"),
+    ("autoscaling", "--autoscaling"),
     ("description", "--description"),
     ("desired", "--desired"),
     ("diskGiB", "--disk"),
@@ -21,6 +22,7 @@ const FLAGS: &[(&str, &str)] = &[
     ("min", "--min"),
     ("provider", "--provider"),
     ("replicas", "--replicas"),
+    ("scaleDownDelaySeconds", "--scale-down-delay"),
     ("spot", "--spot"),
     ("subnets", "--subnets"),
     ("taints", "--taints"),

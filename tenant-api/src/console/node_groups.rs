@@ -5,6 +5,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
+use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::{reason, state};
 
@@ -43,6 +44,9 @@ pub struct NewGroup {
 pub struct Resize {
     #[serde(default)]
     desired: String,
+    /// Sent by the button that turns autoscaling on.
+    #[serde(default)]
+    autoscaling: String,
 }
 
 const FIELDS: [&str; 7] = ["name", "provider", "min", "desired", "max", "instanceTypes", "diskGiB"];
@@ -51,7 +55,11 @@ impl NewGroup {
     /// The request to the API, which has the last word: a number that is none is passed on as -1.
     fn request(&self) -> Result<Create, Problem> {
         let types: Vec<String> = self.instance_types.split([',', ' ']).filter(|word| !word.is_empty()).map(str::to_owned).collect();
+        if given(&self.desired).is_none() && given(&self.max).is_none() && !self.name.trim().is_empty() {
+            return Err(Problem::invalid("desired", "is required, unless you set a maximum for autoscaling"));
+        }
         let settings = Settings {
+            autoscaling: Some(given(&self.desired).is_none()),
             min: number(&self.min),
             desired: number(&self.desired),
             max: number(&self.max),
@@ -117,6 +125,7 @@ pub fn blockers(group: &NodeGroup) -> Vec<String> {
     let messages = blocked_by(group).into_iter().map(|blocker| match blocker.reason.as_str() {
         "NotSeen" => "Waiting for the provider. Contact the operator if this persists.".to_owned(),
         reason::CLUSTER_UNREACHABLE | reason::CLUSTER_NOT_READY => "Waiting for the cluster, which is suspended or not ready.".to_owned(),
+        scaling::CLUSTER_SUSPENDED => "The machines are stopped while the cluster is suspended.".to_owned(),
         _ => blocker.message,
     });
     messages.collect()
@@ -154,6 +163,15 @@ fn row(group: &NodeGroup, base: &str, token: &str) -> Markup {
                     button.small type="submit" { "Resize" span.unseen { " " (name) } }
                 }
                 p.hint.nowrap { "From " (spec.min) " to " (spec.ceiling()) }
+                @if scaling::is_enabled(group) {
+                    p.hint { "Scales itself. Resizing turns that off." }
+                } @else if spec.min < spec.ceiling() {
+                    form.inline method="post" action={ (base) "/" (name) "/resize" } {
+                        (hidden(token))
+                        input type="hidden" name="autoscaling" value="true";
+                        button.small type="submit" { "Autoscale" span.unseen { " " (name) } }
+                    }
+                }
             }
             td.actions { (confirmed("Delete", &format!("node group {name}"), "Its nodes are drained and its machines are terminated.", &format!("{base}/{name}/delete"), token)) }
         }
@@ -199,11 +217,11 @@ fn view(token: &str, cluster: &PublicCluster, providers: &[&str], fields: &NewGr
             (field(&name, problem))
             (choice("provider", "Provider", &labels, &fields.provider, problem))
             div.numbers {
-                (field(&number("desired", "Machines", &fields.desired, "", true), problem))
+                (field(&number("desired", "Machines", &fields.desired, "", false), problem))
                 (field(&number("min", "Minimum", &fields.min, "", false), problem))
                 (field(&number("max", "Maximum", &fields.max, "", false), problem))
             }
-            p.hint { "You can resize the group up to its maximum, which counts toward your node quota." }
+            p.hint { "Leave the first number empty, and the group scales itself between its minimum and maximum. The maximum counts toward your quota." }
             @if providers.contains(&"ec2") {
                 div.ec2 {
                     (field(&types, problem))
@@ -238,6 +256,10 @@ pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Subm
 
 /// What is wrong with a number is shown as a page of its own: the browser refuses it before.
 pub async fn resize(Path((name, group)): Path<(String, String)>, form: Submitted<Session, Resize>) -> Result<Redirect, Problem> {
+    if form.fields.autoscaling == "true" {
+        node_groups::change(&form.holder.caller, &name, &group, &Settings { autoscaling: Some(true), ..Settings::default() }).await?;
+        return Ok(Redirect::to(&format!("/clusters/{name}/nodes?done=group-autoscaled")));
+    }
     let settings = Settings { desired: Some(number(&form.fields.desired).unwrap_or(-1)), ..Settings::default() };
     node_groups::change(&form.holder.caller, &name, &group, &settings).await?;
     Ok(Redirect::to(&format!("/clusters/{name}/nodes?done=group-resized")))
@@ -272,6 +294,14 @@ mod tests {
         assert!(!form(&["local"]).contains("EC2") && !form(&["local"]).contains("Instance types"));
         assert!(form(&["ec2"]).contains("Instance types</label>") && !form(&["ec2"]).contains("Local"));
         assert!(form(&[]).contains("not available") && !form(&[]).contains("<form"));
+    }
+
+    #[test]
+    fn a_maximum_without_a_size_turns_autoscaling_on() {
+        let form = |desired: &str, max: &str| NewGroup { name: "w".into(), desired: desired.into(), max: max.into(), ..NewGroup::default() }.request();
+        assert_eq!(form("", "5").unwrap().settings.autoscaling, Some(true));
+        assert_eq!(form("2", "5").unwrap().settings.autoscaling, Some(false));
+        assert!(form("", "").is_err());
     }
 
     #[test]

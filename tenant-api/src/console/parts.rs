@@ -84,6 +84,7 @@ pub fn done(code: Option<&str>) -> Markup {
         Some("unprotected") => "Deletion protection is off.",
         Some("group-made") => "The node group was created.",
         Some("group-resized") => "The node group is being resized.",
+        Some("group-autoscaled") => "The node group now scales itself.",
         Some("group-deleted") => "The node group is being deleted.",
         Some("signed-out") => "You are signed out.",
         _ => return html! {},

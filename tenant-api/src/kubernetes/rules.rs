@@ -6,6 +6,7 @@ use wheelhouse_meta::patch::merge_value;
 use super::NAMESPACE;
 use super::status::Failure;
 use super::view::{Kind, is_reserved, restore_last_applied, select};
+use crate::node_group_scaling::check_annotation;
 use crate::openapi::types::check_types;
 
 /// The metadata that a tenant may send. Clients rewrite `managedFields` when they move to server-side apply.
@@ -30,6 +31,9 @@ pub fn admit(kind: Kind, sent: &Value, current: &Value) -> Result<Value, Failure
     check_keys("metadata.", metadata, |field| WRITABLE.contains(&field) || IGNORED.contains(&field) || LIFECYCLE.contains(&field))?;
     check_keys("metadata.labels.", &metadata["labels"], |key| !is_reserved(key))?;
     check_keys("metadata.annotations.", &metadata["annotations"], |key| !is_reserved(key))?;
+    for (key, value) in metadata["annotations"].as_object().into_iter().flatten().filter_map(|(key, value)| Some((key, value.as_str()?))) {
+        check_annotation(key, value).map_err(|message| Failure::new(422, format!("metadata.annotations.{key} {message}")))?;
+    }
     check_keys("spec.", &sent["spec"], |field| kind.has_field("spec", field))?;
     check_types("spec", &sent["spec"], &kind.schema()["properties"]["spec"])?;
     if metadata["namespace"].as_str().is_some_and(|namespace| !["", NAMESPACE].contains(&namespace)) {

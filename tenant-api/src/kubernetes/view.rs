@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::{API_VERSION, Cluster, NodeGroup, node_group};
 use wheelhouse_meta::duration::human_duration;
 
@@ -53,8 +54,11 @@ impl Kind {
     }
 }
 
-/// Whether a label or annotation belongs to the service.
+/// Whether a label or annotation belongs to the service. A node group's autoscaling settings belong to the tenant.
 pub fn is_reserved(key: &str) -> bool {
+    if [scaling::ENABLED_ANNOTATION, scaling::DELAY_ANNOTATION].contains(&key) {
+        return false;
+    }
     key.split_once('/').is_some_and(|(domain, _)| domain == "wheelhouse.dev" || domain.ends_with(".wheelhouse.dev"))
 }
 

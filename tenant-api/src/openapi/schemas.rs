@@ -1,6 +1,7 @@
 //! Schemas of the REST API's bodies and of the Cluster and NodeGroup objects, which share their fields.
 
 use serde_json::{Value, json};
+use wheelhouse_fleet::scaling::{DEFAULT_DELAY_SECONDS, DELAY_SECONDS};
 use wheelhouse_kinds::fleet::cluster::{DEFAULT_DNS, DEFAULT_POD_CIDR, DEFAULT_SERVICE_CIDR, VERSIONS};
 use wheelhouse_kinds::fleet::node_group::{DEFAULT_DISK_GIB, DEFAULT_JOIN_DEADLINE_SECONDS, MAX_LOCAL_SIZE, MAX_SIZE, Provider};
 
@@ -126,7 +127,9 @@ fn cluster_status() -> Value {
 fn node_groups() -> Value {
     let limits = json!({"minLength": 1, "maxLength": 40, "pattern": format!("^{DNS_LABEL}$")});
     let name = with(string("Unique in the cluster. Lowercase letters, digits and `-`. Immutable."), limits);
-    let spec = with(node_group_settings(), json!({"name": name, "provider": provider()}));
+    let settings = with(node_group_settings(), node_group_autoscaling());
+    let remove = array("Machines to drain and terminate. Lowers `desired` by their number.", json!({"type": "string"}));
+    let spec = with(settings.clone(), json!({"name": name, "provider": provider()}));
     let mut status = node_group_status();
     status["lastFailure"]["type"] = json!(["object", "null"]);
     let summary = json!({
@@ -136,10 +139,18 @@ fn node_groups() -> Value {
     let group = [status, summary, versioning()].into_iter().fold(spec.clone(), with);
     json!({
         "NodeGroupRequest": request("A node group to create.", &["name"], spec),
-        "NodeGroupPatch": patch(node_group_settings()),
+        "NodeGroupPatch": patch(with(settings, json!({"removeInstances": remove}))),
         "NodeGroup": object("Machines that the service creates and joins to a cluster.", &["name", "cluster", "provider", "state"], group),
         "NodeGroupList": page("NodeGroup"),
     })
+}
+
+/// Fields of the REST API that are annotations of the NodeGroup object.
+fn node_group_autoscaling() -> Value {
+    let enabled = "Whether pending pods and unneeded nodes set `desired`. On by default if a group is created with `min` and `max` and without \
+                   `desired`. A later change of `desired` turns it off.";
+    let delay = format!("Autoscaling removes a node that has been unneeded for this long. Defaults to {DEFAULT_DELAY_SECONDS}.");
+    json!({"autoscaling": boolean(enabled), "scaleDownDelaySeconds": between(&delay, *DELAY_SECONDS.start(), *DELAY_SECONDS.end())})
 }
 
 fn node_group_settings() -> Value {
@@ -175,7 +186,7 @@ fn node_group_status() -> Value {
         "id": string("The provider's ID of the machine."),
         "ordinal": integer("Sequence number in the group. Never reused."),
         "node": string("Name of its Node."),
-        "state": one_of("Lifecycle state.", &["Pending", "Joining", "Ready", "NotReady", "Draining", "Terminating"]),
+        "state": one_of("Lifecycle state.", &["Pending", "Joining", "Ready", "NotReady", "Stopped", "Starting", "Draining", "Terminating"]),
         "instanceType": string("EC2 instance type."),
         "zone": string("Availability zone."),
         "updated": boolean("Whether it matches the current settings."),

@@ -27,6 +27,7 @@ fn subjects() -> [(&'static str, &'static str, Value); 8] {
         "cluster": "base", "name": UNIQUE, "machines": "ec2", "instance_types": ["m7g.large"], "subnets": ["subnet-1"], "image": "ami-1",
         "disk_gib": 30, "min": 0, "desired": 0, "max": 1, "labels": {"a": "b"}, "taints": [{"key": "k", "value": "v", "effect": "NoSchedule"}],
         "max_unavailable": 2, "spot": true, "join_deadline_seconds": 90, "drain_timeout_seconds": 5, "wait": false, "timeouts": timeouts,
+        "autoscaling": false, "scale_down_delay_seconds": 60,
     });
     [
         ("resource", "wheelhouse_cluster", cluster),

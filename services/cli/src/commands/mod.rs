@@ -3,6 +3,7 @@
 pub mod account;
 pub mod account_kubeconfig;
 pub mod api_key;
+mod autoscaler_provider;
 pub mod backup;
 pub mod cluster;
 pub mod completion;

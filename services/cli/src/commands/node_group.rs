@@ -21,9 +21,10 @@ const COLUMNS: [output::Column; 8] = [
     ("AGE", |g| age(g, "createdAt")),
 ];
 
-const WIDE: [output::Column; 3] = [
+const WIDE: [output::Column; 4] = [
     ("INSTANCE TYPES", |g| g["instanceTypes"].as_array().into_iter().flatten().filter_map(Value::as_str).collect::<Vec<_>>().join(",")),
     ("SPOT", |g| text(g, "spot")),
+    ("AUTOSCALING", |g| text(g, "autoscaling")),
     ("IMAGE", |g| text(g, "image")),
 ];
 
@@ -69,6 +70,7 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
             let group = api.patch(&path(&cluster, &name), &Value::Object(body)).await?;
             settled(&api, output, &cluster, &name, group, wait.wait).await?;
         }
+        NodeGroup::Externalgrpc { cluster, listen } => super::autoscaler_provider::run(api, &cluster, listen).await?,
         NodeGroup::Delete { cluster, name, yes, wait } => {
             if !yes {
                 confirm(&name, &format!("This drains and terminates the machines of node group {name}."))?;
@@ -122,6 +124,8 @@ fn settings(machine: &Machine) -> Result<Map<String, Value>, CliError> {
         ("maxUnavailable", machine.max_unavailable.map(|number| json!(number))),
         ("joinDeadlineSeconds", seconds(machine.join_deadline).map(|number| json!(number))),
         ("drainTimeoutSeconds", seconds(machine.drain_timeout).map(|number| json!(number))),
+        ("autoscaling", machine.autoscaling.map(|enabled| json!(enabled))),
+        ("scaleDownDelaySeconds", seconds(machine.scale_down_delay).map(|number| json!(number))),
     ];
     Ok(given.into_iter().filter_map(|(field, value)| Some((field.to_owned(), value?))).collect())
 }
@@ -188,6 +192,10 @@ fn details(group: &Value) {
     if !instances.is_empty() {
         output::print_text("\n");
         output::list(Output::Table, instances, &columns, "");
+    }
+    if group["autoscaling"] == true {
+        let delay = text(group, "scaleDownDelaySeconds");
+        output::print_text(&format!("\nautoscaling: on; removes nodes that have been unneeded for {delay} s\n"));
     }
     let blockers = group["blockedBy"].as_array().map(Vec::as_slice).unwrap_or_default();
     for blocker in blockers {

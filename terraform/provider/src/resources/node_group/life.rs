@@ -74,11 +74,13 @@ pub async fn read(cx: &Context, state: NodeGroup) -> Result<Option<NodeGroup>, F
 
 pub async fn update(cx: &Context, prior: NodeGroup, wanted: NodeGroup) -> Result<NodeGroup, Failure<NodeGroup>> {
     let clock = Clock::start(wanted.timeout(|timeouts| &timeouts.update));
-    let wanted = wanted.sized();
+    // The service keeps the size that autoscaling chose, within the new range.
+    let keeps_size = wanted.desired.is_none() && [wanted.autoscaling, prior.autoscaling].contains(&Some(true));
+    let wanted = if keeps_size { wanted } else { wanted.sized() };
     let changes = wanted.changes(&prior);
     if changes.as_object().is_some_and(serde_json::Map::is_empty) {
-        let ready = prior.ready;
-        return Ok(NodeGroup { ready, ..wanted });
+        let (ready, desired) = (prior.ready, wanted.desired.or(prior.desired));
+        return Ok(NodeGroup { ready, desired, ..wanted });
     }
     let answer = patch(cx, &prior, &changes).await.map_err(|error| explained(cx, &prior, "update", error))?;
     settled(cx, wanted.seen(&answer), clock).await

@@ -32,7 +32,19 @@ impl Resource for NodeGroupResource {
 
     /// Sizes that nobody configured follow from those that somebody did.
     fn plan(change: &mut Change) {
+        if change.is_deletion() {
+            return;
+        }
+        plan_autoscaling(change);
         if change.is_creation() {
+            return;
+        }
+        let autoscales = [&change.prior, &change.planned].iter().any(|state| *state.get("autoscaling") == Value::Bool(true));
+        if autoscales && change.config.get("desired").is_null() {
+            // The autoscaler may change the size during the apply.
+            if change.planned != change.prior {
+                change.forget(&["desired"]);
+            }
             return;
         }
         let silent = |name: &str| change.config.get(name).is_null();
@@ -71,6 +83,29 @@ impl Resource for NodeGroupResource {
     }
 }
 
+/// Unless it is configured, autoscaling starts with a range that has no size, and ends when a size is configured.
+fn plan_autoscaling(change: &mut Change) {
+    // A state of an older provider lacks these attributes until it is refreshed.
+    for name in ["autoscaling", "scale_down_delay_seconds"] {
+        if change.planned != change.prior && change.planned.get(name).is_null() && !change.is_creation() {
+            change.forget(&[name]);
+        }
+    }
+    if !change.config.get("autoscaling").is_null() {
+        return;
+    }
+    let [min, desired, max] = ["min", "desired", "max"].map(|name| change.config.get(name));
+    let planned = if change.is_creation() {
+        let is_range = !min.is_null() && !max.is_null() && desired.is_null();
+        if [min, desired, max].iter().any(|size| size.is_unknown()) { Value::Unknown } else { is_range.into() }
+    } else if *change.prior.get("autoscaling") == Value::Bool(true) && !desired.is_null() {
+        if desired.is_unknown() { Value::Unknown } else { false.into() }
+    } else {
+        return;
+    };
+    change.planned.set("autoscaling", planned);
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -82,7 +117,32 @@ mod tests {
     }
 
     fn sizes(min: impl Into<Value>, desired: impl Into<Value>, max: impl Into<Value>) -> Value {
-        Value::map([("min", min.into()), ("desired", desired.into()), ("max", max.into())])
+        let mut sizes = Value::map([("min", min.into()), ("desired", desired.into()), ("max", max.into())]);
+        sizes.set("scale_down_delay_seconds", 600.into());
+        autoscaling(false, sizes)
+    }
+
+    fn autoscaling(enabled: impl Into<Value>, mut sizes: Value) -> Value {
+        sizes.set("autoscaling", enabled.into());
+        sizes
+    }
+
+    #[test]
+    fn only_a_new_range_without_a_size_turns_autoscaling_on() {
+        let range = autoscaling(Value::Null, sizes(1, Value::Null, 5));
+        assert_eq!(*change(range.clone(), Value::Null, range.clone()).get("autoscaling"), Value::Bool(true));
+        assert_eq!(change(range, sizes(1, 1, 5), sizes(1, 1, 5)), sizes(1, 1, 5), "an existing group keeps its fixed size");
+        let fixed = autoscaling(Value::Null, sizes(1, 2, 5));
+        assert_eq!(*change(fixed.clone(), Value::Null, fixed).get("autoscaling"), Value::Bool(false));
+    }
+
+    #[test]
+    fn an_autoscaled_size_is_not_a_difference_until_a_size_is_configured() {
+        let grown = autoscaling(true, sizes(1, 4, 5));
+        assert_eq!(change(autoscaling(Value::Null, sizes(1, Value::Null, 5)), grown.clone(), grown.clone()), grown);
+        let wider = change(autoscaling(Value::Null, sizes(1, Value::Null, 9)), grown.clone(), autoscaling(true, sizes(1, 4, 9)));
+        assert_eq!(wider, autoscaling(true, sizes(1, Value::Unknown, 9)));
+        assert_eq!(change(autoscaling(Value::Null, sizes(1, 4, 5)), grown.clone(), grown), sizes(1, 4, 5));
     }
 
     #[test]

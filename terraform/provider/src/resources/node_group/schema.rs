@@ -41,6 +41,15 @@ pub fn schema() -> Schema {
             Attribute::number("min", "Minimum number of nodes.").default(0),
             Attribute::number("desired", "Desired number of nodes. Defaults to 1, adjusted to be between `min` and `max`.").optional_computed(),
             Attribute::number("max", "Maximum number of nodes, including draining ones. Defaults to `desired`.").optional_computed(),
+            Attribute::new(
+                "autoscaling",
+                Kind::Bool,
+                "Whether the group scales itself. Defaults to true for a group that is created with `min` and `max` and without `desired`.",
+            )
+            .optional_computed(),
+            Attribute::number("scale_down_delay_seconds", "Autoscaling removes a node that has been unneeded for this long. Defaults to 600.")
+                .optional_computed()
+                .check(Check::Between(1, 86_400)),
             Attribute::new("labels", Kind::TextMap, "Labels of the nodes."),
             Attribute::new("taints", Kind::Objects(taint), "Taints of the nodes."),
             Attribute::number("max_unavailable", "Maximum number of unavailable nodes during a rolling replacement.")
@@ -66,6 +75,12 @@ pub fn validate(config: &Value) -> Vec<Diagnostic> {
         return Vec::new();
     }
     let Ok(group) = serde_json::from_value::<NodeGroup>(config.to_json()) else { return Vec::new() };
+    if group.autoscaling == Some(true) && group.desired.is_some() {
+        return vec![told("desired", "cannot be set with autoscaling, which changes it")];
+    }
+    if group.autoscaling == Some(true) && group.max.is_none() {
+        return vec![told("max", "is required for autoscaling")];
+    }
     let Json::Object(mut spec) = group.request() else { return Vec::new() };
     spec.remove("name");
     spec.insert("clusterRef".into(), group.cluster.as_str().into());
@@ -110,6 +125,8 @@ mod tests {
         assert_eq!(problems(json!({"instance_types": ["large"]})), ["instance_types[0]"]);
         assert_eq!(problems(json!({"instance_types": null})), ["instance_types"]);
         assert_eq!(problems(json!({"desired": 3, "max": 2})), ["desired"]);
+        assert_eq!(problems(json!({"autoscaling": true, "desired": 1, "max": 2})), ["desired"]);
+        assert_eq!(problems(json!({"autoscaling": true})), ["max"]);
         assert_eq!(problems(json!({"disk_gib": 1})), ["disk_gib"]);
         assert_eq!(problems(json!({"join_deadline_seconds": 1})), ["join_deadline_seconds"]);
         assert_eq!(problems(json!({"labels": {"kubernetes.io/role": "x"}})), ["labels[\"kubernetes.io/role\"]"]);

@@ -19,6 +19,8 @@ pub struct NodeGroup {
     pub min: Option<i64>,
     pub desired: Option<i64>,
     pub max: Option<i64>,
+    pub autoscaling: Option<bool>,
+    pub scale_down_delay_seconds: Option<i64>,
     pub labels: Option<BTreeMap<String, String>>,
     pub taints: Option<Vec<Taint>>,
     pub max_unavailable: Option<i64>,
@@ -55,7 +57,7 @@ impl NodeGroup {
     }
 
     /// What may change while the group lives, under the API's names. What is not said is null.
-    fn settings(&self) -> [(&'static str, Json); 13] {
+    fn settings(&self) -> [(&'static str, Json); 15] {
         [
             ("instanceTypes", json!(self.instance_types)),
             ("subnets", json!(self.subnets)),
@@ -64,6 +66,8 @@ impl NodeGroup {
             ("min", json!(self.min)),
             ("desired", json!(self.desired)),
             ("max", json!(self.max)),
+            ("autoscaling", json!(self.autoscaling)),
+            ("scaleDownDelaySeconds", json!(self.scale_down_delay_seconds)),
             ("labels", json!(self.labels)),
             ("taints", json!(self.taints)),
             ("maxUnavailable", json!(self.max_unavailable)),
@@ -127,6 +131,8 @@ impl NodeGroup {
             min: answer["min"].as_i64(),
             desired: answer["desired"].as_i64(),
             max: answer["max"].as_i64(),
+            autoscaling: answer["autoscaling"].as_bool(),
+            scale_down_delay_seconds: answer["scaleDownDelaySeconds"].as_i64(),
             labels: if labels.is_empty() { self.labels.filter(BTreeMap::is_empty) } else { Some(labels) },
             taints: if taints.is_empty() { self.taints.filter(Vec::is_empty) } else { Some(taints) },
             max_unavailable: answer["maxUnavailable"].as_i64(),

@@ -1,0 +1,142 @@
+//! The autoscaling fields of node group requests. They are stored as annotations, and they affect `desired`. Pure.
+
+use std::collections::BTreeMap;
+
+use wheelhouse_fleet::scaling::{self, DELAY_ANNOTATION, DELAY_SECONDS, ENABLED_ANNOTATION, REMOVALS_ANNOTATION};
+use wheelhouse_kinds::fleet::NodeGroup;
+
+use crate::node_groups::Settings;
+use crate::problem::Problem;
+
+type Annotations = BTreeMap<String, String>;
+
+/// What a PATCH changes besides the spec fields that it names.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Update {
+    /// All of the group's annotations.
+    pub annotations: Annotations,
+    /// Set if `desired` follows from other fields.
+    pub desired: Option<i64>,
+}
+
+/// The annotations of a new group. A range without a size turns autoscaling on.
+pub fn create(request: &Settings) -> Result<Annotations, Problem> {
+    if request.remove_instances.is_some() {
+        return Err(Problem::invalid("removeInstances", "applies only to an existing group"));
+    }
+    let is_range = request.min.is_some() && request.max.is_some() && request.desired.is_none();
+    if request.autoscaling == Some(true) && request.max.is_none() {
+        return Err(Problem::invalid("max", "is required for autoscaling"));
+    }
+    annotate(Annotations::new(), request.autoscaling.unwrap_or(is_range), request)
+}
+
+/// Setting a size turns autoscaling off, so that the size stays.
+pub fn update(group: &NodeGroup, request: &Settings) -> Result<Update, Problem> {
+    let was_enabled = scaling::is_enabled(group);
+    let enabled = request.autoscaling.unwrap_or(was_enabled && request.desired.is_none());
+    let mut annotations = annotate(group.metadata.annotations.clone().unwrap_or_default(), enabled, request)?;
+    let mut desired = group.spec.wanted();
+    if let Some(ids) = &request.remove_instances {
+        if request.desired.is_some() {
+            return Err(Problem::invalid("desired", "cannot be combined with `removeInstances`, which lowers it"));
+        }
+        desired -= count_staying(group, ids)?;
+        annotations.insert(REMOVALS_ANNOTATION.to_owned(), scaling::removals_with(group, ids));
+    } else if was_enabled || enabled {
+        // The caller does not control the current size, so it must not make a new range invalid.
+        desired = desired.min(request.max.unwrap_or(group.spec.ceiling())).max(request.min.unwrap_or(group.spec.min));
+    }
+    Ok(Update { annotations, desired: (request.desired.is_none() && desired != group.spec.wanted()).then_some(desired) })
+}
+
+/// Why an annotation's value is invalid, if it is an autoscaling setting.
+pub fn check_annotation(key: &str, value: &str) -> Result<(), String> {
+    match key {
+        ENABLED_ANNOTATION if !["true", "false"].contains(&value) => Err("must be \"true\" or \"false\"".to_owned()),
+        DELAY_ANNOTATION if scaling::parse_delay(value).is_none() => {
+            Err(format!("must be between {} and {}", DELAY_SECONDS.start(), DELAY_SECONDS.end()))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn annotate(mut annotations: Annotations, enabled: bool, request: &Settings) -> Result<Annotations, Problem> {
+    if enabled {
+        annotations.insert(ENABLED_ANNOTATION.to_owned(), "true".to_owned());
+    } else {
+        annotations.retain(|key, value| key != ENABLED_ANNOTATION || value != "true");
+    }
+    if let Some(seconds) = request.scale_down_delay_seconds.map(|seconds| seconds.to_string()) {
+        check_annotation(DELAY_ANNOTATION, &seconds).map_err(|message| Problem::invalid("scaleDownDelaySeconds", message))?;
+        annotations.insert(DELAY_ANNOTATION.to_owned(), seconds);
+    }
+    Ok(annotations)
+}
+
+/// How many of the machines `ids` are not leaving already. A repeated request therefore lowers `desired` only once.
+fn count_staying(group: &NodeGroup, ids: &[String]) -> Result<i64, Problem> {
+    let instances = group.status.as_ref().map(|status| status.instances.as_slice()).unwrap_or_default();
+    if let Some(index) = ids.iter().position(|id| instances.iter().all(|instance| instance.id != *id)) {
+        return Err(Problem::invalid(&format!("removeInstances[{index}]"), "is not a machine of this group"));
+    }
+    let removals = scaling::removals(group);
+    let named = instances.iter().filter(|instance| ids.contains(&instance.id) && !removals.contains(instance.id.as_str()));
+    Ok(named.map(|instance| i64::from(!["Draining", "Terminating"].contains(&instance.state.as_str()))).sum())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn request(body: Value) -> Settings {
+        serde_json::from_value(body).unwrap()
+    }
+
+    fn group(annotations: &Value) -> NodeGroup {
+        let instances = ["i-1", "i-2", "i-3"].map(|id| json!({"id": id, "state": "Ready"}));
+        let spec = json!({"min": 1, "desired": 3, "max": 5});
+        serde_json::from_value(json!({"metadata": {"annotations": annotations}, "spec": spec, "status": {"instances": instances}})).unwrap()
+    }
+
+    #[test]
+    fn only_a_range_without_a_size_autoscales_by_default() {
+        let is_on = |body| create(&request(body)).unwrap().contains_key(ENABLED_ANNOTATION);
+        assert!(is_on(json!({"min": 0, "max": 5})));
+        assert!(is_on(json!({"desired": 0, "max": 5, "autoscaling": true})));
+        assert!(!is_on(json!({"min": 0, "desired": 2, "max": 5})));
+        assert!(!is_on(json!({"max": 5})));
+        assert!(!is_on(json!({"min": 0, "max": 5, "autoscaling": false})));
+    }
+
+    #[test]
+    fn setting_a_size_turns_autoscaling_off() {
+        let update = update(&group(&json!({ENABLED_ANNOTATION: "true"})), &request(json!({"desired": 2}))).unwrap();
+        assert_eq!(update, Update { annotations: Annotations::new(), desired: None });
+    }
+
+    #[test]
+    fn a_new_range_moves_the_size_only_of_an_autoscaled_group() {
+        let desired = |annotations, body| update(&group(&annotations), &request(body)).unwrap().desired;
+        assert_eq!(desired(json!({ENABLED_ANNOTATION: "true"}), json!({"max": 2})), Some(2));
+        assert_eq!(desired(json!({ENABLED_ANNOTATION: "true"}), json!({"min": 4})), Some(4));
+        assert_eq!(desired(json!({}), json!({"max": 2})), None);
+    }
+
+    #[test]
+    fn removing_a_machine_twice_lowers_the_size_once() {
+        let body = request(json!({"removeInstances": ["i-1", "i-2", "i-2"]}));
+        let update = update(&group(&json!({REMOVALS_ANNOTATION: "i-1"})), &body).unwrap();
+        assert_eq!((update.desired, update.annotations[REMOVALS_ANNOTATION].as_str()), (Some(2), "i-1,i-2"));
+    }
+
+    #[test]
+    fn invalid_settings_name_their_field() {
+        let refusal = |body| update(&group(&json!({})), &request(body)).unwrap_err().detail;
+        assert!(refusal(json!({"removeInstances": ["i-1", "i-9"]})).contains("removeInstances[1]"));
+        assert!(refusal(json!({"scaleDownDelaySeconds": 0})).contains("scaleDownDelaySeconds"));
+        assert!(create(&request(json!({"autoscaling": true}))).unwrap_err().detail.contains("max"));
+    }
+}
