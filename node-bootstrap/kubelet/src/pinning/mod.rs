@@ -93,10 +93,14 @@ impl Pinning {
 
     pub fn admit(&self, pod: &Pod) -> Result<(), Refused> {
         let Some(demand) = self.capacity.demand(pod) else { return Ok(()) };
-        // The scheduler reuses the CPUs of a finished pod at once, possibly before the pod is cleaned up here.
-        let finished: Vec<String> = self.context.shared.pods().into_iter().filter(|(_, view)| is_terminal(&view.pod)).map(|(uid, _)| uid).collect();
-        self.placements.lock().retain(|uid, _| !finished.contains(uid));
-        let placed = self.place(pod, &demand, &IdSet::default(), true);
+        // The pod waits for what finished, deleted and orphaned pods have yet to release.
+        let placed = self.place(pod, &demand, &IdSet::default(), true).or_else(|_| {
+            let pods = self.context.shared.pods();
+            let stays = |pod: &Pod| placement::is_eligible(pod) && !is_terminal(pod) && pod.metadata.deletion_timestamp.is_none();
+            let placements = self.placements.lock();
+            let staying = pods.iter().filter(|(_, view)| stays(&view.pod)).filter_map(|(uid, _)| placements.get(uid));
+            self.capacity.place(pod, &demand, &IdSet::default(), &staying.collect::<Vec<_>>()).map(drop)
+        });
         placed.map_err(|cause| Refused { reason: "UnexpectedAdmissionError".into(), message: format!("Pod was rejected: {cause}") })
     }
 
