@@ -61,6 +61,8 @@ pub fn with_nodes(ca: &str, pods: NodeIpamController, grace: Duration) -> Vec<Ar
         Arc::new(crate::storage::ExpandController),
         Arc::new(crate::attach::AttachDetachController),
         Arc::new(crate::load_balancer::LoadBalancerController),
+        Arc::new(crate::resource_claim::ResourceClaimController),
+        Arc::new(crate::resource_claim::DeviceTaintEvictionController),
         Arc::new(crate::garbage_collector::GarbageCollector),
         Arc::new(csr::ApprovingController),
         Arc::new(csr::SigningController),

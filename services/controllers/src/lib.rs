@@ -15,6 +15,7 @@ pub mod effects;
 pub mod feed;
 pub mod garbage_collector;
 pub mod load_balancer;
+pub mod resource_claim;
 pub mod resource_quota;
 pub mod storage;
 
