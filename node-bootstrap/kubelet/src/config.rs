@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::images::ImageSettings;
 use crate::node::eviction;
 use crate::observed::Container;
-use crate::pinning::PinningSettings;
+use crate::pinning::{PinningSettings, Policy};
 use crate::shutdown::ShutdownSettings;
 use crate::spec::meta;
 use crate::spec::settings::ContainerSettings;
@@ -86,6 +86,8 @@ impl KubeletConfig {
         let more = json!({
             "healthzBindAddress": "127.0.0.1", "healthzPort": 10248, "shutdownGracePeriod": format!("{}s", self.shutdown.grace_period_seconds),
             "shutdownGracePeriodCriticalPods": format!("{}s", self.shutdown.critical_pods_seconds),
+            "cpuManagerPolicy": self.pinning.cpu_policy, "reservedSystemCPUs": self.pinning.reserved_cpus.to_string(),
+            "memoryManagerPolicy": if self.pinning.memory_policy == Policy::Static { "Static" } else { "None" },
         });
         add_fields(&mut config, [more, self.containers.kubelet_configuration()]);
         config
