@@ -112,9 +112,13 @@ async fn movable(client: &Client, node: &str) -> Result<Vec<Pod>, ClientError> {
     Ok(pods.into_iter().filter(|pod| !stays(pod)).collect())
 }
 
-/// The agent would start what is stopped here.
+/// The agent would start what is stopped here. This process takes over its pid file, so that an agent that systemd restarts exits at once.
 async fn stop_agent(layout: &Layout) {
-    if let Some(agent) = processes::agent(layout) {
+    let agent = processes::agent(layout);
+    if let Err(error) = layout.save(&layout.pid(), &std::process::id().to_string()) {
+        eprintln!("warning: {error}; the agent may restart during the clean-up");
+    }
+    if let Some(agent) = agent {
         processes::terminate(&agent, STOP).await;
     }
 }

@@ -35,7 +35,7 @@ pub(crate) const RENEWAL_LOOK: Duration = Duration::from_secs(3600);
 pub enum RunError {
     #[error(transparent)]
     Layout(#[from] LayoutError),
-    #[error("the node agent is already running: {0:?}")]
+    #[error("the node agent is already running, or the node is leaving: {0:?}")]
     Running(PathBuf),
     #[error(transparent)]
     Containerd(#[from] ContainerdError),
@@ -54,10 +54,10 @@ pub enum RunError {
 /// Runs until the process is asked to stop. Containers run on.
 pub async fn run(place: &Place) -> Result<(), RunError> {
     let layout = Layout::new(place);
-    let file = layout.read()?;
     if let Some(other) = processes::agent(&layout) {
         return Err(RunError::Running(other));
     }
+    let file = layout.read()?;
     layout.save(&layout.pid(), &std::process::id().to_string())?;
     if let Err(error) = kubelet_dir::share(&layout).await {
         let directory = layout.kubelet_root();
@@ -134,7 +134,10 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         graceful.run_if_machine_stops().await;
     }
     tasks.stop(wheelhouse_kubelet::STOP_GRACE).await;
-    let _ = std::fs::remove_file(layout.pid());
+    // `leave` may have taken the file over.
+    if processes::agent(&layout).is_none() {
+        let _ = std::fs::remove_file(layout.pid());
+    }
     ended
 }
 
