@@ -1,14 +1,18 @@
 //! Clients outside the cluster that open a new connection for each request and never retry.
 
 use std::fmt;
+use std::io::{self, Write};
+use std::net::TcpStream;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-
-use wheelhouse_tests::fetch;
+use std::time::Duration;
 
 const CLIENTS: usize = 2;
 
 /// Between a client's requests during a change, so that the load leaves CPU time to the cluster.
-const PACE: std::time::Duration = std::time::Duration::from_millis(5);
+const PACE: Duration = Duration::from_millis(5);
+
+/// Allows for a repeated SYN: masquerading sometimes picks a port that the pod still has in TIME_WAIT, which delays a connection by a second.
+const TIMEOUT: Duration = Duration::from_secs(4);
 
 #[derive(Default)]
 pub struct Tally {
@@ -66,7 +70,7 @@ fn run_clients(address: &str, should_send: impl Fn() -> bool + Sync) -> Tally {
         for _ in 0..CLIENTS {
             scope.spawn(|| {
                 while should_send() {
-                    let failure = fetch(address, "/").err();
+                    let failure = request(address).err();
                     let mut tally = tally.lock();
                     tally.sent += 1;
                     tally.failures.extend(failure.map(|error| error.to_string()));
@@ -75,4 +79,12 @@ fn run_clients(address: &str, should_send: impl Fn() -> bool + Sync) -> Tally {
         }
     });
     tally.into_inner()
+}
+
+fn request(address: &str) -> io::Result<()> {
+    let mut stream = TcpStream::connect_timeout(&address.parse().unwrap(), TIMEOUT)?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
+    stream.write_all(b"GET / HTTP/1.1\r\nHost: web\r\n\r\n")?;
+    let response = io::read_to_string(stream)?;
+    if response.starts_with("HTTP/1.1 200") { Ok(()) } else { Err(io::Error::other(format!("unexpected response {response:?}"))) }
 }

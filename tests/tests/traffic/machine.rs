@@ -3,11 +3,12 @@
 use std::fs;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use serde_json::{Value, json};
 use wheelhouse_tests::images::POD;
 use wheelhouse_tests::workload::{Cluster, TIMEOUT};
-use wheelhouse_tests::{Vm, until};
+use wheelhouse_tests::{Vm, binary, until};
 
 /// What Docker leaves with the nftables backend of iptables.
 const DOCKER: &str = "table ip filter { chain FORWARD { type filter hook forward priority filter; policy drop; iifname docker0 accept; }; }";
@@ -112,8 +113,24 @@ pub fn leave_deletes_only_the_nodes_own_files(node: &mut Vm, kubelet_dir: &Path)
     fs::create_dir_all(disk.join("content")).unwrap();
     fs::create_dir_all(&staged).unwrap();
     node.namespace.run("mount", &["--bind", disk.to_str().unwrap(), staged.to_str().unwrap()], "");
-    node.leave(&["--force"]).ok();
+    leave_while_the_agent_is_restarted(node);
     node.until_clean();
     assert!(disk.join("content").exists());
     assert_eq!(fs::read_dir(kubelet_dir).unwrap().map(|entry| entry.unwrap().file_name()).collect::<Vec<_>>(), [".kubelet-keep"]);
+}
+
+/// systemd starts the agent again as soon as `leave` has stopped it.
+fn leave_while_the_agent_is_restarted(node: &mut Vm) {
+    let place = ["--state-dir", node.at("state").to_str().unwrap(), "--run-dir", node.at("run").to_str().unwrap()].map(str::to_owned);
+    let mut command = Command::new(binary("wheelhouse-node"));
+    command.args(["leave", "--force"]).args(place);
+    let mut leave = node.namespace.enter(|| command.spawn()).unwrap();
+    let status = until("the node has left", TIMEOUT, || {
+        if node.agent_ended() {
+            node.start();
+        }
+        leave.try_wait().unwrap()
+    });
+    assert!(status.success());
+    until("no agent keeps running", TIMEOUT, || node.agent_ended().then_some(()));
 }

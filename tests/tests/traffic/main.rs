@@ -3,6 +3,7 @@
 #![cfg(test)]
 
 mod dns;
+mod heartbeat;
 mod load;
 mod local;
 mod machine;
