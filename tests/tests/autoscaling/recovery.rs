@@ -1,0 +1,64 @@
+//! Suspended clusters and dead nodes.
+
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+
+use serde_json::json;
+use wheelhouse_tests::{can_run, until};
+
+use crate::{Demo, TIMEOUT};
+
+#[test]
+#[ignore = "slow; make soak runs it"]
+fn a_suspended_cluster_stops_its_machines_and_keeps_their_volumes() {
+    if !can_run() {
+        return;
+    }
+    let demo = Demo::start("--desired 0 --max 2 --autoscaling --scale-down-delay 2s");
+    let claim = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}});
+    // The class `node-disk` is installed when the first node joins.
+    demo.run("node-group scale demo workers --desired 1 --wait=120s");
+    demo.kubectl.apply(&json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data"}, "spec": claim}));
+    let volumes = json!({"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]});
+    demo.deploy(1, volumes, json!({"volumeMounts": [{"name": "data", "mountPath": "/data"}]}));
+    demo.await_ready_pods(1);
+    demo.kubectl.run(&["exec", "deployment/web", "--", "sh", "-c", "echo kept > /data/file"]).ok();
+    demo.run("node-group update demo workers --autoscaling");
+
+    demo.run("cluster suspend demo");
+    until("the machine is off", TIMEOUT, || (demo.group()["instances"][0]["state"] == "Stopped" && init_process(&demo).is_none()).then_some(()));
+    assert_eq!((&demo.group()["ready"], &demo.group()["blockedBy"][0]["reason"]), (&json!(0), &json!("ClusterSuspended")));
+
+    demo.run("cluster resume demo --wait=120s");
+    let read = || demo.kubectl.run(&["exec", "deployment/web", "--", "cat", "/data/file"]).out;
+    until("the pod reads its file", TIMEOUT, || (read() == "kept\n").then_some(()));
+    assert_eq!(demo.await_nodes(1)[0]["metadata"]["name"], "workers-1");
+}
+
+#[test]
+#[ignore = "slow; make soak runs it"]
+fn a_node_that_stays_not_ready_is_replaced() {
+    if !can_run() {
+        return;
+    }
+    let demo = Demo::start("--desired 1 --join-deadline 60s --wait=120s");
+    demo.deploy(1, json!({}), json!({}));
+    demo.await_ready_pods(1);
+    let init = init_process(&demo).unwrap();
+    let children = fs::read_to_string(format!("/proc/{init}/task/{init}/children")).unwrap();
+    let agent = children.split_whitespace().next().unwrap();
+    assert!(Command::new("kill").args(["-STOP", agent]).status().unwrap().success());
+
+    until("the node is not ready", TIMEOUT, || (demo.group()["instances"][0]["state"] == "NotReady").then_some(()));
+    assert!(demo.await_event("ReplacingNotReadyNode").contains("has not been ready for 60 s"));
+    until("the pod runs on a new node", TIMEOUT, || demo.list(&["pods"]).into_iter().find(|pod| pod["spec"]["nodeName"] == "workers-2"));
+    assert_eq!(demo.await_nodes(1)[0]["metadata"]["name"], "workers-2");
+}
+
+/// The process id of the only machine's first process, while it runs.
+fn init_process(demo: &Demo) -> Option<u32> {
+    let machine: PathBuf = fs::read_dir(demo.service.data().join("nodes/machines")).ok()?.next()?.ok()?.path();
+    let id = fs::read_to_string(machine.join("pid")).ok()?.trim().parse().ok()?;
+    fs::read_to_string(format!("/proc/{id}/cmdline")).ok()?.contains(machine.file_name()?.to_str()?).then_some(id)
+}
