@@ -15,10 +15,6 @@ use crate::spec::resources::burstable_shares;
 /// Minimum time between passes, so that starting many pods costs few of them.
 const DEBOUNCE: Duration = Duration::from_millis(500);
 
-pub async fn run(config: Arc<KubeletConfig>, facts: Arc<NodeFacts>, shared: Arc<Shared>, stop: Stop) {
-    maintain(config, Arc::new(ArcSwap::new(facts)), shared, stop).await;
-}
-
 pub async fn maintain(config: Arc<KubeletConfig>, facts: Arc<ArcSwap<NodeFacts>>, shared: Arc<Shared>, mut stop: Stop) {
     let mut changes = shared.changes();
     let mut applied = None;
