@@ -21,6 +21,7 @@ help:
 	@echo "make build  the binaries, in $(BIN)"
 	@echo "make bench  figures, one JSON line each"
 	@echo "make aws-model  boot the AWS modules' hosts against a model of AWS"
+	@echo "make vm-test  a node in QEMU with cgroup v2, swap, huge pages and systemd; ARGS=--help lists the options"
 	@echo "make soak [ARGS=PART]  1,000 simulated seeds, power cuts, kill -9 and churn: three hours; tools/soak lists the parts"
 	@echo "make fuzz [ARGS=TARGET]  fuzz each parser of untrusted input for a minute; ARGS=--list names the targets"
 	@echo "make conformance  Kubernetes' conformance suite, from the e2e.test that E2E_TEST names"
@@ -78,6 +79,10 @@ upgrade-test: setup
 .PHONY: aws-model
 aws-model: setup build
 	@tools/aws-model
+
+.PHONY: vm-test
+vm-test: setup build
+	@tools/vm-test $(ARGS)
 
 soak: setup
 	$(ROCKSDB) tools/soak $(ARGS)

@@ -1,0 +1,103 @@
+"""A service with one cluster, and the QEMU machine as its node."""
+
+import contextlib
+import json
+import os
+import subprocess
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+from .guest import HOST_ADDRESS, Guest, until
+
+Object = dict[str, Any]
+
+IMAGE = "wheelhouse.local/demo:1"
+IDLE = "trap exit TERM; sleep 100000 & wait"
+
+
+def output(*command: str, stdin: str = "") -> str:
+    result = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, f"{' '.join(command)}\n{result.stdout}{result.stderr}"
+    return result.stdout.strip()
+
+
+@contextlib.contextmanager
+def cluster(work: Path) -> Iterator[str]:
+    """Points kubectl at a new cluster, and yields its join command."""
+    log = work / "service.log"
+    command = ["wheelhouse", "up", "--hosts=3", f"--data-dir={work}/service", f"--advertise={HOST_ADDRESS}", "--no-archive"]
+    environment = os.environ | {"WHEELHOUSE_DISK_RESERVE_MIB": "64"}
+    with log.open("w") as file, subprocess.Popen(command, env=environment, stdout=file, stderr=file) as service:
+        try:
+            until("the service is up", lambda: "Wheelhouse is up" in log.read_text() or service.poll() is not None)
+            assert service.poll() is None, log.read_text()
+            output("wheelhouse", "signup", "--name=vm", "--email=vm@example.com")
+            output("wheelhouse", "cluster", "create", "demo", "--wait=300s")
+            output("wheelhouse", "cluster", "kubeconfig", "demo", "--save")
+            yield json.loads(output("wheelhouse", "node-token", "create", "demo", "-o", "json"))["joinCommand"]
+        finally:
+            service.terminate()
+
+
+def wait(name: str, what: str, condition: Callable[[Object], object]) -> Object:
+    """Waits until the status of an object satisfies the condition, and returns the status."""
+
+    def satisfying_status() -> Object | None:
+        status: Object = json.loads(output("kubectl", "get", name, "--ignore-not-found", "-o", "json") or "{}").get("status", {})
+        return status if condition(status) else None
+
+    return until(f"{name} {what}", satisfying_status)
+
+
+def holds(status: Object, kind: str) -> bool:
+    return any(condition["type"] == kind and condition["status"] == "True" for condition in status.get("conditions", []))
+
+
+def create(name: str, script: str = IDLE, spec: Object | None = None, **container: object) -> None:
+    containers = [{"name": "main", "image": IMAGE, "command": ["sh", "-c", script], **container}]
+    defaults = {"nodeName": "vm", "restartPolicy": "Never", "automountServiceAccountToken": False, "containers": containers}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": defaults | (spec or {})}
+    output("kubectl", "create", "--validate=false", "-f", "-", stdin=json.dumps(pod))
+
+
+def running(name: str) -> Object:
+    status = wait(f"pod/{name}", "starts", lambda status: holds(status, "Ready") or status.get("phase") == "Failed")
+    assert status["phase"] == "Running", status
+    return status
+
+
+def ended(name: str) -> Object:
+    """The terminated state of the pod's container."""
+    status = wait(f"pod/{name}", "ends", lambda status: status.get("phase") in ("Succeeded", "Failed"))
+    return dict(status["containerStatuses"][0]["state"]["terminated"])
+
+
+class Node:
+    def __init__(self, guest: Guest, join_command: str, flags: str) -> None:
+        self.guest = guest
+        self.has_limited_swap = "LimitedSwap" in flags
+        self.has_slices = "--cgroup-driver=systemd" in flags
+        guest.run(f"""
+            {join_command} --no-start {flags}
+            mkdir -p /var/lib/wheelhouse-node/images
+            cp /mnt/demo.tar /var/lib/wheelhouse-node/images
+            wheelhouse-node unit > /etc/systemd/system/wheelhouse-node.service
+            systemctl enable --now wheelhouse-node
+        """)
+        try:
+            self.status = wait("node/vm", "is ready", lambda status: holds(status, "Ready"))
+        except TimeoutError:
+            print(self.log())
+            raise
+
+    def log(self) -> str:
+        return self.guest.run("journalctl --unit=wheelhouse-node --lines=15 --output=cat")
+
+    def cgroup(self, pod: str) -> str:
+        """The cgroup of the pod's running container."""
+        container = running(pod)["containerStatuses"][0]["containerID"].partition("://")[2]
+        return self.guest.run(f"find /sys/fs/cgroup -type d -name '*{container}*'")
+
+    def read(self, path: str) -> str:
+        return self.guest.run(f"cat {path}")
