@@ -7,7 +7,7 @@ use tonic::Code;
 use wheelhouse_tests::until;
 use wheelhouse_tests::workload::TIMEOUT;
 
-use crate::driver::{Fault, Step};
+use crate::driver::{Fault, Step, TOPOLOGY_KEY};
 use crate::site::{DRIVER, Site, writer};
 
 const SET_UP: [Step; 2] = [Step::Stage, Step::Publish];
@@ -64,6 +64,39 @@ pub fn an_orphan_waits_for_its_driver(site: &mut Site) {
     let folder = Path::new(&target).ancestors().nth(4).unwrap();
     until("the pod's directory is removed", TIMEOUT, || (!folder.exists()).then_some(()));
     site.wait_starts(&volume, 1);
+}
+
+/// The pod never gets a sandbox, so only its records tell the next agent about it.
+pub fn a_half_published_orphan_is_undone(site: &mut Site) {
+    site.driver.inject(Step::Publish, Fault::Hang);
+    let volume = site.create_writer("unborn");
+    site.driver.wait_call(Step::Publish, |call| call.volume == volume);
+    site.a.kill_agent();
+    site.cluster.run("delete pod unborn --force");
+    site.driver.heal(Step::Publish);
+    site.a.start();
+    site.driver.wait_call(Step::Detach, |call| call.volume == volume && call.ok);
+    assert!(site.driver.steps(&volume).ends_with(&[Step::Unpublish, Step::Unstage, Step::Detach].map(|step| (step, "a".to_owned()))));
+}
+
+pub fn a_pod_that_waits_for_its_attachment_can_be_deleted(site: &Site) {
+    site.driver.inject(Step::Attach, Fault::Fail(Code::Internal));
+    let volume = site.create_writer("waiting");
+    let is_in_use = |node: &Value| node["status"]["volumesInUse"].to_string().contains(&volume);
+    site.cluster.wait("node/a", "wants the volume", is_in_use);
+    site.cluster.run("delete pod waiting");
+    site.cluster.wait("node/a", "gives the volume up", |node| !is_in_use(node));
+    site.wait_event("waiting", "the pod is being deleted");
+    assert!(site.driver.calls().iter().all(|call| call.volume != volume || call.step != Step::Stage));
+    site.driver.heal(Step::Attach);
+}
+
+pub fn a_driver_in_another_zone_is_refused(site: &Site) {
+    site.driver.stop(&site.b);
+    site.cluster.run(&format!("label --overwrite node b {TOPOLOGY_KEY}=elsewhere"));
+    site.driver.start(&site.b);
+    assert!(site.driver.wait_registered(&site.b).unwrap_err().contains("topology collision"));
+    site.cluster.wait("csinode/b", "lists no driver", |node| node["spec"]["drivers"][0].is_null());
 }
 
 /// One pod comes back, and another is deleted while the machine is down.

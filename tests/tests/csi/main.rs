@@ -31,9 +31,12 @@ fn volumes_survive_faults() {
     let Some(mut site) = Site::start() else { return };
     faults::the_agent_is_killed_in_each_step(&mut site);
     faults::an_orphan_waits_for_its_driver(&mut site);
+    faults::a_half_published_orphan_is_undone(&mut site);
     faults::the_machine_reboots(&mut site);
     faults::a_refused_volume_does_not_keep_its_pod(&site);
+    faults::a_pod_that_waits_for_its_attachment_can_be_deleted(&site);
     faults::a_recreated_node_gets_its_drivers_back(&site);
+    faults::a_driver_in_another_zone_is_refused(&site);
     site.assert_clean();
 }
 
@@ -46,6 +49,7 @@ fn other_drivers_and_volumes_work() {
     variants::an_infeasible_expansion_is_reported(&site);
     variants::a_driver_without_attach_and_stage_republishes(&site);
     variants::a_local_device_is_passed_on(&site);
+    variants::a_node_disk_claim_has_statistics(&site);
     variants::an_in_tree_volume_names_its_driver(&site);
     site.assert_clean();
 }

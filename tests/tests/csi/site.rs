@@ -69,6 +69,16 @@ impl Site {
         until(&format!("pod {pod} has the event {text:?}"), TIMEOUT, || messages().contains(text).then_some(()));
     }
 
+    /// The claim's entry in the summary of node `a`.
+    pub fn statistics(&self, claim: &str) -> Value {
+        until(&format!("the summary has {claim}"), TIMEOUT, || {
+            let summary: Value =
+                serde_json::from_str(&self.cluster.kubectl.run(&["get", "--raw", "/api/v1/nodes/a/proxy/stats/summary"]).out).ok()?;
+            let mut volumes = summary["pods"].as_array()?.iter().flat_map(|pod| pod["volume"].as_array().into_iter().flatten());
+            volumes.find(|volume| volume["pvcRef"]["name"] == claim).cloned()
+        })
+    }
+
     pub fn request_size(&self, claim: &str, size: &str) {
         self.cluster.run(&format!("patch pvc {claim} -p {}", json!({"spec": {"resources": {"requests": {"storage": size}}}})));
         self.cluster.wait(&format!("pvc/{claim}"), "waits for the node", |claim| claim["status"]["allocatedResources"]["storage"] == size);

@@ -4,8 +4,8 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 
 use serde_json::{Value, json};
-use wheelhouse_tests::workload::{TIMEOUT, pod};
-use wheelhouse_tests::{images, until};
+use wheelhouse_tests::images;
+use wheelhouse_tests::workload::pod;
 
 use crate::driver::{Step, TOPOLOGY_KEY};
 use crate::site::{APPEND, DRIVER, Site, stateful_set};
@@ -55,11 +55,7 @@ pub fn a_stateful_set_starts(site: &Site) -> String {
 
 pub fn statistics_come_from_the_driver(site: &Site, volume: &str) {
     site.driver.set_abnormal(volume, Some("bad blocks"));
-    let stats = until("the summary has the volume", TIMEOUT, || {
-        let summary: Value = serde_json::from_str(&site.cluster.kubectl.run(&["get", "--raw", "/api/v1/nodes/a/proxy/stats/summary"]).out).ok()?;
-        let mut volumes = summary["pods"].as_array()?.iter().flat_map(|pod| pod["volume"].as_array().into_iter().flatten());
-        volumes.find(|volume| volume["pvcRef"]["name"] == "data-db-0").cloned()
-    });
+    let stats = site.statistics("data-db-0");
     assert_eq!((&stats["capacityBytes"], &stats["usedBytes"]), (&json!(1 << 20), &json!(4096)));
     site.wait_event("db-0", "Volume data: bad blocks");
 }

@@ -124,6 +124,14 @@ pub fn a_local_device_is_passed_on(site: &Site) {
     assert!(fs::read(file).unwrap().starts_with(b"local\n"));
 }
 
+pub fn a_node_disk_claim_has_statistics(site: &Site) {
+    let mut pod = pod_on_a("local", APPEND);
+    mount(&mut pod, json!({"ephemeral": {"volumeClaimTemplate": {"spec": claim_spec("node-disk")}}}));
+    site.cluster.create(&pod);
+    site.cluster.ready("pod/local");
+    assert_eq!(site.statistics("local-data")["capacityBytes"], wheelhouse_kubelet::node::machine::space(&site.a.at("state")).size);
+}
+
 pub fn an_in_tree_volume_names_its_driver(site: &Site) {
     let mut pod = pod_on_a("nfs", APPEND);
     mount(&mut pod, json!({"nfs": {"server": "files.invalid", "path": "/"}}));

@@ -14,8 +14,8 @@ use wheelhouse_client::Client;
 
 use super::records::Record;
 
-/// How long one attempt waits. A deleted pod cannot end before the attempt has.
-const WAIT: Duration = Duration::from_secs(15);
+/// How long one attempt waits. Long enough for a cloud to detach a disk from another machine and attach it here.
+const WAIT: Duration = Duration::from_secs(60);
 
 /// Waits until the volume is attached, and returns the driver's publish context.
 pub(super) async fn wait(client: &Client, mut node: watch::Receiver<Option<Arc<Node>>>, record: &Record) -> Result<HashMap<String, String>, String> {

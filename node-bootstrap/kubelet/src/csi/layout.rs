@@ -42,12 +42,18 @@ pub fn remove_unpublished(pod_folder: &Path) -> io::Result<()> {
     remove(&volumes)
 }
 
-pub(super) fn create(folder: &Path) -> io::Result<()> {
-    match fs::DirBuilder::new().recursive(true).mode(0o750).create(folder) {
-        // A broken mount cannot be examined. Its driver may repair it.
-        Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
-        result => result,
+/// Fails if a pod's volume still has files after it was unmounted: its driver keeps the data in the kubelet's directory `root` itself.
+pub fn ensure_no_content(root: &Path) -> io::Result<()> {
+    let entries = |folder: PathBuf| fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+    let mut targets = entries(root.join("pods")).flat_map(|pod| entries(pod.join(POD_VOLUMES))).map(|volume| volume.join(TARGET));
+    match targets.find(|target| !target.is_symlink() && entries(target.clone()).next().is_some()) {
+        Some(target) => Err(io::Error::other(format!("{} holds the files of a CSI volume; move or delete them first", target.display()))),
+        None => Ok(()),
     }
+}
+
+pub(super) fn create(folder: &Path) -> io::Result<()> {
+    fs::DirBuilder::new().recursive(true).mode(0o750).create(folder)
 }
 
 /// Removes a file, a link or an empty directory, if it exists. The kernel refuses a mount point.
@@ -58,5 +64,20 @@ pub(super) fn remove(path: &Path) -> io::Result<()> {
             Err(io::Error::new(error.kind(), format!("failed to remove {}: {error}", path.display())))
         }
         _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_in_an_unmounted_target_are_reported() {
+        let root = tempfile::tempdir().unwrap();
+        let target = root.path().join("pods/uid/volumes/kubernetes.io~csi/pv/mount");
+        create(&target).unwrap();
+        ensure_no_content(root.path()).unwrap();
+        fs::write(target.join("rows"), "").unwrap();
+        assert!(ensure_no_content(root.path()).unwrap_err().to_string().contains("pv/mount holds the files"));
     }
 }

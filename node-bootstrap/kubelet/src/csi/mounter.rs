@@ -78,8 +78,7 @@ impl Mounter {
         let node = &self.context.config.node_name;
         let record = self.records.want(key, Record::wanted(volume, node, volume.attachment(&settings, node)));
         self.context.status_changed.notify_one();
-        let attached = attachment::wait(&self.context.client, self.registry.node(), &record).await;
-        let publish_context = attached.map_err(failed("MountVolume.WaitForAttach", key))?;
+        let publish_context = self.wait_for_attachment(key, &record).await?;
         let attempt = Attempt { key, pod, volume, driver: &driver, settings: &settings, publish_context };
         let (_turn, mut record) = self.lock(key).await.ok_or("the pod has ended").map_err(failed("MountVolume.SetUp", key))?;
         self.stage(&attempt, &mut record).await.map_err(failed("MountVolume.MountDevice", key))?;
@@ -92,8 +91,7 @@ impl Mounter {
     pub(super) async fn republish(&self, key: &Key, pod: &Pod, volume: &Volume) -> Result<CSIDriverSpec, StepError> {
         let (driver, settings) = self.driver_for(volume).await.map_err(failed("MountVolume.SetUp", key))?;
         let Some(record) = self.records.get(key) else { return Ok(settings) };
-        let attached = attachment::wait(&self.context.client, self.registry.node(), &record).await;
-        let publish_context = attached.map_err(failed("MountVolume.WaitForAttach", key))?;
+        let publish_context = self.wait_for_attachment(key, &record).await?;
         let attempt = Attempt { key, pod, volume, driver: &driver, settings: &settings, publish_context };
         if let Some((_turn, mut record)) = self.lock(key).await.filter(|(_, record)| record.progress == Progress::Ready) {
             self.stage(&attempt, &mut record).await.map_err(failed("MountVolume.MountDevice", key))?;
@@ -148,6 +146,22 @@ impl Mounter {
         Ok((driver, settings))
     }
 
+    /// Gives up when the pod is deleted, because a pod cannot end while it is being set up.
+    async fn wait_for_attachment(&self, key: &Key, record: &Record) -> Result<HashMap<String, String>, StepError> {
+        let shared = &self.context.shared;
+        let mut changes = shared.changes();
+        let deleted = async {
+            let is_wanted = || shared.pod(&key.pod_uid).is_some_and(|view| view.pod.metadata.deletion_timestamp.is_none());
+            while is_wanted() && changes.changed().await.is_ok() {}
+        };
+        let attached = tokio::select! {
+            attached = attachment::wait(&self.context.client, self.registry.node(), record) => attached,
+            // A pod that is shutting down keeps getting fresh tokens.
+            () = deleted, if record.progress < Progress::Ready => Err("the pod is being deleted".to_owned()),
+        };
+        attached.map_err(failed("MountVolume.WaitForAttach", key))
+    }
+
     async fn stage(&self, attempt: &Attempt<'_>, record: &mut Record) -> Outcome {
         let Attempt { key, pod, volume, driver, .. } = *attempt;
         let (staging, before) = (self.records.staging(record), record.progress);
@@ -166,7 +180,10 @@ impl Mounter {
             volume_context: volume.attributes.clone(),
         };
         self.records.set(key, record, before.max(Progress::Staged)).await?;
-        layout::create(&staging)?;
+        // Examining an existing mount could hang or fail, and the driver may be able to repair it.
+        if !is_mount_point(&staging) {
+            layout::create(&staging)?;
+        }
         if !record.is_block() {
             // Some drivers read this file to find their volumes after a restart.
             std::fs::write(staging.with_file_name(layout::RECORD), json!({"driverName": volume.driver, "volumeHandle": volume.handle}).to_string())?;

@@ -78,12 +78,12 @@ impl ReferenceReader {
         Ok(claimed)
     }
 
-    pub(super) async fn claim(&self, pod: &Pod, name: &str) -> Result<Option<PersistentVolumeClaim>, ClientError> {
+    async fn claim(&self, pod: &Pod, name: &str) -> Result<Option<PersistentVolumeClaim>, ClientError> {
         let place = Place::new("", "persistentvolumeclaims", meta(&pod.metadata.namespace), name);
         self.objects.find(meta(&pod.metadata.uid), &place).await
     }
 
-    pub(super) async fn volume(&self, pod: &Pod, name: &str) -> Result<Option<PersistentVolume>, ClientError> {
+    async fn volume(&self, pod: &Pod, name: &str) -> Result<Option<PersistentVolume>, ClientError> {
         self.objects.find(meta(&pod.metadata.uid), &Place::new("", "persistentvolumes", "", name)).await
     }
 

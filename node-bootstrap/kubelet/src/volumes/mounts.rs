@@ -13,7 +13,7 @@ static LACKS_NOSWAP: AtomicBool = AtomicBool::new(false);
 /// Everything that is mounted below a folder, in the order in which it was.
 pub fn below(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let Ok(real) = folder.canonicalize() else { return Ok(Vec::new()) };
-    let table = std::fs::read_to_string("/proc/self/mountinfo")?;
+    let table = String::from_utf8_lossy(&std::fs::read("/proc/self/mountinfo")?).into_owned();
     Ok(points(&table).filter_map(|point| point.strip_prefix(&real).map(|place| folder.join(place)).ok()).filter(|place| place != folder).collect())
 }
 

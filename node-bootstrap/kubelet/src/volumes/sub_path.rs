@@ -28,15 +28,21 @@ pub struct SubPath {
 impl SubPath {
     /// Makes the part if it is not there, as a directory, and puts it where the container is told to find it.
     pub async fn mount(&self) -> io::Result<()> {
-        let part = open_below(&self.volume, &self.path)?;
+        let (volume, path) = (self.volume.clone(), self.path.clone());
+        // A network filesystem can block for as long as its server is down.
+        let opening = tokio::task::spawn_blocking(move || {
+            let part = open_below(&volume, &path)?;
+            io::Result::Ok((File::from(part.try_clone()?).metadata()?.is_dir(), part))
+        });
+        let (is_dir, part) = opening.await??;
         // What the container before this one had: the volume may hold another file of this name by now.
+        if mounts::is_mount_point(&self.at) {
+            mounts::unmount(&self.at).await?;
+        }
         if self.at.exists() {
-            if mounts::below(self.at.parent().unwrap_or(&self.at))?.contains(&self.at) {
-                mounts::unmount(&self.at).await?;
-            }
             if self.at.is_dir() { fs::remove_dir(&self.at)? } else { fs::remove_file(&self.at)? }
         }
-        if File::from(part.try_clone()?).metadata()?.is_dir() {
+        if is_dir {
             fs::create_dir_all(&self.at)?;
         } else {
             fs::create_dir_all(self.at.parent().unwrap_or(&self.at))?;
