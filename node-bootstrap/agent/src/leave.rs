@@ -17,6 +17,7 @@ use tokio::task::JoinSet;
 use wheelhouse_client::{Client, ClientError, ListOptions, PatchKind, Target, Transport};
 use wheelhouse_kinds::core::node::LEAVING;
 use wheelhouse_kubelet::cri::Runtime;
+use wheelhouse_kubelet::csi::layout::ensure_no_content;
 use wheelhouse_kubelet::volumes::mounts;
 
 use crate::args::Leave;
@@ -204,6 +205,9 @@ async fn clean_kubelet_dir(layout: &Layout) -> anyhow::Result<()> {
     let root = layout.kubelet_root().canonicalize().unwrap_or_default();
     let is_own = |mount: &Path| entries.iter().any(|entry| mount.starts_with(entry));
     unmount_below(&root, is_own).await?;
+    if !entries.is_empty() {
+        ensure_no_content(&root)?;
+    }
     for entry in &entries {
         remove(entry)?;
     }
@@ -227,6 +231,7 @@ async fn unmount_below(folder: &Path, is_chosen: impl Fn(&Path) -> bool) -> std:
 async fn remove_folder(folder: &Path, kept: &Path) -> std::io::Result<()> {
     let Ok(folder) = folder.canonicalize() else { return Ok(()) };
     unmount_below(&folder, |mount| !mount.starts_with(kept)).await?;
+    ensure_no_content(&folder.join("kubelet"))?;
     // Processes that are exiting may still write files for a moment.
     let started = tokio::time::Instant::now();
     loop {

@@ -53,11 +53,11 @@ pub fn a_stateful_set_starts(site: &Site) -> String {
     volume
 }
 
+/// Also of a volume that the driver calls abnormal.
 pub fn statistics_come_from_the_driver(site: &Site, volume: &str) {
     site.driver.set_abnormal(volume, Some("bad blocks"));
     let stats = site.statistics("data-db-0");
     assert_eq!((&stats["capacityBytes"], &stats["usedBytes"]), (&json!(1 << 20), &json!(4096)));
-    site.wait_event("db-0", "Volume data: bad blocks");
 }
 
 pub fn a_mounted_volume_grows(site: &Site, volume: &str) {

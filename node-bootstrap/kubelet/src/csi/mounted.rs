@@ -87,7 +87,8 @@ impl Mounted {
         let stats =
             response.inspect_err(|status| tracing::debug!(volume = self.volume.name, %status, "failed to get volume statistics")).ok()?.into_inner();
         if let Some(condition) = stats.volume_condition.as_ref().filter(|condition| condition.abnormal) {
-            self.event(mounter, EventType::Warning, "VolumeConditionAbnormal", format!("Volume {}: {}", self.volume.name_in_pod, condition.message));
+            // No event: volume health is alpha in Kubernetes, and drivers report false alarms.
+            tracing::debug!(volume = self.volume.name, condition = condition.message, "driver reports an abnormal volume");
         }
         Some(VolumeUsage { name: self.volume.name_in_pod.clone(), claim: self.volume.claim.clone(), space: space(&stats)? })
     }
