@@ -145,7 +145,7 @@ impl LeaderContext {
         let (views, running) = controllers.prepare_with(Some(self.replica.server.cpu().clone()));
         let scheduling = async {
             match scheduler {
-                Some(scheduler) => scheduler.run(views).await,
+                Some(scheduler) => scheduler.run_with(views, Some(self.replica.server.cpu().clone())).await,
                 None => std::future::pending().await,
             }
         };

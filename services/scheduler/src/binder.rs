@@ -81,6 +81,10 @@ pub fn failed_event(pod: &PodInfo, message: &str) -> EventNote {
     note(pod, EventType::Warning, "FailedScheduling", message.to_owned())
 }
 
+pub fn binding_pending_event(pod: &PodInfo, node: &str) -> EventNote {
+    note(pod, EventType::Normal, "BindingConditionsPending", format!("waiting for binding conditions for device on node {node}"))
+}
+
 pub fn preempted_event(victim: &PodInfo, by: &PodInfo, node: &str) -> EventNote {
     note(victim, EventType::Normal, "Preempted", format!("Preempted by pod {} on node {node}", by.uid))
 }
@@ -112,7 +116,7 @@ mod tests {
     use crate::testing::pod;
 
     fn report(message: &str, nomination: Option<&str>) -> Report {
-        Report { message: message.into(), condition_changes: true, nomination: nomination.map(str::to_owned), victims: Vec::new() }
+        Report { message: message.into(), condition_changes: true, nomination: nomination.map(str::to_owned), ..Report::default() }
     }
 
     #[test]

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use wheelhouse_kinds::view::Key;
+
 use crate::node::NodeFacts;
 use crate::plugins::{Plugin, PluginSet};
 use crate::pod::PodInfo;
@@ -20,6 +22,10 @@ pub enum Change {
     NamespaceLabels,
     /// A claim, a volume, a class of storage, or what is attached where.
     Storage,
+    /// A ResourceSlice changed, or devices became free.
+    Devices,
+    DeviceClass,
+    ResourceClaim(Key),
 }
 
 impl Change {
@@ -37,6 +43,8 @@ impl Change {
             }
             Change::NamespaceLabels => [InterPodAffinity].into_iter().collect(),
             Change::Storage => [VolumeRestrictions, NodeVolumeLimits, VolumeBinding, VolumeZone].into_iter().collect(),
+            Change::Devices | Change::ResourceClaim(_) => [Plugin::DynamicResources].into_iter().collect(),
+            Change::DeviceClass => [Plugin::DynamicResources, NodeResourcesFit].into_iter().collect(),
         }
     }
 

@@ -4,7 +4,7 @@
 //! prepare counts -> filter, from where the last cycle stopped, until enough nodes fit -> score those -> the best, ties by `seed`
 //! ```
 //!
-//! Pure: the snapshot is the same afterwards, save for what it remembers to be faster.
+//! Pure: the snapshot is the same afterwards, save for what it remembers to be faster and the devices that it found on each node.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -12,9 +12,9 @@ use std::sync::Arc;
 use crate::diagnosis::Diagnosis;
 use crate::plugins::volume_binding::VolumeStep;
 use crate::plugins::{
-    Plugin, Rejection, image_locality, inter_pod_affinity, node_affinity, node_name, node_ports, node_resources_balanced_allocation,
-    node_resources_fit, node_unschedulable, node_volume_limits, pod_topology_spread, taint_toleration, volume_binding, volume_restrictions,
-    volume_zone,
+    Plugin, Rejection, dynamic_resources, image_locality, inter_pod_affinity, node_affinity, node_name, node_ports,
+    node_resources_balanced_allocation, node_resources_fit, node_unschedulable, node_volume_limits, pod_topology_spread, taint_toleration,
+    volume_binding, volume_restrictions, volume_zone,
 };
 use crate::pod::{PodInfo, Spread};
 use crate::snapshot::{NodeId, Snapshot};
@@ -79,10 +79,16 @@ pub fn first_fit(pod: &PodInfo, snapshot: &mut Snapshot, nodes: &[NodeId]) -> De
 }
 
 /// Whether the pod's claims allow it on any node; if not, the diagnosis says why.
-fn prefilter(pod: &PodInfo, snapshot: &Snapshot, diagnosis: &mut Diagnosis) -> bool {
+fn prefilter(pod: &PodInfo, snapshot: &mut Snapshot, diagnosis: &mut Diagnosis) -> bool {
     if let Err(why) = volume_binding::state(pod, &snapshot.storage) {
         diagnosis.prefilter = Some(why);
         diagnosis.rejected_by.insert(Plugin::VolumeBinding);
+    } else if let Err(why) = snapshot.devices.begin(pod) {
+        diagnosis.prefilter = Some(why.into());
+        diagnosis.rejected_by.insert(Plugin::DynamicResources);
+    } else if snapshot.devices.provides_extended_resources() {
+        // The hint of NodeResourcesFit dismisses nodes that do not advertise them.
+        diagnosis.rejected_by.insert(Plugin::DynamicResources);
     }
     diagnosis.prefilter.is_none()
 }
@@ -173,6 +179,7 @@ pub struct Filters {
     affinity: Option<inter_pod_affinity::State>,
     storage: Option<volume_binding::State>,
     claims_are_taken: bool,
+    from_devices: Vec<String>,
 }
 
 impl Filters {
@@ -184,6 +191,7 @@ impl Filters {
             // A pod whose claims are not there has been turned away before.
             storage: volume_binding::state(pod, &snapshot.storage).ok().flatten(),
             claims_are_taken: volume_restrictions::claims_are_taken(pod, snapshot),
+            from_devices: snapshot.devices.extended_resources(),
         }
     }
 
@@ -195,7 +203,7 @@ impl Filters {
         taint_toleration::filter(pod, facts)?;
         node_affinity::filter(pod, facts)?;
         node_ports::filter(pod, node)?;
-        node_resources_fit::filter(pod, node, facts)?;
+        node_resources_fit::filter(pod, node, facts, &self.from_devices)?;
         volume_restrictions::filter(pod, node, self.claims_are_taken)?;
         node_volume_limits::filter(pod, snapshot, id)?;
         if let Some(storage) = &self.storage {
@@ -208,7 +216,7 @@ impl Filters {
         if let Some(affinity) = &self.affinity {
             inter_pod_affinity::filter(affinity, id)?;
         }
-        Ok(())
+        dynamic_resources::filter(pod, snapshot, id)
     }
 
     /// Checks twice where pods of the same or higher priority are promised room: with them, since they are to come, and without, since they may not.
@@ -247,6 +255,7 @@ fn score(pod: &PodInfo, soft: &[Spread], require_all: bool, snapshot: &mut Snaps
     add(node_resources_balanced_allocation::WEIGHT, node_resources_balanced_allocation::score(pod, snapshot, nodes));
     add(pod_topology_spread::WEIGHT, pod_topology_spread::score(pod, soft, require_all, snapshot, order, nodes));
     add(inter_pod_affinity::WEIGHT, inter_pod_affinity::score(pod, snapshot, nodes));
+    add(dynamic_resources::WEIGHT, dynamic_resources::score(snapshot, nodes));
     add(image_locality::WEIGHT, image_locality::score(pod, snapshot, nodes, order.len()));
     totals
 }

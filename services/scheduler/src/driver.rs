@@ -10,6 +10,7 @@
 //! leadership that they were made under.
 
 use std::collections::HashMap;
+use std::error::Error;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -24,11 +25,14 @@ use wheelhouse_client::{Client, ClientError, Identity};
 use wheelhouse_controllers::feed::Consumer;
 use wheelhouse_kinds::plan::EventNote;
 use wheelhouse_kinds::view::{ObjectChange, View};
+use wheelhouse_runtime::cpu::CpuShare;
 use wheelhouse_runtime::cpu_time::inherit;
 
 use crate::binder;
+use crate::claims::{self, Written};
 use crate::engine::{Engine, Report, Step};
 use crate::metrics::{Attempt, SchedulerMetrics};
+use crate::plugins::dynamic_resources::{ClaimStep, Release};
 use crate::plugins::volume_binding::VolumeStep;
 use crate::pod::{DEFAULT_SCHEDULER, PodInfo};
 use crate::volumes::{self, VolumeError};
@@ -39,6 +43,10 @@ const MAX_BINDINGS: usize = 64;
 const MAX_REPORTS: usize = 32;
 /// Pods whose volumes are being bound at once. A provisioner may take minutes, and its pods must not hold up all others.
 const MAX_STORING: usize = 1_000;
+/// Pods whose ResourceClaims are being written at once. Devices with binding conditions may take minutes too.
+const MAX_CLAIMING: usize = 1_000;
+/// A turn that searches for devices ends after this long, and gives its CPU slot back.
+const MAX_DEVICE_TURN: Duration = Duration::from_millis(20);
 /// Pods decided in one turn before changes are taken in again, so that decisions rest on what is known.
 const MAX_DECISIONS: usize = 64;
 /// Events that wait to be recorded; beyond it they are lost, as upstream's are. Nothing depends on them.
@@ -47,7 +55,7 @@ const MAX_EVENTS: usize = 1_000;
 const MAX_EVENTS_UNDER_WAY: usize = 16;
 
 /// Resources that the engine reads.
-const RESOURCES: [(&str, &str); 13] = [
+const RESOURCES: [(&str, &str); 18] = [
     ("", "pods"),
     ("", "nodes"),
     ("", "namespaces"),
@@ -60,7 +68,12 @@ const RESOURCES: [(&str, &str); 13] = [
     ("", "persistentvolumes"),
     ("storage.k8s.io", "storageclasses"),
     ("storage.k8s.io", "csinodes"),
+    ("storage.k8s.io", "csidrivers"),
+    ("storage.k8s.io", "csistoragecapacities"),
     ("storage.k8s.io", "volumeattachments"),
+    ("resource.k8s.io", "deviceclasses"),
+    ("resource.k8s.io", "resourceslices"),
+    ("resource.k8s.io", "resourceclaims"),
 ];
 
 /// The default scheduler of one cluster for the length of one leadership.
@@ -105,12 +118,21 @@ struct Stored {
     result: Result<(), VolumeError>,
 }
 
+/// What came of a pod's ResourceClaims.
+struct Claimed {
+    written: Written,
+    /// `None` after a release.
+    next: Option<(Binding, Vec<VolumeStep>, Result<(), claims::ClaimError>)>,
+}
+
 /// What is under way while the scheduler runs.
 struct Running {
     engine: Engine,
     bindings: JoinSet<Result<(), ClientError>>,
     /// Which pod a binding is for and where, also if its task panics.
     bound: HashMap<Id, Binding>,
+    /// Pods whose ResourceClaims are being allocated, reserved or released.
+    claiming: JoinSet<Claimed>,
     /// Pods whose volumes come first; they are bound afterwards.
     storing: JoinSet<Stored>,
     /// Answers the pod if its victims could not all be evicted.
@@ -126,7 +148,12 @@ impl Scheduler {
     }
 
     /// Runs until it is dropped. Register the scheduler as a consumer of the view's feed before that starts.
-    pub async fn run(self: Arc<Self>, mut views: watch::Receiver<Arc<View>>) {
+    pub async fn run(self: Arc<Self>, views: watch::Receiver<Arc<View>>) {
+        self.run_with(views, None).await;
+    }
+
+    /// As [`run`](Self::run), but searches for devices in the cluster's CPU slots.
+    pub async fn run_with(self: Arc<Self>, mut views: watch::Receiver<Arc<View>>, cpu: Option<CpuShare>) {
         if views.wait_for(|view| view.revision() > 0).await.is_err() {
             return;
         }
@@ -135,17 +162,25 @@ impl Scheduler {
         let mut recorders = JoinSet::new();
         recorders.spawn(inherit(record_events(EventRecorder::new(self.client.clone(), DEFAULT_SCHEDULER, self.clock.clone()), waiting)));
         let seed = u64::try_from(self.clock.now().as_micros()).unwrap_or(1);
-        let (bindings, storing, reports) = (JoinSet::new(), JoinSet::new(), JoinSet::new());
-        let mut running = Running { engine: Engine::new(seed), bindings, bound: HashMap::new(), storing, reports, events };
+        let (bindings, claiming, storing, reports) = (JoinSet::new(), JoinSet::new(), JoinSet::new(), JoinSet::new());
+        let mut running = Running { engine: Engine::new(seed), bindings, bound: HashMap::new(), claiming, storing, reports, events };
         loop {
             let changes = std::mem::take(&mut *self.inbox.lock());
             let now = self.clock.now();
             changes.iter().for_each(|change| running.engine.apply(change, now));
-            if self.decide(&mut running, now) {
+            let with_devices = !running.is_full() && running.engine.next_needs_devices(now);
+            let stopped_early = match cpu.as_ref().filter(|_| with_devices) {
+                Some(cpu) => cpu.compute("scheduler", || self.decide(&mut running, now, with_devices)).await,
+                None => self.decide(&mut running, now, with_devices),
+            };
+            if stopped_early {
                 // More may be due: let the feed and the requests have their turn, and look again.
                 tokio::task::yield_now().await;
                 while let Some(done) = running.bindings.try_join_next_with_id() {
                     self.bound(&mut running, done);
+                }
+                while let Some(done) = running.claiming.try_join_next() {
+                    self.claimed(&mut running, done);
                 }
                 continue;
             }
@@ -153,6 +188,7 @@ impl Scheduler {
             let timer = self.timer(&running);
             tokio::select! {
                 Some(done) = running.bindings.join_next_with_id() => self.bound(&mut running, done),
+                Some(done) = running.claiming.join_next() => self.claimed(&mut running, done),
                 Some(done) = running.storing.join_next() => self.stored(&mut running, done),
                 Some(done) = running.reports.join_next() => self.reported(&mut running, done),
                 () = self.wake.notified() => {}
@@ -162,31 +198,27 @@ impl Scheduler {
     }
 
     /// Decides about pods that are due, as many as may be under way; whether it stopped for having decided enough.
-    fn decide(&self, running: &mut Running, now: Timestamp) -> bool {
-        for _ in 0..MAX_DECISIONS {
+    /// Only a turn `with_devices` takes pods that need devices.
+    fn decide(&self, running: &mut Running, now: Timestamp, with_devices: bool) -> bool {
+        let began = Instant::now();
+        for decided in 0..MAX_DECISIONS {
             if running.is_full() {
                 return false;
             }
             let since = Instant::now();
+            let is_over = if with_devices { decided > 0 && since - began > MAX_DEVICE_TURN } else { running.engine.next_needs_devices(now) };
+            if is_over {
+                return true;
+            }
             let step = running.engine.step(now);
             if step.is_some() {
                 self.metrics.decided(since.elapsed());
             }
             match step {
                 None => return false,
-                Some(Step::Bind { pod, node, volumes }) => {
-                    let binding = Binding { pod, node, since };
-                    if volumes.is_empty() {
-                        self.bind(running, binding);
-                        continue;
-                    }
-                    let client = self.client.clone();
-                    running.storing.spawn(inherit(async move {
-                        let result = volumes::bind(&client, &volumes, &binding.node).await;
-                        Stored { binding, volumes, result }
-                    }));
-                }
-                Some(Step::Report { pod, report }) => {
+                Some(Step::Bind { pod, node, volumes, claims }) => self.claim(running, Binding { pod, node, since }, claims, volumes),
+                Some(Step::Report { pod, mut report }) => {
+                    self.release(running, &pod, std::mem::take(&mut report.releases));
                     self.metrics.attempted(Attempt::Unschedulable, since.elapsed());
                     if !report.victims.is_empty() {
                         self.metrics.preempted(report.victims.len());
@@ -201,6 +233,52 @@ impl Scheduler {
         true
     }
 
+    fn claim(&self, running: &mut Running, binding: Binding, steps: Vec<ClaimStep>, volumes: Vec<VolumeStep>) {
+        if steps.is_empty() {
+            return self.store(running, binding, volumes);
+        }
+        if steps.iter().any(|step| claims::has_binding_conditions(&step.allocation)) {
+            running.note(binder::binding_pending_event(&binding.pod, &binding.node));
+        }
+        let (client, clock) = (self.client.clone(), self.clock.clone());
+        running.claiming.spawn(inherit(async move {
+            let (written, result) = claims::bind(&client, &*clock, &binding.pod, &steps).await;
+            Claimed { written, next: Some((binding, volumes, result)) }
+        }));
+    }
+
+    fn release(&self, running: &mut Running, pod: &Arc<PodInfo>, releases: Vec<Release>) {
+        if !releases.is_empty() {
+            let (client, pod) = (self.client.clone(), pod.clone());
+            running.claiming.spawn(inherit(async move { Claimed { written: claims::release(&client, &pod, &releases).await, next: None } }));
+        }
+    }
+
+    /// The pod's volumes follow its claims; or it is tried again.
+    fn claimed(&self, running: &mut Running, done: Result<Claimed, JoinError>) {
+        let Claimed { written, next } = match done {
+            Ok(claimed) => claimed,
+            Err(error) => return warn!(%error, "resourceclaim task panicked"),
+        };
+        running.engine.claims_written(written, self.clock.now());
+        match next {
+            Some((binding, volumes, Ok(()))) => self.store(running, binding, volumes),
+            Some((binding, volumes, Err(error))) => self.prebind_failed(running, &binding, &volumes, "DynamicResources", &error),
+            None => {}
+        }
+    }
+
+    fn store(&self, running: &mut Running, binding: Binding, volumes: Vec<VolumeStep>) {
+        if volumes.is_empty() {
+            return self.bind(running, binding);
+        }
+        let client = self.client.clone();
+        running.storing.spawn(inherit(async move {
+            let result = volumes::bind(&client, &volumes, &binding.node).await;
+            Stored { binding, volumes, result }
+        }));
+    }
+
     fn bind(&self, running: &mut Running, binding: Binding) {
         let (client, target, place) = (self.client.clone(), binding.pod.clone(), binding.node.clone());
         let task = running.bindings.spawn(inherit(async move { binder::bind(&client, &target, &place).await }));
@@ -213,11 +291,17 @@ impl Scheduler {
             Ok(stored) => stored,
             Err(error) => return warn!(%error, "volume binding task panicked"),
         };
-        let Err(error) = result else { return self.bind(running, binding) };
-        debug!(pod = %binding.pod.key, node = %binding.node, error = &error as &dyn std::error::Error, "failed to bind a pod's volumes");
+        match result {
+            Ok(()) => self.bind(running, binding),
+            Err(error) => self.prebind_failed(running, &binding, &volumes, "VolumeBinding", &error),
+        }
+    }
+
+    fn prebind_failed(&self, running: &mut Running, binding: &Binding, volumes: &[VolumeStep], plugin: &str, error: &(dyn Error + 'static)) {
+        debug!(pod = %binding.pod.key, node = %binding.node, plugin, error, "failed to prepare a pod's binding");
         self.metrics.attempted(Attempt::Error, binding.since.elapsed());
-        running.note(binder::failed_event(&binding.pod, &format!("running PreBind plugin \"VolumeBinding\": {error}")));
-        running.engine.volumes_failed(&volumes);
+        running.note(binder::failed_event(&binding.pod, &format!("running PreBind plugin {plugin:?}: {error}")));
+        running.engine.volumes_failed(volumes);
         running.engine.bind_failed(&binding.pod, self.clock.now());
     }
 
@@ -260,7 +344,10 @@ impl Scheduler {
 
 impl Running {
     fn is_full(&self) -> bool {
-        self.bindings.len() >= MAX_BINDINGS || self.storing.len() >= MAX_STORING || self.reports.len() >= MAX_REPORTS
+        self.bindings.len() >= MAX_BINDINGS
+            || self.claiming.len() >= MAX_CLAIMING
+            || self.storing.len() >= MAX_STORING
+            || self.reports.len() >= MAX_REPORTS
     }
 
     fn note(&self, event: EventNote) {

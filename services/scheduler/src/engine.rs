@@ -13,9 +13,11 @@ use wheelhouse_kinds::view::{Key, ObjectChange, Record};
 use wheelhouse_meta::selector::LabelSelector;
 
 use crate::change::Change;
+use crate::claims::Written;
 use crate::cycle::{Cursor, Decision, decide};
 use crate::node::NodeFacts;
 use crate::plugins::default_preemption::{Preemption, preempt};
+use crate::plugins::dynamic_resources::{self, Action, ClaimStep, Release};
 use crate::plugins::volume_binding::{self, VolumeStep};
 use crate::pod::PodInfo;
 use crate::queue::{Queue, Waiting};
@@ -33,13 +35,13 @@ pub struct Engine {
 #[derive(Clone, Debug)]
 pub enum Step {
     /// Bind it. Report [`Engine::bind_failed`] if that does not work; success is seen in the pod.
-    /// `volumes` come first.
-    Bind { pod: Arc<PodInfo>, node: Arc<str>, volumes: Vec<VolumeStep> },
+    /// `claims` come first and are followed by [`Engine::claims_written`]; then come `volumes`.
+    Bind { pod: Arc<PodInfo>, node: Arc<str>, volumes: Vec<VolumeStep>, claims: Vec<ClaimStep> },
     /// Say that it cannot be scheduled.
     Report { pod: Arc<PodInfo>, report: Report },
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Report {
     pub message: String,
     /// Whether the pod's condition says something else yet.
@@ -48,6 +50,8 @@ pub struct Report {
     pub nomination: Option<String>,
     /// Pods to evict from that node.
     pub victims: Vec<Arc<PodInfo>>,
+    /// Its ResourceClaims to release, followed by [`Engine::claims_written`].
+    pub releases: Vec<Release>,
 }
 
 impl Engine {
@@ -103,6 +107,14 @@ impl Engine {
                 self.snapshot.storage.set_csi_node(&key.name, new.and_then(Record::typed));
                 self.queue.cluster_changed(&Change::Storage, now);
             }
+            ("storage.k8s.io", "csidrivers") => {
+                self.snapshot.storage.set_driver(&key.name, new.and_then(Record::typed));
+                self.queue.cluster_changed(&Change::Storage, now);
+            }
+            ("storage.k8s.io", "csistoragecapacities") => {
+                self.snapshot.storage.set_capacity(key, new.and_then(Record::typed));
+                self.queue.cluster_changed(&Change::Storage, now);
+            }
             ("storage.k8s.io", "volumeattachments") => {
                 self.snapshot.storage.set_attachment(&key.name, new.and_then(Record::typed));
                 self.queue.cluster_changed(&Change::Storage, now);
@@ -110,7 +122,33 @@ impl Engine {
             ("policy", "poddisruptionbudgets") => {
                 self.snapshot.set_budget(key, new.and_then(Record::typed::<PodDisruptionBudget>).map(|budget| read_budget(&budget)));
             }
+            ("resource.k8s.io", "deviceclasses") => {
+                self.snapshot.devices.set_class(&key.name, new.and_then(Record::typed));
+                self.queue.cluster_changed(&Change::DeviceClass, now);
+            }
+            ("resource.k8s.io", "resourceslices") => {
+                self.snapshot.devices.inventory.set_slice(&key.name, new.and_then(Record::typed));
+                self.queue.cluster_changed(&Change::Devices, now);
+            }
+            ("resource.k8s.io", "resourceclaims") => {
+                let freed = self.snapshot.devices.claims.set(key, new.and_then(Record::typed));
+                self.claim_changed(key.clone(), freed, now);
+            }
             _ => {}
+        }
+        if let Some(record) = new {
+            self.snapshot.devices.claims.observe(record.revision);
+            self.end_holds(now);
+        }
+    }
+
+    fn claim_changed(&mut self, key: Key, freed_devices: bool, now: Timestamp) {
+        self.queue.cluster_changed(&if freed_devices { Change::Devices } else { Change::ResourceClaim(key) }, now);
+    }
+
+    fn end_holds(&mut self, now: Timestamp) {
+        while let Some((key, freed)) = self.snapshot.devices.claims.end_next_hold() {
+            self.claim_changed(key, freed, now);
         }
     }
 
@@ -163,14 +201,23 @@ impl Engine {
     pub fn step(&mut self, now: Timestamp) -> Option<Step> {
         let pod = self.queue.pop(now)?;
         let seed = self.next_random();
-        Some(match decide(&pod, &mut self.snapshot, &mut self.cursor, seed) {
+        let step = match decide(&pod, &mut self.snapshot, &mut self.cursor, seed) {
             Decision::Fits { node, volumes } => {
                 self.assume(&pod, &node, &volumes);
-                Step::Bind { pod, node, volumes }
+                let claims = dynamic_resources::steps(&self.snapshot, &node);
+                for step in claims.iter().filter(|step| step.action != Action::Reserve) {
+                    self.snapshot.devices.claims.hold_allocation(&dynamic_resources::key_of(&step.claim), step.allocation.clone());
+                }
+                Step::Bind { pod, node, volumes, claims }
             }
             Decision::Unschedulable(mut diagnosis) => {
-                let mut report = Report { message: String::new(), condition_changes: false, nomination: None, victims: Vec::new() };
-                if diagnosis.nodes > 0 {
+                let mut report = Report { releases: dynamic_resources::releases(&pod, &self.snapshot.devices), ..Report::default() };
+                if !report.releases.is_empty() {
+                    // With other devices it may fit without victims.
+                    for release in &report.releases {
+                        self.snapshot.devices.claims.hold_release(&dynamic_resources::key_of(release.claim()));
+                    }
+                } else if diagnosis.nodes > 0 {
                     match preempt(&pod, &mut self.snapshot, &diagnosis, seed) {
                         Preemption::Evict { node, victims } => {
                             self.snapshot.withdraw_nomination(&pod.key);
@@ -194,7 +241,22 @@ impl Engine {
                 self.queue.rejected(&pod.key, diagnosis.rejected_by, now);
                 Step::Report { pod, report }
             }
-        })
+        };
+        self.snapshot.devices.end();
+        Some(step)
+    }
+
+    /// Whether the next step may search for devices, which can take long.
+    pub fn next_needs_devices(&mut self, now: Timestamp) -> bool {
+        self.snapshot.devices.has_classes() && self.queue.peek(now).is_some_and(dynamic_resources::may_need_devices)
+    }
+
+    /// The writes to these claims are over, whatever came of them. The stored claims count instead of the holds as soon as they are seen.
+    pub fn claims_written(&mut self, written: Written, now: Timestamp) {
+        for (key, revision) in written {
+            self.snapshot.devices.claims.end_hold_at(key, revision);
+        }
+        self.end_holds(now);
     }
 
     /// Counts a pod on its node before the binding is written, with the volumes that it gets there.

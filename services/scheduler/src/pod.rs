@@ -11,6 +11,7 @@ use wheelhouse_kinds::time::timestamp;
 use wheelhouse_kinds::view::Key;
 use wheelhouse_meta::selector::{LabelSelector, Operator, Requirement};
 
+use crate::plugins::dynamic_resources;
 use crate::plugins::volume_binding::PodClaim;
 use crate::plugins::volume_restrictions::{self, Disk};
 use crate::resources::{Resources, pod_requests};
@@ -150,8 +151,10 @@ impl PodInfo {
         name == DEFAULT_SCHEDULER && self.node().is_empty() && !self.deleting() && !self.ended()
     }
 
+    /// Whether it has scheduling gates, or a ResourceClaim that is not generated yet.
     pub fn is_gated(&self) -> bool {
-        self.spec().and_then(|spec| spec.scheduling_gates.as_ref()).is_some_and(|gates| !gates.is_empty())
+        let gates = self.spec().and_then(|spec| spec.scheduling_gates.as_ref());
+        gates.is_some_and(|gates| !gates.is_empty()) || dynamic_resources::waits_for_claims(self)
     }
 
     pub fn tolerations(&self) -> &[Toleration] {

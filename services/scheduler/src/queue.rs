@@ -17,6 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use wheelhouse_base::{Backoff, Timestamp};
+use wheelhouse_controllers::resource_claim::references;
 use wheelhouse_kinds::view::Key;
 
 use crate::change::Change;
@@ -119,15 +120,22 @@ impl Queue {
 
     /// The next pod to schedule. It stays known as in flight until it is removed, rejected or failed.
     pub fn pop(&mut self, now: Timestamp) -> Option<Arc<PodInfo>> {
-        self.settle(now);
-        let key = match self.active.first() {
-            Some((_, key)) => key.clone(),
-            None => self.backoff.first()?.2.clone(),
-        };
+        let key = self.next(now)?;
         self.move_to(&key, |_| Place::InFlight);
         let entry = self.entries.get_mut(&key)?;
         entry.attempts += 1;
         Some(entry.pod.clone())
+    }
+
+    /// The pod that [`Queue::pop`] would return.
+    pub fn peek(&mut self, now: Timestamp) -> Option<&PodInfo> {
+        let key = self.next(now)?;
+        Some(&self.entries.get(&key)?.pod)
+    }
+
+    fn next(&mut self, now: Timestamp) -> Option<Key> {
+        self.settle(now);
+        self.active.first().map(|(_, key)| key).or(self.backoff.first().map(|(_, _, key)| key)).cloned()
     }
 
     /// Moves what is due.
@@ -267,9 +275,9 @@ fn backoff(attempts: u32) -> Duration {
     Backoff { first: FIRST_BACKOFF, max: MAX_BACKOFF }.delay(attempts.saturating_sub(1))
 }
 
-/// Whether anything but the status changed that a plugin may look at.
+/// Whether anything changed that a plugin may look at. Of the status, that is only the names of generated claims.
 fn scheduling_differs(old: &PodInfo, new: &PodInfo) -> bool {
-    old.labels() != new.labels() || old.spec() != new.spec()
+    old.labels() != new.labels() || old.spec() != new.spec() || references::names(&old.pod).ne(references::names(&new.pod))
 }
 
 #[cfg(test)]

@@ -16,11 +16,13 @@ use k8s_openapi::api::core::v1::{Node, Pod};
 use serde::Serialize;
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::validation::text;
 use wheelhouse_kinds::view::{Key, ObjectChange, Record, ResourceName};
 
 use crate::cycle::{self, Decision};
 use crate::engine::Engine;
 use crate::node::NodeFacts;
+use crate::plugins::dynamic_resources;
 use crate::pod::PodInfo;
 use crate::snapshot::NodeId;
 
@@ -46,6 +48,8 @@ pub const INPUTS: &[Input] = {
         Input::of::<core::PersistentVolume>(),
         Input::of::<storage::StorageClass>(),
         Input::of::<storage::CSINode>(),
+        Input::of::<storage::CSIDriver>(),
+        Input::of::<storage::CSIStorageCapacity>(),
         Input::of::<storage::VolumeAttachment>(),
         Input::of::<resource::DeviceClass>(),
         Input::of::<resource::ResourceSlice>(),
@@ -125,6 +129,19 @@ impl Simulation {
         self.engine.snapshot.set_node(name, Some(Arc::new(NodeFacts::parse(name, node))));
         if let Some(like) = like {
             self.copy_volume_limits(like, name);
+            self.copy_devices(like, name);
+        }
+    }
+
+    fn copy_devices(&mut self, from: &str, to: &str) {
+        let inventory = &mut self.engine.snapshot.devices.inventory;
+        for slice in inventory.slices_of_node(from) {
+            let mut slice = Arc::unwrap_or_clone(slice);
+            let name = format!("{to}/{}", text(&slice.metadata.name));
+            slice.metadata.name = Some(name.clone());
+            slice.spec.pool.name = format!("{to}/{}", slice.spec.pool.name);
+            slice.spec.node_name = Some(to.to_owned());
+            inventory.set_slice(&name, Some(Arc::new(slice)));
         }
     }
 
@@ -136,9 +153,13 @@ impl Simulation {
         self.load(&Input::of::<k8s_openapi::api::storage::v1::CSINode>(), &csi_node);
     }
 
-    /// Removes a node and its pods.
+    /// Removes a node with its pods and devices.
     pub fn remove_node(&mut self, name: &str) {
         self.take_node(name);
+        let inventory = &mut self.engine.snapshot.devices.inventory;
+        for slice in inventory.slices_of_node(name) {
+            inventory.set_slice(text(&slice.metadata.name), None);
+        }
     }
 
     fn take_node(&mut self, name: &str) -> (Option<Arc<NodeFacts>>, Vec<Arc<PodInfo>>) {
@@ -166,6 +187,7 @@ impl Simulation {
         match self.first_fit(&pod, nodes) {
             Decision::Fits { node, volumes } => {
                 self.engine.assume(&pod, &node, &volumes);
+                self.allocate_claims(&node);
                 Ok(node)
             }
             Decision::Unschedulable(diagnosis) => Err(unfit(&pod, &diagnosis)),
@@ -191,6 +213,15 @@ impl Simulation {
             }
         }
         moved
+    }
+
+    /// Stores the allocations of the pod that was just placed, so that pods that share its claims follow it.
+    fn allocate_claims(&mut self, node: &str) {
+        for step in dynamic_resources::steps(&self.engine.snapshot, node) {
+            let mut claim = Arc::unwrap_or_clone(step.claim);
+            claim.status.get_or_insert_default().allocation = Some(Arc::unwrap_or_clone(step.allocation));
+            self.engine.snapshot.devices.claims.set(&dynamic_resources::key_of(&claim), Some(Arc::new(claim)));
+        }
     }
 
     fn first_fit(&mut self, pod: &PodInfo, nodes: &[&str]) -> Decision {

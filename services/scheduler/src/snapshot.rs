@@ -11,6 +11,7 @@ use wheelhouse_meta::selector::{LabelSelector, Operator, Requirement};
 
 use crate::index::{Demands, Tallies, Topology};
 use crate::node::{NodeFacts, NodeInfo};
+use crate::plugins::dynamic_resources::Devices;
 use crate::plugins::volume_binding::Storage;
 use crate::pod::PodInfo;
 use crate::terms::{Namespaces, PodMatcher};
@@ -38,6 +39,7 @@ struct Placed {
 #[derive(Default)]
 pub struct Snapshot {
     pub storage: Storage,
+    pub devices: Devices,
     nodes: Vec<NodeInfo>,
     /// When each node came, for an order that does not depend on names.
     arrivals: Vec<u64>,

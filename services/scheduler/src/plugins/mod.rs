@@ -4,6 +4,7 @@
 //! to 0..=100 over those nodes; `None` when it has no opinion. A hint says whether a change of the cluster may help a pod that the plugin rejected.
 
 pub mod default_preemption;
+pub mod dynamic_resources;
 pub mod image_locality;
 pub mod inter_pod_affinity;
 pub mod node_affinity;
@@ -42,10 +43,11 @@ pub enum Plugin {
     VolumeZone,
     PodTopologySpread,
     InterPodAffinity,
+    DynamicResources,
 }
 
 impl Plugin {
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 13] = [
         Self::NodeUnschedulable,
         Self::NodeName,
         Self::TaintToleration,
@@ -58,6 +60,7 @@ impl Plugin {
         Self::VolumeZone,
         Self::PodTopologySpread,
         Self::InterPodAffinity,
+        Self::DynamicResources,
     ];
 
     /// Whether the change may let a node pass that this plugin rejected for the pod.
@@ -75,6 +78,7 @@ impl Plugin {
             Self::VolumeZone => volume_zone::helps(pod, change),
             Self::PodTopologySpread => pod_topology_spread::helps(pod, change),
             Self::InterPodAffinity => inter_pod_affinity::helps(pod, change),
+            Self::DynamicResources => dynamic_resources::helps(pod, change),
         }
     }
 }

@@ -130,7 +130,7 @@ pub fn helps(pod: &PodInfo, change: &Change) -> bool {
         Change::Pod { old: Some(old), new: None } => {
             pod.anti_affinity.iter().any(|term| may_match(term, old)) || old.anti_affinity.iter().any(|term| may_match(term, pod))
         }
-        Change::Pod { old: None, new: None } | Change::Storage => false,
+        Change::Pod { old: None, new: None } | Change::Storage | Change::Devices | Change::DeviceClass | Change::ResourceClaim(_) => false,
         Change::Node { old, new: Some(new) } => {
             let label = |node: &NodeFacts, key: &str| node.labels.get(key).cloned();
             let mut terms = pod.affinity.iter().chain(&pod.anti_affinity);

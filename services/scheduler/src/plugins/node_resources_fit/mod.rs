@@ -11,7 +11,8 @@ use crate::snapshot::{NodeId, Snapshot};
 
 pub const WEIGHT: i64 = 1;
 
-pub fn filter(pod: &PodInfo, node: &NodeInfo, facts: &NodeFacts) -> Result<(), Rejection> {
+/// Those of `from_devices` that the node does not advertise are left to `DynamicResources`.
+pub fn filter(pod: &PodInfo, node: &NodeInfo, facts: &NodeFacts, from_devices: &[String]) -> Result<(), Rejection> {
     let mut reasons: Vec<Cow<'static, str>> = Vec::new();
     let mut resolvable = true;
     if node.pods.len() + 1 > facts.allowed_pods {
@@ -27,7 +28,8 @@ pub fn filter(pod: &PodInfo, node: &NodeInfo, facts: &NodeFacts) -> Result<(), R
     check(wanted.milli_cpu, has.milli_cpu, used.milli_cpu, &|| Cow::Borrowed("Insufficient cpu"));
     check(wanted.memory, has.memory, used.memory, &|| Cow::Borrowed("Insufficient memory"));
     check(wanted.ephemeral_storage, has.ephemeral_storage, used.ephemeral_storage, &|| Cow::Borrowed("Insufficient ephemeral-storage"));
-    for (name, amount) in &wanted.scalar {
+    let is_from_devices = |name: &str| from_devices.binary_search_by(|other| other.as_str().cmp(name)).is_ok() && has.scalar(name) == 0;
+    for (name, amount) in wanted.scalar.iter().filter(|(name, _)| !is_from_devices(name)) {
         check(*amount, has.scalar(name), used.scalar(name), &|| Cow::Owned(format!("Insufficient {name}")));
     }
     if reasons.is_empty() { Ok(()) } else { Err(Rejection { plugin: Plugin::NodeResourcesFit, reasons, resolvable }) }
@@ -59,6 +61,7 @@ pub fn helps(pod: &PodInfo, change: &Change) -> bool {
             let more = any_wanted(&pod.requests, &new.allocatable, |new, name| new > amount(&old.allocatable, name));
             (more || new.allowed_pods > old.allowed_pods) && holds(&pod.requests, &new.allocatable)
         }
+        Change::DeviceClass => !pod.requests.scalar.is_empty(),
         _ => false,
     }
 }
@@ -95,7 +98,7 @@ mod tests {
         world.node("n", sized("2", "4Gi", "2"));
         world.snapshot.place(pod_with("a", "1", "3Gi"), "n");
         let id = world.snapshot.id("n").unwrap();
-        let check = |world: &World, pod: &PodInfo| filter(pod, world.snapshot.node(id), world.snapshot.facts(id));
+        let check = |world: &World, pod: &PodInfo| filter(pod, world.snapshot.node(id), world.snapshot.facts(id), &[]);
         assert!(check(&world, &pod_with("b", "1", "1Gi")).is_ok());
         let short = check(&world, &pod_with("b", "1500m", "2Gi")).unwrap_err();
         assert_eq!((short.reasons, short.resolvable), (vec!["Insufficient cpu".into(), "Insufficient memory".into()], true));

@@ -175,7 +175,7 @@ pub fn helps(pod: &PodInfo, change: &Change) -> bool {
                 _ => complete(old) || complete(new),
             }
         }
-        Change::NamespaceLabels | Change::Storage => false,
+        Change::NamespaceLabels | Change::Storage | Change::Devices | Change::DeviceClass | Change::ResourceClaim(_) => false,
     }
 }
 
