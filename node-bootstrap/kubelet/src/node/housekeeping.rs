@@ -1,5 +1,7 @@
 //! Measures the machine, says what it is short of, evicts, and removes images that nobody uses.
 
+mod ballast;
+
 use std::collections::BTreeSet;
 use std::io;
 use std::os::unix::fs::MetadataExt;
@@ -30,6 +32,7 @@ use crate::server::instruments::Instruments;
 use crate::spec::resources::pod_cgroup;
 use crate::spec::{NodeFacts, meta};
 use crate::volumes::mounts;
+use ballast::Ballast;
 
 /// Upstream's monitoring interval.
 const LOOK: Duration = Duration::from_secs(10);
@@ -65,6 +68,7 @@ impl Housekeeping {
         for signal in Resource::ALL.map(Resource::signal).into_iter().chain([LIMIT_SIGNAL]) {
             self.instruments.evictions(signal);
         }
+        let mut ballast = Ballast::new(self.config.root.join("ballast"));
         let mut victim: Option<(String, Instant)> = None;
         while stop.or(look.tick()).await.is_some() {
             let is_evicting =
@@ -73,6 +77,7 @@ impl Housekeeping {
             let short = eviction::short(&measured, self.config.disk_reserve);
             *self.pressure.lock() = seen.note(&short, self.clock.now());
             if short.iter().any(|resource| *resource != Resource::Memory) {
+                ballast.release_if_exhausted(measured.disk);
                 self.remove_finished_containers().await;
                 let images_help = measured.images.is_none() || short.iter().any(|resource| resource.is_of_image_disk());
                 // Before the first list of pods, an image that looks unused may be about to be used.
@@ -85,6 +90,12 @@ impl Housekeeping {
             } else if round.is_multiple_of(IMAGES_EVERY) {
                 self.remove_images(&mut known, &measured, false).await;
             }
+            let with_ballast = Measured { disk: Ballast::subtract_from(measured.disk), ..measured };
+            if eviction::short(&with_ballast, self.config.disk_reserve).is_empty()
+                && let Err(error) = ballast.fill()
+            {
+                tracing::warn!(%error, "failed to reserve disk space; evictions may stall on a completely full disk");
+            }
             self.rotate_logs().await;
             let over_limit = self.hold_to_limits().await;
             self.remove_orphans().await;
@@ -93,6 +104,11 @@ impl Housekeeping {
                 Some(resource) if !is_evicting && over_limit.is_none() => self.evict(*resource, &measured).await,
                 _ => over_limit,
             };
+            if evicted.is_some() {
+                // By then the pod has stopped writing, and the runtime needs room to record that.
+                stop.or(tokio::time::sleep(RECLAIM)).await;
+                ballast.release_if_exhausted(machine::space(&self.config.root));
+            }
             victim = evicted.map(|uid| (uid, Instant::now())).or(victim);
         }
     }
