@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout};
+use wheelhouse_kinds::core::pod::state::phase;
 
 use super::State;
 use crate::managers::VolumeUsage;
@@ -46,8 +47,15 @@ impl From<VolumeUsage> for Volume {
     }
 }
 
+struct Measurement {
+    at: Instant,
+    /// Init containers often fill volumes, so a new phase is measured at once.
+    phase: String,
+    volumes: Vec<Volume>,
+}
+
 pub(super) struct VolumeStats {
-    by_pod: Mutex<BTreeMap<String, (Instant, Vec<Volume>)>>,
+    by_pod: Mutex<BTreeMap<String, Measurement>>,
     /// Held by the task that measures.
     measuring: Arc<Semaphore>,
 }
@@ -58,7 +66,7 @@ impl VolumeStats {
     }
 
     pub(super) fn of(&self, pod: &Pod) -> Vec<Volume> {
-        self.by_pod.lock().get(meta(&pod.metadata.uid)).map(|(_, volumes)| volumes.clone()).unwrap_or_default()
+        self.by_pod.lock().get(meta(&pod.metadata.uid)).map(|known| known.volumes.clone()).unwrap_or_default()
     }
 }
 
@@ -81,13 +89,14 @@ async fn measure_stale(state: Arc<State>) {
     {
         let mut known = state.volumes.by_pod.lock();
         known.retain(|uid, _| pods.contains_key(uid));
-        pods.retain(|uid, _| known.get(uid).is_none_or(|(at, _)| at.elapsed() >= MAX_AGE));
+        pods.retain(|uid, view| known.get(uid).is_none_or(|known| known.at.elapsed() >= MAX_AGE || known.phase != phase(&view.pod)));
     }
     let measurements = stream::iter(pods).for_each_concurrent(CONCURRENCY, |(uid, view)| {
         let state = Arc::clone(&state);
         async move {
             let volumes = measure(&state, &view.pod).await;
-            state.volumes.by_pod.lock().insert(uid, (Instant::now(), volumes));
+            let measurement = Measurement { at: Instant::now(), phase: phase(&view.pod).to_owned(), volumes };
+            state.volumes.by_pod.lock().insert(uid, measurement);
         }
     });
     measurements.await;

@@ -30,6 +30,9 @@ pub use settings::{MAX_GRACE_SECONDS, ShutdownSettings};
 
 /// After a class's grace period, for killing what is left, unmounting volumes and writing the pods' status.
 const CLEAN_UP: Duration = Duration::from_secs(5);
+/// For the first list of pods. All waits together stay within the unit's `TimeoutStopSec`.
+const FIRST_LIST: Duration = Duration::from_secs(5);
+const FIRST_LIST_POLL: Duration = Duration::from_millis(100);
 
 /// Ends the node's pods when the machine shuts down.
 pub struct Shutdown {
@@ -44,7 +47,7 @@ impl Shutdown {
 
     /// Call this when the agent is asked to stop. Returns at once if only the agent stops, or if no grace period is configured.
     pub async fn run_if_machine_stops(&self) {
-        let Context { config, clock, events, status_changed, .. } = &self.context;
+        let Context { config, clock, events, shared, status_changed, .. } = &self.context;
         if config.shutdown.grace_period_seconds == 0 || !machine::is_stopping().await {
             return;
         }
@@ -60,6 +63,13 @@ impl Shutdown {
             reason: "NodeShutdown".to_owned(),
             message: "Shutdown manager detected shutdown event".to_owned(),
         });
+        // An agent that has just started does not know its pods yet. Without an API server, it knows the static ones.
+        let listed = async {
+            while !shared.is_complete() {
+                tokio::time::sleep(FIRST_LIST_POLL).await;
+            }
+        };
+        let _ = tokio::time::timeout(FIRST_LIST, listed).await;
         for class in [Class::Ordinary, Class::Critical] {
             let period = config.shutdown.period(class);
             if tokio::time::timeout(period + CLEAN_UP, self.terminate(class, period)).await.is_err() {
