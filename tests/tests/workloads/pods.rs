@@ -13,7 +13,7 @@ fn pods_start_as_under_the_kubelet() {
     let Some(cluster) = Cluster::start() else { return };
     let node = cluster.add_node("vm-1");
     node.ctr(&["images", "tag", BUSYBOX, "docker.io/library/kit:1"]);
-    let pods = [group_and_image_volume(), delayed_by_hook(), restarting_all()];
+    let pods = [group_and_image_volume(), delayed_by_hook(), restarting_all(), low_port_without_root()];
     for mut pod in pods.clone() {
         pod["spec"]["restartPolicy"] = "Never".into();
         cluster.create(&pod);
@@ -31,6 +31,12 @@ fn group_and_image_volume() -> Value {
     let mut pod = pod("group", "test -f /data/bin/busybox && echo $(id -u):$(id -g)");
     pod["spec"]["securityContext"] = json!({"runAsGroup": 3000});
     mount(&mut pod, json!({"image": {"reference": "kit:1", "pullPolicy": "Never"}}));
+    pod
+}
+
+fn low_port_without_root() -> Value {
+    let mut pod = pod("port", "busybox httpd -p 80");
+    pod["spec"]["securityContext"] = json!({"runAsUser": 1000});
     pod
 }
 

@@ -52,7 +52,7 @@ fn configure_logins(node: &Vm) {
     std::fs::write(node.at("providers.json"), config.to_string()).unwrap();
 }
 
-fn pulling(name: &str, repository: &str, policy: &str, secrets: &[&str]) -> Value {
+pub fn pulling(name: &str, repository: &str, policy: &str, secrets: &[&str]) -> Value {
     let mut pod = pod(name, "sleep 100000");
     pod["spec"]["containers"][0]["image"] = format!("{ADDRESS}/{repository}:1").into();
     pod["spec"]["containers"][0]["imagePullPolicy"] = policy.into();

@@ -1,13 +1,16 @@
 //! A read-only OCI registry on a machine's loopback interface.
 //!
-//! Every repository holds its own variant of busybox. `public` needs no login, `stalled` never responds, and all others need `bob:secret`.
+//! Every repository holds its own variant of busybox. `public`, `slow` and `large` need no login, `stalled` never responds, and all others need
+//! `bob:secret`. `slow` takes seconds to send its layer, and that of `large` has 40 MiB.
 
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
+use std::time::Duration;
 
 use aws_lc_rs::digest::{SHA256, digest};
 use serde_json::{Value, json};
+use wheelhouse_node::image::{self as archive, Content, File};
 use wheelhouse_tests::{Vm, images};
 
 pub const ADDRESS: &str = "127.0.0.1:5000";
@@ -39,9 +42,15 @@ fn serve(mut stream: &TcpStream, layer: &[u8]) -> io::Result<()> {
     if repository == "stalled" {
         return io::copy(&mut stream, &mut io::sink()).map(drop);
     }
-    if repository != "public" && !head.contains(&format!("Authorization: Basic {LOGIN}")) {
+    if !["public", "slow", "large"].contains(&repository) && !head.contains(&format!("Authorization: Basic {LOGIN}")) {
         return stream.write_all(b"HTTP/1.1 401 Unauthorized\r\nWWW-Authenticate: Basic realm=\"test\"\r\nConnection: close\r\n\r\n");
     }
+    let padded = match repository {
+        "slow" => Some(padded_layer(1)),
+        "large" => Some(padded_layer(40 << 20)),
+        _ => None,
+    };
+    let layer = padded.as_deref().unwrap_or(layer);
     let (config, manifest) = image(repository, layer);
     let body = match kind {
         "manifests" => manifest.as_bytes(),
@@ -50,7 +59,23 @@ fn serve(mut stream: &TcpStream, layer: &[u8]) -> io::Result<()> {
     };
     let headers = format!("Content-Type: {MANIFEST}\r\nContent-Length: {}\r\nDocker-Content-Digest: {}", body.len(), sha256(body));
     write!(stream, "HTTP/1.1 200 OK\r\n{headers}\r\nConnection: close\r\n\r\n")?;
-    stream.write_all(if method == "HEAD" { &[] } else { body })
+    let body = if method == "HEAD" { &[] } else { body };
+    for chunk in body.chunks(32 << 10) {
+        stream.write_all(chunk)?;
+        if repository == "slow" {
+            std::thread::park_timeout(Duration::from_millis(100));
+        }
+    }
+    Ok(())
+}
+
+/// Busybox behind a file of `size` bytes, so that no other image shares the layer.
+fn padded_layer(size: usize) -> Vec<u8> {
+    let mut layer = archive::tar(&[File { path: "padding".into(), mode: 0o644, content: Content::Bytes(vec![1; size]) }]);
+    // A header and whole blocks of content, without the archive's end marker.
+    layer.truncate(512 + size.next_multiple_of(512));
+    layer.extend(images::busybox_layer());
+    layer
 }
 
 fn image(repository: &str, layer: &[u8]) -> (String, String) {
