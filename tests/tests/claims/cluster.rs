@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use wheelhouse_tests::{Https, Kubectl, Request, Service, until};
+use wheelhouse_tests::{Answer, Https, Kubectl, Request, Service, until};
 
 pub const SOON: Duration = Duration::from_secs(90);
 
@@ -57,8 +57,13 @@ impl Cluster {
         })
     }
 
+    /// Repeats a request while the cluster elects a leader.
+    fn answer(&self, request: &Request) -> Answer {
+        until("the cluster answers", SOON, || Some(self.api.send(request)).filter(|answer| !matches!(answer.status, 0 | 503 | 504)))
+    }
+
     fn send(&self, method: &str, path: &str, body: &Value) {
-        let answer = self.api.send(&Request::new(method, path, body.to_string()));
+        let answer = self.answer(&Request::new(method, path, body.to_string()));
         assert!((200..300).contains(&answer.status), "{method} {path}: {answer:?}");
     }
 
@@ -77,15 +82,13 @@ impl Cluster {
 
     /// Null if the object does not exist.
     pub fn get(&self, collection: Collection, name: &str) -> Value {
-        let answer = self.api.get(format!("{collection}/{name}"));
+        let answer = self.answer(&Request::get(format!("{collection}/{name}")));
         assert!(matches!(answer.status, 200 | 404), "{answer:?}");
         if answer.status == 200 { answer.json() } else { Value::Null }
     }
 
-    /// Empty while the cluster does not answer.
     pub fn list(&self, collection: Collection) -> Vec<Value> {
-        let answer = self.api.get(collection);
-        if answer.status == 200 { answer.json()["items"].as_array().unwrap().clone() } else { Vec::new() }
+        self.answer(&Request::get(collection)).json()["items"].as_array().unwrap().clone()
     }
 
     /// Publishes or replaces the devices that the driver `CLASS.example.com` has on a node, in a pool named after the node. Creates the class too.

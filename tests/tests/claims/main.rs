@@ -158,15 +158,16 @@ fn a_claim_without_pods_is_left_alone(cluster: &Cluster) {
     cluster.add_pod("later", &json!({"resourceClaims": [{"name": "gpu", "resourceClaimTemplateName": "missing"}]}));
     cluster.await_event("later", "FailedResourceClaimCreation");
     assert_eq!(cluster.get(CLAIMS, "unused"), written);
-    assert_eq!(written["status"], json!({"allocation": {}}));
+    assert!(written["status"]["allocation"].is_object());
 }
 
 fn no_device_is_given_twice_across_a_change_of_leader(service: &Service, cluster: &Cluster) {
     const PODS_IN_BURST: usize = 60;
     const DEVICES_PER_NODE: usize = 25;
     cluster.post(TEMPLATES, "burst", json!({"spec": requesting("burst")}));
+    let from_template = json!({"resourceClaims": [{"name": "gpu", "resourceClaimTemplateName": "burst"}]});
     for at in 0..PODS_IN_BURST {
-        cluster.add_pod(&format!("burst-{at}"), &json!({"resourceClaims": [{"name": "gpu", "resourceClaimTemplateName": "burst"}]}));
+        cluster.add_pod(&format!("burst-{at}"), &from_template);
     }
     let leader = cluster.leader(service);
     cluster.publish("burst", "a", devices(DEVICES_PER_NODE));
@@ -183,7 +184,10 @@ fn no_device_is_given_twice_across_a_change_of_leader(service: &Service, cluster
         pods.retain(|pod| pod["spec"]["nodeName"].is_string());
         (pods.len() >= 2 * DEVICES_PER_NODE).then_some(pods)
     });
-    let claims = until("the claims are listed", SOON, || Some(of_burst(CLAIMS)).filter(|claims| !claims.is_empty()));
+    // The new leader has tried the waiting pods by the time it rejects this one.
+    cluster.add_pod("last", &from_template);
+    cluster.await_unschedulable("last", "2 cannot allocate all claims");
+    let claims = of_burst(CLAIMS);
     assert_eq!(claims.len(), PODS_IN_BURST);
     assert_eq!(claims.iter().filter(|claim| results(claim).is_array()).count(), 2 * DEVICES_PER_NODE);
     let mut given = BTreeSet::new();

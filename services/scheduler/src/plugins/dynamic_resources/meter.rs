@@ -1,12 +1,12 @@
 //! Bounds the work of one attempt to schedule a pod.
 //!
-//! Work is counted in steps of a few nanoseconds instead of being timed, so that a decision does not depend on the load of the host.
+//! Work is counted in steps of roughly one comparison instead of being timed, so that a decision does not depend on the load of the host.
 
 use wheelhouse_cel::Budget;
 
 use super::Failure;
 
-/// Steps for one node. A node with eight devices takes about a thousand.
+/// Steps for one node: a thousand times what a few requests need on a node with eight devices.
 const NODE_STEPS: usize = 2_000_000;
 /// Steps for all nodes together.
 const ATTEMPT_STEPS: usize = 30_000_000;
