@@ -21,8 +21,8 @@ const EXTENDS: [(&str, &str); 8] = [
     ("NodeGroupRequest", "NodeGroupPatch"),
 ];
 
-/// Fields of a request that its response does not repeat.
-const WRITE_ONLY: [(&str, &str); 1] = [("ClusterRequest", "from")];
+/// Fields of a request that the schemas which extend it do not repeat.
+const WRITE_ONLY: [(&str, &str); 2] = [("ClusterRequest", "from"), ("NodeGroupPatch", "removeInstances")];
 
 fn reference(document: &Value) -> String {
     let mut page = "\n## Operations\n\n| Request | Description | Parameters | Body | Response |\n|---|---|---|---|---|\n".to_owned();
