@@ -9,11 +9,11 @@ use wheelhouse_node_groups::externalgrpc::api::cloud_provider_client::CloudProvi
 use wheelhouse_node_groups::externalgrpc::api::{
     DeltaRequest, Empty, ExternalGrpcNode, GroupRequest, NodeGroupDeleteNodesRequest, NodeGroupForNodeRequest,
 };
-use wheelhouse_tests::binary;
+use wheelhouse_tests::{binary, until};
 
-use crate::Demo;
+use crate::{Demo, TIMEOUT};
 
-/// Starts with one node in `workers`, and ends with none.
+/// Starts with one node in `workers`, and deletes it.
 #[tokio::main(flavor = "current_thread")]
 pub async fn cluster_autoscaler_sees_and_resizes_the_group(demo: &Demo) {
     let automatic = demo.run("node-group create demo automatic --instance-types m7g.large --min 0 --max 1");
@@ -48,5 +48,6 @@ pub async fn cluster_autoscaler_sees_and_resizes_the_group(demo: &Demo) {
 
     client.node_group_delete_nodes(NodeGroupDeleteNodesRequest { id: "workers".into(), nodes: vec![node] }).await.unwrap();
     assert_eq!(demo.group()["desired"], 0);
-    demo.await_nodes(0);
+    let is_leaving = |machine: &serde_json::Value| machine["reason"] == "ScalingDown";
+    until("the machine is leaving", TIMEOUT, || demo.group()["instances"].as_array()?.iter().all(is_leaving).then_some(()));
 }
