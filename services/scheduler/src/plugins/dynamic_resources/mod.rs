@@ -271,17 +271,15 @@ pub fn waits_for_claims(pod: &PodInfo) -> bool {
 pub fn filter(pod: &PodInfo, snapshot: &Snapshot, id: NodeId) -> Result<(), Rejection> {
     let Some(attempt) = &snapshot.devices.attempt else { return Ok(()) };
     let progress = &mut *attempt.progress.lock();
-    if !progress.nodes.contains_key(&id) {
-        let outcome = match attempt.try_node(pod, &snapshot.devices, snapshot.facts(id), progress) {
-            Err(Failure::Refused(why)) => Err(Failure::Refused(progress.first_refusal.get_or_insert(why).clone())),
-            outcome => outcome,
-        };
-        progress.has_fit |= outcome.is_ok();
-        progress.nodes.insert(id, outcome);
-    }
+    let known = progress.nodes.remove(&id);
+    let outcome = match known.unwrap_or_else(|| attempt.try_node(pod, &snapshot.devices, snapshot.facts(id), progress)) {
+        Err(Failure::Refused(why)) => Err(Failure::Refused(progress.first_refusal.get_or_insert(why).clone())),
+        outcome => outcome,
+    };
+    progress.has_fit |= outcome.is_ok();
     let reject =
         |failure: &Failure| Rejection { plugin: Plugin::DynamicResources, reasons: vec![Cow::Owned(failure.to_string())], resolvable: false };
-    progress.nodes[&id].as_ref().map(drop).map_err(reject)
+    progress.nodes.entry(id).or_insert(outcome).as_ref().map(drop).map_err(reject)
 }
 
 /// Prefers nodes where requests get earlier alternatives of `firstAvailable`.

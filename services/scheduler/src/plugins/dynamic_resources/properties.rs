@@ -70,7 +70,7 @@ fn can_be_served(devices: &[Device], earlier: &[Use], new: &[Use], claim: &Claim
     let Some(alternatives) = claim.requests.get(at) else { return true };
     alternatives.iter().any(|alternative| {
         (0u32..1 << devices.len()).filter(|subset| subset.count_ones() as usize == alternative.count).any(|subset| {
-            let chosen: Vec<Use> = (0..devices.len()).filter(|at| subset >> at & 1 == 1).map(|at| (at, alternative.capacity)).collect();
+            let chosen: Vec<Use> = (0..devices.len()).filter(|at| (subset >> at) & 1 == 1).map(|at| (at, alternative.capacity)).collect();
             chosen.iter().all(|(at, _)| devices[*at].size >= alternative.least_size)
                 && can_be_served(devices, earlier, &[new, &chosen].concat(), claim, at + 1)
         })
