@@ -29,8 +29,18 @@ pub const STANDARD: &str = "/var/lib/kubelet";
 const CLAIM_FILE: &str = ".wheelhouse-node.json";
 
 /// What a kubelet, its plugins or its administrator create, besides the managers' `*_state` files.
-const KUBELET_ENTRIES: [&str; 9] =
-    ["pods", "plugins", "plugins_registry", "device-plugins", "pod-resources", "checkpoints", "image_manager", "image-pulls.json", "config.json"];
+const KUBELET_ENTRIES: [&str; 10] = [
+    "pods",
+    "plugins",
+    "plugins_registry",
+    "device-plugins",
+    "pod-resources",
+    "checkpoints",
+    "image_manager",
+    "image-pulls.json",
+    "ballast",
+    "config.json",
+];
 
 #[derive(Debug, thiserror::Error)]
 pub enum KubeletDirError {
