@@ -9,6 +9,7 @@ use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 
+use openraft::entry::EntryPayload;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use parking_lot::Mutex;
 use wheelhouse_rocks::codec::{DecodeError, Reader, Writer};
@@ -21,6 +22,8 @@ use crate::trim::LogSize;
 /// The cache's bounds per group. A follower further behind is served from disk. An idle group keeps at most this.
 const CACHED_ENTRIES: usize = 1024;
 const CACHED_BYTES: usize = 1 << 20;
+/// A leader's entries also hold their commands uncompressed.
+const CACHED_OPENED_BYTES: usize = 4 << 20;
 
 /// One replication message's entries at most, so that a follower that catches up does not delay the heartbeats behind them.
 const MESSAGE_BYTES: usize = 1 << 20;
@@ -38,6 +41,7 @@ struct Inner {
     /// Consecutive, ending with the newest entry.
     cache: VecDeque<Entry>,
     cached_bytes: usize,
+    opened_bytes: usize,
     size: LogSize,
     /// Entries up to this index are on disk.
     written: u64,
@@ -71,8 +75,8 @@ impl Log {
             return Err(broken("vote record is missing"));
         }
         let written = last.as_ref().map_or(0, LogId::index);
-        let inner =
-            Inner { cache: VecDeque::new(), cached_bytes: 0, size: LogSize::default(), written, last, purged, vote, committed, quiet: (None, 0) };
+        let (cache, size) = (VecDeque::new(), LogSize::default());
+        let inner = Inner { cache, cached_bytes: 0, opened_bytes: 0, size, written, last, purged, vote, committed, quiet: (None, 0) };
         Ok(Self { disk, inner: Arc::new(Mutex::new(inner)) })
     }
 
@@ -169,7 +173,7 @@ impl Inner {
     }
 
     fn evict(&mut self) {
-        while self.cache.len() > CACHED_ENTRIES || self.cached_bytes > CACHED_BYTES {
+        while self.cache.len() > CACHED_ENTRIES || self.cached_bytes > CACHED_BYTES || self.opened_bytes > CACHED_OPENED_BYTES {
             match self.cache.front() {
                 Some(front) if front.log_id.index <= self.written && self.cache.len() > 1 => self.drop_front(),
                 _ => return,
@@ -186,9 +190,18 @@ impl Inner {
 
     fn drop_front(&mut self) {
         if let Some(entry) = self.cache.pop_front() {
-            self.cached_bytes -= encode::entry_size(&entry);
+            self.uncount(&entry);
         }
     }
+
+    fn uncount(&mut self, entry: &Entry) {
+        self.cached_bytes -= encode::entry_size(entry);
+        self.opened_bytes -= opened_bytes(entry);
+    }
+}
+
+fn opened_bytes(entry: &Entry) -> usize {
+    if let EntryPayload::Normal(proposal) = &entry.payload { proposal.opened_bytes() } else { 0 }
 }
 
 impl RaftLogReader<TypeConfig> for Log {
@@ -267,6 +280,7 @@ impl RaftLogStorage<TypeConfig> for Log {
                 values.push((newest, w.0));
                 inner.last = Some(entry.log_id);
                 inner.cached_bytes += encode::entry_size(&entry);
+                inner.opened_bytes += opened_bytes(&entry);
                 inner.cache.push_back(entry);
             }
         }
@@ -289,7 +303,7 @@ impl RaftLogStorage<TypeConfig> for Log {
             let mut inner = self.inner.lock();
             while inner.cache.back().is_some_and(|entry| entry.log_id.index >= from) {
                 if let Some(entry) = inner.cache.pop_back() {
-                    inner.cached_bytes -= encode::entry_size(&entry);
+                    inner.uncount(&entry);
                 }
             }
             inner.last = inner.last.min(last);
@@ -317,5 +331,31 @@ impl RaftLogStorage<TypeConfig> for Log {
             }
         }
         Self::wait(|done| self.disk.purge(upto.index(), &w.0, done)).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use openraft::storage::RaftLogStorageExt;
+    use wheelhouse_base::{ClusterId, ReplicaId};
+    use wheelhouse_mvcc::{Command, Txn};
+    use wheelhouse_rocks::{DataKey, Expect, GroupId, HostDisk, MemoryDisk};
+
+    use super::*;
+    use crate::proposal::Proposal;
+    use crate::raft_types::log_id;
+
+    #[tokio::test]
+    async fn the_cache_is_bounded_by_what_compressible_entries_hold() {
+        let host = HostDisk::simulated(&MemoryDisk::default());
+        let disk = Arc::new(host.group(&GroupId::new(ClusterId::system(), ReplicaId(1)), DataKey::random(), Expect::MayBeNew).unwrap());
+        let mut log = Log::open(disk.clone(), &disk.boot().unwrap(), None).unwrap();
+        let command = Command::Txn { txn: Txn::default().put("a", vec![b'x'; 1_000_000]), fence: None };
+        for index in 0..20 {
+            let payload = EntryPayload::Normal(Proposal::seal(disk.sealer(), vec![command.clone()]));
+            log.blocking_append([Entry { log_id: log_id(1, index), payload }]).await.unwrap();
+        }
+        assert_eq!(log.inner.lock().cache.len(), 4);
+        assert_eq!(log.try_get_log_entries(..).await.unwrap().len(), 20);
     }
 }

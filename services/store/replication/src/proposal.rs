@@ -21,6 +21,7 @@ const VERSION: u8 = 1;
 pub struct Proposal {
     sealed: Bytes,
     opened: Option<Arc<[Command]>>,
+    opened_bytes: usize,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -46,16 +47,21 @@ impl Proposal {
             encode_command(command, &mut body);
             w.bytes(&body);
         }
-        Self { sealed: sealer.seal(PLACE, &w.0).into(), opened: Some(commands.into()) }
+        Self { sealed: sealer.seal(PLACE, &w.0).into(), opened: Some(commands.into()), opened_bytes: w.len() }
     }
 
     /// From the log or a peer.
     pub fn from_sealed(sealed: Bytes) -> Self {
-        Self { sealed, opened: None }
+        Self { sealed, opened: None, opened_bytes: 0 }
     }
 
     pub fn sealed(&self) -> &Bytes {
         &self.sealed
+    }
+
+    /// The size of the commands that the leader keeps. Compression can make it 250 times the sealed size.
+    pub fn opened_bytes(&self) -> usize {
+        self.opened_bytes
     }
 
     /// Re-encrypts a proposal of the sealer's fallback key, and returns whether it did.

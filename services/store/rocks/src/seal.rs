@@ -10,6 +10,7 @@
 //! no nonce repeats under one key, however long the cluster lives. The place of a value (its key on disk) is bound as associated data,
 //! so that a value moved to another place does not open.
 
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -118,11 +119,13 @@ impl Sealer {
     /// Compresses and encrypts `plain`, bound to the place `aad`.
     pub fn seal(&self, aad: &[u8], plain: &[u8]) -> Vec<u8> {
         let counter = self.counter.fetch_add(1, Ordering::Relaxed);
-        let mut sealed = Vec::with_capacity(HEADER_BYTES + 1 + plain.len() + TAG_BYTES);
+        let (flag, body) = compress(plain);
+        let mut sealed = Vec::with_capacity(HEADER_BYTES + 1 + body.len() + TAG_BYTES);
         sealed.push(VERSION);
         sealed.extend_from_slice(&self.stream);
         sealed.extend_from_slice(&counter.to_be_bytes());
-        compress_into(&mut sealed, plain);
+        sealed.push(flag);
+        sealed.extend_from_slice(&body);
         let tag = self
             .key
             .seal_in_place_separate_tag(nonce(counter), Aad::from(aad), &mut sealed[HEADER_BYTES..])
@@ -198,17 +201,14 @@ fn nonce(counter: u64) -> Nonce {
     Nonce::assume_unique_for_key(nonce)
 }
 
-fn compress_into(out: &mut Vec<u8>, plain: &[u8]) {
+fn compress(plain: &[u8]) -> (u8, Cow<'_, [u8]>) {
     if plain.len() >= COMPRESS_FROM {
         let compressed = lz4_flex::block::compress_prepend_size(plain);
         if compressed.len() < plain.len() {
-            out.push(LZ4);
-            out.extend_from_slice(&compressed);
-            return;
+            return (LZ4, compressed.into());
         }
     }
-    out.push(PLAIN);
-    out.extend_from_slice(plain);
+    (PLAIN, plain.into())
 }
 
 fn decompress(opened: &[u8]) -> Result<Vec<u8>, OpenError> {
@@ -234,6 +234,11 @@ mod tests {
             assert_eq!(Sealer::new(key.clone()).open(b"place", &sealed).as_deref(), Ok(plain), "a later opening reads it");
             assert!(Sealer::new(DataKey::random()).open(b"place", &sealed).is_err(), "another cluster's key does not");
         }
+    }
+
+    #[test]
+    fn a_compressed_value_holds_no_memory_for_its_plain_size() {
+        assert!(Sealer::new(DataKey::random()).seal(b"place", &[7; 1 << 20]).capacity() < 8 << 10);
     }
 
     #[test]
