@@ -131,10 +131,11 @@ fn settle(claim: &PersistentVolumeClaim, view: &View, plan: &mut Plan) {
     let named = claim.spec.as_ref().map_or("", |spec| text(&spec.volume_name));
     if named.is_empty() {
         let class = view.get::<StorageClass>("", class_of(claim));
-        let waits = class.as_ref().is_some_and(|class| text(&class.volume_binding_mode) == "WaitForFirstConsumer")
-            && !annotated(&claim.metadata.annotations, SELECTED_NODE);
+        let is_delayed = class.as_ref().is_some_and(|class| text(&class.volume_binding_mode) == "WaitForFirstConsumer");
+        let waits = is_delayed && !annotated(&claim.metadata.annotations, SELECTED_NODE);
         let all: Vec<Arc<PersistentVolume>> = view.list::<PersistentVolume>(None).collect();
-        let search = if waits { Search::Reserved } else { Search::Binder };
+        // Also after a node is selected: a free volume may be out of that node's reach.
+        let search = if is_delayed { Search::Reserved } else { Search::Binder };
         return match matching::best(claim, all.iter().map(|volume| &**volume), search, &BTreeSet::new()) {
             Some(volume) => bind(volume, claim, plan),
             None => await_volume(claim, class.as_deref(), waits, plan),
@@ -261,6 +262,10 @@ fn bind(volume: &PersistentVolume, claim: &PersistentVolumeClaim, plan: &mut Pla
     if phase(claim) != "Bound" {
         status.capacity = offered.capacity;
     }
+    // From then on the external resizer keeps it.
+    if phase(claim) == "Pending" {
+        status.current_volume_attributes_class_name = offered.volume_attributes_class_name;
+    }
     if bound.status != claim.status {
         plan.operations.push(update_claim(&bound, "status"));
     }
@@ -283,6 +288,10 @@ fn follow_claim(volume: &PersistentVolume, view: &View, plan: &mut Plan) {
         // The claim's own turn completes the binding.
         return;
     }
+    // A volume that was provisioned for this claim is of no use now; its provisioner deletes it.
+    if annotated(&volume.metadata.annotations, PROVISIONED_BY) && text(&spec.persistent_volume_reclaim_policy) == "Delete" {
+        return release(volume, plan);
+    }
     // The claim went elsewhere: what this controller reserved is free again, what a person reserved stays reserved.
     let mut free = volume.clone();
     let spec = free.spec.get_or_insert_default();
@@ -298,7 +307,8 @@ fn follow_claim(volume: &PersistentVolume, view: &View, plan: &mut Plan) {
 /// The claim is gone. Its data stays until somebody looks at it, or until whoever provisioned the volume deletes it.
 fn release(volume: &PersistentVolume, plan: &mut Plan) {
     let policy = volume.spec.as_ref().map_or("", |spec| text(&spec.persistent_volume_reclaim_policy));
-    let deletes = policy == "Delete" && !annotated(&volume.metadata.annotations, PROVISIONED_BY);
+    let is_csi = volume.spec.as_ref().is_some_and(|spec| spec.csi.is_some());
+    let deletes = policy == "Delete" && !is_csi && !annotated(&volume.metadata.annotations, PROVISIONED_BY);
     if deletes && volume.metadata.deletion_timestamp.is_none() {
         let name = text(&volume.metadata.name);
         let message = format!("error getting deleter volume plugin for volume \"{name}\": no deletable volume plugin matched");
@@ -438,6 +448,41 @@ mod tests {
         world.put(reserved);
         run(&mut world);
         assert_eq!(phase(&at(&world).0), "Bound");
+    }
+
+    #[test]
+    fn a_claim_with_a_selected_node_does_not_take_a_free_volume() {
+        let mut selected = claim();
+        selected["metadata"]["annotations"] = json!({SELECTED_NODE: "a"});
+        let mut world = world(&[class("WaitForFirstConsumer", "csi.example.com"), volume(), selected]);
+        run(&mut world);
+        assert_eq!(phase(&at(&world).0), "Pending");
+    }
+
+    #[test]
+    fn a_bound_claim_reports_the_attributes_class_of_its_volume() {
+        let mut objects = [volume(), claim()];
+        objects.iter_mut().for_each(|object| object["spec"]["volumeAttributesClassName"] = json!("gold"));
+        let mut world = world(&objects);
+        run(&mut world);
+        assert_eq!(at(&world).0.status.as_ref().unwrap().current_volume_attributes_class_name.as_deref(), Some("gold"));
+    }
+
+    #[test]
+    fn volumes_that_a_provisioner_deletes_are_released() {
+        let mut elsewhere = claim();
+        elsewhere["spec"]["volumeName"] = json!("w");
+        let mut unneeded = volume();
+        unneeded["spec"]["claimRef"] = json!({"namespace": "ns", "name": "c", "uid": "c-uid"});
+        unneeded["spec"]["persistentVolumeReclaimPolicy"] = json!("Delete");
+        let mut imported = unneeded.clone();
+        imported["spec"]["csi"] = json!({"driver": "csi.example.com", "volumeHandle": "h"});
+        unneeded["metadata"]["annotations"] = json!({PROVISIONED_BY: "csi.example.com"});
+        for objects in [vec![elsewhere, unneeded], vec![imported]] {
+            let plan = plan(&world(&objects), &Key::cluster("v"));
+            let [Operation::Update { object, .. }] = &plan.operations[..] else { panic!("{plan:?}") };
+            assert_eq!(object["status"]["phase"], "Released");
+        }
     }
 
     #[test]
