@@ -10,8 +10,8 @@
 //! ```
 //!
 //! Everything that decides is pure and is told the time: `lifecycle`, `spec`, `probes`, the plans of `volumes`, `node` and `eviction`. Around them stand
-//! thin shells that watch, call the runtime and write files. State on disk is what containers need (volumes, logs) and never a record of decisions:
-//! after a restart the runtime's containers and the API's pods say everything again, and containers run on meanwhile.
+//! thin shells that watch, call the runtime and write files. State on disk is what containers need (volumes, logs) and what the `managers`
+//! have given out. After a restart the runtime's containers and the API's pods say everything else again, and containers run on meanwhile.
 
 pub mod config;
 pub mod cri;
