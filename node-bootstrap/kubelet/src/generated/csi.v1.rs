@@ -22,7 +22,10 @@ pub struct NodeGetInfoResponse {
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct Topology {
     #[prost(map = "string, string", tag = "1")]
-    pub segments: ::std::collections::HashMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+    pub segments: ::std::collections::HashMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct NodeGetCapabilitiesRequest {}
@@ -45,7 +48,17 @@ pub mod node_service_capability {
     }
     /// Nested message and enum types in `RPC`.
     pub mod rpc {
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+        #[derive(
+            Clone,
+            Copy,
+            Debug,
+            PartialEq,
+            Eq,
+            Hash,
+            PartialOrd,
+            Ord,
+            ::prost::Enumeration
+        )]
         #[repr(i32)]
         pub enum Type {
             Unknown = 0,
@@ -120,7 +133,17 @@ pub mod volume_capability {
     }
     /// Nested message and enum types in `AccessMode`.
     pub mod access_mode {
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+        #[derive(
+            Clone,
+            Copy,
+            Debug,
+            PartialEq,
+            Eq,
+            Hash,
+            PartialOrd,
+            Ord,
+            ::prost::Enumeration
+        )]
         #[repr(i32)]
         pub enum Mode {
             Unknown = 0,
@@ -178,15 +201,24 @@ pub struct NodeStageVolumeRequest {
     #[prost(string, tag = "1")]
     pub volume_id: ::prost::alloc::string::String,
     #[prost(map = "string, string", tag = "2")]
-    pub publish_context: ::std::collections::HashMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+    pub publish_context: ::std::collections::HashMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
     #[prost(string, tag = "3")]
     pub staging_target_path: ::prost::alloc::string::String,
     #[prost(message, optional, tag = "4")]
     pub volume_capability: ::core::option::Option<VolumeCapability>,
     #[prost(map = "string, string", tag = "5")]
-    pub secrets: ::std::collections::HashMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+    pub secrets: ::std::collections::HashMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
     #[prost(map = "string, string", tag = "6")]
-    pub volume_context: ::std::collections::HashMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+    pub volume_context: ::std::collections::HashMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct NodeStageVolumeResponse {}
@@ -204,7 +236,10 @@ pub struct NodePublishVolumeRequest {
     #[prost(string, tag = "1")]
     pub volume_id: ::prost::alloc::string::String,
     #[prost(map = "string, string", tag = "2")]
-    pub publish_context: ::std::collections::HashMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+    pub publish_context: ::std::collections::HashMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
     #[prost(string, tag = "3")]
     pub staging_target_path: ::prost::alloc::string::String,
     #[prost(string, tag = "4")]
@@ -214,9 +249,15 @@ pub struct NodePublishVolumeRequest {
     #[prost(bool, tag = "6")]
     pub readonly: bool,
     #[prost(map = "string, string", tag = "7")]
-    pub secrets: ::std::collections::HashMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+    pub secrets: ::std::collections::HashMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
     #[prost(map = "string, string", tag = "8")]
-    pub volume_context: ::std::collections::HashMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+    pub volume_context: ::std::collections::HashMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct NodePublishVolumeResponse {}
@@ -258,7 +299,17 @@ pub struct VolumeUsage {
 }
 /// Nested message and enum types in `VolumeUsage`.
 pub mod volume_usage {
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+    #[derive(
+        Clone,
+        Copy,
+        Debug,
+        PartialEq,
+        Eq,
+        Hash,
+        PartialOrd,
+        Ord,
+        ::prost::Enumeration
+    )]
     #[repr(i32)]
     pub enum Unit {
         Unknown = 0,
@@ -308,7 +359,10 @@ pub struct NodeExpandVolumeRequest {
     #[prost(message, optional, tag = "5")]
     pub volume_capability: ::core::option::Option<VolumeCapability>,
     #[prost(map = "string, string", tag = "6")]
-    pub secrets: ::std::collections::HashMap<::prost::alloc::string::String, ::prost::alloc::string::String>,
+    pub secrets: ::std::collections::HashMap<
+        ::prost::alloc::string::String,
+        ::prost::alloc::string::String,
+    >,
 }
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 pub struct NodeExpandVolumeResponse {
@@ -324,9 +378,15 @@ pub struct CapacityRange {
 }
 /// Generated client implementations.
 pub mod identity_client {
-    #![allow(unused_variables, dead_code, missing_docs, clippy::wildcard_imports, clippy::let_unit_value)]
-    use tonic::codegen::http::Uri;
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
     use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
     #[derive(Debug, Clone)]
     pub struct IdentityClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -357,15 +417,22 @@ pub mod identity_client {
             let inner = tonic::client::Grpc::with_origin(inner, origin);
             Self { inner }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> IdentityClient<InterceptedService<T, F>>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> IdentityClient<InterceptedService<T, F>>
         where
             F: tonic::service::Interceptor,
             T::ResponseBody: Default,
             T: tonic::codegen::Service<
-                    http::Request<tonic::body::Body>,
-                    Response = http::Response<<T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody>,
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
                 >,
-            <T as tonic::codegen::Service<http::Request<tonic::body::Body>>>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
         {
             IdentityClient::new(InterceptedService::new(inner, interceptor))
         }
@@ -403,19 +470,38 @@ pub mod identity_client {
         pub async fn get_plugin_info(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPluginInfoRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetPluginInfoResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+        ) -> std::result::Result<
+            tonic::Response<super::GetPluginInfoResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/csi.v1.Identity/GetPluginInfo");
+            let path = http::uri::PathAndQuery::from_static(
+                "/csi.v1.Identity/GetPluginInfo",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("csi.v1.Identity", "GetPluginInfo"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("csi.v1.Identity", "GetPluginInfo"));
             self.inner.unary(req, path, codec).await
         }
     }
 }
 /// Generated server implementations.
 pub mod identity_server {
-    #![allow(unused_variables, dead_code, missing_docs, clippy::wildcard_imports, clippy::let_unit_value)]
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with IdentityServer.
     #[async_trait]
@@ -423,7 +509,10 @@ pub mod identity_server {
         async fn get_plugin_info(
             &self,
             request: tonic::Request<super::GetPluginInfoRequest>,
-        ) -> std::result::Result<tonic::Response<super::GetPluginInfoResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::GetPluginInfoResponse>,
+            tonic::Status,
+        >;
     }
     #[derive(Debug)]
     pub struct IdentityServer<T> {
@@ -446,7 +535,10 @@ pub mod identity_server {
                 max_encoding_message_size: None,
             }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> InterceptedService<Self, F>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
         where
             F: tonic::service::Interceptor,
         {
@@ -490,7 +582,10 @@ pub mod identity_server {
         type Response = http::Response<tonic::body::Body>;
         type Error = std::convert::Infallible;
         type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(&mut self, _cx: &mut Context<'_>) -> Poll<std::result::Result<(), Self::Error>> {
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
             Poll::Ready(Ok(()))
         }
         fn call(&mut self, req: http::Request<B>) -> Self::Future {
@@ -498,12 +593,23 @@ pub mod identity_server {
                 "/csi.v1.Identity/GetPluginInfo" => {
                     #[allow(non_camel_case_types)]
                     struct GetPluginInfoSvc<T: Identity>(pub Arc<T>);
-                    impl<T: Identity> tonic::server::UnaryService<super::GetPluginInfoRequest> for GetPluginInfoSvc<T> {
+                    impl<
+                        T: Identity,
+                    > tonic::server::UnaryService<super::GetPluginInfoRequest>
+                    for GetPluginInfoSvc<T> {
                         type Response = super::GetPluginInfoResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::GetPluginInfoRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetPluginInfoRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Identity>::get_plugin_info(&inner, request).await };
+                            let fut = async move {
+                                <T as Identity>::get_plugin_info(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -516,20 +622,38 @@ pub mod identity_server {
                         let method = GetPluginInfoSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
                 }
-                _ => Box::pin(async move {
-                    let mut response = http::Response::new(tonic::body::Body::default());
-                    let headers = response.headers_mut();
-                    headers.insert(tonic::Status::GRPC_STATUS, (tonic::Code::Unimplemented as i32).into());
-                    headers.insert(http::header::CONTENT_TYPE, tonic::metadata::GRPC_CONTENT_TYPE);
-                    Ok(response)
-                }),
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
             }
         }
     }
@@ -553,9 +677,15 @@ pub mod identity_server {
 }
 /// Generated client implementations.
 pub mod node_client {
-    #![allow(unused_variables, dead_code, missing_docs, clippy::wildcard_imports, clippy::let_unit_value)]
-    use tonic::codegen::http::Uri;
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
     use tonic::codegen::*;
+    use tonic::codegen::http::Uri;
     #[derive(Debug, Clone)]
     pub struct NodeClient<T> {
         inner: tonic::client::Grpc<T>,
@@ -586,15 +716,22 @@ pub mod node_client {
             let inner = tonic::client::Grpc::with_origin(inner, origin);
             Self { inner }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> NodeClient<InterceptedService<T, F>>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> NodeClient<InterceptedService<T, F>>
         where
             F: tonic::service::Interceptor,
             T::ResponseBody: Default,
             T: tonic::codegen::Service<
-                    http::Request<tonic::body::Body>,
-                    Response = http::Response<<T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody>,
+                http::Request<tonic::body::Body>,
+                Response = http::Response<
+                    <T as tonic::client::GrpcService<tonic::body::Body>>::ResponseBody,
                 >,
-            <T as tonic::codegen::Service<http::Request<tonic::body::Body>>>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
+            >,
+            <T as tonic::codegen::Service<
+                http::Request<tonic::body::Body>,
+            >>::Error: Into<StdError> + std::marker::Send + std::marker::Sync,
         {
             NodeClient::new(InterceptedService::new(inner, interceptor))
         }
@@ -632,8 +769,18 @@ pub mod node_client {
         pub async fn node_get_info(
             &mut self,
             request: impl tonic::IntoRequest<super::NodeGetInfoRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeGetInfoResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+        ) -> std::result::Result<
+            tonic::Response<super::NodeGetInfoResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
             let path = http::uri::PathAndQuery::from_static("/csi.v1.Node/NodeGetInfo");
             let mut req = request.into_request();
@@ -643,85 +790,182 @@ pub mod node_client {
         pub async fn node_get_capabilities(
             &mut self,
             request: impl tonic::IntoRequest<super::NodeGetCapabilitiesRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeGetCapabilitiesResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+        ) -> std::result::Result<
+            tonic::Response<super::NodeGetCapabilitiesResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/csi.v1.Node/NodeGetCapabilities");
+            let path = http::uri::PathAndQuery::from_static(
+                "/csi.v1.Node/NodeGetCapabilities",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("csi.v1.Node", "NodeGetCapabilities"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("csi.v1.Node", "NodeGetCapabilities"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn node_stage_volume(
             &mut self,
             request: impl tonic::IntoRequest<super::NodeStageVolumeRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeStageVolumeResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+        ) -> std::result::Result<
+            tonic::Response<super::NodeStageVolumeResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/csi.v1.Node/NodeStageVolume");
+            let path = http::uri::PathAndQuery::from_static(
+                "/csi.v1.Node/NodeStageVolume",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("csi.v1.Node", "NodeStageVolume"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("csi.v1.Node", "NodeStageVolume"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn node_unstage_volume(
             &mut self,
             request: impl tonic::IntoRequest<super::NodeUnstageVolumeRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeUnstageVolumeResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+        ) -> std::result::Result<
+            tonic::Response<super::NodeUnstageVolumeResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/csi.v1.Node/NodeUnstageVolume");
+            let path = http::uri::PathAndQuery::from_static(
+                "/csi.v1.Node/NodeUnstageVolume",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("csi.v1.Node", "NodeUnstageVolume"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("csi.v1.Node", "NodeUnstageVolume"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn node_publish_volume(
             &mut self,
             request: impl tonic::IntoRequest<super::NodePublishVolumeRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodePublishVolumeResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+        ) -> std::result::Result<
+            tonic::Response<super::NodePublishVolumeResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/csi.v1.Node/NodePublishVolume");
+            let path = http::uri::PathAndQuery::from_static(
+                "/csi.v1.Node/NodePublishVolume",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("csi.v1.Node", "NodePublishVolume"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("csi.v1.Node", "NodePublishVolume"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn node_unpublish_volume(
             &mut self,
             request: impl tonic::IntoRequest<super::NodeUnpublishVolumeRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeUnpublishVolumeResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+        ) -> std::result::Result<
+            tonic::Response<super::NodeUnpublishVolumeResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/csi.v1.Node/NodeUnpublishVolume");
+            let path = http::uri::PathAndQuery::from_static(
+                "/csi.v1.Node/NodeUnpublishVolume",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("csi.v1.Node", "NodeUnpublishVolume"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("csi.v1.Node", "NodeUnpublishVolume"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn node_get_volume_stats(
             &mut self,
             request: impl tonic::IntoRequest<super::NodeGetVolumeStatsRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeGetVolumeStatsResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+        ) -> std::result::Result<
+            tonic::Response<super::NodeGetVolumeStatsResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/csi.v1.Node/NodeGetVolumeStats");
+            let path = http::uri::PathAndQuery::from_static(
+                "/csi.v1.Node/NodeGetVolumeStats",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("csi.v1.Node", "NodeGetVolumeStats"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("csi.v1.Node", "NodeGetVolumeStats"));
             self.inner.unary(req, path, codec).await
         }
         pub async fn node_expand_volume(
             &mut self,
             request: impl tonic::IntoRequest<super::NodeExpandVolumeRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeExpandVolumeResponse>, tonic::Status> {
-            self.inner.ready().await.map_err(|e| tonic::Status::unknown(format!("Service was not ready: {}", e.into())))?;
+        ) -> std::result::Result<
+            tonic::Response<super::NodeExpandVolumeResponse>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
             let codec = tonic_prost::ProstCodec::default();
-            let path = http::uri::PathAndQuery::from_static("/csi.v1.Node/NodeExpandVolume");
+            let path = http::uri::PathAndQuery::from_static(
+                "/csi.v1.Node/NodeExpandVolume",
+            );
             let mut req = request.into_request();
-            req.extensions_mut().insert(GrpcMethod::new("csi.v1.Node", "NodeExpandVolume"));
+            req.extensions_mut()
+                .insert(GrpcMethod::new("csi.v1.Node", "NodeExpandVolume"));
             self.inner.unary(req, path, codec).await
         }
     }
 }
 /// Generated server implementations.
 pub mod node_server {
-    #![allow(unused_variables, dead_code, missing_docs, clippy::wildcard_imports, clippy::let_unit_value)]
+    #![allow(
+        unused_variables,
+        dead_code,
+        missing_docs,
+        clippy::wildcard_imports,
+        clippy::let_unit_value,
+    )]
     use tonic::codegen::*;
     /// Generated trait containing gRPC methods that should be implemented for use with NodeServer.
     #[async_trait]
@@ -729,35 +973,59 @@ pub mod node_server {
         async fn node_get_info(
             &self,
             request: tonic::Request<super::NodeGetInfoRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeGetInfoResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::NodeGetInfoResponse>,
+            tonic::Status,
+        >;
         async fn node_get_capabilities(
             &self,
             request: tonic::Request<super::NodeGetCapabilitiesRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeGetCapabilitiesResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::NodeGetCapabilitiesResponse>,
+            tonic::Status,
+        >;
         async fn node_stage_volume(
             &self,
             request: tonic::Request<super::NodeStageVolumeRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeStageVolumeResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::NodeStageVolumeResponse>,
+            tonic::Status,
+        >;
         async fn node_unstage_volume(
             &self,
             request: tonic::Request<super::NodeUnstageVolumeRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeUnstageVolumeResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::NodeUnstageVolumeResponse>,
+            tonic::Status,
+        >;
         async fn node_publish_volume(
             &self,
             request: tonic::Request<super::NodePublishVolumeRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodePublishVolumeResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::NodePublishVolumeResponse>,
+            tonic::Status,
+        >;
         async fn node_unpublish_volume(
             &self,
             request: tonic::Request<super::NodeUnpublishVolumeRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeUnpublishVolumeResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::NodeUnpublishVolumeResponse>,
+            tonic::Status,
+        >;
         async fn node_get_volume_stats(
             &self,
             request: tonic::Request<super::NodeGetVolumeStatsRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeGetVolumeStatsResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::NodeGetVolumeStatsResponse>,
+            tonic::Status,
+        >;
         async fn node_expand_volume(
             &self,
             request: tonic::Request<super::NodeExpandVolumeRequest>,
-        ) -> std::result::Result<tonic::Response<super::NodeExpandVolumeResponse>, tonic::Status>;
+        ) -> std::result::Result<
+            tonic::Response<super::NodeExpandVolumeResponse>,
+            tonic::Status,
+        >;
     }
     #[derive(Debug)]
     pub struct NodeServer<T> {
@@ -780,7 +1048,10 @@ pub mod node_server {
                 max_encoding_message_size: None,
             }
         }
-        pub fn with_interceptor<F>(inner: T, interceptor: F) -> InterceptedService<Self, F>
+        pub fn with_interceptor<F>(
+            inner: T,
+            interceptor: F,
+        ) -> InterceptedService<Self, F>
         where
             F: tonic::service::Interceptor,
         {
@@ -824,7 +1095,10 @@ pub mod node_server {
         type Response = http::Response<tonic::body::Body>;
         type Error = std::convert::Infallible;
         type Future = BoxFuture<Self::Response, Self::Error>;
-        fn poll_ready(&mut self, _cx: &mut Context<'_>) -> Poll<std::result::Result<(), Self::Error>> {
+        fn poll_ready(
+            &mut self,
+            _cx: &mut Context<'_>,
+        ) -> Poll<std::result::Result<(), Self::Error>> {
             Poll::Ready(Ok(()))
         }
         fn call(&mut self, req: http::Request<B>) -> Self::Future {
@@ -832,12 +1106,21 @@ pub mod node_server {
                 "/csi.v1.Node/NodeGetInfo" => {
                     #[allow(non_camel_case_types)]
                     struct NodeGetInfoSvc<T: Node>(pub Arc<T>);
-                    impl<T: Node> tonic::server::UnaryService<super::NodeGetInfoRequest> for NodeGetInfoSvc<T> {
+                    impl<T: Node> tonic::server::UnaryService<super::NodeGetInfoRequest>
+                    for NodeGetInfoSvc<T> {
                         type Response = super::NodeGetInfoResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::NodeGetInfoRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::NodeGetInfoRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Node>::node_get_info(&inner, request).await };
+                            let fut = async move {
+                                <T as Node>::node_get_info(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -850,8 +1133,14 @@ pub mod node_server {
                         let method = NodeGetInfoSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -860,12 +1149,23 @@ pub mod node_server {
                 "/csi.v1.Node/NodeGetCapabilities" => {
                     #[allow(non_camel_case_types)]
                     struct NodeGetCapabilitiesSvc<T: Node>(pub Arc<T>);
-                    impl<T: Node> tonic::server::UnaryService<super::NodeGetCapabilitiesRequest> for NodeGetCapabilitiesSvc<T> {
+                    impl<
+                        T: Node,
+                    > tonic::server::UnaryService<super::NodeGetCapabilitiesRequest>
+                    for NodeGetCapabilitiesSvc<T> {
                         type Response = super::NodeGetCapabilitiesResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::NodeGetCapabilitiesRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::NodeGetCapabilitiesRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Node>::node_get_capabilities(&inner, request).await };
+                            let fut = async move {
+                                <T as Node>::node_get_capabilities(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -878,8 +1178,14 @@ pub mod node_server {
                         let method = NodeGetCapabilitiesSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -888,12 +1194,23 @@ pub mod node_server {
                 "/csi.v1.Node/NodeStageVolume" => {
                     #[allow(non_camel_case_types)]
                     struct NodeStageVolumeSvc<T: Node>(pub Arc<T>);
-                    impl<T: Node> tonic::server::UnaryService<super::NodeStageVolumeRequest> for NodeStageVolumeSvc<T> {
+                    impl<
+                        T: Node,
+                    > tonic::server::UnaryService<super::NodeStageVolumeRequest>
+                    for NodeStageVolumeSvc<T> {
                         type Response = super::NodeStageVolumeResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::NodeStageVolumeRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::NodeStageVolumeRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Node>::node_stage_volume(&inner, request).await };
+                            let fut = async move {
+                                <T as Node>::node_stage_volume(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -906,8 +1223,14 @@ pub mod node_server {
                         let method = NodeStageVolumeSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -916,12 +1239,23 @@ pub mod node_server {
                 "/csi.v1.Node/NodeUnstageVolume" => {
                     #[allow(non_camel_case_types)]
                     struct NodeUnstageVolumeSvc<T: Node>(pub Arc<T>);
-                    impl<T: Node> tonic::server::UnaryService<super::NodeUnstageVolumeRequest> for NodeUnstageVolumeSvc<T> {
+                    impl<
+                        T: Node,
+                    > tonic::server::UnaryService<super::NodeUnstageVolumeRequest>
+                    for NodeUnstageVolumeSvc<T> {
                         type Response = super::NodeUnstageVolumeResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::NodeUnstageVolumeRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::NodeUnstageVolumeRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Node>::node_unstage_volume(&inner, request).await };
+                            let fut = async move {
+                                <T as Node>::node_unstage_volume(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -934,8 +1268,14 @@ pub mod node_server {
                         let method = NodeUnstageVolumeSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -944,12 +1284,23 @@ pub mod node_server {
                 "/csi.v1.Node/NodePublishVolume" => {
                     #[allow(non_camel_case_types)]
                     struct NodePublishVolumeSvc<T: Node>(pub Arc<T>);
-                    impl<T: Node> tonic::server::UnaryService<super::NodePublishVolumeRequest> for NodePublishVolumeSvc<T> {
+                    impl<
+                        T: Node,
+                    > tonic::server::UnaryService<super::NodePublishVolumeRequest>
+                    for NodePublishVolumeSvc<T> {
                         type Response = super::NodePublishVolumeResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::NodePublishVolumeRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::NodePublishVolumeRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Node>::node_publish_volume(&inner, request).await };
+                            let fut = async move {
+                                <T as Node>::node_publish_volume(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -962,8 +1313,14 @@ pub mod node_server {
                         let method = NodePublishVolumeSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -972,12 +1329,23 @@ pub mod node_server {
                 "/csi.v1.Node/NodeUnpublishVolume" => {
                     #[allow(non_camel_case_types)]
                     struct NodeUnpublishVolumeSvc<T: Node>(pub Arc<T>);
-                    impl<T: Node> tonic::server::UnaryService<super::NodeUnpublishVolumeRequest> for NodeUnpublishVolumeSvc<T> {
+                    impl<
+                        T: Node,
+                    > tonic::server::UnaryService<super::NodeUnpublishVolumeRequest>
+                    for NodeUnpublishVolumeSvc<T> {
                         type Response = super::NodeUnpublishVolumeResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::NodeUnpublishVolumeRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::NodeUnpublishVolumeRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Node>::node_unpublish_volume(&inner, request).await };
+                            let fut = async move {
+                                <T as Node>::node_unpublish_volume(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -990,8 +1358,14 @@ pub mod node_server {
                         let method = NodeUnpublishVolumeSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -1000,12 +1374,23 @@ pub mod node_server {
                 "/csi.v1.Node/NodeGetVolumeStats" => {
                     #[allow(non_camel_case_types)]
                     struct NodeGetVolumeStatsSvc<T: Node>(pub Arc<T>);
-                    impl<T: Node> tonic::server::UnaryService<super::NodeGetVolumeStatsRequest> for NodeGetVolumeStatsSvc<T> {
+                    impl<
+                        T: Node,
+                    > tonic::server::UnaryService<super::NodeGetVolumeStatsRequest>
+                    for NodeGetVolumeStatsSvc<T> {
                         type Response = super::NodeGetVolumeStatsResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::NodeGetVolumeStatsRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::NodeGetVolumeStatsRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Node>::node_get_volume_stats(&inner, request).await };
+                            let fut = async move {
+                                <T as Node>::node_get_volume_stats(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1018,8 +1403,14 @@ pub mod node_server {
                         let method = NodeGetVolumeStatsSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
@@ -1028,12 +1419,23 @@ pub mod node_server {
                 "/csi.v1.Node/NodeExpandVolume" => {
                     #[allow(non_camel_case_types)]
                     struct NodeExpandVolumeSvc<T: Node>(pub Arc<T>);
-                    impl<T: Node> tonic::server::UnaryService<super::NodeExpandVolumeRequest> for NodeExpandVolumeSvc<T> {
+                    impl<
+                        T: Node,
+                    > tonic::server::UnaryService<super::NodeExpandVolumeRequest>
+                    for NodeExpandVolumeSvc<T> {
                         type Response = super::NodeExpandVolumeResponse;
-                        type Future = BoxFuture<tonic::Response<Self::Response>, tonic::Status>;
-                        fn call(&mut self, request: tonic::Request<super::NodeExpandVolumeRequest>) -> Self::Future {
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::NodeExpandVolumeRequest>,
+                        ) -> Self::Future {
                             let inner = Arc::clone(&self.0);
-                            let fut = async move { <T as Node>::node_expand_volume(&inner, request).await };
+                            let fut = async move {
+                                <T as Node>::node_expand_volume(&inner, request).await
+                            };
                             Box::pin(fut)
                         }
                     }
@@ -1046,20 +1448,38 @@ pub mod node_server {
                         let method = NodeExpandVolumeSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
-                            .apply_compression_config(accept_compression_encodings, send_compression_encodings)
-                            .apply_max_message_size_config(max_decoding_message_size, max_encoding_message_size);
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
                         let res = grpc.unary(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)
                 }
-                _ => Box::pin(async move {
-                    let mut response = http::Response::new(tonic::body::Body::default());
-                    let headers = response.headers_mut();
-                    headers.insert(tonic::Status::GRPC_STATUS, (tonic::Code::Unimplemented as i32).into());
-                    headers.insert(http::header::CONTENT_TYPE, tonic::metadata::GRPC_CONTENT_TYPE);
-                    Ok(response)
-                }),
+                _ => {
+                    Box::pin(async move {
+                        let mut response = http::Response::new(
+                            tonic::body::Body::default(),
+                        );
+                        let headers = response.headers_mut();
+                        headers
+                            .insert(
+                                tonic::Status::GRPC_STATUS,
+                                (tonic::Code::Unimplemented as i32).into(),
+                            );
+                        headers
+                            .insert(
+                                http::header::CONTENT_TYPE,
+                                tonic::metadata::GRPC_CONTENT_TYPE,
+                            );
+                        Ok(response)
+                    })
+                }
             }
         }
     }
