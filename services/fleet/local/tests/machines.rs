@@ -86,6 +86,7 @@ async fn machines_are_as_their_records_say() {
     until("it runs", async || (phases(&local).await == [Phase::Running]).then_some(())).await;
     let console = until("the agent speaks", async || local.console(&id).await.ok().filter(|text| text.contains(" on "))).await;
     let words = "--server-name c-abc.example.com --ca-cert-hash sha256:00 --labels wheelhouse.dev/node-group=workers,tier=web";
+    let words = format!("{words} --taints node.cloudprovider.kubernetes.io/uninitialized=true:NoSchedule");
     assert!(
         console.starts_with("join https://198.18.") && console.contains(&format!(".1:6443 {words} --disk-reserve 1 --node-name workers-1 ")),
         "{console}"
