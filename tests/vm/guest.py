@@ -65,6 +65,7 @@ class Guest:
             ip address add {ADDRESS}/24 dev eth0
             ip route add default via {HOST_ADDRESS}
             echo nameserver {HOST_ADDRESS} > /etc/resolv.conf
+            echo 127.0.0.1 localhost vm > /etc/hosts
             until systemctl is-active --quiet multi-user.target; do sleep 1; done
         """)
 
