@@ -8,7 +8,7 @@ import socket
 import subprocess
 import sys
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import NoReturn
 
 
@@ -37,6 +37,13 @@ def prepared() -> Iterator[None]:
     """Checks the current network namespace, starts the PID namespace's init process, and brings loopback up."""
     require_loopback_only(name for _, name in socket.if_nameindex())
     # The first child is init. It exits when its pipe closes, however this program ends, and the kernel then kills the servers.
-    with subprocess.Popen(["cat"], stdin=subprocess.PIPE):
-        subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-        yield
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as init:
+        try:
+            subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+            yield
+        finally:
+            # Init cannot finish until all servers are reaped, including one whose start was interrupted by a signal.
+            init.kill()
+            with suppress(ChildProcessError):
+                while True:
+                    os.wait()
