@@ -128,7 +128,7 @@ impl Mounter {
         Some((turn, self.records.get(key)?))
     }
 
-    /// The staging path as the driver is told it: empty if the volume is not staged.
+    /// The staging path to send to the driver; empty if the volume is not staged.
     pub(super) fn staging_argument(&self, driver: &Driver, record: &Record) -> String {
         if is_stageable(driver, record) { self.records.staging(record).display().to_string() } else { String::new() }
     }

@@ -1,4 +1,4 @@
-//! A pod's CSI volumes, and what a driver is told about them. Pure.
+//! A pod's CSI volumes, and the parameters that their drivers receive. Pure.
 
 use std::collections::{BTreeMap, HashMap};
 

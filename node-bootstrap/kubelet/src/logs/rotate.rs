@@ -8,7 +8,7 @@ const MAX_FILES: usize = 5;
 
 /// Sets the log aside if it is too large; the caller then has the runtime reopen it. `stamp` orders the old files.
 pub fn set_aside(log: &Path, stamp: &str) -> io::Result<bool> {
-    // The agent died between the two steps, or somebody deleted the log: the runtime writes to a file that nobody rotates.
+    // The log was deleted, or a crash interrupted its rotation. Until the runtime reopens it, the old file grows without limit.
     if !log.try_exists()? {
         return Ok(true);
     }

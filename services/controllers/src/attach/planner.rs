@@ -201,7 +201,7 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Names only pods of the same namespace: whoever reads the event may have no access to others.
+    /// Names only pods of the same namespace: the event's readers may lack access to other namespaces.
     fn warn_of_multi_attach(&mut self, id: &VolumeId, demand: &Demand, holders: &[String]) {
         let users: Vec<Arc<Pod>> = holders.iter().filter_map(|node| volume::demands(self.view, node).remove(id)).flat_map(|held| held.pods).collect();
         for pod in &demand.pods {
