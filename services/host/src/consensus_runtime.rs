@@ -10,8 +10,9 @@ use std::time::Duration;
 use rustix::process::{getpriority_process, setpriority_process};
 use tokio::runtime::{Builder, Handle, Runtime};
 
-/// Two, so that applying one large entry does not delay heartbeats. Larger machines get one thread per two cores.
-const MIN_THREADS: usize = 2;
+/// With more than one thread, most wake-ups of a task also wake a second thread, which costs more than the task. Long work, such as a compaction,
+/// hands the runtime to a spare thread meanwhile.
+const CORES_PER_THREAD: usize = 2;
 
 /// Added to the process's nice value: three times the scheduler weight of its other threads.
 const NICE_OFFSET: i32 = -5;
@@ -30,7 +31,7 @@ impl ConsensusRuntime {
         let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
         let nice = getpriority_process(None)? + NICE_OFFSET;
         let runtime = Builder::new_multi_thread()
-            .worker_threads(MIN_THREADS.max(cores / 2))
+            .worker_threads((cores / CORES_PER_THREAD).max(1))
             .thread_name("consensus")
             .on_thread_start(move || {
                 // On Linux this affects only the calling thread. It needs CAP_SYS_NICE or RLIMIT_NICE.

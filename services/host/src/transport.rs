@@ -16,7 +16,7 @@ use std::io;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
 
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf, Bytes, BytesMut};
 use parking_lot::Mutex;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
@@ -164,6 +164,8 @@ enum Ended {
 async fn write_frames(writer: &mut (impl AsyncWrite + Unpin), queue: &mut mpsc::Receiver<Bytes>) -> io::Result<()> {
     let mut batch = BytesMut::with_capacity(BATCH_BYTES);
     while let Some(first) = queue.recv().await {
+        // Tasks that are ready may queue more frames, such as the responses that follow a commit.
+        tokio::task::yield_now().await;
         batch.clear();
         let mut next = Some(first);
         while let Some(frame) = next {
@@ -188,7 +190,7 @@ fn split_frame(buffer: &mut BytesMut) -> io::Result<Option<Bytes>> {
         buffer.reserve(4 + length - buffer.len());
         return Ok(None);
     }
-    let _length = buffer.split_to(4);
+    buffer.advance(4);
     Ok(Some(buffer.split_to(length).freeze()))
 }
 

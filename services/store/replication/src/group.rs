@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::errors::RaftError;
-use tokio::sync::{Mutex, mpsc, oneshot, watch};
+use tokio::sync::{Mutex, oneshot, watch};
 use wheelhouse_base::{HostName, ReplicaId, Term};
 use wheelhouse_mvcc::codec::decode_command;
 use wheelhouse_mvcc::{Command, Outcome};
@@ -17,9 +17,11 @@ use wheelhouse_runtime::Tasks;
 use wheelhouse_store::{CommitError, Leadership, check_size};
 
 use crate::agenda::Agenda;
+use crate::batcher::{self, Batcher, PushError, Queue};
 use crate::election;
 use crate::encode;
 use crate::format::FormatLevel;
+use crate::forward::Forwarder;
 use crate::log::Log;
 use crate::machine::{Machine, SnapshotData};
 use crate::outcome::{self, ProposeError};
@@ -53,8 +55,9 @@ pub struct Group {
     pub leadership: watch::Sender<Leadership>,
     /// This replica leads, but its quorum has not answered for a while; or it follows and has not heard its leader for as long.
     pub lapsed: watch::Sender<bool>,
-    pub proposals: mpsc::Sender<Pending>,
-    pub reads: mpsc::Sender<read_index::Waiting>,
+    pub proposals: Queue<Pending>,
+    pub forwarder: Forwarder,
+    pub reads: Queue<read_index::Waiting>,
     pub tasks: Tasks,
     pub maintenance: parking_lot::Mutex<crate::maintain::Memory>,
     pub parking: Arc<Parking>,
@@ -80,8 +83,8 @@ struct Receiving {
 
 /// The receiving ends of a group's queues, for the tasks that serve them.
 pub struct Queues {
-    pub proposals: mpsc::Receiver<Pending>,
-    pub reads: mpsc::Receiver<read_index::Waiting>,
+    pub proposals: Batcher<Pending>,
+    pub reads: Batcher<read_index::Waiting>,
 }
 
 /// What a group gets from its host.
@@ -96,8 +99,9 @@ pub struct HostShares {
 impl Group {
     pub fn new(id: GroupId, raft: Raft, machine: Machine, log: Log, host: HostShares) -> (Arc<Self>, Queues) {
         let HostShares { peers, parking, agenda, pacing, runtime } = host;
-        let (proposals, proposed) = mpsc::channel(propose::WAITING_COMMANDS);
-        let (reads, asked) = mpsc::channel(read_index::WAITING_READS);
+        let (proposals, proposed) = batcher::channel(propose::POLICY);
+        let forwarder = Forwarder::start(&peers, id.clone());
+        let (reads, asked) = batcher::channel(read_index::POLICY);
         let tasks = Tasks::new(format!("replica {id}")).on(&runtime);
         let group = Arc::new_cyclic(|this| Self {
             this: this.clone(),
@@ -109,6 +113,7 @@ impl Group {
             leadership: watch::Sender::new(Leadership::default()),
             lapsed: watch::Sender::new(false),
             proposals,
+            forwarder,
             reads,
             tasks,
             maintenance: parking_lot::Mutex::default(),
@@ -142,6 +147,7 @@ impl Group {
         self.agenda.at(&self.id, None);
         self.leadership.send_replace(Leadership::default());
         self.machine.hub().stop();
+        self.forwarder.close();
         if let Err(error) = self.raft.shutdown().await {
             tracing::warn!(group = %self.id, %error, "Raft did not stop cleanly");
         }
@@ -214,10 +220,11 @@ impl Group {
         }
         self.trim_history(memory);
         let (tx, rx) = oneshot::channel();
-        match self.proposals.try_send(Pending { command, answer: tx }) {
+        let bytes = propose::size(&command);
+        match self.proposals.push(Pending { command, answer: tx }, bytes) {
             Ok(()) => {}
-            Err(mpsc::error::TrySendError::Full(_)) => return Err(ProposeError::Failed(CommitError::Overloaded)),
-            Err(mpsc::error::TrySendError::Closed(_)) => return Err(ProposeError::Failed(CommitError::Stopped)),
+            Err(PushError::Full) => return Err(ProposeError::Failed(CommitError::Overloaded)),
+            Err(PushError::Closed) => return Err(ProposeError::Failed(CommitError::Stopped)),
         }
         rx.await.unwrap_or(Err(ProposeError::Failed(CommitError::Unknown("this replica has stopped"))))
     }
@@ -329,7 +336,7 @@ impl Service for Group {
             Operation::Park => w.bool(self.answer_park(from, body).map_err(malformed)?),
             Operation::Wake => w.bool(self.answer_wake(body).await.map_err(malformed)?),
             Operation::HasRoom => w.bool(!self.machine.disk().disk().is_low_on_space()),
-            Operation::ReadIndex => return Ok(read_index::encode_answer(read_index::index_here(self).await)),
+            Operation::ReadIndex => return Ok(read_index::encode_answer(read_index::index_for_follower(self).await)),
         }
         Ok(w.finish())
     }

@@ -13,11 +13,13 @@
 
 mod advert;
 mod agenda;
+mod batcher;
 mod beats;
 mod blocking;
 mod election;
 mod encode;
 mod format;
+mod forward;
 mod group;
 mod hand_over;
 mod liveness;

@@ -15,6 +15,7 @@ use parking_lot::Mutex;
 use wheelhouse_rocks::codec::{DecodeError, Reader, Writer};
 use wheelhouse_rocks::{Boot, DiskError, Done, GroupDisk, OpenGroupError, Undecodable};
 
+use crate::blocking::blocking;
 use crate::encode;
 use crate::raft_types::{Entry, LogId, TypeConfig, Vote};
 use crate::trim::LogSize;
@@ -120,7 +121,7 @@ impl Log {
             }
             (from, to.min(cached_from), to)
         };
-        let read = self.disk.read_log(from..=disk_to - 1, max_bytes).map_err(io::Error::other)?;
+        let read = blocking(|| self.disk.read_log(from..=disk_to - 1, max_bytes)).map_err(io::Error::other)?;
         // What is absent at the beginning was never there or was purged meanwhile; the reader sees at which index the answer begins.
         let first = read.first().map_or(disk_to, |(index, _)| *index);
         let mut found = Vec::with_capacity(read.len());

@@ -28,7 +28,9 @@ use wheelhouse_rocks::{Boot, DiskError, Generation, GroupDisk, OpenGroupError, S
 use wheelhouse_runtime::cpu_time::CpuBudget;
 use wheelhouse_store::WatchHub;
 
+use crate::blocking::blocking;
 use crate::encode;
+use crate::propose;
 use crate::raft_types::{LogId, Outcomes, SnapshotMeta, SnapshotOf, StoredMembership, TypeConfig, term_of};
 use crate::snapshot::Staged;
 
@@ -108,6 +110,11 @@ impl Machine {
 
     pub fn position(&self) -> watch::Receiver<Position> {
         self.0.position.subscribe()
+    }
+
+    /// Whether snapshots include the entry at `index`.
+    pub fn has_published(&self, index: u64) -> bool {
+        self.0.position.borrow().next_index > index
     }
 
     /// Why this replica stopped applying.
@@ -243,7 +250,12 @@ impl RaftStateMachine<TypeConfig> for Machine {
     {
         let mut answers = Vec::new();
         let mut batches = Vec::new();
+        let mut is_first = true;
         while let Some(item) = entries.next().await {
+            // A replica that catches up applies thousands of entries in one call, on a thread that serves all groups.
+            if !std::mem::take(&mut is_first) {
+                tokio::task::yield_now().await;
+            }
             let (entry, responder) = item?;
             let mut inner = self.0.inner.lock();
             let outcomes = match &entry.payload {
@@ -254,8 +266,10 @@ impl RaftStateMachine<TypeConfig> for Machine {
                 }
                 EntryPayload::Normal(proposal) => {
                     let opened = proposal.open(self.0.disk.sealer());
+                    let term = term_of(&entry.log_id);
                     let done = match opened {
-                        Ok(commands) => inner.run(&commands, term_of(&entry.log_id), &mut batches),
+                        Ok(commands) if commands.iter().any(propose::is_bulk) => blocking(|| inner.run(&commands, term, &mut batches)),
+                        Ok(commands) => inner.run(&commands, term, &mut batches),
                         Err(error) => Err(format!("entry {}: {error}", entry.log_id)),
                     };
                     match done {

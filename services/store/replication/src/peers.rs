@@ -150,7 +150,7 @@ impl Refused {
 /// One host's calls to and from all others.
 pub struct Peers {
     pub(crate) transport: Arc<dyn PeerTransport>,
-    tasks: Tasks,
+    pub(crate) tasks: Tasks,
     next_call: AtomicU64,
     waiting: Mutex<BTreeMap<u64, Waiting>>,
     services: RwLock<HashMap<GroupId, Arc<dyn Service>>>,

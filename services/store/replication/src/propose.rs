@@ -1,24 +1,24 @@
 //! The leader's group commit: the commands of many clients in one log entry.
 //!
-//! While a few entries are on their way through the quorum, the next commands gather; as soon as one entry is through, all that wait go
-//! into the next. So one client pays no delay, and many clients share the costs of an entry: one seal, one append, one message per follower.
+//! While an entry is on its way through the quorum, the next commands gather in a [batcher](crate::batcher). So one client pays no delay, and many
+//! clients share the costs of an entry: one seal, one sync, one message per follower.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use futures::StreamExt;
-use futures::stream::FuturesUnordered;
 use openraft::errors::{ClientWriteError, RaftError};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::oneshot;
 use wheelhouse_mvcc::{Command, Op, Outcome, Txn};
 use wheelhouse_rocks::Sealer;
 use wheelhouse_store::CommitError;
 
+use crate::batcher::{Batcher, Policy};
 use crate::outcome::ProposeError;
 use crate::proposal::Proposal;
 use crate::raft_types::Raft;
 
 /// Commands of one cluster that wait for the leader at most. More are refused as `Overloaded`, which the API answers with 429.
-pub const WAITING_COMMANDS: usize = 4096;
+const WAITING_COMMANDS: usize = 4096;
 
 /// A leader refuses commands as `Overloaded` while more than this waits for its host's disk. Its followers alone form a quorum, so each
 /// group would go on writing behind a stalled disk until its log is due for a purge. A follower refuses entries for the same reason.
@@ -31,51 +31,23 @@ const ENTRIES_UNDER_WAY: usize = 2;
 const ENTRY_COMMANDS: usize = 512;
 const ENTRY_BYTES: usize = 1 << 20;
 
+/// The longest that an entry waits for the commands of other active clients.
+const LINGER: Duration = Duration::from_millis(3);
+
+pub const POLICY: Policy =
+    Policy { capacity: WAITING_COMMANDS, batch_requests: ENTRY_COMMANDS, batch_bytes: ENTRY_BYTES, in_flight: ENTRIES_UNDER_WAY, linger: LINGER };
+
 pub struct Pending {
     pub command: Command,
     pub answer: oneshot::Sender<Result<Outcome, ProposeError>>,
 }
 
 /// Proposes what arrives until the senders are gone or the replica stops.
-pub async fn run(raft: Raft, sealer: Arc<Sealer>, mut queue: mpsc::Receiver<Pending>, mut stop: wheelhouse_runtime::Stop) {
-    let mut under_way = FuturesUnordered::new();
-    let mut gathered: Vec<Pending> = Vec::new();
-    loop {
-        tokio::select! {
-            biased;
-            () = stop.stopped() => return,
-            Some(()) = under_way.next(), if !under_way.is_empty() => {}
-            // What exceeded the last entry's bytes goes first.
-            () = std::future::ready(()), if !gathered.is_empty() && under_way.len() < ENTRIES_UNDER_WAY => {
-                under_way.push(propose(raft.clone(), sealer.clone(), next_entry(&mut gathered)));
-            }
-            received = queue.recv_many(&mut gathered, ENTRY_COMMANDS), if gathered.is_empty() && under_way.len() < ENTRIES_UNDER_WAY => {
-                if received == 0 {
-                    return;
-                }
-                // Whoever is about to propose too shares the entry, which costs more than all that is in it. A lone client loses some microseconds.
-                tokio::task::yield_now().await;
-                while gathered.len() < ENTRY_COMMANDS && let Ok(pending) = queue.try_recv() {
-                    gathered.push(pending);
-                }
-            }
-        }
-    }
+pub async fn run(raft: Raft, sealer: Arc<Sealer>, batcher: Batcher<Pending>, mut stop: wheelhouse_runtime::Stop) {
+    stop.or(batcher.run(|pending| propose(&raft, &sealer, pending))).await;
 }
 
-fn next_entry(gathered: &mut Vec<Pending>) -> Vec<Pending> {
-    let mut bytes = 0;
-    let fits = gathered.iter().take_while(|pending| {
-        let first = bytes == 0;
-        bytes += size(&pending.command);
-        first || bytes <= ENTRY_BYTES
-    });
-    let count = fits.count();
-    let rest = gathered.split_off(count);
-    std::mem::replace(gathered, rest)
-}
-
-async fn propose(raft: Raft, sealer: Arc<Sealer>, pending: Vec<Pending>) {
+async fn propose(raft: &Raft, sealer: &Sealer, pending: Vec<Pending>) {
     let mut commands = Vec::with_capacity(pending.len());
     let mut answers = Vec::with_capacity(pending.len());
     for Pending { command, answer } in pending {
@@ -88,7 +60,7 @@ async fn propose(raft: Raft, sealer: Arc<Sealer>, pending: Vec<Pending>) {
     if commands.is_empty() {
         return;
     }
-    let result = raft.client_write(Proposal::seal(&sealer, commands)).await;
+    let result = raft.client_write(Proposal::seal(sealer, commands)).await;
     let failure = match result {
         Ok(response) => {
             debug_assert_eq!(response.data.0.len(), answers.len(), "one outcome per command");
@@ -119,6 +91,24 @@ pub fn size(command: &Command) -> usize {
     match command {
         Command::Txn { txn, .. } => of(txn),
         _ => 64,
+    }
+}
+
+/// Whether applying a command can take time in proportion to the store, not to the command.
+pub fn is_bulk(command: &Command) -> bool {
+    fn has_range(txn: &Txn) -> bool {
+        let is_range = |op: &Op| match op {
+            Op::Put(_) => false,
+            Op::Txn(txn) => has_range(txn),
+            Op::Range(range) => range.range.end.is_some() || range.revision != 0,
+            Op::Delete(delete) => delete.range.end.is_some(),
+        };
+        txn.success.iter().chain(&txn.failure).any(is_range)
+    }
+    match command {
+        Command::Txn { txn, .. } => has_range(txn),
+        Command::Compact { .. } | Command::Rebase { .. } | Command::LeaseRevoke { .. } => true,
+        Command::LeaseGrant { .. } | Command::LeaseRenew { .. } => false,
     }
 }
 

@@ -4,15 +4,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::ReadPolicy;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::oneshot;
 use wheelhouse_rocks::codec::{Reader, Writer};
 use wheelhouse_store::ReadError;
 
+use crate::batcher::{Batcher, Policy, PushError};
 use crate::group::{Group, Leader};
 use crate::peers::Operation;
 
 /// Reads that wait at most.
-pub const WAITING_READS: usize = 16 * 1024;
+const WAITING_READS: usize = 16 * 1024;
+
+/// The longest that a round waits for the reads of other active clients.
+const LINGER: Duration = Duration::from_millis(1);
+
+pub const POLICY: Policy = Policy { capacity: WAITING_READS, batch_requests: WAITING_READS, batch_bytes: usize::MAX, in_flight: 1, linger: LINGER };
 
 /// How long a read waits for a leader with a quorum: an election (up to 1 s) and the round trips after it, with room for a second try.
 const DEADLINE: Duration = Duration::from_secs(3);
@@ -26,27 +32,33 @@ const RETRY: Duration = Duration::from_millis(50);
 pub type Waiting = oneshot::Sender<Result<u64, ReadError>>;
 
 /// Answers with the index that must be applied before a read. All who wait when a round begins share it: the round is newer than they are.
-pub async fn run(group: Arc<Group>, mut queue: mpsc::Receiver<Waiting>, mut stop: wheelhouse_runtime::Stop) {
-    let mut waiting = Vec::new();
-    loop {
-        tokio::select! {
-            biased;
-            () = stop.stopped() => return,
-            received = queue.recv_many(&mut waiting, WAITING_READS) => {
-                if received == 0 {
-                    return;
-                }
-            }
-        }
-        let index = tokio::select! {
-            biased;
-            () = stop.stopped() => Err(ReadError::Stopped),
-            index = ask(&group) => index,
-        };
-        for answer in waiting.drain(..) {
-            // A reader that gave up needs no answer.
-            let _ = answer.send(index.clone());
-        }
+pub async fn run(group: Arc<Group>, batcher: Batcher<Waiting>, mut stop: wheelhouse_runtime::Stop) {
+    stop.or(batcher.run(|waiting| round(&group, waiting))).await;
+}
+
+/// Joins the next round and returns its index.
+pub async fn index(group: &Group) -> Result<u64, ReadError> {
+    let (tx, rx) = oneshot::channel();
+    match group.reads.push(tx, 0) {
+        Ok(()) => rx.await.unwrap_or(Err(ReadError::Stopped)),
+        Err(PushError::Full) => Err(ReadError::Unavailable),
+        Err(PushError::Closed) => Err(ReadError::Stopped),
+    }
+}
+
+/// The index for a follower's round. It joins the leader's next round, so that one heartbeat serves the readers of all replicas.
+pub async fn index_for_follower(group: &Group) -> Option<u64> {
+    if group.leader() != Leader::Here {
+        return index_here(group).await;
+    }
+    tokio::time::timeout(ANSWER_TIMEOUT, index(group)).await.ok()?.ok()
+}
+
+async fn round(group: &Arc<Group>, waiting: Vec<Waiting>) {
+    let index = ask(group).await;
+    for answer in waiting {
+        // A reader that gave up needs no answer.
+        let _ = answer.send(index.clone());
     }
 }
 

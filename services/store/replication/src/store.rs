@@ -5,11 +5,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use openraft::async_runtime::watch::WatchReceiver;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::Instrument;
 use wheelhouse_base::{ReplicaId, Revision};
-use wheelhouse_mvcc::codec::encode_command;
 use wheelhouse_mvcc::{Command, Fence, KeyRange, Outcome, Snapshot};
 use wheelhouse_rocks::GroupId;
 use wheelhouse_runtime::cpu_time::CpuBudget;
@@ -17,12 +16,12 @@ use wheelhouse_store::{CommitError, Leadership, LogPosition, ReadError, Store, W
 
 use crate::format::FormatLevel;
 use crate::group::{Group, Leader};
-use crate::outcome::{self, ProposeError};
-use crate::peers::{CallError, Operation};
+use crate::outcome::ProposeError;
 use crate::propose;
+use crate::read_index;
 
 /// A write that is not answered within this time has an unknown outcome. Longer than an election and a slow sync together.
-const WRITE_DEADLINE: Duration = Duration::from_secs(10);
+pub(crate) const WRITE_DEADLINE: Duration = Duration::from_secs(10);
 
 /// How long a write waits for a leader before it is certainly not done.
 const LEADER_DEADLINE: Duration = Duration::from_secs(5);
@@ -121,14 +120,14 @@ impl ReplicatedStore {
         self.group.machine.check()
     }
 
-    async fn commit_anywhere(&self, command: Command) -> Result<Outcome, CommitError> {
+    async fn commit_anywhere(&self, command: &Command) -> Result<Outcome, CommitError> {
         let give_up = Instant::now() + LEADER_DEADLINE;
         let mut leadership = self.group.leadership.subscribe();
         loop {
             leadership.borrow_and_update();
             let answer = match self.group.leader() {
                 Leader::Here => self.group.propose_here(command.clone()).await,
-                Leader::At { host, replica } => self.forward(&command, &host, replica).await,
+                Leader::At { host, replica } => self.group.forwarder.forward(command, host, replica).await,
                 Leader::Nobody => Err(ProposeError::NotLeader),
             };
             match answer {
@@ -152,18 +151,6 @@ impl ReplicatedStore {
         }
     }
 
-    async fn forward(&self, command: &Command, host: &wheelhouse_base::HostName, replica: ReplicaId) -> Result<Outcome, ProposeError> {
-        let mut body = Vec::new();
-        encode_command(command, &mut body);
-        match self.group.peers.call(host, &self.group.route(replica), Operation::Propose, &body, WRITE_DEADLINE).await {
-            Ok(answer) => {
-                outcome::decode_answer(answer).unwrap_or(Err(ProposeError::Failed(CommitError::Unknown("failed to decode the leader's response"))))
-            }
-            Err(CallError::NotDone(_)) => Err(ProposeError::NotLeader),
-            Err(CallError::Unknown(why)) => Err(ProposeError::Failed(CommitError::Unknown(why))),
-        }
-    }
-
     async fn commit_fenced(&self, command: Command, fence: Fence) -> Result<Outcome, CommitError> {
         if self.group.leads() != Some(fence.term) {
             return Err(CommitError::NotLeader);
@@ -182,13 +169,10 @@ impl Store for ReplicatedStore {
     }
 
     async fn barrier(&self) -> Result<Snapshot, ReadError> {
-        let (tx, rx) = oneshot::channel();
-        match self.group.reads.try_send(tx) {
-            Ok(()) => {}
-            Err(mpsc::error::TrySendError::Full(_)) => return Err(ReadError::Unavailable),
-            Err(mpsc::error::TrySendError::Closed(_)) => return Err(ReadError::Stopped),
+        let index = read_index::index(&self.group).await?;
+        if self.group.machine.has_published(index) {
+            return Ok(self.snapshot());
         }
-        let index = rx.await.unwrap_or(Err(ReadError::Stopped))?;
         let mut position = self.group.machine.position();
         let mut fault = self.group.machine.fault();
         let applied = async {
@@ -218,7 +202,7 @@ impl Store for ReplicatedStore {
         let committed = async {
             match &command {
                 Command::Txn { fence: Some(fence), .. } => self.commit_fenced(command.clone(), *fence).await,
-                _ => self.commit_anywhere(command.clone()).await,
+                _ => self.commit_anywhere(&command).await,
             }
         };
         let committed = committed.instrument(tracing::debug_span!("propose", group = %self.group.id));

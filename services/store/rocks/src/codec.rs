@@ -1,6 +1,6 @@
 //! Little binary encoding: variable-length integers and length-prefixed bytes. Decoding never panics and never reads past the end.
 
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DecodeError {
@@ -75,7 +75,7 @@ impl Reader {
     }
 
     pub fn u8(&mut self) -> Result<u8, DecodeError> {
-        Ok(self.take(1)?[0])
+        self.rest.try_get_u8().map_err(|_| DecodeError::Short)
     }
 
     pub fn bool(&mut self) -> Result<bool, DecodeError> {
@@ -94,7 +94,7 @@ impl Reader {
             }
             value |= u64::from(byte & 0x7f) << (7 * i);
             if byte < 0x80 {
-                let _ = self.rest.split_to(i + 1);
+                self.rest.advance(i + 1);
                 return Ok(value);
             }
         }

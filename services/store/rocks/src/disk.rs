@@ -192,6 +192,10 @@ impl HostDisk {
         self.writer.submit(Job { ops, durability, done });
     }
 
+    pub(crate) fn defer(&self, op: Op) {
+        self.writer.defer(op);
+    }
+
     pub(crate) fn closed(&self, id: &GroupId) {
         self.open.lock().remove(id);
     }

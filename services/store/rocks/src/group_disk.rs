@@ -160,10 +160,13 @@ impl GroupDisk {
         self.submit(vec![op], Durability::Synced, Some(done));
     }
 
-    /// Not synced by itself: it never runs ahead of the entries it names, and losing it only makes a restart learn it again.
+    /// Written with the host's next write: it never runs ahead of the entries it names, and losing it only makes a restart learn it again.
     pub fn save_committed(&self, committed: Vec<u8>) {
         let op = Op::Put { family: Family::Meta, key: self.meta_key(b'c'), value: committed };
-        self.submit(vec![op], Durability::Unsynced, None);
+        let closed = self.closed.read();
+        if !*closed {
+            self.disk.defer(op);
+        }
     }
 
     /// Entries in `range`, in order, until they add up to `max_bytes`; at least one if there is one.

@@ -74,6 +74,8 @@ pub(crate) struct Writer {
 struct Queue {
     jobs: VecDeque<Job>,
     bytes: usize,
+    /// Changes that wait for the next job.
+    deferred: Vec<Op>,
     closed: bool,
     poisoned: bool,
 }
@@ -93,7 +95,7 @@ impl Writer {
         Arc::new(Self { engine, queue: Mutex::default(), ready: Condvar::new(), notify: tokio::sync::Notify::new(), space })
     }
 
-    pub fn submit(&self, job: Job) {
+    pub fn submit(&self, mut job: Job) {
         let refused = {
             let mut queue = self.queue.lock();
             if queue.closed {
@@ -101,6 +103,7 @@ impl Writer {
             } else if queue.poisoned {
                 Some((job, DiskError::Poisoned))
             } else {
+                job.ops.splice(..0, queue.deferred.drain(..));
                 queue.bytes += job.size();
                 queue.jobs.push_back(job);
                 None
@@ -112,6 +115,14 @@ impl Writer {
                 self.ready.notify_one();
                 self.notify.notify_one();
             }
+        }
+    }
+
+    /// Writes `op` ahead of the next job, which saves a wake-up and a system call. It is lost if no job follows.
+    pub fn defer(&self, op: Op) {
+        let mut queue = self.queue.lock();
+        if !queue.closed && !queue.poisoned {
+            queue.deferred.push(op);
         }
     }
 
