@@ -32,7 +32,8 @@ struct Families {
 
 struct Family {
     help: &'static str,
-    series: BTreeMap<Vec<(&'static str, String)>, Series>,
+    /// Sorted by labels, so that borrowed labels find a series without an allocation.
+    series: Vec<(Labels, Series)>,
 }
 
 #[derive(Clone)]
@@ -131,14 +132,14 @@ impl Metrics {
 
     fn series(&self, name: &'static str, help: &'static str, labels: &[(&'static str, &str)], new: impl FnOnce() -> Series) -> Series {
         let mut families = self.0.lock();
-        let key: Vec<(&'static str, String)> = labels.iter().map(|(k, v)| (*k, (*v).to_owned())).collect();
-        let family = families.by_name.entry(name).or_insert_with(|| Family { help, series: BTreeMap::new() });
-        if let Some(found) = family.series.get(&key) {
-            return found.clone();
-        }
+        let family = families.by_name.entry(name).or_insert_with(|| Family { help, series: Vec::new() });
+        let at = match family.series.binary_search_by(|(known, _)| known.iter().map(|(k, v)| (*k, v.as_str())).cmp(labels.iter().copied())) {
+            Ok(at) => return family.series[at].1.clone(),
+            Err(at) => at,
+        };
         let fresh = new();
         if family.series.len() < MAX_SERIES {
-            family.series.insert(key, fresh.clone());
+            family.series.insert(at, (labels.iter().map(|(k, v)| (*k, (*v).to_owned())).collect(), fresh.clone()));
         } else {
             families.dropped += 1;
         }
@@ -148,7 +149,7 @@ impl Metrics {
     /// Forgets every series of a cluster. Handles that are still held count on, unseen.
     pub fn drop_cluster(&self, cluster: &str) {
         for family in self.0.lock().by_name.values_mut() {
-            family.series.retain(|labels, _| !labels.iter().any(|(k, v)| *k == CLUSTER && v == cluster));
+            family.series.retain(|(labels, _)| !labels.iter().any(|(k, v)| *k == CLUSTER && v == cluster));
         }
     }
 
