@@ -12,11 +12,14 @@ use std::task::{Context, Poll, ready};
 use bytes::{Buf, BytesMut};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// What is kept at most. Two full TLS records: more gains nothing, and every busy connection holds as much.
-const KEPT: usize = 32 * 1024;
+/// What is kept at most: four full TLS records, which is what rustls takes at once and the kernel sends as one segment.
+const KEPT: usize = 64 * 1024;
 
-/// A write of this size fills a TLS record by itself and is passed on without a copy.
-const LARGE: usize = 16 * 1024;
+/// A write of this size is passed on without a copy.
+const LARGE: usize = KEPT;
+
+/// The buffer begins at this size, and grows to [`KEPT`] in one step.
+const SMALL: usize = 4 * 1024;
 
 /// A stream that gathers small writes until the flush after next. Reads pass through.
 pub struct Gather<S> {
@@ -41,17 +44,26 @@ impl<S: AsyncWrite + Unpin> Gather<S> {
             }
             self.kept.advance(written);
         }
-        // An idle connection holds no buffer.
-        self.kept = BytesMut::new();
         Poll::Ready(Ok(()))
     }
 
     /// Makes room; then says whether `length` more bytes are to be passed on directly.
     fn poll_make_room(&mut self, cx: &mut Context<'_>, length: usize) -> Poll<io::Result<bool>> {
-        if length >= LARGE || self.kept.len() + length > KEPT {
+        if length >= LARGE || self.kept.len() == KEPT {
             ready!(self.poll_pass_on(cx))?;
         }
         Poll::Ready(Ok(length >= LARGE))
+    }
+
+    /// Keeps as much of `bytes` as fits, and returns how much that is.
+    fn keep(&mut self, bytes: &[u8]) -> usize {
+        let bytes = &bytes[..bytes.len().min(KEPT - self.kept.len())];
+        let needed = self.kept.len() + bytes.len();
+        if needed > self.kept.capacity() {
+            self.kept.reserve(if needed <= SMALL { SMALL } else { KEPT } - self.kept.len());
+        }
+        self.kept.extend_from_slice(bytes);
+        bytes.len()
     }
 }
 
@@ -61,8 +73,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Gather<S> {
         if ready!(this.poll_make_room(cx, bytes.len()))? {
             return Pin::new(&mut this.inner).poll_write(cx, bytes);
         }
-        this.kept.extend_from_slice(bytes);
-        Poll::Ready(Ok(bytes.len()))
+        Poll::Ready(Ok(this.keep(bytes)))
     }
 
     fn poll_write_vectored(self: Pin<&mut Self>, cx: &mut Context<'_>, slices: &[IoSlice<'_>]) -> Poll<io::Result<usize>> {
@@ -71,8 +82,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Gather<S> {
         if ready!(this.poll_make_room(cx, length))? {
             return Pin::new(&mut this.inner).poll_write_vectored(cx, slices);
         }
-        slices.iter().for_each(|slice| this.kept.extend_from_slice(slice));
-        Poll::Ready(Ok(length))
+        Poll::Ready(Ok(slices.iter().map(|slice| this.keep(slice)).sum()))
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -87,6 +97,8 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Gather<S> {
             return Poll::Pending;
         }
         ready!(this.poll_pass_on(cx))?;
+        // An idle connection holds no buffer.
+        this.kept = BytesMut::new();
         ready!(Pin::new(&mut this.inner).poll_flush(cx))?;
         this.yielded = false;
         Poll::Ready(Ok(()))

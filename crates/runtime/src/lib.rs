@@ -8,6 +8,7 @@
 
 pub mod budget;
 pub mod certificate_files;
+pub mod cork;
 pub mod cpu;
 pub mod cpu_time;
 pub mod delay;

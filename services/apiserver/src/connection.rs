@@ -15,6 +15,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Notify;
 use wheelhouse_client::{ResponseBody, Transport, TransportError};
 use wheelhouse_meta::Status;
+use wheelhouse_runtime::cork::cork;
 use wheelhouse_runtime::cpu_time::inherit;
 use wheelhouse_runtime::{Gather, first_bytes};
 
@@ -38,6 +39,9 @@ const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(20);
 const HEADER_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a connection beyond the cluster's limit stays open to get its 429.
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How an HTTP/2 client begins (RFC 9113, section 3.4).
+const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 /// Runs hyper's tasks on the CPU budget of the connection's cluster.
 #[derive(Clone, Copy)]
@@ -123,7 +127,9 @@ where
             Ok::<_, Infallible>(abortable(response.map(|body| responses.track(body))))
         })
     });
-    let connection = builder.serve_connection_with_upgrades(TokioIo::new(Gather::new(io)), service);
+    let is_http2 = io.buffer().starts_with(HTTP2_PREFACE);
+    let (io, cork) = cork(Gather::new(io), is_http2);
+    let connection = builder.serve_connection_with_upgrades(TokioIo::new(io), service);
     tokio::pin!(connection);
     let served = async {
         tokio::select! {
@@ -136,7 +142,7 @@ where
     };
     let ended = tokio::select! {
         biased;
-        ended = served => ended,
+        ended = cork.drive(served) => ended.unwrap_or_else(|error| Err(error.into())),
         () = backlog.stalled(&account) => return tracing::debug!("closed a connection whose client stopped reading"),
     };
     if let Err(error) = ended {
