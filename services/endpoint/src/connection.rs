@@ -6,14 +6,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use parking_lot::Mutex;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, Interest};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tracing::Instrument;
 use wheelhouse_base::HostName;
 use wheelhouse_runtime::{proxy, trace_context};
 
+use crate::copy::one_way;
 use crate::hello::{self, Hello, MAX_HELLO};
 use crate::listener::{Admitted, Endpoint};
 use crate::table::{Candidate, Route};
@@ -27,9 +27,6 @@ const CONNECT_TIME: Duration = Duration::from_secs(1);
 /// How long a replica may take to answer a hello. It is CPU time and a queue, no disk.
 const ANSWER_TIME: Duration = Duration::from_secs(10);
 
-/// Nothing in either direction for so long ends a connection: upstream's limit for idle streams (exec, port-forward).
-const IDLE_TIME: Duration = Duration::from_secs(4 * 60 * 60);
-
 /// A dead peer is noticed after 30 s idle and three probes of 10 s, or when the kernel gives up retransmitting.
 ///
 /// `TCP_USER_TIMEOUT` would be quicker, but Linux also applies it to a live peer that pauses reading, such as a log piped into a pager.
@@ -39,15 +36,6 @@ const KEEPALIVE_PROBES: u32 = 3;
 
 /// Bounds the kernel memory for a peer that does not read. Bytes in flight do not count, so distant clients keep their throughput.
 const MAX_UNSENT: u32 = 256 * 1024;
-
-/// One read. Large answers are lists; bigger buffers bring nothing with a socket in between.
-const BUFFER: usize = 64 * 1024;
-
-/// A read of a whole TLS record or more is part of a bulk transfer.
-const BULK: usize = 16 * 1024;
-
-/// Buffers that are kept for the next read, not counting those in use.
-const SPARE_BUFFERS: usize = 64;
 
 /// Runs a connection to its end.
 pub(crate) async fn carry(endpoint: Arc<Endpoint>, mut admitted: Admitted, mut client: TcpStream, address: SocketAddr) {
@@ -189,102 +177,11 @@ async fn splice(endpoint: &Endpoint, route: &Route, host: &HostName, client: &Tc
     }
 }
 
-/// Copies until the source ends, then says so to the sink. A buffer is held only while bytes are on their way, so an idle connection costs none.
-async fn one_way(from: &TcpStream, to: &TcpStream, on_read: impl Fn(u64)) -> io::Result<()> {
-    loop {
-        timeout(IDLE_TIME, from.readable()).await.map_err(|_| io::ErrorKind::TimedOut)??;
-        let mut buffer = Buffer::take();
-        let read = match from.try_read(&mut buffer.0) {
-            Ok(0) => return shut_down_write(to),
-            Ok(read) => read,
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => continue,
-            Err(error) => return Err(error),
-        };
-        on_read(read as u64);
-        let mut rest = &buffer.0[..read];
-        while !rest.is_empty() {
-            match to.try_write(rest) {
-                Ok(written) => rest = &rest[written..],
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => wait_for_room(from, to).await?,
-                Err(error) => return Err(error),
-            }
-        }
-        // tokio would let a bulk transfer keep the worker for 128 reads, and other clusters' requests wait for milliseconds.
-        if read >= BULK {
-            drop(buffer);
-            tokio::task::yield_now().await;
-        }
-    }
-}
-
-/// Waits until `to` takes more bytes. It may pause for as long as `from` keeps the connection: replicas drop clients that stall for too long.
-async fn wait_for_room(from: &TcpStream, to: &TcpStream) -> io::Result<()> {
-    tokio::select! {
-        biased;
-        writable = timeout(IDLE_TIME, to.writable()) => writable?,
-        _ = from.ready(Interest::ERROR) => Err(io::ErrorKind::ConnectionReset.into()),
-    }
-}
-
-fn shut_down_write(stream: &TcpStream) -> io::Result<()> {
-    socket2::SockRef::from(stream).shutdown(std::net::Shutdown::Write)
-}
-
 /// Small messages at once, and dead peers noticed. What cannot be set is not worth a connection.
-fn tune(stream: &TcpStream) {
+pub(crate) fn tune(stream: &TcpStream) {
     let _ = stream.set_nodelay(true);
     let socket = socket2::SockRef::from(stream);
     let keepalive = socket2::TcpKeepalive::new().with_time(KEEPALIVE_IDLE).with_interval(KEEPALIVE_INTERVAL).with_retries(KEEPALIVE_PROBES);
     let _ = socket.set_tcp_keepalive(&keepalive);
     let _ = socket.set_tcp_notsent_lowat(MAX_UNSENT);
-}
-
-/// A buffer out of the common store, returned when it is dropped.
-struct Buffer(Vec<u8>);
-
-static SPARES: Mutex<Vec<Vec<u8>>> = Mutex::new(Vec::new());
-
-impl Buffer {
-    fn take() -> Self {
-        Self(SPARES.lock().pop().unwrap_or_else(|| vec![0; BUFFER]))
-    }
-}
-
-impl Drop for Buffer {
-    fn drop(&mut self) {
-        let mut spares = SPARES.lock();
-        if spares.len() < SPARE_BUFFERS {
-            spares.push(std::mem::take(&mut self.0));
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::net::TcpListener;
-
-    use super::*;
-
-    /// The endpoint's end of a connection, and its peer's.
-    async fn pair() -> (TcpStream, TcpStream) {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let peer = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
-        let (ours, _) = listener.accept().await.unwrap();
-        tune(&ours);
-        (ours, peer)
-    }
-
-    #[tokio::test]
-    async fn a_client_that_does_not_read_stays_until_the_replica_resets_the_connection() {
-        let (from, replica) = pair().await;
-        let (mut to, _client) = pair().await;
-        assert_eq!(socket2::SockRef::from(&to).tcp_user_timeout().unwrap(), None);
-        while timeout(Duration::from_millis(100), to.write_all(&[0; BUFFER])).await.is_ok() {}
-        socket2::SockRef::from(&replica).set_linger(Some(Duration::ZERO)).unwrap();
-        drop(replica);
-        // A late acknowledgement may still make some room.
-        while timeout(Duration::from_secs(60), wait_for_room(&from, &to)).await.expect("the reset ends the wait").is_ok() {
-            let _ = to.try_write(&[0; BUFFER]);
-        }
-    }
 }

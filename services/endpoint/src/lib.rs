@@ -15,6 +15,7 @@
 pub mod cluster_addresses;
 pub mod config;
 pub mod connection;
+mod copy;
 pub mod hello;
 pub mod listener;
 pub mod metrics;
