@@ -14,7 +14,7 @@
 //! not an edge, so a wake-up that is lost or late changes nothing.
 //!
 //! A bucket exists while a watch uses it. The applier makes no allocation per watch, and leaves waking a crowd of them to the
-//! [relay](WatchHub::relay).
+//! [relay](WatchHub::relay), which paces it.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -25,9 +25,11 @@ use arc_swap::ArcSwap;
 use async_trait::async_trait;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::{mpsc, watch};
+use tokio::time::Instant;
 use wheelhouse_base::Revision;
 use wheelhouse_mvcc::{Batch, Event, KeyRange, MemoryUse, Snapshot};
 
+use crate::pacing::Pace;
 use crate::{Changes, ReadError, Watch, WatchError};
 
 /// Batches that a bucket keeps at hand. A watch further behind reads the root's history instead, which costs it a look at every
@@ -59,12 +61,20 @@ pub struct WatchHub {
 #[derive(Debug)]
 struct Wakeup {
     changed: watch::Sender<()>,
-    is_queued: Arc<AtomicBool>,
+    crowd: Arc<Crowd>,
+}
+
+/// What the relay knows of a bucket.
+#[derive(Debug, Default)]
+struct Crowd {
+    /// The relay has a [`Wakeup`] for this bucket.
+    is_queued: AtomicBool,
+    pace: Mutex<Pace>,
 }
 
 impl Drop for Wakeup {
     fn drop(&mut self) {
-        self.is_queued.store(false, Ordering::SeqCst);
+        self.crowd.is_queued.store(false, Ordering::SeqCst);
         self.changed.send_replace(());
     }
 }
@@ -74,8 +84,7 @@ struct Bucket {
     prefix: Box<[u8]>,
     /// The bucket's watches look at the hub again whenever this is sent.
     changed: watch::Sender<()>,
-    /// The relay has a [`Wakeup`] for this bucket.
-    is_queued: Arc<AtomicBool>,
+    crowd: Arc<Crowd>,
     recent: Mutex<Recent>,
 }
 
@@ -151,8 +160,22 @@ impl WatchHub {
     pub async fn relay(&self) {
         let (sender, mut wakeups) = mpsc::channel(RELAYED_BUCKETS);
         *self.relay.lock() = Some(sender);
-        while let Some(wakeup) = wakeups.recv().await {
-            drop(wakeup);
+        let mut delayed: Vec<(Instant, Wakeup)> = Vec::new();
+        loop {
+            let received = match delayed.iter().map(|(due, _)| *due).min() {
+                Some(due) => tokio::time::timeout_at(due, wakeups.recv()).await,
+                None => Ok(wakeups.recv().await),
+            };
+            let now = Instant::now();
+            match received {
+                Ok(Some(wakeup)) => {
+                    let due = wakeup.crowd.pace.lock().next_round(now, wakeup.changed.receiver_count());
+                    delayed.push((due, wakeup));
+                }
+                Ok(None) => return,
+                Err(_due) => {}
+            }
+            delayed.retain(|(due, _)| *due > now);
         }
     }
 
@@ -160,10 +183,10 @@ impl WatchHub {
         if bucket.changed.receiver_count() <= CROWD {
             return bucket.changed.send_replace(());
         }
-        if bucket.is_queued.swap(true, Ordering::SeqCst) {
+        if bucket.crowd.is_queued.swap(true, Ordering::SeqCst) {
             return;
         }
-        let wakeup = Wakeup { changed: bucket.changed.clone(), is_queued: Arc::clone(&bucket.is_queued) };
+        let wakeup = Wakeup { changed: bucket.changed.clone(), crowd: Arc::clone(&bucket.crowd) };
         if let Some(relay) = &*self.relay.lock() {
             let _ = relay.try_send(wakeup);
         }
@@ -242,7 +265,7 @@ impl WatchHub {
         let new = || {
             let floor = self.root.load().revision();
             let recent = Mutex::new(Recent { floor, batches: VecDeque::new() });
-            Arc::new(Bucket { prefix: prefix.into(), changed: watch::Sender::new(()), is_queued: Arc::default(), recent })
+            Arc::new(Bucket { prefix: prefix.into(), changed: watch::Sender::new(()), crowd: Arc::default(), recent })
         };
         buckets.entry(prefix.into()).or_insert_with(new).clone()
     }
@@ -325,7 +348,8 @@ pub struct HubWatch {
 
 /// What looking at one stretch of history found.
 enum Look {
-    Found(Changes),
+    /// A batch that concerns the range. The position has moved past it.
+    Found(Arc<Batch>),
     /// More is to be looked at.
     Again,
     /// Everything published is known.
@@ -345,8 +369,11 @@ impl HubWatch {
                 self.looked = self.position;
                 break;
             };
-            if let Some(changes) = self.take(&batch) {
-                return Ok(Look::Found(changes));
+            if batch.revision > self.position {
+                self.position = batch.revision;
+                if self.concerns(&batch) {
+                    return Ok(Look::Found(batch));
+                }
             }
         }
         self.position = self.position.max(self.looked);
@@ -384,13 +411,8 @@ impl HubWatch {
         batch.events.iter().any(|event| self.range.contains(&event.kv.key))
     }
 
-    fn take(&mut self, batch: &Batch) -> Option<Changes> {
-        if batch.revision <= self.position {
-            return None;
-        }
-        self.position = batch.revision;
-        let events: Vec<Event> = batch.events.iter().filter(|event| self.range.contains(&event.kv.key)).cloned().collect();
-        (!events.is_empty()).then_some(Changes { revision: batch.revision, events })
+    fn events_of<'b>(&self, batch: &'b Batch) -> impl Iterator<Item = &'b Event> {
+        batch.events.iter().filter(|event| self.range.contains(&event.kv.key))
     }
 }
 
@@ -403,12 +425,22 @@ impl Watch for HubWatch {
             }
             self.changed.borrow_and_update();
             match self.look()? {
-                Look::Found(changes) => return Ok(changes),
+                Look::Found(batch) => return Ok(Changes { revision: batch.revision, events: self.events_of(&batch).cloned().collect() }),
                 Look::Again => tokio::task::coop::consume_budget().await,
                 // The bucket lives as long as this watch, so the channel cannot be closed.
                 Look::Done => drop(self.changed.changed().await),
             }
         }
+    }
+
+    fn visit_next(&mut self, visit: &mut dyn FnMut(&Event)) -> Result<bool, WatchError> {
+        // Looking for more is left to `next`, which yields to other tasks.
+        if self.ready.is_empty() {
+            return Ok(false);
+        }
+        let Look::Found(batch) = self.look()? else { return Ok(false) };
+        self.events_of(&batch).for_each(visit);
+        Ok(true)
     }
 
     fn position(&self) -> Revision {

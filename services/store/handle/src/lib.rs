@@ -12,6 +12,7 @@
 mod error;
 mod hub;
 mod memory;
+mod pacing;
 mod retention;
 mod size;
 pub mod suite;
@@ -88,6 +89,12 @@ pub trait Store: Send + Sync + 'static {
 pub trait Watch: Send {
     /// The next revision's events that fall into the range. Cancel-safe: a dropped future loses nothing.
     async fn next(&mut self) -> Result<Changes, WatchError>;
+
+    /// Like [`next`](Self::next) for a revision that the cursor has at hand, without waiting or copying. False if it has none at hand, which does
+    /// not mean that `next` would wait.
+    fn visit_next(&mut self, _visit: &mut dyn FnMut(&wheelhouse_mvcc::Event)) -> Result<bool, WatchError> {
+        Ok(false)
+    }
 
     /// Everything up to this revision has been returned or did not concern the range. What a bookmark carries. It moves with the store
     /// while nothing concerns the range, also when [`next`](Self::next) is not polled.
