@@ -4,7 +4,7 @@
 //! selectors answer 400.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use wheelhouse_base::Revision;
 use wheelhouse_meta::Status;
@@ -134,6 +134,13 @@ pub struct Selection {
     reads_object: bool,
 }
 
+/// The labels and selectable fields of one record, each decoded at first use.
+#[derive(Default)]
+pub struct Attributes {
+    labels: OnceLock<BTreeMap<String, String>>,
+    fields: OnceLock<Vec<(&'static str, String)>>,
+}
+
 impl Selection {
     pub fn parse(query: &Query, resource: &Arc<Resource>, name: &str) -> Answer<Self> {
         let labels = LabelSelector::parse(query.text("labelSelector")).map_err(|error| Status::bad_request(error.to_string()))?;
@@ -166,6 +173,16 @@ impl Selection {
 
     /// Whether a record is selected. A value that cannot be read has no labels and no fields.
     pub fn matches(&self, key: &[u8], value: &[u8]) -> bool {
+        self.matches_with(key, value, &Attributes::default())
+    }
+
+    /// Whether matching decodes the value, so that sharing its [`Attributes`] pays.
+    pub fn reads_value(&self) -> bool {
+        self.reads_object || !self.labels.is_everything()
+    }
+
+    /// Like [`matches`](Self::matches). `attributes` belong to this value and resource.
+    pub fn matches_with(&self, key: &[u8], value: &[u8], attributes: &Attributes) -> bool {
         let resource = &self.resource;
         if self.is_everything() {
             return true;
@@ -175,7 +192,7 @@ impl Selection {
             return false;
         }
         if !self.labels.is_everything() {
-            let labels: BTreeMap<String, String> = stored::labels(value);
+            let labels = attributes.labels.get_or_init(|| stored::labels(value));
             if !self.labels.matches_by(|key| labels.get(key).map(String::as_str)) {
                 return false;
             }
@@ -183,7 +200,7 @@ impl Selection {
         if self.fields.is_everything() {
             return true;
         }
-        let fields = if self.reads_object { object_fields(resource, value) } else { Vec::new() };
+        let fields = if self.reads_object { attributes.fields.get_or_init(|| object_fields(resource, value)).as_slice() } else { &[] };
         self.fields.matches_by(|field| match field {
             "metadata.name" => name,
             "metadata.namespace" => namespace,

@@ -8,6 +8,9 @@
 //! and is cut off when the ring laps it. What an event means to a watch depends on whether the object was and is selected: an object that begins
 //! to match is ADDED, one that stops is DELETED (with its old content), and one that does neither is not shown.
 //!
+//! Events that are ready together leave as one piece, which is one frame of HTTP/2. The store wakes a crowd of watches in rounds, so under load
+//! most events are.
+//!
 //! A watch of custom resources has a second cursor, on their definition: it ends when what the definition says changes, or when it goes.
 
 pub mod cache;
@@ -32,7 +35,7 @@ use crate::body::Body;
 use crate::conversion;
 use crate::encode::{Form, Item};
 use crate::frozen::Freezes;
-use crate::list::options::{ListOptions, Selection};
+use crate::list::options::{Attributes, ListOptions, Selection};
 use crate::repair;
 use crate::request::Answer;
 use crate::request::media::{Encoding, View};
@@ -55,8 +58,11 @@ const MIN_LIFE: Duration = Duration::from_secs(1800);
 /// However long a client asks for, a watch ends after a month: the sum of now and its life must exist.
 const MAX_LIFE: Duration = Duration::from_secs(30 * 86_400);
 
-/// About how many bytes of initial objects are encoded ahead of the client.
+/// About how many bytes of events or initial objects are encoded ahead of the client.
 const PIECE_BYTES: usize = 64 * 1024;
+
+/// Revisions that a watch looks at in one step, whether or not it selects their objects.
+const MAX_REVISIONS: usize = 128;
 
 /// The annotation that ends the initial events (KEP-3157).
 const INITIAL_EVENTS_END: &str = "k8s.io/initial-events-end";
@@ -95,8 +101,10 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
     let range = range_of(&form, namespace, &options.selection);
     let life = options.timeout_seconds.map_or_else(random_life, Duration::from_secs).min(MAX_LIFE);
     let end = Instant::now() + life;
+    let (events, storage_index) = (&cx.server.events, form.resource.storage_index);
     let mut state = State {
-        shared: cx.server.events.open(form.resource.storage_index),
+        shared: events.frames.open(storage_index),
+        attributes: options.selection.reads_value().then(|| events.attributes.open(storage_index)),
         converting: conversion::is_needed(&form.resource).then(|| Arc::clone(cx.server)),
         form,
         selection: options.selection,
@@ -115,6 +123,8 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
         account: cx.server.transit().clone(),
         timer: Box::pin(tokio::time::sleep_until(end)),
         pending: VecDeque::new(),
+        pending_bytes: 0,
+        shown: 0,
         first_row: true,
         finished: false,
     };
@@ -125,7 +135,7 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
     if let Some(snapshot) = start.initial {
         let records = conversion::snapshot(cx.server, &state.form.resource, snapshot, &range).await?;
         let (footprint, charge) = (records.footprint(), transit::charge_records(records.own_bytes(), &state.account));
-        let initial = Initial { records: records.without_history(), range, _charge: charge };
+        let initial = Initial { records: records.without_history(), range, shared: events.initial_frames.open(storage_index), _charge: charge };
         state.initial = Some(storage.pin(initial, footprint, &state.account));
     }
     let stream = futures::stream::unfold(state, |mut state| async move {
@@ -179,13 +189,16 @@ impl Start {
 struct Initial {
     records: Records,
     range: KeyRange,
+    shared: cache::Frames,
     _charge: Charge,
 }
 
 struct State {
     form: Form,
     selection: Selection,
-    shared: cache::Watching,
+    shared: cache::Frames,
+    /// For a watch whose selectors decode objects.
+    attributes: Option<cache::SharedAttributes>,
     /// Who asks the webhook, where objects have to be converted.
     converting: Option<Arc<ApiServer>>,
     store: Weak<dyn Store>,
@@ -205,6 +218,9 @@ struct State {
     /// Charged for every encoded event until all clients that share it have read it.
     account: Account,
     pending: VecDeque<Bytes>,
+    pending_bytes: usize,
+    /// Events that are not counted in `sent` yet, which all watches share.
+    shown: u64,
     first_row: bool,
     finished: bool,
 }
@@ -230,15 +246,31 @@ impl State {
     /// What waits, in one piece up to a limit: a frame of HTTP/2 and a turn of its connection cost more than copying an event.
     fn take_pending(&mut self) -> Option<Bytes> {
         let first = self.pending.pop_front()?;
-        let Some(second) = self.pending.front() else { return Some(first) };
-        if first.len() + second.len() > PIECE_BYTES {
+        let mut length = first.len();
+        let fits = |next: &&Bytes| {
+            let fits = next.len() < PIECE_BYTES / 2 && length < PIECE_BYTES;
+            length += if fits { next.len() } else { 0 };
+            fits
+        };
+        let joined = if first.len() < PIECE_BYTES / 2 && self.has_room() { self.pending.iter().take_while(fits).count() } else { 0 };
+        self.pending_bytes -= length;
+        if joined == 0 {
             return Some(first);
         }
-        let mut piece = Vec::from(first);
-        while let Some(next) = self.pending.pop_front_if(|next| piece.len() + next.len() <= PIECE_BYTES) {
-            piece.extend_from_slice(&next);
-        }
-        Some(self.account.charge(piece.capacity()).hold(piece))
+        let mut piece = Vec::with_capacity(length);
+        piece.extend_from_slice(&first);
+        self.pending.drain(..joined).for_each(|next| piece.extend_from_slice(&next));
+        Some(self.account.charge(length).hold(piece))
+    }
+
+    /// Whether the budget allows reading ahead and copying. Otherwise a watch holds one event at a time, which it shares with the others.
+    fn has_room(&self) -> bool {
+        self.account.used() < self.account.limit() / 2
+    }
+
+    fn queue(&mut self, frame: Bytes) {
+        self.pending_bytes += frame.len();
+        self.pending.push_back(frame);
     }
 
     fn send_initial(&mut self) {
@@ -257,11 +289,17 @@ impl State {
         let mut piece = Vec::new();
         let mut last = None;
         for kv in initial.records.range(&initial.range.start, &end) {
-            last = Some(kv.key.clone());
-            if !self.selection.matches_record(kv) {
+            last = Some(kv);
+            if !self.selects(kv) {
                 continue;
             }
-            if let Some(frame) = self.frame("ADDED", kv.mod_revision, self.form.verified.readable(&self.form.resource, kv)) {
+            let key = self.key("ADDED", kv.mod_revision);
+            let frame = key.and_then(|key| initial.shared.get(&key, &kv.key)).or_else(|| {
+                let frame = self.frame("ADDED", kv.mod_revision, self.form.verified.readable(&self.form.resource, kv))?;
+                key.inspect(|key| initial.shared.put(*key, &kv.key, &frame, frame.len()));
+                Some(frame)
+            });
+            if let Some(frame) = frame {
                 piece.extend_from_slice(&frame);
             }
             if piece.len() >= PIECE_BYTES || self.finished {
@@ -273,10 +311,10 @@ impl State {
         }
         let more = piece.len() >= PIECE_BYTES;
         if !piece.is_empty() {
-            self.pending.push_back(self.account.charge(piece.capacity()).hold(piece));
+            self.queue(self.account.charge(piece.capacity()).hold(piece));
         }
         if let (true, Some(last)) = (more, last) {
-            initial.range = KeyRange { start: crate::list::next_key(&last), end: Some(end) };
+            initial.range = KeyRange { start: crate::list::next_key(&last.key), end: Some(end) };
         } else if self.bookmark_after_initial {
             self.push_bookmark(initial.records.revision(), true);
         }
@@ -313,7 +351,10 @@ impl State {
             changes = cursor.next() => match changes {
                 Ok(changes) if self.freezes.since(self.after, changes.revision, || self.store.upgrade()) => self.expire_frozen(),
                 Ok(changes) => match &self.converting {
-                    None => changes.events.iter().for_each(|event| self.show(event)),
+                    None => {
+                        changes.events.iter().for_each(|event| self.show(event));
+                        self.show_ready();
+                    }
                     Some(server) => match conversion::events(server, &self.form.resource, &changes.events).await {
                         Ok(events) => events.iter().for_each(|event| self.show(event)),
                         Err(status) => self.refuse(&status),
@@ -325,6 +366,45 @@ impl State {
             // What is due is done in the next turn.
             () = &mut self.timer => {}
         }
+        self.sent.add(std::mem::take(&mut self.shown));
+    }
+
+    /// Queues the events that the cursor has at hand, up to one piece.
+    fn show_ready(&mut self) {
+        if !self.has_room() {
+            return;
+        }
+        let Some(mut cursor) = self.cursor.take() else { return };
+        for _ in 0..MAX_REVISIONS {
+            if self.finished || self.pending_bytes >= PIECE_BYTES {
+                break;
+            }
+            let visited = cursor.visit_next(&mut |event| {
+                if !self.finished && self.freezes.since(self.after, event.kv.mod_revision, || self.store.upgrade()) {
+                    self.expire_frozen();
+                }
+                self.show(event);
+            });
+            match visited {
+                Ok(true) => {}
+                Ok(false) => break,
+                Err(error) => self.fail(&error),
+            }
+        }
+        self.cursor = Some(cursor);
+    }
+
+    /// Whether the watch selects a record. Each kubelet selects pods by a field, and all of them share one decoding.
+    fn selects(&self, record: &KeyValue) -> bool {
+        let Some(shared) = &self.attributes else { return self.selection.matches_record(record) };
+        let key = (self.form.resource.index, record.mod_revision);
+        let attributes = shared.get(&key, &record.key).unwrap_or_else(|| {
+            let attributes = Arc::<Attributes>::default();
+            // Decoded labels take a few times their stored size, and are a small part of most objects.
+            shared.put(key, &record.key, &attributes, 2 * record.value.len());
+            attributes
+        });
+        self.selection.matches_with(&record.key, &record.value, &attributes)
     }
 
     /// Queues what an event means to this watch.
@@ -332,8 +412,8 @@ impl State {
         if self.finished {
             return;
         }
-        let was = event.prev.as_ref().filter(|prev| self.selection.matches_record(prev));
-        let is = event.kind == EventKind::Put && self.selection.matches_record(&event.kv);
+        let was = event.prev.as_ref().filter(|prev| self.selects(prev));
+        let is = event.kind == EventKind::Put && self.selects(&event.kv);
         let revision = event.kv.mod_revision;
         let (name, value) = match (was, is) {
             (None, false) => return,
@@ -341,10 +421,15 @@ impl State {
             (Some(_), true) => ("MODIFIED", &event.kv.value),
             (Some(prev), false) => ("DELETED", &prev.value),
         };
-        let frame = if self.is_table() { self.frame(name, revision, self.readable(value)) } else { self.shared_frame(name, revision, value) };
+        let (key, record) = (self.key(name, revision), &event.kv.key);
+        let frame = key.and_then(|key| self.shared.get(&key, record)).or_else(|| {
+            let frame = self.frame(name, revision, self.readable(value))?;
+            key.inspect(|key| self.shared.put(*key, record, &frame, frame.len()));
+            Some(frame)
+        });
         if let Some(frame) = frame {
-            self.sent.increment();
-            self.pending.push_back(frame);
+            self.shown += 1;
+            self.queue(frame);
         }
     }
 
@@ -352,19 +437,10 @@ impl State {
         Ok(repair::readable(&self.form.resource, value)?.value)
     }
 
-    fn is_table(&self) -> bool {
-        matches!(self.form.media.view, View::Table { .. })
-    }
-
-    /// A frame that every watch of the same form shares. Tables are not shared: their cells hold ages.
-    fn shared_frame(&mut self, name: &'static str, revision: Revision, value: &Bytes) -> Option<Bytes> {
-        let key = EventKey { revision, resource: self.form.resource.index, media: self.form.media, name };
-        if let Some(frame) = self.shared.get(&key) {
-            return Some(frame);
-        }
-        let frame = self.frame(name, revision, self.readable(value))?;
-        self.shared.put(key, frame.clone());
-        Some(frame)
+    /// What every watch of the same form shares a frame under. Tables are not shared: their cells hold ages.
+    fn key(&self, name: &'static str, revision: Revision) -> Option<EventKey> {
+        let media = self.form.media;
+        (!matches!(media.view, View::Table { .. })).then_some(EventKey { revision, resource: self.form.resource.index, media, name })
     }
 
     fn frame(&mut self, name: &str, revision: Revision, value: Answer<Bytes>) -> Option<Bytes> {
@@ -386,7 +462,7 @@ impl State {
     fn push_bookmark(&mut self, revision: Revision, ends_initial: bool) {
         let value = self.bookmark_value(ends_initial);
         if let Some(frame) = self.frame("BOOKMARK", revision, Ok(value)) {
-            self.pending.push_back(frame);
+            self.queue(frame);
         }
     }
 
@@ -425,7 +501,7 @@ impl State {
 
     fn refuse(&mut self, status: &Status) {
         let encoding = self.form.media.encoding;
-        self.pending.push_back(frame("ERROR", &encode_status(status, encoding), encoding));
+        self.queue(frame("ERROR", &encode_status(status, encoding), encoding));
         self.finished = true;
     }
 }
