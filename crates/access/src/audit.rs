@@ -3,9 +3,11 @@
 //! An event never holds a body, so a Secret's data or a token in an answer cannot get into the log; credentials that a client put into the
 //! query are masked.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde::Serialize;
+use serde_json::value::RawValue;
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::Status;
 
@@ -67,133 +69,140 @@ pub struct Record<'a> {
     pub annotations: BTreeMap<String, String>,
 }
 
-/// `audit.k8s.io/v1 Event`, in upstream's field order.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+/// An `audit.k8s.io/v1 Event`. Every request has one, so it is encoded straight from the borrowed [`Record`].
+#[derive(Clone, Debug, Serialize)]
+#[serde(transparent)]
+pub struct Event(Box<RawValue>);
+
+impl PartialEq for Event {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.get() == other.0.get()
+    }
+}
+
+/// In upstream's field order.
+#[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Event {
+struct Fields<'a> {
     kind: &'static str,
     api_version: &'static str,
     level: &'static str,
     #[serde(rename = "auditID")]
-    audit_id: String,
+    audit_id: &'a str,
     stage: Stage,
     #[serde(rename = "requestURI")]
-    request_uri: String,
-    verb: String,
-    user: User,
+    request_uri: Cow<'a, str>,
+    verb: &'a str,
+    user: &'a User,
     #[serde(skip_serializing_if = "Option::is_none")]
-    impersonated_user: Option<User>,
+    impersonated_user: Option<&'a User>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    authentication_metadata: Option<AuthenticationMetadata>,
-    #[serde(rename = "sourceIPs", skip_serializing_if = "Vec::is_empty")]
-    source_ips: Vec<String>,
-    #[serde(skip_serializing_if = "String::is_empty")]
-    user_agent: String,
+    authentication_metadata: Option<AuthenticationMetadata<'a>>,
+    #[serde(rename = "sourceIPs", skip_serializing_if = "<[_]>::is_empty")]
+    source_ips: &'a [String],
+    #[serde(skip_serializing_if = "str::is_empty")]
+    user_agent: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
-    object_ref: Option<ObjectReference>,
-    response_status: ResponseStatus,
+    object_ref: Option<ObjectReference<'a>>,
+    response_status: ResponseStatus<'a>,
     request_received_timestamp: String,
     stage_timestamp: String,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    annotations: BTreeMap<String, String>,
+    annotations: BTreeMap<&'a str, &'a str>,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct AuthenticationMetadata {
-    impersonation_constraint: String,
+struct AuthenticationMetadata<'a> {
+    impersonation_constraint: &'a str,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+#[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct ObjectReference {
-    resource: String,
-    #[serde(skip_serializing_if = "String::is_empty")]
-    namespace: String,
-    #[serde(skip_serializing_if = "String::is_empty")]
-    name: String,
-    #[serde(skip_serializing_if = "String::is_empty")]
-    api_group: String,
-    api_version: String,
-    #[serde(skip_serializing_if = "String::is_empty")]
-    subresource: String,
+struct ObjectReference<'a> {
+    resource: &'a str,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    namespace: &'a str,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    name: &'a str,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    api_group: &'a str,
+    api_version: &'a str,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    subresource: &'a str,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
-struct ResponseStatus {
+#[derive(Default, Serialize)]
+struct ResponseStatus<'a> {
     metadata: BTreeMap<String, String>,
-    #[serde(skip_serializing_if = "String::is_empty")]
-    status: String,
-    #[serde(skip_serializing_if = "String::is_empty")]
-    message: String,
-    #[serde(skip_serializing_if = "String::is_empty")]
-    reason: String,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    status: &'a str,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    message: &'a str,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    reason: &'a str,
     code: u16,
 }
 
 impl Event {
     pub fn new(record: Record<'_>) -> Self {
-        let mut annotations = record.annotations;
-        if let Some(decision) = record.decision {
-            let word = if decision.allowed() { "allow" } else { "forbid" };
-            annotations.insert("authorization.k8s.io/decision".into(), word.into());
-            annotations.insert("authorization.k8s.io/reason".into(), decision.reason().into());
-        }
-        let constraint = record.impersonation_constraint;
-        Self {
-            kind: "Event",
-            api_version: "audit.k8s.io/v1",
-            level: "Metadata",
-            audit_id: record.id.to_owned(),
-            stage: record.stage,
-            request_uri: mask(record.uri),
-            verb: record.attributes.verb.to_owned(),
-            user: record.attributes.user.clone(),
-            impersonated_user: record.impersonated.cloned(),
-            authentication_metadata: (!constraint.is_empty()).then(|| AuthenticationMetadata { impersonation_constraint: constraint.to_owned() }),
-            source_ips: record.source_ips.to_vec(),
-            user_agent: record.user_agent.to_owned(),
-            object_ref: object(record.attributes),
-            response_status: response(record.code, record.failure),
-            request_received_timestamp: rfc3339_micro(record.received),
-            stage_timestamp: rfc3339_micro(record.now),
-            annotations,
-        }
+        Self(serde_json::value::to_raw_value(&record.fields()).expect("an event has only string keys and plain values"))
     }
 
     /// One line of the log, with its line feed.
     pub fn to_line(&self) -> Vec<u8> {
-        let mut line = serde_json::to_vec(self).expect("an event has only string keys and plain values");
-        line.push(b'\n');
-        line
+        [self.0.get().as_bytes(), b"\n"].concat()
     }
 }
 
-fn object(attributes: &Attributes<'_>) -> Option<ObjectReference> {
-    let Target::Resource { group, version, resource, subresource, namespace, name } = attributes.target else { return None };
-    Some(ObjectReference {
-        resource: resource.to_owned(),
-        namespace: namespace.to_owned(),
-        name: name.to_owned(),
-        api_group: group.to_owned(),
-        api_version: version.to_owned(),
-        subresource: subresource.to_owned(),
-    })
+impl Record<'_> {
+    fn fields(&self) -> Fields<'_> {
+        let mut annotations: BTreeMap<_, _> = self.annotations.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect();
+        if let Some(decision) = self.decision {
+            annotations.insert("authorization.k8s.io/decision", if decision.allowed() { "allow" } else { "forbid" });
+            annotations.insert("authorization.k8s.io/reason", decision.reason());
+        }
+        let impersonation_constraint = self.impersonation_constraint;
+        Fields {
+            kind: "Event",
+            api_version: "audit.k8s.io/v1",
+            level: "Metadata",
+            audit_id: self.id,
+            stage: self.stage,
+            request_uri: mask(self.uri),
+            verb: self.attributes.verb,
+            user: self.attributes.user,
+            impersonated_user: self.impersonated,
+            authentication_metadata: (!impersonation_constraint.is_empty()).then_some(AuthenticationMetadata { impersonation_constraint }),
+            source_ips: self.source_ips,
+            user_agent: self.user_agent,
+            object_ref: object(self.attributes),
+            response_status: response(self.code, self.failure),
+            request_received_timestamp: rfc3339_micro(self.received),
+            stage_timestamp: rfc3339_micro(self.now),
+            annotations,
+        }
+    }
 }
 
-fn response(code: u16, failure: Option<&Status>) -> ResponseStatus {
+fn object<'a>(attributes: &Attributes<'a>) -> Option<ObjectReference<'a>> {
+    let Target::Resource { group, version, resource, subresource, namespace, name } = attributes.target else { return None };
+    Some(ObjectReference { resource, namespace, name, api_group: group, api_version: version, subresource })
+}
+
+fn response(code: u16, failure: Option<&Status>) -> ResponseStatus<'_> {
     let Some(status) = failure else { return ResponseStatus { code, ..ResponseStatus::default() } };
-    ResponseStatus { metadata: BTreeMap::new(), status: status.status.clone(), message: status.message.clone(), reason: status.reason.clone(), code }
+    ResponseStatus { metadata: BTreeMap::new(), status: &status.status, message: &status.message, reason: &status.reason, code }
 }
 
 /// The URI without the values of parameters that are credentials.
-fn mask(uri: &str) -> String {
-    let Some((path, query)) = uri.split_once('?') else { return uri.to_owned() };
+fn mask(uri: &str) -> Cow<'_, str> {
+    let Some((path, query)) = uri.split_once('?') else { return uri.into() };
     let pairs = query.split('&').map(|pair| match pair.split_once('=') {
         Some((key, _)) if SECRET_PARAMETERS.contains(&key) => format!("{key}=[elided]"),
         _ => pair.to_owned(),
     });
-    format!("{path}?{}", pairs.collect::<Vec<_>>().join("&"))
+    format!("{path}?{}", pairs.collect::<Vec<_>>().join("&")).into()
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use tokio::sync::mpsc;
 use wheelhouse_access::audit::Event;
@@ -20,7 +21,13 @@ use wheelhouse_access::audit::Event;
 const QUEUE: usize = 4096;
 
 /// Events that are written together.
-const BATCH: usize = 256;
+const BATCH: usize = 1024;
+
+/// After a write, events gather for this long. Handing each one to a thread and to the kernel would cost more than its request.
+const PAUSE: Duration = Duration::from_millis(20);
+
+/// One write to the file, unless a single line is longer.
+const JOINED_BYTES: usize = 64 * 1024;
 
 /// A file is closed and renamed when it has grown to this size.
 const ROTATE_BYTES: u64 = 16 * 1024 * 1024;
@@ -66,16 +73,17 @@ impl AuditSink {
 impl AuditLog {
     /// Writes until every sink is dropped.
     pub async fn run(mut self) {
-        let mut lines = Vec::with_capacity(BATCH);
+        let mut lines = Vec::new();
         while self.queue.recv_many(&mut lines, BATCH).await > 0 {
             let dropped = self.dropped.swap(0, Ordering::Relaxed);
             if dropped > 0 {
                 tracing::error!(dropped, "audit events were lost because the log could not keep up");
             }
             let batch = std::mem::take(&mut lines);
+            let is_behind = batch.len() == BATCH;
             let mut file = self.file;
             let written = tokio::task::spawn_blocking(move || {
-                let result = batch.iter().try_for_each(|line| file.append(line));
+                let result = file.append_all(&batch);
                 (file, result)
             });
             let Ok((file, result)) = written.await else { return };
@@ -83,6 +91,9 @@ impl AuditLog {
                 tracing::error!(%error, path = %file.path.display(), "an audit event could not be written");
             }
             self.file = file;
+            if !is_behind && !self.queue.is_closed() {
+                tokio::time::sleep(PAUSE).await;
+            }
         }
     }
 }
@@ -95,6 +106,19 @@ struct RotatedFile {
 }
 
 impl RotatedFile {
+    /// Joins short lines, so that they take one system call.
+    fn append_all(&mut self, lines: &[Vec<u8>]) -> io::Result<()> {
+        let mut joined = Vec::with_capacity(JOINED_BYTES);
+        for line in lines {
+            if !joined.is_empty() && joined.len() + line.len() > JOINED_BYTES {
+                self.append(&joined)?;
+                joined.clear();
+            }
+            joined.extend_from_slice(line);
+        }
+        self.append(&joined)
+    }
+
     fn append(&mut self, line: &[u8]) -> io::Result<()> {
         if self.open.as_ref().is_some_and(|(_, size)| size + line.len() as u64 > self.rotate_bytes) {
             self.open = None;
@@ -136,6 +160,19 @@ fn rename_if_present(from: &Path, to: &Path) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_batch_is_written_in_order_and_rotated_between_lines() {
+        let folder = std::env::temp_dir().join(format!("wheelhouse-audit-batch-{}", std::process::id()));
+        std::fs::create_dir_all(&folder).unwrap();
+        let mut file = RotatedFile { path: folder.join("audit.log"), open: None, rotate_bytes: 2 * JOINED_BYTES as u64 };
+        let lines: Vec<_> = (0..200).map(|n| format!("{n:999}\n").into_bytes()).collect();
+        file.append_all(&lines).unwrap();
+        let [older, newer] = ["audit.log.1", "audit.log"].map(|name| std::fs::read(folder.join(name)).unwrap());
+        assert!(older.len() <= 2 * JOINED_BYTES && older.ends_with(b"\n"));
+        assert!([older, newer].concat() == lines.concat());
+        std::fs::remove_dir_all(&folder).unwrap();
+    }
 
     #[test]
     fn files_rotate_and_the_oldest_goes() {
