@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use http::Method;
+use rustc_hash::FxHashMap;
 use serde_json::Value;
 use wheelhouse_kinds::framework::strategy::Strategy;
 use wheelhouse_kinds::kind::OtherVersion;
@@ -233,7 +234,8 @@ pub(crate) fn api_version(group: &str, version: &str) -> String {
 pub struct Catalogue {
     pub registry: Registry,
     resources: Vec<Arc<Resource>>,
-    by_path: HashMap<(String, String, String), usize>,
+    /// Indexes of the resources, by their plural.
+    by_plural: FxHashMap<&'static str, Vec<usize>>,
 }
 
 /// What a resource request is about once its path is known to exist.
@@ -267,9 +269,9 @@ impl Catalogue {
             }
         }
         let resources: Vec<Arc<Resource>> = resources.into_iter().map(Arc::new).collect();
-        let path = |r: &Arc<Resource>| (r.entry.group.to_owned(), r.entry.version.to_owned(), r.info().plural.to_owned());
-        let by_path = resources.iter().map(|r| (path(r), r.index)).collect();
-        Self { by_path, resources, registry }
+        let mut by_plural: FxHashMap<_, Vec<_>> = FxHashMap::default();
+        resources.iter().for_each(|r| by_plural.entry(r.info().plural).or_default().push(r.index));
+        Self { by_plural, resources, registry }
     }
 
     pub fn resources(&self) -> &[Arc<Resource>] {
@@ -277,7 +279,7 @@ impl Catalogue {
     }
 
     pub fn find(&self, group: &str, version: &str, plural: &str) -> Option<&Arc<Resource>> {
-        self.by_path.get(&(group.to_owned(), version.to_owned(), plural.to_owned())).map(|index| &self.resources[*index])
+        self.by_plural.get(plural)?.iter().map(|index| &self.resources[*index]).find(|r| r.entry.group == group && r.entry.version == version)
     }
 
     /// The stored version of a resource.

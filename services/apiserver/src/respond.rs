@@ -12,6 +12,9 @@ use crate::body::Body;
 use crate::request::media::Encoding;
 use crate::warnings::add_warnings;
 
+/// With those that the server and hyper add.
+const USUAL_HEADERS: usize = 8;
+
 /// A successful answer.
 pub struct Reply {
     pub code: StatusCode,
@@ -71,6 +74,7 @@ impl Reply {
         }
         *response.status_mut() = self.code;
         let headers = response.headers_mut();
+        headers.reserve(USUAL_HEADERS);
         if !self.content_type.is_empty() {
             headers.insert(CONTENT_TYPE, HeaderValue::from_static(self.content_type));
         }

@@ -303,7 +303,8 @@ impl ApiServer {
         tracing::Span::current().record("code", response.status().as_u16());
         let known = info.is_resource && self.catalogue.find(&info.group, &info.version, &info.resource).is_some();
         self.metrics.answered(&info, known, response.status().as_u16(), began.elapsed());
-        let id = uuid::Uuid::new_v4().to_string();
+        // `new_v4` would make a system call.
+        let id = uuid::Builder::from_random_bytes(rand::random()).into_uuid().to_string();
         let exchange = Exchange {
             id: &id,
             info: &info,

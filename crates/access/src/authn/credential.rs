@@ -22,9 +22,14 @@ pub fn id_of(user: &str) -> Option<&str> {
 
 /// Whether a certificate for `user` still counts.
 pub fn is_alive(user: &str, lookups: &dyn Lookups) -> bool {
-    let Some(id) = id_of(user) else { return true };
-    let Some(secret) = lookups.get("", "secrets", "kube-system", &format!("{SECRET_PREFIX}{id}")) else { return false };
+    let Some(name) = secret_name(user) else { return true };
+    let Some(secret) = lookups.get("", "secrets", "kube-system", &name) else { return false };
     secret["type"] == SECRET_TYPE && secret["data"]["user"].as_str() == Some(STANDARD.encode(user).as_str())
+}
+
+/// The Secret in `kube-system` that alone decides [`is_alive`]; `None` for a user whose certificate cannot be revoked.
+pub fn secret_name(user: &str) -> Option<String> {
+    id_of(user).map(|id| [SECRET_PREFIX, id].concat())
 }
 
 #[cfg(test)]

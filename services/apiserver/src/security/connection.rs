@@ -1,13 +1,17 @@
 //! What a connection says about who is at its other end.
 
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
 use wheelhouse_access::User;
+use wheelhouse_access::authn::credential;
 use wheelhouse_access::authn::x509::{self, CertificateError, Verified};
 use wheelhouse_base::Timestamp;
+use wheelhouse_mvcc::Snapshot;
 
 use super::credentials::Credentials;
+use super::lookups::{SnapshotLookups, object_key};
 
 /// One client connection. Its certificate is verified once and remembered as long as the answer holds.
 pub struct ConnectionInfo {
@@ -18,6 +22,8 @@ pub struct ConnectionInfo {
     /// DER, leaf first; empty if the client presented none. TLS has proved possession of the leaf's key and nothing else.
     certificates: Vec<Vec<u8>>,
     verified: Mutex<Option<Remembered>>,
+    /// The revision of the credential's Secret when it last vouched for the certificate.
+    vouched_by: AtomicU64,
 }
 
 struct Remembered {
@@ -28,7 +34,7 @@ struct Remembered {
 
 impl ConnectionInfo {
     pub fn new(peer: SocketAddr, certificates: Vec<Vec<u8>>) -> Self {
-        Self { peer, traceparent: None, certificates, verified: Mutex::new(None) }
+        Self { peer, traceparent: None, certificates, verified: Mutex::new(None), vouched_by: AtomicU64::new(u64::MAX) }
     }
 
     /// Requests of the connection are part of this trace unless they name one themselves.
@@ -36,6 +42,21 @@ impl ConnectionInfo {
     pub fn traced(mut self, traceparent: Option<String>) -> Self {
         self.traceparent = traceparent;
         self
+    }
+
+    /// Whether the certificate of `user`, this connection's, is not revoked. Its Secret is decoded only when it has changed.
+    pub(super) fn is_alive(&self, user: &str, snapshot: Snapshot) -> bool {
+        let Some(name) = credential::secret_name(user) else { return true };
+        let Some(secret) = snapshot.get(object_key("", "secrets", "kube-system", &name).as_bytes()) else { return false };
+        let revision = secret.mod_revision;
+        if self.vouched_by.load(Ordering::Relaxed) == revision {
+            return true;
+        }
+        let is_alive = credential::is_alive(user, &SnapshotLookups(snapshot));
+        if is_alive {
+            self.vouched_by.store(revision, Ordering::Relaxed);
+        }
+        is_alive
     }
 
     /// The user of the client's certificate; `None` without one.

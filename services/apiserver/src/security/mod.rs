@@ -99,7 +99,7 @@ impl Security {
     pub async fn authenticate(&self, connection: &ConnectionInfo, headers: &HeaderMap, trail: &AuditTrail) -> Answer<User> {
         let credentials = self.credentials.current();
         let refused = match connection.user(&credentials, self.clock.now()) {
-            Some(Ok(user)) if self.is_alive(&user.name).await => {
+            Some(Ok(user)) if self.is_alive(connection, &user.name).await => {
                 return Ok(authn::authenticated(user));
             }
             Some(_) => true,
@@ -127,8 +127,8 @@ impl Security {
     }
 
     /// Whether a revocable certificate still counts. A replica that lags asks the leader before it refuses a fresh one.
-    async fn is_alive(&self, user: &str) -> bool {
-        let alive = |snapshot: Snapshot| authn::credential::is_alive(user, &SnapshotLookups(snapshot));
+    async fn is_alive(&self, connection: &ConnectionInfo, user: &str) -> bool {
+        let alive = |snapshot: Snapshot| connection.is_alive(user, snapshot);
         if alive(self.store.snapshot()) {
             return true;
         }
