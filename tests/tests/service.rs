@@ -2,6 +2,7 @@
 
 mod accounts;
 mod frozen_host;
+mod unloading;
 
 use std::time::{Duration, Instant};
 

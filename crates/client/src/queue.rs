@@ -101,6 +101,11 @@ impl<K: Clone + Eq + Hash> WorkQueue<K> {
         }
     }
 
+    /// Whether no key waits, is being worked on, or has a timer.
+    pub fn is_idle(&self) -> bool {
+        self.ready.is_empty() && self.working.is_empty() && self.timers.is_empty()
+    }
+
     /// When the next timer fires.
     pub fn next_due(&self) -> Option<Timestamp> {
         self.timers.first().map(|timer| timer.0)

@@ -59,6 +59,10 @@ impl Derived for CustomResources {
     fn delete(&mut self, key: &str) {
         Arc::make_mut(&mut self.definitions).remove(key);
     }
+
+    fn clear(&mut self) {
+        self.definitions = Arc::default();
+    }
 }
 
 /// Refuses to create the object `name` while its definition is being deleted.

@@ -171,6 +171,17 @@ impl ApiServer {
         self.draining.send_if_modified(|draining| std::mem::replace(draining, false));
     }
 
+    /// Frees what this server has derived from the store. Requests derive it again, so this is safe at any time.
+    pub fn clear_caches(&self) {
+        self.security.clear_caches();
+        self.flow.clear_cache();
+        self.custom.clear();
+        self.webhooks.clear();
+        self.backends.clear();
+        self.converted.clear();
+        self.storage.forget_snapshots();
+    }
+
     pub fn draining(&self) -> watch::Receiver<bool> {
         self.draining.subscribe()
     }

@@ -80,6 +80,11 @@ impl Storage {
         Self { store, pins, remembered: Mutex::new(VecDeque::new()), ages: Mutex::default(), verified: Arc::default(), freezes: Arc::default() }
     }
 
+    /// Drops the snapshots of paged lists. Their `continue` tokens are then served from the history.
+    pub(crate) fn forget_snapshots(&self) {
+        self.remembered.lock().clear();
+    }
+
     pub fn store(&self) -> &Arc<dyn Store> {
         &self.store
     }

@@ -102,6 +102,11 @@ impl Driver {
         self.reconciler.name()
     }
 
+    /// Whether it has nothing to do until the next change.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.queue.lock().is_idle()
+    }
+
     /// Runs until it is dropped, and sleeps through every change that is none of its own: most are, to most controllers. Plans under way when it is
     /// dropped stay fenced to the leadership they were made under.
     pub async fn run(self: Arc<Self>, hands: Arc<Hands>, views: watch::Receiver<Arc<View>>) {

@@ -9,6 +9,7 @@
 //! (`garbage_collector`).
 
 pub mod attach;
+mod backlog;
 pub mod catalog;
 pub mod driver;
 pub mod effects;
@@ -34,6 +35,7 @@ use wheelhouse_runtime::cpu::CpuShare;
 use wheelhouse_runtime::cpu_time::inherit;
 use wheelhouse_store::Store;
 
+pub use backlog::Backlog;
 pub use catalog::{Selection, SelectionError};
 
 use crate::driver::{Driver, Hands};
@@ -64,6 +66,15 @@ impl Controllers {
 
     /// As [`prepare`](Self::prepare), with the CPU slots for decoding and reconciling large objects.
     pub fn prepare_with(self, cpu: Option<CpuShare>) -> (tokio::sync::watch::Receiver<Arc<View>>, impl Future<Output = ()> + Send) {
+        let (views, _, running) = self.prepare_with_backlog(cpu);
+        (views, running)
+    }
+
+    /// As [`prepare_with`](Self::prepare_with), for a caller that stops the controllers when they have no work.
+    pub fn prepare_with_backlog(
+        self,
+        cpu: Option<CpuShare>,
+    ) -> (tokio::sync::watch::Receiver<Arc<View>>, Arc<Backlog>, impl Future<Output = ()> + Send) {
         let mut drivers = Vec::new();
         let resources = Resources::new(self.registry);
         for reconciler in self.reconcilers {
@@ -84,6 +95,8 @@ impl Controllers {
         }
         let mut consumers = self.consumers;
         consumers.extend(drivers.iter().map(|(driver, _)| driver.clone() as Arc<dyn Consumer>));
+        let backlog = Arc::new(Backlog::new(drivers.iter().map(|(driver, _)| driver.clone()).collect()));
+        consumers.push(backlog.clone());
         let feed = Feed::new(self.store, resources, consumers).with_cpu(cpu.clone());
         let views = feed.subscribe();
         let subscription = views.clone();
@@ -96,6 +109,6 @@ impl Controllers {
             feeding.spawn(inherit(feed.run()));
             feeding.join_next().await;
         };
-        (views, running)
+        (views, backlog, running)
     }
 }

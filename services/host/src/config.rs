@@ -189,8 +189,11 @@ pub struct Run {
     #[arg(long)]
     pub no_scheduler: bool,
     /// Seconds without writes after which a cluster's Raft group hibernates; 0 disables hibernation.
-    #[arg(long, default_value_t = PARK_AFTER.as_secs())]
+    #[arg(long, env = "WHEELHOUSE_PARK_AFTER_SECONDS", default_value_t = PARK_AFTER.as_secs())]
     pub park_after_seconds: u64,
+    /// Seconds without connections and writes after which a replica leaves memory until its next use; 0 disables unloading.
+    #[arg(long, env = "WHEELHOUSE_UNLOAD_AFTER_SECONDS", default_value_t = 3600)]
+    pub unload_after_seconds: u64,
     /// Seconds to transfer leadership and drain connections after SIGTERM.
     #[arg(long, default_value_t = 10)]
     pub drain_seconds: u64,
@@ -219,6 +222,10 @@ pub struct Run {
 impl Run {
     pub fn park_after(&self) -> Option<Duration> {
         (self.park_after_seconds > 0).then(|| Duration::from_secs(self.park_after_seconds))
+    }
+
+    pub fn unload_after(&self) -> Option<Duration> {
+        (self.unload_after_seconds > 0).then(|| Duration::from_secs(self.unload_after_seconds))
     }
 
     pub fn drain(&self) -> Duration {

@@ -18,11 +18,12 @@ struct Queues {
     limit: usize,
     all: Arc<Semaphore>,
     by_address: HashMap<IpAddr, Weak<Semaphore>>,
+    begun: u64,
 }
 
 impl Queues {
     fn new(limit: usize) -> Self {
-        Self { limit, all: Arc::new(Semaphore::new(limit)), by_address: HashMap::new() }
+        Self { limit, all: Arc::new(Semaphore::new(limit)), by_address: HashMap::new(), begun: 0 }
     }
 
     fn of_address(&mut self, client: IpAddr) -> Arc<Semaphore> {
@@ -49,7 +50,7 @@ impl Handshakes {
     pub fn set_limit(&self, limit: usize) {
         let mut queues = self.0.lock();
         if queues.limit != limit {
-            *queues = Queues::new(limit);
+            *queues = Queues { begun: queues.begun, ..Queues::new(limit) };
         }
     }
 
@@ -59,10 +60,16 @@ impl Handshakes {
         (queues.limit - queues.all.available_permits(), queues.limit)
     }
 
+    /// How many handshakes have begun so far.
+    pub fn begun(&self) -> u64 {
+        self.0.lock().begun
+    }
+
     /// Runs `handshake` once the address and the replica each have a free slot.
     pub async fn run<T>(&self, client: IpAddr, handshake: impl Future<Output = T>) -> T {
         let (address, all) = {
             let mut queues = self.0.lock();
+            queues.begun += 1;
             (queues.of_address(client), Arc::clone(&queues.all))
         };
         // The semaphores are never closed, so both results hold a permit.

@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use k8s_openapi::api::coordination::v1::Lease;
 use serde_json::{Value, json};
 use wheelhouse_apiserver::{InProcess, bootstrap as kubernetes};
-use wheelhouse_base::{Backoff, Clock, ClusterId, SystemClock, Term};
+use wheelhouse_base::{Backoff, Clock, ClusterId, Revision, SystemClock, Term};
 use wheelhouse_client::{Client, ClientError, Identity, PatchKind};
 use wheelhouse_controllers::effects::{CertificateEffects, EffectHandler, NoEffects};
 use wheelhouse_controllers::feed::Consumer;
@@ -135,14 +135,22 @@ impl LeaderContext {
         }
     }
 
-    /// Controllers and scheduler, for as long as they are polled.
+    /// Controllers and scheduler, for as long as they are polled. In an unused cluster they stop until the next write.
     async fn control(&self, held: bool) {
+        // Boxed, so that stopped controllers leave no state behind.
+        while let Some(revision) = Box::pin(self.control_until_unused(held)).await
+            && self.replica.until_write_after(revision).await
+        {}
+    }
+
+    /// Returns the revision at which the controllers stopped for lack of work, or `None` if the store has stopped.
+    async fn control_until_unused(&self, held: bool) -> Option<Revision> {
         let mut controllers = self.controllers();
         controllers.reconcilers.retain(|reconciler| !(held && HELD_CONTROLLERS.contains(&reconciler.name())));
         let new_scheduler = || Scheduler::new(self.client(), Arc::new(SystemClock), SchedulerMetrics::new(self.replica.server.metrics()));
         let scheduler = (self.host.scheduler && !held).then(new_scheduler);
         controllers.consumers.extend(scheduler.iter().map(|s| Arc::clone(s) as Arc<dyn Consumer>));
-        let (views, running) = controllers.prepare_with(Some(self.replica.server.cpu().clone()));
+        let (views, backlog, running) = controllers.prepare_with_backlog(Some(self.replica.server.cpu().clone()));
         let scheduling = async {
             match scheduler {
                 Some(scheduler) => scheduler.run_with(views, Some(self.replica.server.cpu().clone())).await,
@@ -151,10 +159,11 @@ impl LeaderContext {
         };
         // Both live off the feed, which ends with the store. Leases end by the store itself.
         tokio::select! {
-            () = running => {}
-            () = scheduling => {}
-            () = self.rotate_keys(), if self.is_system() => {}
-            () = self.purge_deleted_clusters(), if self.is_system() => {}
+            () = running => None,
+            () = scheduling => None,
+            () = self.rotate_keys(), if self.is_system() => None,
+            () = self.purge_deleted_clusters(), if self.is_system() => None,
+            revision = self.replica.until_controllers_may_stop(&backlog) => Some(revision),
         }
     }
 

@@ -50,4 +50,5 @@ pub mod store_only;
 pub mod system;
 pub mod token;
 pub mod transport;
+mod unload;
 mod usage;

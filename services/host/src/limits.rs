@@ -4,13 +4,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use wheelhouse_apiserver::definition_limit::DefinitionLimit;
 use wheelhouse_base::ClusterId;
 use wheelhouse_kinds::fleet::limits::{Limit, Limits, Usage};
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::cpu_time::CpuBudget;
 use wheelhouse_runtime::lanes::Lanes;
-use wheelhouse_store::Store;
 
 use crate::handshakes::Handshakes;
 use crate::replica::Replica;
@@ -76,9 +74,9 @@ impl Replica {
 
     /// Only the leader reports objects and history, which are the same on all replicas.
     pub(crate) fn usage(&self, is_leader: bool) -> Vec<Usage> {
-        let (snapshot, server) = (self.store.snapshot(), &self.server);
+        let server = &self.server;
         let counted = [
-            (Limit::Definitions, (DefinitionLimit::used(&snapshot), server.definition_limit().get())),
+            (Limit::Definitions, (self.definition_bytes(), server.definition_limit().get())),
             (Limit::Transit, (server.transit().used(), server.transit().limit())),
             (Limit::Streams, (server.streams().used(), server.streams().limit())),
             (Limit::Connections, (server.connections().used(), server.connections().limit())),
@@ -87,7 +85,7 @@ impl Replica {
         let mut usage = Vec::new();
         if is_leader {
             usage.extend(self.store.quota().map(|limit| Usage { name: Usage::STORED_BYTES.to_owned(), used: self.stored_bytes(), limit }));
-            usage.push(Usage::of(Limit::History, snapshot.memory().history, self.store.history_limit()));
+            usage.push(Usage::of(Limit::History, self.store.outline().memory().history, self.store.history_limit()));
         }
         usage.extend(counted.map(|(limit, (used, value))| Usage::of(limit, used as u64, value as u64)));
         usage.extend(self.meters.cpu_usage());
@@ -96,8 +94,8 @@ impl Replica {
 
     /// An estimate of the memory that this replica takes whenever it runs.
     pub(crate) fn resting_bytes(&self) -> u64 {
-        let snapshot = self.store.snapshot();
-        snapshot.memory().live + snapshot.memory().history + COMPILED_FACTOR * DefinitionLimit::used(&snapshot) as u64
+        let memory = self.store.outline().memory();
+        memory.live + memory.history + COMPILED_FACTOR * self.definition_bytes() as u64
     }
 
     /// Called before each scrape of the host's metrics.

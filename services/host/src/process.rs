@@ -36,7 +36,7 @@ use crate::registration::Registration;
 use crate::routes::{self, Routes};
 use crate::system::SystemTransport;
 use crate::transport::{self, Frames, MtlsTransport};
-use crate::{clients, init, report};
+use crate::{clients, init, report, unload};
 
 /// A killed predecessor's disk work ends within this.
 const LOCK_PATIENCE: Duration = Duration::from_secs(5);
@@ -134,6 +134,10 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     tasks.spawn("reports", report::run(Arc::clone(&host), tasks.stop_signal()));
     tasks.spawn("disk-space", Arc::clone(&host).watch_disk(tasks.stop_signal()));
     tasks.spawn("memory", memory::guard(Arc::clone(&host), tasks.stop_signal()));
+    tasks.spawn("write-buffers", memory::write_buffers::release(Arc::clone(&disk), tasks.stop_signal()));
+    if let Some(period) = flags.unload_after() {
+        tasks.spawn("unload", unload::run(Arc::clone(&host), period, tasks.stop_signal()));
+    }
     tasks.spawn("renewal", renew(Arc::clone(&host), certificate, &tasks));
     // The heartbeat goes on while the host drains, and says so.
     let heartbeat = Tasks::new("heartbeat");
@@ -188,6 +192,7 @@ fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>, consensu
             let tasks = Handle::current().metrics().num_alive_tasks() + consensus.metrics().num_alive_tasks() + host.lanes.tasks();
             host.metrics.gauge("wheelhouse_host_tasks", "Async tasks alive in this process.", &[]).set(tasks as f64);
             host.memory.update_metrics(&host.metrics);
+            unload::update_metrics(&host, &host.metrics);
             for replica in host.running().values() {
                 replica.update_storage_metrics(&host.metrics);
                 replica.update_limit_metrics(&host.metrics);

@@ -34,6 +34,7 @@ use crate::limits::Meters;
 use crate::membership;
 use crate::memory::Memory;
 use crate::node_peers::ReplicaPeers;
+use crate::unload::Residency;
 
 /// How long a cluster's tasks get to end when it is stopped here.
 const STOP_GRACE: Duration = Duration::from_secs(2);
@@ -93,6 +94,7 @@ pub struct Replica {
     pub serves: bool,
     pub(crate) meters: Meters,
     pub(crate) backup: ReplicaBackup,
+    pub(crate) residency: Residency,
     orders: watch::Sender<ReplicaSpec>,
     bundle: Arc<ClusterBundle>,
     certificate: CertificateSlot,
@@ -190,6 +192,7 @@ impl Replica {
             serves,
             meters,
             backup,
+            residency: Residency::default(),
             orders,
             bundle: Arc::new(bundle),
             certificate,

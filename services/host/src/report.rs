@@ -13,7 +13,6 @@ use wheelhouse_kinds::fleet::control_plane_replica::{ReplicaStatus, Role};
 use wheelhouse_kinds::fleet::limits::Usage;
 use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE, VERSION};
 use wheelhouse_runtime::Stop;
-use wheelhouse_store::Store;
 
 use crate::backup::BackupReport;
 use crate::host::Host;
@@ -86,7 +85,7 @@ async fn round(host: &Host, written: &mut Written) -> usize {
         let told = Told::State(state, is_leader.then(|| replica.stored_bytes()));
         let (usage, low_memory) = (replica.usage(is_leader), is_leader && replica.store.is_at_memory_ceiling());
         let backup = if is_leader { replica.backup.report() } else { BackupReport::default() };
-        now.insert(name, Report { told, revision: replica.store.snapshot().revision(), usage, low_memory, backup });
+        now.insert(name, Report { told, revision: replica.store.outline().revision(), usage, low_memory, backup });
     }
     for (name, cause) in host.faulted() {
         now.insert(name, Report::stopped(Told::State(State { fault: Some(cause), ..State::default() }, None)));

@@ -3,7 +3,6 @@
 use wheelhouse_kinds::fleet::cluster::storage_quota;
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
 use wheelhouse_runtime::Metrics;
-use wheelhouse_store::Store;
 
 use crate::replica::Replica;
 
@@ -15,12 +14,12 @@ impl Replica {
 
     /// Rounded down to MiB, so that small changes do not cause status writes.
     pub(crate) fn stored_bytes(&self) -> u64 {
-        (self.store.snapshot().memory().live >> 20) << 20
+        (self.store.outline().memory().live >> 20) << 20
     }
 
     /// Called before each scrape of the host's metrics.
     pub(crate) fn update_storage_metrics(&self, metrics: &Metrics) {
-        let memory = self.store.snapshot().memory();
+        let memory = self.store.outline().memory();
         let labels = [("cluster", self.id.cluster.as_str())];
         if let Some(quota) = self.store.quota() {
             metrics.gauge("wheelhouse_store_quota_bytes", "Storage quota of the cluster.", &labels).set(quota as f64);

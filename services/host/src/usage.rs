@@ -26,7 +26,7 @@ const TICK_MILLIS: u64 = 20_000;
 const MEASURE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Kubelets that are queried concurrently.
 const CONCURRENCY: usize = 16;
-const NODES_PREFIX: &str = "/registry/core/nodes/";
+pub(crate) const NODES_PREFIX: &str = "/registry/core/nodes/";
 
 /// Samples one replica of a tenant's cluster until it stops.
 pub async fn run(replica: Arc<Replica>, mut stop: Stop) {
@@ -45,7 +45,7 @@ async fn sample_forever(replica: &Replica) {
     let mut ticks = tokio::time::interval_at(tokio::time::Instant::now() + offset, Duration::from_millis(TICK_MILLIS));
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
     let history = &replica.server.usage_history;
-    let mut seen = replica.store.snapshot().revision();
+    let mut seen = replica.store.outline().revision();
     let mut measured_minute = 0;
     loop {
         ticks.tick().await;
@@ -57,7 +57,7 @@ async fn sample_forever(replica: &Replica) {
             measured_minute = minute;
         }
         history.record(minute, nodes);
-        let snapshot = replica.store.snapshot();
+        let Some(snapshot) = replica.store.snapshot_if_loaded() else { continue };
         if !replica.store.is_parked() && has_other_writes(&snapshot, seen) {
             history.flush(&replica.store).await;
         }

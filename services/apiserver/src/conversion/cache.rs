@@ -43,6 +43,10 @@ impl Cache {
         self.contents.lock().records.get(&(resource, record.mod_revision, record.key.clone())).cloned()
     }
 
+    pub fn clear(&self) {
+        *self.contents.lock() = Contents::default();
+    }
+
     pub fn put(&self, resource: usize, record: &Arc<KeyValue>) {
         let key = (resource, record.mod_revision, record.key.clone());
         let mut contents = self.contents.lock();

@@ -79,6 +79,10 @@ impl FlowControl {
         Self { rules: View::new(), state: Mutex::new(State { machine, waiting: HashMap::new(), version: 0 }), began: Instant::now() }
     }
 
+    pub(crate) fn clear_cache(&self) {
+        self.rules.clear();
+    }
+
     pub fn classify(&self, store: &dyn Store, user: &User, info: &RequestInfo) -> Class {
         let rules = self.rules.current(store);
         let (schema, level) = rules.classify(user, info);

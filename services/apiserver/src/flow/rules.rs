@@ -41,6 +41,10 @@ impl Default for Rules {
 impl Derived for Rules {
     const PREFIX: &'static str = "/registry/flowcontrol.apiserver.k8s.io/";
 
+    fn clear(&mut self) {
+        *self = Self { version: self.version + 1, ..Self::default() };
+    }
+
     fn put(&mut self, key: &str, object: Option<Value>) {
         let object = object.unwrap_or_default();
         match key.split_once('/') {

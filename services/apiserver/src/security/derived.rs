@@ -17,7 +17,7 @@ use std::ops::Deref;
 
 use bytes::Bytes;
 use futures::FutureExt;
-use parking_lot::{Mutex, RwLock, RwLockReadGuard};
+use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use serde_json::Value;
 use wheelhouse_access::authorizer::node::NodeGraph;
 use wheelhouse_access::rbac::{Policy, PolicyKind};
@@ -40,6 +40,11 @@ pub(crate) trait Derived: Default + Send + Sync {
     }
 
     fn delete(&mut self, key: &str);
+
+    /// Forgets all objects.
+    fn clear(&mut self) {
+        *self = Self::default();
+    }
 }
 
 impl Derived for Policy {
@@ -137,8 +142,19 @@ impl<D: Derived> View<D> {
             return Current(state);
         }
         drop(state);
-        self.0.write().catch_up(store, &snapshot);
-        Current(self.0.read())
+        let mut state = self.0.write();
+        state.catch_up(store, &snapshot);
+        // Without releasing the lock, so that the view is not cleared in between.
+        Current(RwLockWriteGuard::downgrade(state))
+    }
+
+    /// Frees the value. The next reader fills it again.
+    pub(crate) fn clear(&self) {
+        let mut state = self.0.write();
+        state.derived.clear();
+        state.revision = 0;
+        state.known = HashMap::new();
+        *state.watch.get_mut() = None;
     }
 
     /// What a compaction or a lagging ring does to a watch.

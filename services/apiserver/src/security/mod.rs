@@ -95,6 +95,11 @@ impl Security {
         self.credentials.replace(credentials);
     }
 
+    pub(crate) fn clear_caches(&self) {
+        self.policy.clear();
+        self.nodes.clear();
+    }
+
     /// Who is asking. 401 for credentials that prove nothing, also when others would be needed for less than they claim.
     pub async fn authenticate(&self, connection: &ConnectionInfo, headers: &HeaderMap, trail: &AuditTrail) -> Answer<User> {
         let credentials = self.credentials.current();

@@ -130,7 +130,8 @@ impl Replica {
     /// Uploads what is still waiting, before a leader stops. A deleted or suspended cluster has no next leader to do it.
     pub(crate) async fn archive_last_changes(&self) {
         let leads = self.store.leadership().borrow().leader == Some(self.id.replica);
-        let Some(archiver) = self.backup.archiver().filter(|_| leads && !frozen::is_frozen(&self.store.snapshot())) else { return };
+        let has_state = || self.store.load().is_ok() && !frozen::is_frozen(&self.store.snapshot());
+        let Some(archiver) = self.backup.archiver().filter(|_| leads && has_state()) else { return };
         match tokio::time::timeout(LAST_UPLOAD, archiver.flush()).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => tracing::warn!(replica = %self.id, error = error.detailed(), "failed to archive the last changes"),

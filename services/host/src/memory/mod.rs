@@ -5,6 +5,7 @@
 
 pub mod measure;
 mod policy;
+pub(crate) mod write_buffers;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +13,6 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use wheelhouse_runtime::{Metrics, Stop};
-use wheelhouse_store::Store;
 
 use self::policy::{Level, SMALL_CLUSTER};
 use crate::directory::Directory;
@@ -104,7 +104,7 @@ pub(crate) async fn guard(host: Arc<Host>, mut stop: Stop) {
         }
         let mut tenants = host.running();
         tenants.retain(|name, replica| !replica.id.cluster.is_system() && memory.stop_cause(name).is_none());
-        let largest = tenants.values().map(|replica| replica.store.snapshot().memory().live).max().unwrap_or(0);
+        let largest = tenants.values().map(|replica| replica.store.outline().memory().live).max().unwrap_or(0);
         host.groups.set_memory_ceiling(Some(policy::ceiling(used, memory.limit, largest)));
 
         let is_releasing = last_stop.is_some_and(|(at, then)| at.elapsed() < RELEASE_TIME && !policy::has_grown(then, used, memory.limit));

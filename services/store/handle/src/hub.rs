@@ -21,15 +21,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use arc_swap::ArcSwap;
 use async_trait::async_trait;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 use wheelhouse_base::Revision;
-use wheelhouse_mvcc::{Batch, Event, KeyRange, MemoryUse, Snapshot};
+use wheelhouse_mvcc::{Batch, Event, KeyRange, MemoryUse, Outline, Snapshot};
 
 use crate::pacing::Pace;
+use crate::root::{Reload, Root};
 use crate::{Changes, ReadError, Watch, WatchError};
 
 /// Batches that a bucket keeps at hand. A watch further behind reads the root's history instead, which costs it a look at every
@@ -48,7 +48,7 @@ const RELAYED_BUCKETS: usize = 1024;
 /// One replica's published state. Cheap to share behind an [`Arc`].
 #[derive(Debug)]
 pub struct WatchHub {
-    root: ArcSwap<Snapshot>,
+    root: Root,
     /// The newest published revision, for those who wait for one.
     revision: watch::Sender<Revision>,
     /// Held for reading while publishing, so that a new bucket starts exactly at a published root.
@@ -121,17 +121,37 @@ impl WatchHub {
     pub fn new(root: Snapshot) -> Arc<Self> {
         let revision = watch::Sender::new(root.revision());
         let (buckets, stopped, relay) = Default::default();
-        Arc::new(Self { root: ArcSwap::from_pointee(root), revision, buckets, stopped, relay })
+        Arc::new(Self { root: Root::new(root), revision, buckets, stopped, relay })
     }
 
-    /// The newest published state.
+    /// The newest published state, read back first if it is unloaded.
     pub fn snapshot(&self) -> Snapshot {
         Snapshot::clone(&self.root.load())
     }
 
     /// The size of the newest published state. Cheaper than taking a snapshot.
     pub fn memory(&self) -> MemoryUse {
-        self.root.load().memory()
+        self.root.outline().memory()
+    }
+
+    /// The newest published state's revisions, size and leases. Does not load it.
+    pub fn outline(&self) -> Outline {
+        self.root.outline()
+    }
+
+    /// The newest published state, unless it is unloaded.
+    pub fn snapshot_if_loaded(&self) -> Option<Snapshot> {
+        self.root.if_loaded().map(|root| Snapshot::clone(&root))
+    }
+
+    /// Drops the state until a reader needs it and calls `reload`. Nothing may be published until it is [restored](Self::restore).
+    pub fn unload(&self, reload: Reload) {
+        self.root.unload(reload);
+    }
+
+    /// Puts back the state that was unloaded.
+    pub fn restore(&self, root: Snapshot) {
+        self.root.store(Arc::new(root));
     }
 
     /// Makes `root` the newest state; `batches` are all changes since the last one, in order. Called by the one applier only.
@@ -263,7 +283,7 @@ impl WatchHub {
         }
         let mut buckets = self.buckets.write();
         let new = || {
-            let floor = self.root.load().revision();
+            let floor = self.root.outline().revision();
             let recent = Mutex::new(Recent { floor, batches: VecDeque::new() });
             Arc::new(Bucket { prefix: prefix.into(), changed: watch::Sender::new(()), crowd: Arc::default(), recent })
         };
@@ -377,7 +397,7 @@ impl HubWatch {
             }
         }
         self.position = self.position.max(self.looked);
-        let root = self.hub.root.load_full();
+        let root = self.hub.root.load();
         if root.revision() <= self.position {
             return Ok(Look::Done);
         }

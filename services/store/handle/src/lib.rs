@@ -14,6 +14,7 @@ mod hub;
 mod memory;
 mod pacing;
 mod retention;
+mod root;
 mod size;
 pub mod suite;
 
@@ -21,6 +22,7 @@ pub use error::{CommitError, ReadError, WatchError};
 pub use hub::{HubWatch, WatchHub};
 pub use memory::MemoryStore;
 pub use retention::Retention;
+pub use root::Reload;
 pub use size::check_size;
 
 use std::time::Duration;

@@ -9,6 +9,8 @@
 //! Answers leave after the state is published, so that whoever was answered finds its write in the next snapshot. The disk gets the state
 //! lazily and each record once per flush; after a crash the log replays what the disk had not yet seen.
 
+mod unload;
+
 use std::collections::BTreeMap;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -29,6 +31,7 @@ use wheelhouse_runtime::cpu_time::CpuBudget;
 use wheelhouse_store::WatchHub;
 
 use crate::blocking::blocking;
+use self::unload::Residence;
 use crate::encode;
 use crate::propose;
 use crate::raft_types::{LogId, Outcomes, SnapshotMeta, SnapshotOf, StoredMembership, TypeConfig, term_of};
@@ -67,11 +70,15 @@ pub struct Core {
     position: watch::Sender<Position>,
     fault: watch::Sender<Option<String>>,
     inner: Mutex<Inner>,
+    /// Held while the state is read back from disk.
+    loading: Mutex<()>,
     budget: OnceLock<CpuBudget>,
 }
 
 struct Inner {
+    /// Empty while it is unloaded: reach it through [`Machine::loaded`].
     state: State,
+    residence: Residence,
     applied: Option<LogId>,
     membership: StoredMembership,
     generation: Generation,
@@ -100,8 +107,9 @@ impl Machine {
         };
         let hub = WatchHub::new(state.snapshot());
         let position = watch::Sender::new(position(applied.as_ref(), state.root().revision()));
-        let inner = Inner { state, applied, membership, generation: boot.generation, dirty: Dirty::default() };
-        Ok(Self(Arc::new(Core { disk, hub, position, fault: watch::Sender::new(None), inner: Mutex::new(inner), budget: OnceLock::new() })))
+        let inner = Inner { state, residence: Residence::Loaded, applied, membership, generation: boot.generation, dirty: Dirty::default() };
+        let fault = watch::Sender::new(None);
+        Ok(Self(Arc::new(Core { disk, hub, position, fault, inner: Mutex::new(inner), loading: Mutex::default(), budget: OnceLock::new() })))
     }
 
     pub fn hub(&self) -> &Arc<WatchHub> {
@@ -162,7 +170,7 @@ impl Machine {
 
     /// Runs the state's own invariants. For tests.
     pub fn check(&self) -> Result<(), String> {
-        self.0.inner.lock().state.check()
+        self.loaded().map_err(|error| error.to_string())?.state.check()
     }
 
     fn fail(&self, reason: String) -> io::Error {
@@ -257,7 +265,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
                 tokio::task::yield_now().await;
             }
             let (entry, responder) = item?;
-            let mut inner = self.0.inner.lock();
+            let mut inner = self.loaded()?;
             let outcomes = match &entry.payload {
                 EntryPayload::Blank => Vec::new(),
                 EntryPayload::Membership(membership) => {
@@ -291,7 +299,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
             answers.extend(responder.map(|responder| (responder, outcomes)));
         }
         let (root, applied) = {
-            let inner = self.0.inner.lock();
+            let inner = self.loaded()?;
             (inner.state.snapshot(), inner.applied)
         };
         let revision = root.revision();
@@ -311,6 +319,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
         let SnapshotData::Received { generation, state } = snapshot else {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "only a received snapshot can be installed"));
         };
+        self.loaded()?.residence = Residence::Pinned;
         let (tx, rx) = tokio::sync::oneshot::channel();
         let generation = generation.keep();
         // A flush queued behind the switch would point the disk back at the deleted generation. Nothing is applied during an installation, so
@@ -324,7 +333,8 @@ impl RaftStateMachine<TypeConfig> for Machine {
         let root = state.snapshot();
         {
             let mut inner = self.0.inner.lock();
-            *inner = Inner { state, applied: meta.last_log_id, membership: meta.last_membership.clone(), generation, dirty: Dirty::default() };
+            let membership = meta.last_membership.clone();
+            *inner = Inner { state, residence: Residence::Loaded, applied: meta.last_log_id, membership, generation, dirty: Dirty::default() };
         }
         let revision = root.revision();
         self.0.hub.reset(root);
@@ -333,7 +343,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
     }
 
     async fn get_current_snapshot(&mut self) -> io::Result<Option<SnapshotOf>> {
-        let inner = self.0.inner.lock();
+        let inner = self.loaded()?;
         if inner.applied.is_none() {
             return Ok(None);
         }
@@ -346,7 +356,7 @@ impl RaftSnapshotBuilder<TypeConfig> for Machine {
 
     /// The snapshot is the state on disk, so building one means telling the disk the rest. The purge that follows is queued behind it.
     async fn build_snapshot(&mut self) -> io::Result<SnapshotOf> {
-        let mut inner = self.0.inner.lock();
+        let mut inner = self.loaded()?;
         inner.flush(&self.0.disk);
         Ok(SnapshotOf { meta: inner.meta(), snapshot: SnapshotData::Local(inner.state.snapshot()) })
     }

@@ -127,7 +127,7 @@ fn leader_is_silent(group: &Group) -> bool {
 /// When a parked group is to be looked at; `None` if nothing will be due. Times are this leader's own, so others have none.
 pub fn next_deadline(group: &Group) -> Option<Instant> {
     group.leads()?;
-    let root = group.machine.hub().snapshot();
+    let root = group.machine.hub().outline();
     let memory = group.maintenance.lock();
     let compaction = Retention::is_pending(root.revision(), root.compacted()).then(|| Instant::now() + Retention::INTERVAL);
     memory.leases.values().map(|clock| clock.ends).chain(compaction).min()
@@ -147,7 +147,7 @@ async fn shorten_log(group: &Group, limits: LogLimits) {
 }
 
 fn due(group: &Group, term: Term, now: Timestamp) -> Vec<Command> {
-    let root = group.machine.hub().snapshot();
+    let root = group.machine.hub().outline();
     let mut memory = group.maintenance.lock();
     if memory.led != Some(term) {
         *memory = Memory { led: Some(term), hand_over: memory.hand_over.for_next_term(), ..Memory::default() };

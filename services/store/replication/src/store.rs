@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::Instrument;
 use wheelhouse_base::{ReplicaId, Revision};
-use wheelhouse_mvcc::{Command, Fence, KeyRange, Outcome, Snapshot};
+use wheelhouse_mvcc::{Command, Fence, KeyRange, Outcome, Outline, Snapshot};
 use wheelhouse_rocks::GroupId;
 use wheelhouse_runtime::cpu_time::CpuBudget;
 use wheelhouse_store::{CommitError, Leadership, LogPosition, ReadError, Store, Watch, WatchError, check_size};
@@ -34,6 +34,9 @@ const APPLY_DEADLINE: Duration = Duration::from_secs(5);
 
 /// What a written byte costs on the threads of consensus, which no budget times: it is forwarded, sealed, sent, opened and stored on each replica.
 const NANOS_PER_BYTE: u64 = 20;
+
+/// Buckets of the time that reading an unloaded state back takes.
+const LOAD_SECONDS: &[f64] = &[0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0];
 
 /// A replica of a cluster's store. Cheap to clone.
 #[derive(Clone)]
@@ -73,6 +76,29 @@ impl ReplicatedStore {
     /// Whether its group rests: nothing was written for a while, and no Raft timer runs.
     pub fn is_parked(&self) -> bool {
         self.group.parking.is_parked()
+    }
+
+    /// Drops the records and the history from memory, unless they are too large or are changing. Returns whether it did.
+    /// Whatever needs them next reads them back from disk, and panics if that fails.
+    pub async fn unload(&self) -> bool {
+        let help = "Time to read an unloaded replica's state back from disk.";
+        let load_seconds = self.group.peers.metrics.all().histogram("wheelhouse_store_load_seconds", help, LOAD_SECONDS, &[]);
+        self.group.machine.unload(load_seconds).await
+    }
+
+    /// Reads an unloaded state back now. It blocks, and a failure faults the replica.
+    pub fn load(&self) -> std::io::Result<()> {
+        self.group.machine.load()
+    }
+
+    /// The newest state's revisions, size and leases. Does not load it.
+    pub fn outline(&self) -> Outline {
+        self.group.machine.hub().outline()
+    }
+
+    /// The newest state, unless it is unloaded.
+    pub fn snapshot_if_loaded(&self) -> Option<Snapshot> {
+        self.group.machine.hub().snapshot_if_loaded()
     }
 
     /// The highest format level that all members decode.

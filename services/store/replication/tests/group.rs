@@ -4,6 +4,7 @@
 
 mod limits;
 mod recovery;
+mod unloading;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -168,6 +168,16 @@ impl HostDisk {
         self.writer.queued_bytes()
     }
 
+    /// The size of the memtables.
+    pub fn buffered_bytes(&self) -> u64 {
+        self.engine.buffered_bytes()
+    }
+
+    /// Writes the memtables to table files, which frees their memory. It blocks.
+    pub fn flush_buffers(&self) -> Result<(), DiskError> {
+        Ok(self.engine.flush_buffers()?)
+    }
+
     /// Whether a write failed. Nothing is written any more: the process must open the disk again.
     pub fn has_failed(&self) -> bool {
         self.writer.is_poisoned()

@@ -113,4 +113,14 @@ pub trait Engine: Send + Sync + 'static {
     fn reclaim(&self, ranges: &[(Vec<u8>, Vec<u8>)]) -> Result<(), EngineError>;
 
     fn space(&self) -> Result<Space, EngineError>;
+
+    /// The memory that holds copies of recent writes.
+    fn buffered_bytes(&self) -> u64 {
+        0
+    }
+
+    /// Frees that memory. It blocks the caller, but not the writer.
+    fn flush_buffers(&self) -> Result<(), EngineError> {
+        Ok(())
+    }
 }

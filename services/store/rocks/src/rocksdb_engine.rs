@@ -165,11 +165,7 @@ impl Engine for RocksEngine {
 
     fn reclaim(&self, ranges: &[(Vec<u8>, Vec<u8>)]) -> Result<(), EngineError> {
         // Flushing every family makes the old log files obsolete, so they go as well.
-        let mut flush = FlushOptions::default();
-        flush.set_wait(true);
-        for family in Family::ALL {
-            self.db.flush_cf_opt(&self.family(family), &flush).map_err(|e| failed("flush", e))?;
-        }
+        self.flush_buffers()?;
         let errors = self.background_errors()?;
         let mut compact = CompactOptions::default();
         compact.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
@@ -187,6 +183,20 @@ impl Engine for RocksEngine {
         // The binding drops the status of a manual compaction.
         if self.background_errors()? > errors {
             return Err(EngineError { action: "compact", cause: format!("see {}", self.path.join("LOG").display()) });
+        }
+        Ok(())
+    }
+
+    fn buffered_bytes(&self) -> u64 {
+        let size = |family| self.db.property_int_value_cf(&self.family(family), rocksdb::properties::CUR_SIZE_ALL_MEM_TABLES);
+        Family::ALL.into_iter().filter_map(|family| size(family).ok()?).sum()
+    }
+
+    fn flush_buffers(&self) -> Result<(), EngineError> {
+        let mut flush = FlushOptions::default();
+        flush.set_wait(true);
+        for family in Family::ALL {
+            self.db.flush_cf_opt(&self.family(family), &flush).map_err(|e| failed("flush", e))?;
         }
         Ok(())
     }
