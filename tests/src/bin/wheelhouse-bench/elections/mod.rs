@@ -3,7 +3,7 @@
 //! The load runs twice, without and with busy processes. Each run has a new service, so each includes the first installation, which costs most.
 //! `docs/consensus.md` lists the `WHEELHOUSE_ELECTIONS_*` variables.
 
-mod definitions;
+pub mod definitions;
 pub mod hosts;
 pub mod workload;
 
