@@ -19,6 +19,7 @@ pub mod csi;
 pub mod devices;
 pub mod images;
 pub mod lifecycle;
+mod locks;
 pub mod logs;
 pub mod managers;
 pub mod node;

@@ -1,9 +1,9 @@
 //! Takes one volume of one pod through the driver's steps, and back.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::storage::v1::{CSIDriver, CSIDriverSpec};
@@ -19,6 +19,7 @@ use super::records::{Key, Progress, Record, Records};
 use super::registry::Registry;
 use super::volume::Volume;
 use super::{attachment, layout};
+use crate::locks::KeyedLocks;
 use crate::managers::Context;
 use crate::socket::within;
 use crate::volumes::mounts::is_mount_point;
@@ -46,7 +47,7 @@ pub(super) struct Mounter {
     pub(super) records: Records,
     pub(super) credentials: Credentials,
     /// By unique name. CSI allows one call at a time for a volume.
-    locks: Mutex<BTreeMap<String, Weak<tokio::sync::Mutex<()>>>>,
+    locks: KeyedLocks,
     /// The staging paths that a driver has confirmed to this process.
     staged: Mutex<BTreeSet<PathBuf>>,
 }
@@ -64,7 +65,7 @@ struct Attempt<'a> {
 impl Mounter {
     pub(super) fn new(context: Context, registry: Arc<Registry>) -> Self {
         let (records, credentials) = (Records::load(&context.config.root), Credentials::new(context.client.clone()));
-        Self { context, registry, records, credentials, locks: Mutex::default(), staged: Mutex::default() }
+        Self { context, registry, records, credentials, locks: KeyedLocks::default(), staged: Mutex::default() }
     }
 
     /// Whether an earlier agent published the volume and it is still mounted. Then the pod needs neither the driver nor the API to continue.
@@ -117,14 +118,7 @@ impl Mounter {
     /// Waits for the volume's turn, and returns the record as it is then.
     pub(super) async fn lock(&self, key: &Key) -> Option<(OwnedMutexGuard<()>, Record)> {
         let name = self.records.get(key)?.unique_name();
-        let lock = {
-            let mut locks = self.locks.lock();
-            locks.retain(|_, lock| lock.strong_count() > 0);
-            let lock = locks.get(&name).and_then(Weak::upgrade).unwrap_or_default();
-            locks.insert(name, Arc::downgrade(&lock));
-            lock
-        };
-        let turn = lock.lock_owned().await;
+        let turn = self.locks.lock(&name).await;
         Some((turn, self.records.get(key)?))
     }
 

@@ -15,7 +15,6 @@ pub(crate) mod checkpoint;
 mod claims;
 pub(crate) mod demand;
 mod edits;
-mod locks;
 mod plugins;
 mod pod_resources;
 mod serve;

@@ -9,13 +9,13 @@ mod keyring;
 mod providers;
 mod records;
 
-use std::collections::BTreeMap;
 use std::num::NonZeroU16;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Weak};
 
 use serde::{Deserialize, Serialize};
-use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore};
+use tokio::sync::{OwnedMutexGuard, Semaphore};
+
+use crate::locks::KeyedLocks;
 
 pub use keyring::{Credential, from_secret};
 pub use providers::{ProviderConfigError, Providers};
@@ -53,7 +53,7 @@ pub struct Images {
     /// An error here fails only the pulls that need a provider, so that a bad file does not take the node down.
     providers: Result<Providers, ProviderConfigError>,
     docker_config: PathBuf,
-    locks: parking_lot::Mutex<BTreeMap<String, Weak<Mutex<()>>>>,
+    locks: KeyedLocks,
 }
 
 impl Images {
@@ -64,20 +64,13 @@ impl Images {
             slots: Semaphore::new(settings.max_parallel_pulls.get().into()),
             providers: Providers::load(settings).inspect_err(|error| tracing::error!(%error, "image credential providers are disabled")),
             docker_config: root.join("config.json"),
-            locks: parking_lot::Mutex::default(),
+            locks: KeyedLocks::default(),
         }
     }
 
     /// Serializes the pulls of one image, so that its replicas download it once and occupy one slot.
     pub async fn lock(&self, image: &str) -> OwnedMutexGuard<()> {
-        let lock = {
-            let mut locks = self.locks.lock();
-            locks.retain(|_, lock| lock.strong_count() > 0);
-            let lock = locks.get(image).and_then(Weak::upgrade).unwrap_or_default();
-            locks.insert(image.to_owned(), Arc::downgrade(&lock));
-            lock
-        };
-        lock.lock_owned().await
+        self.locks.lock(image).await
     }
 
     /// The node's own credentials for an image. Sources that fail are added to `problems`.

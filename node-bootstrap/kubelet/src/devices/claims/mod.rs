@@ -17,7 +17,7 @@ use self::drivers::Drivers;
 use self::usage::Reference;
 use super::api::dra::v1;
 use super::checkpoint::Checkpoint;
-use super::locks::KeyedLocks;
+use crate::locks::KeyedLocks;
 use crate::managers::Context;
 use crate::spec::meta;
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
-/// Serializes the calls about one resource or claim, so that a slow driver delays only the pods that need it.
+/// Serializes the work on one image, volume, resource or claim, so that a slow registry or driver delays only the pods that need it.
 #[derive(Default)]
 pub struct KeyedLocks(parking_lot::Mutex<BTreeMap<String, Weak<Mutex<()>>>>);
 
