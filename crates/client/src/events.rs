@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use wheelhouse_base::{Clock, Timestamp};
@@ -104,12 +105,12 @@ impl EventRecorder {
         let api = self.client.api("", "v1", "events", namespace);
         if known.count > 1 {
             let patch = json!({"count": known.count, "lastTimestamp": api_time(now)});
-            match api.patch::<Value>(&known.name, "", PatchKind::Merge, "", &patch).await {
+            match api.patch::<IgnoredAny>(&known.name, "", PatchKind::Merge, "", &patch).await {
                 Err(error) if error.is_not_found() => {} // its hour is over: begin a new one
                 other => return other.map(drop),
             }
         }
-        api.create::<Value>(&self.event(note, known, namespace, now)).await.map(drop)
+        api.create::<IgnoredAny>(&self.event(note, known, namespace, now)).await.map(drop)
     }
 
     fn event(&self, note: &EventNote, known: &Known, namespace: &str, now: Timestamp) -> Value {

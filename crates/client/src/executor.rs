@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt, stream};
-use serde_json::Value;
+use serde::de::IgnoredAny;
 use wheelhouse_kinds::plan::{Operation, PatchStrategy};
 use wheelhouse_kinds::reconciler::Failure;
 use wheelhouse_kinds::view::{Key, ResourceName};
@@ -50,10 +50,10 @@ impl Executor {
 
     async fn apply(&self, operation: &Operation) -> Result<(), Failure> {
         let (resource, result) = match operation {
-            Operation::Create { resource, namespace, object } => (resource, self.api(resource, namespace)?.create::<Value>(object).await),
+            Operation::Create { resource, namespace, object } => (resource, self.api(resource, namespace)?.create::<IgnoredAny>(object).await),
             Operation::Update { resource, subresource, object } => {
                 let text = |field: &str| object["metadata"][field].as_str().unwrap_or_default();
-                (resource, self.api(resource, text("namespace"))?.update::<Value>(text("name"), subresource, object).await)
+                (resource, self.api(resource, text("namespace"))?.update::<IgnoredAny>(text("name"), subresource, object).await)
             }
             Operation::Patch { resource, key, subresource, strategy, patch } => {
                 let kind = match strategy {
@@ -62,17 +62,17 @@ impl Executor {
                     PatchStrategy::Strategic => PatchKind::Strategic,
                     PatchStrategy::Apply => PatchKind::Apply,
                 };
-                (resource, self.at(resource, key)?.patch::<Value>(&key.name, subresource, kind, self.manager, patch).await)
+                (resource, self.at(resource, key)?.patch::<IgnoredAny>(&key.name, subresource, kind, self.manager, patch).await)
             }
             Operation::Delete { resource, key, options } => {
                 let gone = match self.at(resource, key)?.delete(&key.name, options).await {
-                    Err(error) if error.is_not_found() => Ok(Value::Null),
-                    other => other,
+                    Err(error) if error.is_not_found() => Ok(IgnoredAny),
+                    other => other.map(|_| IgnoredAny),
                 };
                 (resource, gone)
             }
             Operation::Post { resource, key, subresource, object } => {
-                (resource, self.at(resource, key)?.post::<Value>(&key.name, subresource, object).await)
+                (resource, self.at(resource, key)?.post::<IgnoredAny>(&key.name, subresource, object).await)
             }
         };
         result.map(drop).map_err(|error| failure(resource, &error))

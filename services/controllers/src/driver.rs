@@ -33,6 +33,9 @@ use crate::feed::{Consumer, DEFINITIONS};
 /// Keys of one controller in flight at once: upstream's five workers, and some more since ours do not block on reads.
 const MAX_IN_FLIGHT: usize = 16;
 
+/// Keys reconciled in one turn, before other tasks get the thread.
+const MAX_TURN: usize = 16;
+
 type EffectOutcomes = BTreeMap<(EffectKind, String), Result<Value, String>>;
 
 /// One controller's queue and what it remembers per key.
@@ -122,8 +125,15 @@ impl Driver {
         let mut running = Running { memory, seen: HashMap::new(), failures: HashMap::new(), outcomes: HashMap::new() };
         let mut plans: JoinSet<Done> = JoinSet::new();
         loop {
+            let mut reconciled = 0;
             while plans.len() < MAX_IN_FLIGHT {
+                if reconciled == MAX_TURN {
+                    tokio::task::yield_now().await;
+                    self.wake.notify_one();
+                    break;
+                }
                 let Some(key) = self.queue.lock().pop(self.clock.now()) else { break };
+                reconciled += 1;
                 if let Some(revision) = running.seen.remove(&key)
                     && views.wait_for(|view| view.revision() >= revision).await.is_err()
                 {
@@ -138,7 +148,13 @@ impl Driver {
                     continue;
                 }
                 let plan = self.decide(&key, &view, &mut running);
-                plans.spawn(inherit(execute(hands.clone(), key, plan)));
+                if plan.operations.is_empty() && plan.events.is_empty() && plan.effects.is_empty() {
+                    // Most plans have nothing to execute, and need no task.
+                    let done = Done { key, revision: 0, result: Ok(()), outcomes: EffectOutcomes::new(), requeue_at: plan.requeue_at };
+                    self.finish(done, &mut running);
+                } else {
+                    plans.spawn(inherit(execute(hands.clone(), key, plan)));
+                }
             }
             // Keys of deleted objects never come back, so entries are dropped as soon as the view has caught up with them.
             let current = views.borrow().revision();
@@ -151,6 +167,7 @@ impl Driver {
                 }
             };
             tokio::select! {
+                biased;
                 Some(done) = plans.join_next() => match done {
                     Ok(done) => self.finish(done, &mut running),
                     Err(error) => warn!(controller = self.name(), %error, "reconcile task panicked"),
@@ -184,7 +201,9 @@ impl Driver {
         let now = self.clock.now();
         let mut queue = self.queue.lock();
         queue.done(&key);
-        running.seen.insert(key.clone(), revision);
+        if revision > 0 {
+            running.seen.insert(key.clone(), revision);
+        }
         match result {
             Ok(()) => {
                 queue.forget(&key);

@@ -235,11 +235,24 @@ impl View {
             Some(record) => table.insert(reference.key.clone(), record.clone()),
             None => table.remove(&reference.key),
         };
-        if let Some(old) = &old {
-            self.unindex(&reference, old);
+        // Writing to an index copies the nodes that it shares with older views, so an update leaves alone the entries that stay.
+        let same_identity = old.as_ref().zip(new.as_ref()).is_some_and(|(old, new)| old.uid() == new.uid() && old.owners() == new.owners());
+        if !same_identity {
+            if let Some(old) = &old {
+                self.unindex(&reference, old);
+            }
+            if let Some(new) = &new {
+                self.index(&reference, new);
+            }
         }
-        if let Some(new) = &new {
-            self.index(&reference, new);
+        let (old_node, new_node) = (old.as_deref().and_then(node_of), new.as_deref().and_then(node_of));
+        if old_node != new_node {
+            if let Some(node) = old_node {
+                take(&mut self.pods_on_node, &node, &reference.key);
+            }
+            if let Some(node) = new_node {
+                self.pods_on_node.entry(node).or_default().insert(reference.key.clone());
+            }
         }
         ObjectChange { reference, old, new }
     }
@@ -249,9 +262,6 @@ impl View {
         for owner in record.owners() {
             self.by_owner.entry(Arc::from(owner.uid.as_str())).or_default().insert(reference.clone());
         }
-        if let Some(node) = node_of(record) {
-            self.pods_on_node.entry(node).or_default().insert(reference.key.clone());
-        }
     }
 
     fn unindex(&mut self, reference: &ObjectRef, record: &Record) {
@@ -260,9 +270,6 @@ impl View {
         }
         for owner in record.owners() {
             take(&mut self.by_owner, &owner.uid, reference);
-        }
-        if let Some(node) = node_of(record) {
-            take(&mut self.pods_on_node, &node, &reference.key);
         }
     }
 

@@ -29,9 +29,12 @@ impl Reconciler for CrdFinalizer {
         let objects = Trigger {
             resource: ANY,
             keys: |view, change| {
+                if change.new.is_some() {
+                    return Vec::new();
+                }
                 let resource = &change.reference.resource;
                 let key = Key::cluster(format!("{}.{}", resource.plural, resource.group));
-                let waits = change.new.is_none() && view.record(&DEFINITIONS, &key).is_some_and(|definition| definition.deleting());
+                let waits = view.record(&DEFINITIONS, &key).is_some_and(|definition| definition.deleting());
                 if waits { vec![key] } else { Vec::new() }
             },
         };

@@ -54,7 +54,16 @@ impl Reconciler for TaintEvictionController {
                 pods.map(|pod| Key::new(text(&pod.metadata.namespace), text(&pod.metadata.name))).collect()
             },
         };
-        vec![Trigger::itself(PODS), nodes]
+        // A pod on an untainted node is neither evicted nor remembered. A deletion always counts, so that the memory forgets the pod.
+        let pods = Trigger {
+            resource: PODS,
+            keys: |view, change: &ObjectChange| {
+                let pod = change.new.as_ref().and_then(|record| record.typed::<Pod>());
+                let is_safe = pod.is_some_and(|pod| no_execute_of(view.record(&NODES, &Key::cluster(state::node(&pod))).map(|node| &**node)).is_empty());
+                if is_safe { Vec::new() } else { vec![change.reference.key.clone()] }
+            },
+        };
+        vec![pods, nodes]
     }
 
     fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, memory: &mut Memory) -> Plan {
@@ -168,6 +177,16 @@ mod tests {
     fn at(world: &World, seconds: u64, memory: &mut Memory) -> Plan {
         let cx = Context { now: NOW.plus(Duration::from_secs(seconds)), ..context() };
         TaintEvictionController.reconcile(&Key::new("a", "p"), world.view(), &cx, memory)
+    }
+
+    #[test]
+    fn a_pod_triggers_only_on_a_tainted_node_or_when_deleted() {
+        for (taints, is_deleted, expected) in [("", false, 0), (UNREACHABLE, false, 1), ("", true, 1)] {
+            let world = World::new().with(&node(taints)).with(&pod(""));
+            let record = world.view().by_uid("p").unwrap();
+            let change = ObjectChange { reference: record.reference(), old: Some(record.clone()), new: (!is_deleted).then(|| record.clone()) };
+            assert_eq!((TaintEvictionController.triggers()[0].keys)(world.view(), &change).len(), expected, "{taints} {is_deleted}");
+        }
     }
 
     #[test]

@@ -58,8 +58,14 @@ impl Reconciler for PodGarbageCollector {
     }
 
     fn triggers(&self) -> Vec<Trigger> {
-        let look = |resource| Trigger { resource, keys: |_, _| vec![Key::cluster("pods")] };
-        vec![look(PODS), look(NODES)]
+        let pods = Trigger {
+            resource: PODS,
+            keys: |view, change| {
+                let pod = change.new.as_ref().and_then(|record| record.typed::<Pod>());
+                if pod.is_some_and(|pod| may_be_collected(&pod, view)) { vec![Key::cluster("pods")] } else { Vec::new() }
+            },
+        };
+        vec![pods, Trigger { resource: NODES, keys: |_, _| vec![Key::cluster("pods")] }]
     }
 
     fn reconcile(&self, _: &Key, view: &View, cx: &Context<'_>, memory: &mut Memory) -> Plan {
@@ -126,6 +132,14 @@ impl PodGarbageCollector {
     }
 }
 
+/// Whether the pod is terminating, has ended, or names a missing node. No other pod is ever collected.
+fn may_be_collected(pod: &Pod, view: &View) -> bool {
+    let node = state::node(pod);
+    pod.metadata.deletion_timestamp.is_some()
+        || matches!(state::phase(pod), "Succeeded" | "Failed")
+        || (!node.is_empty() && view.record(&NODES, &Key::cluster(node)).is_none())
+}
+
 fn is_evicted(pod: &Pod) -> bool {
     state::phase(pod) == "Failed" && pod.status.as_ref().and_then(|status| status.reason.as_deref()) == Some("Evicted")
 }
@@ -188,6 +202,20 @@ mod tests {
             _ => None,
         });
         names.collect()
+    }
+
+    #[test]
+    fn only_pods_that_may_be_collected_trigger_a_look() {
+        let node = r#"{"apiVersion":"v1","kind":"Node","metadata":{"name":"here","uid":"n"}}"#;
+        for (node_name, phase, meta, expected) in
+            [("", "Pending", "", 0), ("here", "Running", "", 0), ("gone", "Running", "", 1), ("here", "Failed", "", 1), ("", "Pending", ENDING, 1)]
+        {
+            let world = World::new().with(node).with(&pod("p", node_name, phase, meta));
+            let record = world.view().by_uid("u-p").unwrap();
+            let change = crate::view::ObjectChange { reference: record.reference(), old: None, new: Some(record.clone()) };
+            let keys = (PodGarbageCollector::default().triggers()[0].keys)(world.view(), &change);
+            assert_eq!(keys.len(), expected, "{node_name} {phase} {meta}");
+        }
     }
 
     #[test]
