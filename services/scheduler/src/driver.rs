@@ -51,8 +51,8 @@ const MAX_DEVICE_TURN: Duration = Duration::from_millis(20);
 const MAX_DECISIONS: usize = 64;
 /// Events that wait to be recorded; beyond it they are lost, as upstream's are. Nothing depends on them.
 const MAX_EVENTS: usize = 1_000;
-/// Events being recorded at once.
-const MAX_EVENTS_UNDER_WAY: usize = 16;
+/// Events being recorded at once: as many as bindings, so that they keep up and share Raft entries with them.
+const MAX_EVENTS_UNDER_WAY: usize = MAX_BINDINGS;
 
 /// Resources that the engine reads.
 const RESOURCES: [(&str, &str); 18] = [
@@ -164,7 +164,11 @@ impl Scheduler {
         let seed = u64::try_from(self.clock.now().as_micros()).unwrap_or(1);
         let (bindings, claiming, storing, reports) = (JoinSet::new(), JoinSet::new(), JoinSet::new(), JoinSet::new());
         let mut running = Running { engine: Engine::new(seed), bindings, bound: HashMap::new(), claiming, storing, reports, events };
+        let mut reported_queues = None;
         loop {
+            while let Some(done) = running.bindings.try_join_next_with_id() {
+                self.bound(&mut running, done);
+            }
             let changes = std::mem::take(&mut *self.inbox.lock());
             let now = self.clock.now();
             changes.iter().for_each(|change| running.engine.apply(change, now));
@@ -176,15 +180,15 @@ impl Scheduler {
             if stopped_early {
                 // More may be due: let the feed and the requests have their turn, and look again.
                 tokio::task::yield_now().await;
-                while let Some(done) = running.bindings.try_join_next_with_id() {
-                    self.bound(&mut running, done);
-                }
                 while let Some(done) = running.claiming.try_join_next() {
                     self.claimed(&mut running, done);
                 }
                 continue;
             }
-            self.metrics.waiting(running.engine.queues());
+            let queues = running.engine.queues();
+            if reported_queues.replace(queues) != Some(queues) {
+                self.metrics.waiting(queues);
+            }
             let timer = self.timer(&running);
             tokio::select! {
                 Some(done) = running.bindings.join_next_with_id() => self.bound(&mut running, done),

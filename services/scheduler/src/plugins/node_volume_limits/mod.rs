@@ -11,8 +11,11 @@ use crate::pod::PodInfo;
 use crate::snapshot::{NodeId, Snapshot};
 
 pub fn filter(pod: &PodInfo, snapshot: &Snapshot, id: NodeId) -> Result<(), Rejection> {
+    if pod.claims.is_empty() {
+        return Ok(());
+    }
     let (node, storage) = (snapshot.node(id), &snapshot.storage);
-    let Some(limits) = storage.volume_limits(&node.name).filter(|_| !pod.claims.is_empty()) else { return Ok(()) };
+    let Some(limits) = storage.volume_limits(&node.name) else { return Ok(()) };
     let volumes = |pod: &PodInfo| pod.claims.iter().filter_map(|claim| storage.csi_volume(&claim.key(pod))).collect::<Vec<CsiVolume>>();
     let mut attached: BTreeSet<CsiVolume> = storage.attached(&node.name).collect();
     attached.extend(node.pods.iter().flat_map(|other| volumes(other)));
