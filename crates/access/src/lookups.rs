@@ -14,6 +14,18 @@ pub trait Lookups {
     /// All objects of a resource in a namespace; with an empty namespace those of the whole cluster. In key order.
     fn list(&self, group: &str, resource: &str, namespace: &str) -> Vec<Value>;
 
+    /// Like [`Lookups::get`], for a caller that reads only `fields`, such as `status.phase`: the others may be missing. A path has one or two parts.
+    fn get_fields(&self, group: &str, resource: &str, namespace: &str, name: &str, fields: &[&str]) -> Option<Value> {
+        let _ = fields;
+        self.get(group, resource, namespace, name)
+    }
+
+    /// Like [`Lookups::list`], for a caller that reads only `fields`.
+    fn list_fields(&self, group: &str, resource: &str, namespace: &str, fields: &[&str]) -> Vec<Value> {
+        let _ = fields;
+        self.list(group, resource, namespace)
+    }
+
     /// Whether the object is there and which one it is. Cheaper than [`Lookups::get`] where the store can read the metadata alone.
     fn identity(&self, group: &str, resource: &str, namespace: &str, name: &str) -> Option<Identity> {
         self.get(group, resource, namespace, name).map(|object| Identity::of(&object))
@@ -61,4 +73,23 @@ impl Lookups for MemoryLookups {
         let wanted = |key: &(String, String, String, String)| key.0 == group && key.1 == resource && (namespace.is_empty() || key.2 == namespace);
         self.objects.iter().filter(|(key, _)| wanted(key)).map(|(_, object)| object.clone()).collect()
     }
+
+    fn get_fields(&self, group: &str, resource: &str, namespace: &str, name: &str, fields: &[&str]) -> Option<Value> {
+        self.get(group, resource, namespace, name).map(|object| only(&object, fields))
+    }
+
+    fn list_fields(&self, group: &str, resource: &str, namespace: &str, fields: &[&str]) -> Vec<Value> {
+        self.list(group, resource, namespace).iter().map(|object| only(object, fields)).collect()
+    }
+}
+
+/// Drops all but `fields`, so that a plugin's tests fail if it reads a field that it did not ask for.
+fn only(object: &Value, fields: &[&str]) -> Value {
+    let mut kept = Value::Null;
+    for field in fields {
+        if let Some(value) = field.split('.').try_fold(object, |parent, name| parent.get(name)) {
+            *field.split('.').fold(&mut kept, |parent, name| &mut parent[name]) = value.clone();
+        }
+    }
+    kept
 }

@@ -43,6 +43,7 @@ mod list;
 mod metrics;
 pub mod nodes;
 mod nonresource;
+mod partial;
 pub mod past;
 mod quota;
 mod registry;

@@ -153,3 +153,31 @@ async fn several_quotas_and_a_changed_one_are_all_kept() {
     assert_eq!(h.post(MAPS, &map("b")).await.code, 201);
     assert_eq!(h.post(MAPS, &map("c")).await.code, 403);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_of_many_bindings_wins_and_changes_only_its_fields() {
+    let h = Harness::start().await;
+    assert_eq!(h.post(&format!("{NAMESPACE}/serviceaccounts"), &json!({"metadata": {"name": "runner"}})).await.code, 201);
+    let pod = json!({"metadata": {"name": "p", "labels": {"app": "a"}}, "spec": {"serviceAccountName": "runner", "containers": [{"name": "c", "image": "i"}]}});
+    let mut expected = h.post(&format!("{NAMESPACE}/pods"), &pod).await.body;
+    let path = format!("{NAMESPACE}/pods/p/binding");
+    let binding = |metadata: Value, node: usize| json!({"apiVersion": "v1", "kind": "Binding", "metadata": metadata, "target": {"name": format!("n{node}")}});
+    for stale in [json!({"name": "p", "uid": "other"}), json!({"name": "p", "resourceVersion": "1"})] {
+        assert_eq!(h.post(&path, &binding(stale, 0)).await.code, 409);
+    }
+    assert_eq!(h.post(&format!("{path}?dryRun=All"), &binding(json!({"name": "p"}), 0)).await.code, 201);
+
+    let metadata = json!({"name": "p", "uid": expected["metadata"]["uid"], "labels": {"zone": "z"}, "annotations": {"by": "test"}});
+    let bindings: Vec<Value> = (0..8).map(|node| binding(metadata.clone(), node)).collect();
+    let codes: Vec<_> = join_all(bindings.iter().map(|binding| h.post(&path, binding))).await.iter().map(|answer| answer.code).collect();
+    assert_eq!(codes.iter().filter(|code| **code == 409).count(), 7, "{codes:?}");
+
+    let bound = h.get(&format!("{NAMESPACE}/pods/p")).await.body;
+    let time = &bound["status"]["conditions"][0]["lastTransitionTime"];
+    expected["spec"]["nodeName"] = format!("n{}", codes.iter().position(|code| *code == 201).unwrap()).into();
+    expected["status"]["conditions"] = json!([{"type": "PodScheduled", "status": "True", "lastProbeTime": null, "lastTransitionTime": time}]);
+    expected["metadata"]["labels"]["zone"] = "z".into();
+    expected["metadata"]["annotations"] = json!({"by": "test"});
+    expected["metadata"]["resourceVersion"] = bound["metadata"]["resourceVersion"].clone();
+    assert_eq!(bound, expected);
+}

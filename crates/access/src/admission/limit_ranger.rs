@@ -49,7 +49,7 @@ pub(super) fn validate(request: &Request<'_>, object: &Value, lookups: &dyn Look
 }
 
 fn ranges(request: &Request<'_>, lookups: &dyn Lookups) -> Vec<Value> {
-    lookups.list("", "limitranges", request.attributes.namespace())
+    lookups.list_fields("", "limitranges", request.attributes.namespace(), &["spec"])
 }
 
 fn limits_of<'a>(range: &'a Value, kind: &'a str) -> impl Iterator<Item = &'a Value> {

@@ -23,7 +23,7 @@ pub(super) fn check(request: &Request<'_>, object: Option<&Value>, lookups: &dyn
     if namespace.is_empty() || matches!(request.operation, Operation::Delete | Operation::Connect) || review {
         return Ok(());
     }
-    let Some(found) = lookups.get("", "namespaces", "", namespace) else {
+    let Some(found) = lookups.get_fields("", "namespaces", "", namespace, &["status.phase"]) else {
         return Err(Box::new(Status::not_found(&GroupResource::new("", "namespaces"), namespace)));
     };
     if request.operation != Operation::Create || found["status"]["phase"] != "Terminating" {

@@ -8,6 +8,7 @@ use crate::lookups::{Answer, Lookups};
 
 const GROUP: &str = "scheduling.k8s.io";
 const DEFAULT_POLICY: &str = "PreemptLowerPriority";
+const CLASS_FIELDS: &[&str] = &["metadata.name", "globalDefault", "preemptionPolicy", "value"];
 
 pub(super) fn mutate(request: &Request<'_>, pod: &mut Value, lookups: &dyn Lookups) -> Answer<()> {
     if !request.is("", "pods") {
@@ -41,7 +42,7 @@ fn create(request: &Request<'_>, pod: &mut Value, lookups: &dyn Lookups) -> Answ
             None => (0, Some(DEFAULT_POLICY.to_owned())),
         }
     } else {
-        let class = lookups.get(GROUP, "priorityclasses", "", &name);
+        let class = lookups.get_fields(GROUP, "priorityclasses", "", &name, CLASS_FIELDS);
         let class = class.ok_or_else(|| request.forbidden(Some(pod), format!("no PriorityClass with name {name} was found")))?;
         of_class(&class)
     };
@@ -82,6 +83,6 @@ fn of_class(class: &Value) -> (i64, Option<String>) {
 
 /// The default class; of several (two may be created at once) the one with the lowest value.
 fn default_class(lookups: &dyn Lookups) -> Option<Value> {
-    let defaults = lookups.list(GROUP, "priorityclasses", "").into_iter().filter(|class| class["globalDefault"] == true);
+    let defaults = lookups.list_fields(GROUP, "priorityclasses", "", CLASS_FIELDS).into_iter().filter(|class| class["globalDefault"] == true);
     defaults.min_by_key(|class| class["value"].as_i64().unwrap_or_default())
 }

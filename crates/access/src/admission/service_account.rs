@@ -10,6 +10,7 @@ const DEFAULT_ACCOUNT: &str = "default";
 const TOKEN_VOLUME_PREFIX: &str = "kube-api-access-";
 const TOKEN_MOUNT_PATH: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 const ENFORCE_ANNOTATION: &str = "kubernetes.io/enforce-mountable-secrets";
+const ACCOUNT_FIELDS: &[&str] = &["metadata.name", "metadata.annotations", "automountServiceAccountToken", "imagePullSecrets", "secrets"];
 
 /// Seconds. The API server takes this very number to mean an injected volume and extends such tokens; see the TokenRequest.
 const TOKEN_EXPIRATION: i64 = 3607;
@@ -35,7 +36,7 @@ pub(super) fn mutate(request: &Request<'_>, pod: &mut Value, lookups: &dyn Looku
     {
         pod["spec"]["imagePullSecrets"] = secrets.iter().map(|s| json!({"name": text(s, "name")})).collect();
     }
-    validate(request, pod, lookups)
+    check_secrets(request, pod, &account, false)
 }
 
 pub(super) fn validate(request: &Request<'_>, pod: &Value, lookups: &dyn Lookups) -> Answer<()> {
@@ -51,9 +52,12 @@ pub(super) fn validate(request: &Request<'_>, pod: &Value, lookups: &dyn Lookups
         let why = format!("no service account specified for pod {}/{}", request.attributes.namespace(), text(&pod["metadata"], "name"));
         return Err(request.forbidden(Some(pod), why));
     }
-    let account = find(request, pod, lookups)?;
+    check_secrets(request, pod, &find(request, pod, lookups)?, debugs)
+}
+
+fn check_secrets(request: &Request<'_>, pod: &Value, account: &Value, debugs: bool) -> Answer<()> {
     if matches!(text(&account["metadata"]["annotations"], ENFORCE_ANNOTATION), "1" | "t" | "T" | "true" | "TRUE" | "True") {
-        limit_secrets(&account, pod, debugs).map_err(|why| request.forbidden(Some(pod), why))?;
+        limit_secrets(account, pod, debugs).map_err(|why| request.forbidden(Some(pod), why))?;
     }
     Ok(())
 }
@@ -76,7 +80,7 @@ pub fn awaited_account<'a>(request: &Request<'a>, object: &Value) -> Option<&'a 
 
 fn find(request: &Request<'_>, pod: &Value, lookups: &dyn Lookups) -> Answer<Value> {
     let (namespace, name) = (request.attributes.namespace(), account_name(pod));
-    lookups.get("", "serviceaccounts", namespace, name).ok_or_else(|| {
+    lookups.get_fields("", "serviceaccounts", namespace, name, ACCOUNT_FIELDS).ok_or_else(|| {
         let name_quoted = wheelhouse_meta::gotext::quote(name);
         request.forbidden(Some(pod), format!("error looking up service account {namespace}/{name}: serviceaccount {name_quoted} not found"))
     })
@@ -123,7 +127,9 @@ fn mount_token(pod: &mut Value, seed: u64) {
         }
     }
     if needed && !has_volume {
-        list_mut(&mut pod["spec"], "volumes").push(json!({"name": volume, "projected": token_sources()}));
+        let mut volume = json!({"name": volume});
+        volume["projected"] = token_sources();
+        list_mut(&mut pod["spec"], "volumes").push(volume);
     }
 }
 

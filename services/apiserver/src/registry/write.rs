@@ -67,6 +67,17 @@ where
     Err(target.conflict())
 }
 
+/// Tries once to replace the stored value of a built-in object with what `edit` makes of it. Returns false if nothing was committed: the object is
+/// missing or needs repair, `edit` declined, or there was a conflict.
+pub async fn try_replace(call: &Call<'_>, target: ObjectRef<'_>, edit: impl FnOnce(&[u8]) -> Option<Bytes>) -> Answer<bool> {
+    let writer = Writer { call, resource: target.resource, key: target.key(), dry_run: false, turn: None };
+    let snapshot = call.server.storage.any()?;
+    let Some(record) = snapshot.get(&writer.key) else { return Ok(false) };
+    let Some(value) = edit(&record.value).filter(|value| repair::check(target.resource, value).is_ok()) else { return Ok(false) };
+    let write = Written { effect: Effect::Update, revision: record.mod_revision, replaced: record.mod_revision, value: value.clone() };
+    Ok(writer.propose(&write, Some(value), TxnExtras::default(), &snapshot).await?.is_some())
+}
+
 /// Identifies one object.
 #[derive(Clone, Copy)]
 pub struct ObjectRef<'a> {

@@ -4,6 +4,7 @@ use serde_json::Value;
 use wheelhouse_access::{Identity, Lookups};
 use wheelhouse_mvcc::{KeyValue, Snapshot};
 
+use crate::partial;
 use crate::stored::Meta;
 
 /// One consistent state of the cluster. Cheap to make and to drop: a snapshot is a reference.
@@ -12,12 +13,12 @@ pub struct SnapshotLookups(pub Snapshot);
 /// `/registry/<group or core>/<resource>/`
 pub(super) fn resource_prefix(group: &str, resource: &str) -> String {
     let folder = if group.is_empty() { "core" } else { group };
-    format!("/registry/{folder}/{resource}/")
+    ["/registry/", folder, "/", resource, "/"].concat()
 }
 
 pub(super) fn object_key(group: &str, resource: &str, namespace: &str, name: &str) -> String {
     let prefix = resource_prefix(group, resource);
-    if namespace.is_empty() { format!("{prefix}{name}") } else { format!("{prefix}{namespace}/{name}") }
+    if namespace.is_empty() { [&prefix, name].concat() } else { [&prefix, namespace, "/", name].concat() }
 }
 
 /// Reads a stored value, which begins right after `"metadata":{`, and gives it its resource version. An unreadable value is as good as
@@ -39,6 +40,20 @@ impl SnapshotLookups {
         }
         self.0.get(object_key(group, resource, namespace, name).as_bytes()).map(|kv| &**kv)
     }
+
+    fn read_all(&self, group: &str, resource: &str, namespace: &str, read: impl Fn(&KeyValue) -> Option<Value>) -> Vec<Value> {
+        let mut prefix = resource_prefix(group, resource);
+        if !namespace.is_empty() {
+            prefix.push_str(namespace);
+            prefix.push('/');
+        }
+        let end = wheelhouse_mvcc::command::prefix_end(prefix.as_bytes());
+        self.0.range(prefix.as_bytes(), Some(&end)).filter_map(|kv| read(kv)).collect()
+    }
+}
+
+fn decode_fields(kv: &KeyValue, fields: &[&str]) -> Option<Value> {
+    partial::decode(&kv.value, fields).or_else(|| decode(kv))
 }
 
 impl Lookups for SnapshotLookups {
@@ -47,13 +62,15 @@ impl Lookups for SnapshotLookups {
     }
 
     fn list(&self, group: &str, resource: &str, namespace: &str) -> Vec<Value> {
-        let mut prefix = resource_prefix(group, resource);
-        if !namespace.is_empty() {
-            prefix.push_str(namespace);
-            prefix.push('/');
-        }
-        let end = wheelhouse_mvcc::command::prefix_end(prefix.as_bytes());
-        self.0.range(prefix.as_bytes(), Some(&end)).filter_map(|kv| decode(kv)).collect()
+        self.read_all(group, resource, namespace, decode)
+    }
+
+    fn get_fields(&self, group: &str, resource: &str, namespace: &str, name: &str, fields: &[&str]) -> Option<Value> {
+        decode_fields(self.record(group, resource, namespace, name)?, fields)
+    }
+
+    fn list_fields(&self, group: &str, resource: &str, namespace: &str, fields: &[&str]) -> Vec<Value> {
+        self.read_all(group, resource, namespace, |kv| decode_fields(kv, fields))
     }
 
     fn identity(&self, group: &str, resource: &str, namespace: &str, name: &str) -> Option<Identity> {

@@ -1,13 +1,14 @@
 //! `POST pods/binding` and `POST bindings`: gives a pod its node, once.
 
-use wheelhouse_kinds::core::pod::binding::{assign, validate};
+use wheelhouse_kinds::core::pod::binding::{POD_FIELDS, assign, validate};
 use wheelhouse_meta::Status;
 use wheelhouse_meta::object::Object;
 
 use super::created;
+use crate::partial;
 use crate::registry::options::{OptionsKind, WriteOptions};
 use crate::registry::transaction::TxnExtras;
-use crate::registry::write::{Decision, Effect, ObjectRef, guaranteed_update};
+use crate::registry::write::{Decision, Effect, ObjectRef, guaranteed_update, try_replace};
 use crate::registry::{Call, preconditions};
 use crate::request::{Answer, decode, media};
 use crate::respond::Reply;
@@ -27,6 +28,15 @@ pub async fn bind(call: &Call<'_>) -> Answer<Reply> {
     validate(binding)?;
     let pods = call.server.catalogue.stored("", "pods").ok_or_else(Status::path_not_found)?;
     let target = ObjectRef { resource: pods, namespace: call.namespace(), name: binding.name() };
+    // The usual binding edits the stored bytes. Refusals, retries and resource version preconditions take the whole pod.
+    let edit = |stored: &[u8]| {
+        partial::edit(stored, POD_FIELDS, |pod| {
+            preconditions::check_uid(target, binding, pod.uid()).and_then(|()| assign(pod, binding, call.now)).ok()
+        })
+    };
+    if !options.dry_run && binding.resource_version().is_empty() && try_replace(call, target, edit).await? {
+        return Ok(created(media.encoding));
+    }
     guaranteed_update(call, target, options.dry_run, |current, _| async move {
         let mut pod = current.ok_or_else(|| target.not_found())?.object;
         preconditions::check_parent(target, binding, &pod)?;

@@ -134,7 +134,7 @@ fn controller(request: &Request<'_>, object: &Value, lookups: &dyn Lookups, note
 }
 
 fn policy_of(request: &Request<'_>, lookups: &dyn Lookups) -> (Policy, wheelhouse_meta::field::ErrorList) {
-    let namespace = lookups.get("", "namespaces", "", request.attributes.namespace()).unwrap_or_default();
+    let namespace = lookups.get_fields("", "namespaces", "", request.attributes.namespace(), &["metadata.labels"]).unwrap_or_default();
     Policy::of(&namespace)
 }
 

@@ -57,6 +57,9 @@ impl Policy {
     /// Reads a namespace's labels. A label that cannot be read fails closed for enforcement and open for the other modes.
     pub fn of(namespace: &Value) -> (Self, ErrorList) {
         let mut errors = ErrorList::new();
+        if !namespace["metadata"]["labels"].as_object().is_some_and(|labels| labels.keys().any(|key| key.starts_with(PREFIX))) {
+            return (Self::default(), errors);
+        }
         let mut mode = |name: &str, unreadable: Level| {
             let level = label(namespace, name)
                 .map(|text| parse_level(text).ok_or_else(|| refuse(name, text, "must be one of privileged, baseline, restricted")));

@@ -9,6 +9,18 @@ use crate::framework::cluster_state::ApiResult;
 use crate::framework::status::set_condition;
 use crate::prelude::*;
 
+/// The fields of the pod that [`assign`] reads or writes, and its uid.
+pub const POD_FIELDS: &[&str] = &[
+    "metadata.annotations",
+    "metadata.deletionTimestamp",
+    "metadata.labels",
+    "metadata.name",
+    "metadata.uid",
+    "spec.nodeName",
+    "spec.schedulingGates",
+    "status",
+];
+
 /// Validates a Binding. Kubernetes reports an invalid one as 500, not as 422.
 pub fn validate(binding: &Value) -> ApiResult<()> {
     let target = &binding["target"];
