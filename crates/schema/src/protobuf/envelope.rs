@@ -1,11 +1,9 @@
 //! The envelope around every object and the frames of a watch.
 
-use std::convert::Infallible;
-
 use serde_json::Value;
 
 use super::ProtobufError;
-use super::wire::{LENGTH, Reader, put_bytes, put_nested, put_tag, put_varint};
+use super::wire::{LENGTH, Reader, field_len, put_bytes, put_nested, put_tag, put_varint};
 use super::write::encode_into;
 use crate::types::Schema;
 use crate::wording::Wording;
@@ -61,10 +59,16 @@ fn text(bytes: &[u8]) -> String {
 
 /// Writes [`MAGIC`] and an envelope around a bare message.
 pub fn seal(api_version: &str, kind: &str, raw: &[u8]) -> Vec<u8> {
-    let mut out = Vec::with_capacity(raw.len() + api_version.len() + kind.len() + 24);
+    seal_with(api_version, kind, raw.len(), |out| out.extend_from_slice(raw))
+}
+
+/// Like [`seal`], for a message of `len` bytes that `write` appends.
+pub(super) fn seal_with(api_version: &str, kind: &str, len: usize, write: impl FnOnce(&mut Vec<u8>)) -> Vec<u8> {
+    let mut out = Vec::with_capacity(len + api_version.len() + kind.len() + 24);
     out.extend_from_slice(MAGIC);
     put_head(&mut out, api_version, kind);
-    put_bytes(&mut out, 2, raw);
+    put_length(&mut out, 2, len);
+    write(&mut out);
     put_tail(&mut out);
     out
 }
@@ -113,24 +117,23 @@ pub fn watch_frame(event_type: &str, object: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(object.len() + 32);
     out.extend_from_slice(&[0; 4]);
     put_bytes(&mut out, 1, event_type.as_bytes());
-    let written: Result<(), Infallible> = put_nested(&mut out, 2, |out| {
-        put_bytes(out, 1, object);
-        Ok(())
-    });
-    match written {
-        Ok(()) => {}
-        Err(never) => match never {},
-    }
+    put_length(&mut out, 2, field_len(object.len()));
+    put_bytes(&mut out, 1, object);
     let length = (out.len() - 4) as u32;
     out[..4].copy_from_slice(&length.to_be_bytes());
     out
 }
 
 fn put_head(out: &mut Vec<u8>, api_version: &str, kind: &str) {
-    let mut type_meta = Vec::with_capacity(api_version.len() + kind.len() + 4);
-    put_bytes(&mut type_meta, 1, api_version.as_bytes());
-    put_bytes(&mut type_meta, 2, kind.as_bytes());
-    put_bytes(out, 1, &type_meta);
+    put_length(out, 1, field_len(api_version.len()) + field_len(kind.len()));
+    put_bytes(out, 1, api_version.as_bytes());
+    put_bytes(out, 2, kind.as_bytes());
+}
+
+/// Begins a length-delimited field. The caller appends its `len` bytes.
+pub(super) fn put_length(out: &mut Vec<u8>, number: u32, len: usize) {
+    put_tag(out, number, LENGTH);
+    put_varint(out, len as u64);
 }
 
 /// contentEncoding and contentType, which are never set by the server.

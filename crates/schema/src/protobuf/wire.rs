@@ -102,6 +102,18 @@ impl<'a> Reader<'a> {
     }
 }
 
+/// The number of bytes that [`put_varint`] writes.
+#[inline]
+pub(crate) fn varint_len(value: u64) -> usize {
+    (value | 1).ilog2() as usize / 7 + 1
+}
+
+/// The size of a length-delimited field with `len` bytes of content and a number below 16.
+pub(crate) fn field_len(len: usize) -> usize {
+    1 + varint_len(len as u64) + len
+}
+
+#[inline]
 pub(crate) fn put_varint(out: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {
         out.push(value as u8 | 0x80);

@@ -74,6 +74,11 @@ fn slots(value: &Value, of: &Struct, slots_of: &[Slot], out: &mut Vec<u8>, at: A
     Ok(())
 }
 
+/// Writes a field that is not set.
+pub(super) fn put_unset(number: u32, field: &Field, out: &mut Vec<u8>) -> Written {
+    put_field(number, field, &Value::Null, out, At { depth: 0, wording: &Wording::default() })
+}
+
 fn put_field(number: u32, field: &Field, value: &Value, out: &mut Vec<u8>, at: At<'_>) -> Written {
     if value.is_null() {
         // Go writes what is no pointer even when it is zero; nil lists, maps and bytes have nothing to write.

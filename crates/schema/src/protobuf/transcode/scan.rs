@@ -1,0 +1,188 @@
+//! Reads the tokens of compact JSON, in the one spelling that serde_json writes. Every other spelling gives `None`.
+
+use serde_json::Number;
+
+/// Most strings end within this many words of eight bytes, which are cheaper to test in place than to pass to `memchr`.
+const INLINE_WORDS: usize = 4;
+
+/// A string: a slice of the input, or a range of the scratch buffer if it had to be decoded.
+#[derive(Clone, Copy)]
+pub enum Text<'a> {
+    Borrowed(&'a [u8]),
+    Scratch { start: u32, end: u32 },
+}
+
+impl Text<'_> {
+    /// The bytes that `write` appends to `scratch`.
+    pub fn appended(scratch: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>) -> Option<()>) -> Option<Self> {
+        let start = u32::try_from(scratch.len()).ok()?;
+        write(scratch)?;
+        Some(Self::Scratch { start, end: u32::try_from(scratch.len()).ok()? })
+    }
+
+    #[inline]
+    pub fn len(self) -> usize {
+        match self {
+            Self::Borrowed(bytes) => bytes.len(),
+            Self::Scratch { start, end } => (end - start) as usize,
+        }
+    }
+}
+
+pub struct Scanner<'a> {
+    rest: &'a [u8],
+}
+
+impl<'a> Scanner<'a> {
+    /// Checks in one vectorized pass that the input is UTF-8 without control characters, so that strings need no check of their own.
+    pub fn new(json: &'a [u8]) -> Option<Self> {
+        let is_printable_ascii = json.iter().fold(0, |highest, byte| byte.wrapping_sub(b' ').max(highest)) < 0x80 - b' ';
+        let is_valid = is_printable_ascii || (json.iter().fold(u8::MAX, |lowest, byte| lowest.min(*byte)) >= b' ' && str::from_utf8(json).is_ok());
+        is_valid.then_some(Self { rest: json })
+    }
+
+    #[inline]
+    pub fn rest(&self) -> &'a [u8] {
+        self.rest
+    }
+
+    pub fn is_at_end(&self) -> bool {
+        self.rest.is_empty()
+    }
+
+    #[inline]
+    pub fn peek(&self) -> Option<u8> {
+        self.rest.first().copied()
+    }
+
+    /// Consumes `byte` if it comes next.
+    #[inline]
+    pub fn eat(&mut self, byte: u8) -> bool {
+        self.eat_word(&[byte])
+    }
+
+    /// Consumes `word` if it comes next.
+    #[inline]
+    pub fn eat_word(&mut self, word: &[u8]) -> bool {
+        self.rest.strip_prefix(word).map(|rest| self.rest = rest).is_some()
+    }
+
+    #[inline]
+    pub fn eat_null(&mut self) -> bool {
+        self.eat_word(b"null")
+    }
+
+    /// Steps through an object or an array: consumes the comma before the next element, or the bracket `close`.
+    #[inline]
+    pub fn has_next(&mut self, close: u8, is_first: &mut bool) -> Option<bool> {
+        if self.eat(close) {
+            return Some(false);
+        }
+        (std::mem::take(is_first) || self.eat(b',')).then_some(true)
+    }
+
+    pub fn boolean(&mut self) -> Option<bool> {
+        if self.eat_word(b"true") { Some(true) } else { self.eat_word(b"false").then_some(false) }
+    }
+
+    /// Leaves a fraction or an exponent unread, so the caller fails at the next token.
+    pub fn integer(&mut self) -> Option<i64> {
+        let is_negative = self.eat(b'-');
+        let digits = self.take_while(|byte| byte.is_ascii_digit());
+        match digits {
+            b"0" if !is_negative => return Some(0),
+            [b'1'..=b'9', ..] => {}
+            _ => return None,
+        }
+        let magnitude = digits.iter().try_fold(0_u64, |value, digit| value.checked_mul(10)?.checked_add(u64::from(digit - b'0')))?;
+        if is_negative { 0_i64.checked_sub_unsigned(magnitude) } else { i64::try_from(magnitude).ok() }
+    }
+
+    pub fn number(&mut self) -> Option<Number> {
+        let text = self.take_while(|byte| matches!(byte, b'0'..=b'9' | b'-' | b'+' | b'.' | b'e'));
+        let number: Number = serde_json::from_slice(text).ok()?;
+        (!number.is_f64() || number.to_string().as_bytes() == text).then_some(number)
+    }
+
+    /// Reads a string. One with escapes is decoded into `scratch`.
+    #[inline]
+    pub fn string(&mut self, scratch: &mut Vec<u8>) -> Option<Text<'a>> {
+        self.eat(b'"').then_some(())?;
+        let run = self.run()?;
+        if self.eat(b'"') { Some(Text::Borrowed(run)) } else { self.unescape(run, scratch) }
+    }
+
+    /// Reads a string of a type that never needs escapes, such as a time.
+    pub fn unescaped_string(&mut self) -> Option<&'a [u8]> {
+        self.eat(b'"').then_some(())?;
+        let run = self.run()?;
+        self.eat(b'"').then_some(run)
+    }
+
+    /// Continues a string at its first backslash, which follows `head`.
+    fn unescape(&mut self, head: &[u8], scratch: &mut Vec<u8>) -> Option<Text<'a>> {
+        // Enough for this string and all later ones.
+        scratch.reserve(head.len() + self.rest.len());
+        Text::appended(scratch, |out| {
+            out.extend_from_slice(head);
+            while !self.eat(b'"') {
+                out.push(self.escape()?);
+                out.extend_from_slice(self.run()?);
+            }
+            Some(())
+        })
+    }
+
+    fn escape(&mut self) -> Option<u8> {
+        let (byte, rest) = match self.rest {
+            [b'\\', byte @ (b'"' | b'\\'), rest @ ..] => (*byte, rest),
+            [b'\\', b'n', rest @ ..] => (b'\n', rest),
+            [b'\\', b't', rest @ ..] => (b'\t', rest),
+            [b'\\', b'r', rest @ ..] => (b'\r', rest),
+            [b'\\', b'b', rest @ ..] => (0x08, rest),
+            [b'\\', b'f', rest @ ..] => (0x0c, rest),
+            [b'\\', b'u', b'0', b'0', high @ (b'0' | b'1'), low @ (b'0'..=b'9' | b'a'..=b'f'), rest @ ..] => {
+                let byte = (high - b'0') * 16 + char::from(*low).to_digit(16)? as u8;
+                let has_short_escape = matches!(byte, b'\n' | b'\t' | b'\r' | 0x08 | 0x0c);
+                ((!has_short_escape).then_some(byte)?, rest)
+            }
+            _ => return None,
+        };
+        self.rest = rest;
+        Some(byte)
+    }
+
+    /// Consumes the bytes before the next quote or backslash.
+    #[inline]
+    fn run(&mut self) -> Option<&'a [u8]> {
+        let (run, rest) = self.rest.split_at_checked(find_quote_or_backslash(self.rest)?)?;
+        self.rest = rest;
+        Some(run)
+    }
+
+    fn take_while(&mut self, wanted: impl Fn(u8) -> bool) -> &'a [u8] {
+        let (taken, rest) = self.rest.split_at(self.rest.iter().take_while(|byte| wanted(**byte)).count());
+        self.rest = rest;
+        taken
+    }
+}
+
+#[inline]
+fn find_quote_or_backslash(bytes: &[u8]) -> Option<usize> {
+    const ONES: u64 = u64::from_le_bytes([1; 8]);
+    // Sets the top bit of the first byte that equals `byte`, and of none before it.
+    let find = |word: u64, byte: u8| {
+        let zero_where_equal = word ^ (ONES * u64::from(byte));
+        zero_where_equal.wrapping_sub(ONES) & !zero_where_equal & (ONES << 7)
+    };
+    let mut at = 0;
+    for word in bytes.as_chunks().0.iter().take(INLINE_WORDS) {
+        let word = u64::from_le_bytes(*word);
+        let found = find(word, b'"') | find(word, b'\\');
+        if found != 0 {
+            return Some(at + found.trailing_zeros() as usize / 8);
+        }
+        at += 8;
+    }
+    Some(at + memchr::memchr2(b'"', b'\\', &bytes[at..])?)
+}
