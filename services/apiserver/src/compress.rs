@@ -42,7 +42,8 @@ fn measured(mut pieces: Box<dyn Iterator<Item = Bytes> + Send>, gzip: bool) -> (
     let mut bytes = 0;
     while bytes < MIN_BYTES {
         let Some(piece) = pieces.next() else {
-            return (Body::from(first.concat()), false);
+            let whole = <[Bytes; 1]>::try_from(first).map_or_else(|pieces| pieces.concat().into(), |[piece]| piece);
+            return (Body::from(whole), false);
         };
         bytes += piece.len();
         first.push(piece);

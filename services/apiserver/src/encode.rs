@@ -1,6 +1,6 @@
 //! One object in every form that a client may ask for.
 //!
-//! The stored version as JSON is copied, never encoded. Every other form decodes the stored value first.
+//! The stored version as JSON is copied, never encoded. As protobuf it is transcoded without a tree. Every other form decodes the stored value first.
 
 use std::borrow::Cow;
 use std::io::Write;
@@ -84,12 +84,19 @@ impl Form {
         }
         match self.media.view {
             View::Object if self.media.encoding == Encoding::Protobuf => {
-                Ok(protobuf::seal(&resource.api_version, resource.info().kind, &self.protobuf_item(item)?).into())
+                let (version, kind) = (&resource.api_version, resource.info().kind);
+                match self.transcode(item, |message| message.seal(version, kind)) {
+                    Some(sealed) => Ok(sealed.into()),
+                    None => Ok(protobuf::seal(version, kind, &self.protobuf_from_tree(item)?).into()),
+                }
             }
             View::Object => self.encode(&self.served(item)?),
             View::Partial { beta } => {
                 if self.media.encoding == Encoding::Json {
                     return Ok(self.partial(item, meta_version(beta))?.into());
+                }
+                if let Some(sealed) = self.transcode(item, |message| message.seal(meta_version(beta), "PartialObjectMetadata")) {
+                    return Ok(sealed.into());
                 }
                 self.encode(&self.partial_value(item, meta_version(beta))?)
             }
@@ -176,6 +183,29 @@ impl Form {
 
     /// One item of such a list.
     pub fn protobuf_item(&self, item: Item<'_>) -> Answer<Vec<u8>> {
+        self.transcode(item, |message| message.to_vec()).map_or_else(|| self.protobuf_from_tree(item), Ok)
+    }
+
+    /// Transcodes an item to protobuf and passes it to `write`. `None` if the form or the value needs a tree.
+    pub(crate) fn transcode<T>(&self, item: Item<'_>, write: impl FnOnce(&protobuf::Message<'_>) -> T) -> Option<T> {
+        let resource = &self.resource;
+        if self.media.encoding != Encoding::Protobuf {
+            return None;
+        }
+        let version = if item.revision == 0 { String::new() } else { item.revision.to_string() };
+        let message = match self.media.view {
+            View::Object if resource.other_version().is_none() && !resource.is_custom() => {
+                protobuf::transcode(item.value, &version, &resource.schema)
+            }
+            View::Partial { .. } | View::PartialList { .. } if resource.kind().annotations_from_fields().is_empty() => {
+                protobuf::transcode_metadata(item.value, &version)
+            }
+            _ => None,
+        };
+        message.as_ref().map(write)
+    }
+
+    fn protobuf_from_tree(&self, item: Item<'_>) -> Answer<Vec<u8>> {
         let encoded = match self.media.view {
             View::Partial { beta } | View::PartialList { beta } => {
                 let version = meta_version(beta).trim_start_matches("meta.k8s.io/");

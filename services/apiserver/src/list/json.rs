@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use super::Page;
-use super::cursor::{PIECE_BYTES, Position, encode_or_skip};
+use super::cursor::{Position, encode_or_skip, new_piece, trimmed};
 use crate::encode::Form;
 use crate::request::media::View;
 
@@ -14,7 +14,7 @@ pub fn pieces(form: Form, page: Page) -> impl Iterator<Item = Bytes> + Send {
         if is_done {
             return None;
         }
-        let mut out = Vec::with_capacity(PIECE_BYTES / 4);
+        let mut out = new_piece();
         if !std::mem::replace(&mut has_head, true) {
             form.push_list_head(&mut out, page.revision, &page.tail);
         }
@@ -31,7 +31,7 @@ pub fn pieces(form: Form, page: Page) -> impl Iterator<Item = Bytes> + Send {
         if is_done {
             close(&form, &mut out, has_items);
         }
-        Some(out.into())
+        Some(trimmed(out).into())
     })
 }
 

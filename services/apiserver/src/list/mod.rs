@@ -11,6 +11,8 @@
 
 mod cursor;
 mod json;
+mod labels;
+mod literal;
 pub mod options;
 mod protobuf;
 pub mod token;

@@ -3,6 +3,7 @@
 //! Decoding is lenient where Go's is (booleans) and strict where it is strict (integers); validation answers 422 about `ListOptions`,
 //! selectors answer 400.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
@@ -10,9 +11,11 @@ use wheelhouse_base::Revision;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
 use wheelhouse_meta::gvk::GroupKind;
-use wheelhouse_meta::selector::{FieldSelector, FieldSelectorError, LabelSelector, ONLY_NAME_AND_NAMESPACE};
+use wheelhouse_meta::selector::{FieldOperator, FieldRequirement, FieldSelector, FieldSelectorError, LabelSelector, ONLY_NAME_AND_NAMESPACE};
 use wheelhouse_mvcc::KeyValue;
 
+use super::labels;
+use super::literal::Literal;
 use crate::encode::{Item, read};
 use crate::request::Answer;
 use crate::request::query::{Query, parse_revision};
@@ -132,6 +135,8 @@ pub struct Selection {
     name: Option<String>,
     /// A field outside metadata is selected by, so the object must be read.
     reads_object: bool,
+    /// One for each requirement of `fields`.
+    literals: Vec<Literal>,
 }
 
 /// The labels and selectable fields of one record, each decoded at first use.
@@ -155,7 +160,9 @@ impl Selection {
         }
         let demanded = if name.is_empty() { fields.requires_exact_match("metadata.name").map(str::to_owned) } else { Some(name.to_owned()) };
         let reads_object = fields.requirements().iter().any(|r| !matches!(r.field.as_str(), "metadata.name" | "metadata.namespace"));
-        Ok(Self { resource: Arc::clone(resource), labels, fields, name: demanded.filter(|n| !n.is_empty() && !n.contains('/')), reads_object })
+        let literals = fields.requirements().iter().map(|requirement| Literal::new(resource, &requirement.value)).collect();
+        let name = demanded.filter(|n| !n.is_empty() && !n.contains('/'));
+        Ok(Self { resource: Arc::clone(resource), labels, fields, name, reads_object, literals })
     }
 
     pub fn is_everything(&self) -> bool {
@@ -173,7 +180,12 @@ impl Selection {
 
     /// Whether a record is selected. A value that cannot be read has no labels and no fields.
     pub fn matches(&self, key: &[u8], value: &[u8]) -> bool {
-        self.matches_with(key, value, &Attributes::default())
+        if self.is_everything() {
+            return true;
+        }
+        let fields = LazyCell::new(|| object_fields(&self.resource, value));
+        let has_value = |requirement: &_, literal: &Literal| !literal.is_absent_from(value) && self.has_value(&fields, requirement);
+        self.matches_by(key, || labels::matches(&self.labels, value), has_value)
     }
 
     /// Whether matching decodes the value, so that sharing its [`Attributes`] pays.
@@ -183,32 +195,33 @@ impl Selection {
 
     /// Like [`matches`](Self::matches). `attributes` belong to this value and resource.
     pub fn matches_with(&self, key: &[u8], value: &[u8], attributes: &Attributes) -> bool {
-        let resource = &self.resource;
-        if self.is_everything() {
-            return true;
-        }
-        let Some((namespace, name)) = resource.names(key) else { return false };
-        if self.name.as_deref().is_some_and(|wanted| wanted != name) {
+        let matches_labels = || {
+            let labels = attributes.labels.get_or_init(|| stored::labels(value));
+            self.labels.matches_by(|key| labels.get(key).map(String::as_str))
+        };
+        let fields = || attributes.fields.get_or_init(|| object_fields(&self.resource, value));
+        self.is_everything() || self.matches_by(key, matches_labels, |requirement, _| self.has_value(fields(), requirement))
+    }
+
+    /// `has_value` tells whether a field outside metadata equals a requirement's value.
+    fn matches_by(&self, key: &[u8], matches_labels: impl FnOnce() -> bool, has_value: impl Fn(&FieldRequirement, &Literal) -> bool) -> bool {
+        let Some((namespace, name)) = self.resource.names(key) else { return false };
+        if self.name.as_deref().is_some_and(|wanted| wanted != name) || !(self.labels.is_everything() || matches_labels()) {
             return false;
         }
-        if !self.labels.is_everything() {
-            let labels = attributes.labels.get_or_init(|| stored::labels(value));
-            if !self.labels.matches_by(|key| labels.get(key).map(String::as_str)) {
-                return false;
-            }
-        }
-        if self.fields.is_everything() {
-            return true;
-        }
-        let fields = if self.reads_object { attributes.fields.get_or_init(|| object_fields(resource, value)).as_slice() } else { &[] };
-        self.fields.matches_by(|field| match field {
-            "metadata.name" => name,
-            "metadata.namespace" => namespace,
-            field => {
-                let stored_name = stored_field(resource, field);
-                fields.iter().find(|(known, _)| *known == stored_name).map_or("", |(_, value)| value.as_str())
-            }
+        self.fields.requirements().iter().zip(&self.literals).all(|(requirement, literal)| {
+            let is_equal = match requirement.field.as_str() {
+                "metadata.name" => name == requirement.value,
+                "metadata.namespace" => namespace == requirement.value,
+                _ => has_value(requirement, literal),
+            };
+            is_equal == (requirement.operator == FieldOperator::Equals)
         })
+    }
+
+    fn has_value(&self, fields: &[(&str, String)], requirement: &FieldRequirement) -> bool {
+        let stored_name = stored_field(&self.resource, &requirement.field);
+        fields.iter().find(|(known, _)| *known == stored_name).map_or("", |(_, value)| value.as_str()) == requirement.value
     }
 }
 

@@ -8,29 +8,24 @@
 //! migrated once, because an older host can still write them during an upgrade.
 
 mod check;
+mod verified;
 
-use std::collections::HashSet;
 use std::fmt::Write;
-use std::hash::{BuildHasher, RandomState};
 
 use bytes::Bytes;
-use parking_lot::Mutex;
 use serde::de::DeserializeSeed;
 use serde_json::Value;
 use wheelhouse_meta::Status;
-use wheelhouse_mvcc::KeyValue;
 use wheelhouse_schema::{MAX_PROBLEMS, Schema, catalog};
 
 use crate::request::Answer;
 use crate::resource::Resource;
 use crate::stored;
 use check::Check;
+pub use verified::Verified;
 
 /// The deepest nesting that serde_json parses.
 const MAX_NESTING: usize = 127;
-
-/// Size at which [`Verified`] starts over. The table then takes 2.4 MB.
-const MAX_VERIFIED: usize = 220_000;
 
 /// A stored value that every client can decode.
 pub struct Readable {
@@ -66,34 +61,6 @@ pub fn readable_custom(value: &Bytes, api_version: &str, kind: &str) -> Answer<B
     let mut object = stored::decode(&limit_nesting(value), api_version, kind, 0).map_err(Status::internal_error)?;
     retain_valid(&mut object, schema, &mut String::new(), &mut Vec::new());
     Ok(stored::encode_versioned(&object))
-}
-
-/// The records of one cluster that passed [`check`], so that repeated lists only copy bytes.
-///
-/// A record is known by a hash of its resource, revision and key. The key counts because a restore writes many objects in one revision.
-#[derive(Default)]
-pub struct Verified {
-    records: Mutex<HashSet<u64>>,
-    hasher: RandomState,
-}
-
-impl Verified {
-    /// Like [`readable`], but checks an intact record only once.
-    pub fn readable(&self, resource: &Resource, record: &KeyValue) -> Answer<Bytes> {
-        let hash = self.hasher.hash_one((resource.index, record.mod_revision, &record.key));
-        if self.records.lock().contains(&hash) {
-            return Ok(record.value.clone());
-        }
-        if check(resource, &record.value).is_err() {
-            return Ok(repair(resource, &record.value)?.value);
-        }
-        let mut records = self.records.lock();
-        if records.len() >= MAX_VERIFIED {
-            records.clear();
-        }
-        records.insert(hash);
-        Ok(record.value.clone())
-    }
 }
 
 /// The schema that clients decode into Go types: all of a built-in kind, and the metadata of any other.
