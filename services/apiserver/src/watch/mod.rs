@@ -112,6 +112,7 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
         freezes: Arc::clone(&storage.freezes),
         cursor: None,
         definition,
+        is_redefined: false,
         initial: None,
         after: start.after,
         bookmark_after_initial: start.send_end,
@@ -205,6 +206,7 @@ struct State {
     freezes: Arc<Freezes>,
     cursor: Option<Box<dyn Cursor>>,
     definition: Option<Box<dyn Cursor>>,
+    is_redefined: bool,
     initial: Option<Pinned<Initial>>,
     after: Revision,
     bookmark_after_initial: bool,
@@ -362,7 +364,9 @@ impl State {
                 },
                 Err(error) => self.fail(&error),
             },
-            changed = redefined(&mut self.definition) => self.finished = changed,
+            // One turn later, so that the cursor looks again: its wake-up for the last objects may still be waiting for its round.
+            () = std::future::ready(()), if self.is_redefined => self.finished = true,
+            changed = redefined(&mut self.definition) => self.is_redefined = changed,
             // What is due is done in the next turn.
             () = &mut self.timer => {}
         }

@@ -23,6 +23,7 @@ mod reviews;
 mod strategies;
 mod unknown_outcomes;
 mod warnings;
+mod watches;
 
 use common::{Answer, Harness, Options};
 use serde_json::{Value, json};
