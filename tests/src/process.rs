@@ -78,6 +78,17 @@ impl Process {
         Self(child.id())
     }
 
+    pub fn id(self) -> u32 {
+        self.0
+    }
+
+    pub fn children(self) -> Vec<Self> {
+        let parent = format!("PPid:\t{}", self.0);
+        let is_child = |pid: &u32| std::fs::read_to_string(format!("/proc/{pid}/status")).is_ok_and(|status| status.lines().any(|line| line == parent));
+        let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
+        entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).filter(is_child).map(Self).collect()
+    }
+
     /// All hosts' processes; fails if one does not run.
     pub fn hosts(data: &Path) -> Result<Vec<Self>> {
         HOSTS.iter().map(|name| Self::of_host(data, name).with_context(|| format!("{name} does not run"))).collect()

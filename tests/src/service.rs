@@ -251,6 +251,11 @@ impl Service {
         Process::of_host(&self.data(), name).unwrap_or_else(|| panic!("no process of {name}"))
     }
 
+    /// `wheelhouse up` and the servers that it runs.
+    pub fn processes(&self) -> Vec<Process> {
+        self.child.iter().map(Process::of_child).flat_map(|up| std::iter::once(up).chain(up.children())).collect()
+    }
+
     /// The page of a host's metrics.
     pub fn metrics(&self, host: &str) -> String {
         let index = u16::from(host.bytes().last().unwrap_or(b'a') - b'a');

@@ -4,20 +4,23 @@ use std::time::Duration;
 
 use serde_json::json;
 
+use crate::peers::Missing;
+
 /// What was measured. A figure with a peer carries the same reading of the peer from the same run, and how many times better or worse ours is.
 pub struct Figure {
     name: String,
     value: f64,
     unit: &'static str,
     target: Option<&'static str>,
-    peer: Option<(&'static str, f64)>,
-    /// The environment variable that would give the figure its peer.
-    missing: Option<&'static str>,
+    peer: Option<(String, f64)>,
+    /// Whether less is better.
+    is_cost: bool,
+    note: Option<String>,
 }
 
 impl Figure {
     pub fn new(name: impl Into<String>, value: f64, unit: &'static str) -> Self {
-        Self { name: name.into(), value, unit, target: None, peer: None, missing: None }
+        Self { name: name.into(), value, unit, target: None, peer: None, is_cost: false, note: None }
     }
 
     /// In milliseconds.
@@ -30,12 +33,22 @@ impl Figure {
         Self { target: Some(target), ..self }
     }
 
-    pub fn peer(self, name: &'static str, value: f64) -> Self {
-        Self { peer: Some((name, value)), ..self }
+    pub fn peer(self, name: impl Into<String>, value: f64) -> Self {
+        Self { peer: Some((name.into(), value)), ..self }
     }
 
+    /// Names the environment variable that would give the figure its peer.
     pub fn without_peer(self, variable: &'static str) -> Self {
-        Self { missing: Some(variable), ..self }
+        self.note(Some(Missing(variable).to_string()))
+    }
+
+    pub fn note(self, note: Option<String>) -> Self {
+        Self { note, ..self }
+    }
+
+    /// Adds `times_less`, the inverse of `ratio`, for a figure where less is better.
+    pub fn cost(self) -> Self {
+        Self { is_cost: true, ..self }
     }
 
     pub fn value(&self) -> f64 {
@@ -50,9 +63,12 @@ impl Figure {
         if let Some((name, value)) = self.peer {
             line["peer"] = json!({"name": name, "value": rounded(value)});
             line["ratio"] = json!(rounded(self.value / value));
+            if self.is_cost {
+                line["times_less"] = json!(rounded(value / self.value));
+            }
         }
-        if let Some(variable) = self.missing {
-            line["note"] = json!(format!("set {variable} to compare"));
+        if let Some(note) = self.note {
+            line["note"] = json!(note);
         }
         println!("{line}");
     }

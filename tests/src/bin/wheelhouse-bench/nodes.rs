@@ -19,7 +19,7 @@ use crate::inside;
 use contender::Contender;
 
 /// Names the directory of Kubernetes' `kubelet` and `kube-proxy`.
-const STOCK: &str = "WHEELHOUSE_STOCK_NODE";
+const STOCK: &str = crate::peers::STOCK_NODE;
 /// Overrides the number of pods on one node.
 const PODS: &str = "WHEELHOUSE_BENCH_PODS";
 const DEFAULT_PODS: usize = 100;

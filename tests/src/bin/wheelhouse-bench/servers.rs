@@ -3,7 +3,6 @@
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
 
 use anyhow::{Context, Result};
 use tempfile::TempDir;
@@ -79,9 +78,8 @@ impl Servers {
         &self.addresses
     }
 
-    /// Processor time of all members since they started.
-    pub fn cpu(&self) -> Result<Duration> {
-        self.processes.iter().map(|process| Process::of_child(process).cpu()).sum()
+    pub fn processes(&self) -> impl Iterator<Item = Process> {
+        self.processes.iter().map(Process::of_child)
     }
 }
 

@@ -1,7 +1,6 @@
 //! The store alone behind etcd's API, beside a real etcd: one member each, then three each, both with a sync for each batch of writes, the same load on
 //! each, spread over the members.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -19,6 +18,7 @@ use wheelhouse_etcd::generated::etcdserverpb::watch_client::WatchClient;
 
 use crate::figure::Figure;
 use crate::load;
+use crate::peers;
 use crate::servers::Servers;
 
 const WORKERS: usize = 64;
@@ -49,11 +49,14 @@ type Rate = (&'static str, fn(&Rates) -> f64);
 
 pub fn run(runtime: &Runtime) -> Result<()> {
     runtime.block_on(async {
-        for (members, suffix, peer_name) in [(1, "_one_member", "etcd 3.5.1, one member"), (3, "", "etcd 3.5.1, three members")] {
+        for (members, suffix, size) in [(1, "_one_member", "one member"), (3, "", "three members")] {
             let ours = Store(Servers::wheelhouse(members)?).measure().await.context("the store")?;
             // Without a real etcd here the readings stand alone.
-            let peer = match std::env::var_os("WHEELHOUSE_ETCD") {
-                Some(programs) => Some(Store(Servers::etcd(Path::new(&programs), members)?).measure().await.context("etcd")?),
+            let peer = match peers::path(peers::ETCD) {
+                Some(programs) => {
+                    let name = format!("etcd {}, {size}", peers::etcd_version(&programs)?);
+                    Some((name, Store(Servers::etcd(&programs, members)?).measure().await.context("etcd")?))
+                }
                 None => None,
             };
             let rates: [Rate; 4] = [
@@ -65,8 +68,8 @@ pub fn run(runtime: &Runtime) -> Result<()> {
             for (name, of) in rates {
                 let figure = Figure::new(format!("{name}{suffix}"), of(&ours), "1/s");
                 match &peer {
-                    Some(peer) => figure.peer(peer_name, of(peer)).print(),
-                    None => figure.print(),
+                    Some((name, peer)) => figure.peer(name, of(peer)).print(),
+                    None => figure.without_peer(peers::ETCD).print(),
                 }
             }
         }

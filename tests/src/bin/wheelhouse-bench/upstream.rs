@@ -1,6 +1,6 @@
 //! Upstream's API server as a peer: three of them, each on the same three etcd members, so that both sides keep everything three times.
 
-use std::path::Path;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
@@ -10,10 +10,13 @@ use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::ListOptions;
 use wheelhouse_client::kubeconfig::Connection;
 use wheelhouse_pki::{AltName, Authority, Credential, Kubeconfig, Leaf, RsaKey, Subject, Usage, Validity};
+use wheelhouse_tests::Process;
 
+use crate::peers::Kubernetes;
 use crate::servers::Servers;
 
 const MEMBERS: usize = 3;
+const KUBECONFIG: &str = "scheduler.kubeconfig";
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// A new API server makes its bootstrap objects first, beside two others that do the same.
 const START_LIMIT: Duration = Duration::from_secs(120);
@@ -22,15 +25,16 @@ const LOOK: Duration = Duration::from_millis(200);
 /// Running API servers with their store.
 pub struct Upstream {
     // Dropped first: API servers that lose their store wait for it.
+    scheduler: Option<Servers>,
     servers: Servers,
     etcd: Servers,
     pub connections: Vec<Connection>,
-    _files: TempDir,
+    scheduler_program: Option<PathBuf>,
+    files: TempDir,
 }
 
 impl Upstream {
-    /// From the folder of etcd's programs and the path of `kube-apiserver`.
-    pub async fn start(etcd: &Path, program: &Path) -> Result<Self> {
+    pub async fn start(programs: &Kubernetes) -> Result<Self> {
         let files = tempfile::tempdir()?;
         let validity = Validity::lasting(SystemClock.now(), DAY);
         let authority = Authority::create("bench", validity)?;
@@ -49,9 +53,9 @@ impl Upstream {
         }
         let file = |name: &str| files.path().join(name).display().to_string();
 
-        let etcd = Servers::etcd(etcd, MEMBERS)?;
+        let etcd = Servers::etcd(&programs.etcd, MEMBERS)?;
         let stores = etcd.addresses().iter().map(|address| format!("http://{address}")).collect::<Vec<_>>().join(",");
-        let servers = Servers::start(program.to_owned(), MEMBERS, |own, _| {
+        let servers = Servers::start(programs.apiserver.clone(), MEMBERS, |own, _| {
             let port = own.client.rsplit(':').next().unwrap_or_default().to_owned();
             let flags = [
                 ("etcd-servers", stores.clone()),
@@ -74,7 +78,7 @@ impl Upstream {
         })?;
 
         let (certificate, key) = authority.issue_with_key(&leaf(Subject::new("bench", &["system:masters"]), Vec::new(), Usage::Client))?;
-        let connection = |address: &String| {
+        let kubeconfig = |address: &String| {
             let config = Kubeconfig {
                 name: "upstream".into(),
                 user: "bench".into(),
@@ -83,10 +87,12 @@ impl Upstream {
                 ca_certificate: authority.certificate_pem(),
                 credential: Credential::Certificate { certificate: certificate.clone(), key: key.clone() },
             };
-            Connection::parse(&config.render())
+            config.render()
         };
-        let connections = servers.addresses().iter().map(connection).collect::<Result<Vec<_>, _>>()?;
-        let upstream = Self { servers, etcd, connections, _files: files };
+        let kubeconfigs: Vec<_> = servers.addresses().iter().map(kubeconfig).collect();
+        std::fs::write(file(KUBECONFIG), &kubeconfigs[0])?;
+        let connections = kubeconfigs.iter().map(|config| Connection::parse(config)).collect::<Result<Vec<_>, _>>()?;
+        let upstream = Self { scheduler: None, servers, etcd, connections, scheduler_program: programs.scheduler.clone(), files };
         upstream.until_ready().await?;
         Ok(upstream)
     }
@@ -108,8 +114,16 @@ impl Upstream {
         Ok(())
     }
 
-    /// Processor time of API servers and stores.
-    pub fn cpu(&self) -> Result<Duration> {
-        Ok(self.servers.cpu().context("an API server ended")? + self.etcd.cpu().context("a store ended")?)
+    /// Starts one kube-scheduler, without leader election and with its client's rate limit out of reach.
+    pub fn start_scheduler(&mut self) -> Result<()> {
+        let program = self.scheduler_program.clone().context("kube-scheduler not found")?;
+        let kubeconfig = format!("--kubeconfig={}", self.files.path().join(KUBECONFIG).display());
+        let flags = [kubeconfig.as_str(), "--leader-elect=false", "--secure-port=0", "--kube-api-qps=100000", "--kube-api-burst=100000"];
+        self.scheduler = Some(Servers::start(program, 1, |_, _| flags.map(str::to_owned).to_vec())?);
+        Ok(())
+    }
+
+    pub fn processes(&self) -> Vec<Process> {
+        [&self.servers, &self.etcd].into_iter().chain(&self.scheduler).flat_map(Servers::processes).collect()
     }
 }

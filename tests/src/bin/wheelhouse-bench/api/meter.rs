@@ -1,0 +1,77 @@
+//! Measures the CPU time that a side's servers spend on a load.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result};
+use wheelhouse_tests::Process;
+
+/// Servers are idle when they use at most `IDLE` in one `WINDOW`. Idle kube-apiservers and etcd members need about half of that.
+const WINDOW: Duration = Duration::from_millis(400);
+const IDLE: Duration = Duration::from_millis(100);
+/// Servers that are still busy after this long are measured as they are.
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// What a load did.
+#[derive(Default)]
+pub struct Work {
+    pub operations: u64,
+    pub elapsed: Duration,
+    pub latencies: Vec<Duration>,
+    /// If set, throughput is reported in MB/s.
+    pub bytes: Option<u64>,
+    /// Further figures of the row.
+    pub extras: Vec<Extra>,
+}
+
+pub struct Extra {
+    pub name: String,
+    pub value: f64,
+    pub unit: &'static str,
+}
+
+pub struct Reading {
+    pub work: Work,
+    /// User and system time of all servers. The kernel reports it in steps of 10 ms, so a load must take seconds.
+    pub cpu: Duration,
+}
+
+pub struct Meter {
+    /// The row and the side, for progress messages.
+    pub label: String,
+    pub processes: Vec<Process>,
+}
+
+impl Meter {
+    /// Runs `load` between two idle periods. The messages on standard error tell a profiler when to record, and which processes.
+    pub async fn measure(&self, load: impl Future<Output = Result<Work>>) -> Result<Reading> {
+        let before = self.settle().await?;
+        let ids: Vec<_> = self.processes.iter().map(|process| process.id().to_string()).collect();
+        eprintln!("{}: started; processes {}", self.label, ids.join(","));
+        let work = load.await?;
+        let cpu = self.settle().await?.saturating_sub(before);
+        eprintln!("{}: finished", self.label);
+        Ok(Reading { work, cpu })
+    }
+
+    /// Waits until the servers are idle, and returns their CPU time.
+    async fn settle(&self) -> Result<Duration> {
+        let started = Instant::now();
+        let mut before = self.cpu()?;
+        loop {
+            tokio::time::sleep(WINDOW).await;
+            let now = self.cpu()?;
+            if now.saturating_sub(before) <= IDLE {
+                return Ok(now);
+            }
+            if started.elapsed() > SETTLE_TIMEOUT {
+                eprintln!("{}: the servers are still busy after {SETTLE_TIMEOUT:?}", self.label);
+                return Ok(now);
+            }
+            before = now;
+        }
+    }
+
+    fn cpu(&self) -> Result<Duration> {
+        self.processes.iter().map(|process| process.cpu().context("a server has exited")).sum()
+    }
+}
