@@ -99,7 +99,12 @@ impl Reading {
             }
             schema => {
                 let value = self.value(reader, wire, schema)?;
-                out.insert(field.name.to_string(), value);
+                if is_zero(&value, field) {
+                    // It still overrides what an earlier part of the message set.
+                    out.remove(field.name.as_ref());
+                } else {
+                    out.insert(field.name.to_string(), value);
+                }
                 Ok(())
             }
         }
@@ -235,12 +240,20 @@ impl Reading {
     }
 }
 
+/// Whether [`normalise`] treats a scalar like an absent one. Go writes every field that is not a pointer, so most fields of a body are such zeros.
+fn is_zero(value: &Value, field: &Field) -> bool {
+    match (value, &field.schema) {
+        _ if field.pointer => false,
+        (Value::String(text), Schema::Scalar(Scalar::String)) => text.is_empty(),
+        (Value::Bool(on), Schema::Scalar(Scalar::Bool)) => !on,
+        (Value::Number(number), Schema::Scalar(Scalar::Int32 | Scalar::Int64)) => number.as_i64() == Some(0),
+        (value, _) => value.is_null(),
+    }
+}
+
 /// What an earlier part of the message put under a name, or a new value.
 fn member<'a>(out: &'a mut Map<String, Value>, name: &str, new: impl FnOnce() -> Value) -> &'a mut Value {
-    if !out.contains_key(name) {
-        out.insert(name.to_owned(), new());
-    }
-    out.get_mut(name).expect("it was inserted above")
+    out.entry(name).or_insert_with(new)
 }
 
 const WRONG_WIRE: ProtobufError = ProtobufError::Malformed("proto: wrong wireType for field");
@@ -254,7 +267,8 @@ fn length_delimited<'a>(reader: &mut Reader<'a>, wire: u32) -> Read<&'a [u8]> {
 }
 
 fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
+    // The strict check reads a word at a time, the lossy one a byte.
+    str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes).into_owned(), str::to_owned)
 }
 
 /// The bytes of field 1, which the small messages with one field have.

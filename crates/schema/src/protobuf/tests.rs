@@ -133,6 +133,21 @@ fn zero_values_follow_gos_rules() {
 }
 
 #[test]
+fn zeros_of_every_struct_read_like_absent_fields() {
+    for index in 0..catalog().structs().len() {
+        let schema = Schema::Struct(crate::StructRef::Builtin(index as u16));
+        let Ok(zeros) = encode(&json!({}), &schema) else { continue };
+        assert_eq!(decode(&zeros, &schema), decode(b"", &schema), "{schema:?}");
+    }
+}
+
+#[test]
+fn a_later_zero_overrides_an_earlier_value() {
+    let name_twice = b"\x0a\x01a\x0a\x00";
+    assert_eq!(decode(name_twice, &catalog().object_meta()).unwrap(), json!({}));
+}
+
+#[test]
 fn negative_numbers_take_ten_bytes() {
     let schema = &catalog().kind("scheduling.k8s.io", "v1", "PriorityClass").unwrap().schema;
     let bytes = encode(&json!({"value": -1}), schema).unwrap();
