@@ -1,8 +1,10 @@
 //! The built-in types of the served Kubernetes version, loaded once per process on first use and shared by every cluster.
 
 use std::borrow::Cow;
-use std::collections::HashMap;
 use std::sync::OnceLock;
+
+// Only the table adds keys, so a request cannot make them collide.
+use rustc_hash::FxHashMap as HashMap;
 
 use crate::types::{Name, Schema, Struct, StructRef};
 

@@ -9,6 +9,7 @@
 //! Under a run-time schema values of the wrong type are kept as they are, since upstream leaves those to validation.
 
 mod go;
+mod in_place;
 mod reading;
 mod visit;
 
@@ -84,7 +85,11 @@ pub fn decode(bytes: &[u8], schema: &Schema, validation: FieldValidation) -> Res
 }
 
 /// The same for a value already parsed, such as the result of a patch. Duplicates cannot be seen here.
-pub fn decode_value(value: Value, schema: &Schema, validation: FieldValidation) -> Result<Decoded, DecodeError> {
+pub fn decode_value(mut value: Value, schema: &Schema, validation: FieldValidation) -> Result<Decoded, DecodeError> {
+    if in_place::decode(&mut value, schema) { Ok(Decoded { value, problems: Vec::new() }) } else { rebuild(value, schema, validation) }
+}
+
+fn rebuild(value: Value, schema: &Schema, validation: FieldValidation) -> Result<Decoded, DecodeError> {
     let mut reading = Reading::new(validation);
     match Seed::root(schema, &mut reading).deserialize(value) {
         Ok(value) => Ok(reading.finish(value, is_run_time(schema))),

@@ -12,6 +12,7 @@ mod normalise;
 pub mod openapi;
 pub mod protobuf;
 pub mod quantity;
+pub mod sample;
 mod scalar;
 mod syntax;
 mod time;

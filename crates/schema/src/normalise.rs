@@ -26,7 +26,7 @@ pub fn normalise(value: &mut Value, schema: &Schema) {
         (Value::Object(entries), Schema::Map(map)) if has_form(&map.values) => {
             entries.values_mut().for_each(|entry| normalise(entry, &map.values));
         }
-        (Value::String(text), Schema::Scalar(of)) => {
+        (Value::String(text), Schema::Scalar(of)) if !scalar::keeps_its_text(text, *of) => {
             let canonical = match of {
                 // A typed struct writes a required quantity that was left out as an empty string.
                 Scalar::Quantity if text.is_empty() => Ok("0".to_owned()),
@@ -69,25 +69,31 @@ fn has_form(schema: &Schema) -> bool {
         )
 }
 
+/// Visits the fields that the object has and not those of its type, which are usually several times as many.
 fn structure(object: &mut Map<String, Value>, of: &Struct) {
-    for field in &of.fields {
-        let Some(value) = object.get_mut(field.name.as_ref()) else {
-            if let Some(zero) = written_when_unset(field) {
-                object.insert(field.name.to_string(), zero);
-            }
-            continue;
-        };
+    let mut omitted = Vec::new();
+    let mut never_omitted = 0;
+    for (name, value) in object.iter_mut() {
+        let Some(field) = of.field(name) else { continue };
+        never_omitted += usize::from(field.is_never_omitted());
         normalise(value, &field.schema);
-        if is_unset(value, field) {
-            if value.is_array() && field.presence == Presence::Always && is_list_kind(of) {
-                continue;
-            }
-            match written_when_unset(field) {
-                Some(zero) => *value = zero,
-                None => {
-                    object.remove(field.name.as_ref());
-                }
-            }
+        if !field.is_unset(value) || (value.is_array() && field.presence == Presence::Always && is_list_kind(of)) {
+            continue;
+        }
+        match field.written_when_unset() {
+            Some(zero) => *value = zero,
+            None => omitted.push(field.name.as_ref()),
+        }
+    }
+    for name in omitted {
+        object.remove(name);
+    }
+    if never_omitted == of.never_omitted.len() {
+        return;
+    }
+    for field in of.never_omitted.iter().map(|at| &of.fields[usize::from(*at)]) {
+        if !object.contains_key(field.name.as_ref()) {
+            object.extend(field.written_when_unset().map(|zero| (field.name.to_string(), zero)));
         }
     }
 }
@@ -97,50 +103,52 @@ fn is_list_kind(of: &Struct) -> bool {
     metadata.is_some_and(|metadata| metadata.go_name == "v1.ListMeta")
 }
 
-/// Whether Go would hold the zero value.
-fn is_unset(value: &Value, field: &Field) -> bool {
-    if field.presence == Presence::Verbatim {
-        return value.is_null() && !field.nullable;
+impl Field {
+    /// Whether Go would hold the zero value. `value` is in canonical form.
+    pub fn is_unset(&self, value: &Value) -> bool {
+        if self.presence == Presence::Verbatim {
+            return value.is_null() && !self.nullable;
+        }
+        if value.is_null() {
+            return true;
+        }
+        if self.pointer {
+            return false;
+        }
+        match (value, &self.schema) {
+            (Value::Array(items), Schema::List(_)) => items.is_empty(),
+            (Value::Object(entries), Schema::Map(_)) => entries.is_empty(),
+            (Value::String(text), Schema::Scalar(Scalar::String | Scalar::Bytes)) => text.is_empty(),
+            (Value::Bool(on), Schema::Scalar(Scalar::Bool)) => !on,
+            (Value::Number(number), Schema::Scalar(Scalar::Int32 | Scalar::Int64 | Scalar::Float)) => number.as_f64() == Some(0.0),
+            // An unset struct value is written as `{}` with its own constants inside; only `omitzero` hides it.
+            (Value::Object(_), Schema::Struct(_)) => self.presence == Presence::OmitZero && zero(&self.schema) == *value,
+            _ => false,
+        }
     }
-    if value.is_null() {
-        return true;
-    }
-    if field.pointer {
-        return false;
-    }
-    match (value, &field.schema) {
-        (Value::Array(items), Schema::List(_)) => items.is_empty(),
-        (Value::Object(entries), Schema::Map(_)) => entries.is_empty(),
-        (Value::String(text), Schema::Scalar(Scalar::String | Scalar::Bytes)) => text.is_empty(),
-        (Value::Bool(on), Schema::Scalar(Scalar::Bool)) => !on,
-        (Value::Number(number), Schema::Scalar(Scalar::Int32 | Scalar::Int64 | Scalar::Float)) => number.as_f64() == Some(0.0),
-        // An unset struct value is written as `{}` with its own constants inside; only `omitzero` hides it.
-        (Value::Object(_), Schema::Struct(_)) => field.presence == Presence::OmitZero && zero(&field.schema).as_ref() == Some(value),
-        _ => false,
-    }
-}
 
-/// What stands in the output for an unset field; `None` if it is left out.
-fn written_when_unset(field: &Field) -> Option<Value> {
-    match field.presence {
-        Presence::Verbatim | Presence::OmitZero => None,
-        Presence::OmitEmpty if field.pointer => None,
-        // To encoding/json a struct is never empty, and these scalars are structs.
-        Presence::OmitEmpty => match &field.schema {
-            Schema::Struct(_) => zero(&field.schema),
-            Schema::Scalar(Scalar::Quantity | Scalar::IntOrString | Scalar::Time | Scalar::MicroTime | Scalar::RawObject | Scalar::FieldsV1) => {
-                zero(&field.schema)
+    /// What stands in the output for an unset field; `None` if it is left out.
+    pub fn written_when_unset(&self) -> Option<Value> {
+        self.is_never_omitted().then(|| if self.pointer { Value::Null } else { zero(&self.schema) })
+    }
+
+    pub(crate) fn is_never_omitted(&self) -> bool {
+        use Scalar::{FieldsV1, IntOrString, MicroTime, Quantity, RawObject, Time};
+        match self.presence {
+            Presence::Verbatim | Presence::OmitZero => false,
+            Presence::OmitEmpty if self.pointer => false,
+            // To encoding/json a struct is never empty, and these scalars are structs.
+            Presence::OmitEmpty => {
+                matches!(self.schema, Schema::Struct(_) | Schema::Scalar(Quantity | IntOrString | Time | MicroTime | RawObject | FieldsV1))
             }
-            _ => None,
-        },
-        Presence::Always if field.pointer => Some(Value::Null),
-        Presence::Always => zero(&field.schema),
+            Presence::Always => true,
+        }
     }
 }
 
 /// Go's zero value as its encoder writes it.
-fn zero(schema: &Schema) -> Option<Value> {
-    Some(match schema {
+fn zero(schema: &Schema) -> Value {
+    match schema {
         Schema::Struct(of) => {
             let mut object = Map::new();
             structure(&mut object, of);
@@ -151,7 +159,7 @@ fn zero(schema: &Schema) -> Option<Value> {
         Schema::Scalar(Scalar::Int32 | Scalar::Int64 | Scalar::Float | Scalar::IntOrString) => Value::from(0),
         Schema::Scalar(Scalar::Quantity) => Value::from("0"),
         _ => Value::Null,
-    })
+    }
 }
 
 #[cfg(test)]
@@ -202,6 +210,32 @@ mod tests {
         let pod = normalised("", "v1", "Pod", env);
         let reference = &pod["spec"]["containers"][0]["env"][0]["valueFrom"]["resourceFieldRef"];
         assert_eq!(*reference, json!({"resource": "limits.cpu", "divisor": "0"}));
+    }
+
+    /// Every field of the type is there if it is never omitted, and is not there if it is unset and may be omitted.
+    fn assert_canonical(value: &Value, schema: &Schema) {
+        match (value, schema) {
+            (Value::Object(object), Schema::Struct(of)) => {
+                for field in &of.fields {
+                    let Some(value) = object.get(field.name.as_ref()) else {
+                        assert_eq!(field.written_when_unset(), None, "{} is missing", field.name);
+                        continue;
+                    };
+                    assert!(!field.is_unset(value) || field.written_when_unset().as_ref() == Some(value), "{} is {value}", field.name);
+                    assert_canonical(value, &field.schema);
+                }
+            }
+            (Value::Array(items), Schema::List(list)) => items.iter().for_each(|item| assert_canonical(item, &list.items)),
+            _ => {}
+        }
+    }
+
+    #[test]
+    fn samples_of_every_kind_become_canonical() {
+        for (seed, kind) in (0..).zip(catalog().kinds()).filter(|(_, kind)| !kind.schema.as_struct().is_some_and(is_list_kind)) {
+            let sample = crate::sample::Sampler::new(seed).value(&kind.schema);
+            assert_canonical(&normalised(kind.group, kind.version, kind.kind, sample), &kind.schema);
+        }
     }
 
     #[test]

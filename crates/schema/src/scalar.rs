@@ -1,7 +1,8 @@
 //! Text forms of scalars that have one of their own: canonical when good, upstream's error when not.
 
-use crate::quantity::canonical_quantity;
+use crate::quantity::{canonical_quantity, is_plain_quantity};
 use crate::time::{ApiTime, Layout};
+use crate::types::Scalar;
 use base64::Engine;
 use base64::engine::general_purpose::{GeneralPurpose, PAD};
 
@@ -15,7 +16,27 @@ pub(crate) fn quantity(text: &str) -> Result<String, String> {
 
 /// A time in UTC and in the layout's precision.
 pub(crate) fn time(text: &str, layout: Layout) -> Result<String, String> {
-    ApiTime::parse(text, layout).map(|t| t.format(layout)).map_err(|e| e.to_string())
+    let time = ApiTime::parse(text, layout).map_err(|e| e.to_string())?;
+    Ok(if has_canonical_shape(text, layout) { text.to_owned() } else { time.format(layout) })
+}
+
+/// True only if the text is canonical or invalid. Decides the usual spellings without parsing them.
+pub(crate) fn keeps_its_text(text: &str, of: Scalar) -> bool {
+    match of {
+        Scalar::Quantity => is_plain_quantity(text),
+        Scalar::Time => has_canonical_shape(text, Layout::Seconds),
+        Scalar::MicroTime => has_canonical_shape(text, Layout::Micros),
+        _ => true,
+    }
+}
+
+/// Whether a valid time is in UTC and has the layout's precision.
+fn has_canonical_shape(text: &str, layout: Layout) -> bool {
+    let example = match layout {
+        Layout::Seconds => "2006-01-02T15:04:05Z",
+        Layout::Micros => "2006-01-02T15:04:05.000000Z",
+    };
+    text.len() == example.len() && text.ends_with('Z')
 }
 
 /// Standard base64 with padding. Line ends are skipped, as Go skips them.

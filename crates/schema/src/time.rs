@@ -44,14 +44,29 @@ impl ApiTime {
         let clock = self.seconds.rem_euclid(86_400);
         let (year, month, day) = civil_from_days(days);
         let (hour, minute, second) = (clock / 3600, clock / 60 % 60, clock % 60);
-        match layout {
-            Layout::Seconds => format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}Z"),
-            Layout::Micros => {
-                let micros = self.nanos / 1000;
-                format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{micros:06}Z")
-            }
+        // Every write formats times, and `format!` is slow at padding numbers.
+        let mut text = String::with_capacity(layout.text().len());
+        if (0..10_000).contains(&year) {
+            push_pair(&mut text, year / 100);
+            push_pair(&mut text, year % 100);
+        } else {
+            text.push_str(&format!("{year:04}"));
         }
+        for (separator, number) in [('-', month), ('-', day), ('T', hour), (':', minute), (':', second)] {
+            text.push(separator);
+            push_pair(&mut text, number);
+        }
+        if layout == Layout::Micros {
+            text.push_str(&format!(".{:06}", self.nanos / 1000));
+        }
+        text.push('Z');
+        text
     }
+}
+
+/// Appends a number below 100 as two digits.
+fn push_pair(text: &mut String, number: i64) {
+    text.extend([number / 10, number % 10].map(|digit| char::from(b'0' + digit as u8)));
 }
 
 struct Reader<'a> {

@@ -11,11 +11,12 @@
 //! message of its own while JSON flattens it into its parent.
 
 use std::borrow::Cow;
+use std::hash::Hasher;
 use std::ops::Deref;
 use std::sync::Arc;
 
+use rustc_hash::FxHasher;
 use serde_json::Value;
-use wheelhouse_base::fnv;
 
 /// A name that is either part of the built-in table or owned by a run-time schema.
 pub type Name = Cow<'static, str>;
@@ -120,6 +121,8 @@ pub struct Struct {
     pub fields: Vec<Field>,
     /// Positions in `fields` by the hash of the name; see [`Struct::index`].
     pub by_hash: Vec<u16>,
+    /// Positions in `fields` of those that the canonical form has even if they are unset; see [`Struct::index`].
+    pub never_omitted: Vec<u16>,
     /// `x-kubernetes-map-type: atomic` (Go's `+structType=atomic`). A field that overrides it with `granular` has a copy of
     /// the struct.
     pub atomic: bool,
@@ -284,6 +287,7 @@ impl Struct {
             }
             self.by_hash[place] = at as u16;
         }
+        self.never_omitted = (0..).zip(&self.fields).filter(|(_, field)| field.is_never_omitted()).map(|(at, _)| at).collect();
     }
 
     /// The position of a field in `fields`. Names are case-sensitive.
@@ -310,11 +314,12 @@ impl Struct {
 /// A free place in `Struct::by_hash`; no struct has as many fields.
 const EMPTY: u16 = u16::MAX;
 
-/// FNV-1a. Names are short and come from the table or from a CustomResourceDefinition; one made to collide costs its own
+/// Not keyed. Names are short and come from the table or from a CustomResourceDefinition; one made to collide costs its own
 /// cluster a scan of its own fields.
 fn hash(name: &str) -> usize {
-    let hash = fnv::hash32(name.bytes());
-    (hash ^ (hash >> 15)) as usize
+    let mut hasher = FxHasher::default();
+    hasher.write(name.as_bytes());
+    hasher.finish() as usize
 }
 
 impl Deref for StructRef {

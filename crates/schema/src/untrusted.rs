@@ -7,7 +7,8 @@
 use serde::Deserialize;
 use serde::de::Error;
 
-const RESERVED_KEY: &str = "$serde_json::private::RawValue";
+/// An object whose first key is this one is not read back as it was written.
+pub const RESERVED_KEY: &str = "$serde_json::private::RawValue";
 
 /// A text may mention the key this often, which allows 640 levels.
 const MAX_MENTIONS: usize = 4;
@@ -21,10 +22,17 @@ pub fn from_slice<'a, T: Deserialize<'a>>(json: &'a [u8]) -> serde_json::Result<
 /// Refuses bytes that may nest the reserved key. They are JSON, or hold JSON as it is, like protobuf.
 pub fn check(bytes: &[u8]) -> serde_json::Result<()> {
     // A string inside a string needs an escape.
-    if bytes.contains(&b'\\') && mentions(bytes) > MAX_MENTIONS {
+    if bytes.contains(&b'\\') && may_spell_dollar(bytes) && mentions(bytes) > MAX_MENTIONS {
         return Err(serde_json::Error::custom(format!("the reserved key {RESERVED_KEY} occurs more than {MAX_MENTIONS} times")));
     }
     Ok(())
+}
+
+/// Whether the key's first character may occur: as it is, or as `u00XX` with backslashes anywhere in between.
+fn may_spell_dollar(bytes: &[u8]) -> bool {
+    // No early exit, so that the loop is vectorised.
+    let pairs = bytes.iter().zip(bytes.iter().skip(1));
+    pairs.fold(false, |found, (&byte, &next)| found | (byte == b'$') | ((byte == b'u') & ((next == b'0') | (next == b'\\'))))
 }
 
 /// Counts the key in one pass that undoes all layers of escapes: it drops backslashes and replaces `u00XX`, also where that is itself a result.

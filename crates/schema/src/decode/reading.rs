@@ -22,6 +22,7 @@ pub(super) struct Reading<'a> {
 
 /// One step from the root to the value being read.
 pub(super) enum Step<'a> {
+    /// `owner` is the Go name of the struct, with its package.
     Field { name: &'a str, owner: &'a str },
     Key(String),
     Index(usize),
@@ -98,7 +99,7 @@ impl<'a> Reading<'a> {
         for step in &self.trail {
             // A custom resource's own fields have no Go struct: its metadata is decoded separately.
             if let Step::Field { name, owner: of } = step
-                && !of.is_empty()
+                && let Some((_, of)) = of.split_once('.')
             {
                 push_name(&mut path, name);
                 owner = of;

@@ -14,7 +14,7 @@ use crate::time::Layout;
 use crate::types::{self, Choice, Field, Presence, Scalar, Schema, Struct};
 
 /// How the canonical text of Go's zero time begins, in either layout.
-const ZERO_TIME: &str = "0001-01-01T00:00:00";
+pub(super) const ZERO_TIME: &str = "0001-01-01T00:00:00";
 
 /// Reads one value of a schema. `Value::Null` stands for Go's zero value unless the schema keeps nulls.
 pub(super) struct Seed<'a, 'r> {
@@ -175,7 +175,6 @@ impl<'a, 'r> Seed<'a, 'r> {
 
     fn structure<'de, A: MapAccess<'de>>(self, of: &'a Struct, mut entries: A) -> Result<Value, A::Error> {
         self.reading.enter()?;
-        let owner = of.go_name.split_once('.').map_or("", |(_, name)| name);
         let mut out = Map::new();
         // Which fields have been read, by position; spares a look-up in the growing object for each.
         let mut met = 0u128;
@@ -201,7 +200,7 @@ impl<'a, 'r> Seed<'a, 'r> {
             if again {
                 self.reading.note_duplicate(&key);
             }
-            self.reading.trail.push(Step::Field { name, owner });
+            self.reading.trail.push(Step::Field { name, owner: &of.go_name });
             let verbatim = match field {
                 Some(_) if name == "metadata" && self.reading.trail.len() == 1 => false,
                 Some(field) => field.presence == Presence::Verbatim,

@@ -11,6 +11,7 @@ use std::cmp::Ordering;
 use std::fmt;
 
 pub use parse::ParseQuantityError;
+pub(crate) use text::is_plain_quantity;
 pub use text::{BINARY_UNITS, QuantityError, canonical_quantity, decimal_unit};
 
 /// How a quantity prints.

@@ -7,6 +7,19 @@ fn canonical(text: &str) -> String {
 }
 
 #[test]
+fn plain_quantities_are_canonical() {
+    let mut plain = 0;
+    for number in (0..2100).chain((0..1_100_000).step_by(4_008)) {
+        for suffix in ["", "m", "k", "M", "G", "Ki", "Mi", "Gi", "e3", ".0"] {
+            let text = format!("{number}{suffix}");
+            plain += usize::from(is_plain_quantity(&text));
+            assert_eq!(canonical_quantity(&text), text::respell(&text));
+        }
+    }
+    assert!(plain > 10_000 && !["", "m", "01", "0m"].into_iter().any(is_plain_quantity));
+}
+
+#[test]
 fn texts_become_canonical() {
     // (written, printed), the printed ones as upstream's kube-apiserver answers them.
     let cases = [

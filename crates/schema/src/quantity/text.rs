@@ -68,6 +68,24 @@ pub fn decimal_unit(exponent: i64) -> Option<&'static str> {
 
 /// Parses and writes a quantity. Zero of any form is `0`.
 pub fn canonical_quantity(text: &str) -> Result<String, QuantityError> {
+    if is_plain_quantity(text) { Ok(text.to_owned()) } else { respell(text) }
+}
+
+/// Whether the text is a small integer with a common suffix that no larger suffix divides. Such a quantity is canonical.
+pub(crate) fn is_plain_quantity(text: &str) -> bool {
+    let (digits, suffix) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());
+    if digits.len() > 6 || digits.starts_with('0') {
+        return text == "0";
+    }
+    let number = digits.bytes().fold(0, |number, digit| number * 10 + u32::from(digit - b'0'));
+    match suffix {
+        "" | "m" | "k" | "M" | "G" => number % 1000 != 0,
+        "Ki" | "Mi" | "Gi" => number % 1024 != 0,
+        _ => false,
+    }
+}
+
+pub(super) fn respell(text: &str) -> Result<String, QuantityError> {
     let Parsed { amount, format, verbatim } = parse(text)?;
     Ok(if verbatim { text.to_owned() } else { amount.write(format, AboveExa::DropExponent) })
 }

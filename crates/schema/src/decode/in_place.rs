@@ -1,0 +1,104 @@
+//! Decodes a parsed value of a built-in type without building it again.
+//!
+//! The result of a patch is a stored object with a few changes, so decoding it nearly always only drops null fields. This module handles that
+//! case, and leaves every conversion, problem and error to the visitor.
+
+use serde_json::{Map, Value};
+
+use super::go::fits_int32;
+use super::visit::ZERO_TIME;
+use super::{MAX_DEPTH, MAX_VALUES};
+use crate::scalar;
+use crate::time::{ApiTime, Layout};
+use crate::types::{Presence, Scalar, Schema, Struct, StructRef};
+use crate::untrusted::RESERVED_KEY;
+
+/// Returns false if the visitor must decode the value. Null fields may be gone by then, which the visitor drops too.
+pub(super) fn decode(value: &mut Value, schema: &Schema) -> bool {
+    Walk { values: 0 }.value(value, schema, 0)
+}
+
+struct Walk {
+    values: usize,
+}
+
+impl Walk {
+    fn value(&mut self, value: &mut Value, schema: &Schema, depth: usize) -> bool {
+        self.values += 1;
+        if self.values > MAX_VALUES || depth >= MAX_DEPTH {
+            return false;
+        }
+        match (value, schema) {
+            (Value::Object(fields), Schema::Struct(of @ StructRef::Builtin(_))) => self.structure(fields, of, depth),
+            (Value::Object(entries), Schema::Map(map)) => entries.values_mut().all(|entry| self.value(entry, &map.values, depth + 1)),
+            (Value::Array(items), Schema::List(list)) => items.iter_mut().all(|item| self.value(item, &list.items, depth + 1)),
+            (Value::Null, _) => false,
+            (value, raw) if raw.is_raw() => !has_reserved_key(value),
+            (value, Schema::Scalar(of)) => is_canonical(value, *of),
+            _ => false,
+        }
+    }
+
+    fn structure(&mut self, fields: &mut Map<String, Value>, of: &Struct, depth: usize) -> bool {
+        let mut nulls = 0;
+        for (name, value) in fields.iter_mut() {
+            let Some(field) = of.field(name).filter(|field| field.presence != Presence::Verbatim) else { return false };
+            if value.is_null() {
+                nulls += 1;
+            } else if !self.value(value, &field.schema, depth + 1) {
+                return false;
+            }
+        }
+        if nulls > 0 {
+            fields.retain(|_, value| !value.is_null());
+        }
+        self.values += nulls;
+        self.values <= MAX_VALUES
+    }
+}
+
+fn is_canonical(value: &Value, of: Scalar) -> bool {
+    let is_time = |text: &str, layout| scalar::keeps_its_text(text, of) && !text.starts_with(ZERO_TIME) && ApiTime::parse(text, layout).is_ok();
+    match (value, of) {
+        (Value::String(_), Scalar::String | Scalar::IntOrString) | (Value::Bool(_), Scalar::Bool) | (Value::Number(_), Scalar::Float) => true,
+        (Value::Number(number), Scalar::Int32 | Scalar::IntOrString) => fits_int32(number),
+        (Value::Number(number), Scalar::Int64) => number.is_i64(),
+        (Value::String(text), Scalar::Time) => is_time(text, Layout::Seconds),
+        (Value::String(text), Scalar::MicroTime) => is_time(text, Layout::Micros),
+        (Value::String(text), Scalar::Quantity) => scalar::keeps_its_text(text, of) || scalar::quantity(text).as_ref() == Ok(text),
+        (Value::String(text), Scalar::Bytes) => scalar::bytes(text).is_ok_and(|bytes| scalar::write_bytes(&bytes) == *text),
+        _ => false,
+    }
+}
+
+fn has_reserved_key(value: &Value) -> bool {
+    match value {
+        Value::Object(entries) => entries.iter().any(|(key, entry)| key == RESERVED_KEY || has_reserved_key(entry)),
+        Value::Array(items) => items.iter().any(has_reserved_key),
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{FieldValidation, decode_value, rebuild};
+    use crate::sample::Sampler;
+    use crate::{catalog, normalise};
+
+    #[test]
+    fn decoding_in_place_equals_the_visitor() {
+        let mut in_place = 0;
+        for (seed, kind) in (0..1500).zip(catalog().kinds().iter().cycle()) {
+            let mut sampler = if seed % 2 == 0 { Sampler::new(seed) } else { Sampler::new(seed).with_defects() };
+            let sent = sampler.value(&kind.schema);
+            let mut stored = sent.clone();
+            normalise(&mut stored, &kind.schema);
+            for value in [sent, stored] {
+                in_place += usize::from(super::decode(&mut value.clone(), &kind.schema));
+                let expected = rebuild(value.clone(), &kind.schema, FieldValidation::Warn);
+                assert_eq!(decode_value(value, &kind.schema, FieldValidation::Warn), expected, "{} with seed {seed}", kind.kind);
+            }
+        }
+        assert!(in_place > 500, "only {in_place} samples were decoded in place");
+    }
+}
