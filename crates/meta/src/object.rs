@@ -127,11 +127,11 @@ impl Object for Value {
             *self = Value::Object(Map::new());
         }
         let map = self.as_object_mut().expect("made an object above");
-        let metadata = map.entry("metadata").or_insert(Value::Null);
-        if !metadata.is_object() {
-            *metadata = Value::Object(Map::new());
+        // `entry` would allocate the key each time.
+        if !map.get("metadata").is_some_and(Value::is_object) {
+            map.insert("metadata".to_owned(), Value::Object(Map::new()));
         }
-        metadata.as_object_mut().expect("made an object above")
+        map.get_mut("metadata").and_then(Value::as_object_mut).expect("made an object above")
     }
 }
 

@@ -14,6 +14,7 @@
 
 mod compare;
 mod conflict;
+mod in_place;
 mod last_applied;
 mod managed;
 mod manager;

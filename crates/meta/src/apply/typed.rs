@@ -93,7 +93,7 @@ pub(super) fn item_element(list: &List, item: &Value) -> Result<PathElement, Str
     Ok(PathElement::Key(key))
 }
 
-fn default_of(list: &List, name: &str) -> Option<Value> {
+pub(super) fn default_of(list: &List, name: &str) -> Option<Value> {
     let field = list.items.field(name)?;
     // In the OpenAPI of a built-in type, a field that Go always writes defaults to its zero value.
     let always_written = field.presence == Presence::Always && !field.pointer;

@@ -8,6 +8,7 @@ use wheelhouse_schema::Schema;
 
 use super::compare::{Comparison, compare};
 use super::conflict::Conflicts;
+use super::in_place::Edit;
 use super::managed::{Managed, ManagerId, Operation, Owned, is_reset};
 use super::manager::{Manager, Versions};
 use super::set::Set;
@@ -41,14 +42,28 @@ pub fn update(live: &Value, mut new: Value, manager: &Manager<'_>, versions: &dy
     let sent = new.as_object_mut().and_then(|o| o.get_mut("metadata")).and_then(Value::as_object_mut);
     let sent = sent.and_then(|m| m.remove("managedFields"));
     let stored_entries = live.metadata().and_then(|m| m.get("managedFields"));
-    let stored = || Managed::decode(live.meta_list("managedFields")).unwrap_or_default();
     // Nobody's ownership changes with nothing: the entries stay as they are, byte for byte.
-    if sent.as_ref().is_none_or(|sent| Some(sent) == stored_entries) && is_same(live, &new) {
-        if let Some(entries) = stored_entries {
-            new.metadata_mut().insert("managedFields".to_owned(), entries.clone());
+    if is_same(live, &new) && sent.as_ref().is_none_or(|sent| Some(sent) == stored_entries) {
+        if let Some(entries) = sent.or_else(|| stored_entries.cloned()) {
+            new.metadata_mut().insert("managedFields".to_owned(), entries);
         }
         return new;
     }
+    // A subresource ignores the entries of the request. They are usually the stored ones, which spares a copy.
+    let sent = sent.filter(|sent| manager.subresource.is_empty() || Some(sent) == stored_entries);
+    let schema = versions.schema(manager.api_version);
+    let Some(edit) = schema.and_then(|schema| Edit::plan(live, &new, sent.as_ref().or(stored_entries), manager, schema)) else {
+        return update_decoded(live, new, sent, manager, versions);
+    };
+    if let Some(entries) = edit.apply(sent.or_else(|| stored_entries.cloned()), manager) {
+        new.metadata_mut().insert("managedFields".to_owned(), entries);
+    }
+    new
+}
+
+/// The general case of [`update`], on decoded sets. `sent` has been taken out of `new`.
+pub(super) fn update_decoded(live: &Value, mut new: Value, sent: Option<Value>, manager: &Manager<'_>, versions: &dyn Versions) -> Value {
+    let stored = || Managed::decode(live.meta_list("managedFields")).unwrap_or_default();
     let managed = if !manager.subresource.is_empty() {
         stored()
     } else if is_reset(sent.as_ref()) {

@@ -22,12 +22,13 @@ fn check_at(value: &Value, schema: &Schema, go_type: Option<&str>, depth: usize)
     match schema {
         Schema::Struct(s) => {
             let map = value.as_object().ok_or_else(|| format!("cannot restore struct from: {}", kind(value)))?;
-            for field in &s.fields {
-                if let Some(item) = map.get(field.name.as_ref()) {
-                    check_at(item, &field.schema, field.go_type.as_deref(), depth + 1)?;
-                }
-            }
-            Ok(())
+            // An object has few of its type's fields, so this visits those and orders the errors afterwards.
+            let errors = map.iter().filter_map(|(name, item)| {
+                let position = s.position(name)?;
+                let field = &s.fields[position];
+                check_at(item, &field.schema, field.go_type.as_deref(), depth + 1).err().map(|error| (position, error))
+            });
+            errors.min_by_key(|(position, _)| *position).map_or(Ok(()), |(_, error)| Err(error))
         }
         Schema::Map(m) => {
             let map = value.as_object().ok_or_else(|| format!("cannot restore map from {}", kind(value)))?;

@@ -36,11 +36,14 @@ type Object = Map<String, Value>;
 
 /// Applies a strategic merge patch to an object of the given type. The result fits the type but for what decoding checks.
 pub fn strategic_merge_patch(target: &Value, patch: &[u8], schema: &Schema) -> Result<Value, PatchError> {
-    let patch = parse_object(patch)?;
+    let parsed = parse_object(patch)?;
     let target = target.as_object().cloned().unwrap_or_default();
-    let merged = Value::Object(strategic_merge(target, patch.clone(), schema)?);
-    convert::check(&merged, schema).map_err(|reason| PatchError::unconvertible(&Value::Object(patch), reason))?;
-    Ok(merged)
+    let merged = Value::Object(strategic_merge(target, parsed, schema)?);
+    match convert::check(&merged, schema) {
+        Ok(()) => Ok(merged),
+        // Parsing the patch again spares a valid one a copy.
+        Err(reason) => Err(PatchError::unconvertible(&Value::Object(parse_object(patch)?), reason)),
+    }
 }
 
 /// The same over parsed maps.
