@@ -16,12 +16,13 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
-use wheelhouse_schema::{Schema, catalog, normalise};
+use wheelhouse_schema::{Schema, catalog};
 
 pub use super::info::{Action, KindInfo, Scope, Subresource, Verb};
+use super::managed_fields::{self, ManagedFields};
 use super::scale::ScalePaths;
 use super::strategy::Strategy;
-use super::{conversion, ratchet, semantic, typed, warnings};
+use super::{conversion, overwrite, ratchet, semantic, typed, warnings};
 
 /// What may stand as `metadata.name`, and with a trailing dash removed as `metadata.generateName`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -137,6 +138,11 @@ pub trait Kind: Send + Sync + 'static {
     /// The registry raises the generation when [`Kind::spec_changed`] says so.
     fn prepare_update(&self, new: &mut Value, old: &Value, cx: &RequestContext<'_>) -> Verdict;
 
+    /// Whether [`Kind::prepare_update`] leaves `metadata.managedFields` as it is. Otherwise the registry restores it from a copy.
+    fn keeps_managed_fields(&self) -> bool {
+        false
+    }
+
     /// Whether `metadata.generation` rises: by default any difference outside `metadata` and `status`. Not to be asked for a write of `status`,
     /// since for some kinds a change of annotations counts.
     fn spec_changed(&self, new: &Value, old: &Value) -> bool {
@@ -214,6 +220,8 @@ pub trait Kind: Send + Sync + 'static {
 }
 
 /// A built-in kind's own logic on its typed struct. Every method has upstream's most common behaviour as its default.
+///
+/// The structs that the hooks of a write receive may lack `metadata.managed_fields`, which belongs to the registry.
 pub trait TypedKind: Send + Sync + 'static {
     type Object: Serialize + DeserializeOwned;
     const INFO: KindInfo;
@@ -287,36 +295,22 @@ impl<T: TypedKind> Typed<T> {
         })
     }
 
-    /// Writes the struct back. The typed structs drop no field that the schema knows, but write required empty lists that Go's encoder
-    /// would write as null or leave out, so the schema has the last word.
-    fn write(object: &T::Object, into: &mut Value) {
-        let Some(mut written) = Self::written(object, into) else { return };
-        if let Some(schema) = Self::built_in_schema() {
-            typed::restore_sent(&mut written, into, &schema, typed::Stage::Stored);
-        }
-        *into = written;
+    /// Like [`Self::read`], but may leave out the managed fields.
+    fn read_stored(object: &Value) -> Result<T::Object, Verdict> {
+        managed_fields::read_without(object).map_or_else(|| Self::read(object), Ok)
     }
 
-    fn built_in_schema() -> Option<Schema> {
-        catalog().kind(T::INFO.group, T::INFO.version, T::INFO.kind).map(|kind| kind.schema.clone())
-    }
-
-    fn written(object: &T::Object, before: &Value) -> Option<Value> {
-        let mut written = serde_json::to_value(object).ok()?;
-        typed::clear_zero_times(&mut written);
-        for pointer in T::NULLABLE {
-            if before.pointer(pointer).is_none_or(Value::is_null)
-                && let Some(required) = written.pointer_mut(pointer)
-                // Only the zero value stands for absence. A status write has restored the stored value by now.
-                && required.as_object().is_some_and(|fields| fields.values().all(|value| value == ""))
-            {
-                *required = Value::Null;
-            }
-        }
-        if let Some(kind) = catalog().kind(T::INFO.group, T::INFO.version, T::INFO.kind) {
-            normalise(&mut written, &kind.schema);
-        }
-        Some(written)
+    /// Reads the struct, runs `hook` on it, and writes it back. `hook` also receives the object as it came.
+    fn edit<R>(object: &mut Value, stage: typed::Stage, hook: impl FnOnce(&mut T::Object, &Value) -> Result<R, Verdict>) -> Result<R, Verdict> {
+        let schema = catalog().kind(T::INFO.group, T::INFO.version, T::INFO.kind).map(|kind| &kind.schema);
+        let managed = ManagedFields::detach(object);
+        let result = Self::read(object).and_then(|mut typed| {
+            let result = hook(&mut typed, object)?;
+            overwrite::write(&typed, object, schema, T::NULLABLE, stage);
+            Ok(result)
+        });
+        managed.attach(object, schema);
+        result
     }
 }
 
@@ -343,43 +337,40 @@ impl<T: TypedKind> Kind for Typed<T> {
 
     fn default(&self, object: &mut Value) {
         // A body that the struct refuses is reported by the preparation that follows.
-        if let Ok(mut typed) = Self::read(object) {
-            T::default(&mut typed);
-            let Some(mut written) = Self::written(&typed, object) else { return };
-            if let Some(schema) = Self::built_in_schema() {
-                typed::restore_sent(&mut written, object, &schema, typed::Stage::Defaulted);
-            }
-            *object = written;
-        }
+        let _ = Self::edit(object, typed::Stage::Defaulted, |typed, _| {
+            T::default(typed);
+            Ok(())
+        });
     }
 
     fn prepare_create(&self, object: &mut Value, cx: &RequestContext<'_>) -> Verdict {
         semantic::canonicalize(&T::INFO, object, &Value::Null);
-        let mut typed = match Self::read(object) {
-            Ok(typed) => typed,
-            Err(verdict) => return verdict,
-        };
-        let verdict = T::prepare_create(&mut typed, &RequestContext { raw: Some(object), ..*cx });
-        Self::write(&typed, object);
-        warnings::add(verdict.silenced(), &T::STRATEGY, object, None, cx.subresource)
+        match Self::edit(object, typed::Stage::Stored, |typed, raw| Ok(T::prepare_create(typed, &RequestContext { raw: Some(raw), ..*cx }))) {
+            Ok(verdict) => warnings::add(verdict.silenced(), &T::STRATEGY, object, None, cx.subresource),
+            Err(unreadable) => unreadable,
+        }
     }
 
     fn prepare_update(&self, new: &mut Value, old: &Value, cx: &RequestContext<'_>) -> Verdict {
         semantic::canonicalize(&T::INFO, new, old);
         let stored = semantic::comparable(&T::INFO, new, old, cx.subresource);
-        let (mut typed, old) = match (Self::read(new), Self::read(&stored)) {
-            (Ok(new), Ok(old)) => (new, old),
-            (Err(verdict), _) | (_, Err(verdict)) => return verdict,
+        let prepare = |typed: &mut T::Object, raw: &Value| {
+            Ok(T::prepare_update(typed, &Self::read_stored(&stored)?, &RequestContext { raw: Some(raw), ..*cx }))
         };
-        let verdict = T::prepare_update(&mut typed, &old, &RequestContext { raw: Some(new), ..*cx });
-        Self::write(&typed, new);
-        let verdict = ratchet::tolerate_stored::<T>(verdict, &stored, cx);
+        let verdict = match Self::edit(new, typed::Stage::Stored, prepare) {
+            Ok(verdict) => ratchet::tolerate_stored::<T>(verdict, &stored, cx),
+            Err(unreadable) => return unreadable,
+        };
         warnings::add(verdict.silenced(), &T::STRATEGY, new, Some(&stored), cx.subresource)
+    }
+
+    fn keeps_managed_fields(&self) -> bool {
+        true
     }
 
     fn spec_changed(&self, new: &Value, old: &Value) -> bool {
         let old = &*semantic::comparable(&T::INFO, new, old, "");
-        let typed = Self::read(new).ok().zip(Self::read(old).ok());
+        let typed = Self::read_stored(new).ok().zip(Self::read_stored(old).ok());
         typed.and_then(|(new, old)| T::spec_changed(&new, &old)).unwrap_or_else(|| differs_outside_metadata_and_status(new, old))
     }
 

@@ -18,6 +18,8 @@ pub(crate) mod internal;
 pub mod kind;
 pub(crate) mod legacy_ip;
 pub(crate) mod line_difference;
+mod managed_fields;
+mod overwrite;
 pub mod owned;
 pub mod plan;
 pub(crate) mod prelude;

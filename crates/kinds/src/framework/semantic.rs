@@ -19,7 +19,7 @@ const MILLI: i32 = -3;
 /// Canonicalizes the parts of `object` that differ from `stored`, which is null on create.
 pub fn canonicalize(info: &KindInfo, object: &mut Value, stored: &Value) {
     if let Some(schema) = schema_of(info) {
-        canonicalize_value(object, stored, &schema);
+        canonicalize_value(object, stored, schema);
     }
 }
 
@@ -52,8 +52,8 @@ pub fn same_template(left: &Value, right: &Value) -> bool {
     left == respell(&left, &right, &schema, false).unwrap_or(right)
 }
 
-fn schema_of(info: &KindInfo) -> Option<Schema> {
-    catalog().kind(info.group, info.version, info.kind).map(|kind| kind.schema.clone())
+fn schema_of(info: &KindInfo) -> Option<&'static Schema> {
+    catalog().kind(info.group, info.version, info.kind).map(|kind| &kind.schema)
 }
 
 fn core_type(schema: &Schema) -> Option<&str> {
@@ -82,7 +82,8 @@ fn canonicalize_value(value: &mut Value, stored: &Value, schema: &Schema) {
         }
         (Value::Object(fields), Schema::Struct(_)) if stored.as_object() != Some(&*fields) => {
             apply_feature_gates(core_type(schema).unwrap_or_default(), fields, stored);
-            for (name, value) in fields {
+            // Only lists and objects hold what is canonicalized.
+            for (name, value) in fields.iter_mut().filter(|(_, value)| value.is_array() || value.is_object()) {
                 match schema.child(name) {
                     // Defaulting kept this empty list for field ownership. It equals the stored null.
                     Some(Schema::List(_)) if value.as_array().is_some_and(Vec::is_empty) && is_always_written(schema, name) => *value = Value::Null,

@@ -5,7 +5,7 @@
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use wheelhouse_schema::{Presence, Scalar, Schema};
+use wheelhouse_schema::{Field, Presence, Scalar, Schema};
 
 /// Go's zero time.
 const ZERO_TIME: &str = "0001-01-01T00:00:00Z";
@@ -48,21 +48,25 @@ pub(crate) fn restore_sent(written: &mut Value, sent: &Value, schema: &Schema, s
             items.iter_mut().enumerate().for_each(|(index, item)| restore_sent(item, &sent[index], &list.items, stage));
         }
         (Value::Object(entries), Schema::Map(map)) => entries.iter_mut().for_each(|(key, entry)| restore_sent(entry, &sent[key], &map.values, stage)),
-        (Value::Object(fields), Schema::Struct(of)) => fields.retain(|name, value| {
-            let Some(field) = of.field(name) else { return true };
-            // A typed struct cannot be without a required field, while Go holds a nil pointer.
-            if field.required && field.pointer && sent[name].is_null() && is_empty(value) {
-                *value = Value::Null;
-                return field.presence == Presence::Always;
-            }
-            restore_sent(value, &sent[name], &field.schema, stage);
-            true
-        }),
+        (Value::Object(fields), Schema::Struct(of)) => {
+            fields.retain(|name, value| of.field(name).is_none_or(|field| restore_field(value, &sent[name], field, stage)));
+        }
         _ => {}
     }
 }
 
-fn is_empty(value: &Value) -> bool {
+/// [`restore_sent`] for one field of a struct. Returns false if the field must be removed.
+pub(crate) fn restore_field(value: &mut Value, sent: &Value, field: &Field, stage: Stage) -> bool {
+    // A typed struct cannot be without a required field, while Go holds a nil pointer.
+    if field.required && field.pointer && sent.is_null() && is_empty(value) {
+        *value = Value::Null;
+        return field.presence == Presence::Always;
+    }
+    restore_sent(value, sent, &field.schema, stage);
+    true
+}
+
+pub(crate) fn is_empty(value: &Value) -> bool {
     value == "" || value.as_array().is_some_and(Vec::is_empty) || value.as_object().is_some_and(serde_json::Map::is_empty)
 }
 
