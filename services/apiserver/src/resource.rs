@@ -3,7 +3,7 @@
 //! A [`Catalogue`] is built once per [`Registry`] and shared by every cluster of the process: it holds no state of a cluster.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use http::Method;
@@ -46,6 +46,8 @@ pub struct Resource {
     /// Of the served version; `Any` for a kind that has no schema.
     pub schema: Schema,
     pub stored_schema: Schema,
+    /// The object with nothing set, which a create is compared with. Built at first use.
+    pub(crate) empty: OnceLock<Value>,
     /// `/registry/apps/deployments/`
     prefix: String,
     /// Set where a definition names it.
@@ -83,6 +85,7 @@ impl Resource {
             embeds: protobuf && wheelhouse_schema::embeds(&stored_schema),
             schema: schema(entry.group, entry.version),
             stored_schema,
+            empty: OnceLock::new(),
             prefix: prefix_of(info),
             list_kind: None,
             entry: entry.clone(),
@@ -194,9 +197,8 @@ impl Resource {
     }
 
     pub fn key(&self, namespace: &str, name: &str) -> Bytes {
-        let mut key = self.key_prefix(namespace);
-        key.push_str(name);
-        key.into()
+        let (folder, separator) = if self.namespaced() && !namespace.is_empty() { (namespace, "/") } else { ("", "") };
+        [self.prefix.as_str(), folder, separator, name].concat().into()
     }
 
     /// Namespace and name out of a key; `None` for a key of something else.

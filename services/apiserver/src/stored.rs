@@ -11,8 +11,9 @@
 //!
 //! Custom resources can lie in the store in several versions, so each says in which: `"apiVersion"` is the first thing after their metadata.
 
+mod json;
+
 use std::collections::BTreeMap;
-use std::io::Write;
 
 use bytes::Bytes;
 use serde::Deserialize;
@@ -47,16 +48,15 @@ pub fn encode_whole(object: &Value) -> Bytes {
 fn encode_with(object: &Value, header: &[&str], push: impl Fn(&mut Vec<u8>, &str, &Value)) -> Bytes {
     let empty = Map::new();
     let fields = object.as_object().unwrap_or(&empty);
-    let mut out = Vec::with_capacity(1024);
+    let mut out = Vec::with_capacity(4096);
     let metadata = fields.get("metadata").and_then(Value::as_object).unwrap_or(&empty);
     push_fields(&mut out, metadata.iter().filter(|(key, _)| key.as_str() != "resourceVersion"), true, push_value);
     out.push(b'}');
     push_fields(&mut out, header.iter().filter_map(|key| fields.get_key_value(*key)), false, push_value);
     push_fields(&mut out, fields.iter().filter(|(key, _)| !matches!(key.as_str(), "metadata" | "kind" | "apiVersion")), false, push);
     out.push(b'}');
-    // The store keeps this buffer but counts only its length, and growing may have doubled its capacity.
-    out.shrink_to_fit();
-    out.into()
+    // The store keeps the value but counts only its length. Shrinking the buffer may not free its spare capacity.
+    Bytes::copy_from_slice(&out)
 }
 
 fn push_fields<'a>(
@@ -70,20 +70,22 @@ fn push_fields<'a>(
             out.push(b',');
         }
         first = false;
-        serde_json::to_writer(&mut *out, key).expect("a Vec takes every byte");
+        json::push_string(out, key);
         out.push(b':');
         push(out, key, value);
     }
 }
 
 fn push_value(out: &mut Vec<u8>, _: &str, value: &Value) {
-    serde_json::to_writer(out, value).expect("a Value has string keys and a Vec takes every byte");
+    json::push_value(out, value);
 }
 
 /// What stands before the value of a whole object. Revision 0 (an object that was not stored) leaves the resource version out.
 pub fn push_header(out: &mut Vec<u8>, api_version: &str, kind: &str, revision: Revision, value: &[u8]) {
     // Neither a kind nor an API version holds a character that JSON escapes.
-    let _ = write!(out, "{{\"kind\":\"{kind}\",\"apiVersion\":\"{api_version}\",");
+    for part in ["{\"kind\":\"", kind, "\",\"apiVersion\":\"", api_version, "\","] {
+        out.extend_from_slice(part.as_bytes());
+    }
     push_item_header(out, revision, value);
 }
 
@@ -91,7 +93,9 @@ pub fn push_header(out: &mut Vec<u8>, api_version: &str, kind: &str, revision: R
 fn push_item_header(out: &mut Vec<u8>, revision: Revision, value: &[u8]) {
     out.extend_from_slice(b"\"metadata\":{");
     if revision != 0 {
-        let _ = write!(out, "\"resourceVersion\":\"{revision}\"");
+        out.extend_from_slice(b"\"resourceVersion\":\"");
+        out.extend_from_slice(itoa::Buffer::new().format(revision).as_bytes());
+        out.push(b'"');
         // Metadata is never empty in practice, since every object has a name, but an empty one must not make broken JSON.
         if value.first() != Some(&b'}') {
             out.push(b',');
@@ -137,7 +141,9 @@ pub struct CorruptValue(String);
 pub fn decode(value: &[u8], api_version: &str, kind: &str, revision: Revision) -> Result<Value, CorruptValue> {
     let mut text = Vec::with_capacity(value.len() + 128);
     push_object(&mut text, api_version, kind, revision, value);
-    serde_json::from_slice(&text).map_err(|error| CorruptValue(error.to_string()))
+    // One check of the whole text is faster than one for each string.
+    let parsed = std::str::from_utf8(&text).map_or_else(|_| serde_json::from_slice(&text), serde_json::from_str);
+    parsed.map_err(|error| CorruptValue(error.to_string()))
 }
 
 /// The part of metadata that selectors, garbage collection and deletion look at; the rest of the object is not parsed.

@@ -60,7 +60,7 @@ pub async fn record(server: &ApiServer, resource: &Resource, record: &Arc<KeyVal
     if !is_needed(resource) {
         return Ok(Arc::clone(record));
     }
-    let converted = records(server, resource, vec![Arc::clone(record)]).await?;
+    let converted = Box::pin(records(server, resource, vec![Arc::clone(record)])).await?;
     Ok(converted.into_iter().next().unwrap_or_else(|| Arc::clone(record)))
 }
 
@@ -155,7 +155,8 @@ fn shown(resource: &Resource, mut object: Value) -> Bytes {
 async fn convert(server: &ApiServer, webhook: &Webhook, objects: Vec<Value>, desired: &str) -> Answer<Vec<Value>> {
     let uid = uuid::Uuid::new_v4().to_string();
     let review = webhook.review(&objects, desired, &uid);
-    let answer = call::send(server, &webhook.client_config, TIMEOUT.as_secs(), &review).await;
+    // Boxed, because the future of every write would otherwise have room for a TLS handshake.
+    let answer = Box::pin(call::send(server, &webhook.client_config, TIMEOUT.as_secs(), &review)).await;
     let answer = answer.map_err(|error| Status::plain(failed(&objects, &error.to_string())))?;
     webhook.read(answer, &objects, desired, &uid).map_err(|why| Status::plain(why).into())
 }

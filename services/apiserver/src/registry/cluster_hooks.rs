@@ -12,6 +12,7 @@ use wheelhouse_meta::field::ErrorList;
 use wheelhouse_meta::object::fill_system_fields;
 use wheelhouse_mvcc::{KeyRange, KeyValue, Snapshot};
 
+use super::meta;
 use super::transaction::TxnExtras;
 use crate::request::Answer;
 use crate::storage::Storage;
@@ -58,7 +59,7 @@ impl ClusterHooks<'_> {
             match reservation {
                 Reservation::Acquire { key, holder } => extras.compare_and_put(key.into(), 0, holder),
                 Reservation::AcquireObject { key, mut object } => {
-                    fill_system_fields(&mut object, &uuid::Uuid::new_v4().to_string(), self.now);
+                    fill_system_fields(&mut object, &meta::new_uid(), self.now);
                     extras.compare_and_put(key.into(), 0, stored::encode(&object));
                 }
                 Reservation::Release { key } => extras.delete(key.into()),

@@ -1,21 +1,24 @@
 //! Creates an object: for a POST, and for a PUT or an apply that finds none.
 //!
 //! ```text
-//! once           decode, default
-//! each name      managed fields -> `prepare`: mutating admission -> system fields -> validation
+//! each name      decode, default -> managed fields -> `prepare`: mutating admission -> system fields -> validation
 //! each attempt   `decide`: allocation -> validating admission -> quota
 //! ```
+
+use std::sync::Arc;
 
 use http::StatusCode;
 use serde_json::Value;
 use wheelhouse_access::Attributes;
 use wheelhouse_access::admission::Operation;
+use wheelhouse_base::Revision;
 use wheelhouse_meta::object::Object;
 use wheelhouse_meta::{Reason, Status};
 use wheelhouse_mvcc::Snapshot;
 
-use super::incoming::Incoming;
+use super::incoming::{Incoming, Replay};
 use super::options::{OptionsKind, WriteOptions};
+use super::transaction::TxnExtras;
 use super::write::{Decision, Effect, ObjectRef, Written, guaranteed_update};
 use super::{Call, meta, object_reply};
 use crate::custom;
@@ -29,12 +32,18 @@ const NAME_ATTEMPTS: u64 = 8;
 pub async fn create(call: &Call<'_>) -> Answer<Reply> {
     let form = call.form()?;
     let options = WriteOptions::parse(call, OptionsKind::Create)?;
+    let object = decode(call, &options)?;
+    let claimed = meta::claimed_revision(&object).ok().flatten();
+    let written = insert_with_free_name(call, object, claimed, &options).await?;
+    object_reply(&form, StatusCode::CREATED, written.shown_revision(claimed), &written.value)
+}
+
+fn decode(call: &Call<'_>, options: &WriteOptions) -> Answer<Incoming> {
     let mut object = Incoming::from_body(call, options.validation)?;
     meta::place(&mut object, call.namespace())?;
     call.warn(meta::dedup_owners(&mut object, false));
     meta::wipe_system_fields(&mut object);
-    let written = insert_with_free_name(call, &object, &options).await?;
-    object_reply(&form, StatusCode::CREATED, written.shown_revision(&object), &written.value)
+    Ok(object)
 }
 
 /// Creates the object of a PUT or an apply. The request was authorized only for its own verb, so this also requires `create`.
@@ -49,7 +58,8 @@ pub async fn on_update(call: &Call<'_>, object: Incoming, dry_run: bool, snapsho
 /// An object that has passed validation.
 #[derive(Clone)]
 pub(super) struct Valid {
-    pub(super) object: Value,
+    /// Shared by the attempts. Only an allocator needs a copy.
+    pub(super) object: Arc<Value>,
     /// Sent once allocation has succeeded, even if admission then refuses the object.
     warnings: Vec<String>,
 }
@@ -66,28 +76,32 @@ pub(super) async fn prepare(call: &Call<'_>, object: Incoming, dry_run: bool, na
         object.metadata_mut().insert("uid".into(), uid.into());
     }
     let warnings = call.validator(dry_run).validate_create(&mut object, sent)?;
-    Ok(Valid { object, warnings })
+    Ok(Valid { object: Arc::new(object), warnings })
 }
 
 /// The phases that depend on the snapshot.
 async fn decide(call: &Call<'_>, valid: Valid, dry_run: bool, snapshot: &Snapshot) -> Answer<Decision> {
     let Valid { mut object, warnings } = valid;
-    let mut extras = call.cluster_hooks(dry_run).allocate(&mut object, None, snapshot)?;
+    let mut extras = match call.resource().strategy().allocator {
+        Some(_) => call.cluster_hooks(dry_run).allocate(Arc::make_mut(&mut object), None, snapshot)?,
+        None => TxnExtras::default(),
+    };
     call.warn(warnings);
     call.admit_validating(Operation::Create, Some(&object), None, dry_run).await?;
     extras.extend(call.quota().charge(&object, None, snapshot)?);
     Ok(Decision::commit(Effect::Create, object, extras))
 }
 
-/// Prepares and inserts the object. Starts again if a generated name is taken.
-async fn insert_with_free_name(call: &Call<'_>, sent: &Incoming, options: &WriteOptions) -> Answer<Written> {
+/// Prepares and inserts the object. Starts again if a generated name is taken. `claimed` is its resource version.
+async fn insert_with_free_name(call: &Call<'_>, sent: Incoming, claimed: Option<Revision>, options: &WriteOptions) -> Answer<Written> {
     let is_generated = sent.name().is_empty() && !sent.meta_text("generateName").is_empty();
     let mut taken = String::new();
+    let body = Replay::new(sent);
     for name_attempt in 0..NAME_ATTEMPTS {
-        let mut object = sent.clone();
+        let mut object = body.take(call, || decode(call, options))?;
         call.field_manager(&options.manager).update(None, &mut object).await?;
         let valid = prepare(call, object, options.dry_run, name_attempt, None).await?;
-        if !options.dry_run && matches!(meta::claimed_revision(sent), Ok(Some(_))) {
+        if !options.dry_run && claimed.is_some() {
             return Err(Status::plain("resourceVersion should not be set on objects to be created").into());
         }
         match insert(call, &valid, options.dry_run).await {

@@ -1,6 +1,5 @@
 //! Managed fields: who owns what after a write.
 
-use std::borrow::Cow;
 use std::sync::Arc;
 
 use serde_json::{Value, json};
@@ -33,9 +32,9 @@ impl FieldManager<'_> {
         let versions = ServedVersions::of(self.server, self.resource);
         let object = std::mem::take(new);
         *new = if conversion::is_needed(self.resource) {
-            versions.settled(|versions| apply::update(&live, object.clone(), &manager, versions)).await?
+            Box::pin(versions.settled(|versions| apply::update(live, object.clone(), &manager, versions))).await?
         } else {
-            apply::update(&live, object, &manager, &versions)
+            apply::update(live, object, &manager, &versions)
         };
         Ok(())
     }
@@ -45,7 +44,7 @@ impl FieldManager<'_> {
         let live = self.or_empty(live);
         let manager = self.manager();
         let versions = ServedVersions::of(self.server, self.resource);
-        let merged = versions.settled(|versions| apply::apply(&live, applied, &manager, force, versions)).await?;
+        let merged = versions.settled(|versions| apply::apply(live, applied, &manager, force, versions)).await?;
         merged.map_err(|error| Box::new(error.into_status()))
     }
 
@@ -70,8 +69,8 @@ impl FieldManager<'_> {
         Manager { name, api_version: &resource.api_version, subresource, reset_fields, now }
     }
 
-    fn or_empty<'v>(&self, live: Option<&'v Value>) -> Cow<'v, Value> {
-        live.map_or_else(|| Cow::Owned(empty(self.resource)), Cow::Borrowed)
+    fn or_empty<'v>(&'v self, live: Option<&'v Value>) -> &'v Value {
+        live.unwrap_or_else(|| self.resource.empty.get_or_init(|| empty(self.resource)))
     }
 }
 

@@ -11,6 +11,7 @@
 
 use std::ops::{Deref, DerefMut};
 
+use parking_lot::Mutex;
 use serde_json::Value;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, Path};
@@ -86,6 +87,26 @@ impl Incoming {
             object.metadata_mut().insert("managedFields".into(), Value::Array(Vec::new()));
         }
         Self { object, sent }
+    }
+}
+
+/// The body for each attempt of a write. Retries are rare, so they decode it again and the first attempt needs no copy.
+pub struct Replay(Mutex<Option<Incoming>>);
+
+impl Replay {
+    pub fn new(first: Incoming) -> Self {
+        Self(Mutex::new(Some(first)))
+    }
+
+    /// `decode` must repeat what produced the first object. Its warnings are dropped, because the request already has them.
+    pub fn take(&self, call: &Call<'_>, decode: impl FnOnce() -> Answer<Incoming>) -> Answer<Incoming> {
+        if let Some(first) = self.0.lock().take() {
+            return Ok(first);
+        }
+        let warnings = call.warnings.lock().len();
+        let decoded = decode();
+        call.warnings.lock().truncate(warnings);
+        decoded
     }
 }
 

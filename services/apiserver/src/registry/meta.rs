@@ -43,7 +43,7 @@ pub fn wipe_system_fields(object: &mut Value) {
 
 /// Gives a new object its uid, time, name and generation. `attempt` varies a generated name.
 pub fn fill_new(resource: &Resource, object: &mut Value, now: Timestamp, seed: u64, attempt: u64) {
-    fill_system_fields(object, &uuid::Uuid::new_v4().to_string(), now);
+    fill_system_fields(object, &new_uid(), now);
     if object.name().is_empty() && !object.meta_text("generateName").is_empty() {
         let name = generate_name(object.meta_text("generateName"), seed.wrapping_add(attempt.wrapping_mul(0x9e37_79b9_7f4a_7c15)));
         object.metadata_mut().insert("name".into(), name.into());
@@ -51,6 +51,12 @@ pub fn fill_new(resource: &Resource, object: &mut Value, now: Timestamp, seed: u
     if resource.info().generation {
         object.metadata_mut().insert("generation".into(), json!(1));
     }
+}
+
+/// A version 4 UUID. `Uuid::new_v4` would make a system call for each.
+pub fn new_uid() -> String {
+    let uid = uuid::Builder::from_random_bytes(rand::random()).into_uuid();
+    uid.hyphenated().encode_lower(&mut uuid::Uuid::encode_buffer()).to_owned()
 }
 
 /// Whether the served version predates metadata validation.
@@ -128,6 +134,7 @@ pub fn keep_system_fields(new: &mut Value, old: &Value, subresource: &str) {
     metadata.remove("selfLink");
     for field in ["generation", "creationTimestamp", "deletionTimestamp"] {
         match old.get(field) {
+            value if value == metadata.get(field) => None,
             Some(value) => metadata.insert(field.into(), value.clone()),
             None if field == "deletionTimestamp" && validated => None,
             None => metadata.remove(field),

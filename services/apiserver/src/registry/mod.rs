@@ -32,6 +32,7 @@ mod finalizers;
 pub mod get;
 mod heartbeats;
 mod incoming;
+mod intact;
 pub mod meta;
 pub mod options;
 pub mod patch;

@@ -21,7 +21,8 @@ const PATCHES: &[&str] = &[JSON_PATCH, MERGE_PATCH, STRATEGIC_PATCH, APPLY_YAML]
 /// `PATCH` of an object, or of a subresource such as `status`.
 pub async fn patch(call: &Call<'_>) -> Answer<Reply> {
     if media::content_type(call.headers) == APPLY_YAML {
-        return apply(call).await;
+        // Boxed, because every request moves the largest future that it might run.
+        return Box::pin(apply(call)).await;
     }
     let form = call.form()?;
     let options = &WriteOptions::parse(call, OptionsKind::Patch)?;
@@ -32,11 +33,11 @@ pub async fn patch(call: &Call<'_>) -> Answer<Reply> {
         let live = current.to_served(target.resource);
         let mut new = Incoming::from_patch(call, patcher, &live, options.validation)?;
         preconditions::match_path(target, &mut new)?;
-        call.field_manager(&options.manager).update(Some(&live), &mut new).await?;
+        call.field_manager(&options.manager).update(Some(&*live), &mut new).await?;
         update::decide(call, new, &current, options.dry_run, &snapshot).await
     })
     .await?;
-    update::reply(&form, &written, &Value::Null)
+    update::reply(&form, &written, None)
 }
 
 /// Server-side apply. It creates the object if there is none.
@@ -53,12 +54,12 @@ async fn apply(call: &Call<'_>) -> Answer<Reply> {
         }
     })
     .await?;
-    update::reply(&form, &written, applied)
+    update::reply(&form, &written, meta::claimed_revision(applied).ok().flatten())
 }
 
 async fn apply_to_existing(call: &Call<'_>, applied: &Value, current: &Current, options: &WriteOptions, snapshot: &Snapshot) -> Answer<Decision> {
     let live = current.to_served(call.resource());
-    let merged = call.field_manager(&options.manager).apply(Some(&live), applied, options.force).await?;
+    let merged = call.field_manager(&options.manager).apply(Some(&*live), applied, options.force).await?;
     let mut new = Incoming::from_reapply(call, &live, merged)?;
     preconditions::match_path(call.target(), &mut new)?;
     update::decide(call, new, current, options.dry_run, snapshot).await

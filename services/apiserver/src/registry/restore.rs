@@ -3,6 +3,7 @@
 //! A new object keeps its uid, so that references to it stay valid. And no field manager takes over its fields: they keep the owners that they
 //! had, so that the next server-side apply does not conflict with the restore. No route leads here except through [`crate::past`].
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use serde_json::Value;
@@ -23,8 +24,9 @@ pub async fn create(call: &Call<'_>, keeps_status: bool, dry_run: bool) -> Answe
     let generation = object.generation();
     let mut valid = create::prepare(call, object, dry_run, 0, Some(&uid)).await?;
     if let Some(status) = status {
-        valid.object["status"] = status;
-        valid.object["metadata"]["generation"] = generation.max(1).into();
+        let object = Arc::make_mut(&mut valid.object);
+        object["status"] = status;
+        object["metadata"]["generation"] = generation.max(1).into();
     }
     create::insert(call, &valid, dry_run).await
 }

@@ -118,7 +118,7 @@ async fn change(
     validate_replicas(target.resource, target.name, replicas)?;
     preconditions::check_parent(target, &scale, &current.object)?;
 
-    let mut new = current.to_served(target.resource);
+    let mut new = current.to_served(target.resource).into_owned();
     put(&mut new, &path, replicas.into());
     scale_fields::set_entries(&mut new, scale_fields::to_parent(&parent, &scale_fields::entries(&scale), &target.resource.api_version, &path));
     update::decide(call, Incoming::from_live(call, new)?, &current, options.dry_run, &snapshot).await

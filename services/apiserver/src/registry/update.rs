@@ -1,29 +1,36 @@
 //! Updates an object. A PUT, a patch, an apply and a write to a subresource each compute the new object and then call [`decide`].
 
 use http::StatusCode;
-use serde_json::Value;
 use wheelhouse_access::admission::Operation;
+use wheelhouse_base::Revision;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::Snapshot;
 
-use super::incoming::Incoming;
+use super::incoming::{Incoming, Replay};
 use super::options::{OptionsKind, WriteOptions};
-use super::write::{Current, Decision, Effect, Written, guaranteed_update};
+use super::write::{Change, Current, Decision, Effect, Written, guaranteed_update};
 use super::{Call, changes, create, delete, meta, object_reply, preconditions, termination, wording};
 use crate::encode::Form;
 use crate::request::Answer;
 use crate::respond::Reply;
+use crate::stored;
 
 /// `PUT` of an object, or of a subresource such as `status`.
 pub async fn update(call: &Call<'_>) -> Answer<Reply> {
     let form = call.form()?;
-    let options = WriteOptions::parse(call, OptionsKind::Update)?;
-    let mut object = Incoming::from_body(call, options.validation)?;
-    preconditions::match_path(call.target(), &mut object)?;
-    call.warn(meta::dedup_owners(&mut object, false));
-    let attempt = |current, snapshot| replace(call, object.clone(), &options, current, snapshot);
+    let options = &WriteOptions::parse(call, OptionsKind::Update)?;
+    let decode = || {
+        let mut object = Incoming::from_body(call, options.validation)?;
+        preconditions::match_path(call.target(), &mut object)?;
+        call.warn(meta::dedup_owners(&mut object, false));
+        Ok(object)
+    };
+    let object = decode()?;
+    let claimed = meta::claimed_revision(&object).ok().flatten();
+    let body = &Replay::new(object);
+    let attempt = |current, snapshot| async move { replace(call, body.take(call, decode)?, options, current, snapshot).await };
     let written = guaranteed_update(call, call.target(), options.dry_run, attempt).await?;
-    reply(&form, &written, &object)
+    reply(&form, &written, claimed)
 }
 
 /// The phases of every update. The caller has tracked the managed fields of `new`.
@@ -49,17 +56,18 @@ pub async fn decide(call: &Call<'_>, new: Incoming, current: &Current, dry_run: 
         return Ok(Decision::commit(Effect::Remove, new, delete::release(call, old, snapshot)?));
     }
     changes::keep_manager_times(&mut new, old);
-    if changes::is_no_op(resource, &new, current, &wording) {
+    let encoded = (!resource.is_custom()).then(|| stored::encode_worded(&new, &wording, &resource.stored_schema));
+    if changes::is_no_op(resource, &new, encoded.as_ref(), current, &wording) {
         return Ok(Decision::Unchanged);
     }
     extras.extend(call.quota().charge(&new, Some(old), snapshot)?);
-    Ok(Decision::commit(Effect::Update, new, extras))
+    Ok(Decision::Commit(Change { effect: Effect::Update, object: new.into(), encoded, extras }))
 }
 
-/// Responds with the written object. `sent` is the object of the request, or null for a patch.
-pub fn reply(form: &Form, written: &Written, sent: &Value) -> Answer<Reply> {
+/// Responds with the written object. `claimed` is the resource version of the request's object.
+pub fn reply(form: &Form, written: &Written, claimed: Option<Revision>) -> Answer<Reply> {
     let (code, revision) = match written.effect {
-        Effect::Create => (StatusCode::CREATED, written.shown_revision(sent)),
+        Effect::Create => (StatusCode::CREATED, written.shown_revision(claimed)),
         Effect::Update | Effect::Expire => (StatusCode::OK, written.revision),
         Effect::Remove => (StatusCode::OK, written.replaced),
     };
@@ -73,14 +81,15 @@ async fn replace(call: &Call<'_>, mut new: Incoming, options: &WriteOptions, cur
     match current {
         Some(current) => {
             preconditions::check_uid(target, &new, current.object.uid())?;
-            manager.update(Some(&current.to_served(target.resource)), &mut new).await?;
+            manager.update(Some(&*current.to_served(target.resource)), &mut new).await?;
             decide(call, new, &current, options.dry_run, &snapshot).await
         }
         None if target.resource.info().create_on_update && call.subresource().is_empty() => {
             preconditions::check_uid(target, &new, "")?;
             meta::wipe_system_fields(&mut new);
             manager.update(None, &mut new).await?;
-            create::on_update(call, new, options.dry_run, &snapshot).await
+            // Boxed, because few updates create and each one moves this future.
+            Box::pin(create::on_update(call, new, options.dry_run, &snapshot)).await
         }
         None => Err(target.not_found()),
     }

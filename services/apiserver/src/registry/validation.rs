@@ -35,11 +35,12 @@ impl Validator<'_> {
     /// Returns the kind's warnings, or fails with 422.
     pub fn validate_update(&self, new: &mut Value, old: &Value, sent: AsSent) -> Answer<Vec<String>> {
         // Field ownership is already decided. A kind that restores the old metadata must not undo it.
-        let managed = new.metadata_mut().get("managedFields").cloned();
+        let saved = (!self.resource.kind().keeps_managed_fields()).then(|| new.metadata_mut().get("managedFields").cloned());
         let verdict = self.prepare(new, Some(old));
-        match managed {
-            Some(managed) => new.metadata_mut().insert("managedFields".into(), managed),
-            None => new.metadata_mut().remove("managedFields"),
+        match saved {
+            Some(Some(managed)) => new.metadata_mut().insert("managedFields".into(), managed),
+            Some(None) => new.metadata_mut().remove("managedFields"),
+            None => None,
         };
         let mut errors = meta::check_update(self.resource, self.request.subresource, new, old);
         errors.extend(self.cluster.validate(new, Some(old), self.storage));

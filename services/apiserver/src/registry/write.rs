@@ -11,6 +11,7 @@
 //! The first attempt reads the local replica, because the transaction detects a stale read. An error or a no-op commits nothing, so it is
 //! confirmed by a linearizable read. After a conflict, writers queue ([`super::turns`]) and retry one at a time.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -21,7 +22,7 @@ use wheelhouse_mvcc::{KeyValue, Snapshot};
 
 use super::transaction::{NO_LEASE, TxnExtras};
 use super::turns::Turn;
-use super::{Call, heartbeats, meta, wording};
+use super::{Call, heartbeats, intact, wording};
 use crate::encode::{Item, read};
 use crate::request::Answer;
 use crate::resource::Resource;
@@ -111,10 +112,12 @@ pub struct Current {
 }
 
 impl Current {
-    /// Copies the object into the version of the request.
-    pub fn to_served(&self, resource: &Resource) -> Value {
-        let mut live = self.object.clone();
-        resource.to_served(&mut live);
+    /// The object in the version of the request.
+    pub fn to_served(&self, resource: &Resource) -> Cow<'_, Value> {
+        let mut live = Cow::Borrowed(&self.object);
+        if resource.other_version().is_some() {
+            resource.to_served(live.to_mut());
+        }
         live
     }
 }
@@ -126,16 +129,25 @@ pub enum Decision {
 }
 
 impl Decision {
-    pub fn commit(effect: Effect, object: Value, extras: TxnExtras) -> Self {
-        Self::Commit(Change { effect, object, extras })
+    pub fn commit(effect: Effect, object: impl Into<Arc<Value>>, extras: TxnExtras) -> Self {
+        Self::Commit(Change { effect, object: object.into(), encoded: None, extras })
     }
 }
 
 pub struct Change {
     pub effect: Effect,
     /// The object to store, or the last state of a removed one.
-    pub object: Value,
+    pub object: Arc<Value>,
+    /// The stored form of a built-in `object`, if the verb already has it.
+    pub encoded: Option<Bytes>,
     pub extras: TxnExtras,
+}
+
+impl Change {
+    pub fn object_mut(&mut self) -> &mut Value {
+        self.encoded = None;
+        Arc::make_mut(&mut self.object)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -165,9 +177,9 @@ impl Written {
     }
 
     /// The resource version in the response to a create. A dry run has none of its own and echoes that of the request.
-    pub fn shown_revision(&self, sent: &Value) -> Revision {
+    pub fn shown_revision(&self, claimed: Option<Revision>) -> Revision {
         match self.revision {
-            0 => meta::claimed_revision(sent).ok().flatten().unwrap_or(0),
+            0 => claimed.unwrap_or(0),
             revision => revision,
         }
     }
@@ -194,7 +206,9 @@ impl Writer<'_> {
         if let Some(stored) = stored.as_ref().filter(|_| !is_exempt) {
             self.call.server.definition_limit().check(self.resource, &self.key, stored.len(), base)?;
         }
-        let Change { effect, extras, .. } = change;
+        let Change { effect, extras, object, .. } = change;
+        // Freed now, while it is in the processor's cache, and not after the commit.
+        drop(object);
         let written = Written { effect, revision: replaced, replaced, value };
         if self.dry_run {
             return Ok(Some(written));
@@ -230,9 +244,14 @@ impl Writer<'_> {
         if change.effect == Effect::Remove {
             return Ok((None, conversion::show(self.resource, &change.object, &wording)));
         }
-        let encoded = conversion::encode(self.call.server, self.resource, &change.object, &wording).await?;
-        repair::check(self.resource, &encoded.stored)
-            .map_err(|error| Status::bad_request(format!("the object cannot be stored because it could not be read back: {error}")))?;
+        let encoded = match &change.encoded {
+            Some(value) => conversion::Encoded { stored: value.clone(), shown: value.clone() },
+            None => conversion::encode(self.call.server, self.resource, &change.object, &wording).await?,
+        };
+        if !wording.is_empty() || !intact::is_intact(self.resource, &change.object) {
+            repair::check(self.resource, &encoded.stored)
+                .map_err(|error| Status::bad_request(format!("the object cannot be stored because it could not be read back: {error}")))?;
+        }
         Ok((Some(encoded.stored), encoded.shown))
     }
 
@@ -270,6 +289,12 @@ pub fn current(resource: &Resource, snapshot: &Snapshot, key: &[u8]) -> Answer<O
 /// Reads an object of any kind. Calls its conversion webhook and leaves out invalid stored values.
 pub async fn served(call: &Call<'_>, resource: &Resource, snapshot: &Snapshot, key: &[u8]) -> Answer<Option<Current>> {
     let Some(record) = snapshot.get(key) else { return Ok(None) };
+    if intact::applies_to(resource)
+        && let Ok(Some(current)) = current(resource, snapshot, key)
+        && intact::is_intact(resource, &current.object)
+    {
+        return Ok(Some(current));
+    }
     let shown = conversion::record(call.server, resource, record).await?;
     let readable = repair::readable(resource, &shown.value)?;
     call.warn(readable.warnings);

@@ -83,6 +83,15 @@ fn json(text: &Bytes, sent: &Bytes, expected: Expected<'_>, validation: FieldVal
     // Go decodes null, and so an empty YAML document, as an empty object.
     let is_null = text.trim_ascii() == b"null";
     let text: &[u8] = if is_null { b"{}" } else { text };
+    let decoded = match decode(text, expected.schema, validation) {
+        // A flawless body shows its type, so it needs no second parse for that.
+        Ok(decoded) if decoded.problems.is_empty() && has_type(&decoded.value, expected) && std::str::from_utf8(text).is_ok() => {
+            let mut object = decoded.value;
+            set_type(&mut object, expected.api_version, expected.kind);
+            return Ok(Decoded { object, warnings: Vec::new(), other_kind: None });
+        }
+        decoded => decoded,
+    };
     let (api_version, kind) = match type_of(text) {
         Ok(found) => found,
         Err(why) => {
@@ -100,7 +109,7 @@ fn json(text: &Bytes, sent: &Bytes, expected: Expected<'_>, validation: FieldVal
     let version = GroupVersion::parse(shown_version).unwrap_or_default().version;
     let cannot =
         |why: &str| Status::bad_request(format!("{shown_kind} in version {} cannot be handled as a {}: {why}", quote(&version), expected.kind));
-    let decoded = decode(text, expected.schema, validation).map_err(|error| cannot(&error.to_string()))?;
+    let decoded = decoded.map_err(|error| cannot(&error.to_string()))?;
     if !expected.custom {
         return finish(decoded, validation, expected, cannot);
     }
@@ -112,6 +121,11 @@ fn json(text: &Bytes, sent: &Bytes, expected: Expected<'_>, validation: FieldVal
     }
     let decoded = finish(decoded, validation, expected, cannot)?;
     Ok(Decoded { other_kind: (kind != expected.kind).then_some(kind), ..decoded })
+}
+
+fn has_type(object: &Value, expected: Expected<'_>) -> bool {
+    let fits = |field: &str, wanted: &str| object.get(field).map_or(!expected.custom, |sent| sent == wanted);
+    object.is_object() && fits("apiVersion", expected.api_version) && fits("kind", expected.kind)
 }
 
 /// Kubernetes' error for a custom resource whose `apiVersion` is null.
@@ -247,8 +261,11 @@ fn summary(bytes: &[u8]) -> String {
 
 pub fn set_type(object: &mut Value, api_version: &str, kind: &str) {
     if let Some(fields) = object.as_object_mut() {
-        fields.insert("apiVersion".into(), api_version.into());
-        fields.insert("kind".into(), kind.into());
+        for (field, wanted) in [("apiVersion", api_version), ("kind", kind)] {
+            if fields.get(field).is_none_or(|found| found != wanted) {
+                fields.insert(field.into(), wanted.into());
+            }
+        }
     }
 }
 

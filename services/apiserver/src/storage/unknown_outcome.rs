@@ -56,11 +56,13 @@ impl Storage {
         let committed = self.propose(tracked, None, resource).await;
         match committed {
             // A full disk still accepts deletes, but not the receipt.
-            Err(CommitError::DiskFull) => self.commit(txn, None, resource).await,
-            Err(CommitError::Unknown(_)) => match tokio::time::timeout(RESOLVE_TIMEOUT, self.resolve(base.revision(), epoch, &receipt)).await {
-                Ok(Some(outcome)) => Ok(outcome),
-                Ok(None) | Err(_) => txn_outcome(committed, resource),
-            },
+            Err(CommitError::DiskFull) => Box::pin(self.commit(txn, None, resource)).await,
+            Err(CommitError::Unknown(_)) => {
+                match tokio::time::timeout(RESOLVE_TIMEOUT, Box::pin(self.resolve(base.revision(), epoch, &receipt))).await {
+                    Ok(Some(outcome)) => Ok(outcome),
+                    Ok(None) | Err(_) => txn_outcome(committed, resource),
+                }
+            }
             _ => txn_outcome(committed, resource),
         }
     }

@@ -56,7 +56,7 @@ async fn decide(call: &Call<'_>, options: &DeleteOptions, current: Option<Curren
     let mut decision = delete::decide(call, &pod, options, &snapshot).await?;
     if let Decision::Commit(change) = &mut decision {
         change.extras.extend(charge_budget(&call.server.catalogue, &pod, &snapshot, call.now)?);
-        eviction::mark_disrupted(&mut change.object, call.now);
+        eviction::mark_disrupted(change.object_mut(), call.now);
     }
     Ok(decision)
 }

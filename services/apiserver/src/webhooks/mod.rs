@@ -92,7 +92,8 @@ pub async fn mutate(admission: Admission<'_>, mut object: Option<&mut Value>) ->
         return Ok(());
     }
     let mut reinvocation = Reinvocation { called: vec![false; hooks.len()], wanted: vec![false; hooks.len()] };
-    let changed = round(admission, &hooks, &mut reinvocation, false, object.as_deref_mut()).await?;
+    // Boxed, because every write moves this future and few call a webhook.
+    let changed = Box::pin(round(admission, &hooks, &mut reinvocation, false, object.as_deref_mut())).await?;
     let Some(object) = object.filter(|_| changed) else { return Ok(()) };
     admission.surroundings.begin_again();
     let before = object.clone();
@@ -100,7 +101,7 @@ pub async fn mutate(admission: Admission<'_>, mut object: Option<&mut Value>) ->
     if *object != before {
         reinvocation.changed();
     }
-    round(admission, &hooks, &mut reinvocation, true, Some(object)).await.map(|_| ())
+    Box::pin(round(admission, &hooks, &mut reinvocation, true, Some(object))).await.map(|_| ())
 }
 
 /// Asks the hooks one after the other, the second time only those that are wanted again. Tells whether one of them changed the object.
@@ -135,7 +136,7 @@ pub async fn validate(admission: Admission<'_>, object: Option<&Value>) -> Answe
     let hooks = Webhooks::of(admission.call.server.webhooks(), admission.call, false);
     let mut concerned = Vec::new();
     for hook in &hooks {
-        concerned.extend(Asked::of(admission, hook, object).await?);
+        concerned.extend(Box::pin(Asked::of(admission, hook, object)).await?);
     }
     let asking = concerned.iter().map(|asked| async move {
         match asked.ask(admission).await {
