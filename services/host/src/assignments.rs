@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use wheelhouse_client::informer::Objects;
 use wheelhouse_fleet::rotation::Revisions;
@@ -14,8 +14,20 @@ use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
 use crate::plan::Assigned;
 
 /// One assignment for each object, by name.
-pub fn read(objects: &Objects<Value>) -> BTreeMap<String, Assigned> {
-    objects.iter().map(|((_, name), object)| (name.clone(), assignment(object))).collect()
+pub fn read(objects: &Objects<Assigned>) -> BTreeMap<String, Assigned> {
+    objects.iter().map(|((_, name), object)| (name.clone(), Assigned::clone(object))).collect()
+}
+
+/// Whether [`read`] would return `known`. Most changes of the objects are to their status.
+pub fn are_known(objects: &Objects<Assigned>, known: &BTreeMap<String, Assigned>) -> bool {
+    objects.iter().map(|((_, name), object)| (name, &**object)).eq(known)
+}
+
+/// Decodes a whole ControlPlaneReplica, so that the informer keeps only the assignment.
+impl<'de> Deserialize<'de> for Assigned {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Value::deserialize(deserializer).map(|object| assignment(&object))
+    }
 }
 
 fn assignment(object: &Value) -> Assigned {

@@ -209,9 +209,11 @@ fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>, consensu
 
 async fn follow_assignments(client: Client, host: HostName, assigned: watch::Sender<Option<BTreeMap<String, Assigned>>>, stop: Stop) {
     let narrow = ListOptions { field_selector: format!("spec.host={host}"), ..ListOptions::default() };
-    let changed = move |objects: &Objects<serde_json::Value>| {
-        let fresh = Some(crate::assignments::read(objects));
-        assigned.send_if_modified(|old| std::mem::replace(old, fresh.clone()) != fresh);
+    let changed = move |objects: &Objects<Assigned>| {
+        let are_known = assigned.borrow().as_ref().is_some_and(|known| crate::assignments::are_known(objects, known));
+        if !are_known {
+            assigned.send_replace(Some(crate::assignments::read(objects)));
+        }
     };
     follow(client, "controlplanereplicas", narrow, changed, stop).await;
 }
