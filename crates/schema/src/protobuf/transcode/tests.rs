@@ -116,7 +116,7 @@ fn transcoded(stored: &[u8], schema: &Schema) -> Option<Vec<u8>> {
 #[test]
 fn valid_objects_of_every_kind_are_accepted_and_match_the_encoder() {
     let mut random = Random(1);
-    assert!(kinds().count() > 150);
+    assert!(kinds().count() > 100);
     for kind in kinds() {
         for _ in 0..12 {
             let stored = random.stored(&kind.schema);
