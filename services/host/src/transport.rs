@@ -56,6 +56,9 @@ const FIRST_RETRANSMISSION: Duration = Duration::from_millis(400);
 /// The buffer that frames are read through.
 const READ_BUFFER: usize = 128 * 1024;
 
+/// The least room for one read: a TLS record.
+const MIN_READ: usize = 16 * 1024;
+
 pub struct MtlsTransport {
     routes: Routes,
     base_domain: String,
@@ -114,7 +117,10 @@ impl MtlsTransport {
                 let Some(receiver) = self.receiver() else { return Ok(()) };
                 receiver.received(from, frame);
             }
-            buffer.reserve(READ_BUFFER / 2);
+            // Frames that are still being handled share the buffer, so making room usually allocates a new one.
+            if buffer.capacity() - buffer.len() < MIN_READ {
+                buffer.reserve(READ_BUFFER);
+            }
             if stream.read_buf(&mut buffer).await? == 0 {
                 return if buffer.is_empty() { Ok(()) } else { Err(io::ErrorKind::UnexpectedEof.into()) };
             }

@@ -22,8 +22,11 @@ use futures::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 
-/// How long a batch lingers for each request that it expects: about what a request costs the API server.
-const LINGER_PER_REQUEST: Duration = Duration::from_micros(100);
+/// How long a batch lingers for each request that it expects: about the time between two requests of a busy API server.
+const LINGER_PER_REQUEST: Duration = Duration::from_micros(200);
+
+/// After a pause this long, earlier batches say nothing about the number of active clients.
+const FORGET_AFTER: Duration = Duration::from_millis(20);
 
 /// A batch that is in flight for this long no longer holds back the next. The time then goes to a slow disk or link, not to the CPU.
 const OVERLAP_AFTER: Duration = Duration::from_millis(10);
@@ -115,14 +118,15 @@ impl<T> Batcher<T> {
     pub async fn run<F: Future<Output = ()>>(self, mut send: impl FnMut(Vec<T>) -> F) {
         let policy = self.0.policy;
         let mut in_flight = FuturesUnordered::new();
-        let (mut expected, mut deadline) = (1, Instant::now());
+        let (mut clients, mut expected, mut deadline) = (1, 1, Instant::now());
         loop {
             let has_room = in_flight.len() < policy.in_flight;
             tokio::select! {
                 biased;
                 Some(answered) = in_flight.next(), if !in_flight.is_empty() => {
                     if in_flight.is_empty() {
-                        expected = answered + self.0.state.lock().waiting.len();
+                        clients = estimate_clients(clients, answered + self.0.state.lock().waiting.len());
+                        expected = clients;
                         deadline = Instant::now() + policy.linger_for(expected);
                     }
                 }
@@ -131,8 +135,12 @@ impl<T> Batcher<T> {
                     if requests == 0 {
                         break;
                     }
+                    let now = Instant::now();
+                    if now > deadline + FORGET_AFTER {
+                        clients = 1;
+                    }
                     in_flight.push(send(batch).map(move |()| requests));
-                    (expected, deadline) = (usize::MAX, Instant::now() + OVERLAP_AFTER);
+                    (expected, deadline) = (usize::MAX, now + OVERLAP_AFTER);
                 }
                 () = sleep_until(deadline), if has_room && expected > 1 => expected = 1,
             }
@@ -160,6 +168,12 @@ impl<T> Drop for Batcher<T> {
         drop(state);
         drop(waiting);
     }
+}
+
+/// The number of active clients, given the previous estimate and the requests seen now. Requests arrive in bursts, so the estimate rises at once and
+/// falls gradually. It falls faster for a single request, which gains nothing from lingering.
+fn estimate_clients(previous: usize, seen: usize) -> usize {
+    seen.max(if seen == 1 { previous / 4 } else { previous * 7 / 8 })
 }
 
 impl Policy {
@@ -255,6 +269,18 @@ mod tests {
         let began = Instant::now();
         assert_eq!(push(&queue, 1).await, Ok(1));
         assert_eq!(began.elapsed(), POLICY.linger + ROUND_TRIP);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_single_client_does_not_linger_for_an_earlier_crowd() {
+        let (queue, _task) = start(ROUND_TRIP);
+        futures::future::join_all((0..40).map(|_| push(&queue, 1))).await;
+        sleep(2 * FORGET_AFTER).await;
+        let began = Instant::now();
+        for _ in 0..3 {
+            assert_eq!(push(&queue, 1).await, Ok(1));
+        }
+        assert_eq!(began.elapsed(), 3 * ROUND_TRIP);
     }
 
     #[tokio::test(start_paused = true)]

@@ -23,7 +23,7 @@ use crate::store::WRITE_DEADLINE;
 
 /// Lingers for less time than the leader does, so that a batch is in time for the next entry. Batches in flight are not limited: those that a
 /// failed leader never answers must not hold back the commands for its successor.
-const POLICY: Policy = Policy { in_flight: usize::MAX, linger: Duration::from_millis(1), ..propose::POLICY };
+const POLICY: Policy = Policy { in_flight: usize::MAX, linger: Duration::from_millis(2), ..propose::POLICY };
 
 /// One replica's forwarded commands.
 pub struct Forwarder(Queue<Forward>);
@@ -57,7 +57,7 @@ impl Forwarder {
     /// Asks the replica `leader` on `host` to propose `command`. Fails with [`ProposeError::NotLeader`] if the command may be sent again.
     pub async fn forward(&self, command: &Command, host: HostName, leader: ReplicaId) -> Result<Outcome, ProposeError> {
         let bytes = propose::size(command);
-        let mut body = Vec::with_capacity(bytes + COMPARE_BYTES);
+        let mut body = Vec::with_capacity(propose::encoded_size(command));
         encode_command(command, &mut body);
         let (response, outcome) = oneshot::channel();
         self.0.push(Forward { host, leader, body, response }, bytes).map_err(|_| ProposeError::NotLeader)?;
@@ -69,9 +69,6 @@ impl Forwarder {
         self.0.close();
     }
 }
-
-/// Room for the compares of a usual transaction, which [`propose::size`] leaves out.
-const COMPARE_BYTES: usize = 256;
 
 impl Forward {
     /// Sends the command now. The future delivers the response.

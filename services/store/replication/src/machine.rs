@@ -30,7 +30,7 @@ use wheelhouse_rocks::{Boot, DiskError, Generation, GroupDisk, OpenGroupError, S
 use wheelhouse_runtime::cpu_time::CpuBudget;
 use wheelhouse_store::WatchHub;
 
-use crate::blocking::blocking;
+use crate::blocking::{blocking, blocking_if_large};
 use self::unload::Residence;
 use crate::encode;
 use crate::propose;
@@ -273,7 +273,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
                     Vec::new()
                 }
                 EntryPayload::Normal(proposal) => {
-                    let opened = proposal.open(self.0.disk.sealer());
+                    let opened = blocking_if_large(proposal.bytes_to_open(), || proposal.open(self.0.disk.sealer()));
                     let term = term_of(&entry.log_id);
                     let done = match opened {
                         Ok(commands) if commands.iter().any(propose::is_bulk) => blocking(|| inner.run(&commands, term, &mut batches)),
@@ -292,7 +292,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
             inner.applied = Some(entry.log_id);
             inner.dirty.any = true;
             if inner.dirty.is_large() {
-                inner.flush(&self.0.disk);
+                blocking(|| inner.flush(&self.0.disk));
             }
             drop(inner);
             self.charge(ENTRY_COST);

@@ -12,6 +12,8 @@ use wheelhouse_mvcc::codec::{decode_command, encode_command};
 use wheelhouse_rocks::Sealer;
 use wheelhouse_rocks::codec::{Reader, Writer};
 
+use crate::propose::encoded_size;
+
 /// A proposal is bound to its cluster by the key and to its use by this; its place in the log is chosen after it is sealed.
 const PLACE: &[u8] = b"proposal";
 
@@ -38,7 +40,7 @@ pub enum ProposalError {
 
 impl Proposal {
     pub fn seal(sealer: &Sealer, commands: Vec<Command>) -> Self {
-        let mut w = Writer::default();
+        let mut w = Writer::with_capacity(commands.iter().map(encoded_size).sum());
         w.u8(VERSION);
         w.u64(commands.len() as u64);
         let mut body = Vec::new();
@@ -62,6 +64,11 @@ impl Proposal {
     /// The size of the commands that the leader keeps. Compression can make it 250 times the sealed size.
     pub fn opened_bytes(&self) -> usize {
         self.opened_bytes
+    }
+
+    /// How many bytes [`open`](Self::open) has to decrypt.
+    pub fn bytes_to_open(&self) -> usize {
+        if self.opened.is_some() { 0 } else { self.sealed.len() }
     }
 
     /// Re-encrypts a proposal of the sealer's fallback key, and returns whether it did.

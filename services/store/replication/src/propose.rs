@@ -13,6 +13,7 @@ use wheelhouse_rocks::Sealer;
 use wheelhouse_store::CommitError;
 
 use crate::batcher::{Batcher, Policy};
+use crate::blocking::blocking_if_large;
 use crate::outcome::ProposeError;
 use crate::proposal::Proposal;
 use crate::raft_types::Raft;
@@ -32,7 +33,7 @@ const ENTRY_COMMANDS: usize = 512;
 const ENTRY_BYTES: usize = 1 << 20;
 
 /// The longest that an entry waits for the commands of other active clients.
-const LINGER: Duration = Duration::from_millis(3);
+const LINGER: Duration = Duration::from_millis(4);
 
 pub const POLICY: Policy =
     Policy { capacity: WAITING_COMMANDS, batch_requests: ENTRY_COMMANDS, batch_bytes: ENTRY_BYTES, in_flight: ENTRIES_UNDER_WAY, linger: LINGER };
@@ -60,7 +61,8 @@ async fn propose(raft: &Raft, sealer: &Sealer, pending: Vec<Pending>) {
     if commands.is_empty() {
         return;
     }
-    let result = raft.client_write(Proposal::seal(sealer, commands)).await;
+    let proposal = blocking_if_large(commands.iter().map(size).sum(), || Proposal::seal(sealer, commands));
+    let result = raft.client_write(proposal).await;
     let failure = match result {
         Ok(response) => {
             debug_assert_eq!(response.data.0.len(), answers.len(), "one outcome per command");
@@ -92,6 +94,11 @@ pub fn size(command: &Command) -> usize {
         Command::Txn { txn, .. } => of(txn),
         _ => 64,
     }
+}
+
+/// The buffer that a usual command needs: its [`size`] and room for its compares.
+pub fn encoded_size(command: &Command) -> usize {
+    size(command) + 256
 }
 
 /// Whether applying a command can take time in proportion to the store, not to the command.

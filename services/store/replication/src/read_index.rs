@@ -16,7 +16,7 @@ use crate::peers::Operation;
 const WAITING_READS: usize = 16 * 1024;
 
 /// The longest that a round waits for the reads of other active clients.
-const LINGER: Duration = Duration::from_millis(1);
+const LINGER: Duration = Duration::from_millis(2);
 
 pub const POLICY: Policy = Policy { capacity: WAITING_READS, batch_requests: WAITING_READS, batch_bytes: usize::MAX, in_flight: 1, linger: LINGER };
 
