@@ -20,6 +20,7 @@ help:
 	@echo "make test   every test"
 	@echo "make build  the binaries, in $(BIN)"
 	@echo "make bench  figures, one JSON line each"
+	@echo "make instructions [ARGS=record]  compare the instructions of single requests with the recorded counts, or record them"
 	@echo "make aws-model  boot the AWS modules' hosts against a model of AWS"
 	@echo "make vm-test  a node in QEMU with cgroup v2, swap, huge pages and systemd; ARGS=--help lists the options"
 	@echo "make soak [ARGS=PART]  1,000 simulated seeds, power cuts, kill -9 and churn: three hours; tools/soak lists the parts"
@@ -62,6 +63,10 @@ generate: setup
 
 bench: setup build
 	$(ROCKSDB) tools/bench $(ARGS)
+
+.PHONY: instructions
+instructions: setup
+	$(ROCKSDB) tools/instructions $(ARGS)
 
 compare:
 	@test -n "$$WHEELHOUSE_KUBE_APISERVER" || { echo "set WHEELHOUSE_KUBE_APISERVER to a kube-apiserver; see docs/compatibility.md" >&2; exit 2; }
