@@ -102,7 +102,7 @@ impl Registry {
     pub fn stored(&self, group: &str, plural: &str) -> Option<&Entry> {
         self.entries.iter().find(|e| {
             let info = e.info();
-            e.other_version().is_none() && info.group == group && info.plural == plural
+            info.plural == plural && info.group == group && e.other_version().is_none()
         })
     }
 

@@ -24,7 +24,7 @@ use wheelhouse_client::events::EventRecorder;
 use wheelhouse_client::{Client, ClientError, Identity};
 use wheelhouse_controllers::feed::Consumer;
 use wheelhouse_kinds::plan::EventNote;
-use wheelhouse_kinds::view::{ObjectChange, View};
+use wheelhouse_kinds::view::{ObjectChange, ResourceName, View};
 use wheelhouse_runtime::cpu::CpuShare;
 use wheelhouse_runtime::cpu_time::inherit;
 
@@ -90,7 +90,7 @@ impl Consumer for Scheduler {
     fn changed(&self, _view: &View, changes: &[ObjectChange]) {
         let ours = |change: &&ObjectChange| {
             let resource = &change.reference.resource;
-            RESOURCES.contains(&(&*resource.group, &*resource.plural))
+            RESOURCES.iter().any(|(group, plural)| *resource == ResourceName::new(group, plural))
         };
         let mut inbox = self.inbox.lock();
         let before = inbox.len();

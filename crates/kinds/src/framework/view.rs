@@ -6,7 +6,9 @@
 
 use std::any::Any;
 use std::borrow::Cow;
+use std::cmp::Ordering;
 use std::fmt;
+use std::hash::{Hash, Hasher};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
@@ -19,7 +21,7 @@ use wheelhouse_base::Revision;
 use crate::typed;
 
 /// A resource's name: `deployments` of the group `apps`. The core group is empty.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, Eq)]
 pub struct ResourceName {
     pub group: Cow<'static, str>,
     pub plural: Cow<'static, str>,
@@ -34,6 +36,36 @@ impl ResourceName {
     pub fn of<K: k8s_openapi::Resource>() -> Self {
         Self::new(K::GROUP, K::URL_PATH_SEGMENT)
     }
+}
+
+// Every change is compared with every trigger. These are not derived, because that compares the core group first: an empty string is a dangling
+// pointer, on which a vectorized `memcmp` is slow.
+impl PartialEq for ResourceName {
+    fn eq(&self, other: &Self) -> bool {
+        self.plural == other.plural && compare_groups(&self.group, &other.group).is_eq()
+    }
+}
+
+impl Ord for ResourceName {
+    fn cmp(&self, other: &Self) -> Ordering {
+        compare_groups(&self.group, &other.group).then_with(|| self.plural.cmp(&other.plural))
+    }
+}
+
+impl PartialOrd for ResourceName {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Hash for ResourceName {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (&self.group, &self.plural).hash(state);
+    }
+}
+
+fn compare_groups(a: &str, b: &str) -> Ordering {
+    if a.is_empty() || b.is_empty() { a.len().cmp(&b.len()) } else { a.cmp(b) }
 }
 
 impl fmt::Display for ResourceName {
@@ -102,11 +134,6 @@ pub struct RecordError {
     source: serde_json::Error,
 }
 
-#[derive(Deserialize)]
-struct MetaOnly {
-    metadata: ObjectMeta,
-}
-
 impl Record {
     /// Reads a stored body: JSON that begins right after `"metadata":{`.
     pub fn parse(
@@ -117,8 +144,9 @@ impl Record {
         revision: Revision,
         body: Bytes,
     ) -> Result<Self, RecordError> {
-        match serde_json::from_slice::<MetaOnly>(&joined(&body)) {
-            Ok(MetaOnly { mut metadata }) => {
+        // Stops at the end of the metadata.
+        match ObjectMeta::deserialize(&mut serde_json::Deserializer::from_slice(&[b"{", &body[..]].concat())) {
+            Ok(mut metadata) => {
                 metadata.resource_version = Some(revision.to_string());
                 let (api_version, kind) = (api_version.into(), kind.into());
                 Ok(Self { resource, key, api_version, kind, meta: metadata, revision, body, typed: OnceLock::new(), partial: OnceLock::new() })
@@ -184,9 +212,7 @@ fn joined(body: &[u8]) -> Vec<u8> {
 }
 
 fn with_header(api_version: &str, kind: &str, body: &[u8]) -> Vec<u8> {
-    let mut text = format!("{{\"kind\":\"{kind}\",\"apiVersion\":\"{api_version}\",\"metadata\":{{").into_bytes();
-    text.extend_from_slice(body);
-    text
+    [br#"{"kind":""#, kind.as_bytes(), br#"","apiVersion":""#, api_version.as_bytes(), br#"","metadata":{"#, body].concat()
 }
 
 /// Every object of a cluster at one revision.
@@ -389,6 +415,15 @@ mod tests {
         assert_eq!(view.pods_on_node("n2").count(), 0);
         assert!(view.by_uid("u-p").is_none());
         assert!(view.by_owner.is_empty() && view.pods_on_node.is_empty(), "no empty sets stay behind");
+    }
+
+    #[test]
+    fn resource_names_compare_by_group_and_then_plural() {
+        let names = [("", "a"), ("", "b"), ("apps", "a"), ("apps", "b"), ("b", "a")];
+        for (a, b) in names.iter().flat_map(|a| names.iter().map(move |b| (a, b))) {
+            let (left, right) = (ResourceName::new(a.0, a.1), ResourceName::new(b.0, b.1));
+            assert_eq!((left == right, left.cmp(&right)), (a == b, a.cmp(b)));
+        }
     }
 
     #[test]
