@@ -23,8 +23,10 @@ const REMOVED_ANNOTATIONS: [(&str, &str); 3] = [
 pub fn check(pod: &Field<'_>, out: &mut Warnings) {
     let spec = pod.get("spec");
     node_selection(&spec, out);
-    for (annotation, message) in REMOVED_ANNOTATIONS {
-        out.if_set(&pod.annotation(annotation), message);
+    if has_annotations(pod) {
+        for (annotation, message) in REMOVED_ANNOTATIONS {
+            out.if_set(&pod.annotation(annotation), message);
+        }
     }
     storage::pod_volumes(&spec, out);
     duplicates(&spec, "hostAliases[]", "ip", out);
@@ -54,6 +56,10 @@ pub fn check(pod: &Field<'_>, out: &mut Warnings) {
     }
     network::ips(&spec, "dnsConfig.nameservers[]", out);
     network::ips(&spec, "hostAliases[].ip", out);
+}
+
+fn has_annotations(pod: &Field<'_>) -> bool {
+    !pod.value["metadata"]["annotations"].is_null()
 }
 
 fn node_selection(spec: &Field<'_>, out: &mut Warnings) {
@@ -100,7 +106,9 @@ fn seccomp_annotation(annotation: &Field<'_>, owner: &Field<'_>, out: &mut Warni
 
 fn container(pod: &Field<'_>, container: &Field<'_>, out: &mut Warnings) {
     let name = container.get("name").text();
-    seccomp_annotation(&pod.annotation(&format!("{SECCOMP_CONTAINER_PREFIX}{name}")), container, out);
+    if has_annotations(pod) {
+        seccomp_annotation(&pod.annotation(&format!("{SECCOMP_CONTAINER_PREFIX}{name}")), container, out);
+    }
     // A pod gets this warning when the annotation is copied to the field.
     let is_template = !pod.path.is_empty();
     if is_template && container.value["securityContext"]["appArmorProfile"].is_null() {

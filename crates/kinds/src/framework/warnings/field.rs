@@ -20,12 +20,16 @@ impl<'a> Field<'a> {
     /// The field at a dotted path such as `spec.template`.
     pub fn get(&self, path: &str) -> Self {
         let separator = if self.path.is_empty() { "" } else { "." };
-        Self { path: [self.path.as_str(), separator, path].concat(), value: path.split('.').fold(self.value, |value, name| &value[name]) }
+        Self { path: [self.path.as_str(), separator, path].concat(), value: self.value_at(path) }
+    }
+
+    fn value_at(&self, path: &str) -> &'a Value {
+        path.split('.').fold(self.value, |value, name| &value[name])
     }
 
     /// An entry of a map.
     pub fn key(&self, key: &str) -> Self {
-        Self { path: format!("{self}[{key}]"), value: &self.value[key] }
+        Self { path: [&self.path, "[", key, "]"].concat(), value: &self.value[key] }
     }
 
     pub fn annotation(&self, key: &str) -> Self {
@@ -34,9 +38,12 @@ impl<'a> Field<'a> {
 
     /// All fields that are set and match a pattern such as `subsets[].addresses[].ip`.
     pub fn select(&self, pattern: &str) -> Vec<Self> {
-        let Some((list, rest)) = pattern.split_once("[]") else {
+        let Some((list, rest)) = pattern.split_once('[').map(|(list, rest)| (list, rest.trim_start_matches(']'))) else {
             return Some(self.get(pattern)).into_iter().filter(Self::is_set).collect();
         };
+        if !self.value_at(list).is_array() {
+            return Vec::new();
+        }
         let list = self.get(list);
         let items = list.value.as_array().into_iter().flatten().enumerate().map(|(index, value)| Self { path: format!("{list}[{index}]"), value });
         match rest.strip_prefix('.') {
