@@ -127,6 +127,11 @@ pub fn mutate(request: &Request<'_>, object: &mut Value, lookups: &dyn Lookups) 
     policies::mutate(request, object, lookups)
 }
 
+/// Whether [`mutate`] can fail after it has changed the object. Only then does a caller need a copy to try again.
+pub fn may_fail_halfway(request: &Request<'_>, lookups: &dyn Lookups) -> bool {
+    (request.operation == Operation::Create && request.is("", "pods")) || policies::has_mutating(lookups)
+}
+
 /// Runs the validating plugins in upstream's order. `object` is `None` for deletes. The notes hold for a refused request too.
 pub fn validate(request: &Request<'_>, object: Option<&Value>, lookups: &dyn Lookups, notes: &mut Notes) -> Answer<()> {
     namespace_lifecycle::check(request, object, lookups)?;

@@ -188,11 +188,16 @@ impl Security {
     /// Mutating admission of a create or update, and what is checked right after it: whether the user may grant the rights that an RBAC
     /// object grants. Call it before validation.
     pub async fn admit_mutating(&self, request: &admission::Request<'_>, object: &mut Value) -> Answer<()> {
-        let original = object.clone();
-        if admission::mutate(request, object, &self.lookups()).is_err() {
+        let (original, mutated) = {
+            let lookups = self.lookups();
+            (admission::may_fail_halfway(request, &lookups).then(|| object.clone()), admission::mutate(request, object, &lookups))
+        };
+        if mutated.is_err() {
+            if let Some(original) = original {
+                *object = original;
+            }
             let snapshot = self.current_state().await?;
-            let snapshot = self.wait_for_default_account(request, &original, snapshot).await;
-            *object = original;
+            let snapshot = self.wait_for_default_account(request, object, snapshot).await;
             admission::mutate(request, object, &SnapshotLookups(snapshot))?;
         }
         let policy = self.policy.current(&*self.store);

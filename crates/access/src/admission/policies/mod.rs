@@ -110,6 +110,10 @@ pub(super) fn conditions(of: &Value) -> Result<Vec<(String, Program)>, Failure> 
     each(of, "matchConditions").map(|condition| Ok((text(condition, "expression").to_owned(), compile(text(condition, "expression"))?))).collect()
 }
 
+pub(super) fn has_mutating(lookups: &dyn Lookups) -> bool {
+    !lookups.list_fields(GROUP, "mutatingadmissionpolicies", "", &[]).is_empty()
+}
+
 /// A policy that concerns the request, where its rules match, and its bindings that do.
 struct Concerned {
     policy: Value,
