@@ -42,6 +42,8 @@ pub struct Strategy {
     pub quota: QuotaRole,
     pub deletion: Deletion,
     pub garbage_collection: GarbageCollection,
+    /// All that field selectors read of an object, as paths of one or two parts. With `None`, a selector decodes the whole object.
+    pub selector_inputs: Option<&'static [&'static str]>,
     /// Objects expire this long after their last write (`TTLFunc`).
     pub ttl: Option<Duration>,
     /// Updates in this namespace are heartbeats: the server delays them briefly so that they share a Raft entry.
@@ -67,6 +69,7 @@ impl Strategy {
         quota: QuotaRole::Consumer,
         deletion: Deletion::Immediate,
         garbage_collection: GarbageCollection::DeleteDependents,
+        selector_inputs: None,
         ttl: None,
         heartbeat_namespace: None,
         first_update_writes: false,

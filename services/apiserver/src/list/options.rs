@@ -17,6 +17,7 @@ use wheelhouse_mvcc::KeyValue;
 use super::labels;
 use super::literal::Literal;
 use crate::encode::{Item, read};
+use crate::partial;
 use crate::request::Answer;
 use crate::request::query::{Query, parse_revision};
 use crate::resource::Resource;
@@ -226,7 +227,8 @@ impl Selection {
 }
 
 fn object_fields(resource: &Resource, value: &[u8]) -> Vec<(&'static str, String)> {
-    match read(resource, Item { revision: 0, value }) {
+    let inputs = resource.strategy().selector_inputs.and_then(|fields| partial::decode(value, fields));
+    match inputs.map_or_else(|| read(resource, Item { revision: 0, value }), Ok) {
         Ok(object) => resource.kind().selectable_fields(&object),
         Err(_) => Vec::new(),
     }

@@ -74,6 +74,7 @@ impl TypedKind for PodKind {
         warnings: Some(warnings::workload::pod),
         status_warnings: Some(warnings::network::pod_status),
         deletion: Deletion::Graceful,
+        selector_inputs: Some(columns::SELECTABLE),
         ..Strategy::DEFAULT
     };
 
