@@ -26,6 +26,12 @@ pub trait Lookups {
         self.list(group, resource, namespace)
     }
 
+    /// `None` if the object does not exist, and false only if none of its strings is `word`, which consists of letters. Need not decode it.
+    fn may_mention(&self, group: &str, resource: &str, namespace: &str, name: &str, word: &str) -> Option<bool> {
+        let _ = word;
+        self.get_fields(group, resource, namespace, name, &[]).map(|_| true)
+    }
+
     /// Whether the object is there and which one it is. Cheaper than [`Lookups::get`] where the store can read the metadata alone.
     fn identity(&self, group: &str, resource: &str, namespace: &str, name: &str) -> Option<Identity> {
         self.get(group, resource, namespace, name).map(|object| Identity::of(&object))

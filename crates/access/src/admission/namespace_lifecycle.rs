@@ -9,6 +9,8 @@ use crate::lookups::{Answer, Lookups};
 /// Namespaces that may not be deleted.
 const IMMORTAL: [&str; 3] = ["default", "kube-public", "kube-system"];
 
+const TERMINATING: &str = "Terminating";
+
 /// Runs for mutation and again for validation, as upstream's plugin does.
 pub(super) fn check(request: &Request<'_>, object: Option<&Value>, lookups: &dyn Lookups) -> Answer<()> {
     let namespace = request.attributes.namespace();
@@ -23,10 +25,11 @@ pub(super) fn check(request: &Request<'_>, object: Option<&Value>, lookups: &dyn
     if namespace.is_empty() || matches!(request.operation, Operation::Delete | Operation::Connect) || review {
         return Ok(());
     }
-    let Some(found) = lookups.get_fields("", "namespaces", "", namespace, &["status.phase"]) else {
+    let Some(may_be_terminating) = lookups.may_mention("", "namespaces", "", namespace, TERMINATING) else {
         return Err(Box::new(Status::not_found(&GroupResource::new("", "namespaces"), namespace)));
     };
-    if request.operation != Operation::Create || found["status"]["phase"] != "Terminating" {
+    let decoded = || lookups.get_fields("", "namespaces", "", namespace, &["status.phase"]);
+    if request.operation != Operation::Create || !may_be_terminating || decoded().is_some_and(|found| found["status"]["phase"] != TERMINATING) {
         return Ok(());
     }
     let why = format!("unable to create new content in namespace {namespace} because it is being terminated");

@@ -54,9 +54,19 @@ pub fn concerns(request: &Request<'_>, new: Option<&Value>) -> bool {
         Operation::Update => {
             let used = |object: &Value| usage(request.group(), request.resource(), object);
             let scoped = |object: &Value| scope_inputs(request.group(), request.resource(), object);
-            is_charged(request) && (request.old.map(used) != new.map(used) || request.old.map(scoped) != new.map(scoped))
+            let is_unchanged = request.old.zip(new).is_some_and(|(old, new)| has_same_inputs(request, old, new));
+            is_charged(request) && !is_unchanged && (request.old.map(used) != new.map(used) || request.old.map(scoped) != new.map(scoped))
         }
         Operation::Connect => false,
+    }
+}
+
+/// Whether an update keeps all that [`usage`] and [`scope_inputs`] read, which is cheaper to find out than to compute them.
+fn has_same_inputs(request: &Request<'_>, old: &Value, new: &Value) -> bool {
+    match (request.group(), request.resource()) {
+        ("", "pods") => old["status"]["phase"] == new["status"]["phase"] && old["spec"] == new["spec"],
+        ("", "services" | "persistentvolumeclaims") => false,
+        _ => true,
     }
 }
 

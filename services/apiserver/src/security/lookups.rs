@@ -73,6 +73,11 @@ impl Lookups for SnapshotLookups {
         self.read_all(group, resource, namespace, |kv| decode_fields(kv, fields))
     }
 
+    fn may_mention(&self, group: &str, resource: &str, namespace: &str, name: &str, word: &str) -> Option<bool> {
+        // The stored form never escapes a letter.
+        Some(std::str::from_utf8(&self.record(group, resource, namespace, name)?.value).is_ok_and(|json| json.contains(word)))
+    }
+
     fn identity(&self, group: &str, resource: &str, namespace: &str, name: &str) -> Option<Identity> {
         let kv = self.record(group, resource, namespace, name)?;
         let meta = Meta::read(&kv.value).ok()?;
