@@ -250,6 +250,9 @@ pub trait TypedKind: Send + Sync + 'static {
         None
     }
 
+    /// Skips [`TypedKind::spec_changed`], and with it two decodings in each update. For a large kind that does not override it.
+    const SPEC_CHANGED_BY_VALUE: bool = false;
+
     const COLUMNS: &'static [Column];
 
     fn row(object: &Self::Object, now: Timestamp) -> Vec<Value>;
@@ -370,7 +373,7 @@ impl<T: TypedKind> Kind for Typed<T> {
 
     fn spec_changed(&self, new: &Value, old: &Value) -> bool {
         let old = &*semantic::comparable(&T::INFO, new, old, "");
-        let typed = Self::read_stored(new).ok().zip(Self::read_stored(old).ok());
+        let typed = if T::SPEC_CHANGED_BY_VALUE { None } else { Self::read_stored(new).ok().zip(Self::read_stored(old).ok()) };
         typed.and_then(|(new, old)| T::spec_changed(&new, &old)).unwrap_or_else(|| differs_outside_metadata_and_status(new, old))
     }
 

@@ -19,7 +19,12 @@ const MILLI: i32 = -3;
 /// Canonicalizes the parts of `object` that differ from `stored`, which is null on create.
 pub fn canonicalize(info: &KindInfo, object: &mut Value, stored: &Value) {
     if let Some(schema) = schema_of(info) {
+        // Metadata is always canonical, and comparing its managed fields would cost the most.
+        let metadata = object.get_mut("metadata").map(Value::take);
         canonicalize_value(object, stored, schema);
+        if let Some(metadata) = metadata {
+            object["metadata"] = metadata;
+        }
     }
 }
 

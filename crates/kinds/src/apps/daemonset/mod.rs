@@ -64,6 +64,8 @@ impl TypedKind for DaemonSetKind {
         }
     }
 
+    const SPEC_CHANGED_BY_VALUE: bool = true;
+
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
     fn row(object: &DaemonSet, now: Timestamp) -> Vec<Value> {

@@ -46,6 +46,8 @@ impl TypedKind for ReplicaSetKind {
         }
     }
 
+    const SPEC_CHANGED_BY_VALUE: bool = true;
+
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
     fn row(object: &ReplicaSet, now: Timestamp) -> Vec<Value> {

@@ -47,6 +47,8 @@ impl TypedKind for StatefulSetKind {
         }
     }
 
+    const SPEC_CHANGED_BY_VALUE: bool = true;
+
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
     fn row(object: &StatefulSet, now: Timestamp) -> Vec<Value> {

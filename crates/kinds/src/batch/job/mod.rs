@@ -55,6 +55,8 @@ impl TypedKind for JobKind {
         }
     }
 
+    const SPEC_CHANGED_BY_VALUE: bool = true;
+
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
     fn row(object: &Job, now: Timestamp) -> Vec<Value> {

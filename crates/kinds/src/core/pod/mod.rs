@@ -101,6 +101,8 @@ impl TypedKind for PodKind {
         .into()
     }
 
+    const SPEC_CHANGED_BY_VALUE: bool = true;
+
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
     fn row(object: &Pod, now: Timestamp) -> Vec<Value> {
