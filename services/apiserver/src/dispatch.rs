@@ -17,6 +17,8 @@ use crate::watch::{WatchContext, watch};
 use crate::{reviews, unstored};
 
 /// Answers a request whose path and method exist.
+///
+/// The verbs are boxed. A future is as large as its largest branch, and each filter above this one copies it.
 pub async fn dispatch(call: &Call<'_>, method: &Method) -> Answer<Reply> {
     wheelhouse_schema::untrusted::check(call.body).map_err(|error| Status::bad_request(error.to_string()))?;
     let watchable = call.route.target == Target::Collection && *method == Method::GET;
@@ -28,28 +30,28 @@ pub async fn dispatch(call: &Call<'_>, method: &Method) -> Answer<Reply> {
         }
         media::check_route_accept(call.headers, watchable)?;
     }
-    let Some(kind) = call.resource().entry.kind() else { return unstored::serve(call).await };
+    let Some(kind) = call.resource().entry.kind() else { return Box::pin(unstored::serve(call)).await };
     call.warn(kind.deprecation().map(str::to_owned));
     match call.route.target {
         Target::Collection => on_collection(call, method).await,
-        Target::Object if call.info.watch_prefix => start_watch(call).await,
+        Target::Object if call.info.watch_prefix => Box::pin(start_watch(call)).await,
         Target::Object => match *method {
             Method::GET => get::get(call).await,
-            Method::PUT => update::update(call).await,
-            Method::PATCH => patch::patch(call).await,
-            _ => delete::delete(call).await,
+            Method::PUT => Box::pin(update::update(call)).await,
+            Method::PATCH => Box::pin(patch::patch(call)).await,
+            _ => Box::pin(delete::delete(call)).await,
         },
         Target::Subresource(sub) => match (sub.action, method) {
             (Action::Part, &Method::GET) => get::get(call).await,
-            (Action::Part, &Method::PUT) => update::update(call).await,
-            (Action::Part, &Method::PATCH) => patch::patch(call).await,
-            (Action::Scale, &Method::GET) => scale::get(call).await,
-            (Action::Scale, &Method::PUT) => scale::set(call, false).await,
-            (Action::Scale, &Method::PATCH) => scale::set(call, true).await,
-            (Action::Bind, _) => binding::bind(call).await,
-            (Action::Evict, _) => eviction::evict(call).await,
-            (Action::Token, _) => reviews::token(call).await,
-            (Action::Connect, method) => connect::connect(call, method).await,
+            (Action::Part, &Method::PUT) => Box::pin(update::update(call)).await,
+            (Action::Part, &Method::PATCH) => Box::pin(patch::patch(call)).await,
+            (Action::Scale, &Method::GET) => Box::pin(scale::get(call)).await,
+            (Action::Scale, &Method::PUT) => Box::pin(scale::set(call, false)).await,
+            (Action::Scale, &Method::PATCH) => Box::pin(scale::set(call, true)).await,
+            (Action::Bind, _) => Box::pin(binding::bind(call)).await,
+            (Action::Evict, _) => Box::pin(eviction::evict(call)).await,
+            (Action::Token, _) => Box::pin(reviews::token(call)).await,
+            (Action::Connect, method) => Box::pin(connect::connect(call, method)).await,
             _ => Err(Status::method_not_allowed().into()),
         },
     }
@@ -57,15 +59,15 @@ pub async fn dispatch(call: &Call<'_>, method: &Method) -> Answer<Reply> {
 
 async fn on_collection(call: &Call<'_>, method: &Method) -> Answer<Reply> {
     match *method {
-        Method::GET if call.info.verb == "watch" => start_watch(call).await,
+        Method::GET if call.info.verb == "watch" => Box::pin(start_watch(call)).await,
         Method::GET => {
             let form = call.form()?;
             let options = ListOptions::parse(call.query, call.resource(), false, "")?;
             let scope = Scope { form: &form, namespace: call.namespace() };
-            list(call.server, &scope, options).await
+            Box::pin(list(call.server, &scope, options)).await
         }
-        Method::POST => create::create(call).await,
-        _ => collection::delete_collection(call).await,
+        Method::POST => Box::pin(create::create(call)).await,
+        _ => Box::pin(collection::delete_collection(call)).await,
     }
 }
 

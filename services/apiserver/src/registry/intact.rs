@@ -23,22 +23,29 @@ pub fn is_intact(resource: &Resource, object: &Value) -> bool {
 
 fn fits(value: &Value, schema: &Schema, depth: usize) -> bool {
     let below = |value: &Value, schema: Option<&Schema>| depth < MAX_DEPTH && fits(value, schema.unwrap_or(&Schema::Any), depth + 1);
-    let is_untyped = schema.is_raw() || matches!(schema, Schema::Choice(_));
     match (value, schema) {
         (Value::Null, _) => true,
+        (_, Schema::Any | Schema::Choice(_) | Schema::Scalar(Scalar::RawObject | Scalar::FieldsV1)) => parses(value, depth),
         (Value::Object(fields), Schema::Struct(_) | Schema::Map(_)) => fields.iter().all(|(name, field)| below(field, schema.child(name))),
         (Value::Array(items), Schema::List(list)) => items.iter().all(|item| below(item, Some(&list.items))),
-        (Value::Object(fields), _) => is_untyped && fields.values().all(|field| below(field, None)),
-        (Value::Array(items), _) => is_untyped && items.iter().all(|item| below(item, None)),
         (Value::Number(number), Schema::Scalar(Scalar::Int32 | Scalar::IntOrString)) => number.as_i64().is_some_and(|n| i32::try_from(n).is_ok()),
-        (Value::Number(number), _) => number.is_i64() && (is_untyped || matches!(schema, Schema::Scalar(Scalar::Int64))),
+        (Value::Number(number), Schema::Scalar(Scalar::Int64)) => number.is_i64(),
         (Value::String(text), Schema::Scalar(Scalar::Quantity)) => canonical_quantity(text.trim()).is_ok(),
         (Value::String(text), Schema::Scalar(Scalar::Time)) => ApiTime::parse(text, Layout::Seconds).is_ok(),
         (Value::String(text), Schema::Scalar(Scalar::MicroTime)) => ApiTime::parse(text, Layout::Micros).is_ok(),
-        (Value::String(_), Schema::Scalar(Scalar::String | Scalar::IntOrString | Scalar::Bytes)) | (Value::Bool(_), Schema::Scalar(Scalar::Bool)) => {
-            true
-        }
-        (Value::String(_) | Value::Bool(_), _) => is_untyped,
+        (Value::String(_), Schema::Scalar(of)) => matches!(of, Scalar::String | Scalar::IntOrString | Scalar::Bytes),
+        (Value::Bool(_), Schema::Scalar(Scalar::Bool)) => true,
+        _ => false,
+    }
+}
+
+/// Whether an untyped value certainly parses again. The text of a float may be out of range.
+fn parses(value: &Value, depth: usize) -> bool {
+    match value {
+        Value::Object(fields) => fields.is_empty() || (depth < MAX_DEPTH && fields.values().all(|field| parses(field, depth + 1))),
+        Value::Array(items) => depth < MAX_DEPTH && items.iter().all(|item| parses(item, depth + 1)),
+        Value::Number(number) => !number.is_f64(),
+        _ => true,
     }
 }
 
