@@ -27,6 +27,7 @@ use wheelhouse_runtime::budget::Account;
 use wheelhouse_store::{CommitError, ReadError, Store};
 
 use crate::frozen::{self, Freezes};
+use crate::list::ItemCache;
 use crate::repair::Verified;
 use crate::request::Answer;
 
@@ -55,6 +56,7 @@ pub struct Storage {
     remembered: Mutex<VecDeque<(Revision, Pinned<Snapshot>)>>,
     ages: Mutex<Ages>,
     pub verified: Arc<Verified>,
+    pub(crate) list_items: Arc<ItemCache>,
     pub(crate) freezes: Arc<Freezes>,
 }
 
@@ -77,7 +79,15 @@ pub enum ExactError {
 impl Storage {
     pub fn new(store: Arc<dyn Store>) -> Self {
         let pins = Pins::new(Arc::clone(&store));
-        Self { store, pins, remembered: Mutex::new(VecDeque::new()), ages: Mutex::default(), verified: Arc::default(), freezes: Arc::default() }
+        Self {
+            store,
+            pins,
+            remembered: Mutex::new(VecDeque::new()),
+            ages: Mutex::default(),
+            verified: Arc::default(),
+            list_items: Arc::default(),
+            freezes: Arc::default(),
+        }
     }
 
     /// Drops the snapshots of paged lists. Their `continue` tokens are then served from the history.

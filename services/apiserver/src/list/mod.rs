@@ -9,6 +9,7 @@
 //!
 //! A list whose snapshot keeps too many old versions in memory loses it, and its response is [aborted](crate::abort).
 
+mod cache;
 mod cursor;
 mod json;
 mod labels;
@@ -36,6 +37,7 @@ use crate::server::ApiServer;
 use crate::storage::{ExactError, Records, bytes_of};
 use crate::transit;
 
+pub(crate) use cache::ItemCache;
 use options::{ListOptions, Match, Selection};
 use token::Continue;
 

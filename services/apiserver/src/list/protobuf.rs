@@ -8,16 +8,20 @@
 //! ```
 //!
 //! The pass stops keeping pieces when the cluster's memory budget is half used, or when it reaches records whose sizes an earlier list left in
-//! [`Verified`](crate::repair::Verified). A repeated list therefore encodes each record once and holds only a few pieces at a time.
+//! [`Verified`](crate::repair::Verified). A repeated list therefore holds only a few pieces at a time. It copies its items from
+//! the [`ItemCache`] as far as they fit there.
+
+use std::sync::Arc;
 
 use bytes::Bytes;
 use wheelhouse_mvcc::KeyValue;
 use wheelhouse_runtime::budget::Account;
 use wheelhouse_schema::protobuf::{Message, put_list_item};
 
-use super::Page;
 use super::cursor::{PIECE_BYTES, Position, encode_or_skip, new_piece, trimmed};
+use super::{ItemCache, Page};
 use crate::encode::{Form, Item};
+use crate::repair::RecordId;
 use crate::request::Answer;
 use crate::request::media::View;
 use crate::server::ApiServer;
@@ -30,8 +34,9 @@ const LOOKUP_BYTES: usize = 64;
 
 /// Also returns whether the pieces still hold the page.
 pub async fn pieces(server: &ApiServer, form: Form, page: Page) -> Answer<(impl Iterator<Item = Bytes> + Send + use<>, bool)> {
-    let mut pass =
-        FirstPass { form: &form, page: &page, account: server.transit(), position: Position::default(), len: 0, kept: Vec::new(), rest: None };
+    let items = Items { form, cache: Arc::clone(&server.storage.list_items), account: server.transit().clone() };
+    items.cache.yield_to(&items.account);
+    let mut pass = FirstPass { items: &items, page: &page, position: Position::default(), len: 0, kept: Vec::new(), rest: None };
     // Most lists fit one piece, and a page of known sizes takes a second step. Neither is worth a slot.
     let mut is_done = pass.step() || pass.step();
     while !is_done {
@@ -39,14 +44,14 @@ pub async fn pieces(server: &ApiServer, form: Form, page: Page) -> Answer<(impl 
     }
     let FirstPass { len, kept, rest, .. } = pass;
 
-    let [head, tail] = form.protobuf_list_frame(page.revision, &page.tail, len)?.map(Bytes::from);
+    let [head, tail] = items.form.protobuf_list_frame(page.revision, &page.tail, len)?.map(Bytes::from);
     // Without a rest to encode, the page is dropped here and does not pin its snapshot.
     let mut rest = rest.map(|position| (page, position));
     let holds_page = rest.is_some();
     let rest = std::iter::from_fn(move || {
         let (page, mut position) = rest.take()?;
         let mut piece = new_piece();
-        let is_last = page.selected.fill(&mut position, &mut piece, |out, record| _ = push_item(&form, out, record));
+        let is_last = page.selected.fill(&mut position, &mut piece, |out, record| _ = items.push(out, record));
         rest = (!is_last).then_some((page, position));
         Some(trimmed(piece).into())
     });
@@ -55,9 +60,8 @@ pub async fn pieces(server: &ApiServer, form: Form, page: Page) -> Answer<(impl 
 
 /// Finds the length of a list's items.
 struct FirstPass<'a> {
-    form: &'a Form,
+    items: &'a Items,
     page: &'a Page,
-    account: &'a Account,
     position: Position,
     /// Of the items before `position`.
     len: usize,
@@ -73,13 +77,12 @@ impl FirstPass<'_> {
     }
 
     fn encode_and_keep(&mut self) -> bool {
-        let Self { form, page, account, .. } = *self;
+        let (items, page, account) = (self.items, self.page, &self.items.account);
         let start = self.position.clone();
         let (mut piece, mut records, mut known) = (new_piece(), 0, 0);
         let is_last = page.selected.fill(&mut self.position, &mut piece, |out, record| {
-            let transcoded_len = push_item(form, out, record);
             records += 1;
-            known += usize::from(transcoded_len.is_some_and(|len| form.verified.note_transcoded(&form.resource, record, len)));
+            known += usize::from(items.push(out, record));
         });
         self.len += piece.len();
         if account.used() + piece.len() > account.limit() / 2 {
@@ -96,46 +99,74 @@ impl FirstPass<'_> {
     }
 
     fn measure(&mut self) -> bool {
-        let (form, mut work) = (self.form, 0);
+        let (items, mut work) = (self.items, 0);
         self.page.selected.walk(&mut self.position, |record| {
-            let known = form.verified.protobuf_len(&form.resource, record).filter(|_| form.media.view == View::Object);
-            self.len += known.unwrap_or_else(|| item_len(form, record));
+            let known = items.known_len(record);
+            self.len += known.unwrap_or_else(|| items.len(record));
             work += if known.is_some() { LOOKUP_BYTES } else { record.value.len() };
             work >= PIECE_BYTES
         })
     }
 }
 
-/// Appends a record as an item. Returns its size if the whole record was transcoded.
-fn push_item(form: &Form, out: &mut Vec<u8>, record: &KeyValue) -> Option<usize> {
-    let len = transcode_whole(form, record, |message| {
-        message.put_list_item(out);
-        message.list_item_len()
-    });
-    if len.is_none() {
-        push_verified_item(form, out, record);
+/// Encodes the records of one list.
+struct Items {
+    form: Form,
+    cache: Arc<ItemCache>,
+    account: Account,
+}
+
+impl Items {
+    /// Appends a record as an item. Returns whether its size was known.
+    fn push(&self, out: &mut Vec<u8>, record: &KeyValue) -> bool {
+        if let Some(id) = self.id(record) {
+            if self.cache.copy_to(id, out) {
+                return true;
+            }
+            let start = out.len();
+            if self.transcode(record, |message| message.put_list_item(out)).is_some() {
+                let was_listed = self.form.verified.note_transcoded(id, out.len() - start);
+                if was_listed {
+                    self.cache.offer(id, &out[start..], &self.account);
+                }
+                return was_listed;
+            }
+        }
+        self.push_verified(out, record);
+        false
     }
-    len
-}
 
-/// The number of bytes that [`push_item`] appends.
-fn item_len(form: &Form, record: &KeyValue) -> usize {
-    if let Some(len) = transcode_whole(form, record, |message| message.list_item_len()) {
-        form.verified.note_transcoded(&form.resource, record, len);
-        return len;
+    /// Like [`Items::len`], if an earlier list has found it.
+    fn known_len(&self, record: &KeyValue) -> Option<usize> {
+        self.form.verified.protobuf_len(self.id(record)?)
     }
-    let mut item = Vec::new();
-    push_verified_item(form, &mut item, record);
-    item.len()
-}
 
-/// The transcoder accepts only intact objects, so a record needs no check first. That does not hold for a view of its metadata.
-fn transcode_whole<T>(form: &Form, record: &KeyValue, write: impl FnOnce(&Message<'_>) -> T) -> Option<T> {
-    (form.media.view == View::Object).then(|| form.transcode(Item { revision: record.mod_revision, value: &record.value }, write))?
-}
+    /// The number of bytes that [`Items::push`] appends.
+    fn len(&self, record: &KeyValue) -> usize {
+        if let Some(id) = self.id(record)
+            && let Some(len) = self.transcode(record, |message| message.list_item_len())
+        {
+            self.form.verified.note_transcoded(id, len);
+            return len;
+        }
+        let mut item = Vec::new();
+        self.push_verified(&mut item, record);
+        item.len()
+    }
 
-fn push_verified_item(form: &Form, out: &mut Vec<u8>, record: &KeyValue) {
-    if let Some(item) = encode_or_skip(form, record, |item| form.protobuf_item(item)) {
-        put_list_item(out, &item);
+    /// `None` in a list of metadata. Sizes and cached items are those of whole objects.
+    fn id(&self, record: &KeyValue) -> Option<RecordId> {
+        (self.form.media.view == View::Object).then(|| self.form.verified.id(&self.form.resource, record))
+    }
+
+    /// The transcoder accepts a whole object only if it is intact, so the record needs no check first.
+    fn transcode<T>(&self, record: &KeyValue, write: impl FnOnce(&Message<'_>) -> T) -> Option<T> {
+        self.form.transcode(Item { revision: record.mod_revision, value: &record.value }, write)
+    }
+
+    fn push_verified(&self, out: &mut Vec<u8>, record: &KeyValue) {
+        if let Some(item) = encode_or_skip(&self.form, record, |item| self.form.protobuf_item(item)) {
+            put_list_item(out, &item);
+        }
     }
 }

@@ -23,6 +23,7 @@ use crate::resource::Resource;
 use crate::stored;
 use check::Check;
 pub use verified::Verified;
+pub(crate) use verified::{ById, RecordId};
 
 /// The deepest nesting that serde_json parses.
 const MAX_NESTING: usize = 127;

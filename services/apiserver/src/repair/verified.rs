@@ -18,13 +18,16 @@ const MAX_VERIFIED: usize = 220_000;
 /// The intact records of one cluster. Those that were listed in protobuf also have their size as an item of such a list.
 #[derive(Default)]
 pub struct Verified {
-    records: Mutex<HashMap<RecordId, Option<NonZeroU32>, BuildHasherDefault<Prehashed>>>,
+    records: Mutex<HashMap<RecordId, Option<NonZeroU32>, ById>>,
     hasher: RandomState,
 }
 
-/// A keyed hash of 64 bits. Two halves, because a `u64` would pad each entry from 12 bytes to 16.
+/// Identifies a record of a resource by a keyed hash of 64 bits. Two halves, because a `u64` would pad each entry from 12 bytes to 16.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-struct RecordId(u32, u32);
+pub struct RecordId(u32, u32);
+
+/// The hasher of a table whose key is a [`RecordId`].
+pub type ById = BuildHasherDefault<Prehashed>;
 
 impl Verified {
     /// Like [`readable`](super::readable), but checks an intact record only once.
@@ -46,15 +49,14 @@ impl Verified {
     }
 
     /// The size that [`Verified::note_transcoded`] recorded.
-    pub(crate) fn protobuf_len(&self, resource: &Resource, record: &KeyValue) -> Option<usize> {
-        let id = self.id(resource, record);
+    pub(crate) fn protobuf_len(&self, id: RecordId) -> Option<usize> {
         let len = (*self.records.lock().get(&id)?)?;
         Some(len.get() as usize)
     }
 
     /// Records that the whole record was transcoded to a list item of `len` bytes, which proves it intact. Returns whether that was known.
-    pub(crate) fn note_transcoded(&self, resource: &Resource, record: &KeyValue, len: usize) -> bool {
-        self.insert(self.id(resource, record), u32::try_from(len).ok().and_then(NonZeroU32::new)).is_some()
+    pub(crate) fn note_transcoded(&self, id: RecordId, len: usize) -> bool {
+        self.insert(id, u32::try_from(len).ok().and_then(NonZeroU32::new)).is_some()
     }
 
     /// Returns the size that the entry had.
@@ -67,15 +69,20 @@ impl Verified {
     }
 
     /// The key counts because a restore writes many objects in one revision.
-    fn id(&self, resource: &Resource, record: &KeyValue) -> RecordId {
-        let hash = self.hasher.hash_one((resource.index, record.mod_revision, record.value.len(), &record.key));
-        RecordId((hash >> 32) as u32, hash as u32)
+    pub(crate) fn id(&self, resource: &Resource, record: &KeyValue) -> RecordId {
+        self.hasher.hash_one(([resource.index as u64, record.mod_revision, record.value.len() as u64], &record.key)).into()
+    }
+}
+
+impl From<u64> for RecordId {
+    fn from(hash: u64) -> Self {
+        Self((hash >> 32) as u32, hash as u32)
     }
 }
 
 /// Passes a [`RecordId`] through, which is a hash already.
 #[derive(Default)]
-struct Prehashed(u64);
+pub struct Prehashed(u64);
 
 impl Hasher for Prehashed {
     fn finish(&self) -> u64 {

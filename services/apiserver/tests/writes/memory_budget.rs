@@ -83,6 +83,29 @@ async fn lists_in_pieces_have_the_same_items_in_every_encoding() {
 }
 
 #[tokio::test]
+async fn repeated_protobuf_lists_follow_writes_and_equal_the_encoded_json_list() {
+    let harness = cluster().await;
+    let schema = &catalog().kind("", "v1", "ConfigMapList").unwrap().schema;
+    let metadata_only = format!("{PROTOBUF};as=PartialObjectMetadataList;v=v1;g=meta.k8s.io");
+    for round in 0..4 {
+        for query in ["", "?limit=25", "?labelSelector=even%3Dtrue"] {
+            let path = format!("{MAPS}{query}");
+            let json: Value = serde_json::from_slice(&read(&harness, &path, "").await).unwrap();
+            assert!(read(&harness, &path, PROTOBUF).await == protobuf::encode_object(&json, schema).unwrap(), "{path} in round {round}");
+            let partial = read(&harness, &path, &metadata_only).await;
+            let partial = protobuf::decode(protobuf::open(&partial).unwrap().raw, schema).unwrap();
+            let items = json["items"].as_array().unwrap().iter().map(|item| json!({"metadata": item["metadata"]}));
+            assert_eq!(partial["items"], items.collect::<Value>());
+        }
+        let changed = format!("map-1{round}");
+        assert_eq!(send(&harness, "PUT", &format!("{MAPS}/{changed}"), "", &map(&changed, 20_000 + round * 100)).await.status(), 200);
+        assert_eq!(send(&harness, "DELETE", &format!("{MAPS}/map-2{round}"), "", &Value::Null).await.status(), 200);
+    }
+    let cached = harness.server.transit().used();
+    assert!((500_000..=LIMIT / 8).contains(&cached), "{cached}");
+}
+
+#[tokio::test]
 async fn unread_lists_are_refused_at_the_limit_and_small_requests_still_work() {
     let harness = cluster().await;
     let account = harness.server.transit();
