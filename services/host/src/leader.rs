@@ -135,7 +135,7 @@ impl LeaderContext {
         }
     }
 
-    /// Controllers and scheduler, for as long as they are polled. In an unused cluster they stop until the next write.
+    /// Controllers and scheduler, for as long as they are polled. In an idle cluster they stop until the next write.
     async fn control(&self, held: bool) {
         // Boxed, so that stopped controllers leave no state behind.
         while let Some(revision) = Box::pin(self.control_until_unused(held)).await

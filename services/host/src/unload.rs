@@ -5,6 +5,8 @@
 //!                                           ─▶ the API server drops its caches ─▶ the store drops its records
 //! ```
 //!
+//! A small cluster's controllers stop as soon as its group hibernates: they take more memory than its records, and start within milliseconds.
+//!
 //! The replica keeps its Raft node, its keys and its route, so it stays ready and other hosts notice nothing. Nothing has to wake it either:
 //! the store and the caches load for whoever reads them next, and the controllers start with the next write.
 
@@ -26,7 +28,10 @@ use crate::usage::NODES_PREFIX;
 
 /// Sweeps per period. A leader takes two sweeps to unload.
 const SWEEPS: u32 = 8;
-const MAX_SWEEP_INTERVAL: Duration = Duration::from_secs(60);
+const MAX_SWEEP_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The stored bytes up to which controllers stop with the group's hibernation. A new cluster has about a third of this.
+const SMALL_CLUSTER: u64 = 1 << 20;
 
 /// `wait_for` needs a timeout, and loads the store when it expires.
 const FOREVER: Duration = Duration::from_secs(365 * 86_400);
@@ -62,6 +67,9 @@ pub(crate) async fn run(host: Arc<Host>, period: Duration, mut stop: Stop) {
     let unloads = host.metrics.counter("wheelhouse_host_replica_unloads_total", "Times that an unused replica left memory.", &[]);
     while stop.or(tokio::time::sleep(MAX_SWEEP_INTERVAL.min(period / SWEEPS))).await.is_some() {
         for replica in host.running().into_values().filter(|replica| !replica.id.cluster.is_system()) {
+            if replica.store.is_parked() && replica.store.outline().memory().live <= SMALL_CLUSTER {
+                replica.residency.stop_controllers.send_replace(());
+            }
             if replica.unload_if_unused(period).await {
                 tracing::debug!(replica = %replica.id, "unloaded an unused replica");
                 unloads.increment();
@@ -77,7 +85,7 @@ pub(crate) fn update_metrics(host: &Host, metrics: &Metrics) {
 }
 
 impl Replica {
-    /// Returns when the replica is unused and its controllers have no work, with the revision that they have reconciled.
+    /// Returns when the controllers are asked to stop and have no work, with the revision that they have reconciled.
     /// The caller must poll this for as long as the controllers run.
     pub(crate) async fn until_controllers_may_stop(&self, backlog: &Backlog) -> Revision {
         let mut asked = self.residency.stop_controllers.subscribe();
