@@ -488,12 +488,22 @@ impl ApiServer {
         self.metrics.all()
     }
 
-    /// Brings the gauges up to date, for a reader of the metrics.
-    pub(crate) fn observe(&self) {
+    /// The metrics without reading the store, whose gauges keep their last values.
+    pub fn metrics_without_store(&self) -> Metrics {
+        self.observe_requests();
+        self.metrics.all()
+    }
+
+    fn observe_requests(&self) {
         self.metrics.long_running(self.streams.used());
         self.flow.observe(&self.metrics);
         self.metrics.budget("transit", &self.transit);
         self.metrics.connections_refused(self.connections.refused());
+    }
+
+    /// Brings the gauges up to date, for a reader of the metrics.
+    pub(crate) fn observe(&self) {
+        self.observe_requests();
         let snapshot = self.storage.local();
         self.metrics.store_revision(snapshot.revision());
         for resource in self.catalogue.resources().iter().filter(|resource| resource.is_stored() && resource.other_version().is_none()) {

@@ -198,7 +198,7 @@ fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>, consensu
                 replica.update_limit_metrics(&host.metrics);
                 replica.update_archive_metrics(&host.metrics);
             }
-            let clusters: Vec<_> = host.running().into_values().map(|replica| (replica.id.cluster.to_string(), replica.server.metrics())).collect();
+            let clusters: Vec<_> = host.running().into_values().map(|replica| (replica.id.cluster.to_string(), replica.server_metrics())).collect();
             Some(Page::ok(host.metrics.render_with(&clusters) + host.groups.metrics().render().as_str()))
         }
         "/healthz" | "/livez" | "/readyz" if host.vitals.borrow().draining => Some(Page::unavailable("draining\n")),

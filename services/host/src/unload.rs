@@ -115,12 +115,19 @@ impl Replica {
         *bytes
     }
 
+    /// The API server's metrics. Does not load the store.
+    pub(crate) fn server_metrics(&self) -> Metrics {
+        if self.store.snapshot_if_loaded().is_some() { self.server.metrics() } else { self.server.metrics_without_store() }
+    }
+
     async fn unload_if_unused(&self, period: Duration) -> bool {
         let Some(quiet) = self.observe().filter(|quiet| !quiet.is_unloaded && quiet.since.elapsed() >= period) else { return false };
         if self.residency.stop_controllers.send(()).is_ok() {
             return false;
         }
+        // Both remember what cannot be counted without the records.
         self.definition_bytes();
+        self.server_metrics();
         self.server.clear_caches();
         let has_records = !self.store.unload().await;
         *self.residency.quiet.lock() = Some(Quiet { activity: Activity { has_records, ..quiet.activity }, is_unloaded: true, ..quiet });
