@@ -32,15 +32,15 @@ pub struct ServerMetrics {
 struct FlowNames(Mutex<BTreeSet<String>>);
 
 impl FlowNames {
-    fn label(&self, name: &str) -> String {
+    fn label<'n>(&self, name: &'n str) -> &'n str {
         let mut names = self.0.lock();
         if !names.contains(name) {
             if names.len() >= MAX_FLOW_NAMES {
-                return "other".to_owned();
+                return "other";
             }
             names.insert(name.to_owned());
         }
-        name.to_owned()
+        name
     }
 }
 
@@ -71,9 +71,9 @@ impl ServerMetrics {
         } else {
             ("", "", "", "")
         };
-        let code = code.to_string();
+        let mut digits = itoa::Buffer::new();
         let labels =
-            [("verb", verb), ("group", group), ("version", version), ("resource", resource), ("subresource", subresource), ("code", code.as_str())];
+            [("verb", verb), ("group", group), ("version", version), ("resource", resource), ("subresource", subresource), ("code", digits.format(code))];
         self.metrics.counter("apiserver_request_total", "Requests by verb, resource and HTTP code.", &labels).increment();
         if !info.is_long_running() {
             let labels = [("verb", verb), ("group", group), ("resource", resource)];
@@ -93,10 +93,10 @@ impl ServerMetrics {
     /// Counts what flow control made of a request. `refused` says why, as upstream calls it.
     pub fn flow_decided(&self, schema: &str, level: &str, refused: Option<&'static str>, waited: Duration) {
         let (schema, level) = (self.flow_names.label(schema), self.flow_names.label(level));
-        let labels = [("flow_schema", schema.as_str()), ("priority_level", level.as_str())];
+        let labels = [("flow_schema", schema), ("priority_level", level)];
         let execute = if refused.is_none() { "true" } else { "false" };
         let help = "Time that requests waited for a seat, in seconds.";
-        let waits = [("priority_level", level.as_str()), ("execute", execute)];
+        let waits = [("priority_level", level), ("execute", execute)];
         self.metrics.histogram("apiserver_flowcontrol_request_wait_duration_seconds", help, WAIT_SECONDS, &waits).observe(waited.as_secs_f64());
         match refused {
             None => {
@@ -120,7 +120,7 @@ impl ServerMetrics {
             ("apiserver_flowcontrol_current_executing_requests", "Requests that run, by priority level.", executing),
             ("apiserver_flowcontrol_current_inqueue_requests", "Requests that wait, by priority level.", waiting),
         ] {
-            self.metrics.gauge(name, help, &[("priority_level", &level)]).set(value as f64);
+            self.metrics.gauge(name, help, &[("priority_level", level)]).set(value as f64);
         }
     }
 

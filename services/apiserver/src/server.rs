@@ -315,9 +315,10 @@ impl ApiServer {
         let known = info.is_resource && self.catalogue.find(&info.group, &info.version, &info.resource).is_some();
         self.metrics.answered(&info, known, response.status().as_u16(), began.elapsed());
         // `new_v4` would make a system call.
-        let id = uuid::Builder::from_random_bytes(rand::random()).into_uuid().to_string();
+        let mut id = uuid::Uuid::encode_buffer();
+        let id = &*uuid::Builder::from_random_bytes(rand::random()).into_uuid().hyphenated().encode_lower(&mut id);
         let exchange = Exchange {
-            id: &id,
+            id,
             info: &info,
             uri: parts.uri.path_and_query().map_or("", |uri| uri.as_str()),
             headers: &parts.headers,
@@ -329,12 +330,14 @@ impl ApiServer {
         self.security.record(&trail, &exchange);
         let class = class.get();
         let headers = [
-            ("audit-id", Some(&id)),
-            ("x-kubernetes-pf-flowschema-uid", class.map(|class| &class.schema_uid)),
-            ("x-kubernetes-pf-prioritylevel-uid", class.map(|class| &class.level_uid)),
+            ("audit-id", Some(id)),
+            ("x-kubernetes-pf-flowschema-uid", class.map(|class| class.schema_uid.as_str())),
+            ("x-kubernetes-pf-prioritylevel-uid", class.map(|class| class.level_uid.as_str())),
         ];
         for (name, value) in headers {
-            if let Some(Ok(value)) = value.map(http::HeaderValue::try_from) {
+            if let Some(Ok(mut value)) = value.map(http::HeaderValue::try_from) {
+                // Keeps a value that never repeats from evicting the others out of HPACK's table.
+                value.set_sensitive(name == "audit-id");
                 response.headers_mut().insert(name, value);
             }
         }
@@ -391,7 +394,7 @@ impl ApiServer {
             }
         };
         match liveness {
-            Some(endpoint) => Ok(health::answer(self, endpoint, incoming.query).await),
+            Some(endpoint) => Ok(Box::pin(health::answer(self, endpoint, incoming.query)).await),
             None => Err(refusal),
         }
     }
@@ -578,10 +581,10 @@ impl ApiServer {
             return Ok(nonresource::page_not_found());
         }
         if let Some(backend) = aggregation::backend(self, info) {
-            if let Some(reply) = aggregation::openapi::missing(self, &backend, &info.path, &parts.headers).await {
+            if let Some(reply) = Box::pin(aggregation::openapi::missing(self, &backend, &info.path, &parts.headers)).await {
                 return Ok(reply);
             }
-            return aggregation::proxy(self, &backend, user, parts, body, streaming).await;
+            return Box::pin(aggregation::proxy(self, &backend, user, parts, body, streaming)).await;
         }
         if !info.is_resource {
             if accept::is_tunnel(&info.path) {
@@ -590,12 +593,13 @@ impl ApiServer {
             }
             if past::is_route(&info.path) {
                 let Incoming { origin, query, warnings, trail, .. } = *incoming;
-                return past::serve(past::Request { server: self, user, origin, query, body, warnings, trail }, &parts.method, &info.path).await;
+                let request = past::Request { server: self, user, origin, query, body, warnings, trail };
+                return Box::pin(past::serve(request, &parts.method, &info.path)).await;
             }
-            return nonresource::serve(self, parts, info, incoming.query).await;
+            return Box::pin(nonresource::serve(self, parts, info, incoming.query)).await;
         }
         if (info.group.as_str(), info.version.as_str()) == (METRICS_GROUP, METRICS_VERSION) && self.nodes.access().is_some() {
-            return metrics_api::answer(self, &parts.method, info, incoming.query).await;
+            return Box::pin(metrics_api::answer(self, &parts.method, info, incoming.query)).await;
         }
         let route = if self.catalogue.serves(&info.group, &info.version) {
             self.catalogue.route(info, &parts.method)?

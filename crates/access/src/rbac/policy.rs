@@ -10,6 +10,7 @@
 //!
 //! A binding whose role is missing grants nothing and is named in the reason of a refusal.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
@@ -101,16 +102,16 @@ pub struct PolicyError {
 
 /// A user or group name as an index key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-enum SubjectKey {
-    User(String),
-    Group(String),
+enum SubjectKey<'a> {
+    User(Cow<'a, str>),
+    Group(Cow<'a, str>),
 }
 
 /// The bindings of one scope (the cluster, or one namespace), and for each subject those that name it.
 #[derive(Clone, Debug, Default)]
 struct Scope {
     bindings: BTreeMap<String, Arc<Binding>>,
-    by_subject: HashMap<SubjectKey, Vec<Arc<Binding>>>,
+    by_subject: HashMap<SubjectKey<'static>, Vec<Arc<Binding>>>,
 }
 
 /// The rules of one namespace's roles, by name.
@@ -190,7 +191,7 @@ impl Policy {
         self.visit(attributes.user, attributes.namespace(), |found| match found {
             Ok((binding, subject, rules)) => {
                 if rules.iter().any(|rule| rule.allows(attributes)) {
-                    reason = Some(format!("RBAC: allowed by {}", describe(binding, subject)));
+                    reason = Some(allowed_by(binding, subject));
                 }
                 reason.is_none()
             }
@@ -227,7 +228,7 @@ impl Policy {
     }
 
     /// Calls back with every binding of the user until the callback answers false.
-    fn visit<'a>(&'a self, user: &User, namespace: &str, mut each: impl FnMut(Result<(&'a Binding, &'a Subject, &'a [Rule]), RoleNotFound>) -> bool) {
+    fn visit<'a>(&'a self, user: &'a User, namespace: &str, mut each: impl FnMut(Result<(&'a Binding, &'a Subject, &'a [Rule]), RoleNotFound>) -> bool) {
         let cluster = self.scopes.get("");
         let local = if namespace.is_empty() { None } else { self.scopes.get(namespace) };
         for scope in [cluster, local].into_iter().flatten() {
@@ -268,9 +269,10 @@ impl Scope {
         }
     }
 
-    fn candidates(&self, user: &User) -> Vec<&Binding> {
-        let keys = std::iter::once(SubjectKey::User(user.name.clone())).chain(user.groups.iter().map(|g| SubjectKey::Group(g.clone())));
-        let mut found: Vec<&Binding> = keys.filter_map(|key| self.by_subject.get(&key)).flatten().map(|binding| &**binding).collect();
+    fn candidates<'a>(&'a self, user: &'a User) -> Vec<&'a Binding> {
+        let by_subject: &HashMap<SubjectKey<'a>, _> = &self.by_subject;
+        let keys = std::iter::once(SubjectKey::User(user.name.as_str().into())).chain(user.groups.iter().map(|g| SubjectKey::Group(g.into())));
+        let mut found: Vec<&Binding> = keys.filter_map(|key| by_subject.get(&key)).flatten().map(|binding| &**binding).collect();
         found.sort_by(|a, b| b.subjects.len().cmp(&a.subjects.len()).then_with(|| a.name.cmp(&b.name)));
         found.dedup_by(|a, b| a.name == b.name);
         found
@@ -278,11 +280,11 @@ impl Scope {
 }
 
 impl Binding {
-    fn keys(&self) -> impl Iterator<Item = SubjectKey> {
+    fn keys(&self) -> impl Iterator<Item = SubjectKey<'static>> {
         self.subjects.iter().filter_map(|s| match s.kind.as_str() {
-            "User" => Some(SubjectKey::User(s.name.clone())),
-            "Group" => Some(SubjectKey::Group(s.name.clone())),
-            "ServiceAccount" => s.account_user(&self.namespace).map(SubjectKey::User),
+            "User" => Some(SubjectKey::User(s.name.clone().into())),
+            "Group" => Some(SubjectKey::Group(s.name.clone().into())),
+            "ServiceAccount" => s.account_user(&self.namespace).map(|name| SubjectKey::User(name.into())),
             _ => None,
         })
     }
@@ -309,18 +311,19 @@ impl Subject {
             let namespace = if self.namespace.is_empty() { binding_namespace } else { &self.namespace };
             return format!("ServiceAccount {}", quote(&format!("{}/{namespace}", self.name)));
         }
-        format!("{} {}", self.kind, quote(&self.name))
+        [&self.kind, " ", &quote(&self.name)].concat()
     }
 }
 
-fn describe(binding: &Binding, subject: &Subject) -> String {
+/// Every allowed request gets this text for its audit event, so it is joined in one step.
+fn allowed_by(binding: &Binding, subject: &Subject) -> String {
     let (kind, name) = if binding.namespace.is_empty() {
         ("ClusterRoleBinding", binding.name.clone())
     } else {
         ("RoleBinding", format!("{}/{}", binding.name, binding.namespace))
     };
     let role = &binding.role_ref;
-    format!("{kind} {} of {} {} to {}", quote(&name), role.kind, quote(&role.name), subject.describe(&binding.namespace))
+    ["RBAC: allowed by ", kind, " ", &quote(&name), " of ", &role.kind, " ", &quote(&role.name), " to ", &subject.describe(&binding.namespace)].concat()
 }
 
 /// Errors as upstream joins them: one plain, several in brackets, repeats once.

@@ -12,6 +12,7 @@ pub mod bootstrap;
 mod hand;
 mod level;
 mod machine;
+mod matching;
 mod rules;
 mod schema;
 

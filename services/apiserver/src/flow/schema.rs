@@ -1,10 +1,9 @@
 //! FlowSchemas: which priority level a request belongs to, and which flow within it.
 
-use std::borrow::Cow;
-
 use serde_json::Value;
 use wheelhouse_access::User;
 
+use super::matching::Rule;
 use crate::request::path::RequestInfo;
 
 /// Its precedence comes last; it exists even if its object does not.
@@ -17,8 +16,7 @@ pub struct Schema {
     pub level: String,
     precedence: i64,
     distinguisher: Distinguisher,
-    /// `spec.rules`, as stored: classification walks it directly.
-    rules: Vec<Value>,
+    rules: Vec<Rule>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,7 +40,7 @@ impl Schema {
                 Some("ByNamespace") => Distinguisher::Namespace,
                 _ => Distinguisher::None,
             },
-            rules: spec["rules"].as_array().cloned().unwrap_or_default(),
+            rules: Rule::read_all(&spec["rules"]),
         }
     }
 
@@ -68,7 +66,7 @@ impl Schema {
     }
 
     pub fn matches(&self, user: &User, info: &RequestInfo) -> bool {
-        self.rules.iter().any(|rule| each(&rule["subjects"]).any(|subject| is_subject(subject, user)) && is_target(rule, info))
+        self.rules.iter().any(|rule| rule.matches(user, info))
     }
 
     /// What tells this request's flow from the others of the schema.
@@ -79,48 +77,6 @@ impl Schema {
             Distinguisher::Namespace => &info.namespace,
         }
     }
-}
-
-fn each(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
-}
-
-/// Whether a list of words has the word, or is the one word `*`.
-fn holds(list: &Value, word: &str) -> bool {
-    each(list).any(|entry| entry == word || entry == "*")
-}
-
-fn is_subject(subject: &Value, user: &User) -> bool {
-    let name = |part: &str| subject[part]["name"].as_str().unwrap_or_default();
-    match subject["kind"].as_str() {
-        Some("User") => matches!(name("user"), wanted if wanted == "*" || wanted == user.name),
-        Some("Group") => matches!(name("group"), wanted if wanted == "*" || user.in_group(wanted)),
-        Some("ServiceAccount") => {
-            let (namespace, wanted) = (&subject["serviceAccount"]["namespace"], name("serviceAccount"));
-            let account = user.name.strip_prefix("system:serviceaccount:").and_then(|rest| rest.split_once(':'));
-            account.is_some_and(|(of, account)| namespace == of && (wanted == "*" || wanted == account))
-        }
-        _ => false,
-    }
-}
-
-fn is_target(rule: &Value, info: &RequestInfo) -> bool {
-    if !info.is_resource {
-        let urls = |rule: &Value| each(&rule["nonResourceURLs"]).filter_map(Value::as_str).any(|url| is_url(url, &info.path));
-        return each(&rule["nonResourceRules"]).any(|rule| holds(&rule["verbs"], &info.verb) && urls(rule));
-    }
-    let resource: Cow<'_, str> =
-        if info.subresource.is_empty() { info.resource.as_str().into() } else { format!("{}/{}", info.resource, info.subresource).into() };
-    each(&rule["resourceRules"]).any(|rule| {
-        let place = if info.namespace.is_empty() { rule["clusterScope"] == true } else { holds(&rule["namespaces"], &info.namespace) };
-        place && holds(&rule["verbs"], &info.verb) && holds(&rule["resources"], &resource) && holds(&rule["apiGroups"], &info.group)
-    })
-}
-
-/// A path, or everything below one that ends in `/*`.
-fn is_url(rule: &str, path: &str) -> bool {
-    let prefix = rule.strip_suffix('*').unwrap_or(rule);
-    rule == "*" || rule == path || path.strip_prefix(prefix.trim_end_matches('/')).is_some_and(|rest| rest.starts_with('/'))
 }
 
 #[cfg(test)]

@@ -23,6 +23,9 @@ pub async fn get(call: &Call<'_>) -> Answer<Reply> {
     let resource = call.resource();
     let record = snapshot.get(&call.key()).ok_or_else(|| Status::not_found(&resource.group_resource, call.name()))?;
     let record = conversion::record(call.server, resource, record).await?;
+    if form.verified.is_intact(resource, &record) {
+        return object_reply(&form, StatusCode::OK, record.mod_revision, &record.value);
+    }
     let readable = repair::readable(resource, &record.value)?;
     call.warn(readable.warnings);
     object_reply(&form, StatusCode::OK, record.mod_revision, &readable.value)
