@@ -32,7 +32,7 @@ pub async fn run(client: &Client, fixture: &'static Fixture) -> Result<Work> {
         watchers.spawn(async move {
             let watch = Watch::start(&client, worker, &format!("{}?watch=true", fixture.collection()), "", Format::Json).await?;
             drop(starting);
-            receive(watch, fixture.count).await
+            receive(watch, fixture.total()).await
         });
     }
     drop(starting);
@@ -48,7 +48,7 @@ pub async fn run(client: &Client, fixture: &'static Fixture) -> Result<Work> {
     }
     let extra = |name: &str, at: Instant| Extra { name: name.to_owned(), value: (at - started).as_secs_f64() * 1e3, unit: "ms" };
     let extras = vec![extra("watch_start_established", sent), extra("watch_start_synced", synced)];
-    Ok(Work { operations: WATCHERS as u64 * (fixture.count + 1), elapsed: started.elapsed(), latencies, bytes: None, extras })
+    Ok(Work { operations: WATCHERS as u64 * (fixture.total() + 1), elapsed: started.elapsed(), latencies, bytes: None, extras })
 }
 
 async fn receive(mut watch: Watch, objects: u64) -> Result<Arrivals> {

@@ -33,11 +33,25 @@ impl Fixture {
         format!("/api/v1/namespaces/{}/{}/{}", self.namespace, self.plural, objects::name(number % self.count))
     }
 
+    /// The number of objects in the collection, which for ConfigMaps includes `kube-root-ca.crt`.
+    pub fn total(&self) -> u64 {
+        self.count + u64::from(self.has_root_ca())
+    }
+
+    fn has_root_ca(&self) -> bool {
+        self.plural == "configmaps"
+    }
+
     pub async fn create(&self, client: &Client) -> Result<()> {
         client.ensure("/api/v1/namespaces", objects::named("Namespace", self.namespace)).await?;
         // Pods need it, and the peer has no controller that creates it.
         client.ensure(&format!("/api/v1/namespaces/{}/serviceaccounts", self.namespace), objects::named("ServiceAccount", "default")).await?;
         let path = self.collection();
-        load::all(WORKERS, self.count, |number| client.post(number as usize, &path, (self.body)(number))).await
+        load::all(WORKERS, self.count, |number| client.post(number as usize, &path, (self.body)(number))).await?;
+        if self.has_root_ca() {
+            // Wheelhouse's controller has created it by now. The peer gets one too, so that both have the same number of objects.
+            client.ensure(&path, objects::named("ConfigMap", "kube-root-ca.crt")).await?;
+        }
+        Ok(())
     }
 }

@@ -22,7 +22,7 @@ pub async fn measure(client: &Client, meter: &Meter, row: &str, fixture: &'stati
     let first = read(client.get(0, &fixture.collection(), format).await?).await?;
     let cold = started.elapsed();
     let items = count_items(&first, format)?;
-    ensure!(items as u64 == fixture.count, "the list has {items} items instead of {}", fixture.count);
+    ensure!(items as u64 == fixture.total(), "the list has {items} items instead of {}", fixture.total());
     let expected = first.len() as u64;
     drop(first);
 

@@ -54,7 +54,7 @@ impl Meter {
     }
 
     /// Waits until the servers are idle, and returns their CPU time.
-    async fn settle(&self) -> Result<Duration> {
+    pub async fn settle(&self) -> Result<Duration> {
         let started = Instant::now();
         let mut before = self.cpu()?;
         loop {

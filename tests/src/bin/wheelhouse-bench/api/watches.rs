@@ -37,6 +37,8 @@ struct Received {
 }
 
 pub async fn measure(client: &Client, meter: &Meter, fixture: &'static Fixture, shape: Shape, time: Duration) -> Result<Reading> {
+    // A controller that is still filling the new namespace would add events.
+    meter.settle().await?;
     let from = current_version(client, &fixture.collection()).await?;
     let path = format!("{}?watch=true", fixture.collection());
     let watches = try_join_all((0..shape.watchers).map(|worker| Watch::start(client, worker, &path, &from, shape.format))).await?;
