@@ -12,7 +12,7 @@ use bytes::Bytes;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use serde_json::{Value, json};
-use wheelhouse_access::bootstrap::{Change, TEXTS, plan};
+use wheelhouse_access::bootstrap::{Change, Operation, TEXTS, plan};
 use wheelhouse_client::{Client, ClientError, Identity};
 use wheelhouse_kinds::core::service::ranges::DEFAULT_RANGE;
 use wheelhouse_meta::GroupResource;
@@ -34,6 +34,11 @@ const LAST_WITHOUT_SLICES: &[u8] = b"/registry/core/services/default/kubernetes"
 
 /// Where the store notes which version of the policy the cluster has. It is no object.
 const POLICY_VERSION: &[u8] = b"/registry/bootstrap/policy";
+
+const RBAC: &str = "rbac.authorization.k8s.io";
+
+/// Policy objects that are written at once, so that they share log entries. A new cluster has about 150.
+const POLICY_WRITES: usize = 32;
 
 /// The domain of Services' names, which serving certificates of the API name as well.
 const CLUSTER_DOMAIN: &str = "cluster.local";
@@ -115,7 +120,6 @@ impl Bootstrap<'_> {
 
     /// Roles and bindings of the bootstrap policy.
     async fn policy(&self) -> Result<(), BootstrapError> {
-        const GROUP: &str = "rbac.authorization.k8s.io";
         let nodes = self.server.config.node_network.is_some();
         let version = policy_version(nodes);
         let noted = self.server.storage.local().get(POLICY_VERSION).map(|record| record.value.clone());
@@ -123,31 +127,36 @@ impl Bootstrap<'_> {
             return Ok(());
         }
         let operations = plan(&self.server.security.lookups(), nodes);
-        for operation in operations {
-            let object = operation.object;
-            let plural = object.kind.resource();
-            let failed = |source| BootstrapError { what: format!("{plural} {}", object.name), source };
-            let api = self.client.api(GROUP, "v1", plural, &object.namespace);
-            let done = match operation.change {
-                Change::Create => api.create::<Value>(&object.body).await.map(|_| ()),
-                Change::Update => api.update::<Value>(&object.name, "", &object.body).await.map(|_| ()),
-                Change::Replace => match api.delete(&object.name, &Default::default()).await {
-                    Ok(_) => api.create::<Value>(&object.body).await.map(|_| ()),
-                    Err(error) => Err(error),
-                },
-            };
-            match done {
-                // Another leader's run, or an administrator, was faster.
-                Err(error) if error.is_already_exists() || error.is_conflict() => {}
-                done => done.map_err(failed)?,
-            }
+        let changes: Vec<_> = operations.into_iter().map(|operation| self.change_policy(operation).boxed()).collect();
+        let mut changes = futures::stream::iter(changes).buffer_unordered(POLICY_WRITES).boxed();
+        while let Some(change) = changes.next().await {
+            change?;
         }
         // Whoever fails to note it compares once more than needed.
         let txn = Txn::default().put(Bytes::from_static(POLICY_VERSION), version);
-        if let Err(status) = self.server.storage.commit(txn, None, &GroupResource::new(GROUP, "clusterroles")).await {
+        if let Err(status) = self.server.storage.commit(txn, None, &GroupResource::new(RBAC, "clusterroles")).await {
             tracing::info!(error = %status, "failed to record the version of the bootstrap policy");
         }
         Ok(())
+    }
+
+    async fn change_policy(&self, operation: Operation) -> Result<(), BootstrapError> {
+        let object = operation.object;
+        let plural = object.kind.resource();
+        let api = self.client.api(RBAC, "v1", plural, &object.namespace);
+        let done = match operation.change {
+            Change::Create => api.create::<Value>(&object.body).await.map(|_| ()),
+            Change::Update => api.update::<Value>(&object.name, "", &object.body).await.map(|_| ()),
+            Change::Replace => match api.delete(&object.name, &Default::default()).await {
+                Ok(_) => api.create::<Value>(&object.body).await.map(|_| ()),
+                Err(error) => Err(error),
+            },
+        };
+        match done {
+            // Another leader's run, or an administrator, was faster.
+            Err(error) if error.is_already_exists() || error.is_conflict() => Ok(()),
+            done => done.map_err(|source| BootstrapError { what: format!("{plural} {}", object.name), source }),
+        }
     }
 
     /// Flow schemas and priority levels, where their kinds are served.
