@@ -146,6 +146,11 @@ impl WatchHub {
 
     /// Drops the state until a reader needs it and calls `reload`. Nothing may be published until it is [restored](Self::restore).
     pub fn unload(&self, reload: Reload) {
+        let revision = self.root.outline().revision();
+        // Their batches would keep the newest records in memory.
+        for bucket in self.buckets.read().values() {
+            *bucket.recent.lock() = Recent { floor: revision, batches: VecDeque::new() };
+        }
         self.root.unload(reload);
     }
 

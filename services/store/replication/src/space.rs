@@ -77,6 +77,7 @@ impl Group {
             _ => CommitError::DiskFull,
         };
         let Command::Txn { txn, .. } = command else { return Err(refusal) };
+        self.machine.load().map_err(|_| CommitError::Stopped)?;
         let growth = Growth::of(txn, &self.machine.hub().snapshot());
         if self.quota.overdraft.draw(growth, quota) { Ok(()) } else { Err(refusal) }
     }
