@@ -69,7 +69,9 @@ fn compare(settings: &Settings) -> Result<()> {
         for (index, row) in settings.rows.iter().enumerate() {
             let lacks_scheduler = matches!(row.load, Load::Pods) && peer.is_some() && !has_scheduler;
             let peer = peer.as_mut().filter(|_| !lacks_scheduler);
-            let (own, other) = both(row, settings, &mut ours, peer, index % 2 == 1).await;
+            // The peer goes first in the last row: after `pods`, our node controller would take CPU time from it.
+            let is_peer_first = (settings.rows.len() - index) % 2 == 1;
+            let (own, other) = both(row, settings, &mut ours, peer, is_peer_first).await;
             report.row(row, &own, other.as_ref(), lacks_scheduler.then_some(peers::KUBE_SCHEDULER));
         }
         report.memory(ours.memory_after_load(), peer.as_ref().map(Side::memory_after_load));
