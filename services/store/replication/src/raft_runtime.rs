@@ -21,11 +21,7 @@ pub fn seed(seed: u64) {
 /// Polls `work` in the caller's task, but makes the tasks that it spawns run on `runtime`.
 pub async fn spawning_on<F: Future>(runtime: &tokio::runtime::Handle, work: F) -> F::Output {
     let mut work = std::pin::pin!(work);
-    std::future::poll_fn(|cx| {
-        let _entered = runtime.enter();
-        work.as_mut().poll(cx)
-    })
-    .await
+    std::future::poll_fn(|cx| crate::blocking::enter(runtime, || work.as_mut().poll(cx))).await
 }
 
 #[derive(Debug)]
