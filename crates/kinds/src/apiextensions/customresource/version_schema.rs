@@ -12,8 +12,8 @@ use super::validate::Validator;
 
 /// The schema of a version of a custom resource. It depends on nothing but its JSON text, so versions and clusters can share it.
 ///
-/// Most installed definitions have no objects, and a JSON tree takes many times the memory of its text. So the tree is built for the first
-/// request to the resource, and the rules for the first write.
+/// Most installed definitions have no objects, and a JSON tree takes many times the memory of its text. So the first request to the
+/// resource builds only the structure. The tree is kept from the first object on, and the rules from the first write.
 #[derive(Default)]
 pub struct VersionSchema {
     json: Box<str>,
@@ -35,7 +35,7 @@ impl VersionSchema {
 
     /// Whether more than the text is in memory.
     pub fn is_compiled(&self) -> bool {
-        self.validator.get().is_some()
+        self.validator.get().is_some() || self.structure.get().is_some()
     }
 
     pub(super) fn validator(&self) -> &Validator {
@@ -48,7 +48,10 @@ impl VersionSchema {
 
     /// The schema for decoding, pruning and server-side apply.
     pub(super) fn structure(&self) -> &Schema {
-        self.structure.get_or_init(|| schema::of_object(self.props()))
+        self.structure.get_or_init(|| match self.validator.get() {
+            Some(validator) => schema::of_object(validator.props()),
+            None => schema::of_object(&self.parse()),
+        })
     }
 
     pub(super) fn rules(&self) -> &Rules {
