@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The time between two rounds, for each watch of the crowd. Waking then takes less than a tenth of a core.
-const PAUSE_PER_WATCH: Duration = Duration::from_micros(50);
+/// The time between two rounds, for each watch of the crowd. A wake-up takes about 10 µs, so waking then takes a twentieth of a core.
+const PAUSE_PER_WATCH: Duration = Duration::from_micros(200);
 
 /// No event waits longer than this for its round.
 const MAX_PAUSE: Duration = Duration::from_millis(25);
@@ -48,15 +48,15 @@ mod tests {
     #[test]
     fn only_rounds_after_a_burst_wait_and_a_quiet_period_restores_the_burst() {
         let (mut pace, mut now) = (Pace::default(), Instant::now());
-        assert_eq!(waits(&mut pace, &mut now, 100), [0, 0, 0, 0, 5, 5]);
-        now += Duration::from_millis(20);
-        assert_eq!(waits(&mut pace, &mut now, 100), [0, 0, 0, 0, 5, 5]);
+        assert_eq!(waits(&mut pace, &mut now, 100), [0, 0, 0, 0, 20, 20]);
+        now += Duration::from_millis(80);
+        assert_eq!(waits(&mut pace, &mut now, 100), [0, 0, 0, 0, 20, 20]);
     }
 
     #[test]
     fn the_wait_is_bounded_and_shrinks_with_the_crowd() {
         let (mut pace, mut now) = (Pace::default(), Instant::now());
         assert_eq!(waits(&mut pace, &mut now, 10_000), [0, 0, 0, 0, 25, 25]);
-        assert_eq!(waits(&mut pace, &mut now, 20), [1; 6]);
+        assert_eq!(waits(&mut pace, &mut now, 20), [4; 6]);
     }
 }
