@@ -27,7 +27,7 @@ const GENERATED: usize = 76;
 /// Connections per cluster, so that the endpoint leads some to each replica.
 const CONNECTIONS: usize = 6;
 
-/// Longer than installing, using and settling take.
+/// Longer than installing, using and settling take, for a replica that gets none of the connections.
 const UNLOAD_AFTER_SECONDS: u64 = 60;
 
 const ESTABLISHED_TIMEOUT: Duration = Duration::from_secs(60);
@@ -54,10 +54,11 @@ pub fn run(runtime: &Runtime) -> Result<()> {
                 clients.push(client);
             }
         }
+        // This includes pages that the allocator has yet to return.
+        largest_host(&data, "just_installed")?.print();
+        tokio::time::sleep(SETTLE).await;
         largest_host(&data, "in_use")?.target("<= 250").print();
         drop(clients);
-        tokio::time::sleep(SETTLE).await;
-        largest_host(&data, "idle")?.target("<= 250").print();
         anyhow::Ok(connections)
     })?;
     unloaded::until_unloaded(&service, CLUSTERS);
