@@ -13,6 +13,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tokio::sync::watch;
 use tracing::{error, warn};
+use wheelhouse_base::Revision;
 use wheelhouse_client::resources::Resources;
 use wheelhouse_kinds::view::{Key, ObjectChange, ObjectRef, Record, ResourceName, View};
 use wheelhouse_mvcc::{EventKind, KeyRange, KeyValue, Snapshot};
@@ -41,16 +42,24 @@ pub struct Feed {
     published: watch::Sender<Arc<View>>,
     view: View,
     cpu: Option<CpuShare>,
+    /// The revision of the first list, if not the newest.
+    start: Option<Revision>,
 }
 
 impl Feed {
     pub fn new(store: Arc<dyn Store>, resources: Arc<Resources>, consumers: Vec<Arc<dyn Consumer>>) -> Self {
-        Self { store, resources, consumers, published: watch::Sender::new(Arc::new(View::default())), view: View::default(), cpu: None }
+        let published = watch::Sender::new(Arc::new(View::default()));
+        Self { store, resources, consumers, published, view: View::default(), cpu: None, start: None }
     }
 
     /// Decodes large snapshots and batches in the cluster's CPU slots.
     pub(crate) fn with_cpu(self, cpu: Option<CpuShare>) -> Self {
         Self { cpu, ..self }
+    }
+
+    /// Lists at `revision` if the history still has it, so that consumers receive everything later as changes, deletions included.
+    pub(crate) fn starting_at(self, revision: Option<Revision>) -> Self {
+        Self { start: revision, ..self }
     }
 
     /// The newest view. Its revision is 0 until the first load.
@@ -61,13 +70,19 @@ impl Feed {
     /// Runs until the store stops.
     pub async fn run(mut self) {
         loop {
-            let snapshot = self.store.snapshot();
+            let mut snapshot = self.store.snapshot();
+            if let Some(earlier) = self.start.take().and_then(|revision| snapshot.at(revision).ok()) {
+                snapshot = earlier;
+            }
             let slots = self.slots_for(snapshot.range(REGISTRY_PREFIX.as_bytes(), None).map(|kv| &**kv), HEAVY_SNAPSHOT_BYTES);
             match slots {
                 Some(cpu) => cpu.compute("feed", || self.load(&snapshot)).await,
                 None => self.load(&snapshot),
             }
-            match self.follow(snapshot.revision()).await {
+            let listed = snapshot.revision();
+            // Otherwise it would keep every listed version in memory for as long as the watch lasts.
+            drop(snapshot);
+            match self.follow(listed).await {
                 WatchError::Stopped => return,
                 error => warn!(%error, "controller cache fell behind the watch history; relisting"),
             }
@@ -163,7 +178,9 @@ impl Feed {
         let place = self.resources.find(&resource)?;
         let api_version = if resource.group.is_empty() { place.stored_version } else { format!("{}/{}", resource.group, place.stored_version) };
         let is_definition = resource == DEFINITIONS;
-        match Record::parse(resource, key, api_version, place.kind, kv.mod_revision, without_managed_fields(&kv.value)) {
+        // A definition's managed fields are short, and leaving them out would copy its schemas.
+        let body = if is_definition { kv.value.clone() } else { without_managed_fields(&kv.value) };
+        match Record::parse(resource, key, api_version, place.kind, kv.mod_revision, body) {
             Ok(record) => {
                 if is_definition {
                     self.resources.define(&record.value());
@@ -251,6 +268,28 @@ mod tests {
         assert!(parse_key(&registry, b"/registry/ranges/servicenodeports/30001").is_none(), "allocations are no objects");
         assert!(parse_key(&registry, b"/registry/core/configmaps").is_none());
         assert!(parse_key(&registry, b"/elsewhere/\xff").is_none());
+    }
+
+    #[tokio::test]
+    async fn a_feed_that_starts_at_an_earlier_revision_reports_later_deletions() {
+        struct Deletions(tokio::sync::mpsc::Sender<Key>);
+        impl Consumer for Deletions {
+            fn changed(&self, _: &View, changes: &[ObjectChange]) {
+                changes.iter().filter(|change| change.new.is_none()).for_each(|change| self.0.try_send(change.reference.key.clone()).unwrap());
+            }
+        }
+        let store = Arc::new(wheelhouse_store::MemoryStore::default());
+        let commit = |txn| store.commit(wheelhouse_mvcc::Command::Txn { txn, fence: None });
+        let key = "/registry/core/configmaps/a/b";
+        commit(wheelhouse_mvcc::Txn::default().put(key, r#""name":"b"}}"#)).await.unwrap();
+        let before = store.snapshot().revision();
+        commit(wheelhouse_mvcc::Txn::default().delete(key)).await.unwrap();
+
+        let (deleted, mut deletions) = tokio::sync::mpsc::channel(1);
+        let resources = Resources::new(Arc::new(Registry::new(Profile::Tenant)));
+        let feed = Feed::new(store.clone(), resources, vec![Arc::new(Deletions(deleted))]).starting_at(Some(before));
+        tokio::spawn(feed.run());
+        assert_eq!(deletions.recv().await, Some(Key::new("a", "b")));
     }
 
     #[test]

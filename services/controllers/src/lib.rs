@@ -23,7 +23,7 @@ pub mod storage;
 use std::sync::Arc;
 
 use tokio::task::JoinSet;
-use wheelhouse_base::Clock;
+use wheelhouse_base::{Clock, Revision};
 use wheelhouse_client::events::EventRecorder;
 use wheelhouse_client::executor::Executor;
 use wheelhouse_client::resources::Resources;
@@ -66,14 +66,16 @@ impl Controllers {
 
     /// As [`prepare`](Self::prepare), with the CPU slots for decoding and reconciling large objects.
     pub fn prepare_with(self, cpu: Option<CpuShare>) -> (tokio::sync::watch::Receiver<Arc<View>>, impl Future<Output = ()> + Send) {
-        let (views, _, running) = self.prepare_with_backlog(cpu);
+        let (views, _, running) = self.prepare_with_backlog(cpu, None);
         (views, running)
     }
 
     /// As [`prepare_with`](Self::prepare_with), for a caller that stops the controllers when they have no work.
+    /// `stopped_at` is the revision at which it did so last: these controllers continue from there.
     pub fn prepare_with_backlog(
         self,
         cpu: Option<CpuShare>,
+        stopped_at: Option<Revision>,
     ) -> (tokio::sync::watch::Receiver<Arc<View>>, Arc<Backlog>, impl Future<Output = ()> + Send) {
         let mut drivers = Vec::new();
         let resources = Resources::new(self.registry);
@@ -97,7 +99,7 @@ impl Controllers {
         consumers.extend(drivers.iter().map(|(driver, _)| driver.clone() as Arc<dyn Consumer>));
         let backlog = Arc::new(Backlog::new(drivers.iter().map(|(driver, _)| driver.clone()).collect()));
         consumers.push(backlog.clone());
-        let feed = Feed::new(self.store, resources, consumers).with_cpu(cpu.clone());
+        let feed = Feed::new(self.store, resources, consumers).with_cpu(cpu.clone()).starting_at(stopped_at);
         let views = feed.subscribe();
         let subscription = views.clone();
         let running = async move {

@@ -137,20 +137,23 @@ impl LeaderContext {
 
     /// Controllers and scheduler, for as long as they are polled. In an idle cluster they stop until the next write.
     async fn control(&self, held: bool) {
+        let mut stopped_at = None;
         // Boxed, so that stopped controllers leave no state behind.
-        while let Some(revision) = Box::pin(self.control_until_unused(held)).await
+        while let Some(revision) = Box::pin(self.control_until_unused(held, stopped_at)).await
             && self.replica.until_write_after(revision).await
-        {}
+        {
+            stopped_at = Some(revision);
+        }
     }
 
     /// Returns the revision at which the controllers stopped for lack of work, or `None` if the store has stopped.
-    async fn control_until_unused(&self, held: bool) -> Option<Revision> {
+    async fn control_until_unused(&self, held: bool, stopped_at: Option<Revision>) -> Option<Revision> {
         let mut controllers = self.controllers();
         controllers.reconcilers.retain(|reconciler| !(held && HELD_CONTROLLERS.contains(&reconciler.name())));
         let new_scheduler = || Scheduler::new(self.client(), Arc::new(SystemClock), SchedulerMetrics::new(self.replica.server.metrics()));
         let scheduler = (self.host.scheduler && !held).then(new_scheduler);
         controllers.consumers.extend(scheduler.iter().map(|s| Arc::clone(s) as Arc<dyn Consumer>));
-        let (views, backlog, running) = controllers.prepare_with_backlog(Some(self.replica.server.cpu().clone()));
+        let (views, backlog, running) = controllers.prepare_with_backlog(Some(self.replica.server.cpu().clone()), stopped_at);
         let scheduling = async {
             match scheduler {
                 Some(scheduler) => scheduler.run_with(views, Some(self.replica.server.cpu().clone())).await,
