@@ -89,7 +89,8 @@ impl http_body::Body for Tracked {
     type Error = Infallible;
 
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Infallible>>> {
-        if self.rest.is_empty() {
+        // Empty pieces are skipped: the `h2` crate, and so every Rust client, closes a connection after 100 empty DATA frames.
+        while self.rest.is_empty() {
             let polled = Pin::new(&mut self.body).poll_frame(cx);
             self.set_waiting(polled.is_ready());
             let Some(Ok(frame)) = std::task::ready!(polled) else { return Poll::Ready(None) };
@@ -156,5 +157,16 @@ mod tests {
         assert_eq!(closed_after(&backlog, &account).await, Some(10));
         assert!(watch.frame().now_or_never().is_none());
         assert_eq!(closed_after(&backlog, &account).await, None, "the client has read everything");
+    }
+
+    #[tokio::test]
+    async fn empty_pieces_are_not_sent() {
+        let pieces = ["", "a", "", "", "b", ""].map(Bytes::from);
+        let mut body = Arc::new(Backlog::default()).track(Body::pieces(pieces.into_iter()));
+        let mut frames = Vec::new();
+        while let Some(frame) = http_body_util::BodyExt::frame(&mut body).await {
+            frames.push(frame.unwrap().into_data().unwrap());
+        }
+        assert_eq!(frames, ["a", "b"]);
     }
 }
