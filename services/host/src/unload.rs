@@ -8,7 +8,7 @@
 //! A small cluster's controllers stop as soon as its group hibernates: they take more memory than its records, and start within milliseconds.
 //!
 //! The replica keeps its Raft node, its keys and its route, so it stays ready and other hosts notice nothing. Nothing has to wake it either:
-//! the store and the caches load for whoever reads them next, and the controllers start with the next write.
+//! the store and the caches load for their next reader, and the controllers start with the next write.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -92,7 +92,7 @@ pub trait Watch: Send {
     /// The next revision's events that fall into the range. Cancel-safe: a dropped future loses nothing.
     async fn next(&mut self) -> Result<Changes, WatchError>;
 
-    /// Like [`next`](Self::next) for a revision that the cursor has at hand, without waiting or copying. False if it has none at hand, which does
+    /// Like [`next`](Self::next) for a revision that the cursor has at hand, without waiting or copying. False if there is no such revision, which does
     /// not mean that `next` would wait.
     fn visit_next(&mut self, _visit: &mut dyn FnMut(&wheelhouse_mvcc::Event)) -> Result<bool, WatchError> {
         Ok(false)

@@ -1,4 +1,4 @@
-//! Drops an unused state from memory, and reads it back for whoever needs it next.
+//! Drops an unused state from memory, and reads it back at its next use.
 //!
 //! ```text
 //! Loaded ── unload: flush, wait for the disk, nothing applied meanwhile ──▶ Unloaded
