@@ -6,6 +6,8 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
+
+use crate::wait::observe;
 use tempfile::NamedTempFile;
 
 /// Begins the line that curl writes after each body.
@@ -137,6 +139,7 @@ impl Https {
         let text = String::from_utf8_lossy(&output.stdout);
         let answers = parse(&text);
         assert_eq!(answers.len(), requests.len(), "curl: {}", String::from_utf8_lossy(&output.stderr));
+        observe(|| answers.iter().map(|answer| format!("status {}, curl exit code {}: {}\n", answer.status, answer.exit, answer.body)).collect());
         answers
     }
 

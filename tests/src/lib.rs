@@ -26,5 +26,5 @@ pub use service::{Kubectl, Options, Ran, Running, Service, Tenant, binary, holds
 pub use stream::{Ended, exec};
 pub use terraform::Terraform;
 pub use vm::{Lan, Vm, can_run, fetch};
-pub use wait::until;
+pub use wait::{observe, until};
 pub use writer::Writer;

@@ -11,7 +11,7 @@ use tempfile::TempDir;
 
 use crate::https::Https;
 use crate::process::Process;
-use crate::wait::until;
+use crate::wait::{observe, read_failed, until};
 
 /// A whole service starts within seconds on an idle machine; a test machine is not idle.
 const START_LIMIT: Duration = Duration::from_secs(120);
@@ -91,7 +91,9 @@ pub struct Ran {
 impl Ran {
     pub fn of_output(output: Output) -> Self {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-        Self { code: output.status.code().unwrap_or(-1), out: text(&output.stdout), err: text(&output.stderr) }
+        let ran = Self { code: output.status.code().unwrap_or(-1), out: text(&output.stdout), err: text(&output.stderr) };
+        observe(|| format!("exit code {}: {}{}", ran.code, ran.err, ran.out));
+        ran
     }
 
     /// Standard output; panics if the command failed.
@@ -403,10 +405,18 @@ impl Kubectl {
         Running { child, output }
     }
 
-    /// `kubectl get -o json`; null when it is not there.
+    /// `kubectl get -o json`; null if the server answers NotFound.
+    ///
+    /// Any other failure panics, except in [`until`], which discards that poll and continues.
     pub fn object(&self, what: &[&str]) -> Value {
         let ran = self.run(&[&["get", "-o", "json"], what].concat());
-        if ran.code == 0 { ran.json() } else { Value::Null }
+        if ran.code == 0 {
+            return ran.json();
+        }
+        if !ran.err.contains("Error from server (NotFound)") {
+            read_failed(&format!("kubectl get {}: {}", what.join(" "), ran.err));
+        }
+        Value::Null
     }
 
     /// Creates or changes what the manifest says.

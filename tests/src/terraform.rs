@@ -5,11 +5,11 @@ use std::process::{Child, Command, Stdio};
 
 use serde_json::Value;
 use tempfile::TempDir;
+use wheelhouse_test_support::installed;
 
 use crate::service::{Ran, Tenant, binary};
 
-const MISSING: &str = "terraform is not on the PATH. These tests run the real one, 1.5 or later (1.11 for all of them): take the archive for this \
-                       machine from HashiCorp's releases page, or their Debian repository, and put `terraform` on the PATH";
+const MISSING: &str = "terraform is not on the PATH; run these tests through `make test` or `make suite`, which install it";
 
 /// A root module and its state.
 pub struct Terraform {
@@ -124,16 +124,6 @@ impl Terraform {
         command.envs(self.environment.iter().map(|(name, value)| (name, value)));
         command
     }
-}
-
-/// The directory that a script in `tools/` prints. Exit code 3 means that micromamba is missing.
-fn installed(tool: &str, arguments: &[&str]) -> Option<PathBuf> {
-    let ran = Ran::of_output(Command::new(format!("../tools/{tool}")).args(arguments).output().expect("the tool runs"));
-    if ran.code == 3 {
-        eprintln!("SKIPPED: {}", ran.err);
-        return None;
-    }
-    Some(ran.ok().trim().into())
 }
 
 impl Default for Terraform {

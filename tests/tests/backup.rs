@@ -90,11 +90,7 @@ fn audit_event(service: &Service, cluster: &str, code: u16) -> Value {
 
 #[test]
 fn a_snapshot_restores_in_etcd_and_is_authorized_and_audited() {
-    let installed = run(Command::new("../tools/etcd").stderr(Stdio::inherit()));
-    if installed.code != 0 {
-        return eprintln!("SKIPPED: tools/etcd cannot install etcd here");
-    }
-    let programs = PathBuf::from(installed.out.trim());
+    let Some(programs) = wheelhouse_test_support::installed("etcd", &[]) else { return };
     let folder = Folder::new(&programs);
     let service = Service::start();
     let tenant = service.tenant("first");
@@ -142,7 +138,7 @@ fn a_snapshot_restores_in_etcd_and_is_authorized_and_audited() {
         let shared = folder.proxy(&tenant, &["--snapshots-for-all"]);
         until("another user saves a snapshot", SOON, || (as_another_user(&shared, "snapshot save other.db").code == 0).then_some(()));
     } else {
-        eprintln!("SKIPPED: only root can run etcdctl as another user");
+        wheelhouse_test_support::skip("needs root");
     }
 
     // Once its group is unbound, the certificate still opens the etcd API, but not the Kubernetes API.

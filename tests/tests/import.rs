@@ -21,11 +21,8 @@ const KUBEADM: &str = "--etcd-snapshot @old.db --pki @kubeadm --encryption-confi
 
 #[test]
 fn clusters_are_imported_with_their_objects_and_credentials() {
-    let installed = run(Command::new("../tools/etcd").stderr(Stdio::inherit()));
-    if installed.code != 0 {
-        return eprintln!("SKIPPED: tools/etcd cannot install etcd here");
-    }
-    let old = OldCluster::new(installed.out.trim().into());
+    let Some(programs) = wheelhouse_test_support::installed("etcd", &[]) else { return };
+    let old = OldCluster::new(programs);
     let service = Service::start();
     let [first, second] = ["first", "second"].map(|name| service.tenant(name));
 

@@ -24,6 +24,7 @@ const IMPURE: &[&str] = &["tokio", "hyper", "tonic", "rocksdb", "rustls", "openr
 /// Lower may not depend on higher. Crates of one layer may depend on each other where cargo allows it.
 const LAYERS: &[(u8, &[&str])] = &[
     (0, &["wheelhouse-features", "wheelhouse-base", "wheelhouse-schema", "wheelhouse-meta", "wheelhouse-cel", "wheelhouse-history"]),
+    (0, &["wheelhouse-test-support"]),
     (1, &["wheelhouse-kinds", "wheelhouse-pki", "wheelhouse-access", "wheelhouse-mvcc", "wheelhouse-etcd-file"]),
     (2, &["wheelhouse-runtime", "wheelhouse-client", "wheelhouse-store", "wheelhouse-rocks", "wheelhouse-net", "wheelhouse-streaming"]),
     (3, &["wheelhouse-replication", "wheelhouse-archive", "wheelhouse-etcd", "wheelhouse-controllers", "wheelhouse-tenant-client"]),
@@ -46,7 +47,7 @@ const LAYERS: &[(u8, &[&str])] = &[
         ],
     ),
     (5, &["wheelhouse-host", "wheelhouse-node", "wheelhouse-ec2", "wheelhouse-local"]),
-    (6, &["wheelhouse-tests", "wheelhouse-fuzz"]),
+    (6, &["wheelhouse-tests", "wheelhouse-fuzz", "wheelhouse-bench"]),
 ];
 
 struct Graph {

@@ -149,16 +149,7 @@ impl<'a> World<'a> {
 
     /// Waits until the group is what was ordered and that fulfils a wish.
     fn until_settled(&self, what: &str, wish: impl Fn(&[String]) -> bool) -> Vec<String> {
-        let mut last = Vec::new();
-        let started = Instant::now();
-        loop {
-            last = match self.settled_hosts() {
-                hosts if !hosts.is_empty() && wish(&hosts) => return hosts,
-                hosts if hosts.is_empty() => last,
-                hosts => hosts,
-            };
-            assert!(started.elapsed() < SOON, "{what}: last on {last:?}; {:#}", self.cluster());
-        }
+        until(what, SOON, || Some(self.settled_hosts()).filter(|hosts| !hosts.is_empty() && wish(hosts)))
     }
 
     fn placed(&self) -> (String, String) {

@@ -21,8 +21,8 @@ fn upstreams_kubelet_and_proxy_join() {
     if !can_run() {
         return;
     }
-    if let Some(name) = missing() {
-        eprintln!("skipped: upstream's {name} is not on PATH");
+    if missing().is_some() {
+        wheelhouse_test_support::skip("needs kubelet and kube-proxy on the PATH");
         return;
     }
     let lan = Lan::new();

@@ -5,9 +5,6 @@ use std::process::Command;
 
 use wheelhouse_tests::{Ran, Terraform, binary};
 
-/// A filesystem mirror with providers that are not ours, where there is one.
-const MIRROR: (&str, &str) = ("WHEELHOUSE_TERRAFORM_MIRROR", "/opt/tf-plugins");
-
 /// Where Terraform looks for what has no other host.
 const REGISTRY: &str = "registry.terraform.io";
 
@@ -51,21 +48,15 @@ fn no_module_reads_the_deprecated_region_name() {
     assert_eq!(ran.code, 1, "{}{}", ran.out, ran.err);
 }
 
-/// Whole configurations, as `terraform init` and `terraform validate` see them. The example with the kubernetes provider is left out where that
-/// provider is not at hand; without the AWS provider there is nothing to validate here, and the test says so.
+/// Whole configurations, as `terraform init` and `terraform validate` see them.
 #[test]
 fn configurations_are_valid() {
-    let mirror = std::env::var_os(MIRROR.0).map_or_else(|| PathBuf::from(MIRROR.1), PathBuf::from);
-    let has = |provider: &str| mirror.join(REGISTRY).join("hashicorp").join(provider).is_dir();
-    if !has("aws") {
-        eprintln!("skipped: the AWS provider is not in {}; {} names a mirror that has it", mirror.display(), MIRROR.0);
-        return;
-    }
+    let Some(mirror) = wheelhouse_test_support::installed("terraform-mirror", &[]) else { return };
     let mut wanted = vec!["examples/service", "examples/cluster", "modules/service", "modules/node-group"];
-    if has("kubernetes") {
+    if mirror.join(REGISTRY).join("hashicorp/kubernetes").is_dir() {
         wanted.push("examples/end-to-end");
     } else {
-        eprintln!("left out: examples/end-to-end, since the kubernetes provider is not in {}", mirror.display());
+        wheelhouse_test_support::skip("WHEELHOUSE_TERRAFORM_MIRROR lacks the kubernetes provider");
     }
     let mut terraform = Terraform::new();
     let copy = terraform.folder().join("copy");

@@ -102,7 +102,7 @@ mod tests {
         let (lanes, nice) = (Arc::new(Lanes::beside_current_runtime()), || getpriority_process(None).unwrap());
         let usual = nice();
         if !lanes.may_raise_priority || usual == 19 {
-            return eprintln!("SKIPPED: this process may not change its priority both ways");
+            return wheelhouse_test_support::skip("this process may not change its priority both ways");
         }
         let compute = move || {
             let give_up = Instant::now() + Duration::from_secs(60);

@@ -22,7 +22,7 @@ pub const SILENCE: Duration = Duration::from_millis(300);
 pub fn can_run() -> bool {
     let is_root = rustix::process::geteuid().is_root();
     if !is_root {
-        eprintln!("skipped: network namespaces need root");
+        wheelhouse_test_support::skip("needs root");
     }
     is_root
 }

@@ -348,7 +348,7 @@ fn ipv6_source_ranges_apply_behind_extension_headers() {
     assert_eq!(plain("2001:db8::200"), None);
 
     if std::process::Command::new("python3").arg("--version").output().is_err() {
-        eprintln!("skipped: sending extension headers needs python3");
+        wheelhouse_test_support::skip("needs python3");
         return;
     }
     let extended = |source: &str, timeout: std::time::Duration| {

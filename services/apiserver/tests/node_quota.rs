@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 #[allow(dead_code, reason = "each test binary uses its part of the harness")]
-mod common;
+use crate::common;
 
 use common::Harness;
 use serde_json::{Value, json};

@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "all of this is tests, their helpers too")]
 
 #[allow(dead_code, reason = "each test binary uses its part of the harness")]
-mod common;
+use crate::common;
 
 use std::sync::Arc;
 

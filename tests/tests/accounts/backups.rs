@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use wheelhouse_tests::{Kubectl, Ran, Tenant, until};
 
 use super::{run, string};
-use crate::SOON;
+use crate::service::SOON;
 
 const CONFIG: &str = "host a\n\tport 80\n\n---\n# end\n";
 

@@ -8,7 +8,7 @@ mod up;
 use serde_json::{Value, json};
 use wheelhouse_tests::{Service, Tenant, until};
 
-use crate::SOON;
+use crate::service::SOON;
 
 #[test]
 fn accounts_and_clusters_are_managed_from_the_command_line() {

@@ -8,7 +8,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use wheelhouse_tests::{Kubectl, Ran, Service, until};
 
 use super::{run, string};
-use crate::SOON;
+use crate::service::SOON;
 
 #[test]
 fn up_reports_failed_starts_and_resumes_on_another_address() {

@@ -5,7 +5,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 use wheelhouse_tests::{Kubectl, Ran, Request, Service, Tenant, binary, holds, until};
 
-use crate::{SOON, burn, create, get, now, object, set, until_archived, until_ready};
+use crate::archive::{SOON, burn, create, get, now, object, set, until_archived, until_ready};
 
 /// ConfigMaps of 256 KiB, so that loading them takes many transactions.
 const LARGE: usize = 64;

@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 use serde_json::json;
 use wheelhouse_tests::{Kubectl, Options, Ran, Service, binary, until};
 
-use crate::{SOON, burn, create, get, object, set, until_archived, until_ready};
+use crate::archive::{SOON, burn, create, get, object, set, until_archived, until_ready};
 
 struct Moto(Child);
 
@@ -19,12 +19,9 @@ impl Drop for Moto {
 
 #[test]
 fn service_is_recovered_from_s3_and_a_tenant_reads_its_own_copy() {
-    let installed = Command::new("../tools/moto").stderr(Stdio::inherit()).output().unwrap();
-    if !installed.status.success() {
-        return eprintln!("SKIPPED: tools/moto cannot install moto here ({})", installed.status);
-    }
+    let Some(program) = wheelhouse_test_support::installed("moto", &[]) else { return };
     let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port().to_string();
-    let mut moto = Command::new(String::from_utf8(installed.stdout).unwrap().trim());
+    let mut moto = Command::new(program);
     let _moto = Moto(moto.args(["-H", "127.0.0.1", "-p", &port]).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap());
     let endpoint = format!("http://127.0.0.1:{port}");
     until("moto has the bucket", SOON, || {

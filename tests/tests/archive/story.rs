@@ -6,7 +6,7 @@ use serde_json::json;
 use wheelhouse_base::{Clock, SystemClock, rfc3339};
 use wheelhouse_tests::{Kubectl, Ran, Service, Tenant, binary, until};
 
-use crate::{SOON, burn, create, get, now, object, revision, set, until_archived, until_ready};
+use crate::archive::{SOON, burn, create, get, now, object, revision, set, until_archived, until_ready};
 
 const PASSWORD: &str = "correct-horse-battery";
 

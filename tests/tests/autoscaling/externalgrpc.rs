@@ -11,7 +11,7 @@ use wheelhouse_node_groups::externalgrpc::api::{
 };
 use wheelhouse_tests::{binary, until};
 
-use crate::{Demo, TIMEOUT};
+use crate::autoscaling::{Demo, TIMEOUT};
 
 /// Starts with one node in `workers`, and deletes it.
 #[tokio::main(flavor = "current_thread")]

@@ -7,7 +7,7 @@ use std::process::Command;
 use serde_json::json;
 use wheelhouse_tests::{can_run, until};
 
-use crate::{Demo, TIMEOUT};
+use crate::autoscaling::{Demo, TIMEOUT};
 
 #[test]
 #[ignore = "slow; make soak runs it"]

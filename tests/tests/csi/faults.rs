@@ -7,8 +7,8 @@ use tonic::Code;
 use wheelhouse_tests::until;
 use wheelhouse_tests::workload::TIMEOUT;
 
-use crate::driver::{Fault, Step, TOPOLOGY_KEY};
-use crate::site::{DRIVER, Site, writer};
+use crate::csi::driver::{Fault, Step, TOPOLOGY_KEY};
+use crate::csi::site::{DRIVER, Site, writer};
 
 const SET_UP: [Step; 2] = [Step::Stage, Step::Publish];
 const TEAR_DOWN: [Step; 2] = [Step::Unpublish, Step::Unstage];

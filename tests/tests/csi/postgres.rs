@@ -1,26 +1,26 @@
-//! Debian's PostgreSQL on a claim that moves between nodes.
+//! PostgreSQL on a claim that moves between nodes.
 
 use serde_json::json;
+use wheelhouse_test_support::installed;
 use wheelhouse_tests::until;
 use wheelhouse_tests::workload::{TIMEOUT, pod};
 
-use crate::site::{DRIVER, Site, stateful_set};
+use crate::csi::site::{DRIVER, Site, stateful_set};
 
-/// The pod takes the programs and their libraries from this machine.
+/// The pod takes the programs and the C library from this machine.
 const HOST_PATHS: [&str; 4] = ["/usr", "/lib", "/lib64", "/etc/passwd"];
 const NOBODY: u32 = 65534;
 
 #[test]
 #[ignore = "slow; make soak runs it"]
 fn postgresql_keeps_its_rows_when_it_moves_and_when_its_node_reboots() {
-    let Some(version) = std::fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten().next() else {
-        return eprintln!("skipped: PostgreSQL is not installed");
-    };
+    let Some(prefix) = installed("postgresql", &[]) else { return };
+    let prefix = prefix.display().to_string();
     let Some(mut site) = Site::start() else { return };
-    let bin = version.path().join("bin").display().to_string();
+    let bin = format!("{prefix}/bin");
     let mut pod = pod("pg", &format!("set -e; test -d /data/pg || {bin}/initdb -U pg -D /data/pg; exec {bin}/postgres -D /data/pg -k ''"));
     pod["spec"]["securityContext"] = json!({"runAsUser": NOBODY, "fsGroup": NOBODY, "fsGroupChangePolicy": "OnRootMismatch"});
-    let paths = || HOST_PATHS.iter().enumerate().map(|(index, path)| (format!("host-{index}"), path));
+    let paths = || HOST_PATHS.into_iter().chain([prefix.as_str()]).enumerate().map(|(index, path)| (format!("host-{index}"), path));
     pod["spec"]["volumes"] = paths().map(|(name, path)| json!({"name": name, "hostPath": {"path": path}})).collect();
     let mounts = paths().map(|(name, path)| json!({"name": name, "mountPath": path, "readOnly": true}));
     pod["spec"]["containers"][0]["volumeMounts"] = mounts.chain([json!({"name": "data", "mountPath": "/data"})]).collect();

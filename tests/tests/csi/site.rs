@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use wheelhouse_tests::workload::{Cluster, TIMEOUT, mount, pod};
 use wheelhouse_tests::{Vm, until};
 
-use crate::driver::{Driver, Options};
+use crate::csi::driver::{Driver, Options};
 
 pub const DRIVER: &str = "test.csi.wheelhouse.dev";
 /// Appends a line to a private file, and ends at once on SIGTERM.

@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use wheelhouse_tests::images;
 use wheelhouse_tests::workload::pod;
 
-use crate::driver::{Step, TOPOLOGY_KEY};
-use crate::site::{APPEND, DRIVER, Site, stateful_set};
+use crate::csi::driver::{Step, TOPOLOGY_KEY};
+use crate::csi::site::{APPEND, DRIVER, Site, stateful_set};
 
 pub fn the_driver_is_announced(site: &Site) {
     let entry = json!({"name": DRIVER, "nodeID": "id-a", "topologyKeys": [TOPOLOGY_KEY], "allocatable": {"count": 9}});

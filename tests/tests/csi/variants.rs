@@ -8,8 +8,8 @@ use tonic::Code;
 use wheelhouse_tests::until;
 use wheelhouse_tests::workload::{TIMEOUT, condition, mount};
 
-use crate::driver::{Driver, Fault, Options, Step};
-use crate::site::{APPEND, DRIVER, Site, claim_spec, pod_on_a, writer};
+use crate::csi::driver::{Driver, Fault, Options, Step};
+use crate::csi::site::{APPEND, DRIVER, Site, claim_spec, pod_on_a, writer};
 
 pub fn ephemeral_and_block_volumes_end_with_their_pod(site: &Site) {
     let mut block = claim_spec(DRIVER);

@@ -11,7 +11,7 @@ use tonic::{Request, Response, Status};
 use wheelhouse_kubelet::devices::api::dra::{v1, v1beta1};
 use wheelhouse_tests::Vm;
 
-use crate::server::Server;
+use crate::devices::server::Server;
 
 pub const DRIVER: &str = "dra.example.com";
 const CDI_DIRECTORY: &str = "/var/run/cdi";

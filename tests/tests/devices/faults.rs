@@ -4,10 +4,10 @@ use serde_json::{Value, json};
 use wheelhouse_tests::until;
 use wheelhouse_tests::workload::{Cluster, TIMEOUT, pod};
 
-use crate::driver::{DRIVER, Driver};
-use crate::plugin::Plugin;
-use crate::server::kubelet_path;
-use crate::{SLEEP, exec, start_with_claim, wait_for_devices, wait_for_event, with_devices};
+use crate::devices::driver::{DRIVER, Driver};
+use crate::devices::plugin::Plugin;
+use crate::devices::server::kubelet_path;
+use crate::devices::{SLEEP, exec, start_with_claim, wait_for_devices, wait_for_event, with_devices};
 
 #[test]
 #[ignore = "slow; make soak runs it"]

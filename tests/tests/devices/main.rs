@@ -14,9 +14,9 @@ use wheelhouse_kubelet::socket;
 use wheelhouse_tests::workload::{Cluster, TIMEOUT, condition, container, pod};
 use wheelhouse_tests::{Vm, until};
 
-use crate::driver::{DRIVER, Driver};
-use crate::plugin::{Plugin, RESOURCE};
-use crate::server::{Server, kubelet_path};
+use crate::devices::driver::{DRIVER, Driver};
+use crate::devices::plugin::{Plugin, RESOURCE};
+use crate::devices::server::{Server, kubelet_path};
 
 const SLEEP: &str = "trap exit TERM; sleep 100000 & wait";
 

@@ -15,7 +15,7 @@ use wheelhouse_kubelet::devices::api::device_plugin::{self as api, Empty};
 use wheelhouse_kubelet::socket;
 use wheelhouse_tests::Vm;
 
-use crate::server::{Server, kubelet_path};
+use crate::devices::server::{Server, kubelet_path};
 
 pub const RESOURCE: &str = "example.com/dongle";
 

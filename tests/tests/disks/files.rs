@@ -8,7 +8,7 @@ use wheelhouse_host::directory::{Directory, DirectoryError};
 use wheelhouse_host::plan::Place;
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
 
-use crate::mount::Disk;
+use crate::disks::mount::Disk;
 
 const NAME: &str = "system-r1";
 
@@ -42,7 +42,7 @@ fn describe(directory: &Directory) -> String {
 #[test]
 fn every_change_to_a_replicas_file_is_atomic_and_durable() {
     let Some(mut disk) = Disk::mount() else { return };
-    for seed in crate::seeds(0..6) {
+    for seed in crate::disks::seeds(0..6) {
         for syncs in 0.. {
             let directory = Directory::new(disk.path().join(format!("{seed}-{syncs}/host")));
             disk.cut_after(syncs);

@@ -6,8 +6,8 @@ use std::os::unix::fs::symlink;
 
 use wheelhouse_tests::{Options, Service, until};
 
-use crate::hosts::{SOON, until_all_replicas_serve};
-use crate::mount::Mount;
+use crate::disks::hosts::{SOON, until_all_replicas_serve};
+use crate::disks::mount::Mount;
 
 /// Room for the reserve of 64 MiB, the ballast and RocksDB's preallocated files.
 const DISK_MIB: u64 = 256;

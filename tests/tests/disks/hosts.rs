@@ -8,7 +8,7 @@ use rand::{RngExt, SeedableRng};
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Load, Options, Process, Service, until};
 
-use crate::mount::Disk;
+use crate::disks::mount::Disk;
 
 pub const SOON: Duration = Duration::from_secs(120);
 
@@ -27,7 +27,7 @@ fn hosts_lose_no_acknowledged_write_in_a_power_cut() {
     until_all_replicas_serve(&service, 2);
     let runtime = tokio::runtime::Runtime::new().unwrap();
 
-    for seed in crate::seeds(0..2) {
+    for seed in crate::disks::seeds(0..2) {
         println!("seed {seed}");
         let mut rng = StdRng::seed_from_u64(seed);
         let first = rng.random_range(0..HOSTS.len());

@@ -13,10 +13,4 @@ mod mount;
 mod restore;
 mod store;
 
-use std::ops::Range;
-
-fn seeds(default: Range<u64>) -> Range<u64> {
-    let Ok(text) = std::env::var("WHEELHOUSE_SEEDS") else { return default };
-    let range = text.split_once("..").and_then(|(from, to)| Some(from.parse().ok()?..to.parse().ok()?));
-    range.expect("WHEELHOUSE_SEEDS is a range such as 0..100")
-}
+use wheelhouse_test_support::seeds;

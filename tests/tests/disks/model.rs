@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::Write;
 
-use crate::mount::Disk;
+use crate::disks::mount::Disk;
 
 const PAGE: usize = 4096;
 

@@ -27,7 +27,7 @@ impl Mount {
 
     fn start(command: &[&str]) -> Option<Self> {
         if !Command::new("unshare").args(["--mount", "true"]).status().is_ok_and(|status| status.success()) {
-            eprintln!("SKIPPED: cannot create a mount namespace; run as root");
+            wheelhouse_test_support::skip("needs root");
             return None;
         }
         let mut child = Command::new("unshare").arg("--mount").args(command).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
@@ -57,8 +57,8 @@ pub struct Disk(Mount);
 impl Disk {
     /// `None` if the test must be skipped.
     pub fn mount() -> Option<Self> {
-        if let Err(error) = File::options().read(true).write(true).open("/dev/fuse") {
-            eprintln!("SKIPPED: power cuts need /dev/fuse: {error}");
+        if File::options().read(true).write(true).open("/dev/fuse").is_err() {
+            wheelhouse_test_support::skip("needs /dev/fuse");
             return None;
         }
         let program = binary("wheelhouse").with_file_name("wheelhouse-disk");

@@ -9,8 +9,8 @@ use serde_json::json;
 use wheelhouse_base::{Clock, SystemClock, rfc3339};
 use wheelhouse_tests::{Options, Request, Service, until};
 
-use crate::hosts::{SOON, until_all_replicas_serve};
-use crate::mount::Mount;
+use crate::disks::hosts::{SOON, until_all_replicas_serve};
+use crate::disks::mount::Mount;
 
 const DISK_MIB: u64 = 2048;
 const OBJECTS: usize = 300;

@@ -15,7 +15,7 @@ use wheelhouse_base::{ClusterId, ReplicaId};
 use wheelhouse_mvcc::{Command, State, Txn};
 use wheelhouse_rocks::{DataKey, DiskError, Done, Expect, GroupDisk, GroupId, HostDisk, StateWrite};
 
-use crate::mount::Disk;
+use crate::disks::mount::Disk;
 
 const GROUPS: u64 = 3;
 
@@ -51,7 +51,7 @@ struct Workload {
 
 #[test]
 fn store_opens_with_every_synced_write_and_no_hole() {
-    on_own_disks(crate::seeds(0..8), |disk, seed| {
+    on_own_disks(crate::disks::seeds(0..8), |disk, seed| {
         let mut cuts = StdRng::seed_from_u64(seed);
         let allowed = vec![vec![Content::default(); GROUPS as usize]];
         let choices = if seed % 2 == 0 { 20 } else { 200 };

@@ -20,11 +20,8 @@ impl Drop for Background {
 
 #[test]
 fn etcdctl_shows_status_and_alarms_and_loses_its_watch_when_revoked() {
-    let installed = Command::new("../tools/etcd").stderr(Stdio::inherit()).output().unwrap();
-    if !installed.status.success() {
-        return eprintln!("SKIPPED: tools/etcd cannot install etcdctl here");
-    }
-    let program = Path::new(String::from_utf8(installed.stdout).unwrap().trim()).join("etcdctl");
+    let Some(programs) = wheelhouse_test_support::installed("etcd", &[]) else { return };
+    let program = programs.join("etcdctl");
     let service = Service::start();
     let tenant = service.tenant("first");
     let demo = World::create(&service, &tenant);

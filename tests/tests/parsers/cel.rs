@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use wheelhouse_cel::check::{Environment, Type, check};
 use wheelhouse_cel::{Bindings, Budget, CompileError, Program, Value};
 
-use crate::inputs::{damage, seeded, soup};
+use crate::parsers::inputs::{damage, seeded, soup};
 
 /// Operands at the edges of their types.
 const OPERANDS: &str = "0¦1¦-1¦2¦9223372036854775807¦-9223372036854775808¦18446744073709551615u¦0.5¦1e308¦true¦null¦''¦'é😀a'¦'%s %.3f'¦'-00:99'¦\

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use proptest::sample::Index;
 use wheelhouse_endpoint::hello::{Hello, MAX_HELLO, parse};
 
-use crate::inputs::{damage, seeded, steps};
+use crate::parsers::inputs::{damage, seeded, steps};
 
 fn sized(bytes: &[u8]) -> Vec<u8> {
     [&(bytes.len() as u16).to_be_bytes(), bytes].concat()

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use wheelhouse_meta::patch::{PatchError, merge_patch};
 use wheelhouse_schema::{FieldValidation, catalog, decode, json_syntax_error, untrusted};
 
-use crate::inputs::{damage, documents, seeded};
+use crate::parsers::inputs::{damage, documents, seeded};
 
 const RESERVED_KEY: &str = "$serde_json::private::RawValue";
 

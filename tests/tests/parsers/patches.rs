@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use wheelhouse_meta::patch::{PatchError, check_convertible, json_patch, merge_patch, strategic_merge_patch};
 use wheelhouse_schema::{Schema, catalog};
 
-use crate::inputs::{damage, documents, seeded, soup};
+use crate::parsers::inputs::{damage, documents, seeded, soup};
 
 const KEYS: &str = "a¦b¦¦0¦-¦a/b¦~¦~1¦é";
 

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use wheelhouse_schema::protobuf::{ProtobufError, decode, encode, open, seal};
 use wheelhouse_schema::{Kind, MAX_DEPTH, Scalar, Schema, catalog, normalise};
 
-use crate::inputs::{damage, seeded};
+use crate::parsers::inputs::{damage, seeded};
 
 /// Builds an object of a schema from a list of choices. When they run out, fields are left unset.
 struct Builder(std::vec::IntoIter<u8>);

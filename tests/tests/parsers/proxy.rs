@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use proptest::sample::{Index, select};
 use wheelhouse_runtime::proxy::{Header, ProxyError, header, local_header, read_header};
 
-use crate::inputs::{Trickle, damage, seeded, steps};
+use crate::parsers::inputs::{Trickle, damage, seeded, steps};
 
 pub fn headers() -> impl Strategy<Value = (Vec<u8>, Header)> {
     let ip = prop_oneof![any::<[u8; 4]>().prop_map(IpAddr::from), any::<[u8; 16]>().prop_map(|bytes| IpAddr::from(bytes).to_canonical())];

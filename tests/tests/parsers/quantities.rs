@@ -5,7 +5,7 @@ use proptest::sample::select;
 use wheelhouse_meta::Quantity;
 use wheelhouse_schema::canonical_quantity;
 
-use crate::inputs::{damage, seeded};
+use crate::parsers::inputs::{damage, seeded};
 
 /// Each suffix with its worth in billionths.
 const SUFFIXES: &[(&str, i128)] = &[

@@ -7,7 +7,7 @@ use wheelhouse_access::field_selector;
 use wheelhouse_meta::selector::FieldOperator;
 use wheelhouse_meta::{FieldSelector, LabelSelector};
 
-use crate::inputs::{seeded, soup};
+use crate::parsers::inputs::{seeded, soup};
 
 pub const LABEL_WORDS: &str = "a¦a¦b¦1¦,¦=¦!¦<¦ in (¦ notin(¦)¦ ¦é¦/¦\0";
 pub const FIELD_WORDS: &str = "a=¦,b!=¦a¦,¦=¦!¦\\¦\\,¦é¦ ";

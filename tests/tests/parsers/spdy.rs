@@ -8,7 +8,7 @@ use wheelhouse_streaming::spdy::frame::{MAX_PAYLOAD, decode, encode};
 use wheelhouse_streaming::spdy::headers::{Decoder, Encoder};
 use wheelhouse_streaming::spdy::{Frame, FrameError};
 
-use crate::inputs::{damage, seeded, soup, steps};
+use crate::parsers::inputs::{damage, seeded, soup, steps};
 
 pub fn frames() -> impl Strategy<Value = Vec<Frame>> {
     let stream = 0..1_u32 << 31;

@@ -10,7 +10,7 @@ use proptest::sample::Index;
 use wheelhouse_streaming::websocket::frame::{MAX_PAYLOAD, decode, encode};
 use wheelhouse_streaming::websocket::{Event, Frame, FrameError, Opcode, split};
 
-use crate::inputs::{Trickle, damage, seeded, steps};
+use crate::parsers::inputs::{Trickle, damage, seeded, steps};
 
 fn payload(length: usize, first: u8) -> Bytes {
     [first, 1, 2, 3, 4, 5, 6].repeat(length / 7 + 1)[..length].to_vec().into()

@@ -5,7 +5,7 @@ use wheelhouse_pki::{certificates_from_pem, is_signed_by};
 use wheelhouse_tests::images::{self, POD};
 use wheelhouse_tests::{Kubectl, Lan, Tenant, Vm, holds, until};
 
-use crate::{SOON, read};
+use crate::rotation::{SOON, read};
 
 const CREDENTIALS: [&str; 3] = ["state/ca.crt", "state/client.pem", "state/serving.pem"];
 

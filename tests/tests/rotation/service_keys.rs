@@ -4,7 +4,7 @@ use std::process::Command;
 
 use wheelhouse_tests::{Ran, Service, Tenant, binary, until};
 
-use crate::{SOON, WAIT, operator};
+use crate::rotation::{SOON, WAIT, operator};
 
 const HOSTS: [&str; 3] = ["host-a", "host-b", "host-c"];
 

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use wheelhouse_tests::workload::{Cluster, TIMEOUT};
 use wheelhouse_tests::{Vm, until};
 
-use crate::{first_container, mount_read_only, pod_on, wait_for_event};
+use crate::runtimes::{first_container, mount_read_only, pod_on, wait_for_event};
 
 const NODE: &str = "installed";
 

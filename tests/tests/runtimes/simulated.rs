@@ -1,4 +1,4 @@
-//! Nodes whose runtime is the server in [`crate::cri`]. The cases check the specifications that it receives.
+//! Nodes whose runtime is the server in [`crate::runtimes::cri`]. The cases check the specifications that it receives.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -8,8 +8,8 @@ use wheelhouse_kubelet::cri::api::{Mount, NamespaceMode, SupplementalGroupsPolic
 use wheelhouse_tests::workload::{Cluster, TIMEOUT, mount};
 use wheelhouse_tests::{Vm, until};
 
-use crate::cri::{Flavor, IMAGE_ID, PLAIN_HANDLER, Server, sandbox_users};
-use crate::{first_container, mount_read_only, pod_on, wait_for_event};
+use crate::runtimes::cri::{Flavor, IMAGE_ID, PLAIN_HANDLER, Server, sandbox_users};
+use crate::runtimes::{first_container, mount_read_only, pod_on, wait_for_event};
 
 struct Node<'a> {
     cluster: &'a Cluster,

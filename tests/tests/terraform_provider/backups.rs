@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::json;
 use wheelhouse_tests::{Kubectl, Tenant, Terraform, until};
 
-use crate::{SOON, attribute, flat, text_of};
+use crate::terraform::{SOON, attribute, flat, text_of};
 
 pub fn a_cluster_is_cloned_restored_and_protected(tenant: &Tenant) {
     let terraform = Terraform::of(tenant);

@@ -8,7 +8,7 @@ use std::fs;
 use serde_json::{Value, json};
 use wheelhouse_tests::{Service, Terraform};
 
-use crate::{text_of, validated};
+use crate::terraform::{text_of, validated};
 
 /// Replaced by a name that is unique to the case.
 const UNIQUE: &str = "@unique";

@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 use wheelhouse_tests::{Service, Tenant, Terraform};
 
-use crate::{attribute, flat, text_of};
+use crate::terraform::{attribute, flat, text_of};
 
 const PROVIDER: &str = "../terraform/provider";
 

@@ -8,7 +8,7 @@ use wheelhouse_tests::images;
 use wheelhouse_tests::workload::TIMEOUT;
 use wheelhouse_tests::{Kubectl, Options, Service, can_run, until};
 
-use crate::machine::{driver, pod};
+use crate::traffic::machine::{driver, pod};
 
 const KUBELET_DIR: &str = "/var/lib/kubelet";
 

@@ -5,7 +5,7 @@ use wheelhouse_base::{Clock, SystemClock, Timestamp, rfc3339};
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Options, Service, until};
 
-use crate::SOON;
+use crate::service::SOON;
 
 fn metric(service: &Service, host: &str, name: &str) -> Option<usize> {
     service.metrics(host).lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.parse().ok())

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use serde_json::{Value, json};
 use wheelhouse_tests::{Vm, holds, until};
 
-use crate::{Cluster, TIMEOUT, container, install_script, mount, pod};
+use crate::workloads::{Cluster, TIMEOUT, container, install_script, mount, pod};
 
 /// Every step of a pod's life runs one of these programs.
 const PROGRAMS: [&str; 3] = ["runc", "mount", "umount"];

@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 use wheelhouse_tests::{Vm, until};
 
-use crate::{Cluster, TIMEOUT, mount, pod, registry};
+use crate::workloads::{Cluster, TIMEOUT, mount, pod, registry};
 
 #[test]
 #[ignore = "slow; make soak runs it"]

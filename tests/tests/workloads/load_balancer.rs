@@ -5,7 +5,7 @@ use std::time::Instant;
 use serde_json::json;
 use wheelhouse_tests::{Vm, fetch, until};
 
-use crate::{Cluster, TIMEOUT, pod};
+use crate::workloads::{Cluster, TIMEOUT, pod};
 
 #[test]
 fn address_moves_when_its_node_fails_or_loses_its_pod() {

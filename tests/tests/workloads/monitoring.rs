@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use serde_json::{Value, json};
 use wheelhouse_tests::{Request, Vm, until};
 
-use crate::{Cluster, TIMEOUT, mount, pod, shutdown};
+use crate::workloads::{Cluster, TIMEOUT, mount, pod, shutdown};
 
 const HEALTH: &str = "127.0.0.1:10248";
 const PROXY: &str = "/api/v1/nodes/vm-1/proxy";
@@ -110,7 +110,7 @@ fn busy_pod() -> Value {
     mount(&mut pod, json!({"persistentVolumeClaim": {"claimName": "data"}}));
     pod["spec"]["volumes"].as_array_mut().unwrap().push(json!({"name": "scratch", "emptyDir": {}}));
     pod["spec"]["containers"][0]["resources"] = json!({"limits": {"cpu": "100m"}});
-    let mut writer = crate::container("writer", "dd if=/dev/zero of=/scratch/file bs=1M count=2");
+    let mut writer = crate::workloads::container("writer", "dd if=/dev/zero of=/scratch/file bs=1M count=2");
     writer["volumeMounts"] = json!([{"name": "scratch", "mountPath": "/scratch"}]);
     pod["spec"]["initContainers"] = json!([writer]);
     pod

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use wheelhouse_tests::images::BUSYBOX;
 use wheelhouse_tests::{Vm, until};
 
-use crate::{Cluster, TIMEOUT, condition, container, mount, pod};
+use crate::workloads::{Cluster, TIMEOUT, condition, container, mount, pod};
 
 #[test]
 fn pods_start_as_under_the_kubelet() {

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 use wheelhouse_tests::Vm;
 
-use crate::registry::{self, ADDRESS, LOGIN};
-use crate::{Cluster, pod};
+use crate::workloads::registry::{self, ADDRESS, LOGIN};
+use crate::workloads::{Cluster, pod};
 
 #[test]
 fn private_images_run_only_with_a_valid_login() {

@@ -10,9 +10,9 @@ use wheelhouse_pki::{AltName, Authority, Leaf, Subject, Usage, Validity};
 use wheelhouse_runtime::tls::{self, CertificateSlot};
 use wheelhouse_tests::{Vm, until};
 
-use crate::private_images::pulling;
-use crate::registry::{self, ADDRESS};
-use crate::{Cluster, TIMEOUT, pod};
+use crate::workloads::private_images::pulling;
+use crate::workloads::registry::{self, ADDRESS};
+use crate::workloads::{Cluster, TIMEOUT, pod};
 
 #[test]
 #[ignore = "slow; make soak runs it"]

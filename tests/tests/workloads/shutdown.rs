@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::json;
 use wheelhouse_tests::{Vm, until};
 
-use crate::{Cluster, TIMEOUT, condition, install_script, mount, pod};
+use crate::workloads::{Cluster, TIMEOUT, condition, install_script, mount, pod};
 
 pub const FLAGS: &[&str] = &["--shutdown-grace-period=120", "--shutdown-grace-period-critical-pods=60"];
 

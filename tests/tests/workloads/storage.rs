@@ -7,7 +7,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 use wheelhouse_tests::{Request, Vm, until};
 
-use crate::{Cluster, TIMEOUT, mount, pod};
+use crate::workloads::{Cluster, TIMEOUT, mount, pod};
 
 #[test]
 fn volume_content_is_deleted_only_with_its_claim() {

@@ -2,11 +2,14 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use futures::FutureExt;
 use serde_json::json;
 use wheelhouse_access::Target;
 use wheelhouse_access::admission::server::Alone;
 use wheelhouse_access::admission::{Operation, Request};
+use wheelhouse_access::authn::credential;
 use wheelhouse_access::token::{Issuer, SigningKey};
 use wheelhouse_base::{ManualClock, ReplicaId, Revision, Timestamp};
 use wheelhouse_mvcc::{Command, Outcome, Txn};
@@ -156,6 +159,20 @@ async fn a_certificate_counts_until_it_expires_or_its_authority_is_replaced() {
     f.security.replace_credentials(Credentials::new(vec![f.authority.certificate_der().to_vec()], f.issuer.clone()));
     assert!(f.who(&connection, None).await.is_ok());
     f.clock.advance(Duration::from_secs(3601));
+    assert_eq!(f.who(&connection, None).await, Err(401));
+}
+
+#[tokio::test]
+async fn a_revoked_certificate_is_refused_on_a_connection_that_already_used_it() {
+    let (f, user) = (Fixture::new(), "tenant:t1:k1");
+    let metadata = json!({"name": credential::secret_name(user), "namespace": "kube-system"});
+    let secret = json!({"metadata": metadata, "type": credential::SECRET_TYPE, "data": {"user": STANDARD.encode(user)}});
+    put(&*f.store, "", "secrets", secret.clone()).await;
+    let connection = f.connection(Some(f.certificate(user, &[])));
+    assert_eq!(f.who(&connection, None).await.unwrap().name, user);
+
+    delete(&*f.store, "", "secrets", &secret).await;
+    f.store.catch_up();
     assert_eq!(f.who(&connection, None).await, Err(401));
 }
 

@@ -5,7 +5,7 @@ use std::sync::mpsc;
 use serde_json::{Value, json};
 
 use crate::common::pod::Pod;
-use crate::{Cluster, DATABASES, resource_list};
+use crate::controllers::{Cluster, DATABASES, resource_list};
 
 const CONTROLLER: &str = "horizontal-pod-autoscaler-controller";
 const AUTOSCALERS: &str = "/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers";

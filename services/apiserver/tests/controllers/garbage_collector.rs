@@ -9,7 +9,7 @@ use wheelhouse_controllers::effects::{ApiEffects, EffectHandler, NoEffects};
 use wheelhouse_kinds::plan::{Effect, EffectKind};
 
 use crate::common::pod::Pod;
-use crate::{Cluster, DATABASES, DEFINITIONS, resource_list};
+use crate::controllers::{Cluster, DATABASES, DEFINITIONS, resource_list};
 
 const CONTROLLER: &str = "garbage-collector-controller";
 const SECRETS: &str = "/api/v1/namespaces/default/secrets";

@@ -4,8 +4,7 @@
 
 mod autoscaler;
 #[allow(dead_code, reason = "each test binary uses its part of the harness")]
-#[path = "../common/mod.rs"]
-mod common;
+use crate::common;
 mod garbage_collector;
 
 use std::sync::Arc;

@@ -1,8 +1,7 @@
 //! Exports, differences and restores over a store's own history; held and frozen clusters.
 
 #[allow(dead_code, clippy::unwrap_used, reason = "each test binary uses its part of the harness")]
-#[path = "../common/mod.rs"]
-mod common;
+use crate::common;
 
 mod audit;
 mod frozen;

@@ -3,8 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "helpers of tests may panic")]
 
 #[allow(dead_code, reason = "each test binary uses its part of the harness")]
-#[path = "../common/mod.rs"]
-mod common;
+use crate::common;
 
 mod bodies;
 mod creates;

@@ -60,7 +60,7 @@ fn sleepers() -> usize {
 #[tokio::test(flavor = "multi_thread")]
 async fn machines_are_as_their_records_say() {
     if !rustix::process::geteuid().is_root() {
-        eprintln!("skipped: machines need root");
+        wheelhouse_test_support::skip("needs root");
         return;
     }
     let folder = tempfile::tempdir().unwrap();

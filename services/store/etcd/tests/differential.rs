@@ -3,7 +3,7 @@
 //! Only the servers' own identity (cluster, member and term in headers) may differ, the order of records that a sort leaves equal,
 //! the order of sets (leases, a lease's keys), and a lease's remaining seconds.
 
-mod common;
+use crate::common;
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -46,7 +46,7 @@ async fn generated_sequences_are_answered_as_etcd_answers_them() -> anyhow::Resu
     let (real, ours) = (RealEtcd::start(&programs).await?, Ours::start().await?);
     let (mut theirs, mut mine) = (Clients::connect(real.client), Clients::connect(ours.client));
     let (mut calls, mut failed) = (0, 0);
-    for seed in seeds()? {
+    for seed in wheelhouse_test_support::seeds(SEEDS) {
         let mut random = Random(seed);
         let everything =
             pb::WatchCreateRequest { key: Bytes::from_static(b"\0"), range_end: Bytes::from_static(b"\0"), prev_kv: true, ..Default::default() };
@@ -68,12 +68,6 @@ async fn generated_sequences_are_answered_as_etcd_answers_them() -> anyhow::Resu
     }
     println!("{calls} answers compared, {failed} of them errors; revision {}", ours.store.snapshot().revision());
     Ok(())
-}
-
-fn seeds() -> anyhow::Result<Range<u64>> {
-    let Ok(asked) = std::env::var("WHEELHOUSE_SEEDS") else { return Ok(SEEDS) };
-    let (from, to) = asked.split_once("..").ok_or_else(|| anyhow::anyhow!("WHEELHOUSE_SEEDS is not of the form 100..200"))?;
-    Ok(from.parse()?..to.parse()?)
 }
 
 /// What a generated sequence would hardly meet.

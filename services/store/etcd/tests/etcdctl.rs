@@ -1,6 +1,6 @@
 //! The stock `etcdctl` against our API, and what the read-only one refuses.
 
-mod common;
+use crate::common;
 
 use std::io::Write;
 use std::net::SocketAddr;

@@ -60,12 +60,7 @@ pub struct Moto {
 impl Moto {
     /// `None`, with a word about it, where moto cannot be installed.
     pub async fn start(clock: Arc<Shifted>) -> Option<Self> {
-        let output = Command::new("../../../tools/moto").stderr(Stdio::inherit()).output().expect("tools/moto runs");
-        if !output.status.success() {
-            eprintln!("SKIPPED: tools/moto cannot install moto here ({})", output.status);
-            return None;
-        }
-        let program = String::from_utf8(output.stdout).expect("a path").trim().to_owned();
+        let program = wheelhouse_test_support::installed("moto", &[])?;
         let free = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
         let port = free.local_addr().expect("an address").port();
         drop(free);

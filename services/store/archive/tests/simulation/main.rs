@@ -33,7 +33,7 @@ async fn archived() -> World {
 
 #[tokio::test(start_paused = true)]
 async fn every_archived_moment_replays_to_the_oracle_whatever_fails() {
-    for seed in 0..SEEDS {
+    for seed in wheelhouse_test_support::seeds(0..SEEDS) {
         let (mut world, mut random) = (World::new(seed), StdRng::seed_from_u64(seed));
         let compacts = seed % 2 == 1;
         world.elect();

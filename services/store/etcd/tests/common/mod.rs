@@ -26,13 +26,7 @@ pub const PATIENCE: Duration = Duration::from_secs(20);
 
 /// The directory of etcd's programs; `None`, with the reason said, if they cannot be installed here.
 pub fn etcd_programs() -> Option<PathBuf> {
-    // Tests run in their package's folder, and clones share what they build: where it lay then says nothing.
-    let output = Command::new("../../../tools/etcd").stderr(Stdio::inherit()).output().expect("the script exists");
-    if !output.status.success() {
-        eprintln!("SKIPPED: tools/etcd cannot install etcd here ({}); nothing was compared with a real etcd", output.status);
-        return None;
-    }
-    Some(PathBuf::from(String::from_utf8(output.stdout).expect("a path").trim()))
+    wheelhouse_test_support::installed("etcd", &[])
 }
 
 /// A real etcd with one member and an empty store, ended when dropped.

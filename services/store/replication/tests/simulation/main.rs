@@ -13,14 +13,10 @@ mod world;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use wheelhouse_test_support::seeds;
+
 /// Enough to catch a coarse mistake within seconds; many more run by the environment variable.
 const SEEDS: Range<u64> = 0..6;
-
-fn seeds() -> Range<u64> {
-    let Ok(text) = std::env::var("WHEELHOUSE_SEEDS") else { return SEEDS };
-    let (from, to) = text.split_once("..").expect("WHEELHOUSE_SEEDS is a range such as 0..100");
-    from.parse().expect("a number")..to.parse().expect("a number")
-}
 
 /// Runs every seed, also after a failure.
 fn simulate<F: Future<Output = Result<String, String>>>(seeds: Range<u64>, run: impl Fn(u64) -> F) {
@@ -40,11 +36,11 @@ fn simulate<F: Future<Output = Result<String, String>>>(seeds: Range<u64>, run: 
 
 #[test]
 fn histories_are_linearizable_under_faults() {
-    simulate(seeds(), |seed| world::run(seed, if seed % 3 == 2 { 5 } else { 3 }));
+    simulate(seeds(SEEDS), |seed| world::run(seed, if seed % 3 == 2 { 5 } else { 3 }));
 }
 
 /// Fewer of the others' seeds: one is fifty groups.
 #[test]
 fn groups_rest_wake_and_keep_their_terms() {
-    simulate(if std::env::var_os("WHEELHOUSE_SEEDS").is_some() { seeds() } else { 0..3 }, parking::run);
+    simulate(seeds(0..3), parking::run);
 }

@@ -17,7 +17,7 @@ use wheelhouse_replication::{DataKey, GroupManager, HostParts, Limits, LogLimits
 use wheelhouse_rocks::{HostDisk, MemoryDisk};
 use wheelhouse_store::{CommitError, Store};
 
-use crate::oracle::{CLAIMS, Oracle, content, encode, step};
+use crate::simulation::oracle::{CLAIMS, Oracle, content, encode, step};
 
 const CLIENTS: usize = 4;
 const KEYS: usize = 5;

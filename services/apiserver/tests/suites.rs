@@ -1,0 +1,34 @@
+//! The suites of this crate, in one test binary.
+
+mod common;
+
+#[path = "aggregation.rs"]
+mod aggregation;
+#[path = "as_sent.rs"]
+mod as_sent;
+#[path = "cluster_quota.rs"]
+mod cluster_quota;
+#[path = "controllers/main.rs"]
+mod controllers;
+#[path = "conversion.rs"]
+mod conversion;
+#[path = "custom_resources.rs"]
+mod custom_resources;
+#[path = "malformed.rs"]
+mod malformed;
+#[path = "node_quota.rs"]
+mod node_quota;
+#[path = "past/main.rs"]
+mod past;
+#[path = "races.rs"]
+mod races;
+#[path = "refusals.rs"]
+mod refusals;
+#[path = "requests.rs"]
+mod requests;
+#[path = "traces.rs"]
+mod traces;
+#[path = "webhooks.rs"]
+mod webhooks;
+#[path = "writes/main.rs"]
+mod writes;

@@ -1,0 +1,6 @@
+//! The suites of this crate, in one test binary.
+
+#[path = "disk.rs"]
+mod disk;
+#[path = "reseal.rs"]
+mod reseal;

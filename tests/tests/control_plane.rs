@@ -1,0 +1,36 @@
+//! The suites that start a service without nodes, in one test binary.
+
+#[path = "archive/main.rs"]
+mod archive;
+#[path = "backup.rs"]
+mod backup;
+#[path = "backup_api.rs"]
+mod backup_api;
+#[path = "bad_clients.rs"]
+mod bad_clients;
+#[path = "certificates.rs"]
+mod certificates;
+#[path = "churn.rs"]
+mod churn;
+#[path = "claims/main.rs"]
+mod claims;
+#[path = "console.rs"]
+mod console;
+#[path = "disks/main.rs"]
+mod disks;
+#[path = "histories.rs"]
+mod histories;
+#[path = "import.rs"]
+mod import;
+#[path = "isolation.rs"]
+mod isolation;
+#[path = "machines.rs"]
+mod machines;
+#[path = "python.rs"]
+mod python;
+#[path = "service.rs"]
+mod service;
+#[path = "terraform.rs"]
+mod terraform;
+#[path = "terraform_modules.rs"]
+mod terraform_modules;

@@ -1,0 +1,8 @@
+//! The suites that start no service, in one test binary.
+
+#[path = "layers.rs"]
+mod layers;
+#[path = "mounted.rs"]
+mod mounted;
+#[path = "parsers/main.rs"]
+mod parsers;

@@ -1,0 +1,67 @@
+//! The suites that are written in Python. As tests here, they share the pool, the time limit and the record of skips with all others.
+
+use std::process::{Command, Stdio};
+
+use wheelhouse_test_support::skip;
+use wheelhouse_tests::{Ran, binary, can_run};
+
+/// The comparison's budget, without the start of the servers.
+const COMPARE_SECONDS: &str = "60";
+
+/// Runs a command in the repository's root. Panics if it fails.
+fn run(program: &str, arguments: &[&str]) -> Ran {
+    let mut command = Command::new(program);
+    command.args(arguments).current_dir("..").env("PYTHONPATH", "tests:tools").stdin(Stdio::null());
+    let ran = Ran::of_output(command.output().expect("the program starts"));
+    println!("{}{}", ran.out, ran.err);
+    assert_eq!(ran.code, 0, "{program} {arguments:?} failed");
+    ran
+}
+
+fn unittest(arguments: &[&str]) {
+    let report = run("python3", &[&["-m", "unittest"], arguments, &["--verbose"]].concat()).err;
+    assert!(!report.contains("Ran 0 tests"), "{arguments:?} selects no test");
+    for (_, reason) in report.lines().filter_map(|line| line.split_once(" ... skipped ")) {
+        skip(reason.trim_matches(['\'', '"']));
+    }
+}
+
+#[test]
+fn packages_install_upgrade_and_purge() {
+    unittest(&["install.test_packages"]);
+}
+
+#[test]
+fn the_manual_agrees_with_the_monitoring_files() {
+    unittest(&["install.test_manual"]);
+}
+
+#[test]
+fn the_aws_modules_boot_against_the_model() {
+    if can_run() {
+        run("tools/aws-model", &[]);
+    }
+}
+
+#[test]
+fn responses_equal_those_of_kube_apiserver() {
+    let ours = binary("wheelhouse").with_file_name("examples/local");
+    run("python3", &["-m", "compare", "--ours", &ours.display().to_string(), "--seconds", COMPARE_SECONDS]);
+}
+
+#[test]
+fn the_comparison_passes_its_unit_tests() {
+    unittest(&["discover", "--start-directory", "tests/compare", "--top-level-directory", "tests"]);
+}
+
+#[test]
+fn the_aws_model_passes_its_unit_tests() {
+    unittest(&["discover", "--start-directory", "tests/aws_model", "--top-level-directory", "tests"]);
+}
+
+#[test]
+fn the_tools_pass_their_unit_tests() {
+    for folder in ["tests/instructions", "tests/tools"] {
+        unittest(&["discover", "--start-directory", folder]);
+    }
+}
