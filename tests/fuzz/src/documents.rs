@@ -12,9 +12,9 @@ use wheelhouse_terraform::protocol::generated::tfplugin6::DynamicValue;
 
 use crate::Target;
 use crate::inputs::{documents, soup};
-use crate::properties::json::{POD_WORDS, check_pod, check_syntax};
-use crate::properties::patches::{STRATEGIC_WORDS, pod_schema};
-use crate::properties::protobuf;
+use crate::parsers::json::{POD_WORDS, check_pod, check_syntax};
+use crate::parsers::patches::{STRATEGIC_WORDS, pod_schema};
+use crate::parsers::protobuf;
 use crate::requests::texts;
 
 const YAML_LINES: &str =

@@ -6,55 +6,21 @@
 #![cfg_attr(feature = "libfuzzer", no_main)]
 #![allow(clippy::unwrap_used, reason = "a target fails by panicking")]
 
-mod documents;
-mod requests;
-mod streams;
-mod tunnel;
-
-/// The generators and checks of the property tests.
-#[path = "../../tests/parsers"]
-#[allow(dead_code, unused_imports, reason = "their tests are not compiled here")]
-mod properties {
-    pub mod cel;
-    pub mod client_hello;
-    pub mod inputs;
-    pub mod json;
-    pub mod patches;
-    pub mod protobuf;
-    pub mod proxy;
-    pub mod quantities;
-    pub mod selectors;
-    pub mod spdy;
-    pub mod websocket;
-}
-
 use std::path::Path;
 use std::sync::LazyLock;
 
-use proptest::prelude::*;
-use proptest::strategy::ValueTree;
+use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
-
-// The property tests import it from the root.
-use crate::properties::inputs;
+use wheelhouse_fuzz::Target;
 
 const SEEDS_PER_TARGET: usize = 100;
 
-pub struct Target {
-    name: &'static str,
-    /// Inputs that are mostly valid.
-    seeds: fn() -> BoxedStrategy<Vec<u8>>,
-    /// Must pass for any bytes.
-    check: fn(&[u8]) -> Result<(), TestCaseError>,
-}
-
 static SELECTED: LazyLock<&Target> = LazyLock::new(|| {
-    let mut targets = [streams::TARGETS, tunnel::TARGETS, requests::TARGETS, documents::TARGETS].into_iter().flatten();
     let Ok(name) = std::env::var("WHEELHOUSE_FUZZ_TARGET") else {
-        targets.for_each(|target| println!("{}", target.name));
+        Target::all().for_each(|target| println!("{}", target.name));
         std::process::exit(0);
     };
-    targets.find(|target| target.name == name).unwrap_or_else(|| panic!("unknown target {name:?}"))
+    Target::named(&name)
 });
 
 fn write_seeds() {

@@ -9,7 +9,7 @@ use wheelhouse_apiserver::parsers::query::{Query, parse_revision};
 
 use crate::Target;
 use crate::inputs::soup;
-use crate::properties::{cel, quantities, selectors};
+use crate::parsers::{cel, quantities, selectors};
 
 const PATH_WORDS: &str = "/namespaces/a¦/watch¦/proxy¦/pods¦/status¦/exec¦/a¦/..¦%2F¦%c3%a9";
 const QUERY_WORDS: &str = "watch=true&¦limit=5&¦resourceVersion=7&¦fieldSelector=metadata.name%3Da&¦a+b=%00&";

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use crate::Target;
 use crate::inputs::steps;
-use crate::properties::{client_hello, proxy, spdy, websocket};
+use crate::parsers::{client_hello, proxy, spdy, websocket};
 
 pub const TARGETS: &[Target] = &[
     Target {
