@@ -23,6 +23,9 @@ const LET_GO: Duration = Duration::from_secs(50);
 /// Above the burst that one address may send to the tenant API.
 const TOO_MANY: usize = 900;
 
+/// Each sends [`TOO_MANY`] requests. On a busy machine a single client may be slower than the rate limit.
+const CLIENTS: usize = 4;
+
 #[test]
 fn bad_clients_are_answered_or_let_go() {
     let service = Service::start();
@@ -100,7 +103,11 @@ fn too_large(kubectl: &Kubectl, tenant: &Tenant) {
 
 fn too_many(tenant: &Tenant) {
     let api = tenant.api();
-    let answers = api.send_all(&vec![Request::get("/v1/tenants/me"); TOO_MANY]);
+    let flood = || api.send_all(&vec![Request::get("/v1/tenants/me"); TOO_MANY]);
+    let answers: Vec<_> = std::thread::scope(|scope| {
+        let clients = [(); CLIENTS].map(|()| scope.spawn(flood));
+        clients.into_iter().flat_map(|client| client.join().expect("the client ends")).collect()
+    });
     let refused = answers.iter().find(|answer| answer.status == 429).expect("one address may not ask without end");
     assert!(refused.body.contains("\"type\":\"https://wheelhouse.dev/problems/too-many-requests\""), "{refused:?}");
     assert!(answers.iter().all(|answer| matches!(answer.status, 200 | 429)), "nothing else is answered");

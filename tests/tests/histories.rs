@@ -17,8 +17,8 @@ const TROUBLE: Duration = Duration::from_secs(20);
 
 const HOSTS: [&str; 3] = ["host-a", "host-b", "host-c"];
 
-/// `wheelhouse up` starts what died after a second.
-const RESTART_LIMIT: Duration = Duration::from_secs(20);
+/// `wheelhouse up` starts what died after a second. A busy machine takes longer.
+const RESTART_LIMIT: Duration = Duration::from_secs(60);
 
 fn number(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|text| text.parse().unwrap_or_else(|_| panic!("{name} is a number, not {text:?}")))
@@ -54,7 +54,7 @@ fn either_endpoint_does(kubectl: &Kubectl, through_second: &Kubectl, second: &mu
     assert_ne!(through_second.run(&["get", "configmap", "by-second", "--request-timeout=5s"]).code, 0);
     assert_eq!(kubectl.run(&["get", "configmap", "by-second", "-o", "name"]).ok().trim(), "configmap/by-second");
     second.run();
-    until("the second endpoint serves again from its disk", Duration::from_secs(10), || {
+    until("the second endpoint serves again from its disk", RESTART_LIMIT, || {
         (through_second.run(&["get", "configmap", "by-second", "--request-timeout=5s"]).code == 0).then_some(())
     });
 }

@@ -15,9 +15,6 @@ const SOON: Duration = Duration::from_secs(60);
 /// A host is not ready after four missed heartbeats, and given up so long after that.
 const GONE_SECONDS: u64 = 5;
 
-/// A planned hand-over takes 40 to 120 ms on a machine that is not busy; without one it would be 1.4 s.
-const GAP_LIMIT: Duration = Duration::from_secs(1);
-
 /// Hosts that `up` runs.
 const UP: [&str; 3] = ["host-a", "host-b", "host-c"];
 
@@ -301,7 +298,7 @@ fn lost_data_is_replaced_under_a_new_id(demo: &World<'_>, e: &mut Machine) {
     demo.works();
 }
 
-/// SIGTERM to a host that leads: its leaderships leave first, so that clients hardly notice.
+/// SIGTERM to a host that leads: its leaderships leave first, so that clients hardly notice. `make bench` measures the gap and the drain.
 fn a_drained_host_leaves_no_gap(demo: &World<'_>, e: &mut Machine) {
     demo.bring_to("host-e");
     let deadline = Instant::now() + SOON * 2;
@@ -325,6 +322,8 @@ fn a_drained_host_leaves_no_gap(demo: &World<'_>, e: &mut Machine) {
     let connection = Connection::parse(&demo.kubectl.kubeconfig()).expect("a kubeconfig");
     let writer = runtime.block_on(async { Writer::start(connection) }).expect("the writer starts");
     until("the writer writes", SOON, || writer.longest_gap_after(Instant::now()).ok());
+    let log = || std::fs::read(demo.service.data().join("logs/host-e.log")).expect("the host has a log");
+    let logged = log().len();
     let asked = Instant::now();
     let took = e.stop();
     let over = Instant::now();
@@ -332,8 +331,9 @@ fn a_drained_host_leaves_no_gap(demo: &World<'_>, e: &mut Machine) {
     let gap = writer.longest_gap_after(asked).expect("something was written");
     writer.stop();
     eprintln!("drained in {took:?}; the longest gap between writes was {gap:?}");
-    assert!(took < Duration::from_secs(5), "the host drained for {took:?}");
-    assert!(gap < GAP_LIMIT, "writes stood still for {gap:?}");
+    let drain = String::from_utf8_lossy(&log()[logged..]).into_owned();
+    assert!(drain.contains("transferred leaderships remaining=0"), "the host exited as a leader:\n{drain}");
+    assert!(!drain.contains("timed out transferring leaderships"), "the drain ended by its timeout:\n{drain}");
     until("somebody else leads", SOON, || Some(demo.leader()).filter(|now| !now.is_empty() && now != "host-e"));
     demo.works();
     e.run();

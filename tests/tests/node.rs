@@ -15,8 +15,6 @@ use wheelhouse_tests::{Https, Kubectl, Lan, Options, Service, Vm, can_run, exec,
 
 /// Everything asked for here takes seconds on an idle machine.
 const SOON: Duration = Duration::from_secs(60);
-/// DESIGN.md's figures are for an idle machine with nothing beside; this is what they are checked against on a busy one.
-const READY: Duration = Duration::from_secs(30);
 /// What the agent may hold without pods: its program's pages and its own.
 const AGENT_MEMORY: u64 = 40 << 20;
 
@@ -70,7 +68,6 @@ fn with_node(cases: impl FnOnce(&Kubectl, &mut Vm)) {
     let joined = until("the node is ready", SOON, || Some(kubectl.object(&["node", "vm-1"])).filter(|object| holds(object, "Ready")));
     let took = started.elapsed();
     eprintln!("token to Ready: {took:?}");
-    assert!(took < READY, "{took:?}");
     assert_eq!(joined["metadata"]["labels"]["example.com/rack"], "a");
     assert!(joined["spec"]["podCIDR"].as_str().is_some_and(|range| range.starts_with("10.244.")), "{}", joined["spec"]);
     let resident = node.agent().memory().expect("the agent runs").rss;

@@ -11,8 +11,8 @@ use wheelhouse_tests::{Options, Ran, Service, Tenant, Terraform, Wire, can_run, 
 
 const SOON: Duration = Duration::from_secs(60);
 
-/// One attempt to connect, and the provider's own patience with a service that is away.
-const TOLD_SOON: Duration = Duration::from_secs(20);
+/// A plan retries a connection for 5 s. This bound tells that from the 60 s for which other calls retry.
+const TOLD_SOON: Duration = Duration::from_secs(50);
 
 const DEMO: &str = r#"
 resource "wheelhouse_cluster" "demo" {

@@ -127,20 +127,31 @@ proptest! {
     }
 }
 
-// With a quadratic algorithm the next two tests take minutes.
+/// Applies a large patch, and fails on the CPU time of a quadratic algorithm, which is minutes. Other processes do not add to a thread's CPU time.
+#[cfg(test)]
+fn strategic_in_linear_time(target: &Value, patch: &str) -> Value {
+    use rustix::time::{ClockId, clock_gettime};
+    const MAX_CPU_SECONDS: i64 = 10;
+
+    let before = clock_gettime(ClockId::ThreadCPUTime).tv_sec;
+    let patched = strategic(target, patch).unwrap();
+    let seconds = clock_gettime(ClockId::ThreadCPUTime).tv_sec - before;
+    assert!(seconds < MAX_CPU_SECONDS, "the patch took {seconds} s of CPU time");
+    patched
+}
 
 #[test]
 fn many_retained_keys_take_linear_time() {
     let (kept, labels) = (listed(100_000, |n| format!("\"{n}\"")), listed(100_000, |n| format!("\"{n}\":\"\"")));
     let patch = format!(r#"{{"metadata":{{"labels":{{"$retainKeys":[{kept}],{labels}}}}}}}"#);
-    let pod = strategic(&json!({"metadata": {"labels": {"old": ""}}}), &patch).unwrap();
+    let pod = strategic_in_linear_time(&json!({"metadata": {"labels": {"old": ""}}}), &patch);
     assert_eq!(pod["metadata"]["labels"].as_object().unwrap().len(), 100_000);
 }
 
 #[test]
 fn many_elements_without_an_order_take_linear_time() {
     let patch = format!(r#"{{"metadata":{{"$setElementOrder/finalizers":[],"finalizers":[{}]}}}}"#, listed(200_000, |n| format!("\"{n}\"")));
-    let pod = strategic(&json!({"metadata": {}}), &patch).unwrap();
+    let pod = strategic_in_linear_time(&json!({"metadata": {}}), &patch);
     assert_eq!(pod["metadata"]["finalizers"].as_array().unwrap().len(), 200_000);
 }
 

@@ -56,14 +56,14 @@ async fn generated_sequences_are_answered_as_etcd_answers_them() -> anyhow::Resu
             let snapshot = ours.store.snapshot();
             let request = call(&mut random, snapshot.revision() as i64, snapshot.compacted() as i64);
             let mine = ask(&mut mine, &request, None).await?;
-            let events = if let Answer::Watch(_, events) = &mine { Some(events.len()) } else { None };
+            let events = if let Answer::Watch(answers, events) = &mine { Some((events.len(), answers.len() > 1)) } else { None };
             let theirs = ask(&mut theirs, &request, events).await?;
             assert_eq!(mine, theirs, "seed {seed}, step {step}: ours (left) and etcd's (right) answer differ for {request:#?}");
             calls += 1;
             failed += usize::from(matches!(mine, Answer::Failed(..)));
         }
         let mine = live_mine.events_until_now().await?;
-        let theirs = live_theirs.events(mine.len()).await?;
+        let theirs = live_theirs.events(mine.len(), false).await?;
         assert_eq!(mine, theirs, "seed {seed}: the live watches (ours left) tell different stories");
     }
     println!("{calls} answers compared, {failed} of them errors; revision {}", ours.store.snapshot().revision());
@@ -108,8 +108,8 @@ async fn limits_are_etcds() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// `events`: how many a watch must tell; `None` lets the server say when it has told all.
-async fn ask(clients: &mut Clients, call: &Call, events: Option<usize>) -> anyhow::Result<Answer> {
+/// `events`: how many a watch must send, and whether it is then canceled; `None` lets the server say when it has told all.
+async fn ask(clients: &mut Clients, call: &Call, events: Option<(usize, bool)>) -> anyhow::Result<Answer> {
     Ok(match call.clone() {
         Call::Range(request) => {
             let sort = (request.sort_order, request.sort_target);
@@ -149,7 +149,7 @@ async fn ask(clients: &mut Clients, call: &Call, events: Option<usize>) -> anyho
                 return Ok(Answer::Watch(vec![first], Vec::new()));
             }
             let told = match events {
-                Some(count) => watching.events(count).await?,
+                Some((count, is_canceled)) => watching.events(count, is_canceled).await?,
                 None => watching.events_until_now().await?,
             };
             Answer::Watch(std::iter::once(first).chain(watching.canceled.take()).collect(), told)
@@ -288,8 +288,9 @@ impl Watching {
     }
 
     /// The next `count` events, and a look whether more are there: this etcd's progress answers may overtake events.
-    async fn events(&mut self, count: usize) -> anyhow::Result<Vec<mvccpb::Event>> {
-        while self.events.len() < count && self.canceled.is_none() {
+    /// With `is_canceled` it also waits for the cancellation, which a busy etcd sends late.
+    async fn events(&mut self, count: usize, is_canceled: bool) -> anyhow::Result<Vec<mvccpb::Event>> {
+        while (self.events.len() < count || is_canceled) && self.canceled.is_none() {
             // A server that tells less is shown by the comparison.
             let Ok(response) = self.next().await else { break };
             self.take(response);
