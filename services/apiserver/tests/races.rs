@@ -6,12 +6,20 @@
 use crate::common;
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
+use bytes::Bytes;
 use common::{Harness, Options};
 use futures::future::join_all;
+use http_body_util::Full;
 use k8s_openapi::api::rbac::v1::ClusterRole;
 use serde_json::{Value, json};
+use wheelhouse_apiserver::{Limits, Origin};
+use wheelhouse_client::Identity;
 use wheelhouse_kinds::plan::Operation;
+use wheelhouse_kinds::registry::{Profile, Registry};
+use wheelhouse_mvcc::Fence;
+use wheelhouse_store::{MemoryStore, Store};
 
 const NAMESPACE: &str = "/api/v1/namespaces/default";
 
@@ -35,6 +43,34 @@ async fn one_of_many_creators_wins() {
     let answers = join_all((0..8).map(|_| h.post(&path, &map))).await;
     assert_eq!(answers.iter().filter(|answer| answer.code == 201).count(), 1);
     assert!(answers.iter().filter(|answer| answer.code != 201).all(|answer| answer.body["reason"] == "AlreadyExists"));
+}
+
+#[tokio::test]
+async fn an_update_with_a_stale_resource_version_conflicts_and_changes_nothing() {
+    let h = Harness::start().await;
+    let path = format!("{NAMESPACE}/configmaps/shared");
+    let mut stale = h.post(&format!("{NAMESPACE}/configmaps"), &json!({"metadata": {"name": "shared"}})).await.body;
+    let newer = h.merge(&path, &json!({"data": {"by": "first"}})).await.body;
+    stale["data"] = json!({"by": "second"});
+    assert_eq!(h.put(&path, &stale).await.code, 409);
+    assert_eq!(h.get(&path).await.body, newer);
+}
+
+#[tokio::test]
+async fn a_controller_of_a_deposed_leader_cannot_write() {
+    let store = Arc::new(MemoryStore::default());
+    let h = Harness::over(store.clone(), Limits::default(), Registry::new(Profile::Tenant)).await;
+    let fence = Fence { term: store.leadership().borrow().term };
+    let create = async |name: &str| {
+        let request = http::Request::post(format!("{NAMESPACE}/configmaps")).header("content-type", "application/json");
+        let body = Full::new(Bytes::from(json!({"metadata": {"name": name}}).to_string()));
+        let request = request.extension(Identity::loopback()).extension(fence).body(body).unwrap();
+        Box::pin(h.server.handle(Origin::InProcess, request)).await.status().as_u16()
+    };
+    assert_eq!(create("in-time").await, 201);
+    store.next_term();
+    assert_eq!(create("late").await, 409);
+    assert_eq!(h.get(&format!("{NAMESPACE}/configmaps/late")).await.code, 404);
 }
 
 /// A controller that applies what follows from an object must not bring the object back.

@@ -338,6 +338,22 @@ async fn a_leader_that_nobody_hears_stops_acting_and_refuses_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_leader_that_is_cut_off_acknowledges_no_read_and_no_write() {
+    let world = World::new(3);
+    let (_managers, stores) = three(&world).await;
+    stores[0].commit(put("/a", "1")).await.unwrap();
+    let first = leader(&stores).await;
+    for other in (0..3).filter(|other| *other != first) {
+        world.network.cut(&host(first), &host(other));
+        world.network.cut(&host(other), &host(first));
+    }
+    assert!(stores[first].leadership().borrow().here, "it has not noticed the partition yet");
+    let (read, written) = tokio::join!(stores[first].barrier(), stores[first].commit(put("/a", "2")));
+    assert!(read.is_err(), "a linearizable read needs a quorum");
+    assert!(written.is_err(), "a write needs a quorum: {written:?}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_leader_moves_to_who_reaches_everybody() {
     for one_way in [false, true] {
         let (world, _managers, stores, first) = acquainted(0).await;

@@ -172,6 +172,27 @@ fn a_crash_loses_only_what_was_not_synced_and_only_from_the_end() {
     }
 }
 
+#[tokio::test]
+async fn an_append_is_synced_wherever_it_is_in_a_batch_of_unsynced_writes() {
+    for position in 0..3 {
+        let (platter, key) = (MemoryDisk::default(), DataKey::random());
+        let disk = HostDisk::simulated(&platter);
+        let one = disk.group(&group(1), key.clone(), Expect::MayBeNew).unwrap();
+        // The writer is a task of this thread, so it takes all three writes as one batch.
+        let change = StateWrite { header: Some(State::new().root().header()), ..StateWrite::default() };
+        let unsynced = |_| one.write_state(0, &change, None);
+        let (done, acknowledged) = tokio::sync::oneshot::channel();
+        (0..position).for_each(unsynced);
+        one.append([(1, b"entry".to_vec())], Box::new(move |result| drop(done.send(result))));
+        (position..2).for_each(unsynced);
+        acknowledged.await.unwrap().unwrap();
+
+        platter.crash(0);
+        let disk = HostDisk::simulated(&platter);
+        assert_eq!(indexes(&disk.group(&group(1), key, Expect::Existing).unwrap()), [1], "position {position}");
+    }
+}
+
 #[test]
 fn a_destroyed_group_leaves_no_readable_byte_and_its_neighbour_alone() {
     let directory = tempfile::tempdir().unwrap();
