@@ -43,6 +43,10 @@ class Packages(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.folder = Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="wheelhouse-install-")))
+        # The release check passes the files that will be published.
+        if dist := os.environ.get("WHEELHOUSE_DIST"):
+            cls.dist = Path(dist).resolve()
+            return
         cls.dist = cls.folder / "dist"
         output(sys.executable, "-m", "package", Path(os.environ["CARGO_TARGET_DIR"], "release"), cls.dist, "--gzip-level=0")
 
@@ -120,11 +124,14 @@ class Packages(unittest.TestCase):
         self.assertIn(f'"{SERVER}:6443"', self.server.run("wheelhouse node-token create demo --cloud-init https://example.com/wheelhouse-node"))
         join = self.server.run("wheelhouse node-token create demo")
         self.worker.run(f"{join} --no-start --always-tunnel --disk-reserve 0 --cgroup-root /{self.folder.name}")
-        commit = re.search(r"commit (\w+)", self.worker.run("wheelhouse-node --version"))[1]
+        version, commit = re.search(r"(\S+) \(commit (\w+)", self.worker.run("wheelhouse-node --version")).groups()
+        packaged = self.worker.run("dpkg-query --show --showformat='${Version}' wheelhouse-node")
+        self.assertRegex(packaged, rf"^{re.escape(version)}(~git[\d.]+{commit})?$")
+        tag = version if packaged == version else commit
         try:
             with self.worker.daemon("node", unit_command(self.worker, "wheelhouse-node")):
                 self.server.retry(f"{KUBECTL} wait node worker --for=condition=Ready")
-                pod = f"--image=wheelhouse.local/wheelhouse:{commit} --env=WHEELHOUSE_DISK_RESERVE_MIB=64"
+                pod = f"--image=wheelhouse.local/wheelhouse:{tag} --env=WHEELHOUSE_DISK_RESERVE_MIB=64"
                 self.server.run(f"{KUBECTL} run image {pod} --overrides='{json.dumps({'spec': {'nodeName': 'worker'}})}'")
                 self.server.retry(f"{KUBECTL} logs image | grep 'Wheelhouse is up'")
         finally:

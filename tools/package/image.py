@@ -52,7 +52,7 @@ def encode(document: object) -> bytes:
 
 
 def build(release: Release, licenses: bytes) -> bytes:
-    """An OCI image layout as a tar archive, tagged with the commit."""
+    """An OCI image layout as a tar archive."""
     files = tar(root_filesystem(release, licenses), release.epoch)
     layer = gzip.compress(files, release.gzip_level, mtime=0)
     process = {
@@ -66,12 +66,13 @@ def build(release: Release, licenses: bytes) -> bytes:
     config = encode({**platform, "config": process, "rootfs": {"type": "layers", "diff_ids": [digest(files)]}})
     parts = {"config": descriptor("config.v1+json", config), "layers": [descriptor("layer.v1.tar+gzip", layer)]}
     manifest = encode({"schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json", **parts})
-    name = f"{REPOSITORY}:{release.commit}"
-    names = {"io.containerd.image.name": name, "org.opencontainers.image.ref.name": release.commit}
-    index = {"schemaVersion": 2, "manifests": [{**descriptor("manifest.v1+json", manifest), "platform": platform, "annotations": names}]}
+    names = {tag: f"{REPOSITORY}:{tag}" for tag in release.tags()}
+    annotations = [{"io.containerd.image.name": name, "org.opencontainers.image.ref.name": tag} for tag, name in names.items()]
+    entry = {**descriptor("manifest.v1+json", manifest), "platform": platform}
+    index = {"schemaVersion": 2, "manifests": [{**entry, "annotations": each} for each in annotations]}
     layout = {blob_path(blob): Entry(blob) for blob in (layer, config, manifest)}
     layout["oci-layout"] = Entry(encode({"imageLayoutVersion": "1.0.0"}))
     layout["index.json"] = Entry(encode(index))
     # `docker load` reads this file instead of the index.
-    layout["manifest.json"] = Entry(encode([{"Config": blob_path(config), "RepoTags": [name], "Layers": [blob_path(layer)]}]))
+    layout["manifest.json"] = Entry(encode([{"Config": blob_path(config), "RepoTags": list(names.values()), "Layers": [blob_path(layer)]}]))
     return tar(layout, release.epoch)

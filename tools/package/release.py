@@ -1,9 +1,12 @@
 """The stripped programs and their version, from which every release file is built."""
 
+import os
 import re
 import subprocess
 from dataclasses import dataclass
 from pathlib import Path
+
+from .versions import debian_version
 
 HERE = Path(__file__).resolve().parent
 CHECKOUT = HERE.parent.parent
@@ -17,7 +20,7 @@ def output(*command: str | Path, cwd: Path = CHECKOUT) -> str:
 @dataclass(frozen=True)
 class Release:
     binaries: Path
-    # A Debian version that grows with the commit's time.
+    # A Debian version: a plain number for a release, and otherwise one that grows with the commit's time.
     version: str
     commit: str
     # The commit's time, used for every file so that the same programs give the same archives.
@@ -26,9 +29,13 @@ class Release:
     architecture: str
     gzip_level: int
 
+    def tags(self) -> list[str]:
+        """The image's tags: the commit, and the version of a release."""
+        return [self.commit] if "git" in self.version else [self.commit, self.version]
 
-def prepare(built: Path, binaries: Path, gzip_level: int) -> Release:
-    """Writes stripped copies of the programs in `built` to `binaries`."""
+
+def identify(built: Path) -> tuple[str, str]:
+    """The version and the abbreviated commit that all programs in `built` print."""
     for name in PROGRAMS:
         if not (built / name).is_file():
             raise SystemExit(f"{built / name} not found; run `make package`")
@@ -36,9 +43,16 @@ def prepare(built: Path, binaries: Path, gzip_level: int) -> Release:
     match = re.fullmatch(r"(\S+) \(commit ([0-9a-f]+)\)", ", ".join(versions))
     if match is None:
         raise SystemExit(f"the programs in {built} are not from one known commit: {sorted(versions)}; run `make package` in a git clone")
-    version, commit = match.groups()
+    return match[1], match[2]
+
+
+def prepare(built: Path, binaries: Path, gzip_level: int) -> Release:
+    """Writes stripped copies of the programs in `built` to `binaries`."""
+    version, commit = identify(built)
     epoch = int(output("git", "show", "--no-patch", "--no-show-signature", "--format=%ct", commit))
+    ancestors = int(output("git", "rev-list", "--count", commit))
+    version = debian_version(version, commit, epoch, ancestors, os.environ.get("WHEELHOUSE_RELEASE"))
     binaries.mkdir(parents=True, exist_ok=True)
     for name in PROGRAMS:
         output("strip", "-o", binaries / name, built / name)
-    return Release(binaries, f"{version}+git{epoch}.{commit}", commit, epoch, output("dpkg", "--print-architecture"), gzip_level)
+    return Release(binaries, version, commit, epoch, output("dpkg", "--print-architecture"), gzip_level)
