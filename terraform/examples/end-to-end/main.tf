@@ -14,7 +14,8 @@ terraform {
       version = ">= 2.35"
     }
     wheelhouse = {
-      source = "wheelhouse/wheelhouse"
+      source  = "wheelhouse/wheelhouse"
+      version = ">= 0.3.0"
     }
   }
 }

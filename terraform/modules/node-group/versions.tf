@@ -7,7 +7,8 @@ terraform {
       version = ">= 5.40, < 7"
     }
     wheelhouse = {
-      source = "wheelhouse/wheelhouse"
+      source  = "wheelhouse/wheelhouse"
+      version = ">= 0.1.0"
     }
   }
 }

@@ -1,7 +1,8 @@
 terraform {
   required_providers {
     wheelhouse = {
-      source = "wheelhouse/wheelhouse"
+      source  = "wheelhouse/wheelhouse"
+      version = ">= 0.3.0"
     }
   }
 }
