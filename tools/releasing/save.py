@@ -1,0 +1,56 @@
+"""Saves a data directory and the interface list of a release in tests/released, and adds the release to docs/releases.md."""
+
+import argparse
+import http.client
+import ssl
+import tempfile
+from pathlib import Path
+
+from package.release import CHECKOUT, identify, output
+from package.versions import TABLE, releases
+
+from . import sample
+from .interface import interface
+from .service import API, Service, running
+from .step import Failed
+
+LEFT_OUT = ("up.log", "logs", "audit", "ballast", ".kube")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="release-save", description=__doc__)
+    parser.add_argument("programs", type=Path, help="directory with the release's programs")
+    parser.add_argument("--out", type=Path, help="write the two files to this directory instead, and leave the table as it is")
+    arguments = parser.parse_args()
+    programs = arguments.programs.resolve()
+    version, commit = identify(programs)
+    if arguments.out is None and version in releases():
+        raise SystemExit(f"{version} is already in {TABLE}; pass --out to save its data elsewhere")
+    commit = output("git", "rev-parse", "--verify", f"{commit}^{{commit}}")
+    out = (arguments.out or CHECKOUT / "tests/released").resolve()
+    try:
+        save(programs, version, out)
+    except Failed as error:
+        raise SystemExit(str(error)) from error
+    print(f"Wrote {version}.tar.xz and {version}.interface to {out}")
+    if arguments.out is None:
+        TABLE.write_text(f"{TABLE.read_text()}| {version} | {commit} |\n")
+        print(f"Added {version} to {TABLE}. Raise the version in Cargo.toml, and commit all of it.")
+
+
+def save(programs: Path, version: str, out: Path) -> None:
+    out.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(prefix="wheelhouse-save-") as name:
+        folder = Path(name)
+        with running(programs, folder) as service:
+            sample.fill(service)
+            offered = interface(programs, openapi(service))
+        excluded = (f"--exclude={pattern}" for pattern in LEFT_OUT)
+        output("tar", "--create", "--xz", "--owner=0", "--group=0", *excluded, "--file", out / f"{version}.tar.xz", ".", cwd=folder)
+    (out / f"{version}.interface").write_text(offered)
+
+
+def openapi(service: Service) -> str:
+    connection = http.client.HTTPSConnection(API, context=ssl.create_default_context(cafile=service.folder / "data/api/ca.crt"))
+    connection.request("GET", "/openapi.json")
+    return connection.getresponse().read().decode()
