@@ -1,0 +1,36 @@
+//! This build opens the data of every release and offers its interface. `tests/released/README.md` describes the files.
+
+mod data;
+mod interface;
+mod saved;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+/// A path below the root of the repository.
+fn in_checkout(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
+}
+
+fn saved_file(version: &str, extension: &str) -> PathBuf {
+    in_checkout(&format!("tests/released/{version}.{extension}"))
+}
+
+/// The versions in the table of releases, oldest first.
+fn releases() -> Vec<String> {
+    let page = std::fs::read_to_string(in_checkout("docs/releases.md")).expect("the table of releases is readable");
+    let first_cells = page.lines().filter_map(|line| line.strip_prefix('|')?.split('|').next());
+    // The header and its rule come first.
+    let versions: Vec<String> = first_cells.skip(2).map(|cell| cell.trim().to_owned()).collect();
+    assert!(!versions.is_empty(), "docs/releases.md lists no release");
+    versions
+}
+
+#[test]
+fn table_and_saved_files_name_the_same_releases() {
+    let expected: BTreeSet<String> = releases().iter().flat_map(|version| [format!("{version}.interface"), format!("{version}.tar.xz")]).collect();
+    let entries = std::fs::read_dir(in_checkout("tests/released")).expect("the folder is readable");
+    let names = entries.map(|entry| entry.expect("the entry is readable").file_name().to_string_lossy().into_owned());
+    let present: BTreeSet<String> = names.filter(|name| name != "README.md").collect();
+    assert_eq!(present, expected, "tools/release-save writes a release's row and both its files");
+}
