@@ -64,12 +64,8 @@ fn wait_for_controllers(shop: &Kubectl) {
 
 fn objects_are_the_same(saved: &Saved, shop: &Kubectl) {
     let list = saved.text("objects.txt");
-    let mut before: BTreeSet<&str> = list.lines().map(|line| line.rsplit_once(' ').expect("a resource version ends the line").0).collect();
+    let before: BTreeSet<&str> = list.lines().map(|line| line.rsplit_once(' ').expect("a resource version ends the line").0).collect();
     assert!(before.iter().any(|line| line.starts_with("Pod apps ")), "objects.txt is incomplete: {list}");
-    if !saved.has_valid_kubeconfig("shop") {
-        // The Secret of an expired kubeconfig need not be kept.
-        before.retain(|line| !line.starts_with("Secret kube-system wheelhouse-credential-"));
-    }
     let objects = items(shop, &["--all-namespaces", KINDS]);
     let now: BTreeSet<String> = objects.iter().filter(|object| !is_from_cron_job(object, &objects)).map(identity).collect();
 

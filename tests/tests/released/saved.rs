@@ -75,7 +75,7 @@ impl Saved {
     }
 
     /// Whether the saved kubeconfig of `cluster` can still be used.
-    pub fn has_valid_kubeconfig(&self, cluster: &str) -> bool {
+    fn has_valid_kubeconfig(&self, cluster: &str) -> bool {
         let template = "--template={{index (index .users 0).user \"client-certificate-data\" | base64decode}}";
         let kubectl = Kubectl::with_kubeconfig(self.kubeconfig(cluster));
         !has_expired(&kubectl.run(&["config", "view", "--raw", "-o", "go-template", template]).ok())
