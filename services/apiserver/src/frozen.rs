@@ -5,9 +5,9 @@
 //!
 //! | A request that began before the marker | Is stopped by |
 //! |---|---|
-//! | reads | [`check`] of the snapshot that it reads |
-//! | writes | [`unless_frozen`], a compare in its transaction |
-//! | watches | [`Freezes`], before each event and bookmark |
+//! | reads | `check` of the snapshot that it reads |
+//! | writes | `unless_frozen`, a compare in its transaction |
+//! | watches | `Freezes`, before each event and bookmark |
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -9,7 +9,7 @@
 //! | `restore SEED` | Decides which unsynced changes survive, and restores the power. Files that were open stay unusable. |
 //! | `state` | None. |
 //!
-//! [`file`] and [`tree`] say what may survive. Cuts during syncs cover all other moments: whatever an earlier cut could leave behind, a cut during
+//! [`mod@file`] and [`tree`] say what may survive. Cuts during syncs cover all other moments: whatever an earlier cut could leave behind, a cut during
 //! the next sync can too.
 //!
 //! It is a process of its own because a process that is killed while it waits for its own FUSE thread never exits.

@@ -7,7 +7,7 @@
 //! The symbolic link is the only record of the choice, so paths below `<state>/kubelet` are valid on every node. A node without the link uses
 //! `<state>/kubelet` itself.
 //!
-//! The directory may exist before the node does. `join` therefore writes a [`Claim`] into it, and `leave` deletes only what the claim covers.
+//! The directory may exist before the node does. `join` therefore writes a `Claim` into it, and `leave` deletes only what the claim covers.
 
 mod propagation;
 

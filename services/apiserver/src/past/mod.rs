@@ -6,7 +6,7 @@
 //!                                                                          '--> restore   creates and updates through the registry
 //! ```
 //!
-//! The routes read Secrets and write any object, so they require every verb on every resource ([`attributes`]).
+//! The routes read Secrets and write any object, so they require every verb on every resource (`attributes`).
 
 mod diff;
 mod export;

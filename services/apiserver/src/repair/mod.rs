@@ -1,7 +1,7 @@
 //! Keeps values that clients cannot decode out of the store and out of responses.
 //!
 //! Older builds stored invalid quantities and times, and objects nested too deeply to parse. A Go client fails a whole list over one such value,
-//! in JSON as in protobuf. So [`check`] guards every commit, and reads serve an old record without its invalid values. The next write of the
+//! in JSON as in protobuf. So [`check()`] guards every commit, and reads serve an old record without its invalid values. The next write of the
 //! object stores that repaired form.
 //!
 //! An invalid value is dropped and not set to zero, because a quota of zero would block a namespace. Records are repaired on read and not

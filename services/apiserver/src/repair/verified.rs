@@ -1,4 +1,4 @@
-//! Remembers which records passed [`check`], so that repeated reads only copy or transcode them.
+//! Remembers which records passed [`check()`], so that repeated reads only copy or transcode them.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, BuildHasherDefault, Hasher, RandomState};
@@ -35,7 +35,7 @@ impl Verified {
         if self.is_intact(resource, record) { Ok(record.value.clone()) } else { Ok(repair(resource, &record.value)?.value) }
     }
 
-    /// Whether a record passes [`check`]. An intact record is checked only once.
+    /// Whether a record passes [`check()`]. An intact record is checked only once.
     pub fn is_intact(&self, resource: &Resource, record: &KeyValue) -> bool {
         let id = self.id(resource, record);
         if self.records.lock().contains_key(&id) {

@@ -1,6 +1,6 @@
 //! Keeps the host process below its memory limit. Quotas are not reserved, so the clusters of a host can together ask for more than it has.
 //!
-//! [`policy`] decides who gives way, [`measure`] reads the kernel's figures, and [`guard`] connects them. The largest clusters give way first,
+//! `policy` decides who gives way, [`measure`] reads the kernel's figures, and `guard` connects them. The largest clusters give way first,
 //! and the system cluster never does.
 
 pub mod measure;

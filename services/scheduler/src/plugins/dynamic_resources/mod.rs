@@ -8,7 +8,7 @@
 //! ```
 //!
 //! The result for a node does not depend on its pods, so the dry runs of preemption reuse it, and preemption never frees a device. Claims come from
-//! tenants, and the search is exponential at worst: an attempt pays for all its work out of one [`Meter`].
+//! tenants, and the search is exponential at worst: an attempt pays for all its work out of one `Meter`.
 
 mod allocation;
 mod candidates;
