@@ -3,7 +3,7 @@
 use std::process::{Command, Stdio};
 
 use wheelhouse_test_support::skip;
-use wheelhouse_tests::{Ran, binary, can_run};
+use wheelhouse_tests::{Ran, can_run};
 
 /// The comparison's budget, without the start of the servers.
 const COMPARE_SECONDS: &str = "60";
@@ -32,8 +32,15 @@ fn packages_install_upgrade_and_purge() {
 }
 
 #[test]
-fn the_manual_agrees_with_the_monitoring_files() {
-    unittest(&["install.test_manual"]);
+fn the_release_files_and_tools_pass_their_unit_tests() {
+    // tools/test runs `test_cargo` before all others.
+    let own_runs = ["test_cargo", "test_packages"];
+    let files = std::fs::read_dir("install").expect("the folder exists").flatten().map(|entry| entry.path());
+    for module in files.filter_map(|file| Some(file.file_stem()?.to_str()?.to_owned())) {
+        if module.starts_with("test_") && !own_runs.contains(&module.as_str()) {
+            unittest(&[&format!("install.{module}")]);
+        }
+    }
 }
 
 #[test]
@@ -45,8 +52,7 @@ fn the_aws_modules_boot_against_the_model() {
 
 #[test]
 fn responses_equal_those_of_kube_apiserver() {
-    let ours = binary("wheelhouse").with_file_name("examples/local");
-    run("python3", &["-m", "compare", "--ours", &ours.display().to_string(), "--seconds", COMPARE_SECONDS]);
+    run("tools/compare", &["--seconds", COMPARE_SECONDS]);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod frozen_host;
+mod released;
 mod unloading;
 
 use std::time::{Duration, Instant};

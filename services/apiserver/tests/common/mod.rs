@@ -41,6 +41,22 @@ pub struct Options<'a> {
     pub user: Option<Identity>,
 }
 
+impl Answer {
+    /// Checks the status code and returns the body.
+    #[track_caller]
+    pub fn expect(self, code: u16) -> Value {
+        assert_eq!(self.code, code, "{}", self.body);
+        self.body
+    }
+
+    /// Checks the status code and a part of the message.
+    #[track_caller]
+    pub fn expect_error(self, code: u16, message: &str) {
+        let status = self.expect(code);
+        assert!(status["message"].as_str().unwrap().contains(message), "{status}");
+    }
+}
+
 impl Harness {
     pub async fn start() -> Self {
         Self::with_limits(Limits::default()).await

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use common::{Answer, Harness};
+use common::Harness;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use wheelhouse_apiserver::InProcess;
@@ -168,21 +168,6 @@ impl Report {
     #[track_caller]
     fn assert_all(&self, actions: &[&str]) {
         assert!(items(&self.0["objects"]).iter().all(|line| actions.contains(&text(&line["action"]))), "{:#}", self.0);
-    }
-}
-
-impl Answer {
-    /// Checks the status code and returns the body.
-    #[track_caller]
-    fn expect(self, code: u16) -> Value {
-        assert_eq!(self.code, code, "{}", self.body);
-        self.body
-    }
-
-    #[track_caller]
-    fn expect_error(self, code: u16, message: &str) {
-        let status = self.expect(code);
-        assert!(text(&status["message"]).contains(message), "{status}");
     }
 }
 

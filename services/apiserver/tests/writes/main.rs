@@ -77,20 +77,6 @@ impl Harness {
 }
 
 impl Answer {
-    /// Checks the status code and returns the body.
-    #[track_caller]
-    fn expect(self, code: u16) -> Value {
-        assert_eq!(self.code, code, "{}", self.body);
-        self.body
-    }
-
-    /// Checks the status code and a part of the message.
-    #[track_caller]
-    fn expect_error(self, code: u16, message: &str) {
-        let status = self.expect(code);
-        assert!(status["message"].as_str().unwrap().contains(message), "{status}");
-    }
-
     fn warnings(&self) -> Vec<String> {
         self.headers.get_all("warning").iter().map(|header| serde_json::from_slice(&header.as_bytes()["299 - ".len()..]).unwrap()).collect()
     }
