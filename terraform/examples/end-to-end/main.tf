@@ -86,16 +86,16 @@ module "workers" {
   release    = var.node_release
 }
 
-resource "kubernetes_namespace" "web" {
+resource "kubernetes_namespace_v1" "web" {
   metadata {
     name = "web"
   }
 }
 
-resource "kubernetes_deployment" "web" {
+resource "kubernetes_deployment_v1" "web" {
   metadata {
     name      = "web"
-    namespace = kubernetes_namespace.web.metadata[0].name
+    namespace = kubernetes_namespace_v1.web.metadata[0].name
   }
 
   spec {
