@@ -20,11 +20,11 @@ class Comparison(unittest.TestCase):
     def test_a_kind_on_only_one_side_fails(self) -> None:
         self.assertEqual(tool.regressions({"get": 1}, {"event": 1}), ["event is not recorded", "get is recorded but was not measured"])
 
-    def test_another_compiler_or_processor_skips(self) -> None:
-        recorded = tool.Platform("rustc 1.95.0", "model 17")
-        self.assertIsNone(tool.skip_reason(recorded, tool.Platform("rustc 1.95.0", "model 17")))
-        self.assertIn("this is rustc 1.96.0 on model 17", tool.skip_reason(recorded, tool.Platform("rustc 1.96.0", "model 17")))
-        self.assertIn("this is rustc 1.95.0 on model 1", tool.skip_reason(recorded, tool.Platform("rustc 1.95.0", "model 1")))
+    def test_another_compiler_or_architecture_skips(self) -> None:
+        recorded = tool.Platform("rustc 1.95.0", "x86_64")
+        self.assertIsNone(tool.skip_reason(recorded, tool.Platform("rustc 1.95.0", "x86_64")))
+        self.assertIn("this is rustc 1.96.0 on x86_64", tool.skip_reason(recorded, tool.Platform("rustc 1.96.0", "x86_64")))
+        self.assertIn("this is rustc 1.95.0 on aarch64", tool.skip_reason(recorded, tool.Platform("rustc 1.95.0", "aarch64")))
 
     def test_the_recorded_file_is_as_the_tool_writes_it(self) -> None:
         content = (ROOT / tool.RECORD).read_text()
