@@ -17,7 +17,11 @@ help:
 	@echo "make up     build, start a whole service here, sign up a demo tenant, create cluster 'demo', write demo.kubeconfig"
 	@echo "make package  Debian packages, stripped programs, container image, SBOM and checksums, in dist/"
 	@echo "make terraform  put the Terraform provider where terraform finds it"
-	@echo "make test   every test"
+	@echo "make test   install what the tests need and run them; of the slow ones, two that the commit selects"
+	@echo "make check CRATE=NAME [TEST=FILTER]  the unit tests of one crate"
+	@echo "make suite NAME=SUITE [TEST=FILTER]  one suite, after building the programs"
+	@echo "make quick [BASE=COMMIT]  the fast linters, and the tests that a change can affect, without those that start a service"
+	@echo "make seeds [SEED=N]  the randomised tests with other seeds"
 	@echo "make build  the binaries, in $(BIN)"
 	@echo "make bench  figures, one JSON line each"
 	@echo "make instructions [ARGS=record]  compare the instructions of single requests with the recorded counts, or record them"
@@ -26,9 +30,12 @@ help:
 	@echo "make soak [ARGS=PART]  1,000 simulated seeds, power cuts, kill -9 and churn: three hours; tools/soak lists the parts"
 	@echo "make fuzz [ARGS=TARGET]  fuzz each parser of untrusted input for a minute; ARGS=--list names the targets"
 	@echo "make conformance  Kubernetes' conformance suite, from the e2e.test that E2E_TEST names"
-	@echo "make upgrade-test BASE=COMMIT|FOLDER  rolling upgrade from an older build, and rollback, under load"
-	@echo "make compare  differences from the stock server that WHEELHOUSE_KUBE_APISERVER names"
-	@echo "make lint   rustfmt, clippy, shellcheck, ruff and mypy on new files; checks that generated code is current"
+	@echo "make upgrade-test BASE=VERSION|COMMIT|FOLDER  rolling upgrade from an older build, and rollback, under load"
+	@echo "make compare  differences from kube-apiserver 1.34, or from the one that WHEELHOUSE_KUBE_APISERVER names"
+	@echo "make lint   both of the following"
+	@echo "make format-check  rustfmt, shellcheck, ruff and mypy on new files"
+	@echo "make deep-lint  clippy and rustdoc on new files, links, dependencies, and that generated code is current"
+	@echo "make release-check [ARGS=STEP]  what a release must pass; see docs/releasing.md"
 	@echo "make generate  write the generated code and manual pages"
 
 setup:
@@ -51,12 +58,39 @@ package: programs
 terraform: build
 	@tools/terraform
 
-test: setup
-	$(ROCKSDB) tools/test
+# The report is written in Python, which a bare machine lacks.
+test:
+	@tools/setup lint
+	@tools/report tools/test
 
-lint: setup
-	$(ROCKSDB) tools/lint
-	@tools/generate check
+.PHONY: check suite quick seeds
+check: setup
+	@tools/report tools/check "$(CRATE)" $(TEST) $(ARGS)
+
+suite: setup
+	@tools/report tools/suite "$(NAME)" $(TEST) $(ARGS)
+
+quick: setup
+	@tools/report tools/quick $(BASE)
+
+seeds: setup
+	@set -e; . tools/environment.sh; tools/provision peers >/dev/null; tools/report tools/seeds $(TEST) $(ARGS)
+
+.PHONY: format-check deep-lint
+lint: format-check deep-lint
+
+format-check:
+	@tools/setup lint
+	@tools/step "format and scripts" tools/lint rustfmt shellcheck ruff mypy
+
+deep-lint: setup
+	@$(ROCKSDB) status=0 && for check in links dependencies clippy rustdoc; do tools/step $$check tools/lint $$check || status=1; done && \
+	tools/step "generated code" tools/generate check && exit $$status
+
+.PHONY: release-check
+release-check:
+	@tools/setup lint
+	@tools/release-check $(ARGS)
 
 generate: setup
 	$(ROCKSDB) tools/generate
@@ -66,13 +100,13 @@ bench: setup build
 
 .PHONY: instructions
 instructions: setup
-	$(ROCKSDB) tools/instructions $(ARGS)
+	@$(ROCKSDB) tools/step "instruction counts" tools/instructions $(ARGS)
 
 compare:
-	@test -n "$$WHEELHOUSE_KUBE_APISERVER" || { echo "set WHEELHOUSE_KUBE_APISERVER to a kube-apiserver; see docs/compatibility.md" >&2; exit 2; }
+	@tools/setup lint
 	@tools/setup build
 	$(ROCKSDB) cargo build --release --locked -p wheelhouse-apiserver --example local
-	@PYTHONPATH=tests python3 -m compare --ours "$(BIN)/examples/local" $(ARGS)
+	@tools/compare $(ARGS)
 
 conformance: build
 	@tools/conformance $(ARGS)
@@ -90,7 +124,7 @@ vm-test: setup build
 	@tools/vm-test $(ARGS)
 
 soak: setup
-	$(ROCKSDB) tools/soak $(ARGS)
+	@tools/report tools/soak $(ARGS)
 
 .PHONY: fuzz
 fuzz:

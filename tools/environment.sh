@@ -1,0 +1,11 @@
+# shellcheck shell=bash
+# Sourced by the scripts that build and run tests, in the repository's root. Installs the pinned programs, puts them on the PATH, and points
+# Cargo at the cache. The same settings serve a shell: `. tools/environment.sh`.
+
+WHEELHOUSE_CACHE=${WHEELHOUSE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/wheelhouse}
+CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$WHEELHOUSE_CACHE/target}
+ROCKSDB_LIB_DIR=$(tools/rocksdb-archive)
+PATH=$(tools/provision):$PATH
+export WHEELHOUSE_CACHE CARGO_TARGET_DIR ROCKSDB_LIB_DIR ROCKSDB_STATIC=1 PATH
+# Property tests that name no seed would otherwise take a random one.
+export PROPTEST_RNG_SEED=${PROPTEST_RNG_SEED:-1}

@@ -1,0 +1,1 @@
+"""Selects the packages and tests for `make check`, `make suite` and `make quick`."""
