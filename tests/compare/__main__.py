@@ -44,6 +44,7 @@ def _parser() -> argparse.ArgumentParser:
     parser = argparse.ArgumentParser(prog="compare", description="Compare Wheelhouse with the kube-apiserver in WHEELHOUSE_KUBE_APISERVER.")
     parser.add_argument("--ours", required=True, metavar="PROGRAM", help="the `local` example of wheelhouse-apiserver")
     parser.add_argument("--seconds", type=float, help="generate cases for this long (default: one pass over all fields)")
+    parser.add_argument("--cases", type=_count, metavar="N", help="stop after N cases, which are the same on every machine")
     parser.add_argument("--seed", type=int, default=1, help="selects values, verbs and order (default: 1)")
     parser.add_argument("--skip", type=_count, default=0, metavar="N", help="start after the first N cases, to continue an earlier run")
     parser.add_argument("--kinds", type=lambda text: text.split(","), default=[], help="for example Service,Node (default: all)")
@@ -90,7 +91,7 @@ def _compare(stock: Client, ours: Client, bases: list[Json], saved: list[Case] |
     run = Run(stock, ours, report)
     cases = _generated_cases(stock, run, bases, options) if saved is None else saved
     try:
-        run.play(cases, math.inf if options.seconds is None else options.seconds)
+        run.play(itertools.islice(cases, options.cases), math.inf if options.seconds is None else options.seconds)
         run.shrink(options.shrink)
     finally:
         print(report.render())

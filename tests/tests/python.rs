@@ -5,8 +5,8 @@ use std::process::{Command, Stdio};
 use wheelhouse_test_support::skip;
 use wheelhouse_tests::{Ran, can_run};
 
-/// The comparison's budget, without the start of the servers.
-const COMPARE_SECONDS: &str = "60";
+/// About a minute of the comparison. A time would select more cases on a faster machine.
+const COMPARED_CASES: &str = "5000";
 
 /// Runs a command in the repository's root. Panics if it fails.
 fn run(program: &str, arguments: &[&str]) -> Ran {
@@ -52,7 +52,8 @@ fn the_aws_modules_boot_against_the_model() {
 
 #[test]
 fn responses_equal_those_of_kube_apiserver() {
-    run("tools/compare", &["--seconds", COMPARE_SECONDS]);
+    let report = run("tools/compare", &["--cases", COMPARED_CASES]).out;
+    assert!(report.contains(&format!("\n{COMPARED_CASES} cases, 0 with unexplained differences")), "not all cases were played");
 }
 
 #[test]
