@@ -75,7 +75,17 @@ class Machine:
         return result.stdout.strip()
 
     def retry(self, script: str) -> None:
-        until(f"`{script}` succeeds", lambda: self.attempt(script).returncode == 0)
+        attempts: list[subprocess.CompletedProcess[str]] = []
+
+        def succeeds() -> bool:
+            attempts.append(self.attempt(script))
+            return attempts[-1].returncode == 0
+
+        try:
+            until(f"`{script}` succeeds", succeeds)
+        except TimeoutError as error:
+            error.add_note(f"last attempt: {attempts[-1].stdout}{attempts[-1].stderr}")
+            raise
 
     def run_outside(self, *command: str) -> str:
         """Runs a program of the test's own machine in this machine's network."""

@@ -210,6 +210,7 @@ impl Service {
             if text.contains("Wheelhouse is up") {
                 return Some(true);
             }
+            observe(|| text);
             child.try_wait().ok().flatten().map(|_| false)
         });
         assert!(up, "wheelhouse up ended: {}", std::fs::read_to_string(self.folder.path().join("up.log")).unwrap_or_default());

@@ -23,7 +23,7 @@ use wheelhouse_net::testing::Namespace;
 
 use crate::process::Process;
 use crate::service::{Ran, binary};
-use crate::wait::until;
+use crate::wait::{observe, until};
 
 pub use wheelhouse_net::testing::can_run;
 
@@ -218,7 +218,7 @@ impl Vm {
 
     /// [`fetch`] from this machine.
     pub fn fetch(&self, address: &str, path: &str) -> std::io::Result<String> {
-        self.namespace.enter(|| fetch(address, path))
+        observed(self.namespace.enter(|| get(address, path)))
     }
 
     /// `wheelhouse-node leave`; what it said.
@@ -355,6 +355,15 @@ impl Drop for Vm {
 
 /// The body that `http://<address><path>` answers with; an answer that is not 200 is an error with it.
 pub fn fetch(address: &str, path: &str) -> std::io::Result<String> {
+    observed(get(address, path))
+}
+
+fn observed(response: std::io::Result<String>) -> std::io::Result<String> {
+    observe(|| format!("{response:?}"));
+    response
+}
+
+fn get(address: &str, path: &str) -> std::io::Result<String> {
     let address: SocketAddr = address.parse().map_err(std::io::Error::other)?;
     let mut stream = TcpStream::connect_timeout(&address, CONNECT_LIMIT)?;
     stream.set_read_timeout(Some(ANSWER_LIMIT))?;

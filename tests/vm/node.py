@@ -42,12 +42,18 @@ def cluster(work: Path) -> Iterator[str]:
 
 def wait(name: str, what: str, condition: Callable[[Object], object]) -> Object:
     """Waits until the status of an object satisfies the condition, and returns the status."""
+    status: Object = {}
 
     def satisfying_status() -> Object | None:
-        status: Object = json.loads(output("kubectl", "get", name, "--ignore-not-found", "-o", "json") or "{}").get("status", {})
+        nonlocal status
+        status = json.loads(output("kubectl", "get", name, "--ignore-not-found", "-o", "json") or "{}").get("status", {})
         return status if condition(status) else None
 
-    return until(f"{name} {what}", satisfying_status)
+    try:
+        return until(f"{name} {what}", satisfying_status)
+    except TimeoutError as error:
+        error.add_note(f"last status: {json.dumps(status)}")
+        raise
 
 
 def holds(status: Object, kind: str) -> bool:

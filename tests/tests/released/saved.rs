@@ -139,11 +139,8 @@ fn serving(kubeconfig: PathBuf) -> Kubectl {
     kubectl
 }
 
-/// The output of a command that succeeded. Prints the error of one that failed, for a wait that times out.
+/// The output of a command that succeeded.
 fn succeeded(ran: Ran) -> Option<String> {
-    if ran.code != 0 {
-        eprint!("{}", ran.err);
-    }
     (ran.code == 0).then_some(ran.out)
 }
 
