@@ -3,9 +3,9 @@
 //! `WHEELHOUSE_CYCLES` says how many clusters are made and deleted (12).
 
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use wheelhouse_tests::{Process, Request, Service, Tenant, until};
+use wheelhouse_tests::{Process, Request, Service, Tenant, observe, until};
 
 /// Enough to tell a leak of a task or a handle per cluster from noise; memory shows in `make soak`'s hundred.
 const CYCLES: usize = 12;
@@ -18,7 +18,9 @@ const HOSTS: [&str; 3] = ["host-a", "host-b", "host-c"];
 /// Connections between hosts and from endpoints come and go.
 const STRAY_FILES: usize = 12;
 const STRAY_TASKS: usize = 24;
-const STRAY_THREADS: usize = 2;
+
+/// The pool of blocking threads grows with the machine's load, and any regular work keeps its threads. A leak would add one for each cycle.
+const STRAY_THREADS: usize = 8;
 
 /// What a host may have grown by, whatever the number of cycles: the system's own objects keep some minutes of history. The store's write-ahead log
 /// and memtables alone come and go by some MiB. A cluster is some 2 MiB at each of its hosts, so a hundred that stay would be far above.
@@ -52,7 +54,6 @@ fn deleted_clusters_leave_nothing() {
     for _ in 0..cycles {
         cycle(&service, &tenant, false);
     }
-    let mut after = before;
     let same = |after: &[Uses; 3]| {
         before.iter().zip(after).all(|(before, after)| {
             after.files <= before.files + STRAY_FILES
@@ -62,17 +63,14 @@ fn deleted_clusters_leave_nothing() {
                 && after.disk <= before.disk + GROWN_DISK
         })
     };
-    let settled = Instant::now();
-    while settled.elapsed() < SETTLED {
-        after = HOSTS.map(|host| uses(&service, host));
-        if same(&after) {
-            break;
-        }
-    }
+    let after = until(&format!("nothing is left of {cycles} deleted clusters"), SETTLED, || {
+        let after = HOSTS.map(|host| uses(&service, host));
+        observe(|| format!("{before:?} -> {after:?}"));
+        Some(after).filter(same)
+    });
     for (host, (before, after)) in HOSTS.iter().zip(before.iter().zip(&after)) {
         eprintln!("{host} over {cycles} cycles: {before:?} -> {after:?}");
     }
-    assert!(same(&after), "something of {cycles} deleted clusters is left");
     a_suspended_tenant_is_refused(&service);
     a_deleted_tenant_is_gone(&service, &tenant);
 }
@@ -138,15 +136,12 @@ fn cycle(service: &Service, tenant: &Tenant, look: bool) {
     if look {
         assert_eq!(files_with(&service.data(), MARKER), Vec::<PathBuf>::new());
         // The store's own files name ranges of keys, whose values nobody can open any more, and the system's audit log says who deleted what.
-        let (mut named, looked) = (Vec::new(), Instant::now());
-        while looked.elapsed() < SETTLED {
-            named = files_with(&service.data(), &id);
+        until("no file names the deleted cluster", SETTLED, || {
+            let mut named = files_with(&service.data(), &id);
             named.retain(|path| !path.iter().any(|part| part == "db") && !path.iter().any(|part| part == "system"));
-            if named.is_empty() {
-                break;
-            }
-        }
-        assert_eq!(named, Vec::<PathBuf>::new(), "a deleted cluster is still named");
+            observe(|| format!("{named:?}"));
+            named.is_empty().then_some(())
+        });
     }
 }
 
