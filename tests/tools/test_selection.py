@@ -22,21 +22,22 @@ PACKAGES = [
 
 
 def affected(*files: str) -> list[str]:
-    return [argument.removeprefix("--package=wheelhouse-") for argument in rules.affected(PACKAGES, list(files))]
+    return [argument.removeprefix("--package=wheelhouse-") for argument in rules.affected(PACKAGES, list(files)) if "--package" in argument]
 
 
 class Affected(unittest.TestCase):
     def test_dependents_follow_links_but_stop_at_a_test_dependency(self):
-        self.assertEqual(affected("crates/base/src/lib.rs"), ["base", "store", "archive", "cli", "--lib", "--test=simulation", "--test=suites"])
+        self.assertEqual(affected("crates/base/src/lib.rs"), ["base", "store", "archive", "cli"])
 
     def test_a_changed_suite_selects_only_the_innermost_package(self):
-        self.assertEqual(affected("services/store/archive/tests/simulation/main.rs"), ["archive", "--lib", "--test=simulation"])
+        self.assertEqual(affected("services/store/archive/tests/simulation/main.rs"), ["archive"])
 
     def test_suites_that_start_a_service_are_left_out(self):
-        self.assertEqual(affected("services/host/src/lib.rs"), ["host", "tests", "--lib", "--test=offline"])
+        self.assertEqual(affected("services/host/src/lib.rs"), ["host", "tests"])
+        self.assertEqual(rules.affected(PACKAGES, ["tests/src/lib.rs"]), ["--package=wheelhouse-tests", *rules.WITHOUT_SERVICES])
 
     def test_the_lock_file_selects_everything_and_a_page_nothing(self):
-        self.assertEqual(affected("Cargo.lock")[:6], ["base", "store", "archive", "cli", "host", "tests"])
+        self.assertEqual(affected("Cargo.lock"), ["base", "store", "archive", "cli", "host", "tests"])
         self.assertEqual(affected("docs/limits.md"), [])
 
 

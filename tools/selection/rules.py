@@ -4,8 +4,8 @@ from pathlib import Path
 
 from .workspace import Package
 
-# The test binaries whose suites start a service.
-SERVICE_BINARIES = {"control_plane", "nodes"}
+# Cargo's `--lib` would also build the libraries that turn their tests off, so all test binaries are built, and a filter leaves out two.
+WITHOUT_SERVICES = ["--tests", "--filterset=not (binary(control_plane) | binary(nodes))"]
 # A change to one of these affects every crate.
 BUILD_FILES = {"Cargo.toml", "Cargo.lock", ".cargo/config.toml", "tools/rustc-wrapper"}
 
@@ -55,11 +55,8 @@ def affected(packages: list[Package], changed: list[str]) -> list[str]:
     while dependents := {package.name for package in packages if package.dependencies & names} - names:
         names |= dependents
     selected = [package for package in packages if package.name in names | tests_only or package.test_dependencies & names]
-    units = {package.units for package in selected if package.units}
-    binaries = {binary for package in selected for binary in package.binaries} - SERVICE_BINARIES
-    if not units and not binaries:
-        return []
-    return [*(f"--package={package.name}" for package in selected), *sorted(units), *(f"--test={binary}" for binary in sorted(binaries))]
+    arguments = [f"--package={package.name}" for package in selected]
+    return [*arguments, *WITHOUT_SERVICES] if arguments else []
 
 
 def _owners(packages: list[Package], file: Path) -> list[Package]:
