@@ -69,7 +69,10 @@ impl KvService {
 
     async fn compact(&self, request: &pb::CompactionRequest) -> Result<pb::CompactionResponse, ApiError> {
         self.0.check_writable()?;
-        self.0.commit(convert::compact(request)?).await?;
+        // Until its first compaction etcd accepts revision 0, which removes nothing.
+        if request.revision != 0 || self.0.store.snapshot().compacted() != 0 {
+            self.0.commit(convert::compact(request)?).await?;
+        }
         Ok(pb::CompactionResponse { header: Some(self.0.current_header()) })
     }
 

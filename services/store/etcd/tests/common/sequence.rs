@@ -65,7 +65,11 @@ pub fn call(r: &mut Random, revision: i64, compacted: i64) -> Call {
             }
             Call::Txn(txn)
         }
-        78..80 => Call::Compact(pb::CompactionRequest { revision: revision - 25 + r.below(28) as i64, physical: true }),
+        78..80 => {
+            // etcd accepts revision 0 only once. Here it changes nothing, and so succeeds until the first real compaction.
+            let revision = Some(revision - 25 + r.below(28) as i64).filter(|revision| *revision != 0 || compacted != 0).unwrap_or(-1);
+            Call::Compact(pb::CompactionRequest { revision, physical: true })
+        }
         80..84 => Call::Grant(pb::LeaseGrantRequest { id: r.pick(&LEASES), ttl: r.pick(&[1_000, 5_000, 9_000_000_001]) }),
         84..85 => Call::BriefGrant(pb::LeaseGrantRequest { id: r.pick(&LEASES), ttl: r.pick(&[-5, 0, 1, 2]) }),
         85..88 => Call::Revoke(pb::LeaseRevokeRequest { id: r.pick(&LEASES) }),
