@@ -93,6 +93,12 @@ impl Machine {
         }
     }
 
+    /// Kills the host and erases its disk. [`Self::join`] then installs it again.
+    pub fn erase(mut self) {
+        self.kill();
+        std::fs::remove_dir_all(self.data()).expect("the data directory is removed");
+    }
+
     /// Asks the host to end, and says how long it took; panics if it did not end well.
     pub fn stop(&mut self) -> Duration {
         let Some(mut child) = self.child.take() else { return Duration::ZERO };

@@ -1,5 +1,6 @@
 //! The host: what its parts share, and the loop that brings what runs in line with what is assigned.
 
+mod missing;
 mod rekey;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,6 +31,7 @@ use wheelhouse_runtime::lanes::Lanes;
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
 
 use crate::backup::Backups;
+use crate::claim::{Claims, History};
 use crate::clients::Serving;
 use crate::directory::{Directory, DirectoryError, HostFile, HostKeys, ReplicaFile};
 use crate::inventory::{Inventory, QUARANTINE};
@@ -86,6 +88,9 @@ pub struct Host {
     replicas: Mutex<BTreeMap<String, Entry>>,
     /// Replicas whose assignment, file or data this build cannot read, with the cause.
     unreadable: Mutex<BTreeMap<String, String>>,
+    /// Replicas of suspended clusters that have lost their data.
+    missing: Mutex<BTreeSet<String>>,
+    claims: Claims,
     restarts: Mutex<Restarts>,
     changed: Notify,
     reported: Notify,
@@ -156,6 +161,8 @@ pub(crate) enum ActionError {
     Store(anyhow::Error),
     #[error("failed to destroy the replica's data: {0}")]
     Destroy(String),
+    #[error("failed to claim the replica: {0}")]
+    Claim(ClientError),
     #[error("failed to remove the finalizer: {0}")]
     Release(ClientError),
 }
@@ -205,6 +212,8 @@ impl Host {
             key_pool: OnceLock::new(),
             replicas: Mutex::default(),
             unreadable: Mutex::default(),
+            missing: Mutex::default(),
+            claims: Claims::default(),
             restarts: Mutex::default(),
             changed: Notify::new(),
             reported: Notify::new(),
@@ -246,7 +255,8 @@ impl Host {
     /// Replicas that lost their data, with the reason.
     pub fn lost(&self) -> BTreeMap<String, String> {
         let replicas = self.replicas.lock();
-        replicas.iter().filter_map(|(name, entry)| if let Entry::Lost(why) = entry { Some((name.clone(), why.clone())) } else { None }).collect()
+        let failed = replicas.iter().filter_map(|(name, entry)| if let Entry::Lost(why) = entry { Some((name.clone(), why.clone())) } else { None });
+        self.missing.lock().iter().map(|name| (name.clone(), missing::CAUSE.to_owned())).chain(failed).collect()
     }
 
     /// Replicas whose assignment, file or data this build cannot read, with the cause.
@@ -377,6 +387,7 @@ impl Host {
             let known: BTreeSet<String> = self.replicas.lock().keys().cloned().collect();
             let actions = plan(orders.as_ref(), &stored, &known);
             if actions.is_empty() {
+                self.find_missing_data(&files).await;
                 return self.sync_keys(orders.as_ref(), &files).await;
             }
             // What was let go is still in these orders until the API says otherwise; planning on them again would let it go again.
@@ -408,11 +419,15 @@ impl Host {
     async fn act(self: &Arc<Self>, action: &Action, files: &BTreeMap<String, ReplicaFile>) -> Result<(), ActionError> {
         match action {
             Action::Adopt { name, spec, uid } => {
-                let bundle = self.fetch_bundle(&spec.cluster_id).await?;
+                let (bundle, history) = tokio::join!(self.fetch_bundle(&spec.cluster_id), self.claims.claim(&self.system, name));
+                let (bundle, history) = (bundle?, history.map_err(ActionError::Claim)?);
                 let wrapped = ReplicaFile::new(spec.clone(), uid.clone(), &bundle, &self.keys);
                 let file = wrapped.map_err(|e| ActionError::Keys { cluster: spec.cluster_id.clone(), reason: e.to_string() })?;
+                let file = if history == History::Started { file.as_opened() } else { file };
                 // The data may be here already, if only the file was lost.
-                self.store_replica(name, &file, &bundle).await.map_err(ActionError::Store)
+                self.store_replica(name, &file, &bundle).await.map_err(ActionError::Store)?;
+                self.claims.stored(name);
+                Ok(())
             }
             Action::Update { name, spec, uid } => self.update(name, spec, uid, files),
             Action::Start { name } => match files.get(name) {

@@ -15,6 +15,7 @@
 
 pub mod assignments;
 pub mod backup;
+mod claim;
 pub mod clients;
 pub mod config;
 mod consensus_runtime;

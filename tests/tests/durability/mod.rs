@@ -2,6 +2,7 @@
 
 mod budgets;
 mod etcd;
+mod identity;
 mod limits;
 mod upgrade;
 

@@ -1,0 +1,61 @@
+//! A host's name is not proof of what its disk holds.
+
+use super::*;
+
+impl World<'_> {
+    /// The reason of the Ready condition of each of the cluster's replicas on a host.
+    fn reasons_on(&self, host: &str) -> String {
+        let id = self.cluster()["status"]["clusterID"].as_str().unwrap_or_default().to_owned();
+        let selector = format!("--field-selector=spec.host={host},spec.clusterID={id}");
+        self.operator.run(&["get", "cpr", "-A", &selector, "-o", "jsonpath={..reason}"]).out
+    }
+
+    fn until_written(&self, name: &str) {
+        let object = serde_json::json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}}).to_string();
+        until("the write succeeds", SOON, || (self.kubectl.feed(&["apply", "-f", "-", "--request-timeout=5s"], &object).code == 0).then_some(()));
+    }
+
+    fn assert_has(&self, name: &str) {
+        self.works();
+        let found = until("the cluster answers", SOON, || Some(self.kubectl.object(&["configmap", name])));
+        assert!(found.is_object(), "the acknowledged ConfigMap {name} is lost");
+    }
+}
+
+/// Three further hosts that hold only tenants' replicas, so that the system cluster runs whatever happens to them.
+fn tenant_hosts(service: &Service, tenant: &Tenant) -> [Machine; 3] {
+    let machines = NEW_HOSTS.map(|name| Machine::join(service, name));
+    let system = service.operator().path().display().to_string();
+    for host in UP {
+        tenant.run(&["host", "--kubeconfig", &system, "cordon", host]).ok();
+    }
+    machines
+}
+
+#[test]
+fn reinstalled_host_does_not_vote_for_its_former_replicas() {
+    let service = Service::start();
+    let tenant = service.tenant("first");
+    let [mut d, e, mut f] = tenant_hosts(&service, &tenant);
+    let demo = World::create(&service, &tenant);
+    let idle = World::create_named(&service, &tenant, "idle");
+    tenant.run(&["cluster", "suspend", "idle"]).ok();
+    until_metric(&service, "host-e", "wheelhouse_host_replicas ", 1);
+
+    f.kill();
+    demo.until_written("paid");
+    d.kill();
+    e.erase();
+    let _e = Machine::join(&service, "host-e");
+    f.run();
+    for world in [&demo, &idle] {
+        until("the empty disk is reported", SOON, || world.reasons_on("host-e").starts_with("Lost").then_some(()));
+    }
+
+    d.run();
+    demo.assert_has("paid");
+    demo.until_settled("the lost replica is replaced", |hosts| hosts.len() == 3);
+    until("the suspended cluster is repaired", SOON, || (!idle.reasons_on("host-e").contains("Lost")).then_some(()));
+    tenant.run(&["cluster", "resume", "idle", "--wait=2m"]).ok();
+    idle.assert_has("kept");
+}
