@@ -4,7 +4,7 @@
 //! resourceVersion unset   barrier        everything acknowledged before the read
 //! "0"                     snapshot       whatever this replica has
 //! N, not older than       wait_for       at most 3 s, then 504
-//! N, exactly              remembered snapshot, else a read of history through the store
+//! N, exactly              remembered snapshot, else this replica's history, in a CPU slot
 //! ```
 //!
 //! Pages of a limited list read one revision. The snapshot of a list that was cut is remembered for a while, so that its later pages cost
@@ -22,8 +22,9 @@ use tokio::time::Instant;
 use wheelhouse_base::Revision;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::gvk::GroupResource;
-use wheelhouse_mvcc::{Command, Fence, Footprint, KeyRange, KeyValue, Op, OpOutcome, Outcome, Range, Refusal, Snapshot, Txn, TxnOutcome};
+use wheelhouse_mvcc::{Command, Fence, Footprint, KeyValue, Outcome, Snapshot, Txn, TxnOutcome};
 use wheelhouse_runtime::budget::Account;
+use wheelhouse_runtime::cpu::CpuShare;
 use wheelhouse_store::{CommitError, ReadError, Store};
 
 use crate::frozen::{self, Freezes};
@@ -63,7 +64,7 @@ pub struct Storage {
 /// The records of a range at one revision.
 pub enum Records {
     Snapshot(Snapshot),
-    /// Read from history, in key order.
+    /// Converted by a webhook, in key order.
     History {
         revision: Revision,
         records: Vec<Arc<KeyValue>>,
@@ -148,8 +149,8 @@ impl Storage {
 
     /// [`exactly`](Self::exactly) for a later page of a list, which is refused once the list is [`REMEMBERED_FOR`] old. History may reach further
     /// back, but a client has to learn on every cluster that a list can expire, and not only on busy ones.
-    pub async fn later_page(&self, range: KeyRange, revision: Revision) -> Result<Records, ExactError> {
-        if self.has_expired(revision) { Err(ExactError::Compacted) } else { self.exactly(range, revision).await }
+    pub async fn later_page(&self, revision: Revision, cpu: &CpuShare) -> Result<Records, ExactError> {
+        if self.has_expired(revision) { Err(ExactError::Compacted) } else { self.exactly(revision, cpu).await }
     }
 
     fn has_expired(&self, revision: Revision) -> bool {
@@ -159,8 +160,8 @@ impl Storage {
         ages.is_older_than(revision, REMEMBERED_FOR, now)
     }
 
-    /// The records of `range` as they were at `revision`.
-    pub async fn exactly(&self, range: KeyRange, revision: Revision) -> Result<Records, ExactError> {
+    /// The records as they were at `revision`.
+    pub async fn exactly(&self, revision: Revision, cpu: &CpuShare) -> Result<Records, ExactError> {
         let local = self.at_least(revision).await.map_err(ExactError::Other)?;
         if local.revision() == revision {
             return Ok(Records::Snapshot(local));
@@ -171,22 +172,11 @@ impl Storage {
         if revision <= local.compacted() {
             return Err(ExactError::Compacted);
         }
-        let read = Range { revision, ..Range::of(range) };
-        let marker = Range { revision, ..Range::of(KeyRange::key(frozen::KEY)) };
-        let txn = Txn { success: vec![Op::Range(read), Op::Range(marker)], ..Txn::default() };
-        match self.store.commit(Command::Txn { txn, fence: None }).await {
-            // The cluster was frozen at that revision.
-            Ok(Outcome::Txn(outcome)) if matches!(outcome.responses.get(1), Some(OpOutcome::Range { kvs, .. }) if !kvs.is_empty()) => {
-                Err(ExactError::Compacted)
-            }
-            Ok(Outcome::Txn(outcome)) => match outcome.responses.into_iter().next() {
-                Some(OpOutcome::Range { kvs, .. }) => Ok(Records::History { revision, records: kvs }),
-                _ => Err(ExactError::Other(Status::internal_error("unexpected response from the store to a range request").into())),
-            },
-            Ok(Outcome::Failed(Refusal::Compacted { .. })) => Err(ExactError::Compacted),
-            Ok(Outcome::Failed(refusal)) => Err(ExactError::Other(Status::internal_error(refusal).into())),
-            Ok(_) => Err(ExactError::Other(Status::internal_error("unexpected response from the store to a transaction").into())),
-            Err(error) => Err(ExactError::Other(commit_status(&error, &GroupResource::default()).into())),
+        // The newest state is taken in the slot, so that a request that waits for one keeps no compacted history in memory.
+        drop(local);
+        match cpu.compute("history", || self.local().rewind(revision)).await {
+            Ok(then) if !frozen::is_frozen(&then) => Ok(Records::Snapshot(then)),
+            _ => Err(ExactError::Compacted),
         }
     }
 

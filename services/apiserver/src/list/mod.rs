@@ -99,7 +99,7 @@ pub async fn select(server: &ApiServer, scope: &Scope<'_>, options: ListOptions)
         _ => None,
     };
     let records = match (exact, revision) {
-        (Some(revision), _) => match storage.exactly(range.clone(), revision).await {
+        (Some(revision), _) => match storage.exactly(revision, server.cpu()).await {
             Ok(records) => records,
             Err(ExactError::Compacted) => return Err(Status::resource_expired(wheelhouse_meta::status::RESOURCE_VERSION_TOO_OLD).into()),
             Err(ExactError::Other(status)) => return Err(status),
@@ -121,10 +121,9 @@ async fn resume(server: &ApiServer, scope: &Scope<'_>, prefix: &Bytes, end: Byte
     }
     let token = Continue::decode(&options.continue_token)?;
     let start = Bytes::from([&prefix[..], token.start.as_bytes()].concat());
-    let range = KeyRange { start: start.clone(), end: Some(end.clone()) };
     let records = match token.revision {
         None => Records::Snapshot(storage.linearizable().await?),
-        Some(revision) => match storage.later_page(range, revision).await {
+        Some(revision) => match storage.later_page(revision, server.cpu()).await {
             Ok(records) => records,
             Err(ExactError::Compacted) => {
                 let fresh = Continue { revision: None, start: token.start };

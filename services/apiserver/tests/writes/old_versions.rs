@@ -164,3 +164,21 @@ async fn unread_response_to_a_collection_delete_is_charged_for_the_deleted_objec
     drop(response);
     assert_eq!(harness.server.transit().used(), 0);
 }
+
+#[tokio::test(start_paused = true)]
+async fn list_at_an_older_revision_shares_the_stored_objects_and_obeys_the_limit() {
+    let harness = large_cluster().await;
+    let revision = harness.store.snapshot().revision();
+    harness.delete(&format!("{MAPS}/map-01")).await.expect(200);
+    let exact = format!("{MAPS}?resourceVersion={revision}&resourceVersionMatch=Exact");
+    let first = harness.get(&format!("{exact}&limit=1")).await.expect(200);
+    assert_eq!(first["metadata"]["remainingItemCount"], 39 + LARGE_MAPS);
+    let second = harness.get(&format!("{MAPS}?limit=1&continue={}", first["metadata"]["continue"].as_str().unwrap())).await.expect(200);
+    assert_eq!(second["items"][0]["metadata"]["name"], "map-01");
+
+    let list = unread(&harness, &exact, JSON, true).await;
+    assert!(harness.server.transit().used() < LARGE_MAPS * 250_000, "the list has copies: {}", harness.server.transit().used());
+    assert_eq!(still_in_memory(&rewrite(&harness, "").await).await, 0);
+    assert!(list.collect().await.is_err());
+    harness.get(&exact).await.expect(410);
+}

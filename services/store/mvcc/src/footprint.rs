@@ -15,7 +15,7 @@ const PATH_BYTES: u64 = 4096;
 const TREE_BYTES_PER_RECORD: u64 = 96;
 
 /// The counters of a snapshot that [`Snapshot::pinned_by`] needs. Holds none of its records.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Footprint {
     store: StoreId,
     revision: Revision,
@@ -32,7 +32,7 @@ impl Footprint {
 }
 
 impl Snapshot {
-    /// Valid for a snapshot that was the store's newest, not for a result of [`at`](Self::at).
+    /// Valid for a snapshot that was the store's newest or is [rewound](Self::rewind), not for a result of [`at`](Self::at).
     pub fn footprint(&self) -> Footprint {
         let replaced = self.dropped_history + self.memory.history;
         Footprint { store: self.past.store_id(), revision: self.revision, replaced, live: self.memory.live, records: self.len() as u64 }
