@@ -221,6 +221,11 @@ impl PeerTransport for Frames {
 
 impl Frames {
     fn enqueue(&self, to: &HostName, lane: Lane, frame: Bytes) -> Result<(), NotSent> {
+        // The receiver would close the connection, and with it fail the calls of all groups.
+        if frame.len() > MAX_FRAME_BYTES {
+            tracing::warn!(host = %to, bytes = frame.len(), "refused to send an oversized peer frame");
+            return Err(NotSent);
+        }
         let key = (to.clone(), lane);
         let mut writers = self.0.writers.lock();
         match writers.get(&key) {
@@ -298,6 +303,16 @@ mod tests {
             }
             assert_eq!(frames, [&b"one"[..], b"", b"three"]);
         }
+    }
+
+    #[tokio::test]
+    async fn an_oversized_frame_fails_alone() {
+        let host = wheelhouse_base::routes::KnownHost { name: "a".parse().unwrap(), clients: String::new(), peers: String::new() };
+        let tls = wheelhouse_client::TlsOptions { roots: Vec::new(), identity: None }.config(&[ALPN]).unwrap();
+        let routes = Routes::new(host.clone(), String::new(), Vec::new());
+        let frames = Frames(MtlsTransport::new(routes, "example.com".to_owned(), Arc::new(tls), Tasks::new("test")));
+        let send = |bytes: usize| frames.send(&host.name, vec![0; bytes].into());
+        assert_eq!([send(1), send(MAX_FRAME_BYTES + 1), send(MAX_FRAME_BYTES)], [Ok(()), Err(NotSent), Ok(())]);
     }
 
     #[test]

@@ -23,6 +23,7 @@ mod outline;
 mod past;
 mod read;
 mod restore;
+mod returned;
 mod rewind;
 mod snapshot;
 mod state;

@@ -21,7 +21,7 @@ use crate::batcher::{self, Batcher, PushError, Queue};
 use crate::election;
 use crate::encode;
 use crate::format::FormatLevel;
-use crate::forward::Forwarder;
+use crate::forward::{self, Forwarder};
 use crate::log::Log;
 use crate::machine::{Machine, SnapshotData};
 use crate::outcome::{self, ProposeError};
@@ -239,7 +239,7 @@ impl Group {
             Err(ProposeError::Failed(CommitError::QuotaExceeded)) if self.format_level_of(from) < FormatLevel::QUOTA_RESPONSE => {
                 Err(ProposeError::Failed(CommitError::DiskFull))
             }
-            result => result,
+            result => result.and_then(forward::fit_frame),
         }
     }
 

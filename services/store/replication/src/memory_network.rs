@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use wheelhouse_base::HostName;
 
-use crate::transport::{BEAT_ACK_TIMEOUT, FrameReceiver, NotSent, PeerTransport};
+use crate::transport::{BEAT_ACK_TIMEOUT, FrameReceiver, MAX_FRAME_BYTES, NotSent, PeerTransport};
 
 /// Frames under way between two hosts at most.
 const UNDER_WAY: usize = 16 * 1024;
@@ -134,6 +134,9 @@ impl PeerTransport for MemoryTransport {
     }
 
     fn send(&self, to: &HostName, frame: Bytes) -> Result<(), NotSent> {
+        if frame.len() > MAX_FRAME_BYTES {
+            return Err(NotSent);
+        }
         let due = {
             let wires = self.network.0.lock();
             // A process that was killed still runs its tasks here, but its frames go nowhere.

@@ -19,6 +19,7 @@ use crate::group::{Group, Leader};
 use crate::outcome::ProposeError;
 use crate::propose;
 use crate::read_index;
+use crate::transport::MAX_FRAME_BYTES;
 
 /// A write that is not answered within this time has an unknown outcome. Longer than an election and a slow sync together.
 pub(crate) const WRITE_DEADLINE: Duration = Duration::from_secs(10);
@@ -34,6 +35,9 @@ const APPLY_DEADLINE: Duration = Duration::from_secs(5);
 
 /// What a written byte costs on the threads of consensus, which no budget times: it is forwarded, sealed, sent, opened and stored on each replica.
 const NANOS_PER_BYTE: u64 = 20;
+
+/// A command at most. A log entry that does not fit a frame could never be replicated, and would stop its group.
+const COMMAND_BYTES: usize = MAX_FRAME_BYTES / 2;
 
 /// Buckets of the time that reading an unloaded state back takes.
 const LOAD_SECONDS: &[f64] = &[0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0];
@@ -153,7 +157,7 @@ impl ReplicatedStore {
             leadership.borrow_and_update();
             let answer = match self.group.leader() {
                 Leader::Here => self.group.propose_here(command.clone()).await,
-                Leader::At { host, replica } => self.group.forwarder.forward(command, host, replica).await,
+                Leader::At { host, replica } => self.group.forward(command, host, replica).await,
                 Leader::Nobody => Err(ProposeError::NotLeader),
             };
             match answer {
@@ -224,7 +228,11 @@ impl Store for ReplicatedStore {
         if self.group.is_stopped() {
             return Err(CommitError::Stopped);
         }
-        self.group.machine.charge(Duration::from_nanos(propose::size(&command) as u64 * NANOS_PER_BYTE));
+        let size = propose::size(&command);
+        if size > COMMAND_BYTES {
+            return Err(CommitError::TooLarge { size, limit: COMMAND_BYTES });
+        }
+        self.group.machine.charge(Duration::from_nanos(size as u64 * NANOS_PER_BYTE));
         let committed = async {
             match &command {
                 Command::Txn { fence: Some(fence), .. } => self.commit_fenced(command.clone(), *fence).await,

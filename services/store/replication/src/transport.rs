@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use wheelhouse_base::HostName;
 
-/// The frame was certainly not sent: there is no connection, or its queue is full.
+/// The frame was certainly not sent: there is no connection, its queue is full, or the frame exceeds [`MAX_FRAME_BYTES`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("peer is unreachable")]
 pub struct NotSent;

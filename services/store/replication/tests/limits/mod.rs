@@ -3,8 +3,8 @@
 use std::sync::Weak;
 
 use bytes::Bytes;
-use wheelhouse_mvcc::KeyRange;
-use wheelhouse_replication::{FormatLevel, FrameReceiver, MemoryTransport, NotSent, PeerTransport};
+use wheelhouse_mvcc::{DeleteRange, KeyRange, Op, OpOutcome, Range};
+use wheelhouse_replication::{FormatLevel, FrameReceiver, MAX_FRAME_BYTES, MemoryTransport, NotSent, PeerTransport};
 use wheelhouse_store::{CommitError, WatchError};
 
 use super::*;
@@ -45,6 +45,35 @@ async fn rewriting_a_large_value_keeps_history_bounded_and_other_watches_open() 
     assert!(early_version.upgrade().is_none(), "the stalled watch pins a compacted version");
     assert!(matches!(stalled.next().await, Err(WatchError::Lagged)));
     assert!(stores.iter().all(|store| store.is_parked() && store.snapshot().memory().history > 56 << 20));
+}
+
+#[tokio::test(start_paused = true)]
+async fn follower_returns_more_records_than_a_frame_holds() {
+    const RECORDS: usize = (MAX_FRAME_BYTES >> 20) + 1;
+    let world = World::new(3);
+    let (_managers, stores) = three(&world).await;
+    let follower = &stores[(leader(&stores).await + 1) % 3];
+    for number in 0..RECORDS {
+        write(follower, &format!("/large/{number}"), 1 << 20).await.unwrap();
+    }
+    let (range, stored) = (KeyRange::prefix("/large/"), follower.barrier().await.unwrap());
+    let records: Vec<_> = stored.records(&range).cloned().collect();
+    let success = vec![Op::Range(Range::of(range.clone())), Op::Delete(DeleteRange { range, prev_kv: true })];
+    let outcome = follower.commit(Command::Txn { txn: Txn { success, ..Txn::default() }, fence: None }).await.unwrap();
+    let expected = [OpOutcome::Range { kvs: records.clone(), more: false, count: RECORDS }, OpOutcome::Delete { deleted: RECORDS, prevs: records }];
+    assert!(matches!(outcome, Outcome::Txn(txn) if txn.responses == expected));
+}
+
+#[tokio::test(start_paused = true)]
+async fn command_larger_than_a_frame_is_refused_and_its_group_continues() {
+    let world = World::new(3);
+    let (_managers, stores) = three(&world).await;
+    let value = Bytes::from(vec![0; 1 << 20]);
+    let txn = (0..=MAX_FRAME_BYTES >> 20).fold(Txn::default(), |txn, number| txn.put(format!("/{number}"), value.clone()));
+    for store in &stores {
+        assert!(matches!(store.commit(Command::Txn { txn: txn.clone(), fence: None }).await, Err(CommitError::TooLarge { .. })));
+        write(store, "/small", 1).await.unwrap();
+    }
 }
 
 #[tokio::test(start_paused = true)]
