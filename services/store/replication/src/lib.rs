@@ -16,6 +16,8 @@ mod agenda;
 mod batcher;
 mod beats;
 mod blocking;
+#[cfg(test)]
+mod compatibility;
 mod election;
 mod encode;
 mod format;
