@@ -26,6 +26,7 @@ fn facts(host: &Host) -> Option<HostFacts> {
         match ready.map(|c| c.reason.as_str()) {
             Some(reason::DRAINING) => "draining",
             Some(reason::DISK_FULL) => "out of disk",
+            Some(reason::UNREACHABLE) => "unreachable",
             _ => "not ready",
         }
     } else if host.spec.unschedulable {

@@ -7,6 +7,7 @@
 //! operator-ca.sealed the authority's key, under operator.key        db/          RocksDB
 //! replicas/NAME.json one replica: its spec, and its cluster's bundle under host.key
 //! quarantine/        files of replicas whose assignment disappeared
+//! witnessed.json     how far the other hosts' databases have come
 //! audit/CLUSTER/     a cluster's audit log, as far as its requests came here
 //! ```
 //!
@@ -269,7 +270,7 @@ impl Directory {
         serde_json::from_value(value).map_err(|e| self.malformed(name, e))
     }
 
-    fn write_json(&self, name: &str, value: &impl Serialize) -> Result<(), DirectoryError> {
+    pub(crate) fn write_json(&self, name: &str, value: &impl Serialize) -> Result<(), DirectoryError> {
         let text = serde_json::to_vec_pretty(value).map_err(|e| self.malformed(name, e))?;
         self.write(name, &text)
     }

@@ -2,17 +2,20 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rustix::fs::FallocateFlags;
-use wheelhouse_base::{Clock, SystemClock};
+use wheelhouse_base::{Clock, HostName, SystemClock};
 use wheelhouse_rocks::{DiskError, HostDisk};
 
-use crate::directory::Directory;
+use crate::directory::{Directory, DirectoryError};
 
 /// RocksDB writes its recovered memtables, up to 128 MiB, before it opens. The rest leaves room for deletes.
 const BALLAST_BYTES: u64 = 256 << 20;
+
+/// Inside the database's folder, so that it is moved aside with it.
+const OUTDATED: &str = "db/OUTDATED";
 
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
@@ -20,21 +23,43 @@ pub enum OpenError {
     Database(#[from] DiskError),
     #[error("failed to move the damaged database aside")]
     MoveAside(#[source] io::Error),
+    #[error(transparent)]
+    Directory(#[from] DirectoryError),
 }
 
 /// Opens `db/`. A database that lost synced writes is moved aside: its replicas could vote twice or forget a committed entry. They are then
 /// reported as lost, and the fleet rebuilds them from their peers.
 pub fn open(directory: &Directory, reserve: Option<u64>) -> Result<Arc<HostDisk>, OpenError> {
     let path = directory.path("db");
+    if directory.path(OUTDATED).exists() {
+        // A replica that had not started when the copy was made may have run since.
+        directory.replicas()?.iter().try_for_each(|(name, file)| directory.write_replica(name, &file.as_opened()))?;
+        let kept = move_aside(directory, "outdated")?;
+        tracing::error!(kept = %kept.display(), "database was an earlier copy; moved it aside and starting empty");
+    }
     match HostDisk::open_reserving(&path, reserve) {
         Err(DiskError::Engine(error)) if error.lost_synced_writes() => {
-            let kept = directory.path(&format!("db.damaged-{}", SystemClock.now().as_micros()));
-            fs::rename(&path, &kept).and_then(|()| File::open(directory.root())?.sync_all()).map_err(OpenError::MoveAside)?;
+            let kept = move_aside(directory, "damaged")?;
             tracing::error!(%error, kept = %kept.display(), "database lost synced writes; moved it aside and starting empty");
             Ok(HostDisk::open_reserving(&path, reserve)?)
         }
         opened => Ok(opened?),
     }
+}
+
+/// Makes the next start move the database aside, because `witness` has seen a later state of it. Returns the error that ends this process.
+pub fn condemn(directory: &Directory, witness: &HostName) -> anyhow::Error {
+    let cause = format!("{} is an earlier copy: host {witness} has seen writes that it lacks", directory.path("db").display());
+    match directory.write_text(OUTDATED, &cause) {
+        Ok(()) => anyhow::anyhow!("{cause}; start the host again, and its replicas are rebuilt from their peers"),
+        Err(error) => anyhow::Error::from(error).context(format!("{cause}; delete that folder")),
+    }
+}
+
+fn move_aside(directory: &Directory, state: &str) -> Result<PathBuf, OpenError> {
+    let kept = directory.path(&format!("db.{state}-{}", SystemClock.now().as_micros()));
+    fs::rename(directory.path("db"), &kept).and_then(|()| File::open(directory.root())?.sync_all()).map_err(OpenError::MoveAside)?;
+    Ok(kept)
 }
 
 /// Allocates the file `ballast` while the disk has room, and deletes it on a full disk so that the host can start.

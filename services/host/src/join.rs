@@ -201,14 +201,14 @@ async fn exchange(address: &str, base_domain: &str, authority: &str, request: &R
 }
 
 /// Four bytes of length and the bytes.
-async fn write_message(stream: &mut (impl AsyncWrite + Unpin), message: &[u8]) -> io::Result<()> {
+pub(crate) async fn write_message(stream: &mut (impl AsyncWrite + Unpin), message: &[u8]) -> io::Result<()> {
     let length = u32::try_from(message.len()).map_err(|_| io::ErrorKind::InvalidInput)?;
     stream.write_all(&length.to_be_bytes()).await?;
     stream.write_all(message).await?;
     stream.flush().await
 }
 
-async fn read_message(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
+pub(crate) async fn read_message(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
     let length = stream.read_u32().await?;
     if u64::from(length) > MAX_MESSAGE {
         return Err(io::ErrorKind::InvalidData.into());

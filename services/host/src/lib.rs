@@ -53,3 +53,4 @@ pub mod token;
 pub mod transport;
 mod unload;
 mod usage;
+pub mod witness;

@@ -5,6 +5,7 @@
 //! | `wheelhouse-raft/1` | hosts | frames between replicas |
 //! | `wheelhouse-routes/1` | endpoints, hosts | the routes stream |
 //! | `wheelhouse-node/1` | hosts | a connection to a node, through a tunnel that is here |
+//! | `wheelhouse-witness/1` | hosts | how far their databases have come |
 //! | `wheelhouse-join/1` | anybody with a token | becoming a host |
 //! | `h2` | hosts | the system API, where a system replica serves here |
 //!
@@ -29,6 +30,7 @@ use crate::join::{self, Registrar};
 use crate::node_peers;
 use crate::routes::Routes;
 use crate::transport::{self, MtlsTransport};
+use crate::witness;
 
 /// A handshake on a local network takes milliseconds.
 const HANDSHAKE: Duration = Duration::from_secs(5);
@@ -61,7 +63,7 @@ impl PeersPort {
         joined: Box<dyn Fn(wheelhouse_base::routes::KnownHost) + Send + Sync>,
     ) -> Result<Self, TlsError> {
         let authority = registrar.authority.certificate_pem();
-        let base = [transport::ALPN, routes::ALPN, node_peers::ALPN, join::ALPN];
+        let base = [transport::ALPN, routes::ALPN, node_peers::ALPN, join::ALPN, witness::ALPN];
         let without_api = tls::joining_server_config(certificate.clone(), &authority, &base)?;
         let with_api = tls::joining_server_config(certificate, &authority, &[base.as_slice(), &[H2]].concat())?;
         Ok(Self { transport, routes, registrar, serving, joined, with_api, without_api })
@@ -94,7 +96,7 @@ impl PeersPort {
         let config = if system.is_some() { &self.with_api } else { &self.without_api };
         let accept = TlsAcceptor::from(Arc::clone(config)).accept(stream);
         let stream: TlsStream<TcpStream> = tokio::time::timeout(HANDSHAKE, accept).await.map_err(|_| io::ErrorKind::TimedOut)??;
-        if stream.get_ref().1.alpn_protocol() == Some(transport::ALPN) {
+        if matches!(stream.get_ref().1.alpn_protocol(), Some(transport::ALPN | witness::ALPN)) {
             return self.dispatch(stream, None).await;
         }
         api_tasks.spawn("peer", async move { log_end(self.dispatch(stream, system).await) });
@@ -108,6 +110,7 @@ impl PeersPort {
         let protocol = session.alpn_protocol().unwrap_or_default().to_vec();
         match (protocol.as_slice(), peer) {
             (transport::ALPN, Peer::Host(host)) => self.transport.read_from(host, stream).await,
+            (witness::ALPN, Peer::Host(_)) => self.transport.witness.serve(stream).await,
             (routes::ALPN, Peer::Host(_) | Peer::Endpoint) => self.routes.stream(stream).await,
             (node_peers::ALPN, Peer::Host(_)) => node_peers::serve(stream, &self.serving).await,
             (join::ALPN, _) => self.registrar.serve(stream, self.routes.hosts(), |host| (self.joined)(host)).await,

@@ -36,6 +36,7 @@ use crate::registration::Registration;
 use crate::routes::{self, Routes};
 use crate::system::SystemTransport;
 use crate::transport::{self, Frames, MtlsTransport};
+use crate::witness::{self, Links, Witness};
 use crate::{clients, init, report, unload};
 
 /// A killed predecessor's disk work ends within this.
@@ -80,8 +81,11 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     let routes = Routes::new(file.known(), incarnation.clone(), hosts);
     let peer_tls = tls::client_config(&authority.certificate_pem(), Some(certificate.clone()), &[transport::ALPN])?;
     let node_tls = tls::client_config(&authority.certificate_pem(), Some(certificate.clone()), &[node_peers::ALPN])?;
-    let transport = MtlsTransport::new(routes.clone(), file.base_domain.clone(), peer_tls, consensus_tasks.clone());
+    let witness_tls = tls::client_config(&authority.certificate_pem(), Some(certificate.clone()), &[witness::ALPN])?;
     let disk = crate::disk::open(&directory, reserve).context("failed to open the database")?;
+    let run = uuid::Uuid::new_v4().to_string();
+    let witness = Witness::new(directory.clone(), file.clone(), run, Arc::clone(&disk), routes.clone(), witness_tls);
+    let transport = MtlsTransport::new(routes.clone(), file.base_domain.clone(), peer_tls, Arc::clone(&witness), consensus_tasks.clone());
     if disk.is_low_on_space() {
         tracing::warn!(
             folder = %directory.path("db").display(),
@@ -126,6 +130,12 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     clients::serve(&tasks, clients_listener, host.serving.clone(), file.base_domain.clone());
     serve_status(&tasks, status_listener, &host, consensus.handle().clone());
 
+    let mut links = Links::default();
+    witness.round(&mut links, &host.vitals).await;
+    let check_disk = || witness.objector().map_or(Ok(()), |objector| Err(crate::disk::condemn(&directory, &objector)));
+    check_disk()?;
+    tasks.spawn("witness", Arc::clone(&witness).run(links, host.vitals.clone(), tasks.stop_signal()));
+
     let (assigned_to, assigned) = watch::channel(None);
     tasks.spawn("replicas", Arc::clone(&host).reconcile(assigned, tasks.stop_signal()));
     tasks.spawn("assignments", follow_assignments(system.clone(), file.name.clone(), assigned_to, tasks.stop_signal()));
@@ -151,6 +161,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     let mut vitals = host.vitals.subscribe();
     tokio::select! {
         requested = shutdown::requested() => requested?,
+        () = witness.objection() => check_disk()?,
         _ = vitals.wait_for(|_| disk.has_failed()) => anyhow::bail!("disk write failed; exiting so that a restart can recover the database"),
     }
     drain(&host, flags.drain()).await;

@@ -16,6 +16,9 @@ use crate::directory::HostFile;
 /// Between attempts while the system API does not answer.
 const RETRY: Duration = Duration::from_secs(1);
 
+/// How long a host that has just started waits to be called back, before it reports that it is unreachable.
+const CALL_BACK: Duration = Duration::from_secs(3);
+
 /// Field manager of this host's writes.
 const MANAGER: &str = "wheelhouse-host";
 
@@ -25,6 +28,8 @@ pub struct Vitals {
     pub draining: bool,
     pub disk_full: bool,
     pub memory_pressure: bool,
+    /// Other hosts answer this one, and none calls it.
+    pub unreachable: bool,
     pub replicas: i64,
     pub leaders: i64,
 }
@@ -42,6 +47,8 @@ impl Registration {
     /// Writes the object if it is missing or out of date, then a heartbeat at every interval and with every change that others act on.
     pub async fn run(mut self, mut stop: Stop) {
         let mut last_error = String::new();
+        let called = async { drop(self.vitals.wait_for(|vitals| !vitals.unreachable).await) };
+        stop.or(tokio::time::timeout(CALL_BACK, called)).await;
         loop {
             let vitals = *self.vitals.borrow_and_update();
             let pause = match stop.or(self.beat(vitals)).await {
@@ -84,6 +91,7 @@ impl Registration {
         let (ready, why, message) = match vitals {
             Vitals { draining: true, .. } => (false, reason::DRAINING, "the host is shutting down"),
             Vitals { disk_full: true, .. } => (false, reason::DISK_FULL, "free disk space is below the reserve"),
+            Vitals { unreachable: true, .. } => (false, reason::UNREACHABLE, "no other host reaches the peers address; check it and the firewall"),
             _ => (true, reason::HEARTBEAT, ""),
         };
         let reading = Reading { kind: READY, status: Some(ready), reason: why, message: message.to_owned() };
@@ -106,7 +114,7 @@ impl Registration {
 
 /// Resolves when something changed that placement depends on; counts wait for the next heartbeat.
 async fn telling_change(vitals: &mut watch::Receiver<Vitals>, before: Vitals) {
-    let telling = |v: &Vitals| v.draining != before.draining || v.disk_full != before.disk_full || v.memory_pressure != before.memory_pressure;
+    let telling = |v: &Vitals| Vitals { replicas: before.replicas, leaders: before.leaders, ..*v } != before;
     if vitals.wait_for(telling).await.is_err() {
         std::future::pending().await
     }

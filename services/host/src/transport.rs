@@ -31,6 +31,7 @@ use wheelhouse_replication::{BEAT_ACK_TIMEOUT, FrameReceiver, MAX_FRAME_BYTES, N
 use wheelhouse_runtime::{Stop, Tasks};
 
 use crate::routes::Routes;
+use crate::witness::Witness;
 
 pub const ALPN: &[u8] = b"wheelhouse-raft/1";
 
@@ -60,6 +61,7 @@ const READ_BUFFER: usize = 128 * 1024;
 const MIN_READ: usize = 16 * 1024;
 
 pub struct MtlsTransport {
+    pub(crate) witness: Arc<Witness>,
     routes: Routes,
     base_domain: String,
     tls: Arc<ClientConfig>,
@@ -93,8 +95,8 @@ enum Writer {
 
 impl MtlsTransport {
     /// `routes` knows hosts' addresses.
-    pub fn new(routes: Routes, base_domain: String, tls: Arc<ClientConfig>, tasks: Tasks) -> Arc<Self> {
-        Arc::new(Self { routes, base_domain, tls, tasks, receiver: OnceLock::new(), writers: Mutex::default() })
+    pub fn new(routes: Routes, base_domain: String, tls: Arc<ClientConfig>, witness: Arc<Witness>, tasks: Tasks) -> Arc<Self> {
+        Arc::new(Self { witness, routes, base_domain, tls, tasks, receiver: OnceLock::new(), writers: Mutex::default() })
     }
 
     fn receiver(&self) -> Option<Arc<dyn FrameReceiver>> {
@@ -128,6 +130,8 @@ impl MtlsTransport {
     }
 
     async fn dial(&self, host: &HostName, lane: Lane) -> io::Result<TlsStream<TcpStream>> {
+        // Votes and acknowledgements leave on this connection too.
+        self.witness.clear_with(host).await?;
         let known = self.routes.hosts().into_iter().find(|h| h.name == *host);
         let address = known.ok_or_else(|| io::Error::other("unknown host"))?.peers;
         let name = ServerName::try_from(host_server_name(host, &self.base_domain)).map_err(io::Error::other)?;

@@ -59,3 +59,38 @@ fn reinstalled_host_does_not_vote_for_its_former_replicas() {
     tenant.run(&["cluster", "resume", "idle", "--wait=2m"]).ok();
     idle.assert_has("kept");
 }
+
+#[test]
+fn disk_from_an_earlier_copy_does_not_vote() {
+    let service = Service::start();
+    let tenant = service.tenant("first");
+    let [mut d, mut e, mut f] = tenant_hosts(&service, &tenant);
+    let demo = World::create(&service, &tenant);
+    let copy = service.data().join("copy");
+    e.stop();
+    assert!(std::process::Command::new("cp").arg("-a").args([e.data(), copy.clone()]).status().unwrap().success());
+    e.run();
+
+    f.kill();
+    demo.until_written("paid");
+    let database = std::fs::read_to_string(e.data().join("db/IDENTITY")).unwrap();
+    let synced = u64::from_be_bytes(*std::fs::read(e.data().join("db/SYNCED")).unwrap().first_chunk().unwrap());
+    until("another host has seen the write", SOON, || {
+        let ledger: Value = serde_json::from_slice(&std::fs::read(service.data().join("host-a/witnessed.json")).ok()?).ok()?;
+        (ledger["databases"][database.trim()]["synced"].as_u64()? >= synced).then_some(())
+    });
+    d.kill();
+    e.kill();
+    std::fs::remove_dir_all(e.data()).unwrap();
+    std::fs::rename(copy, e.data()).unwrap();
+    f.run();
+    e.run();
+    until("the host refuses the copy", SOON, || service.log("host-e").contains("is an earlier copy: host host-").then_some(()));
+    e.kill();
+    e.run();
+    until("the replica is lost", SOON, || demo.reasons_on("host-e").starts_with("Lost").then_some(()));
+
+    d.run();
+    demo.assert_has("paid");
+    demo.until_settled("the lost replica is replaced", |hosts| hosts.len() == 3);
+}

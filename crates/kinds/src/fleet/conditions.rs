@@ -19,6 +19,11 @@ pub const WITHIN_LIMITS: &str = "WithinLimits";
 /// A host is short of memory and takes no new replicas. Present only while it is.
 pub const MEMORY_PRESSURE: &str = "MemoryPressure";
 
+/// A host lacks the service's archive and takes no new replicas. Present only while it does.
+pub const ARCHIVE_MISSING: &str = "ArchiveMissing";
+/// A replica of the cluster is down, so it tolerates fewer failures. Present only while one is.
+pub const DEGRADED: &str = "Degraded";
+
 /// The cluster's changes reach its archive in time. Absent if the service has no archive.
 pub const ARCHIVED: &str = "Archived";
 
@@ -58,6 +63,12 @@ pub mod reason {
     pub const HEARTBEAT_MISSED: &str = "HeartbeatMissed";
     /// A host is draining before it exits.
     pub const DRAINING: &str = "Draining";
+    /// Other hosts cannot connect to a host's advertised address, or a host cannot open the service's archive.
+    pub const UNREACHABLE: &str = "Unreachable";
+    /// A host runs with another archive than the service, or without one.
+    pub const SETTINGS_DIFFER: &str = "SettingsDiffer";
+    /// A replica does not serve; the message says how many.
+    pub const REPLICA_DOWN: &str = "ReplicaDown";
     /// Free disk space is below the host's reserve.
     pub const DISK_FULL: &str = "DiskFull";
     /// The cluster uses at least 80 % of its storage quota.

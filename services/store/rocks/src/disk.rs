@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use crate::engine::{DiskPressure, Durability, Engine, Family, Op};
+use crate::engine::{DiskPressure, Durability, Engine, Family, Op, Progress};
 use crate::group::GroupId;
 use crate::group_disk::{self, GroupDisk};
 use crate::memory::MemoryDisk;
@@ -166,6 +166,11 @@ impl HostDisk {
     /// The size of the writes that wait for the engine, over all groups.
     pub fn queued_bytes(&self) -> usize {
         self.writer.queued_bytes()
+    }
+
+    /// What other hosts need to recognise an earlier copy of this disk.
+    pub fn progress(&self) -> Option<Progress> {
+        self.engine.progress()
     }
 
     /// The size of the memtables.

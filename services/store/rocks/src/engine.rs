@@ -92,6 +92,17 @@ pub enum DiskPressure {
     Critical,
 }
 
+/// How far a database's writes have come. Sequence numbers only rise, also across restarts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Progress {
+    /// Random for each new database, and kept by its copies.
+    pub database: String,
+    /// The last sequence number that the database had when it was opened.
+    pub opened: u64,
+    /// A sequence number that survives a power cut.
+    pub synced: u64,
+}
+
 /// A key and its value.
 pub type Pair = (Vec<u8>, Vec<u8>);
 
@@ -113,6 +124,11 @@ pub trait Engine: Send + Sync + 'static {
     fn reclaim(&self, ranges: &[(Vec<u8>, Vec<u8>)]) -> Result<(), EngineError>;
 
     fn space(&self) -> Result<Space, EngineError>;
+
+    /// `None` for an engine that cannot be copied.
+    fn progress(&self) -> Option<Progress> {
+        None
+    }
 
     /// The memory that holds copies of recent writes.
     fn buffered_bytes(&self) -> u64 {

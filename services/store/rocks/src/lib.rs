@@ -28,7 +28,7 @@ mod undecodable;
 mod writer;
 
 pub use disk::{Expect, HostDisk, OpenGroupError};
-pub use engine::{DiskPressure, Durability, Engine, EngineError, Family, Op, Pair, Space, Visit};
+pub use engine::{DiskPressure, Durability, Engine, EngineError, Family, Op, Pair, Progress, Space, Visit};
 pub use folder::create_dir_durably;
 pub use group::GroupId;
 pub use group_disk::{Boot, Generation, GroupDisk, StateWrite};

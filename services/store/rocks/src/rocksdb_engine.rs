@@ -10,7 +10,7 @@ use rocksdb::{
     FlushOptions, IteratorMode, Options, ReadOptions, WriteBatch, WriteBufferManager, WriteOptions,
 };
 
-use crate::engine::{Durability, Engine, EngineError, Family, Op, Pair, Space, Visit};
+use crate::engine::{Durability, Engine, EngineError, Family, Op, Pair, Progress, Space, Visit};
 use crate::folder::create_dir_durably;
 use crate::small_files::{self, TableFile};
 use crate::sync_mark::SyncMark;
@@ -37,6 +37,8 @@ const VERIFY_LOGS: &str = "track_and_verify_wals=true";
 pub struct RocksEngine {
     db: DB,
     synced: SyncMark,
+    identity: String,
+    recovered: u64,
     path: std::path::PathBuf,
 }
 
@@ -87,7 +89,8 @@ impl RocksEngine {
             let cause = format!("the write-ahead log ends at sequence {recovered}, but {expected} was synced");
             return Err(EngineError { action: EngineError::RECOVER, cause });
         }
-        Ok(Self { db, synced, path: path.to_owned() })
+        let identity = String::from_utf8_lossy(&db.get_db_identity().map_err(|e| failed("read its identity", e))?).into_owned();
+        Ok(Self { db, synced, identity, recovered, path: path.to_owned() })
     }
 
     fn family(&self, family: Family) -> std::sync::Arc<rocksdb::BoundColumnFamily<'_>> {
@@ -133,6 +136,10 @@ impl Engine for RocksEngine {
             self.synced.write(sequence);
         }
         Ok(())
+    }
+
+    fn progress(&self) -> Option<Progress> {
+        Some(Progress { database: self.identity.clone(), opened: self.recovered, synced: self.synced.read().unwrap_or(0) })
     }
 
     fn get(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, EngineError> {

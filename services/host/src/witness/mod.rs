@@ -1,0 +1,230 @@
+//! Hosts witness each other's disks, so that a disk that was put back from an earlier copy does not vote.
+//!
+//! ```text
+//! every second, to every host:   { database, run, opened, synced } ─▶ ledger (witnessed.json)
+//!                                ◀─ { outdated }
+//! ```
+//!
+//! An earlier copy has forgotten votes and acknowledged entries, and nothing on it shows that. A host therefore asks all hosts before it starts
+//! a replica, and sends no Raft frame to a host that has not answered. It does not wait for hosts that are down: a majority must be able to start
+//! alone. So a copy is recognised if a running host heard from the disk after the copy was made.
+//!
+//! The calls also prove that the other hosts can reach this one at its advertised address.
+
+mod ledger;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use rustls::pki_types::ServerName;
+use rustls::{AlertDescription, ClientConfig};
+use serde::{Deserialize, Serialize};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio::sync::{Notify, watch};
+use tokio_rustls::TlsConnector;
+use tokio_rustls::client::TlsStream;
+use wheelhouse_base::HostName;
+use wheelhouse_base::routes::host_server_name;
+use wheelhouse_rocks::HostDisk;
+use wheelhouse_runtime::Stop;
+
+use self::ledger::{Ledger, Report};
+use crate::directory::{Directory, HostFile};
+use crate::join::{read_message, write_message};
+use crate::registration::Vitals;
+use crate::routes::Routes;
+
+/// The protocol name on the peers port.
+pub const ALPN: &[u8] = b"wheelhouse-witness/1";
+
+const LEDGER_FILE: &str = "witnessed.json";
+
+/// A copy that is younger than this may pass for the disk itself.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// For a handshake and one exchange. A dead machine delays the start of a host by this much.
+const CALL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// A caller that is silent for this long is gone.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Saving the ledger costs two syncs.
+const ROUNDS_PER_SAVE: u32 = 5;
+
+/// A host is unreachable after this many rounds in which others answered it and none called it.
+const UNCALLED_ROUNDS: u32 = 10;
+
+#[derive(Serialize, Deserialize)]
+struct Response {
+    outdated: bool,
+}
+
+/// Both roles of a host: it reports its own disk, and remembers the others'.
+pub struct Witness {
+    directory: Directory,
+    host: HostFile,
+    run: String,
+    disk: Arc<HostDisk>,
+    routes: Routes,
+    tls: Arc<ClientConfig>,
+    ledger: Mutex<Ledger>,
+    /// Hosts that had no objection to this disk.
+    cleared: Mutex<BTreeSet<HostName>>,
+    /// The first host that had one.
+    objector: watch::Sender<Option<HostName>>,
+    /// Rounds since the last call of another host; `None` before the first.
+    uncalled: Mutex<Option<u32>>,
+    new_caller: Notify,
+}
+
+/// Open connections to the other hosts.
+#[derive(Default)]
+pub struct Links(BTreeMap<HostName, TlsStream<TcpStream>>);
+
+impl Witness {
+    /// `run` is unique to this process, and `tls` offers [`ALPN`].
+    pub fn new(directory: Directory, host: HostFile, run: String, disk: Arc<HostDisk>, routes: Routes, tls: Arc<ClientConfig>) -> Arc<Self> {
+        // The ledger refills within a second, so a missing or damaged file must not stop the host.
+        let ledger = Mutex::new(directory.read_json(LEDGER_FILE).unwrap_or_default());
+        let (cleared, uncalled) = (Mutex::default(), Mutex::default());
+        Arc::new(Self {
+            directory,
+            host,
+            run,
+            disk,
+            routes,
+            tls,
+            ledger,
+            cleared,
+            objector: watch::Sender::new(None),
+            uncalled,
+            new_caller: Notify::new(),
+        })
+    }
+
+    /// Answers one host's reports until it leaves.
+    pub async fn serve(&self, mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<()> {
+        *self.uncalled.lock() = Some(0);
+        // A host that has just started waits to be called back.
+        self.new_caller.notify_one();
+        loop {
+            let message = tokio::time::timeout(IDLE_TIMEOUT, read_message(&mut stream)).await??;
+            *self.uncalled.lock() = Some(0);
+            let report: Report = serde_json::from_slice(&message)?;
+            let outdated = self.ledger.lock().record(&report).is_err();
+            write_message(&mut stream, &serde_json::to_vec(&Response { outdated })?).await?;
+        }
+    }
+
+    /// Succeeds once `host` has had its chance to object. An error of the connection keeps its kind.
+    pub async fn clear_with(&self, host: &HostName) -> io::Result<()> {
+        let is_cleared = self.cleared.lock().contains(host);
+        if !is_cleared {
+            self.call(host, None).await?;
+        }
+        match self.objector() {
+            Some(objector) => Err(io::Error::other(format!("host {objector} has seen a later state of this disk"))),
+            None => Ok(()),
+        }
+    }
+
+    /// A host that has seen a later state of this disk.
+    pub fn objector(&self) -> Option<HostName> {
+        self.objector.borrow().clone()
+    }
+
+    /// Resolves when there is such a host.
+    pub async fn objection(&self) {
+        // The sender is a field of `self`, so the wait cannot fail.
+        let _ = self.objector.subscribe().wait_for(Option::is_some).await;
+    }
+
+    /// Reports to every known host once, and updates whether this host is reachable.
+    pub async fn round(&self, links: &mut Links, vitals: &watch::Sender<Vitals>) {
+        let mut open = std::mem::take(&mut links.0);
+        let others = self.routes.hosts().into_iter().filter(|other| other.name != self.host.name);
+        let calls: Vec<_> = others.map(|other| (open.remove(&other.name), other.name)).collect();
+        let calls = calls.into_iter().map(|(link, host)| async move {
+            let link = self.call(&host, link).await.ok()??;
+            Some((host, link))
+        });
+        links.0 = futures::future::join_all(calls).await.into_iter().flatten().collect();
+
+        let is_answered = !links.0.is_empty();
+        let mut uncalled = self.uncalled.lock();
+        *uncalled = uncalled.map(|rounds| rounds.saturating_add(u32::from(is_answered)));
+        let unreachable = is_answered && uncalled.is_none_or(|rounds| rounds > UNCALLED_ROUNDS);
+        vitals.send_if_modified(|vitals| std::mem::replace(&mut vitals.unreachable, unreachable) != unreachable);
+    }
+
+    /// Runs rounds and saves the ledger until stopped.
+    pub async fn run(self: Arc<Self>, mut links: Links, vitals: watch::Sender<Vitals>, mut stop: Stop) {
+        let mut saved = Ledger::default();
+        let rounds = async {
+            loop {
+                for _ in 0..ROUNDS_PER_SAVE {
+                    // A timeout is the usual end of the pause.
+                    let _ = tokio::time::timeout(INTERVAL, self.new_caller.notified()).await;
+                    self.round(&mut links, &vitals).await;
+                }
+                self.save(&mut saved).await;
+            }
+        };
+        let _: Option<()> = stop.or(rounds).await;
+        self.save(&mut saved).await;
+    }
+
+    async fn save(&self, saved: &mut Ledger) {
+        let (directory, ledger) = (self.directory.clone(), self.ledger.lock().clone());
+        if ledger == *saved {
+            return;
+        }
+        match tokio::task::spawn_blocking(move || directory.write_json(LEDGER_FILE, &ledger).map(|()| ledger)).await {
+            Ok(Ok(written)) => *saved = written,
+            Ok(Err(error)) => tracing::debug!(%error, "failed to save what this host has seen of other disks; retrying"),
+            // The runtime is shutting down.
+            Err(_) => {}
+        }
+    }
+
+    /// Sends one report, and returns the connection. `None` for an older build, which is not a witness.
+    async fn call(&self, host: &HostName, link: Option<TlsStream<TcpStream>>) -> io::Result<Option<TlsStream<TcpStream>>> {
+        let progress = self.disk.progress().ok_or_else(|| io::Error::other("the database has no identity"))?;
+        let report = Report { database: progress.database, run: self.run.clone(), opened: progress.opened, synced: progress.synced };
+        let exchange = async {
+            let mut link = match link {
+                Some(link) => link,
+                None => self.connect(host).await?,
+            };
+            write_message(&mut link, &serde_json::to_vec(&report)?).await?;
+            let response: Response = serde_json::from_slice(&read_message(&mut link).await?)?;
+            if response.outdated {
+                self.objector.send_replace(Some(host.clone()));
+            }
+            io::Result::Ok(link)
+        };
+        let link = match tokio::time::timeout(CALL_TIMEOUT, exchange).await? {
+            Err(error) if is_unknown_protocol(&error) => None,
+            link => Some(link?),
+        };
+        self.cleared.lock().insert(host.clone());
+        Ok(link)
+    }
+
+    async fn connect(&self, host: &HostName) -> io::Result<TlsStream<TcpStream>> {
+        let known = self.routes.hosts().into_iter().find(|known| known.name == *host).ok_or_else(|| io::Error::other("unknown host"))?;
+        let name = ServerName::try_from(host_server_name(host, &self.host.base_domain)).map_err(io::Error::other)?;
+        let tcp = TcpStream::connect(&known.peers).await?;
+        tcp.set_nodelay(true)?;
+        TlsConnector::from(Arc::clone(&self.tls)).connect(name, tcp).await
+    }
+}
+
+fn is_unknown_protocol(error: &io::Error) -> bool {
+    let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>());
+    matches!(cause, Some(rustls::Error::AlertReceived(AlertDescription::NoApplicationProtocol)))
+}
