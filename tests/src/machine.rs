@@ -27,6 +27,12 @@ pub struct Machine {
 impl Machine {
     /// Joins a running service as `host-d`, `host-e` … and runs the host.
     pub fn join(service: &Service, name: &str) -> Self {
+        Self::enrol(service, name);
+        Self::start(service, name)
+    }
+
+    /// Runs `wheelhouse-host join` alone.
+    pub fn enrol(service: &Service, name: &str) {
         let token = service.host_tool(&["token", "--data-dir", &service.data().join("host-a").display().to_string()]);
         let index = u16::from(name.bytes().last().unwrap_or(b'a') - b'a');
         let clients = service.hosts + 10 * index;
@@ -40,6 +46,9 @@ impl Machine {
         arguments.extend(["--host", host.as_str()]);
         arguments.extend(token.split_whitespace());
         service.host_tool(&arguments);
+    }
+
+    fn start(service: &Service, name: &str) -> Self {
         let mut machine = Self {
             name: name.to_owned(),
             service: service.data(),

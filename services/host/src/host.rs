@@ -4,6 +4,7 @@ mod missing;
 mod rekey;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant, SystemTime};
 
@@ -91,6 +92,8 @@ pub struct Host {
     /// Replicas of suspended clusters that have lost their data.
     missing: Mutex<BTreeSet<String>>,
     claims: Claims,
+    /// Whether the Host of this name is known to be this machine's.
+    enrolled: AtomicBool,
     restarts: Mutex<Restarts>,
     changed: Notify,
     reported: Notify,
@@ -214,6 +217,7 @@ impl Host {
             unreadable: Mutex::default(),
             missing: Mutex::default(),
             claims: Claims::default(),
+            enrolled: AtomicBool::new(false),
             restarts: Mutex::default(),
             changed: Notify::new(),
             reported: Notify::new(),
@@ -335,6 +339,17 @@ impl Host {
         self.reported.notify_one();
     }
 
+    pub(crate) fn is_enrolled(&self) -> bool {
+        self.enrolled.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn set_enrolled(&self, enrolled: bool) {
+        if self.enrolled.swap(enrolled, Ordering::Relaxed) != enrolled {
+            self.changed.notify_one();
+            self.reported.notify_one();
+        }
+    }
+
     /// Wakes the loop that starts and stops replicas.
     pub(crate) fn reconcile_now(&self) {
         self.changed.notify_one();
@@ -385,7 +400,9 @@ impl Host {
             let stored: BTreeMap<String, Stored> = files.iter().map(|(name, item)| (name.clone(), item.stored())).collect();
             let files: BTreeMap<String, ReplicaFile> = files.into_iter().filter_map(|(name, item)| Some((name, item.file.ok()?))).collect();
             let known: BTreeSet<String> = self.replicas.lock().keys().cloned().collect();
-            let actions = plan(orders.as_ref(), &stored, &known);
+            let mut actions = plan(orders.as_ref(), &stored, &known);
+            // Another machine may have this host's name by now, and these replicas with it.
+            actions.retain(|action| self.is_enrolled() || !matches!(action, Action::Adopt { .. } | Action::Release { .. }));
             if actions.is_empty() {
                 self.find_missing_data(&files).await;
                 return self.sync_keys(orders.as_ref(), &files).await;

@@ -165,6 +165,11 @@ pub async fn join(directory: &Directory, mut host: HostFile, through: &str, toke
         host: SealingKey::generate().map_err(|e| malformed(&e))?,
     };
     let authority = Authority::from_pem(&answer.authority, &answer.authority_key).map_err(|e| malformed(&e))?;
+    // A host whose Host was deleted joins again with its keys and replicas.
+    let is_same = |old: HostFile| old.name == host.name && old.addresses.peers == host.addresses.peers;
+    if directory.host().is_ok_and(is_same) && directory.text("ca.crt")? == authority.certificate_pem() {
+        return Ok(crate::enrolment::renew(directory)?);
+    }
     host.base_domain = answer.base_domain;
     host.endpoint = answer.endpoint;
     directory.create()?;

@@ -21,6 +21,7 @@ pub mod config;
 mod consensus_runtime;
 pub mod directory;
 mod disk;
+mod enrolment;
 pub mod etcd;
 mod etcd_budget;
 mod etcd_snapshot;

@@ -151,8 +151,14 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     tasks.spawn("renewal", renew(Arc::clone(&host), certificate, &tasks));
     // The heartbeat goes on while the host drains, and says so.
     let heartbeat = Tasks::new("heartbeat");
-    let registration =
-        Registration { client: system, host: file.clone(), incarnation, vitals: host.vitals.subscribe(), heartbeat: flags.patience().heartbeat };
+    let registration = Registration {
+        owner: Arc::clone(&host),
+        client: system,
+        host: file.clone(),
+        incarnation,
+        vitals: host.vitals.subscribe(),
+        heartbeat: flags.patience().heartbeat,
+    };
     heartbeat.spawn("registration", registration.run(heartbeat.stop_signal()));
     tracing::info!(host = %file.name, clients = %file.clients_listen, peers = %file.peers_listen, "host started");
 
@@ -236,9 +242,15 @@ async fn follow_hosts(client: Client, host: Arc<Host>, kept: Arc<KeptHosts>, sto
             Some(KnownHost { name: h.name().parse().ok()?, clients: h.spec.addresses.clients.clone(), peers: h.spec.addresses.peers.clone() })
         };
         let listed: Vec<KnownHost> = objects.values().filter_map(known).collect();
-        let hosts = routes::still_known(&host.routes.hosts(), listed, &mut seen);
+        let mut hosts = routes::still_known(&host.routes.hosts(), listed, &mut seen);
+        // A deleted host may serve the system API itself.
+        if !hosts.iter().any(|known| known.name == host.file.name) {
+            hosts.push(host.file.known());
+        }
+        let members = || host.groups.running().iter().flat_map(|store| store.members()).map(|member| member.host).collect();
+        let former = host.routes.keep_former(&hosts, members);
         host.routes.set_hosts(hosts.clone());
-        kept.keep(&hosts);
+        kept.keep(&[hosts, former].concat());
     };
     follow(client, "hosts", ListOptions::default(), changed, stop).await;
 }

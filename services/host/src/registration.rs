@@ -1,17 +1,19 @@
 //! This host's own object in the system API, and its heartbeat.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::json;
 use tokio::sync::watch;
 use wheelhouse_base::{Clock, SystemClock};
-use wheelhouse_client::{Client, ClientError, PatchKind};
+use wheelhouse_client::{Client, PatchKind};
 use wheelhouse_kinds::fleet::conditions::{self, MEMORY_PRESSURE, READY, Reading, reason};
-use wheelhouse_kinds::fleet::host::{HostSpec, HostStatus};
-use wheelhouse_kinds::fleet::{GROUP, Host, Object, VERSION};
+use wheelhouse_kinds::fleet::host::HostSpec;
+use wheelhouse_kinds::fleet::{GROUP, Host, VERSION};
 use wheelhouse_runtime::Stop;
 
 use crate::directory::HostFile;
+use crate::enrolment::{self, EnrolmentError};
 
 /// Between attempts while the system API does not answer.
 const RETRY: Duration = Duration::from_secs(1);
@@ -35,6 +37,7 @@ pub struct Vitals {
 }
 
 pub struct Registration {
+    pub owner: Arc<crate::host::Host>,
     pub client: Client,
     pub host: HostFile,
     pub incarnation: String,
@@ -55,6 +58,14 @@ impl Registration {
                 None => return,
                 Some(Ok(())) => {
                     last_error.clear();
+                    self.owner.set_enrolled(true);
+                    self.heartbeat
+                }
+                Some(Err(error @ EnrolmentError::Retired)) => {
+                    self.owner.set_enrolled(false);
+                    if std::mem::replace(&mut last_error, error.to_string()) != last_error {
+                        tracing::error!(%error, "host is retired");
+                    }
                     self.heartbeat
                 }
                 Some(Err(error)) => {
@@ -74,14 +85,11 @@ impl Registration {
         }
     }
 
-    async fn beat(&self, vitals: Vitals) -> Result<(), ClientError> {
+    async fn beat(&self, vitals: Vitals) -> Result<(), EnrolmentError> {
         let hosts = self.client.api(GROUP, VERSION, "hosts", "");
         let name = self.host.name.as_str();
         let wanted = HostSpec { zone: self.host.zone.clone(), unschedulable: false, addresses: self.host.addresses.clone() };
-        let host = match hosts.find::<Host>(name).await? {
-            Some(host) => host,
-            None => hosts.create(&Object::<HostSpec, HostStatus>::new("Host", "", name, wanted.clone())).await?,
-        };
+        let host = enrolment::own_object(&self.client, &self.owner.directory, name, &wanted).await?;
         if host.spec.zone != wanted.zone || host.spec.addresses != wanted.addresses {
             let patch = json!({"spec": {"zone": wanted.zone, "addresses": wanted.addresses}});
             hosts.patch::<Host>(name, "", PatchKind::Merge, MANAGER, &patch).await?;

@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::sync::watch;
 use wheelhouse_base::routes::{BEAT, HostRoutes, KnownHost, ReplicaRoute};
@@ -17,11 +19,11 @@ const WRITE_TIME: Duration = Duration::from_secs(5);
 
 /// The state that streams follow. Clones share it.
 #[derive(Clone)]
-pub struct Routes(watch::Sender<HostRoutes>);
+pub struct Routes(watch::Sender<HostRoutes>, Arc<Mutex<Vec<KnownHost>>>);
 
 impl Routes {
     pub fn new(host: KnownHost, incarnation: String, hosts: Vec<KnownHost>) -> Self {
-        Self(watch::Sender::new(HostRoutes { host, incarnation, draining: false, replicas: Vec::new(), hosts }))
+        Self(watch::Sender::new(HostRoutes { host, incarnation, draining: false, replicas: Vec::new(), hosts }), Arc::default())
     }
 
     /// Replaces the replicas; says nothing if nothing changed.
@@ -54,6 +56,27 @@ impl Routes {
 
     pub fn hosts(&self) -> Vec<KnownHost> {
         self.0.borrow().hosts.clone()
+    }
+
+    /// Keeps the addresses of the hosts in `members` that are about to be forgotten, and returns all such hosts. A deleted host votes until its
+    /// replicas are replaced.
+    pub fn keep_former(&self, hosts: &[KnownHost], members: impl FnOnce() -> BTreeSet<HostName>) -> Vec<KnownHost> {
+        let mut former = self.1.lock().clone();
+        former.extend(self.hosts());
+        former.retain(|old| !hosts.iter().any(|host| host.name == old.name));
+        if !former.is_empty() {
+            let members = members();
+            former.retain(|old| members.contains(&old.name));
+        }
+        self.1.lock().clone_from(&former);
+        former
+    }
+
+    /// The peers address of a host, also of a deleted one that is still a member of a group.
+    pub fn peers_address(&self, name: &HostName) -> Option<String> {
+        let find = |hosts: &[KnownHost]| hosts.iter().find(|host| host.name == *name).map(|host| host.peers.clone());
+        let known = find(&self.0.borrow().hosts);
+        known.or_else(|| find(&self.1.lock()))
     }
 
     pub fn drain(&self) {

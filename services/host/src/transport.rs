@@ -132,8 +132,7 @@ impl MtlsTransport {
     async fn dial(&self, host: &HostName, lane: Lane) -> io::Result<TlsStream<TcpStream>> {
         // Votes and acknowledgements leave on this connection too.
         self.witness.clear_with(host).await?;
-        let known = self.routes.hosts().into_iter().find(|h| h.name == *host);
-        let address = known.ok_or_else(|| io::Error::other("unknown host"))?.peers;
+        let address = self.routes.peers_address(host).ok_or_else(|| io::Error::other("unknown host"))?;
         let name = ServerName::try_from(host_server_name(host, &self.base_domain)).map_err(io::Error::other)?;
         let connecting = async {
             let tcp = TcpStream::connect(&address).await?;
@@ -311,10 +310,16 @@ mod tests {
 
     #[tokio::test]
     async fn an_oversized_frame_fails_alone() {
-        let host = wheelhouse_base::routes::KnownHost { name: "a".parse().unwrap(), clients: String::new(), peers: String::new() };
-        let tls = wheelhouse_client::TlsOptions { roots: Vec::new(), identity: None }.config(&[ALPN]).unwrap();
-        let routes = Routes::new(host.clone(), String::new(), Vec::new());
-        let frames = Frames(MtlsTransport::new(routes, "example.com".to_owned(), Arc::new(tls), Tasks::new("test")));
+        let host: crate::directory::HostFile = serde_json::from_value(serde_json::json!({
+            "name": "a", "baseDomain": "example.com", "endpoint": "", "addresses": {"clients": "", "peers": ""},
+            "clientsListen": "127.0.0.1:0", "peersListen": "127.0.0.1:0", "metricsListen": "127.0.0.1:0",
+        }))
+        .unwrap();
+        let tls = Arc::new(wheelhouse_client::TlsOptions { roots: Vec::new(), identity: None }.config(&[ALPN]).unwrap());
+        let (routes, folder) = (Routes::new(host.known(), String::new(), Vec::new()), tempfile::tempdir().unwrap());
+        let disk = wheelhouse_rocks::HostDisk::simulated(&wheelhouse_rocks::MemoryDisk::default());
+        let witness = Witness::new(crate::directory::Directory::new(folder.path()), host.clone(), String::new(), disk, routes.clone(), tls.clone());
+        let frames = Frames(MtlsTransport::new(routes, host.base_domain.clone(), tls, witness, Tasks::new("test")));
         let send = |bytes: usize| frames.send(&host.name, vec![0; bytes].into());
         assert_eq!([send(1), send(MAX_FRAME_BYTES + 1), send(MAX_FRAME_BYTES)], [Ok(()), Err(NotSent), Ok(())]);
     }

@@ -94,3 +94,31 @@ fn disk_from_an_earlier_copy_does_not_vote() {
     demo.assert_has("paid");
     demo.until_settled("the lost replica is replaced", |hosts| hosts.len() == 3);
 }
+
+#[test]
+fn deleted_host_returns_only_with_a_new_join() {
+    let service = Service::start_with(Options { environment: vec![("WHEELHOUSE_HEARTBEAT_SECONDS", "2".to_owned())], ..Options::default() });
+    let operator = service.operator();
+    let is_ready = || holds(&operator.object(&["host", "host-d"]), "Ready").then_some(());
+    let mut d = Machine::join(&service, "host-d");
+    until("the host is ready", SOON, is_ready);
+    d.stop();
+    operator.run(&["delete", "host", "host-d"]).ok();
+
+    d.run();
+    until("the host says that it is retired", SOON, || service.log("host-d").contains("run `wheelhouse-host join` again").then_some(()));
+    assert_eq!(operator.object(&["host", "host-d"]), Value::Null);
+    Machine::enrol(&service, "host-d");
+    until("the host is back", SOON, is_ready);
+
+    // These hold two of the system cluster's three replicas, and there is no host to replace them.
+    d.stop();
+    operator.run(&["delete", "host", "host-d", "host-b", "host-c"]).ok();
+    for host in ["host-b", "host-c"] {
+        until("the host says that it is retired", SOON, || service.log(host).contains("run `wheelhouse-host join` again").then_some(()));
+        service.kill_host(host);
+    }
+    until("the system cluster keeps its quorum", SOON, || {
+        (operator.run(&["annotate", "host", "host-a", "at=now", "--overwrite", "--request-timeout=5s"]).code == 0).then_some(())
+    });
+}

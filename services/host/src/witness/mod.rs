@@ -216,9 +216,9 @@ impl Witness {
     }
 
     async fn connect(&self, host: &HostName) -> io::Result<TlsStream<TcpStream>> {
-        let known = self.routes.hosts().into_iter().find(|known| known.name == *host).ok_or_else(|| io::Error::other("unknown host"))?;
+        let address = self.routes.peers_address(host).ok_or_else(|| io::Error::other("unknown host"))?;
         let name = ServerName::try_from(host_server_name(host, &self.host.base_domain)).map_err(io::Error::other)?;
-        let tcp = TcpStream::connect(&known.peers).await?;
+        let tcp = TcpStream::connect(&address).await?;
         tcp.set_nodelay(true)?;
         TlsConnector::from(Arc::clone(&self.tls)).connect(name, tcp).await
     }
