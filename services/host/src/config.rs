@@ -136,9 +136,9 @@ pub struct Identity {
     /// Listen address for /metrics and /healthz, in plain HTTP.
     #[arg(long, default_value = "127.0.0.1:9444")]
     pub metrics_listen: SocketAddr,
-    /// IP address or DNS name at which other hosts and endpoints reach this host.
-    #[arg(long, default_value = "127.0.0.1")]
-    pub advertise: String,
+    /// IP address or DNS name at which other hosts and endpoints reach this host. Defaults to 127.0.0.1 for `init`, and for `join` to the address from which it reaches --host.
+    #[arg(long)]
+    pub advertise: Option<String>,
 }
 
 #[derive(Clone, Debug, Args)]

@@ -34,7 +34,7 @@ const KEPT: [(CredentialKind, &str); 4] = [
 
 /// `host.json` from the flags.
 pub fn host_file(identity: &Identity, endpoint: &str) -> HostFile {
-    let advertised = |listen: std::net::SocketAddr| format!("{}:{}", identity.advertise, listen.port());
+    let advertised = |listen: std::net::SocketAddr| format!("{}:{}", identity.advertise.as_deref().unwrap_or("127.0.0.1"), listen.port());
     HostFile {
         name: identity.name.clone(),
         zone: identity.zone.clone(),

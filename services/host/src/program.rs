@@ -26,7 +26,8 @@ pub async fn run(cli: Cli) -> anyhow::Result<()> {
             print_next_steps(&flags.identity);
             Ok(())
         }
-        Some(Command::Join(flags)) => {
+        Some(Command::Join(mut flags)) => {
+            flags.identity.advertise = Some(crate::advertise::for_join(&flags.identity, &flags.host).await.context("failed to join the service")?);
             let directory = Directory::new(&flags.identity.data_dir);
             let host = init::host_file(&flags.identity, "");
             join::join(&directory, host, &flags.host, &flags.token, &flags.ca_cert_hash).await.context("failed to join the service")?;
