@@ -1,5 +1,8 @@
 //! Why the archive cannot be written or read. Tenants see these messages, so details of the operator's bucket are only in the sources.
 
+use std::error::Error;
+
+use object_store::client::{HttpError, HttpErrorKind};
 use wheelhouse_base::{Moment, Span};
 
 /// The spans that a message lists at most, newest last.
@@ -7,8 +10,8 @@ const LISTED_SPANS: usize = 8;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ArchiveError {
-    #[error("a request to the backup bucket failed")]
-    Bucket(#[source] Box<dyn std::error::Error + Send + Sync>),
+    #[error("a request to the backup bucket failed{}", public_cause(.0.as_ref()))]
+    Bucket(#[source] Box<dyn Error + Send + Sync>),
     #[error("the backup bucket belongs to another service")]
     ForeignBucket,
     #[error("a newer copy of this cluster writes to its archive")]
@@ -23,6 +26,10 @@ pub enum ArchiveError {
     TooLarge { limit: usize },
 }
 
+#[derive(Debug, thiserror::Error)]
+#[error("the bucket does not exist")]
+pub(crate) struct NoSuchBucket;
+
 impl ArchiveError {
     pub(crate) fn damaged(name: &str, reason: &'static str) -> Self {
         Self::Damaged { name: name.to_owned(), reason }
@@ -30,11 +37,31 @@ impl ArchiveError {
 
     /// The message with its sources, for the operator.
     pub fn detailed(&self) -> String {
-        match self {
-            Self::Bucket(source) => format!("{self}: {source}"),
-            _ => self.to_string(),
-        }
+        // The library's errors repeat some of their sources, and omit others.
+        let causes = chain(self).skip(1).map(ToString::to_string);
+        causes.fold(self.to_string(), |message, cause| if message.contains(&cause) { message } else { format!("{message}: {cause}") })
     }
+}
+
+fn chain<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+    std::iter::successors(Some(error), |error| (*error).source())
+}
+
+/// The cause without the bucket's name or address: S3's error code, or how the connection failed. It starts with a colon, or is empty.
+fn public_cause(error: &(dyn Error + Send + Sync + 'static)) -> String {
+    let cause = |error: &(dyn Error + 'static)| match error.downcast_ref::<HttpError>().map(HttpError::kind) {
+        Some(HttpErrorKind::Connect) => Some("cannot connect".to_owned()),
+        Some(HttpErrorKind::Timeout) => Some("timed out".to_owned()),
+        _ if error.is::<NoSuchBucket>() => Some(error.to_string()),
+        _ => error_code(&error.to_string()).map(str::to_owned),
+    };
+    chain(error).find_map(cause).map(|cause| format!(": {cause}")).unwrap_or_default()
+}
+
+/// The library keeps the body of S3's response only as a part of its message.
+fn error_code(message: &str) -> Option<&str> {
+    let (code, _) = message.split_once("<Code>")?.1.split_once("</Code>")?;
+    (code.len() <= 64 && code.chars().all(|letter| letter.is_ascii_alphanumeric())).then_some(code)
 }
 
 fn reachable(spans: &[Span]) -> String {
@@ -44,5 +71,25 @@ fn reachable(spans: &[Span]) -> String {
         (0, _) => "no moment can be restored".to_owned(),
         (_, 0) => format!("these moments can be restored: {listed}"),
         (_, more) => format!("these moments can be restored: {listed}, and {more} earlier periods"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[derive(Debug, thiserror::Error)]
+    #[error("error sending request")]
+    struct Outer(#[source] std::io::Error);
+
+    #[test]
+    fn operator_sees_every_source_and_tenant_only_the_cause() {
+        let unsent = Outer(std::io::Error::other("invalid peer certificate: UnknownIssuer"));
+        let error = ArchiveError::Bucket(HttpError::new(HttpErrorKind::Connect, unsent).into());
+        assert_eq!(error.to_string(), "a request to the backup bucket failed: cannot connect");
+        assert!(error.detailed().ends_with("error sending request: invalid peer certificate: UnknownIssuer"), "{}", error.detailed());
+
+        let refused = ArchiveError::Bucket("403: <Error><Code>AccessDenied</Code><BucketName>secret</BucketName></Error>".into());
+        assert_eq!(refused.to_string(), "a request to the backup bucket failed: AccessDenied");
     }
 }

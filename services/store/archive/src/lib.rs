@@ -32,6 +32,7 @@ mod pending;
 mod recall;
 mod recovery_key;
 mod retention;
+mod s3;
 mod tenant_bucket;
 mod tidy;
 mod timeline;

@@ -6,7 +6,6 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt};
-use object_store::aws::AmazonS3Builder;
 use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::GoogleCloudStorageBuilder;
 use object_store::local::LocalFileSystem;
@@ -18,7 +17,8 @@ use tokio::sync::Semaphore;
 use url::Url;
 use wheelhouse_base::Timestamp;
 
-use crate::ArchiveError;
+use crate::error::NoSuchBucket;
+use crate::{ArchiveError, s3};
 
 /// Requests to one bucket at once.
 const MAX_REQUESTS: usize = 32;
@@ -55,6 +55,8 @@ pub enum OpenError {
     Location(String),
     #[error("failed to create the folder {0}")]
     Folder(String, #[source] std::io::Error),
+    #[error("cannot read {0}, which AWS_CA_BUNDLE names")]
+    CaBundle(String, #[source] std::io::Error),
     #[error("failed to configure the archive's client")]
     Client(#[from] object_store::Error),
 }
@@ -70,7 +72,9 @@ pub(crate) struct Remote {
 impl Remote {
     /// Credentials come from the environment, as each cloud's own tools read them.
     pub(crate) fn open(location: &str) -> Result<Self, OpenError> {
-        let store = if location.contains("://") { at_url(location)? } else { in_folder(location.as_ref())? };
+        // A URL that lacks a slash, such as `s3:/backups`, must not become a local folder.
+        let has_scheme = location.split('/').next().is_some_and(|first| first.contains(':'));
+        let store = if has_scheme { at_url(location)? } else { in_folder(location.as_ref())? };
         Ok(Self::new(store, Handle::current(), usize::MAX))
     }
 
@@ -130,7 +134,7 @@ impl Objects for Remote {
 }
 
 fn no_such_bucket() -> ArchiveError {
-    ArchiveError::Bucket("the bucket does not exist".into())
+    ArchiveError::Bucket(Box::new(NoSuchBucket))
 }
 
 fn at_url(location: &str) -> Result<Arc<dyn ObjectStore>, OpenError> {
@@ -139,12 +143,16 @@ fn at_url(location: &str) -> Result<Arc<dyn ObjectStore>, OpenError> {
     let store: Arc<dyn ObjectStore> = match url.scheme() {
         "file" => return in_folder(&url.to_file_path().map_err(|()| invalid())?),
         _ if !url.has_host() => return Err(invalid()),
-        "s3" => Arc::new(AmazonS3Builder::from_env().with_url(location).with_retry(retries()).build()?),
+        "s3" => Arc::new(s3::from_variables(variables())?.with_url(location).with_retry(retries()).build()?),
         "gs" => Arc::new(GoogleCloudStorageBuilder::from_env().with_url(location).with_retry(retries()).build()?),
         "az" => Arc::new(MicrosoftAzureBuilder::from_env().with_url(location).with_retry(retries()).build()?),
         _ => return Err(invalid()),
     };
     Ok(prefixed(store, Path::from_url_path(url.path()).map_err(|_| invalid())?))
+}
+
+fn variables() -> impl Iterator<Item = (String, String)> {
+    std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
 }
 
 pub(crate) fn prefixed(store: Arc<dyn ObjectStore>, prefix: Path) -> Arc<dyn ObjectStore> {
@@ -180,7 +188,7 @@ mod tests {
 
     #[tokio::test]
     async fn unknown_scheme_is_not_taken_for_a_folder() {
-        for location in ["ftp://host/x", "s3:///prefix", "://"] {
+        for location in ["ftp://host/x", "s3:///prefix", "://", "s3:/backups/wheelhouse", "gs:backups"] {
             assert!(matches!(Remote::open(location), Err(OpenError::Location(_))), "{location}");
         }
     }

@@ -53,6 +53,7 @@ impl TenantBucket<'_> {
         }
         let (name, prefix) = path.split_once('/').unwrap_or((path, ""));
         let mut builder = AmazonS3Builder::new().with_bucket_name(name).with_region(self.region).with_retry(retries());
+        builder = builder.with_checksum_algorithm(crate::s3::CHECKSUM);
         builder = builder.with_access_key_id(self.access_key_id).with_secret_access_key(self.secret_access_key);
         if !self.endpoint.is_empty() {
             let mut allowed = allowed_endpoints.iter().map(|allowed| allowed.trim().trim_end_matches('/'));

@@ -1,0 +1,65 @@
+//! The S3 client's settings, where the library's defaults do not work with real stores.
+
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
+use object_store::{Certificate, ClientOptions};
+
+use crate::OpenError;
+
+/// Amazon S3 refuses an upload without a checksum if the bucket has Object Lock.
+pub(crate) const CHECKSUM: Checksum = Checksum::SHA256;
+
+/// Reads the `AWS_` variables as the library does, and in addition:
+///
+/// - `AWS_CA_BUNDLE` names a file with further trusted CAs, as for the AWS CLI.
+/// - An endpoint that starts with `http://` needs no `AWS_ALLOW_HTTP`.
+/// - `AWS_CHECKSUM_ALGORITHM=none` omits the checksum, for a store that refuses it.
+pub(crate) fn from_variables(variables: impl Iterator<Item = (String, String)>) -> Result<AmazonS3Builder, OpenError> {
+    let variables: Vec<_> = variables.filter(|(name, _)| name.starts_with("AWS_")).collect();
+    let mut options = ClientOptions::new();
+    if let Some((_, path)) = variables.iter().find(|(name, path)| name == "AWS_CA_BUNDLE" && !path.is_empty()) {
+        let pem = std::fs::read(path).map_err(|error| OpenError::CaBundle(path.clone(), error))?;
+        options = Certificate::from_pem_bundle(&pem)?.into_iter().fold(options, ClientOptions::with_root_certificate);
+    }
+    let parse = |(name, value): (String, String)| Some((name.to_ascii_lowercase().parse::<AmazonS3ConfigKey>().ok()?, value));
+    let mut settings: Vec<_> = variables.into_iter().filter_map(parse).collect();
+    let is_endpoint = |key: &AmazonS3ConfigKey| matches!(key, AmazonS3ConfigKey::Endpoint | AmazonS3ConfigKey::S3Endpoint);
+    let allows_http = settings.iter().any(|(key, value)| is_endpoint(key) && value.starts_with("http://"));
+    let mut builder = AmazonS3Builder::new().with_client_options(options.with_allow_http(allows_http));
+    match settings.iter().position(|(key, value)| *key == AmazonS3ConfigKey::Checksum && value.eq_ignore_ascii_case("none")) {
+        Some(position) => drop(settings.remove(position)),
+        None => builder = builder.with_checksum_algorithm(CHECKSUM),
+    }
+    Ok(settings.into_iter().fold(builder, |builder, (key, value)| builder.with_config(key, value)))
+}
+
+#[cfg(test)]
+mod tests {
+    use object_store::ClientConfigKey;
+
+    use super::*;
+
+    fn setting(variables: &[(&str, &str)], key: AmazonS3ConfigKey) -> Option<String> {
+        let variables = variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
+        from_variables(variables).unwrap().get_config_value(&key)
+    }
+
+    #[test]
+    fn http_is_allowed_for_an_http_endpoint_unless_it_is_forbidden() {
+        let allows_http = |variables: &[(&str, &str)]| setting(variables, AmazonS3ConfigKey::Client(ClientConfigKey::AllowHttp)).unwrap();
+        let endpoint = ("AWS_ENDPOINT", "http://127.0.0.1:9000");
+        assert_eq!([allows_http(&[]), allows_http(&[endpoint]), allows_http(&[("AWS_ALLOW_HTTP", "false"), endpoint])], ["false", "true", "false"]);
+    }
+
+    #[test]
+    fn checksum_is_sent_unless_it_is_turned_off() {
+        assert_eq!(setting(&[], AmazonS3ConfigKey::Checksum).as_deref(), Some("sha256"));
+        assert_eq!(setting(&[("AWS_CHECKSUM_ALGORITHM", "none")], AmazonS3ConfigKey::Checksum), None);
+    }
+
+    #[test]
+    fn missing_ca_bundle_is_an_error() {
+        let folder = tempfile::tempdir().unwrap();
+        let variables = [("AWS_CA_BUNDLE".to_owned(), folder.path().join("ca.pem").display().to_string())];
+        assert!(matches!(from_variables(variables.into_iter()), Err(OpenError::CaBundle(..))));
+    }
+}
