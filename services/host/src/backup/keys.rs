@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use wheelhouse_base::{Point, Revision};
+use wheelhouse_base::{Point, Revision, Timestamp};
 use wheelhouse_kinds::fleet::cluster::backup::RestoreStatus;
 use wheelhouse_mvcc::{KeyRange, Snapshot};
 use wheelhouse_store::Store;
@@ -32,6 +32,13 @@ pub struct Founded {
     pub from: Point,
     /// The revision that the store was raised to, or 0 for a clone.
     pub revision: Revision,
+}
+
+impl Founded {
+    /// A rebuilt group starts at the time in microseconds as its revision.
+    pub fn time(self) -> Timestamp {
+        Timestamp::from_micros(i64::try_from(self.revision).unwrap_or(i64::MAX))
+    }
 }
 
 /// The value of [`RESTORED`]: how the last restore ended.

@@ -30,7 +30,7 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use wheelhouse_apiserver::{ApiServer, frozen};
 use wheelhouse_archive::{Archive, Archiver, ArchiverParts, Bucket, Escrow, RecoveryPublicKey, Retention, Timeline};
-use wheelhouse_base::{Clock, SystemClock};
+use wheelhouse_base::{Clock, Point, SystemClock};
 use wheelhouse_fleet::cluster::{NO_ARCHIVE, OWN_BUCKET};
 use wheelhouse_kinds::fleet::cluster::backup::RestoreStatus;
 use wheelhouse_pki::ClusterBundle;
@@ -70,9 +70,11 @@ impl Backups {
 
     /// The replica's group must have its first state.
     fn archiver(&self, replica: &Replica, archive: Archive, escrow: Escrow) -> Archiver {
-        let founded = keys::read::<keys::Founded>(&replica.store.snapshot(), keys::FOUNDED).map_or(0, |founded| founded.revision);
+        let founding = keys::read::<keys::Founded>(&replica.store.snapshot(), keys::FOUNDED).filter(|founded| founded.revision > 0);
+        let founded = founding.map_or(0, |founded| founded.revision);
+        let rebuilt_from = founding.map(|founded| Point { revision: founded.from.revision, time: founded.time() });
         let (store, timeline) = (Arc::new(replica.store.clone()), replica.backup.timeline.clone());
-        Archiver::new(ArchiverParts { archive, store, timeline, escrow, retention: self.retention, founded, urgency: urgency::of })
+        Archiver::new(ArchiverParts { archive, store, timeline, escrow, retention: self.retention, founded, rebuilt_from, urgency: urgency::of })
     }
 
     /// The archive of `bundle`'s cluster, read and written at the expense of `server`'s.

@@ -2,18 +2,23 @@
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use wheelhouse_apiserver::frozen::is_frozen;
 use wheelhouse_apiserver::past::{BackupStatus, Past, RecallError, Recalled};
-use wheelhouse_archive::{Archive, ArchiveError, Archiver, Selection, Timeline};
-use wheelhouse_base::{Clock, Moment, Point, SystemClock, rfc3339};
+use wheelhouse_archive::{Archive, ArchiveError, Archiver, Committed, Selection, Timeline};
+use wheelhouse_base::{Clock, Moment, Point, Revision, SystemClock, rfc3339};
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_replication::ReplicatedStore;
 use wheelhouse_runtime::budget::Account;
 use wheelhouse_store::Store;
 
 use super::{NO_ARCHIVE, urgency};
+use crate::leader::has_first_objects;
 
 /// A client's clock may be ahead by this much, and "now" still means the present.
 const CLOCK_TOLERANCE: std::time::Duration = std::time::Duration::from_secs(5);
+
+/// Shorter than the timeouts of clients, which would blame the API server.
+const LISTING_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(15);
 
 pub struct ClusterPast {
     pub store: ReplicatedStore,
@@ -27,10 +32,11 @@ pub struct ClusterPast {
 impl Past for ClusterPast {
     async fn status(&self) -> Result<BackupStatus, RecallError> {
         let Some(archive) = &self.archive else { return Ok(BackupStatus::default()) };
-        let catalog = archive.catalog().await.map_err(for_tenant)?;
+        let listed = tokio::time::timeout(LISTING_TIMEOUT, archive.catalog()).await;
+        let catalog = listed.map_err(|_| RecallError::Unavailable("the backup bucket does not answer".to_owned()))?.map_err(for_tenant)?;
         let (state, now, mut spans) = (self.store.snapshot(), SystemClock.now(), catalog.spans());
         let archived = spans.last().map_or(0, |span| span.to.revision);
-        let waiting_since = Archiver::first_change_after(archived, &state, &self.timeline, urgency::of);
+        let waiting_since = self.first_change_after(archived, &state).map(|change| change.latest);
         // While only heartbeats wait, the last archived state is the present one.
         if let Some(last) = spans.last_mut().filter(|_| waiting_since.is_none()) {
             last.to.time = last.to.time.max(now);
@@ -47,12 +53,37 @@ impl ClusterPast {
     pub async fn recall_charging(&self, moment: Moment, prefixes: &[Bytes], account: Option<&Account>) -> Result<Recalled, RecallError> {
         check_not_future(moment)?;
         let present = self.store.barrier().await.map_err(|error| RecallError::Unavailable(error.to_string()))?;
-        if let Some(recalled) = self.in_history(moment, &present) {
-            return Ok(recalled);
+        match self.in_history(moment, &present) {
+            // After a restart, only the archive knows when a revision was committed.
+            Some(recalled) if self.lacks_time(moment, &present) => {
+                let archived = tokio::time::timeout(LISTING_TIMEOUT, self.in_archive(moment, prefixes, account, &present)).await;
+                Ok(archived.ok().and_then(Result::ok).unwrap_or(recalled))
+            }
+            Some(recalled) => Ok(recalled),
+            None => self.in_archive(moment, prefixes, account, &present).await,
         }
+    }
+
+    fn lacks_time(&self, moment: Moment, present: &Snapshot) -> bool {
+        matches!(moment, Moment::Revision(revision) if revision < present.revision() && !self.timeline.committed(revision).is_exact())
+    }
+
+    async fn in_archive(&self, moment: Moment, prefixes: &[Bytes], account: Option<&Account>, present: &Snapshot) -> Result<Recalled, RecallError> {
         let archive = self.archive.as_ref().ok_or_else(|| RecallError::Unreachable(format!("cannot restore {moment}: {NO_ARCHIVE}")))?;
-        let recalled = archive.recall(moment, &Selection { prefixes, present: Some(&present), account }).await.map_err(for_tenant)?;
+        let recalled = archive.recall(moment, &Selection { prefixes, present: Some(present), account }).await.map_err(for_tenant)?;
+        // The archive answers every later time with its last state, but the cluster may have changed before that time.
+        if let Moment::Time(time) = moment
+            && recalled.is_last
+            && time > recalled.point.time
+            && self.first_change_after(recalled.point.revision, present).is_some_and(|change| !change.is_after(time))
+        {
+            return Err(RecallError::Unavailable(format!("cannot restore {moment} yet: changes after {} are not archived", recalled.point)));
+        }
         Ok(Recalled { point: recalled.point, state: recalled.state, charge: recalled.charge })
+    }
+
+    fn first_change_after(&self, archived: Revision, state: &Snapshot) -> Option<Committed> {
+        Archiver::first_change_after(archived, state, &self.timeline, urgency::of)
     }
 
     fn in_history(&self, moment: Moment, present: &Snapshot) -> Option<Recalled> {
@@ -64,8 +95,10 @@ impl ClusterPast {
             Moment::Revision(revision) if revision > latest.revision => return None,
             Moment::Revision(revision) => Point { revision, time: self.timeline.time_of(revision) },
         };
-        // A frozen state may be half restored.
-        let state = present.at(point.revision).ok().filter(|state| !wheelhouse_apiserver::frozen::is_frozen(state))?;
+        // A frozen state may be half restored, and one from the first moments lacks what every cluster has.
+        let is_whole =
+            |state: &Snapshot| !is_frozen(state) && (point.revision == latest.revision || has_first_objects(state, &self.store.id().cluster));
+        let state = present.at(point.revision).ok().filter(is_whole)?;
         Some(Recalled { point, state: state.without_history(), charge: None })
     }
 }

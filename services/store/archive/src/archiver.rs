@@ -25,7 +25,7 @@ use crate::codec::{self, Digest};
 use crate::names::{Base, Name, RunId, Segment};
 use crate::pending::{CUT_AFTER, Pending, SEGMENT_BYTES};
 use crate::timeline::FOR_EVER;
-use crate::{Archive, ArchiveError, Catalog, RecoveryPublicKey, Retention, Timeline, Urgency};
+use crate::{Archive, ArchiveError, Catalog, Committed, RecoveryPublicKey, Retention, Timeline, Urgency};
 
 const RETRY: Backoff = Backoff { first: Duration::from_millis(250), max: Duration::from_secs(5) };
 
@@ -40,6 +40,9 @@ const BASE_INTERVAL: Duration = Duration::from_secs(86_400);
 
 /// Between merges while a cluster changes. Its archive then has at most 720 small segments.
 const TIDY_INTERVAL: Duration = Duration::from_secs(3600);
+
+/// Each gap is an object, so further ones in a segment are merged with the last.
+const MAX_GAPS: usize = 16;
 
 /// A lag or a series of failures that is worth a condition.
 const BEHIND_AFTER: Duration = Duration::from_secs(30);
@@ -61,6 +64,8 @@ pub struct ArchiverParts {
     pub retention: Retention,
     /// The revision at which this Raft group was rebuilt from an archive, or 0.
     pub founded: Revision,
+    /// The archived revision that this group was rebuilt from, with the time of the rebuilding.
+    pub rebuilt_from: Option<Point>,
     pub urgency: fn(&Event) -> Urgency,
 }
 
@@ -86,6 +91,8 @@ struct Cursor {
     run: RunId,
     revision: Revision,
     digest: Digest,
+    /// The last change whose time is known.
+    known: Point,
 }
 
 #[derive(Default)]
@@ -144,11 +151,11 @@ impl Archiver {
         is_behind.then(|| format!("changes since {} are not archived: {cause}", wheelhouse_base::rfc3339(Timestamp::from_secs(since.as_secs()))))
     }
 
-    /// The time of the oldest change after `archived`, heartbeats aside. For replicas that do not lead.
-    pub fn first_change_after(archived: Revision, state: &Snapshot, timeline: &Timeline, urgency: fn(&Event) -> Urgency) -> Option<Timestamp> {
+    /// When the oldest change after `archived` was committed, heartbeats aside. For replicas that do not lead.
+    pub fn first_change_after(archived: Revision, state: &Snapshot, timeline: &Timeline, urgency: fn(&Event) -> Urgency) -> Option<Committed> {
         let mut pending = Pending::after(archived);
         pending.scan(state, urgency, Instant::now());
-        pending.first_change.map(|revision| timeline.time_of(revision))
+        pending.first_change.map(|revision| timeline.committed(revision))
     }
 
     async fn write_segments(&self) {
@@ -285,12 +292,23 @@ impl Archiver {
                 return Ok(cursor);
             }
         }
+        self.close_previous_run(&catalog).await?;
         let run = RunId { founded: self.parts.founded, random: rand::random() };
-        let cursor = Cursor { run, revision: state.revision(), digest: self.parts.archive.digest(state).await };
+        let known = Point { revision: state.revision(), time: self.parts.timeline.time_of(state.revision()) };
+        let cursor = Cursor { run, revision: state.revision(), digest: self.parts.archive.digest(state).await, known };
         tracing::info!(cluster = %self.parts.archive.cluster, revision = cursor.revision, "starting a new run of the archive");
         let since = self.behind_since().unwrap_or_else(|| self.parts.timeline.now());
         self.begin(RunProgress { id: run, base: Err(since), log_bytes: 0 });
         Ok(cursor)
+    }
+
+    /// A group that was rebuilt from a run's last state continues that state, so it covers the time in between.
+    async fn close_previous_run(&self, catalog: &Catalog) -> Result<(), ArchiveError> {
+        let previous = catalog.runs.iter().rfind(|run| !run.bases.is_empty()).filter(|run| run.id.founded < self.parts.founded);
+        match previous.zip(self.parts.rebuilt_from) {
+            Some((run, at)) if run.end().revision == at.revision => self.parts.archive.put(Name::Idle(Base { run: run.id, at }), &[]).await,
+            _ => Ok(()),
+        }
     }
 
     async fn resume(&self, catalog: &Catalog, state: &Snapshot) -> Result<Option<Cursor>, ArchiveError> {
@@ -307,7 +325,7 @@ impl Archiver {
         let base = run.bases.last().filter(|_| run.spans().last().is_some_and(|span| span.to.revision == end.revision));
         let log_bytes = base.map_or(0, |base| run.chain(base.at.revision).iter().map(|(_, bytes)| bytes).sum());
         self.begin(RunProgress { id: run.id, base: base.map(|base| base.at.time).ok_or(end.time), log_bytes });
-        Ok(Some(Cursor { run: run.id, revision: end.revision, digest }))
+        Ok(Some(Cursor { run: run.id, revision: end.revision, digest, known: end }))
     }
 
     async fn digest_at_end(&self, run: &Run, end: Point) -> Result<Digest, ArchiveError> {
@@ -327,25 +345,37 @@ impl Archiver {
 
     /// `state` has history after the cursor.
     async fn write_segment(&self, mut cursor: Cursor, state: &Snapshot) -> Result<Cursor, ArchiveError> {
-        let ArchiverParts { archive, timeline, .. } = &self.parts;
-        let point = |revision| Point { revision, time: timeline.time_of(revision) };
-        let (first, mut body) = (point(cursor.revision + 1), Vec::new());
+        let ArchiverParts { archive, timeline, urgency, .. } = &self.parts;
+        let (mut body, mut gaps, mut covered) = (Vec::new(), Vec::new(), None::<Segment>);
         let encode = || {
             for batch in state.history_since(cursor.revision).expect("the caller checked the history") {
+                let committed = timeline.committed(batch.revision);
+                let point = Point { revision: batch.revision, time: committed.latest };
+                if committed.is_exact() {
+                    cursor.known = point;
+                } else if batch.events.iter().any(|event| urgency(event) > Urgency::Heartbeat) {
+                    let first = Point { time: cursor.known.time.max(committed.earliest), ..cursor.known };
+                    add_gap(&mut gaps, Segment { run: cursor.run, first, last: point });
+                }
                 cursor.digest.apply(batch);
                 cursor.revision = batch.revision;
-                codec::push_entry(&mut body, batch, timeline.time_of(batch.revision), cursor.digest);
+                codec::push_entry(&mut body, batch, point.time, cursor.digest);
+                covered = Some(Segment { run: cursor.run, first: covered.map_or(point, |covered| covered.first), last: point });
                 if body.len() >= SEGMENT_BYTES {
                     break;
                 }
             }
         };
         archive.compute(encode).await;
-        let last = point(cursor.revision);
-        archive.put(Name::Segment(Segment { run: cursor.run, first, last }), &body).await?;
+        let segment = covered.expect("the caller checked that a revision follows the cursor");
+        // Gaps go first: without its gap, a segment would answer for times that it does not know.
+        for gap in gaps {
+            archive.put(Name::Gap(gap), &[]).await?;
+        }
+        archive.put(Name::Segment(segment), &body).await?;
         let mut progress = self.progress.lock();
         progress.uploads += 1;
-        progress.waiting_since = progress.waiting_since.map(|since| since.max(last.time));
+        progress.waiting_since = progress.waiting_since.map(|since| since.max(segment.last.time));
         if let Some(run) = &mut progress.run {
             run.log_bytes += body.len() as u64;
         }
@@ -369,5 +399,13 @@ impl Archiver {
             progress.failures = 0;
         }
         Ok(())
+    }
+}
+
+fn add_gap(gaps: &mut Vec<Segment>, gap: Segment) {
+    let is_full = gaps.len() == MAX_GAPS;
+    match gaps.last_mut().filter(|last| is_full || last.first.revision == gap.first.revision) {
+        Some(last) => last.last = gap.last,
+        None => gaps.push(gap),
     }
 }

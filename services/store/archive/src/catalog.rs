@@ -21,6 +21,10 @@ pub(crate) struct Run {
     pub bases: Vec<Base>,
     /// By first revision, with their size in the bucket. They may overlap.
     pub segments: Vec<(Segment, u64)>,
+    /// By first time. They may overlap. See [`Name::Gap`].
+    pub gaps: Vec<Segment>,
+    /// See [`Name::Idle`].
+    pub idle: Vec<Base>,
 }
 
 /// A base, and the segments to replay on it. The last one may reach beyond the moment.
@@ -43,17 +47,20 @@ impl Catalog {
     /// From each object's name, size and time of upload.
     pub(crate) fn new(objects: impl IntoIterator<Item = (Name, u64, Timestamp)>) -> Self {
         let (mut runs, mut parts) = (BTreeMap::new(), Vec::new());
-        let empty = |id| Run { id, bases: Vec::new(), segments: Vec::new() };
+        let empty = |id| Run { id, bases: Vec::new(), segments: Vec::new(), gaps: Vec::new(), idle: Vec::new() };
         for (name, bytes, written) in objects {
             match name {
                 Name::Index(base) => runs.entry(base.run).or_insert(empty(base.run)).bases.push(base),
                 Name::Segment(segment) => runs.entry(segment.run).or_insert(empty(segment.run)).segments.push((segment, bytes)),
+                Name::Gap(gap) => runs.entry(gap.run).or_insert(empty(gap.run)).gaps.push(gap),
+                Name::Idle(idle) => runs.entry(idle.run).or_insert(empty(idle.run)).idle.push(idle),
                 Name::Part(base, number) => parts.push((base, number, written)),
             }
         }
         let mut runs: Vec<Run> = runs.into_values().collect();
         for run in &mut runs {
             run.bases.sort_by_key(|base| base.at.revision);
+            run.gaps.sort_by_key(|gap| gap.first.time);
             run.segments.sort_by_key(|(segment, _)| (segment.first.revision, std::cmp::Reverse(segment.last.revision)));
         }
         runs.sort_by_cached_key(|run| (run.id.founded, run.end().time, run.end().revision));
@@ -62,7 +69,7 @@ impl Catalog {
 
     /// The periods that can be restored, oldest first.
     pub fn spans(&self) -> Vec<Span> {
-        self.runs.iter().flat_map(Run::spans).collect()
+        self.runs.iter().flat_map(Run::periods).collect()
     }
 
     /// The last archived change. A run that has no base yet does not count.
@@ -93,6 +100,7 @@ impl Catalog {
             match name {
                 Name::Index(base) | Name::Part(base, _) => run.bases.retain(|other| *other != base),
                 Name::Segment(segment) => run.segments.retain(|(other, _)| *other != segment),
+                Name::Gap(_) | Name::Idle(_) => {}
             }
         }
     }
@@ -119,7 +127,32 @@ impl Run {
         }
     }
 
-    /// One pass over both lists: a tenant decides how many objects its own bucket has.
+    /// The last time at which the state at `end` is known to have been the cluster's.
+    pub(crate) fn lasts_until(&self, end: Point) -> Timestamp {
+        self.idle.iter().filter(|idle| idle.at.revision == end.revision).map(|idle| idle.at.time).fold(end.time, Timestamp::max)
+    }
+
+    /// The spans with their idle time, cut at the gaps. The revisions of a gap belong to the period after it.
+    fn periods(&self) -> Vec<Span> {
+        let mut periods = Vec::new();
+        for span in self.spans() {
+            let (mut from, to) = (span.from, Point { time: self.lasts_until(span.to), ..span.to });
+            for gap in self.gaps.iter().filter(|gap| gap.last.time > span.from.time && gap.first.time < to.time) {
+                if gap.first.time >= from.time && gap.first.revision >= from.revision {
+                    periods.push(Span { from, to: gap.first });
+                    from.revision = gap.first.revision + 1;
+                }
+                from.time = from.time.max(gap.last.time);
+            }
+            // A gap is uploaded before its segment.
+            if from == span.from || (from.revision <= to.revision && from.time <= to.time) {
+                periods.push(Span { from, to });
+            }
+        }
+        periods
+    }
+
+    /// The revisions that can be replayed. One pass over both lists: a tenant decides how many objects its own bucket has.
     pub(crate) fn spans(&self) -> Vec<Span> {
         let (mut spans, mut segments) = (Vec::<Span>::new(), self.segments.iter().map(|(segment, _)| segment).peekable());
         for base in &self.bases {
@@ -143,7 +176,7 @@ impl Run {
         let end = chain.last().map_or(base.at, |(segment, _)| segment.last);
         let is_reached = match moment {
             Moment::Latest => true,
-            Moment::Time(time) => time <= end.time,
+            Moment::Time(time) => time <= self.lasts_until(end) && !self.gaps.iter().any(|gap| gap.first.time < time && time < gap.last.time),
             Moment::Revision(revision) => revision <= end.revision,
         };
         let is_base = moment == Moment::Revision(base.at.revision);
@@ -156,7 +189,7 @@ impl Run {
 pub(crate) mod tests {
     use super::*;
 
-    /// Revision n was made on day n. `5` is a base, `6-9` a segment, and `|` starts another run.
+    /// Revision n was made on day n. `5` is a base, `6-9` a segment, `5?8` a gap, `9@12` says that revision 9 lasted until day 12, and `|` starts another run.
     pub(crate) fn catalog(text: &str) -> Catalog {
         let runs = text.split('|').zip(0..).flat_map(|(run, random)| run.split_whitespace().map(move |word| name(random, word)));
         Catalog::new(runs.map(|name| (name, 1, Timestamp::default())))
@@ -169,6 +202,12 @@ pub(crate) mod tests {
     pub(crate) fn name(random: u64, word: &str) -> Name {
         let run = RunId { founded: 0, random };
         let point = |text: &str| Point { revision: text.parse().unwrap(), time: day(text.parse().unwrap()) };
+        if let Some((first, last)) = word.split_once('?') {
+            return Name::Gap(Segment { run, first: point(first), last: point(last) });
+        }
+        if let Some((revision, until)) = word.split_once('@') {
+            return Name::Idle(Base { run, at: Point { time: point(until).time, ..point(revision) } });
+        }
         match word.split_once('-') {
             Some((first, last)) => Name::Segment(Segment { run, first: point(first), last: point(last) }),
             None => Name::Index(Base { run, at: point(word) }),
@@ -199,6 +238,22 @@ pub(crate) mod tests {
         assert_eq!(spans("1 2-3 6-7 7 8-9 | 20 21-22"), [(1, 3), (7, 9), (20, 22)]);
         assert_eq!(route("1 2-3 6-7 7 8-9", Moment::Time(day(4))), "none");
         assert_eq!(route("1 2-3 6-7", Moment::Latest), "none", "an older state must not pass for the latest");
+    }
+
+    #[test]
+    fn gap_hides_its_times_and_keeps_its_revisions() {
+        let archive = "1 2-9 3?5 3?6";
+        let days = |point: Point| (point.revision, point.time.as_secs() / 86_400);
+        let spans: Vec<_> = catalog(archive).spans().iter().map(|span| [days(span.from), days(span.to)]).collect();
+        assert_eq!(spans, [[(1, 1), (3, 3)], [(4, 6), (9, 9)]]);
+        assert_eq!([3, 4, 5, 6].map(|today| route(archive, Moment::Time(day(today)))), ["1 2-9", "none", "none", "1 2-9"]);
+        assert_eq!(route(archive, Moment::Revision(4)), "1 2-9");
+    }
+
+    #[test]
+    fn idle_time_extends_only_the_state_that_it_names() {
+        assert_eq!([12, 13].map(|today| route("1 2-9 9@12 | 20", Moment::Time(day(today)))), ["1 2-9", "none"]);
+        assert_eq!(route("1 2-8 9@12 | 20", Moment::Time(day(10))), "none");
     }
 
     #[test]

@@ -8,6 +8,8 @@
 //!              cluster/<cluster>/<run>/base/<point>      the index of a whole state; written after its parts
 //!                                     /part/<point>/<n>  its records in key order
 //!                                     /log/<point>-<point>   every revision from the first to the last
+//!                                     /gap/<point>-<point>   the state at the times in between is unknown
+//!                                     /idle/<point>      the run's last state lasted until then
 //! ```
 //!
 //! A *run* is an unbroken stretch of revisions. A new one starts when the store no longer continues the old one: after a restore, or when its
@@ -48,4 +50,4 @@ pub use recall::{Recalled, Selection};
 pub use recovery_key::{InvalidKey, RecoveryKey, RecoveryPublicKey};
 pub use retention::Retention;
 pub use tenant_bucket::{TenantBucket, TenantBucketError};
-pub use timeline::Timeline;
+pub use timeline::{Committed, Timeline};

@@ -37,6 +37,10 @@ pub(crate) enum Name {
     Index(Base),
     Part(Base, usize),
     Segment(Segment),
+    /// The state is unknown at the times between the two points, because nothing recorded when the revisions in between were committed.
+    Gap(Segment),
+    /// The run's last state lasted until this time.
+    Idle(Base),
 }
 
 impl Name {
@@ -55,6 +59,8 @@ impl Name {
             ("log", &[first, from, last, to], []) if first <= last => {
                 Self::Segment(Segment { run, first: point(first, from)?, last: point(last, to)? })
             }
+            ("gap", &[first, from, last, to], []) if first < last => Self::Gap(Segment { run, first: point(first, from)?, last: point(last, to)? }),
+            ("idle", &[revision, time], []) => Self::Idle(Base { run, at: point(revision, time)? }),
             _ => return None,
         };
         (name.to_string() == text).then_some(name)
@@ -64,12 +70,17 @@ impl Name {
 impl fmt::Display for Name {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let point = |at: &Point| format!("{:020}-{:020}", at.revision, at.time.as_micros());
-        let (Self::Index(Base { run, .. }) | Self::Part(Base { run, .. }, _) | Self::Segment(Segment { run, .. })) = self;
+        let run = match self {
+            Self::Index(base) | Self::Part(base, _) | Self::Idle(base) => base.run,
+            Self::Segment(segment) | Self::Gap(segment) => segment.run,
+        };
         write!(f, "{:020}-{:020}/", run.founded, run.random)?;
         match self {
             Self::Index(base) => write!(f, "base/{}", point(&base.at)),
             Self::Part(base, number) => write!(f, "part/{}/{number:06}", point(&base.at)),
             Self::Segment(segment) => write!(f, "log/{}-{}", point(&segment.first), point(&segment.last)),
+            Self::Gap(gap) => write!(f, "gap/{}-{}", point(&gap.first), point(&gap.last)),
+            Self::Idle(idle) => write!(f, "idle/{}", point(&idle.at)),
         }
     }
 }
@@ -83,7 +94,8 @@ mod tests {
         let (run, at) = (RunId { founded: 0, random: u64::MAX }, Point { revision: 7, time: Timestamp::from_secs(1) });
         let index = Name::Index(Base { run, at });
         assert_eq!(index.to_string(), "00000000000000000000-18446744073709551615/base/00000000000000000007-00000000000001000000");
-        for name in [index, Name::Part(Base { run, at }, 3), Name::Segment(Segment { run, first: at, last: at })] {
+        let segment = Segment { run, first: at, last: Point { revision: 8, ..at } };
+        for name in [index, Name::Part(Base { run, at }, 3), Name::Segment(segment), Name::Gap(segment), Name::Idle(Base { run, at })] {
             assert_eq!(Name::parse(&name.to_string()), Some(name));
             assert_eq!(Name::parse(&format!("{name}.copy")), None);
         }

@@ -33,6 +33,8 @@ pub struct Recalled {
     pub point: Point,
     pub state: Snapshot,
     pub charge: Option<Charge>,
+    /// It is the archive's last state. The cluster may have changed since.
+    pub is_last: bool,
 }
 
 impl Archive {
@@ -43,7 +45,9 @@ impl Archive {
         let (mut excluded, mut damage) = (Vec::new(), None);
         while let Some(route) = catalog.route(pinned) {
             let error = match self.replay(&route, pinned, selection).await {
-                Ok(recalled) => return Ok(recalled),
+                Ok(recalled) => {
+                    return Ok(Recalled { is_last: catalog.end().is_some_and(|end| end.revision == recalled.point.revision), ..recalled });
+                }
                 Err(error) => error,
             };
             let Some(piece) = self.damaged_piece(&error) else { return Err(error) };
@@ -99,7 +103,7 @@ impl Archive {
         if selection.prefixes.is_empty() && self.digest(&state).await != digest {
             return Err(self.mismatch(last_piece));
         }
-        Ok(Recalled { point, state, charge })
+        Ok(Recalled { point, state, charge, is_last: false })
     }
 
     fn downloads(&self, names: Vec<Name>) -> impl Stream<Item = (Name, Result<Bytes, ArchiveError>)> + Send + Unpin {

@@ -40,12 +40,14 @@ impl Retention {
         let newest = catalog.runs.iter().rfind(|run| !run.bases.is_empty()).map(|run| run.id);
         let (mut expiry, mut old_bases) = (Expiry::default(), Vec::<Base>::new());
         for run in &catalog.runs {
-            let is_over = is_older(run.end().time, self.days) && Some(run.id) != newest;
+            let is_over = is_older(run.lasts_until(run.end()), self.days) && Some(run.id) != newest;
             let anchor = run.bases.iter().rfind(|base| is_older(base.at.time, self.days)).filter(|_| !is_over);
             let needed_after = if is_over { u64::MAX } else { anchor.map_or(0, |base| base.at.revision) };
             old_bases.extend(run.bases.iter().filter(|base| base.at.revision < needed_after));
             let segments = run.segments.iter().filter(|(segment, _)| segment.last.revision <= needed_after);
             expiry.expired.extend(segments.map(|(segment, _)| Name::Segment(*segment)));
+            expiry.expired.extend(run.gaps.iter().filter(|gap| gap.last.revision <= needed_after).copied().map(Name::Gap));
+            expiry.expired.extend(run.idle.iter().filter(|_| is_over).copied().map(Name::Idle));
             expiry.anchors.extend(anchor.or(run.bases.first().filter(|_| Some(run.id) == newest)));
         }
         let day = |base: &Base| base.at.time.as_secs().div_euclid(86_400);
@@ -70,8 +72,8 @@ mod tests {
 
     fn expired(text: &str, today: u64) -> String {
         let word = |name: &Name| match name {
-            Name::Segment(segment) => format!("{}-{}", segment.first.revision, segment.last.revision),
-            Name::Index(base) | Name::Part(base, _) => base.at.revision.to_string(),
+            Name::Segment(segment) | Name::Gap(segment) => format!("{}-{}", segment.first.revision, segment.last.revision),
+            Name::Index(base) | Name::Part(base, _) | Name::Idle(base) => base.at.revision.to_string(),
         };
         Retention::default().expire(&catalog(text), day(today)).expired.iter().map(word).collect::<Vec<_>>().join(" ")
     }
@@ -82,6 +84,12 @@ mod tests {
         assert_eq!(expired(archive, 9), "");
         assert_eq!(expired(archive, 50), "2-20 21-40 1");
         assert_eq!(expired(archive, 55), "2-20 21-40 41-45 1 20");
+    }
+
+    #[test]
+    fn run_is_kept_while_its_idle_time_is_within_the_window() {
+        assert_eq!(expired("1 2-5 2?4 5@40 | 41", 45), "");
+        assert_eq!(expired("1 2-5 2?4 5@40 | 41", 50), "2-5 2-4 5 1");
     }
 
     #[test]

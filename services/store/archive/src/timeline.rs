@@ -1,8 +1,11 @@
-//! When this replica applied each revision.
+//! When each revision was committed, as far as this replica knows.
 //!
 //! Log entries carry no time, so every replica notes when it sees the revision move, and whichever leads next knows the times of what is not
 //! archived yet. A noted time is never earlier than the change. So the state "at 14:05" may lack a change of the last few milliseconds, but never
 //! includes a later one.
+//!
+//! A replica that has just started, or has lost its leader, applies changes late. For those it knows only an interval, and the times within that
+//! interval cannot be restored.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -10,13 +13,19 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use wheelhouse_base::{Clock, Point, Revision, Timestamp};
-use wheelhouse_store::{ReadError, Store};
+use wheelhouse_store::{Leadership, ReadError, Store};
 
 /// The shortest time between two marks.
 const RESOLUTION: Duration = Duration::from_millis(5);
 
-/// At least the newest 20 s have the full resolution. Older marks are thinned out, which matters only while the bucket is away.
+/// An interval up to this length counts as exact, so that a planned change of leader does not end a period.
+const TOLERANCE: Duration = Duration::from_millis(100);
+
+/// At least the newest 20 s have the full resolution. Older marks are merged, which matters only while the bucket is away.
 const MAX_MARKS: usize = 8192;
+
+/// Between attempts to confirm that a follower has caught up.
+const CATCH_UP_PAUSE: Duration = Duration::from_millis(200);
 
 /// `wait_for` needs a timeout.
 pub(crate) const FOR_EVER: Duration = Duration::from_secs(365 * 86_400);
@@ -28,12 +37,39 @@ pub struct Timeline {
     clock: Arc<dyn Clock>,
 }
 
+/// The interval in which a revision was committed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Committed {
+    pub earliest: Timestamp,
+    pub latest: Timestamp,
+}
+
+/// Covers the revisions after the previous mark's, up to its own.
+#[derive(Clone, Copy)]
+struct Mark {
+    revision: Revision,
+    committed: Committed,
+}
+
 #[derive(Default)]
 struct Marks {
-    /// By this time, the store had reached this revision. Both only rise.
-    points: VecDeque<Point>,
-    /// Marks before this time were thinned out.
-    exact_since: Timestamp,
+    /// Revisions and times only rise.
+    list: VecDeque<Mark>,
+    /// The replica applies changes as they are committed.
+    is_current: bool,
+    /// The last time at which the replica is known to have had every change.
+    known_until: Timestamp,
+}
+
+impl Committed {
+    pub fn is_exact(self) -> bool {
+        self.latest.since(self.earliest) <= TOLERANCE
+    }
+
+    /// Whether the state at `time` certainly lacks the revision.
+    pub fn is_after(self, time: Timestamp) -> bool {
+        time < if self.is_exact() { self.latest } else { self.earliest }
+    }
 }
 
 impl Timeline {
@@ -43,9 +79,48 @@ impl Timeline {
 
     /// Notes the store's revisions until it stops. An idle store costs nothing.
     pub async fn follow(&self, store: &dyn Store) {
+        let mut changes = store.leadership();
+        loop {
+            let leadership = *changes.borrow_and_update();
+            self.marks.lock().is_current = false;
+            tokio::select! {
+                biased;
+                changed = changes.changed() => if changed.is_err() { return },
+                () = self.catch_up(store, leadership) => {}
+                () = self.note_revisions(store) => return,
+            }
+        }
+    }
+
+    /// A revision that has no mark yet gets one now.
+    pub fn committed(&self, revision: Revision) -> Committed {
+        let mut marks = self.marks.lock();
+        let first_reached = marks.list.partition_point(|mark| mark.revision < revision);
+        marks.list.get(first_reached).map(|mark| mark.committed).unwrap_or_else(|| marks.push(revision, self.clock.now()))
+    }
+
+    /// The time by which `revision` was applied.
+    pub fn time_of(&self, revision: Revision) -> Timestamp {
+        self.committed(revision).latest
+    }
+
+    /// The last change before `time`, if it is known.
+    pub fn point_at(&self, time: Timestamp) -> Option<Point> {
+        let marks = self.marks.lock();
+        let after = marks.list.partition_point(|mark| mark.committed.latest <= time);
+        let mark = marks.list.get(after.checked_sub(1)?)?;
+        let is_last = marks.list.get(after).is_none_or(|next| next.committed.is_after(time));
+        is_last.then_some(Point { revision: mark.revision, time: mark.committed.latest })
+    }
+
+    pub(crate) fn now(&self) -> Timestamp {
+        self.clock.now()
+    }
+
+    async fn note_revisions(&self, store: &dyn Store) {
         loop {
             let revision = store.snapshot().revision();
-            self.time_of(revision);
+            self.committed(revision);
             tokio::time::sleep(RESOLUTION).await;
             if let Err(ReadError::Stopped) = store.wait_for(revision + 1, FOR_EVER).await {
                 return;
@@ -53,49 +128,45 @@ impl Timeline {
         }
     }
 
-    /// The time by which `revision` was applied. One that has no mark yet gets one now.
-    pub fn time_of(&self, revision: Revision) -> Timestamp {
-        let mut marks = self.marks.lock();
-        let first_reached = marks.points.partition_point(|mark| mark.revision < revision);
-        marks.points.get(first_reached).map(|mark| mark.time).unwrap_or_else(|| marks.push(revision, self.clock.now()))
-    }
-
-    /// The last change before `time`, if the marks of that time are exact.
-    pub fn point_at(&self, time: Timestamp) -> Option<Point> {
-        let marks = self.marks.lock();
-        let after = marks.points.partition_point(|mark| mark.time <= time);
-        marks.points.get(after.checked_sub(1)?).copied().filter(|_| time >= marks.exact_since)
-    }
-
-    pub(crate) fn now(&self) -> Timestamp {
-        self.clock.now()
+    /// Trusts the marks that follow once the replica has every committed change. Never returns.
+    async fn catch_up(&self, store: &dyn Store, leadership: Leadership) {
+        if leadership.leader.is_some() {
+            while !leadership.here && store.barrier().await.is_err() {
+                tokio::time::sleep(CATCH_UP_PAUSE).await;
+            }
+            self.committed(store.snapshot().revision());
+            let mut marks = self.marks.lock();
+            marks.is_current = true;
+            marks.known_until = self.clock.now();
+        }
+        std::future::pending().await
     }
 }
 
 impl Marks {
-    fn push(&mut self, revision: Revision, now: Timestamp) -> Timestamp {
+    fn push(&mut self, revision: Revision, now: Timestamp) -> Committed {
         // After the clock was set back, older marks are moved back with it. Keeping them would stamp every new change with a time in the future.
-        self.points.iter_mut().rev().take_while(|mark| mark.time > now).for_each(|mark| mark.time = now);
-        if self.points.len() == MAX_MARKS {
+        for mark in self.list.iter_mut().rev().take_while(|mark| mark.committed.latest > now) {
+            mark.committed = Committed { earliest: mark.committed.earliest.min(now), latest: now };
+        }
+        if self.list.len() == MAX_MARKS {
             self.thin_out();
         }
-        self.points.push_back(Point { revision, time: now });
-        now
+        self.known_until = if self.is_current { now } else { self.known_until.min(now) };
+        let committed = Committed { earliest: self.known_until, latest: now };
+        self.list.push_back(Mark { revision, committed });
+        committed
     }
 
-    /// Reduces the older half to at most a quarter, evenly spaced in time.
+    /// Reduces the older half to at most a quarter, by merging the marks of equal periods.
     fn thin_out(&mut self) {
-        self.exact_since = self.points[MAX_MARKS / 2].time;
-        let spacing = self.exact_since.since(self.points[0].time) / (MAX_MARKS as u32 / 4 - 1) + Duration::from_micros(1);
-        let (mut index, mut next) = (0, self.points[0].time);
-        self.points.retain(|mark| {
-            index += 1;
-            let is_kept = index > MAX_MARKS / 2 || mark.time >= next;
-            if is_kept {
-                next = mark.time.plus(spacing);
-            }
-            is_kept
-        });
+        let older: Vec<Mark> = self.list.drain(..MAX_MARKS / 2).collect();
+        let age = |mark: &Mark| mark.committed.latest.since(older[0].committed.latest).as_micros();
+        let period = age(&older[older.len() - 1]) / (MAX_MARKS as u128 / 4) + 1;
+        for merged in older.chunk_by(|a, b| age(a) / period == age(b) / period).rev() {
+            let last = merged[merged.len() - 1];
+            self.list.push_front(Mark { committed: Committed { earliest: merged[0].committed.earliest, ..last.committed }, ..last });
+        }
     }
 }
 
@@ -109,17 +180,31 @@ mod tests {
     fn thinned_marks_are_bounded_and_never_early() {
         let clock = Arc::new(ManualClock::default());
         let timeline = Timeline::new(clock.clone());
+        timeline.marks.lock().is_current = true;
         for revision in 1..=100_000 {
             clock.advance(Duration::from_secs(1));
             timeline.time_of(revision);
         }
-        assert!(timeline.marks.lock().points.len() <= MAX_MARKS);
+        assert!(timeline.marks.lock().list.len() <= MAX_MARKS);
         for revision in [2, 777, 50_001, 90_000] {
             let late_by = timeline.time_of(revision).as_secs() - revision as i64;
             assert!((0..200).contains(&late_by), "revision {revision} is late by {late_by} s");
+            assert!(timeline.committed(revision).earliest.as_secs() <= revision as i64);
         }
         assert_eq!(timeline.point_at(Timestamp::from_secs(99_000)).map(|point| point.revision), Some(99_000));
         assert_eq!(timeline.point_at(Timestamp::from_secs(777)), None);
+    }
+
+    #[test]
+    fn time_before_a_change_that_was_applied_late_is_unknown() {
+        let timeline = Timeline::new(Arc::new(ManualClock::default()));
+        for (revision, second, is_current) in [(1, 10, true), (2, 20, true), (3, 40, false), (4, 50, true)] {
+            let mut marks = timeline.marks.lock();
+            marks.is_current = is_current;
+            marks.push(revision, Timestamp::from_secs(second));
+        }
+        let revision_at = |second| timeline.point_at(Timestamp::from_secs(second)).map(|point| point.revision);
+        assert_eq!([5, 15, 30, 45, 55].map(revision_at), [None, Some(1), None, Some(3), Some(4)]);
     }
 
     #[test]
@@ -128,6 +213,6 @@ mod tests {
         marks.push(1, Timestamp::from_secs(10));
         marks.push(2, Timestamp::from_secs(9_999));
         marks.push(3, Timestamp::from_secs(12));
-        assert_eq!(marks.points.iter().map(|mark| mark.time.as_secs()).collect::<Vec<_>>(), [10, 12, 12]);
+        assert_eq!(marks.list.iter().map(|mark| mark.committed.latest.as_secs()).collect::<Vec<_>>(), [10, 12, 12]);
     }
 }

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "helpers of tests may panic")]
 
 mod bucket;
+mod times;
 mod world;
 
 use std::sync::Arc;
@@ -47,23 +48,24 @@ async fn every_archived_moment_replays_to_the_oracle_whatever_fails() {
                     let listing_lag = Duration::from_secs(random.random_range(0..30));
                     *world.bucket.faults.lock() = Faults { failures, max_delay: Duration::from_secs(2), listing_lag };
                 }
+                6 => world.restart().await,
                 3..6 => drop(world.write(Txn::default().delete(format!("{}", random.random_range(0..9)))).await),
                 _ => drop(world.write(Txn::default().put(format!("{}", random.random_range(0..9)), format!("{}", random.random::<u32>()))).await),
             }
-            sleep(Duration::from_millis(random.random_range(10..3000))).await;
+            sleep(Duration::from_millis(random.random_range(110..3000))).await;
         }
         *world.bucket.faults.lock() = Faults::default();
         let last = world.put("last", 20).await;
 
         assert_eq!((world.recall(Moment::Latest).await.unwrap(), world.archiver().problem()), (last, None), "seed {seed}");
-        let spans = world.spans().await;
+        let (spans, periods) = (world.spans().await, world.archive.catalog().await.unwrap().spans());
         for (revision, (written, _)) in world.oracle.range(2..) {
             let is_listed = spans.iter().any(|(from, to)| (from..=to).contains(&revision));
             assert!(is_listed || compacts, "seed {seed}: revision {revision} is lost though the history had it: {spans:?}");
             assert_eq!(world.recall(Moment::Revision(*revision)).await.ok(), is_listed.then_some(*revision), "seed {seed}");
-            if let Ok(found) = world.recall(Moment::Time(written.plus(Duration::from_millis(6)))).await {
-                assert_eq!(found, *revision, "seed {seed}");
-            }
+            let time = written.plus(Duration::from_millis(6));
+            let is_listed = periods.iter().any(|period| (period.from.time..=period.to.time).contains(&time)) || *revision == last;
+            assert_eq!(world.recall(Moment::Time(time)).await.ok(), is_listed.then_some(*revision), "seed {seed}: {time:?} in {periods:?}");
         }
     }
 }

@@ -37,13 +37,18 @@ pub fn records(state: &Snapshot) -> Vec<(Bytes, Bytes, Revision)> {
     state.range(b"", None).map(|record| (record.key.clone(), record.value.clone(), record.mod_revision)).collect()
 }
 
+fn follow(store: &Arc<MemoryStore>, clock: PausedClock) -> Timeline {
+    let timeline = Timeline::new(Arc::new(clock));
+    let (follower, followed) = (timeline.clone(), store.clone());
+    tokio::spawn(async move { follower.follow(&*followed).await });
+    timeline
+}
+
 impl World {
     pub fn new(seed: u64) -> Self {
         let clock = PausedClock { began: Instant::now(), ahead: Duration::ZERO };
         let (bucket, store) = (Arc::new(FaultyBucket::new(seed, clock)), Arc::new(MemoryStore::new(State::new())));
-        let timeline = Timeline::new(Arc::new(clock));
-        let (follower, followed) = (timeline.clone(), store.clone());
-        tokio::spawn(async move { follower.follow(&*followed).await });
+        let timeline = follow(&store, clock);
         let oracle = [(1, (clock.now(), store.snapshot()))].into();
         let archive = Archive::new(Bucket::new(bucket.clone()), cluster(), &[KEY]);
         Self { clock, bucket, store, archive, recovery_key: RecoveryKey::generate(), oracle, timeline, leader: None }
@@ -57,6 +62,7 @@ impl World {
             escrow: Escrow { service: "ours".into(), recipient: self.recovery_key.public().clone(), secrets: Box::new(|| KEY.to_vec().into()) },
             retention: Retention::default(),
             founded: 0,
+            rebuilt_from: None,
             urgency: |event| if event.kv.key == HEARTBEAT { Urgency::Heartbeat } else { Urgency::Normal },
         }
     }
@@ -72,6 +78,18 @@ impl World {
 
     pub fn elect(&mut self) {
         self.elect_with(self.parts());
+    }
+
+    /// Restarts every replica. The times of the revisions are forgotten.
+    pub async fn restart(&mut self) {
+        self.timeline = follow(&self.store, self.clock);
+        self.elect();
+        tokio::task::yield_now().await;
+    }
+
+    /// The revision that the store had at `time`.
+    pub fn revision_at(&self, time: Timestamp) -> Revision {
+        *self.oracle.iter().rfind(|(_, (written, _))| *written <= time).unwrap().0
     }
 
     pub fn archiver(&self) -> &Archiver {
