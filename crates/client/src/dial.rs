@@ -15,8 +15,10 @@ const PROBE_AFTER: Duration = Duration::from_secs(10);
 const PROBE_EVERY: Duration = Duration::from_secs(3);
 
 /// Connects to `host:port`. A connection that leads nowhere any more breaks within [`PROBE_AFTER`] and [`UNACKNOWLEDGED`] together.
+///
+/// If the name has several addresses, the next one is tried after 250 ms.
 pub async fn dial(address: &str) -> io::Result<TcpStream> {
-    let stream = TcpStream::connect(address).await?;
+    let stream = crate::addresses::connect_any(tokio::net::lookup_host(address).await?, TcpStream::connect).await?;
     stream.set_nodelay(true)?;
     let socket = socket2::SockRef::from(&stream);
     socket.set_tcp_keepalive(&socket2::TcpKeepalive::new().with_time(PROBE_AFTER).with_interval(PROBE_EVERY))?;

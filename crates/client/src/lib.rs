@@ -8,6 +8,7 @@
 //! An in-process transport skips TLS and sockets and nothing else: the request passes authorization, admission and audit under the identity in its
 //! extensions ([`Identity`]), fenced to a leadership where it carries a `wheelhouse_mvcc::Fence`.
 
+mod addresses;
 mod body;
 mod client;
 mod dial;

@@ -18,7 +18,6 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use rustls::pki_types::ServerName;
 use serde_json::{Value, json};
-use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio_rustls::TlsConnector;
 use wheelhouse_client::{Client, PatchKind, Target};
@@ -108,7 +107,7 @@ impl Follower {
     async fn server_chain(&self, trusted: &str) -> anyhow::Result<Vec<Vec<u8>>> {
         let connector = TlsConnector::from(tls::client_config(trusted, None, &[b"http/1.1"])?);
         let name = ServerName::try_from(self.file.server_name.clone())?;
-        let stream = connector.connect(name, TcpStream::connect(&self.file.endpoint).await?).await?;
+        let stream = connector.connect(name, wheelhouse_client::dial(&self.file.endpoint).await?).await?;
         Ok(stream.get_ref().1.peer_certificates().unwrap_or_default().iter().map(|certificate| certificate.to_vec()).collect())
     }
 

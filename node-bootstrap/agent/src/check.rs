@@ -96,7 +96,7 @@ pub fn problems(wanted: &Wanted<'_>) -> Vec<String> {
 /// Whether the cluster can be reached, is the one that is meant, and has the same time.
 async fn cluster(flags: &Check, endpoint: &str) -> Vec<Row> {
     let address = endpoint_address(endpoint);
-    let reached = tokio::time::timeout(REACH, tokio::net::TcpStream::connect(&address)).await;
+    let reached = tokio::time::timeout(REACH, wheelhouse_client::dial(&address)).await;
     let problem = match reached {
         Ok(Ok(_)) => None,
         Ok(Err(error)) => Some(format!("cannot connect to {address}: {error}")),

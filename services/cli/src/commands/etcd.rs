@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 use tokio_rustls::TlsConnector;
 use wheelhouse_client::kubeconfig::Connection;
 
@@ -48,8 +48,7 @@ pub async fn serve(kubeconfig: &str, listen: SocketAddr, name: &str, snapshots_f
             let piped = async {
                 let may_snapshot = snapshots_for_all || local_peer::is_this_user(client, local.local_addr()?).await;
                 let connector = if may_snapshot { with_snapshots } else { sealed };
-                let remote = TcpStream::connect(&address).await?;
-                remote.set_nodelay(true)?;
+                let remote = wheelhouse_client::dial(&address).await?;
                 let mut remote = connector.connect(server_name, remote).await?;
                 tokio::io::copy_bidirectional(&mut local, &mut remote).await
             };
