@@ -8,6 +8,7 @@ pub mod apiextensions;
 pub mod apiregistration;
 pub mod apps;
 pub mod autoscaling;
+pub mod backup;
 pub mod batch;
 pub mod certificates;
 pub mod coordination;

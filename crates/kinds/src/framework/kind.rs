@@ -138,6 +138,11 @@ pub trait Kind: Send + Sync + 'static {
     /// The registry raises the generation when [`Kind::spec_changed`] says so.
     fn prepare_update(&self, new: &mut Value, old: &Value, cx: &RequestContext<'_>) -> Verdict;
 
+    /// The errors of an object that exists already: those of an update that changes nothing, before ratcheting.
+    fn validate_stored(&self, object: &Value, cx: &RequestContext<'_>) -> ErrorList {
+        self.prepare_update(&mut object.clone(), object, cx).errors
+    }
+
     /// Whether [`Kind::prepare_update`] leaves `metadata.managedFields` as it is. Otherwise the registry restores it from a copy.
     fn keeps_managed_fields(&self) -> bool {
         false
@@ -365,6 +370,13 @@ impl<T: TypedKind> Kind for Typed<T> {
             Err(unreadable) => return unreadable,
         };
         warnings::add(verdict.silenced(), &T::STRATEGY, new, Some(&stored), cx.subresource)
+    }
+
+    fn validate_stored(&self, object: &Value, cx: &RequestContext<'_>) -> ErrorList {
+        match (Self::read_stored(object), Self::read_stored(object)) {
+            (Ok(mut unchanged), Ok(old)) => T::prepare_update(&mut unchanged, &old, &RequestContext { raw: Some(object), ..*cx }).errors,
+            (Err(unreadable), _) | (_, Err(unreadable)) => unreadable.errors,
+        }
     }
 
     fn keeps_managed_fields(&self) -> bool {

@@ -4,9 +4,11 @@
 //! |---|---|
 //! | Declaring a kind | [`kind`], [`subresource`], [`table`] |
 //! | Changing how it is written | [`strategy`], [`deletion`], [`cluster_state`] |
+//! | Restoring, cloning and exporting it | [`backup`] |
 //! | Validating it | [`validation`], [`warnings`] |
 //! | Writing its controller | [`reconciler`], [`view`], [`plan`], [`owned`] |
 
+pub mod backup;
 pub mod cluster_state;
 pub(crate) mod conditions;
 pub mod conversion;

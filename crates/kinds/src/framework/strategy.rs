@@ -10,6 +10,7 @@
 
 use std::time::Duration;
 
+use super::backup::Backup;
 use super::cluster_state::{Allocator, ClusterValidation};
 use super::deletion::{Deletion, GarbageCollection};
 use super::kind::KindInfo;
@@ -54,6 +55,8 @@ pub struct Strategy {
     pub large_spec_field: Option<&'static str>,
     /// The kind's folder in Kubernetes' etcd, if that is not its plural. Only error messages show it.
     pub etcd_folder: Option<&'static str>,
+    /// What restores, clones, exports and imports do with its objects. A test fails for a built-in kind of tenants that leaves it unset.
+    pub backup: Option<Backup>,
 }
 
 impl Strategy {
@@ -75,6 +78,7 @@ impl Strategy {
         first_update_writes: false,
         large_spec_field: None,
         etcd_folder: None,
+        backup: None,
     };
 
     /// The fields that a write to `subresource` cannot change, and that its field manager therefore does not own (`GetResetFields`).

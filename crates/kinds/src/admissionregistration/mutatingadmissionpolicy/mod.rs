@@ -19,7 +19,12 @@ impl TypedKind for MutatingAdmissionPolicyKind {
         unconditional_update: false,
         ..KindInfo::cluster(GROUP, "v1", "MutatingAdmissionPolicy", "mutatingadmissionpolicies", "mutatingadmissionpolicy")
     };
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Create, warnings: Some(warnings::reserved_suffix), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        metadata_on_update: MetadataCheck::Create,
+        warnings: Some(warnings::reserved_suffix),
+        backup: Some(Backup::intent(Rank::Guard)),
+        ..Strategy::DEFAULT
+    };
 
     fn default(object: &mut MutatingAdmissionPolicy) {
         let spec = object.spec.get_or_insert_default();

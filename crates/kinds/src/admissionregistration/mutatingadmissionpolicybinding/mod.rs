@@ -17,7 +17,12 @@ impl TypedKind for MutatingAdmissionPolicyBindingKind {
         unconditional_update: false,
         ..KindInfo::cluster(GROUP, "v1", "MutatingAdmissionPolicyBinding", "mutatingadmissionpolicybindings", "mutatingadmissionpolicybinding")
     };
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Create, warnings: Some(warnings::reserved_suffix), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        metadata_on_update: MetadataCheck::Create,
+        warnings: Some(warnings::reserved_suffix),
+        backup: Some(Backup::intent(Rank::Guard)),
+        ..Strategy::DEFAULT
+    };
 
     fn default(object: &mut MutatingAdmissionPolicyBinding) {
         if let Some(resources) = object.spec.as_mut().and_then(|s| s.match_resources.as_mut()) {

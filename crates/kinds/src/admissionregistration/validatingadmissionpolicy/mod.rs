@@ -26,6 +26,7 @@ impl TypedKind for ValidatingAdmissionPolicyKind {
         reset_fields: &[("status", METADATA_AND_SPEC)],
         metadata_on_update: MetadataCheck::Create,
         warnings: Some(warnings::reserved_suffix),
+        backup: Some(Backup::intent(Rank::Guard)),
         ..Strategy::DEFAULT
     };
 

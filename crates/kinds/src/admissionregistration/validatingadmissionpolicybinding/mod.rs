@@ -19,7 +19,12 @@ impl TypedKind for ValidatingAdmissionPolicyBindingKind {
         unconditional_update: false,
         ..KindInfo::cluster(GROUP, "v1", "ValidatingAdmissionPolicyBinding", "validatingadmissionpolicybindings", "validatingadmissionpolicybinding")
     };
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Create, warnings: Some(warnings::reserved_suffix), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        metadata_on_update: MetadataCheck::Create,
+        warnings: Some(warnings::reserved_suffix),
+        backup: Some(Backup::intent(Rank::Guard)),
+        ..Strategy::DEFAULT
+    };
 
     fn default(object: &mut ValidatingAdmissionPolicyBinding) {
         if let Some(resources) = object.spec.match_resources.as_mut() {

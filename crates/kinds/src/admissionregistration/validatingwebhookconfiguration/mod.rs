@@ -17,7 +17,12 @@ impl TypedKind for ValidatingWebhookConfigurationKind {
         unconditional_update: false,
         ..KindInfo::cluster(GROUP, "v1", "ValidatingWebhookConfiguration", "validatingwebhookconfigurations", "validatingwebhookconfiguration")
     };
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Create, warnings: Some(warnings::reserved_suffix), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        metadata_on_update: MetadataCheck::Create,
+        warnings: Some(warnings::reserved_suffix),
+        backup: Some(Backup::intent(Rank::Guard)),
+        ..Strategy::DEFAULT
+    };
 
     fn default(object: &mut ValidatingWebhookConfiguration) {
         object.webhooks.iter_mut().flatten().for_each(webhook::default_validating);

@@ -52,6 +52,7 @@ impl TypedKind for CustomResourceDefinitionKind {
         deletion: Deletion::AfterContents(&Self),
         large_spec_field: Some("versions"),
         etcd_folder: Some("apiextensions.k8s.io/customresourcedefinitions"),
+        backup: Some(Backup::intent(Rank::Definition)),
         ..Strategy::DEFAULT
     };
 

@@ -26,8 +26,12 @@ impl TypedKind for APIServiceKind {
         unconditional_update: false,
         ..KindInfo::cluster("apiregistration.k8s.io", "v1", "APIService", "apiservices", "apiservice")
     };
-    const STRATEGY: Strategy =
-        Strategy { reset_fields: &[("status", METADATA_AND_SPEC)], etcd_folder: Some("apiregistration.k8s.io/apiservices"), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        reset_fields: &[("status", METADATA_AND_SPEC)],
+        etcd_folder: Some("apiregistration.k8s.io/apiservices"),
+        backup: Some(Backup::intent(Rank::Guard)),
+        ..Strategy::DEFAULT
+    };
 
     /// The name follows from group and version, of which the version comes first.
     const NAME_RULE: NameRule = NameRule::Own;

@@ -12,7 +12,11 @@ impl TypedKind for ControllerRevisionKind {
     type Object = ControllerRevision;
 
     const INFO: KindInfo = KindInfo::namespaced("apps", "v1", "ControllerRevision", "controllerrevisions", "controllerrevision");
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        metadata_on_update: MetadataCheck::Both,
+        backup: Some(Backup::intent(Rank::Workload).except(generated_if_controlled)),
+        ..Strategy::DEFAULT
+    };
 
     fn prepare_create(object: &mut ControllerRevision, _: &RequestContext<'_>) -> Verdict {
         validate(object).into()

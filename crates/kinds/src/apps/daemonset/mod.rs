@@ -29,7 +29,8 @@ impl TypedKind for DaemonSetKind {
         generation: true,
         ..KindInfo::namespaced("apps", "v1", "DaemonSet", "daemonsets", "daemonset")
     };
-    const STRATEGY: Strategy = Strategy { warnings: Some(warnings::workload::daemon_set), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy =
+        Strategy { warnings: Some(warnings::workload::daemon_set), backup: Some(Backup::intent(Rank::Workload)), ..Strategy::DEFAULT };
 
     const NULLABLE: &'static [&'static str] = &[workload::SELECTOR];
 

@@ -27,6 +27,7 @@ impl TypedKind for DeploymentKind {
     const STRATEGY: Strategy = Strategy {
         reset_fields: &[("status", &[&["spec"], &["metadata", "labels"]])],
         warnings: Some(warnings::workload::deployment),
+        backup: Some(Backup::intent(Rank::Workload)),
         ..Strategy::DEFAULT
     };
 

@@ -24,7 +24,11 @@ impl TypedKind for ReplicaSetKind {
         generation: true,
         ..KindInfo::namespaced("apps", "v1", "ReplicaSet", "replicasets", "replicaset")
     };
-    const STRATEGY: Strategy = Strategy { warnings: Some(warnings::workload::replica_set), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        warnings: Some(warnings::workload::replica_set),
+        backup: Some(Backup::intent(Rank::Workload).except(generated_if_controlled)),
+        ..Strategy::DEFAULT
+    };
 
     const NULLABLE: &'static [&'static str] = &[workload::SELECTOR];
 

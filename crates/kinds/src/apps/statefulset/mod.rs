@@ -27,7 +27,8 @@ impl TypedKind for StatefulSetKind {
         generation: true,
         ..KindInfo::namespaced("apps", "v1", "StatefulSet", "statefulsets", "statefulset")
     };
-    const STRATEGY: Strategy = Strategy { warnings: Some(warnings::workload::stateful_set), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy =
+        Strategy { warnings: Some(warnings::workload::stateful_set), backup: Some(Backup::intent(Rank::Workload)), ..Strategy::DEFAULT };
 
     const NULLABLE: &'static [&'static str] = &[workload::SELECTOR];
 

@@ -23,6 +23,7 @@ impl TypedKind for HorizontalPodAutoscalerKind {
         subresources: &[subresource::STATUS],
         ..KindInfo::namespaced("autoscaling", "v2", "HorizontalPodAutoscaler", "horizontalpodautoscalers", "horizontalpodautoscaler")
     };
+    const STRATEGY: Strategy = Strategy { backup: Some(Backup::intent(Rank::Workload)), ..Strategy::DEFAULT };
 
     const OTHER_VERSIONS: &'static [OtherVersion] = &[versions::V1];
 

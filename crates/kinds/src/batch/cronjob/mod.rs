@@ -25,8 +25,12 @@ impl TypedKind for CronJobKind {
         generation: true,
         ..KindInfo::namespaced("batch", "v1", "CronJob", "cronjobs", "cronjob")
     };
-    const STRATEGY: Strategy =
-        Strategy { metadata_on_status: StatusMetadataCheck::Nothing, warnings: Some(warnings::workload::cron_job), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        metadata_on_status: StatusMetadataCheck::Nothing,
+        warnings: Some(warnings::workload::cron_job),
+        backup: Some(Backup::intent(Rank::Workload)),
+        ..Strategy::DEFAULT
+    };
 
     fn default(object: &mut CronJob) {
         let spec = &mut object.spec;

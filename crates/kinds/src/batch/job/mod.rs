@@ -2,6 +2,7 @@
 //!
 //! Unless asked otherwise a job makes its own selector out of its uid, so that no two jobs ever share pods.
 
+mod backup;
 mod columns;
 pub(super) mod defaults;
 mod failure_policy;
@@ -36,6 +37,7 @@ impl TypedKind for JobKind {
         metadata_on_update: MetadataCheck::Both,
         warnings: Some(warnings::workload::job),
         garbage_collection: GarbageCollection::OrphanDependents { warning: Some(ORPHAN_WARNING) },
+        backup: Some(backup::RULES),
         ..Strategy::DEFAULT
     };
 

@@ -32,6 +32,7 @@ impl TypedKind for CertificateSigningRequestKind {
             ("approval", &[&["spec"], &["status", "certificate"]]),
             ("status", &[&["spec"], &["status", "conditions"]]),
         ],
+        backup: Some(Backup::OBSERVATION),
         ..Strategy::DEFAULT
     };
 

@@ -14,7 +14,7 @@ impl TypedKind for LeaseKind {
         unconditional_update: false,
         ..KindInfo::namespaced("coordination.k8s.io", "v1", "Lease", "leases", "lease")
     };
-    const STRATEGY: Strategy = Strategy { heartbeat_namespace: Some("kube-node-lease"), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy { heartbeat_namespace: Some("kube-node-lease"), backup: Some(Backup::OBSERVATION), ..Strategy::DEFAULT };
 
     fn prepare_create(object: &mut Lease, _: &RequestContext<'_>) -> Verdict {
         drop_disabled(object, None);

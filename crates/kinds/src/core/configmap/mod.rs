@@ -2,6 +2,7 @@
 //!
 //! A key stands in `data` or in `binaryData`, never in both. Once `immutable` is set, neither the data nor the flag changes again.
 
+mod backup;
 mod columns;
 pub mod reconcile;
 mod validate;
@@ -19,7 +20,7 @@ impl TypedKind for ConfigMapKind {
     type Object = ConfigMap;
 
     const INFO: KindInfo = KindInfo { short_names: &["cm"], ..KindInfo::namespaced("", "v1", "ConfigMap", "configmaps", "configmap") };
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, backup: Some(backup::RULES), ..Strategy::DEFAULT };
 
     fn prepare_create(object: &mut ConfigMap, _: &RequestContext<'_>) -> Verdict {
         validate::create(object).into()

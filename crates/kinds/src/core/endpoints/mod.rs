@@ -1,5 +1,6 @@
 //! Endpoints: the addresses behind a Service, all in one object. Superseded by EndpointSlice, which the API server says in every answer.
 
+mod backup;
 mod columns;
 pub mod validate;
 
@@ -21,6 +22,7 @@ impl TypedKind for EndpointsKind {
         warnings: Some(warnings::network::endpoints),
         deprecation: Some("v1 Endpoints is deprecated in v1.33+; use discovery.k8s.io/v1 EndpointSlice"),
         etcd_folder: Some("services/endpoints"),
+        backup: Some(backup::RULES),
         ..Strategy::DEFAULT
     };
 

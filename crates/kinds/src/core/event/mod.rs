@@ -27,6 +27,7 @@ impl TypedKind for EventKind {
         garbage_collection: GarbageCollection::Unsupported,
         // The default of kube-apiserver's `--event-ttl`.
         ttl: Some(Duration::from_secs(3600)),
+        backup: Some(Backup::OBSERVATION),
         ..Strategy::DEFAULT
     };
 

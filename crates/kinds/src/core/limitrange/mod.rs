@@ -13,7 +13,8 @@ impl TypedKind for LimitRangeKind {
 
     const INFO: KindInfo =
         KindInfo { short_names: &["limits"], create_on_update: true, ..KindInfo::namespaced("", "v1", "LimitRange", "limitranges", "limitrange") };
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Create, ..Strategy::DEFAULT };
+    const STRATEGY: Strategy =
+        Strategy { metadata_on_update: MetadataCheck::Create, backup: Some(Backup::intent(Rank::Configuration)), ..Strategy::DEFAULT };
 
     /// A container's default limit is its highest, its default request is its default limit.
     fn default(object: &mut LimitRange) {

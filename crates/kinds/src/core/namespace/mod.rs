@@ -13,6 +13,7 @@ use k8s_openapi::api::core::v1::Namespace;
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
 
+use crate::framework::backup::{Backup, Rank};
 use crate::framework::deletion::{Container, Deletion, Propagation};
 use crate::framework::strategy::{MetadataCheck, QuotaRole, Strategy};
 use crate::kind::{Action, Column, KindInfo, NameRule, RequestContext, Subresource, TypedKind, Verb, Verdict};
@@ -35,8 +36,13 @@ impl TypedKind for NamespaceKind {
         subresources: &[Subresource { name: "finalize", body: None, verbs: &[Verb::Update], action: Action::Part }, subresource::STATUS],
         ..KindInfo::cluster("", "v1", "Namespace", "namespaces", "namespace")
     };
-    const STRATEGY: Strategy =
-        Strategy { metadata_on_update: MetadataCheck::Both, quota: QuotaRole::Scope, deletion: Deletion::AfterContents(&Self), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        metadata_on_update: MetadataCheck::Both,
+        quota: QuotaRole::Scope,
+        deletion: Deletion::AfterContents(&Self),
+        backup: Some(Backup::intent(Rank::Namespace)),
+        ..Strategy::DEFAULT
+    };
 
     const NAME_RULE: NameRule = NameRule::Label;
 

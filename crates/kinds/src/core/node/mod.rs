@@ -32,8 +32,13 @@ impl TypedKind for NodeKind {
         ],
         ..KindInfo::cluster("", "v1", "Node", "nodes", "node")
     };
-    const STRATEGY: Strategy =
-        Strategy { metadata_on_update: MetadataCheck::Both, warnings: Some(warnings::node), etcd_folder: Some("minions"), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        metadata_on_update: MetadataCheck::Both,
+        warnings: Some(warnings::node),
+        etcd_folder: Some("minions"),
+        backup: Some(Backup::OBSERVATION),
+        ..Strategy::DEFAULT
+    };
 
     fn default(object: &mut Node) {
         if let Some(status) = object.status.as_mut()

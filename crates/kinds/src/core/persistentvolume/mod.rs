@@ -1,5 +1,6 @@
 //! PersistentVolume: a piece of storage that a claim can be bound to. Where it lies never changes.
 
+mod backup;
 mod columns;
 pub(crate) mod defaults;
 pub mod matching;
@@ -27,7 +28,12 @@ impl TypedKind for PersistentVolumeKind {
         subresources: &[subresource::STATUS],
         ..KindInfo::cluster("", "v1", "PersistentVolume", "persistentvolumes", "persistentvolume")
     };
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, warnings: Some(warnings::storage::volume), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        metadata_on_update: MetadataCheck::Both,
+        warnings: Some(warnings::storage::volume),
+        backup: Some(backup::RULES),
+        ..Strategy::DEFAULT
+    };
 
     fn default(object: &mut PersistentVolume) {
         or_text(&mut object.status.get_or_insert_default().phase, "Pending");

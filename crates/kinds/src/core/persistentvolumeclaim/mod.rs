@@ -2,6 +2,7 @@
 //!
 //! Once it is bound its spec is fixed, but for the size, which may grow, and the attributes class.
 
+pub mod backup;
 mod changes;
 mod columns;
 mod data_source;
@@ -32,6 +33,7 @@ impl TypedKind for PersistentVolumeClaimKind {
         warnings: Some(warnings::storage::claim),
         // Kubernetes stores a new claim without a phase and defaults it on read, so the first update always differs from what is stored.
         first_update_writes: true,
+        backup: Some(backup::RULES),
         ..Strategy::DEFAULT
     };
 

@@ -5,6 +5,7 @@
 //! kubelet's. The defaults and the validation of the spec are shared by every kind with a pod template ([`template`]).
 
 pub(crate) mod annotations;
+pub mod backup;
 pub mod binding;
 mod columns;
 mod container_status;
@@ -75,6 +76,7 @@ impl TypedKind for PodKind {
         status_warnings: Some(warnings::network::pod_status),
         deletion: Deletion::Graceful,
         selector_inputs: Some(columns::SELECTABLE),
+        backup: Some(backup::RULES),
         ..Strategy::DEFAULT
     };
 

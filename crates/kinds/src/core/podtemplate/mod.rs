@@ -13,7 +13,8 @@ impl TypedKind for PodTemplateKind {
     type Object = PodTemplate;
 
     const INFO: KindInfo = KindInfo { generation: true, ..KindInfo::namespaced("", "v1", "PodTemplate", "podtemplates", "podtemplate") };
-    const STRATEGY: Strategy = Strategy { warnings: Some(warnings::workload::pod_template), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy =
+        Strategy { warnings: Some(warnings::workload::pod_template), backup: Some(Backup::intent(Rank::Configuration)), ..Strategy::DEFAULT };
 
     fn default(object: &mut PodTemplate) {
         template::apply_defaults(object.template.get_or_insert_default());

@@ -30,6 +30,7 @@ impl TypedKind for ReplicationControllerKind {
         warnings: Some(warnings::workload::replication_controller),
         garbage_collection: GarbageCollection::OrphanDependents { warning: None },
         etcd_folder: Some("controllers"),
+        backup: Some(Backup::intent(Rank::Workload)),
         ..Strategy::DEFAULT
     };
 

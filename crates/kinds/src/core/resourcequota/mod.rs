@@ -19,7 +19,12 @@ impl TypedKind for ResourceQuotaKind {
         subresources: &[subresource::STATUS],
         ..KindInfo::namespaced("", "v1", "ResourceQuota", "resourcequotas", "resourcequota")
     };
-    const STRATEGY: Strategy = Strategy { warnings: Some(warnings::resource_quota), quota: QuotaRole::Limit, ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        warnings: Some(warnings::resource_quota),
+        quota: QuotaRole::Limit,
+        backup: Some(Backup::intent(Rank::Guard)),
+        ..Strategy::DEFAULT
+    };
 
     fn prepare_create(object: &mut ResourceQuota, _: &RequestContext<'_>) -> Verdict {
         object.status = Some(ResourceQuotaStatus::default());

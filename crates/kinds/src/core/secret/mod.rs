@@ -3,6 +3,7 @@
 //! `type` never changes and says which keys must be there. `stringData` is a convenience for writers: it is folded into `data` before anything
 //! looks at the object, and never stored. Once `immutable` is set, neither the data nor the flag changes again.
 
+mod backup;
 pub mod bootstrap_token;
 mod columns;
 mod defaults;
@@ -32,7 +33,8 @@ impl TypedKind for SecretKind {
     type Object = Secret;
 
     const INFO: KindInfo = KindInfo::namespaced("", "v1", "Secret", "secrets", "secret");
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, warnings: Some(warnings::secret), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy =
+        Strategy { metadata_on_update: MetadataCheck::Both, warnings: Some(warnings::secret), backup: Some(backup::RULES), ..Strategy::DEFAULT };
 
     fn default(object: &mut Secret) {
         defaults::apply(object);

@@ -3,6 +3,7 @@
 //! Cluster IPs, node ports and health-check ports are allocated in the request's own transaction (`allocator.rs`).
 
 mod allocator;
+mod backup;
 mod columns;
 mod defaults;
 pub mod families;
@@ -77,6 +78,7 @@ impl TypedKind for ServiceKind {
         status_warnings: Some(warnings::network::load_balancer_status),
         allocator: Some(&allocator::AddressesAndPorts),
         etcd_folder: Some("services/specs"),
+        backup: Some(backup::RULES),
         ..Strategy::DEFAULT
     };
 

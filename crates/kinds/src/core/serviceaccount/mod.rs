@@ -23,7 +23,12 @@ impl TypedKind for ServiceAccountKind {
         }],
         ..KindInfo::namespaced("", "v1", "ServiceAccount", "serviceaccounts", "serviceaccount")
     };
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, warnings: Some(warnings::service_account), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        metadata_on_update: MetadataCheck::Both,
+        warnings: Some(warnings::service_account),
+        backup: Some(Backup::intent(Rank::Account)),
+        ..Strategy::DEFAULT
+    };
 
     fn prepare_create(object: &mut ServiceAccount, _: &RequestContext<'_>) -> Verdict {
         keep_names_only(object);

@@ -1,5 +1,6 @@
 //! EndpointSlice: some of the addresses behind a Service. A service has as many slices as it needs.
 
+mod backup;
 mod columns;
 mod validate;
 
@@ -15,8 +16,12 @@ impl TypedKind for EndpointSliceKind {
 
     const INFO: KindInfo =
         KindInfo { generation: true, ..KindInfo::namespaced("discovery.k8s.io", "v1", "EndpointSlice", "endpointslices", "endpointslice") };
-    const STRATEGY: Strategy =
-        Strategy { metadata_on_update: MetadataCheck::Create, warnings: Some(warnings::network::endpoint_slice), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        metadata_on_update: MetadataCheck::Create,
+        warnings: Some(warnings::network::endpoint_slice),
+        backup: Some(backup::RULES),
+        ..Strategy::DEFAULT
+    };
 
     fn default(object: &mut EndpointSlice) {
         for port in object.ports.iter_mut().flatten() {

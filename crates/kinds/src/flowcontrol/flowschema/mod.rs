@@ -25,8 +25,12 @@ impl TypedKind for FlowSchemaKind {
         generation: true,
         ..KindInfo::cluster("flowcontrol.apiserver.k8s.io", "v1", "FlowSchema", "flowschemas", "flowschema")
     };
-    const STRATEGY: Strategy =
-        Strategy { reset_fields: &[("status", METADATA_AND_SPEC)], metadata_on_update: MetadataCheck::Create, ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        reset_fields: &[("status", METADATA_AND_SPEC)],
+        metadata_on_update: MetadataCheck::Create,
+        backup: Some(Backup::intent(Rank::Cluster)),
+        ..Strategy::DEFAULT
+    };
 
     fn default(object: &mut FlowSchema) {
         let precedence = &mut object.spec.get_or_insert_default().matching_precedence;

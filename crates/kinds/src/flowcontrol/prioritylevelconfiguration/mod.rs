@@ -31,8 +31,12 @@ impl TypedKind for PriorityLevelConfigurationKind {
             "prioritylevelconfiguration",
         )
     };
-    const STRATEGY: Strategy =
-        Strategy { reset_fields: &[("status", METADATA_AND_SPEC)], metadata_on_update: MetadataCheck::Create, ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        reset_fields: &[("status", METADATA_AND_SPEC)],
+        metadata_on_update: MetadataCheck::Create,
+        backup: Some(Backup::intent(Rank::Cluster)),
+        ..Strategy::DEFAULT
+    };
 
     fn default(object: &mut PriorityLevelConfiguration) {
         let spec = object.spec.get_or_insert_default();

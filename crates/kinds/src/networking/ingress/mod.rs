@@ -29,6 +29,7 @@ impl TypedKind for IngressKind {
         warnings: Some(warnings::network::ingress),
         status_warnings: Some(warnings::network::load_balancer_status),
         etcd_folder: Some("ingress"),
+        backup: Some(Backup::intent(Rank::Configuration)),
         ..Strategy::DEFAULT
     };
 

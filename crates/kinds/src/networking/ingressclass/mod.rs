@@ -18,7 +18,7 @@ impl TypedKind for IngressClassKind {
 
     const INFO: KindInfo =
         KindInfo { generation: true, ..KindInfo::cluster("networking.k8s.io", "v1", "IngressClass", "ingressclasses", "ingressclass") };
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, backup: Some(Backup::intent(Rank::Cluster)), ..Strategy::DEFAULT };
 
     fn default(object: &mut IngressClass) {
         if let Some(parameters) = object.spec.as_mut().and_then(|s| s.parameters.as_mut()) {

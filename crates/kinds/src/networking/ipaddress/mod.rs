@@ -17,6 +17,7 @@ impl TypedKind for IPAddressKind {
     type Object = IPAddress;
 
     const INFO: KindInfo = KindInfo { short_names: &["ip"], ..KindInfo::cluster("networking.k8s.io", "v1", "IPAddress", "ipaddresses", "ipaddress") };
+    const STRATEGY: Strategy = Strategy { backup: Some(Backup::new(Meaning::Allocation, Rank::Cluster)), ..Strategy::DEFAULT };
 
     const NAME_RULE: NameRule = NameRule::Own;
 

@@ -18,7 +18,8 @@ impl TypedKind for NetworkPolicyKind {
         generation: true,
         ..KindInfo::namespaced("networking.k8s.io", "v1", "NetworkPolicy", "networkpolicies", "networkpolicy")
     };
-    const STRATEGY: Strategy = Strategy { warnings: Some(warnings::network::policy), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy =
+        Strategy { warnings: Some(warnings::network::policy), backup: Some(Backup::intent(Rank::Configuration)), ..Strategy::DEFAULT };
 
     fn default(object: &mut NetworkPolicy) {
         let spec = object.spec.get_or_insert_default();

@@ -17,7 +17,11 @@ impl TypedKind for ServiceCIDRKind {
         subresources: &[subresource::STATUS],
         ..KindInfo::cluster("networking.k8s.io", "v1", "ServiceCIDR", "servicecidrs", "servicecidr")
     };
-    const STRATEGY: Strategy = Strategy { reset_fields: &[("status", METADATA_AND_SPEC)], ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        reset_fields: &[("status", METADATA_AND_SPEC)],
+        backup: Some(Backup::intent(Rank::Cluster).except(|range| (range.name == "kubernetes").then_some(Meaning::Identity))),
+        ..Strategy::DEFAULT
+    };
 
     fn prepare_create(object: &mut ServiceCIDR, _: &RequestContext<'_>) -> Verdict {
         object.status = Some(ServiceCIDRStatus::default());

@@ -20,8 +20,12 @@ impl TypedKind for RuntimeClassKind {
         unconditional_update: false,
         ..KindInfo::cluster("node.k8s.io", "v1", "RuntimeClass", "runtimeclasses", "runtimeclass")
     };
-    const STRATEGY: Strategy =
-        Strategy { metadata_on_update: MetadataCheck::Both, warnings: Some(warnings::node_labels::runtime_class), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        metadata_on_update: MetadataCheck::Both,
+        warnings: Some(warnings::node_labels::runtime_class),
+        backup: Some(Backup::intent(Rank::Cluster)),
+        ..Strategy::DEFAULT
+    };
 
     fn prepare_create(object: &mut RuntimeClass, _: &RequestContext<'_>) -> Verdict {
         validate(object).into()

@@ -20,7 +20,8 @@ impl TypedKind for PodDisruptionBudgetKind {
         unconditional_update: false,
         ..KindInfo::namespaced("policy", "v1", "PodDisruptionBudget", "poddisruptionbudgets", "poddisruptionbudget")
     };
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Neither, ..Strategy::DEFAULT };
+    const STRATEGY: Strategy =
+        Strategy { metadata_on_update: MetadataCheck::Neither, backup: Some(Backup::intent(Rank::Configuration)), ..Strategy::DEFAULT };
 
     const NAME_RULE: NameRule = NameRule::Own;
 

@@ -15,7 +15,7 @@ impl TypedKind for ClusterRoleKind {
 
     const INFO: KindInfo = KindInfo { create_on_update: true, ..KindInfo::cluster(GROUP, "v1", "ClusterRole", "clusterroles", "clusterrole") };
 
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, backup: Some(Backup::intent(Rank::Cluster)), ..Strategy::DEFAULT };
     const NAME_RULE: NameRule = NameRule::PathSegment;
 
     fn prepare_create(object: &mut ClusterRole, _: &RequestContext<'_>) -> Verdict {

@@ -16,7 +16,7 @@ impl TypedKind for ClusterRoleBindingKind {
     const INFO: KindInfo =
         KindInfo { create_on_update: true, ..KindInfo::cluster(GROUP, "v1", "ClusterRoleBinding", "clusterrolebindings", "clusterrolebinding") };
 
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, backup: Some(Backup::intent(Rank::Cluster)), ..Strategy::DEFAULT };
     const NAME_RULE: NameRule = NameRule::PathSegment;
 
     fn default(object: &mut ClusterRoleBinding) {

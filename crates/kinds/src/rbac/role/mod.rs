@@ -12,7 +12,8 @@ impl TypedKind for RoleKind {
 
     const INFO: KindInfo = KindInfo { create_on_update: true, ..KindInfo::namespaced(GROUP, "v1", "Role", "roles", "role") };
 
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, ..Strategy::DEFAULT };
+    const STRATEGY: Strategy =
+        Strategy { metadata_on_update: MetadataCheck::Both, backup: Some(Backup::intent(Rank::Configuration)), ..Strategy::DEFAULT };
     const NAME_RULE: NameRule = NameRule::PathSegment;
 
     fn prepare_create(object: &mut Role, _: &RequestContext<'_>) -> Verdict {

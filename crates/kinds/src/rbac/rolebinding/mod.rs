@@ -15,7 +15,8 @@ impl TypedKind for RoleBindingKind {
 
     const INFO: KindInfo = KindInfo { create_on_update: true, ..KindInfo::namespaced(GROUP, "v1", "RoleBinding", "rolebindings", "rolebinding") };
 
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, ..Strategy::DEFAULT };
+    const STRATEGY: Strategy =
+        Strategy { metadata_on_update: MetadataCheck::Both, backup: Some(Backup::intent(Rank::Configuration)), ..Strategy::DEFAULT };
     const NAME_RULE: NameRule = NameRule::PathSegment;
 
     fn default(object: &mut RoleBinding) {

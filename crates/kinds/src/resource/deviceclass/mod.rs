@@ -12,7 +12,7 @@ impl TypedKind for DeviceClassKind {
     type Object = DeviceClass;
 
     const INFO: KindInfo = KindInfo { generation: true, ..KindInfo::cluster(GROUP, "v1", "DeviceClass", "deviceclasses", "deviceclass") };
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, backup: Some(Backup::intent(Rank::Cluster)), ..Strategy::DEFAULT };
 
     fn prepare_create(object: &mut DeviceClass, _: &RequestContext<'_>) -> Verdict {
         validate(object).into()

@@ -1,6 +1,7 @@
 //! ResourceClaim: devices that a pod asks for. What is asked never changes; the scheduler writes into the status what is given, and the
 //! kubelet and drivers what became of it.
 
+mod backup;
 mod validate;
 
 use k8s_openapi::api::resource::v1::{ResourceClaim, ResourceClaimStatus};
@@ -22,6 +23,7 @@ impl TypedKind for ResourceClaimKind {
         reset_fields: &[("status", METADATA_AND_SPEC)],
         metadata_on_update: MetadataCheck::Both,
         validate_in_cluster: Some(admin_access::validate_claim),
+        backup: Some(backup::RULES),
         ..Strategy::DEFAULT
     };
 

@@ -14,8 +14,12 @@ impl TypedKind for ResourceClaimTemplateKind {
     type Object = ResourceClaimTemplate;
 
     const INFO: KindInfo = KindInfo::namespaced(GROUP, "v1", "ResourceClaimTemplate", "resourceclaimtemplates", "resourceclaimtemplate");
-    const STRATEGY: Strategy =
-        Strategy { metadata_on_update: MetadataCheck::Both, validate_in_cluster: Some(admin_access::validate_template), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        metadata_on_update: MetadataCheck::Both,
+        validate_in_cluster: Some(admin_access::validate_template),
+        backup: Some(Backup::intent(Rank::Configuration)),
+        ..Strategy::DEFAULT
+    };
 
     fn default(object: &mut ResourceClaimTemplate) {
         claim::apply_defaults(object.spec.spec.devices.get_or_insert_default());

@@ -15,7 +15,7 @@ impl TypedKind for ResourceSliceKind {
     type Object = ResourceSlice;
 
     const INFO: KindInfo = KindInfo { generation: true, ..KindInfo::cluster(GROUP, "v1", "ResourceSlice", "resourceslices", "resourceslice") };
-    const STRATEGY: Strategy = Strategy { warnings: Some(warnings::resource_slice), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy { warnings: Some(warnings::resource_slice), backup: Some(Backup::OBSERVATION), ..Strategy::DEFAULT };
 
     fn prepare_create(object: &mut ResourceSlice, cx: &RequestContext<'_>) -> Verdict {
         complete(object, cx);

@@ -21,6 +21,7 @@ impl TypedKind for PriorityClassKind {
         generation: true,
         ..KindInfo::cluster("scheduling.k8s.io", "v1", "PriorityClass", "priorityclasses", "priorityclass")
     };
+    const STRATEGY: Strategy = Strategy { backup: Some(Backup::intent(Rank::Cluster)), ..Strategy::DEFAULT };
 
     fn default(object: &mut PriorityClass) {
         object.preemption_policy.get_or_insert_with(|| "PreemptLowerPriority".to_owned());

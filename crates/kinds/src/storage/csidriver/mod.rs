@@ -17,7 +17,8 @@ impl TypedKind for CSIDriverKind {
 
     const INFO: KindInfo =
         KindInfo { unconditional_update: false, ..KindInfo::cluster("storage.k8s.io", "v1", "CSIDriver", "csidrivers", "csidriver") };
-    const STRATEGY: Strategy = Strategy { warnings: Some(warnings::storage::csi_driver), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy =
+        Strategy { warnings: Some(warnings::storage::csi_driver), backup: Some(Backup::intent(Rank::Cluster)), ..Strategy::DEFAULT };
 
     fn default(object: &mut CSIDriver) {
         let spec = &mut object.spec;

@@ -12,7 +12,7 @@ impl TypedKind for CSINodeKind {
     type Object = CSINode;
 
     const INFO: KindInfo = KindInfo { unconditional_update: false, ..KindInfo::cluster("storage.k8s.io", "v1", "CSINode", "csinodes", "csinode") };
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Create, ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Create, backup: Some(Backup::OBSERVATION), ..Strategy::DEFAULT };
 
     fn prepare_create(object: &mut CSINode, _: &RequestContext<'_>) -> Verdict {
         validate::create(object).into()

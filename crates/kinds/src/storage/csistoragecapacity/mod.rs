@@ -16,8 +16,12 @@ impl TypedKind for CSIStorageCapacityKind {
         unconditional_update: false,
         ..KindInfo::namespaced("storage.k8s.io", "v1", "CSIStorageCapacity", "csistoragecapacities", "csistoragecapacity")
     };
-    const STRATEGY: Strategy =
-        Strategy { metadata_on_update: MetadataCheck::Both, warnings: Some(warnings::node_labels::storage_capacity), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        metadata_on_update: MetadataCheck::Both,
+        warnings: Some(warnings::node_labels::storage_capacity),
+        backup: Some(Backup::OBSERVATION),
+        ..Strategy::DEFAULT
+    };
 
     fn prepare_create(object: &mut CSIStorageCapacity, _: &RequestContext<'_>) -> Verdict {
         validate::create(object).into()

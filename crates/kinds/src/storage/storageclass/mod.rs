@@ -19,8 +19,12 @@ impl TypedKind for StorageClassKind {
 
     const INFO: KindInfo =
         KindInfo { short_names: &["sc"], ..KindInfo::cluster("storage.k8s.io", "v1", "StorageClass", "storageclasses", "storageclass") };
-    const STRATEGY: Strategy =
-        Strategy { metadata_on_update: MetadataCheck::Both, warnings: Some(warnings::node_labels::storage_class), ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy {
+        metadata_on_update: MetadataCheck::Both,
+        warnings: Some(warnings::node_labels::storage_class),
+        backup: Some(Backup::intent(Rank::Cluster)),
+        ..Strategy::DEFAULT
+    };
 
     fn default(object: &mut StorageClass) {
         object.reclaim_policy.get_or_insert_with(|| "Delete".to_owned());

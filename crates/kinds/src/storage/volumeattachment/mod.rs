@@ -21,6 +21,7 @@ impl TypedKind for VolumeAttachmentKind {
         reset_fields: &[("status", METADATA_AND_SPEC)],
         metadata_on_update: MetadataCheck::Create,
         metadata_on_status: StatusMetadataCheck::All,
+        backup: Some(Backup::OBSERVATION),
         ..Strategy::DEFAULT
     };
 

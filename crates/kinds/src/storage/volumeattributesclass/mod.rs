@@ -16,7 +16,7 @@ impl TypedKind for VolumeAttributesClassKind {
         short_names: &["vac"],
         ..KindInfo::cluster("storage.k8s.io", "v1", "VolumeAttributesClass", "volumeattributesclasses", "volumeattributesclass")
     };
-    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, ..Strategy::DEFAULT };
+    const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, backup: Some(Backup::intent(Rank::Cluster)), ..Strategy::DEFAULT };
 
     fn prepare_create(object: &mut VolumeAttributesClass, _: &RequestContext<'_>) -> Verdict {
         validate(object).into()
