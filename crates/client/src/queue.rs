@@ -74,6 +74,14 @@ impl<K: Clone + Eq + Hash> WorkQueue<K> {
         self.add_at(key, now.plus(delay));
     }
 
+    /// Drops the timer of `key`, if it has one.
+    pub fn cancel_timer(&mut self, key: &K) {
+        if let Some(timer) = self.timer_of.remove(key) {
+            self.timers.remove(&timer);
+            self.timer_keys.remove(&timer.1);
+        }
+    }
+
     /// Ends the back-off of `key`.
     pub fn forget(&mut self, key: &K) {
         self.failures.remove(key);

@@ -7,7 +7,7 @@
 //! ```
 
 use std::any::Any;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -45,6 +45,10 @@ pub struct Driver {
     clock: Arc<dyn Clock>,
     queue: Mutex<WorkQueue<Key>>,
     wake: Notify,
+    /// The revision that this controller had reconciled when it stopped for lack of work, or 0.
+    stopped_at: Revision,
+    /// Queued keys that nothing has triggered since `stopped_at`. Their events have been recorded.
+    unchanged: Mutex<HashSet<Key>>,
 }
 
 /// What a driver needs to act.
@@ -86,6 +90,7 @@ impl Consumer for Driver {
         if keys.is_empty() {
             return;
         }
+        self.note_unchanged(view, &keys);
         let mut queue = self.queue.lock();
         for key in keys {
             queue.add(key);
@@ -97,8 +102,24 @@ impl Consumer for Driver {
 
 impl Driver {
     pub fn new(reconciler: Arc<dyn AnyReconciler>, clock: Arc<dyn Clock>) -> Arc<Self> {
+        Self::resumed(reconciler, clock, 0)
+    }
+
+    /// Continues after a driver that had reconciled everything up to `stopped_at`, and does not repeat its events.
+    pub(crate) fn resumed(reconciler: Arc<dyn AnyReconciler>, clock: Arc<dyn Clock>, stopped_at: Revision) -> Arc<Self> {
         let triggers = reconciler.triggers();
-        Arc::new(Self { reconciler, triggers, clock, queue: Mutex::default(), wake: Notify::new() })
+        Arc::new(Self { reconciler, triggers, clock, queue: Mutex::default(), wake: Notify::new(), stopped_at, unchanged: Mutex::default() })
+    }
+
+    fn note_unchanged(&self, view: &View, keys: &[Key]) {
+        let mut unchanged = self.unchanged.lock();
+        if view.revision() <= self.stopped_at {
+            unchanged.extend(keys.iter().cloned());
+        } else if !unchanged.is_empty() {
+            for key in keys {
+                unchanged.remove(key);
+            }
+        }
     }
 
     pub fn name(&self) -> &'static str {
@@ -182,6 +203,9 @@ impl Driver {
         let none = EffectOutcomes::new();
         let cx = Context { now: self.clock.now(), failure: running.failures.get(key), effects: running.outcomes.get(key).unwrap_or(&none) };
         let mut plan = self.reconciler.reconcile(key, view, &cx, running.memory.as_mut());
+        if self.unchanged.lock().remove(key) && plan.operations.is_empty() {
+            plan.events.clear();
+        }
         if plan.operations.len() > MAX_OPERATIONS {
             warn!(controller = self.name(), %key, operations = plan.operations.len(), "too many operations in one reconcile; deferring the rest");
             plan.operations.truncate(MAX_OPERATIONS);
@@ -207,6 +231,10 @@ impl Driver {
         match result {
             Ok(()) => {
                 queue.forget(&key);
+                // A timer keeps an idle cluster in memory, and a deleted object's may be months away.
+                if requeue_at.is_none() {
+                    queue.cancel_timer(&key);
+                }
                 running.failures.remove(&key);
                 if answered {
                     queue.add(key.clone());
@@ -245,3 +273,6 @@ async fn execute(hands: Arc<Hands>, key: Key, plan: Plan) -> Done {
     let revision = if wrote { hands.store.snapshot().revision() } else { 0 };
     Done { key, revision, result, outcomes, requeue_at: plan.requeue_at }
 }
+
+#[cfg(test)]
+mod tests;

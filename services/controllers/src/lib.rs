@@ -93,7 +93,7 @@ impl Controllers {
                 recorder: EventRecorder::new(client.clone(), reconciler.component(), self.clock.clone()),
                 effects: Arc::new(ApiEffects { client, others: self.effects.clone() }),
             };
-            drivers.push((Driver::new(reconciler, self.clock.clone()), Arc::new(hands)));
+            drivers.push((Driver::resumed(reconciler, self.clock.clone(), stopped_at.unwrap_or(0)), Arc::new(hands)));
         }
         let mut consumers = self.consumers;
         consumers.extend(drivers.iter().map(|(driver, _)| driver.clone() as Arc<dyn Consumer>));

@@ -1,0 +1,72 @@
+//! The driver's bookkeeping between a change and a plan, with real reconcilers and no API server.
+
+use wheelhouse_base::{ManualClock, Timestamp};
+use wheelhouse_kinds::batch::cronjob::reconcile::CronJobController;
+use wheelhouse_kinds::core::persistentvolume::reconcile::PvBinderController;
+use wheelhouse_kinds::view::{ObjectRef, Record, ResourceName};
+
+use super::*;
+
+const CLAIMS: ResourceName = ResourceName::new("", "persistentvolumeclaims");
+const CRON_JOBS: ResourceName = ResourceName::new("batch", "cronjobs");
+
+struct Harness {
+    driver: Arc<Driver>,
+    running: Running,
+    view: View,
+}
+
+impl Harness {
+    fn new(reconciler: Arc<dyn AnyReconciler>, stopped_at: Revision) -> Self {
+        let running = Running { memory: reconciler.new_memory(), seen: HashMap::new(), failures: HashMap::new(), outcomes: HashMap::new() };
+        let driver = Driver::resumed(reconciler, Arc::new(ManualClock::at(Timestamp::from_secs(1000))), stopped_at);
+        Self { driver, running, view: View::default() }
+    }
+
+    /// Stores the object `a/b` at the next revision. `object` has its API version, its kind, and its fields after the metadata.
+    fn change(&mut self, resource: ResourceName, object: Option<(&'static str, &'static str, &str)>) {
+        let revision = self.view.revision() + 1;
+        let key = Key::new("a", "b");
+        let record = object.map(|(api_version, kind, fields)| {
+            let body = format!(r#""namespace":"a","name":"b","uid":"u","creationTimestamp":"1970-01-01T00:10:00Z"}},{fields}}}"#);
+            Arc::new(Record::parse(resource.clone(), key.clone(), api_version, kind, revision, body.into()).unwrap())
+        });
+        let change = self.view.apply(ObjectRef { resource, key }, record);
+        self.view.advance(revision);
+        self.driver.changed(&self.view, &[change]);
+    }
+
+    /// Reconciles the queued key as if its plan succeeded.
+    fn reconcile(&mut self) -> Plan {
+        let key = self.driver.queue.lock().pop(self.driver.clock.now()).expect("a queued key");
+        let plan = self.driver.decide(&key, &self.view, &mut self.running);
+        let done = Done { key, revision: 0, result: Ok(()), outcomes: EffectOutcomes::new(), requeue_at: plan.requeue_at };
+        self.driver.finish(done, &mut self.running);
+        plan
+    }
+}
+
+#[test]
+fn timer_goes_when_its_object_is_deleted_or_needs_none() {
+    let yearly = r#""spec":{"schedule":"0 0 1 7 *","jobTemplate":{}}"#;
+    let suspended = r#""spec":{"schedule":"0 0 1 7 *","jobTemplate":{},"suspend":true}"#;
+    for next in [None, Some(("batch/v1", "CronJob", suspended))] {
+        let mut harness = Harness::new(Arc::new(CronJobController), 0);
+        harness.change(CRON_JOBS, Some(("batch/v1", "CronJob", yearly)));
+        harness.reconcile();
+        assert!(!harness.driver.is_idle());
+        harness.change(CRON_JOBS, next);
+        harness.reconcile();
+        assert!(harness.driver.is_idle(), "{next:?}");
+    }
+}
+
+#[test]
+fn resumed_driver_records_events_only_for_what_has_changed_since() {
+    let pending = Some(("v1", "PersistentVolumeClaim", r#""spec":{},"status":{"phase":"Pending"}"#));
+    for (stopped_at, changes, events) in [(0, 1, 1), (1, 1, 0), (1, 2, 1)] {
+        let mut harness = Harness::new(Arc::new(PvBinderController), stopped_at);
+        (0..changes).for_each(|_| harness.change(CLAIMS, pending));
+        assert_eq!(harness.reconcile().events.len(), events, "stopped at {stopped_at}, {changes} changes");
+    }
+}
