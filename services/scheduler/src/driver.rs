@@ -227,7 +227,9 @@ impl Scheduler {
                     if !report.victims.is_empty() {
                         self.metrics.preempted(report.victims.len());
                     }
-                    running.note(binder::failed_event(&pod, &report.message));
+                    if !report.is_repeat {
+                        running.note(binder::failed_event(&pod, &report.message));
+                    }
                     if report.condition_changes || report.nomination.is_some() || !report.victims.is_empty() {
                         running.reports.spawn(inherit(carry_out(self.client.clone(), running.events.clone(), pod, report, now)));
                     }

@@ -46,6 +46,8 @@ pub struct Report {
     pub message: String,
     /// Whether the pod's condition says something else yet.
     pub condition_changes: bool,
+    /// An earlier Event has said the same. Another one would only keep an idle cluster awake.
+    pub is_repeat: bool,
     /// The node to nominate it for, empty to withdraw; `None` leaves what is there.
     pub nomination: Option<String>,
     /// Pods to evict from that node.
@@ -238,6 +240,7 @@ impl Engine {
                 report.nomination = report.nomination.filter(|node| node != pod.nominated_node());
                 report.message = diagnosis.to_string();
                 report.condition_changes = !says(&pod, &report.message);
+                report.is_repeat = !report.condition_changes && (diagnosis.nodes == 0 || self.queue.is_first_attempt(&pod.key));
                 self.queue.rejected(&pod.key, diagnosis.rejected_by, now);
                 Step::Report { pod, report }
             }

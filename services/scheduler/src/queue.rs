@@ -127,6 +127,11 @@ impl Queue {
         Some(entry.pod.clone())
     }
 
+    /// Whether this queue has handed the pod out only once.
+    pub fn is_first_attempt(&self, key: &Key) -> bool {
+        self.entries.get(key).is_some_and(|entry| entry.attempts == 1)
+    }
+
     /// The pod that [`Queue::pop`] would return.
     pub fn peek(&mut self, now: Timestamp) -> Option<&PodInfo> {
         let key = self.next(now)?;

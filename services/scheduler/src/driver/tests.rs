@@ -148,3 +148,16 @@ async fn many_pods_are_bound_without_waiting_for_one_another() {
     let on = |node: &str| bindings.iter().filter(|binding| binding["target"]["name"] == node).count();
     assert!(["n1", "n2", "n3"].iter().all(|node| on(node) > 90), "they are spread: {}, {}, {}", on("n1"), on("n2"), on("n3"));
 }
+
+#[tokio::test]
+async fn a_pod_that_already_says_why_gets_no_event_from_a_new_scheduler() {
+    let mut cluster = Cluster::start();
+    let message = "no nodes available to schedule pods";
+    let condition = json!({"type": "PodScheduled", "status": "False", "reason": "Unschedulable", "message": message});
+    cluster.put("pods", "Pod", "a", "old", json!({"spec": {"containers": [{"name": "c"}]}, "status": {"conditions": [condition]}}));
+    cluster.clock.advance(Duration::from_secs(1));
+    cluster.pod("recent");
+    // Events are recorded in the order of the attempts.
+    let events = cluster.server.wait_for("/api/v1/namespaces/a/events", 1).await;
+    assert_eq!(events.iter().map(|event| &event["involvedObject"]["name"]).collect::<Vec<_>>(), ["recent"]);
+}
