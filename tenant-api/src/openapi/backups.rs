@@ -95,6 +95,7 @@ fn restores() -> Value {
         "at": point("The state that the objects come from."),
         "dryRun": boolean("Whether this was a dry run."),
         "objects": array("The selected objects.", object("One object.", &["action", "kind", "name"], with(identity(), outcome))),
+        "createdSince": array("Up to 1,000 selected objects that are newer, and are kept.", object("One object.", &["kind", "name"], identity())),
     });
     json!({
         "RestoreRequest": request("A restore in place.", &[], restore),

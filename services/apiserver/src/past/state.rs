@@ -6,6 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use serde_json::Value;
 use wheelhouse_base::{Moment, Point};
+use wheelhouse_kinds::backup::Meaning;
 use wheelhouse_mvcc::{KeyValue, Snapshot};
 use wheelhouse_runtime::budget::{Account, Charge};
 
@@ -96,7 +97,7 @@ pub struct Stored {
 }
 
 impl Stored {
-    fn new(of: &Arc<ObjectType>, record: &Arc<KeyValue>) -> Self {
+    pub fn new(of: &Arc<ObjectType>, record: &Arc<KeyValue>) -> Self {
         Self { of: Arc::clone(of), record: Arc::clone(record) }
     }
 
@@ -129,6 +130,10 @@ impl Stored {
             tracing::warn!(key = %String::from_utf8_lossy(&self.record.key), "skipped an unreadable record");
         }
         object
+    }
+
+    pub fn meaning(&self) -> Meaning {
+        self.of.backup.meaning_of(&serde_json::from_slice(&stored::metadata_json(&self.record.value, 0)).unwrap_or_default())
     }
 
     fn is_credential(&self) -> bool {

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
+use wheelhouse_kinds::backup::{self, Backup};
 use wheelhouse_mvcc::{KeyRange, Snapshot};
 
 use crate::custom::CustomResources;
@@ -25,6 +26,7 @@ pub struct ObjectType {
     pub prefix: String,
     /// `None` for a custom resource.
     pub builtin: Option<Arc<Resource>>,
+    pub backup: Backup,
     /// The singular and the short names.
     aliases: Vec<String>,
     categories: Vec<String>,
@@ -67,6 +69,7 @@ impl ObjectType {
             namespaced: resource.namespaced(),
             prefix: resource.key_prefix(""),
             builtin: Some(Arc::clone(resource)),
+            backup: backup::of(info.group, info.plural),
             aliases: info.short_names.iter().chain([&info.singular]).map(ToString::to_string).collect(),
             categories: info.categories.iter().map(ToString::to_string).collect(),
             served: versions.map(|other| (other.entry.group.to_owned(), other.entry.version.to_owned())).collect(),
@@ -83,6 +86,7 @@ impl ObjectType {
             namespaced: scope == "Namespaced",
             prefix: format!("{ROOT}{group}/{}/", names.plural),
             builtin: None,
+            backup: backup::of(&group, &names.plural),
             aliases: names.short_names.into_iter().flatten().chain(names.singular).collect(),
             categories: names.categories.unwrap_or_default(),
             served: versions.into_iter().map(|version| (group.clone(), version.name)).collect(),

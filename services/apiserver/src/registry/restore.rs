@@ -12,7 +12,8 @@ use wheelhouse_meta::object::Object;
 use wheelhouse_schema::FieldValidation;
 
 use super::incoming::Incoming;
-use super::write::{Decision, Written, guaranteed_update};
+use super::transaction::TxnExtras;
+use super::write::{Decision, Effect, Written, guaranteed_update};
 use super::{Call, create, meta, update};
 use crate::request::Answer;
 
@@ -63,6 +64,16 @@ pub async fn update(call: &Call<'_>, dry_run: bool) -> Answer<Option<Written>> {
     })
     .await?;
     Ok(changes.load(Ordering::Relaxed).then_some(written))
+}
+
+/// Changes the uid of the request's object, and nothing else. To a watcher that is the same as a deletion and a creation that it has missed.
+pub async fn set_uid(call: &Call<'_>, from: &str, to: &str) -> Answer<Written> {
+    guaranteed_update(call, call.target(), false, |current, _| async move {
+        let mut object = current.filter(|current| current.object.uid() == from).ok_or_else(|| call.target().conflict())?.object;
+        object["metadata"]["uid"] = to.into();
+        Ok(Decision::commit(Effect::Update, object, TxnExtras::default()))
+    })
+    .await
 }
 
 /// The body without its system fields, and its uid.

@@ -66,6 +66,7 @@ async fn credentials_are_not_exported_and_node_tokens_do_not_return() {
     for (name, kind) in all {
         cluster.create(secrets, json!({"metadata": {"name": name}, "type": kind})).await;
     }
+    cluster.create(secrets, named("wheelhouse-backup-bucket")).await;
     let at = cluster.revision();
     cluster.delete(secrets).await.expect(200);
 

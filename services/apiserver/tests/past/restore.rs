@@ -11,7 +11,7 @@ async fn deleted_namespace_returns_while_all_controllers_run() {
     let cluster = Cluster::with_controllers(&["*"]).await;
     cluster.install_widgets().await;
     cluster.until(&format!("{WEB}/serviceaccounts/default"), |account| account["kind"] == "ServiceAccount").await;
-    cluster.merge(&format!("{WEB}/serviceaccounts/default"), &json!({"imagePullSecrets": [{"name": "registry"}]})).await.expect(200);
+    let account = cluster.merge(&format!("{WEB}/serviceaccounts/default"), &json!({"imagePullSecrets": [{"name": "registry"}]})).await.expect(200);
     let operated = cluster.create(WIDGETS, widget("w")).await;
     let password =
         cluster.create(&format!("{WEB}/secrets"), owned_by(json!({"metadata": {"name": "password"}, "data": {"p": "eA=="}}), &operated)).await;
@@ -33,7 +33,8 @@ async fn deleted_namespace_returns_while_all_controllers_run() {
 
     cluster.restore(at, json!({})).await.assert_all(&["Create", "Update", "Unchanged"]);
     cluster.until(&format!("{WEB}/pods"), |pods| items(&pods["items"]).len() == 2).await;
-    for (path, before) in [("secrets/password", &password), ("services/shop", &service), ("pods/bare", &bare)] {
+    for (path, before) in [("secrets/password", &password), ("services/shop", &service), ("pods/bare", &bare), ("serviceaccounts/default", &account)]
+    {
         let after = cluster.get(&format!("{WEB}/{path}")).await.expect(200);
         assert_eq!((uid(&after), &after["spec"], &after["data"]), (uid(before), &before["spec"], &before["data"]));
     }
@@ -55,6 +56,7 @@ async fn rollback_keeps_newer_objects_and_a_repetition_writes_nothing() {
     let at = cluster.revision();
     cluster.merge(&format!("{MAPS}/a"), &config_map("a", "edited")).await.expect(200);
     cluster.create(MAPS, named("newer")).await;
+    cluster.create(MAPS, named("kube-root-ca.crt")).await;
 
     let writes = || cluster.store.snapshot().get(b"/registry/core/configmaps/web/a").map(|record| record.version);
     assert_eq!(cluster.restore(at, json!({"dryRun": true})).await.lines(), ["Unchanged Namespace/web", "Update ConfigMap/a"]);
@@ -64,6 +66,8 @@ async fn rollback_keeps_newer_objects_and_a_repetition_writes_nothing() {
     assert_eq!(writes(), Some(3));
     assert_eq!(cluster.get(&format!("{MAPS}/a")).await.body["data"]["key"], "old");
     cluster.get(&format!("{MAPS}/newer")).await.expect(200);
+    let newer = json!([{"apiVersion": "v1", "kind": "ConfigMap", "namespace": "web", "name": "newer"}]);
+    assert_eq!(cluster.restore(at, json!({})).await.0["createdSince"], newer);
     // The old manager owns its fields again, so it has no conflict.
     apply("next").await.expect(200);
 }

@@ -139,3 +139,29 @@ async fn bare_pod_returns_without_its_lost_node_and_a_dry_run_counts_on_its_acco
     assert_eq!(cluster.get(&format!("{PODS}/bare")).await.body["spec"], before["spec"]);
     cluster.restore(at, json!({"kinds": ["po"]})).await.assert_all(&["Unchanged"]);
 }
+
+#[tokio::test]
+async fn default_account_gets_its_old_uid_only_if_it_appeared_during_the_restore() {
+    let cluster = Cluster::start().await;
+    let (accounts, default) = ("/api/v1/namespaces/web/serviceaccounts", "/api/v1/namespaces/web/serviceaccounts/default");
+    let old = cluster.create(accounts, named("default")).await;
+    cluster.install_widgets().await;
+    let at = cluster.revision();
+    cluster.remove(default).await;
+    let newer = cluster.create(accounts, named("default")).await;
+    let report = cluster.restore(at, json!({"kinds": ["sa"]})).await;
+    assert_eq!(report.message("default"), "it has a new uid, so its tokens of that moment stay invalid");
+    assert_eq!(uid(&cluster.get(default).await.body), uid(&newer));
+
+    // The restore waits for the definition to be established before it turns to the account.
+    cluster.remove(default).await;
+    cluster.remove(&format!("{DEFINITIONS}/widgets.example.com")).await;
+    let controller = async {
+        cluster.until(&format!("{DEFINITIONS}/widgets.example.com"), |definition| definition["spec"].is_object()).await;
+        cluster.create(accounts, named("default")).await
+    };
+    let (report, placeholder) = tokio::join!(cluster.restore(at, json!({"kinds": ["crd", "sa"]})), controller);
+    assert_eq!(report.lines(), ["Create CustomResourceDefinition/widgets.example.com", "Create ServiceAccount/default"]);
+    assert_ne!(uid(&placeholder), uid(&old));
+    assert_eq!(uid(&cluster.get(default).await.body), uid(&old));
+}

@@ -35,9 +35,11 @@ struct Report {
     at: Point,
     dry_run: bool,
     objects: Vec<Outcome>,
+    #[serde(default)]
+    created_since: Vec<Outcome>,
 }
 
-#[derive(Default, Deserialize)]
+#[derive(Clone, Default, Deserialize)]
 #[serde(default)]
 struct Outcome {
     action: String,
@@ -92,10 +94,13 @@ fn selection(token: &str, cluster: &PublicCluster, fields: &Fields, problem: Opt
 
 fn outcome(token: &str, cluster: &PublicCluster, fields: &Fields, report: &Report) -> Markup {
     let namespace = fields.namespace.trim();
-    let mut rows: Vec<&Outcome> = report.objects.iter().filter(|object| object.action != "Unchanged").collect();
+    let mut rows: Vec<&Outcome> = report.objects.iter().filter(|object| object.action != "Unchanged" || !object.message.is_empty()).collect();
     rows.sort_by_key(|object| (object.action != "Failed", object.action != "Replace"));
-    let failed = rows.iter().filter(|object| object.action == "Failed").count();
-    let (changed, unchanged) = (rows.len() - failed, report.objects.len() - rows.len());
+    let [failed, unchanged] = ["Failed", "Unchanged"].map(|action| report.objects.iter().filter(|object| object.action == action).count());
+    let changed = report.objects.len() - failed - unchanged;
+    let kept = |object: &Outcome| Outcome { action: "Kept".to_owned(), message: "created since".to_owned(), ..object.clone() };
+    let newer: Vec<Outcome> = report.created_since.iter().map(kept).collect();
+    rows.extend(&newer);
     let back = format!("/clusters/{}/backups", cluster.name);
     html! {
         section.card.outcome aria-labelledby="outcome-title" {
@@ -154,7 +159,7 @@ mod tests {
 
     fn page(dry_run: bool, actions: &[&str]) -> String {
         let objects = actions.iter().map(|action| Outcome { action: (*action).into(), name: "<a>".into(), ..Outcome::default() }).collect();
-        let report = Report { at: Point { revision: 7, ..Point::default() }, dry_run, objects };
+        let report = Report { at: Point { revision: 7, ..Point::default() }, dry_run, objects, created_since: vec![Outcome::default()] };
         outcome("t", &PublicCluster::default(), &Fields { at: "latest".into(), ..Fields::default() }, &report).into_string()
     }
 
@@ -162,6 +167,7 @@ mod tests {
     fn preview_offers_to_apply_the_revision_that_it_showed() {
         let preview = page(true, &["Create", "Unchanged", "Failed"]);
         assert!(preview.contains(r#"name="at" value="7""#) && preview.contains("1 object to restore, 1 unchanged, 1 cannot"), "{preview}");
+        assert!(preview.contains(">Kept<"), "{preview}");
         assert!(preview.find(">Failed<") < preview.find(">Create<") && !preview.contains("<a>"), "{preview}");
     }
 

@@ -1,4 +1,4 @@
-//! `POST /wheelhouse/backup/restore`: puts selected objects back as they were, and deletes nothing that was created since.
+//! `POST /wheelhouse/backup/restore`: puts selected objects back as they were, and names what was created since, but does not delete it.
 //!
 //! ```text
 //! past objects --`rules`: leave some out--> add missing namespaces and definitions --> sort into stages
@@ -20,7 +20,7 @@ use std::collections::{BTreeSet, HashSet};
 use bytes::Bytes;
 use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
-use wheelhouse_base::{Moment, Point};
+use wheelhouse_base::{Moment, Point, Revision};
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::Snapshot;
 
@@ -37,6 +37,9 @@ const DEFINITIONS: (&str, &str) = ("apiextensions.k8s.io", "customresourcedefini
 
 /// Writes in flight. They share Raft entries, and leave room for the cluster's other clients.
 const CONCURRENT_WRITES: usize = 16;
+
+/// Bounds the part of a report that the restored moment does not bound.
+const MAX_CREATED_SINCE: usize = 1000;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -57,17 +60,30 @@ struct Report<'a> {
     at: Point,
     dry_run: bool,
     objects: Vec<Line<'a>>,
+    created_since: Vec<Name<'a>>,
+}
+
+#[derive(Serialize)]
+struct Line<'a> {
+    action: Action,
+    #[serde(flatten)]
+    object: Name<'a>,
+    message: String,
 }
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct Line<'a> {
-    action: Action,
+struct Name<'a> {
     api_version: &'a str,
     kind: &'a str,
     namespace: &'a str,
     name: &'a str,
-    message: String,
+}
+
+impl<'a> Name<'a> {
+    fn of(object: &'a Stored) -> Self {
+        Self { api_version: object.api_version(), kind: &object.of.kind, namespace: object.namespace(), name: object.name() }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -109,9 +125,11 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
     let now = server.storage.linearizable().await?;
     objects.extend(missing_containers(&objects, &then, &now));
     let objects = order::sort(objects);
+    let newer = created_since(&selection, &types_now, &then.snapshot, &now);
     let mut restorer = Restorer {
         writer: Writer::new(request, options.dry_run, now.revision()),
         replace: options.replace,
+        began: now.revision(),
         types: types_now.with_definitions(&then.snapshot),
         pending: objects.iter().map(|(_, object)| object.record.key.clone()).collect(),
         assumed: HashSet::new(),
@@ -121,13 +139,18 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
     let outcomes = restorer.run(&objects).await?;
     let lines = objects.iter().zip(outcomes).map(|((_, object), outcome)| Line {
         action: outcome.action,
-        api_version: object.api_version(),
-        kind: &object.of.kind,
-        namespace: object.namespace(),
-        name: object.name(),
+        object: Name::of(object),
         message: outcome.notes.join("; "),
     });
-    json_reply(&Report { at: then.point, dry_run: options.dry_run, objects: lines.collect() })
+    json_reply(&Report { at: then.point, dry_run: options.dry_run, objects: lines.collect(), created_since: newer.iter().map(Name::of).collect() })
+}
+
+/// The selected objects that users have created since. They stay, and may contradict the restored ones, as a later Helm release does.
+fn created_since(selection: &Selection, types: &Types, then: &Snapshot, now: &Snapshot) -> Vec<Stored> {
+    let ranges = selection.ranges(types);
+    let selected = ranges.iter().flat_map(|(of, range)| now.records(range).map(|record| Stored::new(of, record)));
+    let newer = selected.filter(|object| then.get(&object.record.key).is_none());
+    newer.filter(|object| object.meaning().is_requested() && rules::is_restored(object)).take(MAX_CREATED_SINCE).collect()
 }
 
 fn select(options: &Options, builtin: &Types) -> Answer<Selection> {
@@ -159,6 +182,8 @@ fn missing_containers(objects: &[Stored], then: &State, now: &Snapshot) -> Vec<S
 struct Restorer<'a> {
     writer: Writer<'a>,
     replace: bool,
+    /// The revision before its first write.
+    began: Revision,
     /// The kinds of the present, and those that existed only in the past.
     types: Types,
     /// The keys of the objects that have not had their turn.

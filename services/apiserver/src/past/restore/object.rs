@@ -54,13 +54,21 @@ impl Restorer<'_> {
         }
         let resource = self.resource(stored)?;
         past["apiVersion"] = resource.api_version.as_str().into();
-        let live = Stored::find(&stored.of, &snapshot, stored.namespace(), stored.name()).and_then(|live| live.decode());
+        let live = Stored::find(&stored.of, &snapshot, stored.namespace(), stored.name());
+        let is_placeholder = live.as_ref().is_some_and(|live| self.is_placeholder(live));
+        let live = live.and_then(|live| live.decode());
         let attempt = Attempt { restorer: self, stored, past, resource, snapshot };
         match live {
             None => attempt.create(None).await,
             Some(live) if live.is_being_deleted() => Err(still_deleting(&stored.of.kind, stored.name())),
+            Some(live) if is_placeholder && live.uid() != attempt.past.uid() => attempt.take_over(&live).await,
             Some(live) => attempt.update(&live).await,
         }
+    }
+
+    /// Whether it is the account that a controller has created because this restore has brought its namespace back.
+    fn is_placeholder(&self, live: &Stored) -> bool {
+        live.of.is("", "serviceaccounts") && live.name() == "default" && live.record.create_revision > self.began && !self.writer.is_dry_run()
     }
 
     fn check_namespace(&self, name: &str, snapshot: &Snapshot) -> Answer<()> {
@@ -126,6 +134,13 @@ impl Attempt<'_> {
         Ok(Outcome { action: Action::Create, ..outcome })
     }
 
+    /// Gives `live` the old uid, which tokens name. After a deletion, the controller would be first again.
+    async fn take_over(self, live: &Value) -> Answer<Outcome> {
+        let live = self.restorer.writer.set_uid(&self.resource, live, self.past.uid()).await?;
+        let outcome = self.update(&live).await?;
+        Ok(Outcome { action: if outcome.action == Action::Failed { Action::Failed } else { Action::Create }, ..outcome })
+    }
+
     async fn update(self, live: &Value) -> Answer<Outcome> {
         if rules::is_left_to_controller(&self.stored.of, live) {
             return Ok(Outcome { action: Action::Unchanged, notes: Vec::new(), awaits_owner: false });
@@ -142,6 +157,8 @@ impl Attempt<'_> {
             outcome.notes.extend(services::describe_changes(&self.past, shown, false));
         } else if self.stored.of.is("", "persistentvolumeclaims") {
             outcome.notes.extend(volumes::describe_binding(&self.past, live));
+        } else if self.stored.of.is("", "serviceaccounts") && live.uid() != self.past.uid() {
+            outcome.notes.push("it has a new uid, so its tokens of that moment stay invalid".to_owned());
         }
         Ok(Outcome { action: if updated.is_some() { Action::Update } else { Action::Unchanged }, ..outcome })
     }

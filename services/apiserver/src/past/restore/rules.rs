@@ -1,9 +1,9 @@
 //! What a restore leaves out, and which fields of an object it takes from the present. All functions are pure.
 //!
-//! Intent comes from the past. Observations, credentials and the bookkeeping of controllers stay as they are.
+//! Each kind says what its objects mean to a backup ([`wheelhouse_kinds::backup`]). The bookkeeping of controllers stays as it is.
 
 use serde_json::Value;
-use wheelhouse_kinds::core::secret::bootstrap_token;
+use wheelhouse_kinds::core::pod;
 use wheelhouse_kinds::framework::deletion::Propagation;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::Snapshot;
@@ -18,39 +18,15 @@ const COUNTERS: [&str; 2] = ["deployment.kubernetes.io/revision", "deprecated.da
 
 /// Whether objects of this kind report on the present, so that an old one would be wrong.
 pub fn is_observation(of: &ObjectType) -> bool {
-    matches!(
-        (of.group.as_str(), of.plural.as_str()),
-        ("", "events" | "nodes")
-            | ("coordination.k8s.io", "leases")
-            | ("certificates.k8s.io", "certificatesigningrequests")
-            | ("networking.k8s.io", "ipaddresses")
-            | ("resource.k8s.io", "resourceslices")
-            | ("storage.k8s.io", "csinodes" | "csistoragecapacities" | "volumeattachments")
-    )
+    !of.backup.meaning.is_restored_alone()
 }
 
-/// False for what was being deleted, what a controller or the control plane creates again, finished pods, and node tokens.
+/// False for what was being deleted, for finished pods, and for what its meaning excludes.
 pub fn is_restored(stored: &Stored) -> bool {
-    let meta = Meta::read(&stored.record.value).unwrap_or_default();
-    let controller = meta.owner_references.iter().find(|owner| owner.controller);
-    if meta.deletion_timestamp.is_some() || controller.is_some_and(|owner| owner.api_version == "v1" && owner.kind == "Pod") {
-        return false;
-    }
-    let has = |pointer: &str, values: &[&str]| {
-        stored.decode().is_some_and(|object| object.pointer(pointer).and_then(Value::as_str).is_some_and(|value| values.contains(&value)))
-    };
-    match (stored.of.group.as_str(), stored.of.plural.as_str(), stored.namespace(), stored.name()) {
-        ("", "services" | "endpoints", "default", "kubernetes")
-        | ("discovery.k8s.io", "endpointslices", "default", "kubernetes")
-        | ("", "configmaps", _, "kube-root-ca.crt")
-        | ("", "configmaps", "kube-public", "cluster-info")
-        | ("", "configmaps", "kube-system", "extension-apiserver-authentication" | "wheelhouse-network") => false,
-        ("", "pods", ..) => controller.is_none() && !has("/status/phase", &["Succeeded", "Failed"]),
-        ("", "secrets", "kube-system", _) => !has("/type", &[bootstrap_token::TYPE]),
-        ("", "endpoints", ..) => controller.is_none() && !meta.labels.contains_key("endpoints.kubernetes.io/managed-by"),
-        ("discovery.k8s.io", "endpointslices", ..) => controller.is_none(),
-        _ => true,
-    }
+    let is_deleted = || Meta::read(&stored.record.value).is_ok_and(|meta| meta.deletion_timestamp.is_some());
+    let has_finished = |pod: Value| matches!(pod["status"]["phase"].as_str(), Some("Succeeded" | "Failed"));
+    let is_finished_pod = || stored.of.is("", "pods") && stored.decode().is_some_and(has_finished);
+    stored.meaning().is_restored_alone() && !is_deleted() && !is_finished_pod()
 }
 
 /// Whether a new object gets its old status. A Job's status says that it has run, and an operator's may name what it created elsewhere.
@@ -82,12 +58,11 @@ pub fn prepare_create(of: &ObjectType, object: &mut Value, now: &Snapshot) {
         // The schedule then counts from the new creation time. Otherwise a run since the restored moment would count as missed.
         remove(&mut object["status"], "lastScheduleTime");
     } else if of.is("", "pods") {
+        pod::backup::as_submitted(object);
         let spec = &mut object["spec"];
-        remove(spec, "ephemeralContainers");
         if spec["nodeName"].as_str().is_some_and(|node| now.get(format!("/registry/core/nodes/{node}").as_bytes()).is_none()) {
             remove(spec, "nodeName");
         }
-        unmerge_label_keys(spec);
     }
 }
 
@@ -164,26 +139,4 @@ pub fn remove(map: &mut Value, field: &str) {
 /// Sets a list in the metadata. Stored objects have no empty ones.
 pub fn set_list(object: &mut Value, field: &str, items: Vec<Value>) {
     if items.is_empty() { remove(&mut object["metadata"], field) } else { object["metadata"][field] = items.into() }
-}
-
-/// Removes the selector requirements that a pod's creation derived from `matchLabelKeys` and `mismatchLabelKeys`. Creation adds them again,
-/// and refuses duplicates.
-fn unmerge_label_keys(value: &mut Value) {
-    match value {
-        Value::Array(items) => items.iter_mut().for_each(unmerge_label_keys),
-        Value::Object(fields) => {
-            let lists = ["matchLabelKeys", "mismatchLabelKeys"].into_iter().filter_map(|name| fields.get(name)?.as_array());
-            let keys: Vec<Value> = lists.flatten().cloned().collect();
-            let requirements = fields.get_mut("labelSelector").and_then(|selector| selector.get_mut("matchExpressions")?.as_array_mut());
-            if let Some(requirements) = requirements {
-                for key in keys {
-                    if let Some(last) = requirements.iter().rposition(|requirement| requirement["key"] == key) {
-                        requirements.remove(last);
-                    }
-                }
-            }
-            fields.values_mut().for_each(unmerge_label_keys);
-        }
-        _ => {}
-    }
 }

@@ -1,7 +1,7 @@
 //! Claims and volumes. The archive holds objects, not the data on a volume, so a restore must never cause a volume to be reclaimed.
 
 use serde_json::Value;
-use wheelhouse_meta::object::Object;
+use wheelhouse_kinds::core::persistentvolumeclaim::backup::{BINDING, Fate, fate, unbind, volume_name};
 use wheelhouse_mvcc::Snapshot;
 
 use super::Restorer;
@@ -10,15 +10,6 @@ use crate::past::state::Stored;
 use crate::request::Answer;
 use crate::stored::Meta;
 
-/// What the scheduler and the binder write on a claim while they bind it.
-const BINDING: [&str; 5] = [
-    "pv.kubernetes.io/bind-completed",
-    "pv.kubernetes.io/bound-by-controller",
-    "volume.kubernetes.io/selected-node",
-    "volume.kubernetes.io/storage-provisioner",
-    "volume.beta.kubernetes.io/storage-provisioner",
-];
-
 /// Lets a claim that is about to be created find its volume, or else unbinds it. Returns what the user must know about its data.
 pub async fn reconnect(restorer: &Restorer<'_>, claim: &mut Value, now: &Snapshot) -> Answer<Option<String>> {
     let (Some(name), Some(volumes)) = (volume_name(claim).map(str::to_owned), restorer.types.find("", "persistentvolumes")) else { return Ok(None) };
@@ -26,25 +17,16 @@ pub async fn reconnect(restorer: &Restorer<'_>, claim: &mut Value, now: &Snapsho
         return Ok(None);
     }
     let volume = Stored::find(volumes, now, "", &name).and_then(|volume| volume.decode());
-    let Some(mut volume) = volume.filter(|volume| !volume.is_being_deleted()) else {
+    let fate = fate(claim, volume.as_ref());
+    let warning = fate.warning(&name, volume.as_ref());
+    if fate.is_unbound() {
         unbind(claim);
-        return Ok(Some(format!("its volume {name:?} no longer exists, so the claim returns unbound and the data on that volume is lost")));
-    };
-    let holder = &volume["spec"]["claimRef"];
-    if holder.is_object() && (holder["namespace"] != claim.namespace() || holder["name"] != claim.name()) {
-        let holder = format!("{}/{}", holder["namespace"].as_str().unwrap_or_default(), holder["name"].as_str().unwrap_or_default());
-        unbind(claim);
-        return Ok(Some(format!("its volume {name:?} now belongs to the claim {holder}, so this claim returns unbound and without its data")));
-    }
-    let was_reclaimed = volume["status"]["phase"] == "Released" && volume["spec"]["persistentVolumeReclaimPolicy"] == "Delete";
-    // A later claim of the same name has released the volume. Without a uid, the volume is reserved for the name.
-    if holder["uid"].as_str().is_some_and(|uid| uid != claim.uid())
-        && let Some(resource) = &volumes.builtin
-    {
+    } else if let (Fate::Rebinds, Some(mut volume), Some(resource)) = (fate, volume, &volumes.builtin) {
+        // Without a uid, the volume is reserved for the name.
         remove(&mut volume["spec"]["claimRef"], "uid");
         restorer.writer.update(resource, &volume).await?;
     }
-    Ok(was_reclaimed.then(|| format!("its volume {name:?} was released with the reclaim policy Delete, so its data may already be lost")))
+    Ok(warning)
 }
 
 /// A claim that exists stays with its volume, and cannot shrink.
@@ -80,13 +62,4 @@ pub fn protect(volume: &mut Value, live: Option<&Value>, now: &Snapshot) {
             remove(holder, "uid");
         }
     }
-}
-
-fn volume_name(claim: &Value) -> Option<&str> {
-    claim["spec"]["volumeName"].as_str().filter(|name| !name.is_empty())
-}
-
-fn unbind(claim: &mut Value) {
-    remove(&mut claim["spec"], "volumeName");
-    keep_annotations(claim, &Value::Null, &BINDING);
 }

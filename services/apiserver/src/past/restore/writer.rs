@@ -74,6 +74,14 @@ impl<'a> Writer<'a> {
         written?.map(|written| self.read_back(resource, &written)).transpose()
     }
 
+    /// Returns the object with its new uid. Fails with 409 if `live` has been replaced.
+    pub async fn set_uid(&self, resource: &Arc<Resource>, live: &Value, uid: &str) -> Answer<Value> {
+        let write = Write::new(self.request, &Method::PUT, resource, live);
+        let written = restore::set_uid(&write.call(), live.uid(), uid).await;
+        write.record(&written, 200, false);
+        self.read_back(resource, &written?)
+    }
+
     pub async fn delete(&self, resource: &Arc<Resource>, live: &Value, propagation: Propagation) -> Answer<()> {
         let options = DeleteOptions { uid: Some(live.uid().to_owned()), propagation: Some(propagation), dry_run: self.dry_run, ..Default::default() };
         let write = Write::new(self.request, &Method::DELETE, resource, live);

@@ -10,6 +10,9 @@ use crate::error::CliError;
 use crate::moment::describe_point;
 use crate::output::{self, printable};
 
+/// The report has all of them, up to a thousand.
+const MAX_NAMED: usize = 20;
+
 const COLUMNS: [output::Column; 3] = [
     ("ACTION", |object| output::text(object, "action")),
     ("OBJECT", |object| object_name(object, object)),
@@ -27,7 +30,12 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
     let (unchanged, failed) = (count("Unchanged"), count("Failed"));
     let changed = objects.len() - unchanged - failed;
 
-    let listed: Vec<Value> = objects.iter().filter(|object| output == Output::Wide || object["action"] != "Unchanged").cloned().collect();
+    let is_listed = |object: &&Value| match output {
+        Output::Wide => true,
+        Output::Name => object["action"] != "Unchanged",
+        _ => object["action"] != "Unchanged" || object["message"] != "",
+    };
+    let listed: Vec<Value> = objects.iter().filter(is_listed).cloned().collect();
     match output {
         Output::Json | Output::Yaml => output::result(output, &report, ""),
         Output::Name => listed.iter().for_each(|object| output::print_text(&format!("{}\n", object_name(object, object)))),
@@ -40,6 +48,7 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
                 let verb = if args.yes { "restored" } else { "would be restored" };
                 output::print_text(&format!("\n{changed} {verb} to {at}, {unchanged} unchanged, {failed} failed.\n"));
             }
+            output::print_text(&created_since(report["createdSince"].as_array().map(Vec::as_slice).unwrap_or_default()));
         }
     }
     if !args.yes && changed > 0 {
@@ -51,6 +60,20 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
     Ok(())
 }
 
+/// Names the objects that the restore leaves in place although the moment did not have them.
+fn created_since(objects: &[Value]) -> String {
+    if objects.is_empty() {
+        return String::new();
+    }
+    let is_release = |object: &&Value| object["name"].as_str().is_some_and(|name| name.starts_with("sh.helm.release."));
+    let (releases, others): (Vec<&Value>, Vec<&Value>) = objects.iter().partition(is_release);
+    let mut lines = vec!["\nCreated since, and kept:".to_owned()];
+    lines.extend(releases.iter().chain(&others).take(MAX_NAMED).map(|object| format!("  {}", object_name(object, object))));
+    lines.extend((objects.len() > MAX_NAMED).then(|| "  and more; see --output json".to_owned()));
+    lines.extend((!releases.is_empty()).then(|| "Helm reports the newest sh.helm.release as deployed until you delete it.".to_owned()));
+    lines.join("\n") + "\n"
+}
+
 /// Names the revision, because an age such as `10m` would select a later state by the time that the user runs it.
 fn command_line(args: &Restore, at: &Value) -> String {
     let mut words = vec![format!("wheelhouse cluster restore {} --at {}", args.name, output::text(at, "revision"))];
@@ -58,4 +81,19 @@ fn command_line(args: &Restore, at: &Value) -> String {
     words.extend(args.kinds.iter().map(|kind| format!("--kind {kind}")));
     words.extend(args.replace.then(|| "--replace".to_owned()));
     words.join(" ") + " --yes"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn later_helm_release_is_named_first_and_explained() {
+        let secret = |name: &str| json!({"apiVersion": "v1", "kind": "Secret", "namespace": "web", "name": name});
+        let mut objects = vec![secret("other"); MAX_NAMED];
+        assert!(!created_since(&objects).contains("Helm") && created_since(&[]).is_empty());
+        objects.push(secret("sh.helm.release.v1.app.v2"));
+        let text = created_since(&objects);
+        assert!(text.contains("kept:\n  secret/web/sh.helm.release.v1.app.v2\n") && text.contains("and more") && text.contains("Helm"), "{text}");
+    }
 }
