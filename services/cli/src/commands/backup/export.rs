@@ -1,6 +1,7 @@
 //! `wheelhouse cluster export`: past objects as manifests that `kubectl apply` accepts.
 
 use serde_json::Value;
+use wheelhouse_kinds::backup::{self, Meaning, Rank};
 
 use super::args::Export;
 use super::object_name;
@@ -15,46 +16,91 @@ use crate::{output, yaml};
 const SERVER_METADATA: [&str; 7] =
     ["uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds", "ownerReferences"];
 
-/// The labels that tie a Job's pods to its uid.
-const JOB_UID_LABELS: [&str; 2] = ["controller-uid", "batch.kubernetes.io/controller-uid"];
-
-/// Kinds that a controller creates from their owner. A copy without its owner would run next to the new one.
-const DEPENDENT_KINDS: [(&str, &str); 5] =
-    [("v1", "Pod"), ("apps/v1", "ReplicaSet"), ("apps/v1", "ControllerRevision"), ("batch/v1", "Job"), ("discovery.k8s.io/v1", "EndpointSlice")];
-
-/// Objects in which a cluster publishes its own address, CA and networks. They would be wrong in any other cluster.
-const CLUSTER_IDENTITY: [(&str, &str); 4] = [
-    ("default", "kubernetes"),
-    ("kube-public", "cluster-info"),
-    ("kube-system", "extension-apiserver-authentication"),
-    ("kube-system", "wheelhouse-network"),
-];
-
 const LIST_START: &str = "{\n  \"apiVersion\": \"v1\",\n  \"kind\": \"List\",\n  \"items\": [";
 
 pub async fn run(api: &Api, output: Output, args: Export) -> Result<(), CliError> {
     let path = format!("/v1/clusters/{}/backup/export?{}", args.name, args.filter.query(&[("at", Some(args.at))]));
-    let printer = Manifests { output, raw: args.raw, skips_generated: !args.raw && args.filter.kinds.is_empty(), printed: 0 };
-    stream::print(api.download(&path, None).await?, printer).await
+    let scope = match (args.raw, args.filter.kinds.is_empty()) {
+        (true, _) => Scope::Raw,
+        (false, true) => Scope::Requested,
+        (false, false) => Scope::NamedKinds,
+    };
+    stream::print(api.download(&path, None).await?, Manifests::new(output, scope)).await
+}
+
+/// Which of the selected objects are printed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Scope {
+    /// All, as they were stored.
+    Raw,
+    /// All that another cluster may have.
+    NamedKinds,
+    /// Only what no controller would create again.
+    Requested,
 }
 
 struct Manifests {
     output: Output,
-    raw: bool,
-    skips_generated: bool,
+    scope: Scope,
     printed: usize,
+    /// Definitions come before their objects.
+    has_definition: bool,
+    needs_second_apply: bool,
+    has_changed_policy: bool,
+}
+
+impl Manifests {
+    fn new(output: Output, scope: Scope) -> Self {
+        Self { output, scope, printed: 0, has_definition: false, needs_second_apply: false, has_changed_policy: false }
+    }
+
+    fn includes(&self, meaning: Meaning) -> bool {
+        match self.scope {
+            Scope::Raw => true,
+            Scope::NamedKinds => !meaning.belongs_to_cluster(),
+            Scope::Requested => meaning.is_requested(),
+        }
+    }
+
+    fn make_portable(&mut self, object: &mut Value) {
+        let rules = backup::of_object(object);
+        self.has_definition |= rules.rank == Rank::Definition;
+        self.needs_second_apply |= self.has_definition && rules.rank == Rank::Custom;
+        let policies = [&object["spec"]["persistentVolumeReclaimPolicy"], &object["spec"]["deletionPolicy"]];
+        self.has_changed_policy |= rules.meaning == Meaning::External && policies.iter().any(|policy| policy.is_string() && **policy != "Retain");
+        if let Some(make_portable) = rules.make_portable {
+            make_portable(object);
+        }
+        remove(object, "", &["status"]);
+        remove(object, "/metadata", &SERVER_METADATA);
+    }
+
+    /// `left_out` counts the selected objects that were not printed.
+    fn hints(&self, left_out: usize) -> Vec<String> {
+        let mut hints = Vec::new();
+        if left_out > 0 {
+            hints.push(format!("Left out {left_out} that controllers create or that belong to this cluster alone; --raw includes them."));
+        }
+        if self.has_changed_policy {
+            hints.push("Volumes and snapshots have the policy Retain, so that a second cluster cannot delete their data.".to_owned());
+        }
+        if self.needs_second_apply {
+            hints.push("Where the definitions are missing, run `kubectl apply` twice: kubectl looks up all kinds before it creates any.".to_owned());
+        }
+        hints
+    }
 }
 
 impl Printer for Manifests {
     const LIST: &'static str = "items";
 
     fn item(&mut self, mut object: Value) -> String {
-        if self.skips_generated && is_generated(&object) {
+        if !self.includes(backup::meaning(&object)) {
             return String::new();
         }
         self.printed += 1;
-        if !self.raw {
-            remove_server_fields(&mut object);
+        if self.scope != Scope::Raw {
+            self.make_portable(&mut object);
         }
         match self.output {
             Output::Name => format!("{}\n", object_name(&object, &object["metadata"])),
@@ -69,37 +115,12 @@ impl Printer for Manifests {
     fn end(&mut self, count: usize, rest: &Value) -> String {
         let plural = if self.printed == 1 { "" } else { "s" };
         output::hint(&format!("Exported {} object{plural} as of {}.", self.printed, describe_point(&rest["at"])));
-        if count > self.printed {
-            output::hint(&format!("Left out {} that controllers create, such as pods and events; --raw includes them.", count - self.printed));
-        }
+        self.hints(count - self.printed).iter().for_each(|hint| output::hint(hint));
         match (self.output, self.printed) {
             (Output::Json, 0) => format!("{LIST_START}]\n}}\n"),
             (Output::Json, _) => "\n  ]\n}\n".to_owned(),
             _ => String::new(),
         }
-    }
-}
-
-fn is_generated(object: &Value) -> bool {
-    let metadata = &object["metadata"];
-    let field = |name: &str| metadata[name].as_str().unwrap_or_default();
-    let is_controlled = metadata["ownerReferences"].as_array().into_iter().flatten().any(|owner| owner["controller"] == true);
-    match (object["apiVersion"].as_str().unwrap_or_default(), object["kind"].as_str().unwrap_or_default()) {
-        ("v1" | "events.k8s.io/v1", "Event") | ("coordination.k8s.io/v1", "Lease") | ("networking.k8s.io/v1", "IPAddress") => true,
-        ("v1", "ConfigMap") if field("name") == "kube-root-ca.crt" => true,
-        (_, "ConfigMap" | "Service" | "Endpoints" | "EndpointSlice") if CLUSTER_IDENTITY.contains(&(field("namespace"), field("name"))) => true,
-        ("v1", "Endpoints") => metadata["labels"]["endpoints.kubernetes.io/managed-by"].is_string(),
-        kind => is_controlled && DEPENDENT_KINDS.contains(&kind),
-    }
-}
-
-fn remove_server_fields(object: &mut Value) {
-    remove(object, "", &["status"]);
-    remove(object, "/metadata", &SERVER_METADATA);
-    if object["apiVersion"] == "batch/v1" && object["kind"] == "Job" && object["spec"]["manualSelector"] != true {
-        remove(object, "/spec", &["selector"]);
-        remove(object, "/metadata/labels", &JOB_UID_LABELS);
-        remove(object, "/spec/template/metadata/labels", &JOB_UID_LABELS);
     }
 }
 
@@ -115,30 +136,43 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn job_loses_everything_that_names_its_old_uid() {
-        let labels = json!({"app": "a", "controller-uid": "u1", "batch.kubernetes.io/controller-uid": "u1"});
-        let mut job = json!({
-            "apiVersion": "batch/v1", "kind": "Job", "metadata": {"name": "a", "uid": "u1", "labels": labels}, "status": {"active": 1},
-            "spec": {"selector": {"matchLabels": {"controller-uid": "u1"}}, "template": {"metadata": {"labels": labels}}},
-        });
-        remove_server_fields(&mut job);
-        let metadata = json!({"name": "a", "labels": {"app": "a"}});
-        let spec = json!({"template": {"metadata": {"labels": {"app": "a"}}}});
-        assert_eq!(job, json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": spec}));
+    fn object(api_version: &str, kind: &str, name: &str) -> Value {
+        json!({"apiVersion": api_version, "kind": kind, "metadata": {"namespace": "kube-system", "name": name, "uid": "old-uid"}})
     }
 
     #[test]
-    fn only_what_a_controller_creates_again_counts_as_generated() {
-        let object =
-            |kind: &str, controller: bool| json!({"apiVersion": "v1", "kind": kind, "metadata": {"ownerReferences": [{"controller": controller}]}});
-        assert_eq!([object("Pod", true), object("Pod", false), object("Secret", true)].map(|object| is_generated(&object)), [true, false, false]);
+    fn scope_decides_about_observations_and_credentials() {
+        let objects = [object("v1", "Secret", "own"), object("v1", "Event", "a"), object("v1", "Secret", "wheelhouse-backup-bucket")];
+        let printed = |scope| objects.clone().map(|object| !Manifests::new(Output::Yaml, scope).item(object).is_empty());
+        assert_eq!(printed(Scope::Requested), [true, false, false]);
+        assert_eq!(printed(Scope::NamedKinds), [true, true, false]);
+        assert_eq!(printed(Scope::Raw), [true, true, true]);
+    }
+
+    #[test]
+    fn volume_names_no_old_uid_and_its_new_policy_is_announced() {
+        let mut volume = object("v1", "PersistentVolume", "disk");
+        volume["spec"] = json!({"claimRef": {"name": "data", "uid": "old-uid"}, "persistentVolumeReclaimPolicy": "Delete"});
+        let mut printer = Manifests::new(Output::Yaml, Scope::NamedKinds);
+        let manifest = printer.item(volume.clone());
+        assert!(!manifest.contains("old-uid") && manifest.contains("Retain"), "{manifest}");
+        assert!(printer.hints(0).concat().contains("Retain"));
+        assert!(Manifests::new(Output::Yaml, Scope::Raw).item(volume).contains("Delete"));
+    }
+
+    #[test]
+    fn definition_with_its_objects_asks_for_a_second_apply() {
+        let mut printer = Manifests::new(Output::Yaml, Scope::Requested);
+        printer.item(object("apiextensions.k8s.io/v1", "CustomResourceDefinition", "widgets.example.com"));
+        assert!(printer.hints(0).is_empty());
+        printer.item(object("example.com/v1", "Widget", "w"));
+        assert!(printer.hints(0).concat().contains("twice"));
     }
 
     #[test]
     fn json_output_is_one_list_of_any_length() {
         for count in 0..3 {
-            let mut printer = Manifests { output: Output::Json, raw: false, skips_generated: true, printed: 0 };
+            let mut printer = Manifests::new(Output::Json, Scope::Requested);
             assert_eq!(printer.item(json!({"apiVersion": "v1", "kind": "Event"})), "");
             let items: String = (0..count).map(|_| printer.item(json!({"a": "b\nc"}))).collect();
             let list: Value = serde_json::from_str(&(items + &printer.end(count, &json!({})))).expect("valid JSON");
