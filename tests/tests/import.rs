@@ -27,8 +27,12 @@ fn clusters_are_imported_with_their_objects_and_credentials() {
     let [first, second] = ["first", "second"].map(|name| service.tenant(name));
 
     bad_files_create_nothing(&old, &first);
+    let planned = a_dry_run_finds_what_is_invalid_and_creates_nothing(&old, &first);
     an_unfinished_import_serves_nothing(&old, &first);
     let shop = old.import(&first, &format!("shop {KUBEADM} --skip-invalid -o json")).json();
+    for field in ["/network", "/import/imported", "/import/skipped", "/import/invalid", "/import/issuer"] {
+        assert_eq!(planned.pointer(field), shop.pointer(field), "{field}");
+    }
     objects_are_kept(&shop, &old.client(&shop, "kubeadm/ca", "admin"));
     allocations_and_quotas_hold(&first);
     old_credentials_work(&old, &shop);
@@ -63,6 +67,16 @@ fn bad_files_create_nothing(old: &OldCluster, tenant: &Tenant) {
     assert_eq!(tenant.run(&["cluster", "list", "-o", "name"]).ok(), "");
 }
 
+fn a_dry_run_finds_what_is_invalid_and_creates_nothing(old: &OldCluster, tenant: &Tenant) -> Value {
+    for (flags, expected) in [("--dry-run", "/registry/deployments/shop/bad"), ("--dry-run --pod-cidr 10.100.0.0/16", "must not overlap")] {
+        let refused = old.import(tenant, &format!("shop {KUBEADM} {flags}"));
+        assert!(refused.code == 1 && refused.err.contains(expected), "{flags}: {refused:?}");
+    }
+    let planned = old.import(tenant, &format!("shop {KUBEADM} --dry-run --skip-invalid -o json")).json();
+    assert_eq!(tenant.run(&["cluster", "list", "-o", "name"]).ok(), "");
+    planned
+}
+
 fn an_unfinished_import_serves_nothing(old: &OldCluster, tenant: &Tenant) {
     let refused = old.import(tenant, &format!("shop {KUBEADM}"));
     assert!(refused.code == 1 && refused.err.contains("/registry/deployments/shop/bad") && refused.err.contains("--skip-invalid"), "{refused:?}");
@@ -82,7 +96,7 @@ fn an_unfinished_import_serves_nothing(old: &OldCluster, tenant: &Tenant) {
 fn objects_are_kept(shop: &Value, admin: &Https) {
     assert_eq!(shop["network"], json!({"serviceCIDR": "10.96.0.0/12", "podCIDR": "10.42.0.0/16", "dns": "10.96.0.10"}));
     let skipped: Vec<&Value> = shop["import"]["skipped"].as_object().expect("counts").values().collect();
-    assert_eq!(skipped, [1, 1, 1, 1], "{shop}");
+    assert_eq!(skipped, [1, 1, 1, 2], "{shop}");
     for (path, uid) in [
         ("/api/v1/namespaces/default", "namespaces/default"),
         ("/api/v1/nodes/n1", "minions/n1"),

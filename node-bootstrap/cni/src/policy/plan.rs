@@ -1,5 +1,7 @@
 //! The planner.
 
+mod legacy;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
@@ -174,9 +176,9 @@ impl<'a> Planner<'a> {
     fn peer(&mut self, peer: &NetworkPolicyPeer, namespace: &str, side: &str) -> Option<(String, Option<Vec<&'a PodFacts>>)> {
         let ip = self.family.keyword();
         if let Some(block) = &peer.ip_block {
-            let network: Cidr = block.cidr.parse().ok().filter(|network: &Cidr| network.family() == self.family)?;
+            let network: Cidr = legacy::cidr(&block.cidr).filter(|network: &Cidr| network.family() == self.family)?;
             let mut text = format!("{ip} {side} {network} ");
-            for except in block.except.iter().flatten().filter_map(|text| text.parse::<Cidr>().ok()) {
+            for except in block.except.iter().flatten().filter_map(|text| legacy::cidr(text)) {
                 text.push_str(&format!("{ip} {side} != {except} "));
             }
             return Some((text, Some(Vec::new())));

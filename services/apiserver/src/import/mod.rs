@@ -12,6 +12,7 @@
 //! The cluster has no RBAC objects yet, or only some. So the routes are authorized by the group of the administrators' certificates.
 
 mod custom;
+mod dry_run;
 mod skip;
 mod translate;
 mod validate;
@@ -36,7 +37,9 @@ use crate::resource::ROOT;
 use crate::respond::Reply;
 use crate::server::ApiServer;
 use crate::{frozen, storage};
-use translate::{Outcome, Record, Translator};
+use translate::{Outcome, Record, Target, Translator};
+
+pub use dry_run::DryRun;
 
 const PATH: &str = "/wheelhouse/import/";
 
@@ -87,12 +90,27 @@ struct Finish {
 
 /// What became of the records of one batch.
 #[derive(Default, Serialize)]
-struct Report {
-    imported: usize,
+pub struct Report {
+    pub imported: usize,
     /// Counts by reason.
-    skipped: BTreeMap<String, usize>,
+    pub skipped: BTreeMap<String, usize>,
     /// Messages by key.
-    invalid: BTreeMap<String, String>,
+    pub invalid: BTreeMap<String, String>,
+}
+
+impl Report {
+    /// Counts a record, and returns its transaction if it is imported.
+    fn add(&mut self, key: &str, outcome: Result<Outcome, String>) -> Option<Txn> {
+        match outcome {
+            Ok(Outcome::Write(txn)) => {
+                self.imported += 1;
+                return Some(txn);
+            }
+            Ok(Outcome::Skip(reason)) => *self.skipped.entry(reason).or_default() += 1,
+            Err(message) => drop(self.invalid.insert(key.to_owned(), message)),
+        }
+        None
+    }
 }
 
 /// Freezes an empty store until it is imported. Does nothing to a store that is frozen or has objects, so every leader of an import calls it first.
@@ -180,18 +198,16 @@ impl<'a> Import<'a> {
         if batch.records.len() > MAX_RECORDS {
             return Err(Status::request_entity_too_large(format!("limit is {MAX_RECORDS} records")).into());
         }
-        let mut translator = Translator::new(self.server, &self.state);
+        let server = self.server;
+        let services = &server.config.services;
+        let target = Target { catalogue: &server.catalogue, services, definition_limit: server.definition_limit(), now: server.clock.now() };
+        let mut translator = Translator::new(target, &self.state);
         let mut report = Report::default();
         let mut txns = Vec::new();
-        let mut translate = |record: &Record| match translator.record(record) {
-            Ok(Outcome::Write(txn)) => txns.push(txn),
-            Ok(Outcome::Skip(reason)) => *report.skipped.entry(reason).or_default() += 1,
-            Err(message) => drop(report.invalid.insert(record.key.clone(), message)),
-        };
+        let mut translate = |record: &Record| txns.extend(report.add(&record.key, translator.record(record)));
         for records in batch.records.chunks(RECORDS_PER_SLOT) {
             self.server.cpu().compute("import", || records.iter().for_each(&mut translate)).await;
         }
-        report.imported = txns.len();
         stream::iter(txns).map(Ok).try_for_each_concurrent(CONCURRENT_COMMITS, |txn| self.commit(txn)).await?;
         Ok(report)
     }

@@ -14,6 +14,7 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use serde::Deserialize;
 use serde_json::Value;
+use wheelhouse_base::Timestamp;
 use wheelhouse_base::limits::MAX_VALUE_BYTES;
 use wheelhouse_kinds::KindInfo;
 use wheelhouse_kinds::framework::cluster_state::{ApiResult, ClusterContext, ClusterState, Reservation};
@@ -26,13 +27,13 @@ use wheelhouse_schema::{FieldValidation, Schema, Wording, decode, decode_value, 
 use super::custom::{Definition, check_identity};
 use super::{skip, validate, versions};
 use crate::custom::CustomResources;
+use crate::definition_limit::DefinitionLimit;
 use crate::request::decode::set_type;
-use crate::resource::{ROOT, Resource, prefix_of};
-use crate::server::ApiServer;
+use crate::resource::{Catalogue, ROOT, Resource, prefix_of};
 use crate::{repair, stored};
 
 /// The objects of these groups count against [`crate::definition_limit`].
-const COMPILED_GROUPS: [&str; 2] = ["admissionregistration.k8s.io", "apiextensions.k8s.io"];
+pub const COMPILED_GROUPS: [&str; 2] = ["admissionregistration.k8s.io", "apiextensions.k8s.io"];
 
 /// A message may quote a whole value.
 const MAX_MESSAGE_CHARS: usize = 500;
@@ -45,6 +46,15 @@ pub struct Record {
     value: String,
 }
 
+/// The cluster that receives the records.
+#[derive(Clone, Copy)]
+pub struct Target<'a> {
+    pub catalogue: &'a Catalogue,
+    pub services: &'a ServiceNetwork,
+    pub definition_limit: &'a DefinitionLimit,
+    pub now: Timestamp,
+}
+
 pub enum Outcome {
     Write(Txn),
     Skip(String),
@@ -52,7 +62,7 @@ pub enum Outcome {
 
 /// Translates the records of one batch. Definitions, ServiceCIDRs and IPAddresses must have arrived in an earlier one.
 pub struct Translator<'a> {
-    server: &'a ApiServer,
+    target: Target<'a>,
     state: &'a Snapshot,
     /// Each stored resource with the prefix of its keys in etcd.
     builtin: Vec<(String, &'a Resource)>,
@@ -62,40 +72,44 @@ pub struct Translator<'a> {
 }
 
 impl<'a> Translator<'a> {
-    pub fn new(server: &'a ApiServer, state: &'a Snapshot) -> Self {
-        let stored = server.catalogue.resources().iter().filter(|resource| resource.is_stored() && resource.other_version().is_none());
+    pub fn new(target: Target<'a>, state: &'a Snapshot) -> Self {
+        let stored = target.catalogue.resources().iter().filter(|resource| resource.is_stored() && resource.other_version().is_none());
         let builtin = stored.map(|resource| (resource.etcd_prefix(), &**resource)).collect();
-        Self { server, state, builtin, definitions: HashMap::new(), compiled_bytes: 0 }
+        Self { target, state, builtin, definitions: HashMap::new(), compiled_bytes: 0 }
     }
 
     /// Fails with the reason why the record is invalid.
     pub fn record(&mut self, record: &Record) -> Result<Outcome, String> {
-        self.translate(record).map_err(|message| message.chars().take(MAX_MESSAGE_CHARS).collect())
+        self.raw(&record.key, &STANDARD.decode(&record.value).map_err(|_| "the value is not base64")?)
     }
 
-    fn translate(&mut self, Record { key, value }: &Record) -> Result<Outcome, String> {
+    /// The same for a value as it is in etcd.
+    pub fn raw(&mut self, key: &str, value: &[u8]) -> Result<Outcome, String> {
+        self.translate(key, value).map_err(|message| message.chars().take(MAX_MESSAGE_CHARS).collect())
+    }
+
+    fn translate(&mut self, key: &str, value: &[u8]) -> Result<Outcome, String> {
         let relative = key.strip_prefix(ROOT).ok_or(format!("the key does not start with {ROOT}"))?;
         let (folder, rest) = relative.split_once('/').unwrap_or((relative, ""));
         if let Some(reason) = skip::folder(folder) {
             return Ok(Outcome::Skip(reason.to_owned()));
         }
-        let value = STANDARD.decode(value).map_err(|_| "the value is not base64")?;
         if let Some((resource, path)) = self.builtin.iter().find_map(|(prefix, resource)| Some((*resource, key.strip_prefix(prefix)?))) {
-            return self.builtin(resource, path, &value);
+            return skip::kind(resource).map_or_else(|| self.builtin(resource, path, value), |reason| Ok(Outcome::Skip(reason)));
         }
         // Only the keys of custom resources start with a group, which has a dot.
         let Some((plural, path)) = rest.split_once('/').filter(|_| folder.contains('.')) else {
             return Ok(Outcome::Skip(format!("{folder}, which this service does not serve")));
         };
         match self.definition(folder, plural) {
-            Some(definition) => put(key.clone().into(), definition.translate(path, &value)?).map(Outcome::Write),
+            Some(definition) => put(key.to_owned().into(), definition.translate(path, value)?).map(Outcome::Write),
             None => Ok(Outcome::Skip(format!("{plural}.{folder}, which have no definition"))),
         }
     }
 
     fn definition(&mut self, group: &str, plural: &str) -> Option<&Definition> {
         // Its objects would land on the keys of the built-in kind.
-        if self.server.catalogue.stored(group, plural).is_some() {
+        if self.target.catalogue.stored(group, plural).is_some() {
             return None;
         }
         let parse = |key: &Bytes| Definition::parse(&self.state.get(key)?.value);
@@ -108,13 +122,13 @@ impl<'a> Translator<'a> {
             return Ok(Outcome::Skip(reason.to_owned()));
         }
         check_identity(&object, path)?;
-        validate::check(resource, &object, self.server.clock.now())?;
+        validate::check(resource, &object, self.target.now)?;
 
         let key = resource.key(object.namespace(), object.name());
         let value = stored::encode_worded(&object, &wording, &resource.stored_schema);
         repair::check(resource, &value).map_err(|error| error.to_string())?;
         if COMPILED_GROUPS.contains(&resource.info().group) && self.state.get(&key).is_none() {
-            self.server.definition_limit().check(resource, &key, self.compiled_bytes + value.len(), self.state).map_err(message)?;
+            self.target.definition_limit.check(resource, &key, self.compiled_bytes + value.len(), self.state).map_err(message)?;
             self.compiled_bytes += value.len();
         }
         self.allocate(resource, &object, put(key, value)?).map(Outcome::Write)
@@ -148,7 +162,7 @@ impl<'a> Translator<'a> {
         if kind != resource.info().kind {
             return Err(format!("it has the kind {kind:?}, and its key says {}", resource.info().kind));
         }
-        let mut served = self.server.catalogue.resources().iter().filter(|served| served.storage_index == resource.storage_index);
+        let mut served = self.target.catalogue.resources().iter().filter(|served| served.storage_index == resource.storage_index);
         let served = served.find(|served| served.api_version == api_version).map(|served| &**served);
         served.or(versions::is_compatible(api_version, kind).then_some(resource)).ok_or_else(|| {
             format!("it is stored as {api_version}, which is too old; rewrite it with `kubectl get -o json | kubectl replace -f -` and save a new snapshot")
@@ -159,8 +173,8 @@ impl<'a> Translator<'a> {
     fn allocate(&self, resource: &Resource, object: &Value, mut txn: Txn) -> Result<Txn, String> {
         let Some(allocator) = resource.strategy().allocator else { return Ok(txn) };
         // The source may have had another range of node ports, and its Services keep theirs.
-        let network = ServiceNetwork { first_node_port: 1, last_node_port: u16::MAX, ..self.server.config.services.clone() };
-        let now = self.server.clock.now();
+        let network = ServiceNetwork { first_node_port: 1, last_node_port: u16::MAX, ..self.target.services.clone() };
+        let now = self.target.now;
         let cx = ClusterContext { state: &Unreserved(self.state), namespace: object.namespace(), network: &network, now, seed: 0, dry_run: false };
         let mut allocated = object.clone();
         let reservations = allocator.allocate(&mut allocated, None, cx).map_err(message)?;

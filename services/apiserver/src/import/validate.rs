@@ -1,21 +1,41 @@
-//! Validates an imported object as a new one. An update would not do, because it tolerates whatever was wrong before.
+//! Validates an imported object. It passes if it could be created, or if Kubernetes would accept it in an update that changes nothing.
+//!
+//! The update is not ratcheted, because that would tolerate whatever is wrong.
 
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::RequestContext;
 use wheelhouse_meta::Status;
+use wheelhouse_meta::field::{ErrorList, FieldError};
 use wheelhouse_meta::object::Object;
 
+use super::translate::COMPILED_GROUPS;
 use crate::registry::meta;
 use crate::resource::Resource;
+
+/// How the errors of strict address validation (KEP-4858) begin. Kubernetes accepted such addresses until 1.36, and keeps those that it has stored.
+const LEGACY_ADDRESS: [&str; 4] =
+    ["must not have leading 0s", "must not be an IPv4-mapped", "must not have an IPv4-mapped", "must not have bits set beyond the prefix length"];
 
 /// Fails with the message that a create would get.
 pub fn check(resource: &Resource, object: &Value, now: Timestamp) -> Result<(), String> {
     let info = resource.info();
     let request = RequestContext { now, group: info.group, version: info.version, ..RequestContext::default() };
+    let counts = |error: &FieldError| !is_legacy_address(resource, error);
     let mut errors = meta::check_new(resource, object);
-    errors.extend(resource.kind().prepare_create(&mut as_created(resource, object.clone()), &request).errors);
+    let as_new = resource.kind().prepare_create(&mut as_created(resource, object.clone()), &request).errors;
+    let as_new: ErrorList = as_new.into_iter().filter(counts).collect();
+    // An update does not check the cost of unchanged schemas and expressions, and hosts compile them for all tenants in one process.
+    let is_tolerated = || !COMPILED_GROUPS.contains(&info.group) && !resource.kind().validate_stored(object, &request).iter().any(counts);
+    if !as_new.is_empty() && !is_tolerated() {
+        errors.extend(as_new);
+    }
     if errors.is_empty() { Ok(()) } else { Err(Status::invalid(&resource.group_kind, object.name(), &errors).message) }
+}
+
+/// The allocator's own kinds have always been strict.
+fn is_legacy_address(resource: &Resource, error: &FieldError) -> bool {
+    !matches!(resource.info().plural, "ipaddresses" | "servicecidrs") && LEGACY_ADDRESS.iter().any(|start| error.detail.starts_with(start))
 }
 
 /// Removes what an object gains after its creation and must not have before.

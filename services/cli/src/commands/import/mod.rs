@@ -7,6 +7,7 @@
 //!
 //! The files are read and checked here, before anything is created. The service never parses a database, and never sees the encryption keys.
 
+mod dry_run;
 mod encryption;
 mod keys;
 mod settings;
@@ -53,25 +54,34 @@ pub struct Import {
     /// Leave out objects that are invalid in this Kubernetes version, instead of stopping.
     #[arg(long)]
     skip_invalid: bool,
+    /// Check the files and every object on this machine, and create nothing.
+    #[arg(long)]
+    dry_run: bool,
     #[command(flatten)]
     overrides: settings::Overrides,
 }
 
 pub async fn run(api: &Api, output: Output, import: Import) -> Result<(), CliError> {
-    let Import { name, etcd_snapshot, pki, encryption_config, replicas, skip_invalid, overrides } = import;
+    let Import { name, etcd_snapshot, pki, encryption_config, replicas, skip_invalid, dry_run, overrides } = import;
     let decryptor = encryption_config.as_deref().map(Decryptor::read).transpose()?;
     let source = Source::read(&etcd_snapshot, decryptor.as_ref())?;
     let keys = pki.as_deref().map(|folder| keys::read(folder, &source)).transpose()?;
     let settings = overrides.complete(&source)?;
+    if dry_run {
+        let report = dry_run::run(&name, replicas, &settings, &source)?;
+        check_objects(&report, skip_invalid)?;
+        let import = json!({"imported": report.imported, "skipped": report.skipped, "invalid": report.invalid, "issuer": settings.issuer});
+        let result = json!({"name": name, "dryRun": true, "network": settings.network, "import": import});
+        let summary = format!("Cluster {name} would have {} imported objects.\n{}\nNothing was created.", report.imported, details(&result, &report));
+        output::result(output, &result, &summary);
+        return Ok(());
+    }
 
     let request = json!({"name": name, "replicas": replicas, "network": settings.network, "issuer": settings.issuer, "keys": keys});
     let created = api.post("/v1/imports", &request).await?;
     let upload = Upload::start(api, &name, source.revision).await.map_err(|error| unfinished(&name, error))?;
     let report = upload.send(&source).await.map_err(|error| unfinished(&name, error))?;
-    if !report.invalid.is_empty() && !skip_invalid {
-        let message = format!("{}Correct them and save a new snapshot, or pass --skip-invalid to leave them out.", invalid_objects(&report));
-        return Err(unfinished(&name, CliError::Failed(message)));
-    }
+    check_objects(&report, skip_invalid).map_err(|error| unfinished(&name, error))?;
     upload.finish().await.map_err(|error| unfinished(&name, error))?;
 
     let mut result = cluster::ready(api, &name, READY_TIMEOUT).await?;
@@ -81,6 +91,13 @@ pub async fn run(api: &Api, output: Output, import: Import) -> Result<(), CliErr
     });
     output::result(output, &result, &summary(&result, &report, keys.is_some()));
     Ok(())
+}
+
+fn check_objects(report: &Report, skip_invalid: bool) -> Result<(), CliError> {
+    if report.invalid.is_empty() || skip_invalid {
+        return Ok(());
+    }
+    Err(CliError::Failed(format!("{}Correct them and save a new snapshot, or pass --skip-invalid to leave them out.", invalid_objects(report))))
 }
 
 /// Adds what the user can do about a cluster that was created but not filled.
@@ -101,17 +118,22 @@ fn invalid_objects(report: &Report) -> String {
     list + if report.invalid.len() > MAX_LISTED { "  …\n  " } else { "  " }
 }
 
-fn summary(cluster: &Value, report: &Report, kept_keys: bool) -> String {
-    let (name, network, import) = (text(cluster, "name"), &cluster["network"], &cluster["import"]);
-    let mut summary = format!("Cluster {name} is ready, with {} imported objects.\n", report.imported);
-    let [services, pods, dns] = ["serviceCIDR", "podCIDR", "dns"].map(|field| text(network, field));
-    let _ = writeln!(summary, "Services {services}, pods {pods}, DNS {dns}, issuer {}\n\nSkipped:", text(import, "issuer"));
+/// The settings that were used, and the records that were left out.
+fn details(cluster: &Value, report: &Report) -> String {
+    let [services, pods, dns] = ["serviceCIDR", "podCIDR", "dns"].map(|field| text(&cluster["network"], field));
+    let mut details = format!("Services {services}, pods {pods}, DNS {dns}, issuer {}\n\nSkipped:\n", text(&cluster["import"], "issuer"));
     for (reason, count) in &report.skipped {
-        let _ = writeln!(summary, "{count:>7}  {}", source::printable(reason));
+        let _ = writeln!(details, "{count:>7}  {}", source::printable(reason));
     }
     if !report.invalid.is_empty() {
-        let _ = writeln!(summary, "\nLeft out {}", invalid_objects(report).trim_end());
+        let _ = writeln!(details, "\nLeft out {}", invalid_objects(report).trim_end());
     }
+    details
+}
+
+fn summary(cluster: &Value, report: &Report, kept_keys: bool) -> String {
+    let (name, import) = (text(cluster, "name"), &cluster["import"]);
+    let mut summary = format!("Cluster {name} is ready, with {} imported objects.\n{}", report.imported, details(cluster, report));
     if !kept_keys {
         return format!(
             "{summary}\nThe cluster has new keys, so it refuses old kubeconfigs, nodes and tokens.\nNext: wheelhouse cluster kubeconfig {name} --save"

@@ -55,18 +55,12 @@ impl<'a> Upload<'a> {
     }
 
     pub async fn send(&self, source: &Source) -> Result<Report, CliError> {
-        let mut report = Report::default();
-        if source.foreign_keys > 0 {
-            report.skipped.insert("keys outside /registry/".to_owned(), source.foreign_keys as u64);
-        }
-        let (fitting, too_large): (Vec<Record<'_>>, Vec<_>) = source.records.iter().partition(|record| size(record) <= MAX_VALUE_BYTES);
-        report.invalid.extend(too_large.into_iter().map(|(key, _)| (key.clone(), format!("it is larger than {MAX_VALUE_BYTES} bytes"))));
-        let (first, rest): (Vec<Record<'_>>, Vec<_>) = fitting.iter().partition(|(key, _)| FIRST.iter().any(|prefix| key.starts_with(prefix)));
-
+        let (mut report, batches) = plan(source);
+        let total: usize = batches.iter().map(Vec::len).sum();
         let mut progress = Progress::default();
         let mut sent = 0;
-        for batch in batches(&first).chain(batches(&rest)) {
-            progress.say(&format!("cluster {}: {} % of {} records sent", self.name, sent * 100 / fitting.len(), fitting.len()));
+        for batch in batches {
+            progress.say(&format!("cluster {}: {} % of {total} records sent", self.name, sent * 100 / total));
             let records: Vec<Value> = batch.iter().map(|(key, value)| json!({"key": key, "value": STANDARD.encode(value)})).collect();
             let answer = self.post("objects", &json!({"attempt": self.attempt, "records": records})).await;
             report.add(&answer.inspect_err(|_| progress.end())?);
@@ -97,8 +91,22 @@ impl<'a> Upload<'a> {
     }
 }
 
+/// The batches in the order in which a cluster needs them, and a report on the records that are not sent.
+pub fn plan(source: &Source) -> (Report, Vec<Vec<Record<'_>>>) {
+    let mut report = Report::default();
+    if source.foreign_keys > 0 {
+        report.skipped.insert("keys outside /registry/".to_owned(), source.foreign_keys as u64);
+    }
+    let (fitting, too_large): (Vec<Record<'_>>, Vec<_>) = source.records.iter().partition(|record| size(record) <= MAX_VALUE_BYTES);
+    report.invalid.extend(too_large.into_iter().map(|(key, _)| (key.clone(), format!("it is larger than {MAX_VALUE_BYTES} bytes"))));
+    let (first, rest): (Vec<Record<'_>>, Vec<_>) = fitting.iter().partition(|(key, _)| FIRST.iter().any(|prefix| key.starts_with(prefix)));
+    let planned = batches(&first).chain(batches(&rest)).map(<[_]>::to_vec).collect();
+    (report, planned)
+}
+
 impl Report {
-    fn add(&mut self, batch: &Value) {
+    /// Adds a cluster's report on one batch.
+    pub fn add(&mut self, batch: &Value) {
         let entries = |field: &str| batch[field].as_object().into_iter().flatten();
         self.imported += batch["imported"].as_u64().unwrap_or(0);
         for (reason, count) in entries("skipped") {

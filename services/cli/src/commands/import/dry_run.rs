@@ -1,0 +1,41 @@
+//! `--dry-run`: runs the service's own checks and translation on this machine, and sends nothing.
+
+use serde_json::{Value, json};
+use wheelhouse_apiserver::ServiceNetwork;
+use wheelhouse_apiserver::import::DryRun;
+use wheelhouse_base::{Clock, SystemClock};
+use wheelhouse_kinds::fleet::API_VERSION;
+use wheelhouse_kinds::fleet::cluster::ClusterKind;
+use wheelhouse_kinds::{Kind, RequestContext, Typed};
+
+use super::settings::Settings;
+use super::source::Source;
+use super::upload::{self, Report};
+use crate::error::CliError;
+
+/// What an import would report. Fails if the service would refuse the cluster's settings.
+pub fn run(name: &str, replicas: u8, settings: &Settings, source: &Source) -> Result<Report, CliError> {
+    let spec = json!({"replicas": replicas, "network": settings.network, "issuer": settings.issuer});
+    check_cluster(json!({"apiVersion": API_VERSION, "kind": "Cluster", "metadata": {"name": name}, "spec": spec}))?;
+    let range = &settings.network.service_cidr;
+    let services = service_network(range).ok_or_else(|| CliError::Failed(format!("{range} is not an IPv4 range")))?;
+
+    let mut cluster = DryRun::new(services, SystemClock.now());
+    let (mut report, batches) = upload::plan(source);
+    for batch in batches {
+        report.add(&json!(cluster.add(batch.iter().map(|(key, value)| (key.as_str(), &value[..])))));
+    }
+    Ok(report)
+}
+
+fn check_cluster(mut cluster: Value) -> Result<(), CliError> {
+    let kind = Typed::<ClusterKind>::new();
+    Kind::default(&kind, &mut cluster);
+    let errors: Vec<String> = kind.prepare_create(&mut cluster, &RequestContext::default()).errors.iter().map(ToString::to_string).collect();
+    if errors.is_empty() { Ok(()) } else { Err(CliError::Failed(format!("the cluster is invalid: {}", errors.join("; ")))) }
+}
+
+fn service_network(range: &str) -> Option<ServiceNetwork> {
+    let (base, prefix) = range.split_once('/')?;
+    Some(ServiceNetwork { base: base.parse().ok()?, prefix: prefix.parse().ok()?, ..ServiceNetwork::default() })
+}
