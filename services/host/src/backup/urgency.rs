@@ -14,8 +14,9 @@ const LEASES: &[u8] = b"/registry/coordination.k8s.io/leases/";
 /// Objects whose status is rewritten with nothing but new times.
 const REPORTERS: [&[u8]; 2] = [b"/registry/core/nodes/", b"/registry/fleet.wheelhouse.dev/hosts/"];
 
-/// The fields of those times. `time` is in the managed fields.
-const TIME_FIELDS: [&[u8]; 3] = [b"lastHeartbeatTime", b"lastHeartbeat", b"time"];
+/// The paths of those times, without the indexes of lists.
+const TIMES: [&[&[u8]]; 3] =
+    [&[b"metadata", b"managedFields", b"time"], &[b"status", b"conditions", b"lastHeartbeatTime"], &[b"status", b"lastHeartbeat"]];
 
 pub fn of(event: &Event) -> Urgency {
     let key = &event.kv.key[..];
@@ -25,40 +26,86 @@ pub fn of(event: &Event) -> Urgency {
         _ if key == PROOF => Urgency::Immediate,
         _ if is_under(&BOOKKEEPING) => Urgency::Heartbeat,
         Some(_) if key.starts_with(LEASES) => Urgency::Heartbeat,
-        Some(old) if is_under(&REPORTERS) && without_times(&old.value).eq(without_times(&event.kv.value)) => Urgency::Heartbeat,
+        Some(old) if is_under(&REPORTERS) && without_times(&old.value) == without_times(&event.kv.value) => Urgency::Heartbeat,
         _ => Urgency::Normal,
     }
 }
 
-/// The pieces of JSON between its quotes, without the values of [`TIME_FIELDS`]. That takes a fraction of the time of parsing a Node.
-fn without_times(json: &[u8]) -> impl Iterator<Item = &[u8]> {
-    let mut previous: [&[u8]; 2] = [b"", b""];
-    json.split(|byte| *byte == b'"').filter(move |piece| {
-        let is_time = previous[1] == b":" && TIME_FIELDS.contains(&previous[0]);
-        previous = [previous[1], piece];
-        !is_time
-    })
+/// The pieces of a stored value around its [`TIMES`]. Scanning takes a fraction of the time of parsing a Node.
+fn without_times(value: &[u8]) -> Vec<&[u8]> {
+    // The last key of each open map. A stored value begins inside its metadata.
+    let mut path: Vec<&[u8]> = vec![b"metadata", b""];
+    let mut pieces = Vec::new();
+    let mut start = 0;
+    let mut at = 0;
+    while let Some(byte) = value.get(at) {
+        match byte {
+            b'{' => path.push(b""),
+            b'}' => path.truncate(path.len().saturating_sub(1)),
+            b'"' => {
+                let Some(end) = closing_quote(value, at) else { break };
+                if value.get(end + 1) == Some(&b':') {
+                    path.pop();
+                    path.push(&value[at + 1..end]);
+                } else if TIMES.iter().any(|time| **time == path[..]) {
+                    pieces.push(&value[start..at]);
+                    start = end;
+                }
+                at = end;
+            }
+            _ => {}
+        }
+        at += 1;
+    }
+    pieces.push(&value[start..]);
+    pieces
+}
+
+fn closing_quote(json: &[u8], opening: usize) -> Option<usize> {
+    let mut at = opening + 1;
+    while *json.get(at)? != b'"' {
+        at += if json[at] == b'\\' { 2 } else { 1 };
+    }
+    Some(at)
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value, json};
+    use wheelhouse_apiserver::stored;
     use wheelhouse_mvcc::{Command, State, Txn};
 
     use super::*;
 
-    fn urgency(key: &'static str, before: Option<&'static str>, after: &'static str) -> Urgency {
+    fn urgency(key: &'static str, before: Option<&str>, after: &str) -> Urgency {
         let mut state = State::new();
-        let mut put = |value| state.apply(&Command::Txn { txn: Txn::default().put(key, value), fence: None }, 1).batch.unwrap();
+        let mut put = |value: &str| state.apply(&Command::Txn { txn: Txn::default().put(key, value.to_owned()), fence: None }, 1).batch.unwrap();
         before.map(&mut put);
         of(&put(after).events[0])
     }
 
     #[test]
     fn node_update_is_a_heartbeat_only_if_nothing_but_times_changed() {
-        let (node, ready) = ("/registry/core/nodes/a", r#""time":"1"}],"status":{"lastHeartbeatTime":"1","status":"True"}}"#);
-        assert_eq!(urgency(node, Some(ready), r#""time":"2"}],"status":{"lastHeartbeatTime":"2","status":"True"}}"#), Urgency::Heartbeat);
-        assert_eq!(urgency(node, Some(ready), r#""time":"2"}],"status":{"lastHeartbeatTime":"2","status":"False"}}"#), Urgency::Normal);
-        assert_eq!(urgency(node, None, ready), Urgency::Normal);
+        let texts = json!({"a": "\\\"}", "lastHeartbeatTime": "1", "time": "1"});
+        let node = json!({
+            "metadata": {"annotations": texts, "labels": texts, "managedFields": [{"fieldsV1": {"f:status": {}}, "time": "1"}]},
+            "status": {"capacity": texts, "conditions": [{"lastHeartbeatTime": "1", "status": "True"}], "lastHeartbeat": "1"},
+        });
+        let encode = |object: &Value| String::from_utf8(stored::encode(object).to_vec()).unwrap();
+        for (pointer, expected) in [
+            ("/metadata/managedFields/0/time", Urgency::Heartbeat),
+            ("/status/conditions/0/lastHeartbeatTime", Urgency::Heartbeat),
+            ("/status/lastHeartbeat", Urgency::Heartbeat),
+            ("/status/conditions/0/status", Urgency::Normal),
+            ("/metadata/labels/time", Urgency::Normal),
+            ("/metadata/annotations/lastHeartbeatTime", Urgency::Normal),
+            ("/status/capacity/time", Urgency::Normal),
+        ] {
+            let mut changed = node.clone();
+            *changed.pointer_mut(pointer).unwrap() = "22".into();
+            assert_eq!(urgency("/registry/core/nodes/a", Some(&encode(&node)), &encode(&changed)), expected, "{pointer}");
+        }
+        assert_eq!(urgency("/registry/core/nodes/a", None, &encode(&node)), Urgency::Normal);
     }
 
     #[test]
