@@ -11,7 +11,7 @@ mod stream;
 use serde_json::{Value, json};
 
 use self::args::Command;
-pub use self::restore::activity;
+pub use self::restore::{activity, load_advice};
 use super::cluster::show;
 use crate::api::Api;
 use crate::args::Output;

@@ -192,7 +192,7 @@ async fn wait_for(api: &Api, name: &str, limit: Duration, is_done: fn(&Value) ->
     progress.finish(followed.is_ok());
     let cluster = followed?.unwrap_or_default();
     match load_failure(&cluster) {
-        Some(reason) => Err(CliError::Failed(format!("cannot load cluster {name}: {reason}\n  remove it with `wheelhouse cluster delete {name}`"))),
+        Some(reason) => Err(CliError::Failed(format!("cannot load cluster {name}: {reason}\n  {}", backup::load_advice(&cluster)))),
         None => Ok(cluster),
     }
 }

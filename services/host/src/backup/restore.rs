@@ -1,12 +1,9 @@
-//! A leader's restores, step by step. Each step can be repeated by the next leader.
-//!
-//! ```text
-//! in place:  read the moment ─▶ freeze ─▶ archive the present ─▶ replace records ─▶ compact ─▶ thaw
-//!            '──── a failure here changes nothing ────────────'   '── retried until it is done ──'
-//! ```
+//! A leader's restores. [`step`] decides, and this file does the I/O. The next leader can repeat each step.
 
 mod found;
+mod step;
 
+use std::fmt::Display;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -15,7 +12,7 @@ use tokio::time::{Instant, sleep, timeout};
 use wheelhouse_apiserver::frozen::is_frozen;
 use wheelhouse_apiserver::past::{RecallError, Recalled};
 use wheelhouse_archive::{Archiver, Escrow};
-use wheelhouse_base::{Moment, Point, Revision, Term};
+use wheelhouse_base::{Backoff, Moment, Point, Term};
 use wheelhouse_kinds::fleet::cluster::backup::{Restore, RestorePhase, RestoreStatus};
 use wheelhouse_kinds::fleet::cluster::storage_quota;
 use wheelhouse_mvcc::{Fence, RECORD_OVERHEAD, Snapshot, Txn};
@@ -24,22 +21,18 @@ use wheelhouse_store::{CommitError, Store};
 use super::escrow::Escrowed;
 use super::keys::{self, FROZEN, Marker, RESTORED, Restored};
 use super::load::Loader;
-use super::past::ClusterPast;
-use super::rules::{self, Records};
-use super::{NO_ARCHIVE, own_bucket};
+use super::own_bucket;
+use super::past::{ClusterPast, for_tenant};
+use super::rules::{self, InPlace, Records};
 use crate::host::Host;
 use crate::replica::Replica;
+use step::{Ending, Next, Output, RestoreError, Step, running};
 
-const RETRY: Duration = Duration::from_millis(500);
-
-/// How long a restore that has changed nothing waits for a bucket that is away.
-const BUCKET_TIMEOUT: Duration = Duration::from_secs(20);
+/// A full disk may last, and the API is frozen until the first attempt after it has room.
+const RETRY: Backoff = Backoff { first: Duration::from_millis(200), max: Duration::from_secs(2) };
 
 /// How long the API stays frozen while the present state is being archived.
 const FROZEN_UPLOAD_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// For writes that were already on their way to the leader when it froze the API.
-const SETTLE: Duration = Duration::from_millis(200);
 
 pub(crate) struct Restorer<'a> {
     host: &'a Arc<Host>,
@@ -47,11 +40,14 @@ pub(crate) struct Restorer<'a> {
     loader: Loader<'a>,
 }
 
-/// A restore whose moment has been read.
-pub(crate) struct Prepared {
+/// One restore in place, at its next step.
+pub(crate) struct Run {
     id: String,
+    /// Of the order.
     generation: i64,
-    past: Recalled,
+    step: Step,
+    /// The state to return to, once a step has read it.
+    past: Option<Recalled>,
 }
 
 impl<'a> Restorer<'a> {
@@ -69,8 +65,11 @@ impl<'a> Restorer<'a> {
             let state = self.state();
             match keys::read(&state, FROZEN) {
                 None if !is_frozen(&state) => break,
-                Some(Marker::Archiving) => self.persist("", || self.loader.commit(Txn::default().delete(FROZEN))).await,
-                Some(Marker::Restoring { id, generation, target, before }) => self.resume(id, generation, target, before).await,
+                // The restore was refused or interrupted before it changed anything.
+                Some(Marker::Archiving) => self.persist("unfreeze the API", None, || self.loader.commit(Txn::default().delete(FROZEN))).await,
+                Some(Marker::Restoring { id, generation, target, before }) => {
+                    self.restore(Run { id, generation, step: Step::Reread { target, before }, past: None }).await;
+                }
                 Some(Marker::Founding { .. }) | None => keys::changed(&self.replica.store, FROZEN, state.revision()).await,
             }
         }
@@ -82,7 +81,7 @@ impl<'a> Restorer<'a> {
 
     /// Archives until it is dropped.
     pub async fn archive(&self) {
-        if let Some((archiver, backups)) = self.archiver().zip(self.host.backups.as_ref()) {
+        if let Some((archiver, backups)) = self.archiver().ok().zip(self.host.backups.as_ref()) {
             tokio::join!(archiver.run(), own_bucket::run(backups, self.replica));
         }
         std::future::pending().await
@@ -99,19 +98,18 @@ impl<'a> Restorer<'a> {
         }
     }
 
-    /// Returns the next restore that can be carried out. The cluster keeps serving meanwhile.
-    pub async fn next(&self) -> Prepared {
+    /// Returns the next restore whose moment has been read. The cluster keeps serving meanwhile.
+    pub async fn next(&self) -> Run {
         let mut orders = self.replica.orders();
         loop {
             let (restore, generation) = {
                 let orders = orders.borrow_and_update();
                 (orders.restore.clone(), orders.generation)
             };
-            if let Some(restore) = restore.filter(|restore| self.is_new(restore, generation)) {
-                self.report(running(&restore.id, None, String::new()));
-                match self.prepare(&restore).await {
-                    Ok(past) => return Prepared { id: restore.id, generation, past },
-                    Err(reason) => self.fail(&restore.id, generation, reason).await,
+            if let Some(Restore { id, at, .. }) = restore.filter(|restore| self.is_new(restore, generation)) {
+                let run = Run { id, generation, step: Step::Read { at }, past: None };
+                if let Some(run) = Box::pin(self.advance(run, |step| matches!(step, Step::Freeze { .. }))).await {
+                    return run;
                 }
             }
             if orders.changed().await.is_err() {
@@ -121,16 +119,76 @@ impl<'a> Restorer<'a> {
     }
 
     /// No controller may run meanwhile.
-    pub async fn restore(&self, Prepared { id, generation, past }: Prepared) {
+    pub async fn restore(&self, run: Run) {
         let _unlimited = self.lift_quota();
-        self.report(running(&id, Some(past.point), String::new()));
-        let before = match self.freeze().await {
-            Ok(before) => before,
-            Err(reason) => return self.fail(&id, generation, reason).await,
+        Box::pin(self.advance(run, |_| false)).await;
+    }
+
+    /// Takes steps until the restore has ended, or returns it before a step that it `stops_at`.
+    async fn advance(&self, mut run: Run, stops_at: fn(&Step) -> bool) -> Option<Run> {
+        let mut delay = Delay::new();
+        loop {
+            self.report(run.step.status(&run.id, &delay.cause));
+            if let Step::Ended(ending) = &run.step {
+                tracing::info!(cluster = %self.replica.id.cluster, id = run.id, ?ending, "a restore has ended");
+                return None;
+            }
+            if stops_at(&run.step) {
+                return Some(run);
+            }
+            let result = self.perform(&mut run).await;
+            match &result {
+                Ok(_) => delay = Delay::new(),
+                Err(error) if delay.note(error) => {
+                    tracing::warn!(cluster = %self.replica.id.cluster, id = run.id, step = ?run.step, %error, "a step of a restore failed");
+                }
+                Err(_) => {}
+            }
+            run.step = match run.step.next(&result, delay.since.elapsed()) {
+                Next::Continue(step) => step,
+                Next::Retry(step) => {
+                    self.report(step.status(&run.id, &delay.cause));
+                    delay.pause().await;
+                    step
+                }
+            };
+        }
+    }
+
+    async fn perform(&self, run: &mut Run) -> Result<Output, RestoreError> {
+        let record = |ending: &Ending| {
+            let restored = Restored { status: ending.status(&run.id), generation: run.generation };
+            Txn::default().put(RESTORED, keys::encode(&restored))
         };
-        let marker = keys::encode(&Marker::Restoring { id: id.clone(), generation, target: past.point, before });
-        self.persist(&id, || self.loader.commit(Txn::default().put(FROZEN, marker.clone()))).await;
-        self.replace(&past.state, Restored { status: succeeded(&id, past.point), generation }).await;
+        match &run.step {
+            Step::Read { at } => {
+                let past = self.prepare(*at).await?;
+                return Ok(Output::Read(run.past.insert(past).point));
+            }
+            Step::Freeze { .. } => return self.freeze().await,
+            Step::Archive { .. } => {
+                let uploaded = timeout(FROZEN_UPLOAD_TIMEOUT, self.archiver()?.flush()).await.map_err(|_| RestoreError::UploadTimeout)?;
+                uploaded.map_err(|error| RestoreError::Upload(for_tenant(error)))?;
+            }
+            &Step::Mark { target, before } => {
+                let marker = Marker::Restoring { id: run.id.clone(), generation: run.generation, target, before };
+                self.commit(Txn::default().put(FROZEN, keys::encode(&marker))).await?;
+            }
+            &(Step::Reread { target: Point { revision, .. }, .. } | Step::Revert { before: revision, .. }) => {
+                run.past = Some(self.recall(Moment::Revision(revision)).await.map_err(RestoreError::Recall)?);
+            }
+            Step::Replace(_) => {
+                let past = run.past.as_ref().expect("an earlier step has read the state");
+                let InPlace { records, warnings } = self.select(&past.state).await;
+                self.load(&records).await.map_err(RestoreError::Commit)?;
+                return Ok(Output::Replaced(warnings));
+            }
+            Step::Compact(_) => self.loader.compact().await.map_err(RestoreError::Commit)?,
+            Step::Thaw(ending) => self.commit(record(ending).delete(FROZEN)).await?,
+            Step::Refuse { reason } => self.commit(record(&Ending::Failed { reason: reason.clone() })).await?,
+            Step::Ended(_) => {}
+        }
+        Ok(Output::Done)
     }
 
     fn is_new(&self, restore: &Restore, generation: i64) -> bool {
@@ -139,102 +197,60 @@ impl<'a> Restorer<'a> {
         !has_failed && done.is_none_or(|done| done.status.id != restore.id && done.generation < generation)
     }
 
-    async fn prepare(&self, restore: &Restore) -> Result<Recalled, String> {
-        let archiver = self.archiver().ok_or(NO_ARCHIVE)?;
-        let deadline = Instant::now() + BUCKET_TIMEOUT;
-        let past = loop {
-            // Flushed now, so that little is left to upload while the API is frozen.
-            let recalled = match archiver.flush().await {
-                Ok(()) => self.recall(restore.at).await,
-                Err(error) => Err(super::past::for_tenant(error)),
-            };
-            match recalled {
-                Err(RecallError::Unavailable(_)) if Instant::now() < deadline => sleep(RETRY).await,
-                recalled => break recalled.map_err(|error| error.to_string())?,
-            }
-        };
-        self.check_quota(&self.replica.server.cpu().compute("archive", || rules::in_place(&past.state, &self.state())).await)?;
+    async fn prepare(&self, at: Moment) -> Result<Recalled, RestoreError> {
+        // Flushed now, so that little is left to upload while the API is frozen.
+        self.archiver()?.flush().await.map_err(|error| RestoreError::Recall(for_tenant(error)))?;
+        let past = self.recall(at).await.map_err(RestoreError::Recall)?;
+        self.check_quota(&self.select(&past.state).await.records)?;
         Ok(past)
     }
 
-    /// Returns the last revision before the restore, once that can be restored itself.
-    async fn freeze(&self) -> Result<Revision, String> {
-        let archiver = self.archiver().ok_or(NO_ARCHIVE)?;
+    /// Each write of the API compares the marker, so none follows it.
+    async fn freeze(&self) -> Result<Output, RestoreError> {
         // Small writes still pass on a host that is low on space, so the marker would, and the cluster would stay frozen.
         if !self.replica.store.space_alarms().is_empty() {
-            return Err("a host of this cluster is short of disk space or memory; try again when the operator has made room".to_owned());
+            return Err(RestoreError::NoRoom);
         }
-        self.loader.commit(Txn::default().put(FROZEN, keys::encode(&Marker::Archiving))).await.map_err(|error| error.to_string())?;
-        sleep(SETTLE).await;
-        let before = self.state().revision();
-        match timeout(FROZEN_UPLOAD_TIMEOUT, archiver.flush()).await {
-            Ok(Ok(())) => Ok(before),
-            Ok(Err(error)) => Err(format!("failed to archive the present state first: {error}")),
-            Err(_) => Err("timed out archiving the present state first".to_owned()),
-        }
+        self.commit(Txn::default().put(FROZEN, keys::encode(&Marker::Archiving))).await?;
+        Ok(Output::Frozen(self.state().revision()))
     }
 
-    /// Continues a predecessor's restore, or takes it back if its moment was only in that leader's history.
-    async fn resume(&self, id: String, generation: i64, target: Point, before: Revision) {
-        let _unlimited = self.lift_quota();
-        self.report(running(&id, Some(target), String::new()));
-        loop {
-            let (recalled, status) = match self.recall(Moment::Revision(target.revision)).await {
-                Err(RecallError::Unreachable(reason)) => (self.recall(Moment::Revision(before)).await, failed(&id, reason)),
-                recalled => (recalled, succeeded(&id, target)),
-            };
-            match recalled {
-                Ok(past) => return self.replace(&past.state, Restored { status, generation }).await,
-                Err(error) => self.report(running(&id, Some(target), error.to_string())),
-            }
-            sleep(RETRY).await;
-        }
+    async fn select(&self, past: &Snapshot) -> InPlace {
+        self.replica.server.cpu().compute("archive", || rules::in_place(past, &self.state())).await
     }
 
-    async fn replace(&self, past: &Snapshot, restored: Restored) {
-        let wanted = self.replica.server.cpu().compute("archive", || rules::in_place(past, &self.state())).await;
-        self.load(&restored.status.id, &wanted, Txn::default().put(RESTORED, keys::encode(&restored))).await;
-        tracing::info!(cluster = %self.replica.id.cluster, id = restored.status.id, phase = ?restored.status.phase, "finished a restore");
-        self.report(restored.status);
+    /// Returns once a comparison finds no difference.
+    async fn load(&self, wanted: &Records) -> Result<(), CommitError> {
+        while !self.replica.server.cpu().run("archive", self.loader.load(wanted, &self.state())).await? {}
+        Ok(())
     }
 
-    /// Replaces the records, compacts, and commits `finish` with the removal of the marker.
-    async fn load(&self, id: &str, wanted: &Records, finish: Txn) {
-        let cpu = self.replica.server.cpu();
-        while !self.persist(id, || async { cpu.run("archive", self.loader.load(wanted, &self.state())).await }).await {}
-        self.persist(id, || self.loader.compact()).await;
-        self.persist(id, || self.loader.commit(finish.clone().delete(FROZEN))).await;
+    async fn commit(&self, txn: Txn) -> Result<(), RestoreError> {
+        self.loader.commit(txn).await.map_err(RestoreError::Commit)
     }
 
-    /// Records the failure, so that the next leader does not carry out a restore that its tenant was told has failed.
-    async fn fail(&self, id: &str, generation: i64, reason: String) {
-        tracing::info!(cluster = %self.replica.id.cluster, id, reason, "refused a restore");
-        let restored = Restored { status: failed(id, reason), generation };
-        if let Err(error) = self.loader.commit(Txn::default().put(RESTORED, keys::encode(&restored))).await {
-            tracing::warn!(cluster = %self.replica.id.cluster, %error, "failed to record a refused restore");
-        }
-        self.report(restored.status);
-    }
-
-    /// Retries a write until it succeeds, and reports what delays it, such as a full disk.
-    async fn persist<T, F: Future<Output = Result<T, CommitError>>>(&self, id: &str, write: impl Fn() -> F) -> T {
+    /// Retries a write without which the cluster cannot serve. Logs what delays it, such as a full disk, and reports that for the load `id`.
+    async fn persist<T, F: Future<Output = Result<T, CommitError>>>(&self, action: &str, id: Option<&str>, write: impl Fn() -> F) -> T {
+        let mut delay = Delay::new();
         loop {
             match write().await {
                 Ok(done) => return done,
-                Err(_) if id.is_empty() => {}
-                Err(error) => self.report(running(id, None, error.to_string())),
+                Err(error) if delay.note(&error) => {
+                    tracing::warn!(cluster = %self.replica.id.cluster, action, %error, "a write failed while the cluster is frozen; retrying");
+                    if let Some(id) = id {
+                        self.report(running(id, None, error.to_string()));
+                    }
+                }
+                Err(_) => {}
             }
-            sleep(RETRY).await;
+            delay.pause().await;
         }
     }
 
-    fn check_quota(&self, wanted: &Records) -> Result<(), String> {
+    fn check_quota(&self, wanted: &Records) -> Result<(), RestoreError> {
         let bytes: u64 = wanted.iter().map(|(key, record)| (key.len() + record.value.len()) as u64 + RECORD_OVERHEAD).sum();
         let quota = storage_quota(&self.replica.id.cluster, self.replica.orders().borrow().storage_quota_bytes).unwrap_or(u64::MAX);
-        if bytes > quota.max(self.state().memory().live) {
-            return Err(format!("that state has {} MiB, and the storage quota is {} MiB; ask the operator to raise it", bytes >> 20, quota >> 20));
-        }
-        Ok(())
+        if bytes > quota.max(self.state().memory().live) { Err(RestoreError::OverQuota { bytes, quota }) } else { Ok(()) }
     }
 
     fn lift_quota(&self) -> Unlimited<'a> {
@@ -250,8 +266,12 @@ impl<'a> Restorer<'a> {
         past.recall_charging(moment, &[], None).await
     }
 
+    fn archiver(&self) -> Result<Arc<Archiver>, RestoreError> {
+        self.start_archiver().ok_or(RestoreError::NoArchive)
+    }
+
     /// The archiver of this leadership. It must not be asked for before the group has its first state.
-    fn archiver(&self) -> Option<Arc<Archiver>> {
+    fn start_archiver(&self) -> Option<Arc<Archiver>> {
         let (backups, backup) = (self.host.backups.as_ref()?, &self.replica.backup);
         let archive = backup.archive.clone()?;
         let start = || {
@@ -275,6 +295,30 @@ impl<'a> Restorer<'a> {
     }
 }
 
+/// The failures since the last success.
+struct Delay {
+    since: Instant,
+    /// The last error, or empty.
+    cause: String,
+    retries: u32,
+}
+
+impl Delay {
+    fn new() -> Self {
+        Self { since: Instant::now(), cause: String::new(), retries: 0 }
+    }
+
+    /// Returns whether the error differs from the last one, and so is worth a log line.
+    fn note(&mut self, error: &impl Display) -> bool {
+        std::mem::replace(&mut self.cause, error.to_string()) != self.cause
+    }
+
+    async fn pause(&mut self) {
+        sleep(RETRY.delay(self.retries)).await;
+        self.retries = self.retries.saturating_add(1);
+    }
+}
+
 /// Applies the quota again when it is dropped, also with the leadership.
 struct Unlimited<'a>(&'a Replica);
 
@@ -289,16 +333,4 @@ impl Drop for Unlimited<'_> {
     fn drop(&mut self) {
         Self::set(self.0, false);
     }
-}
-
-fn running(id: &str, restored: Option<Point>, message: String) -> RestoreStatus {
-    RestoreStatus { id: id.to_owned(), phase: RestorePhase::Running, restored, message }
-}
-
-fn succeeded(id: &str, point: Point) -> RestoreStatus {
-    RestoreStatus { phase: RestorePhase::Succeeded, ..running(id, Some(point), String::new()) }
-}
-
-fn failed(id: &str, message: String) -> RestoreStatus {
-    RestoreStatus { phase: RestorePhase::Failed, ..running(id, None, message) }
 }

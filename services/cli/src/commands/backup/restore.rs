@@ -33,6 +33,9 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
     let mut cluster = restored?;
 
     let mut message = format!("Cluster {name} restored to {}.", describe_point(&cluster["restore"]["restored"]));
+    for warning in cluster["restore"]["message"].as_str().unwrap_or_default().split("; ").filter(|warning| !warning.is_empty()) {
+        message.push_str(&format!("\nwarning: {}", output::printable(warning)));
+    }
     if let Some(before_request) = undo {
         let undo = end_of_period(api, &path, before_request).await.unwrap_or(before_request);
         message.push_str(&format!("\nTo undo: wheelhouse cluster restore {name} --at {undo}"));
@@ -63,5 +66,31 @@ pub fn activity(restore: &Value) -> String {
         (Some("Succeeded"), _) => "waiting for replicas".to_owned(),
         (_, "") => "restoring".to_owned(),
         _ => format!("restoring: {}", text(restore, "message")),
+    }
+}
+
+/// What to do about a cluster that could not load its state. Only a clone has nothing of its own to lose.
+pub fn load_advice(cluster: &Value) -> String {
+    let name = text(cluster, "name");
+    // The first group of a cluster reports its origin under this id.
+    if cluster["held"] == true && cluster["restore"]["id"] == "origin-0" {
+        format!("remove it with `wheelhouse cluster delete {name}`, and clone another moment")
+    } else {
+        format!("load an earlier moment with `wheelhouse cluster restore {name} --lost --at TIME`")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wheelhouse_base::ClusterId;
+    use wheelhouse_kinds::fleet::cluster::backup::Origin;
+
+    use super::*;
+
+    #[test]
+    fn only_a_failed_clone_is_to_be_deleted() {
+        let advice = |origin: Origin| load_advice(&json!({"name": "shop", "held": true, "restore": {"id": origin.id()}}));
+        assert!(advice(Origin::clone_of(ClusterId::system(), Moment::Latest)).contains("cluster delete shop"));
+        assert!(advice(Origin::recovery_of(ClusterId::system(), Moment::Latest, 3)).contains("cluster restore shop --lost --at"));
     }
 }

@@ -11,7 +11,8 @@ use wheelhouse_mvcc::{Command, Txn};
 use wheelhouse_pki::ClusterBundle;
 use wheelhouse_store::Store;
 
-use super::{RETRY, Restorer, failed, running, succeeded};
+use super::step::{Ending, running};
+use super::{Delay, Restorer};
 use crate::backup::keys::{self, FOUNDED, FROZEN, Founded, Marker};
 use crate::backup::past::{check_not_future, for_tenant};
 use crate::backup::rules::{self, Records};
@@ -32,7 +33,7 @@ impl Restorer<'_> {
         let origin = self.replica.orders().borrow().origin.clone();
         let Some(origin) = origin else { return false };
         if origin.kind == OriginKind::Import {
-            self.persist("", || wheelhouse_apiserver::import::open(&self.replica.store)).await;
+            self.persist("open the import", None, || wheelhouse_apiserver::import::open(&self.replica.store)).await;
             return false;
         }
         let id = origin.id();
@@ -44,7 +45,7 @@ impl Restorer<'_> {
         if self.replica.id.cluster.is_system() {
             recover::remove_seed(&self.host.directory);
         }
-        self.report(succeeded(&id, founded.from));
+        self.report(Ending::Restored { target: founded.from, message: String::new() }.status(&id));
         done.is_none()
     }
 
@@ -52,23 +53,35 @@ impl Restorer<'_> {
         self.report(running(id, None, String::new()));
         let begun = if let Some(Marker::Founding { founded }) = keys::read(&self.state(), FROZEN) { Some(founded) } else { None };
         let moment = begun.map_or(origin.at, |founded| Moment::Revision(founded.from.revision));
+        let mut delay = Delay::new();
         let (from, wanted) = loop {
-            let (status, pause) = match self.read_origin(origin, moment).await {
+            let error = match self.read_origin(origin, moment).await {
                 Ok(read) => break read,
-                Err(RecallError::Unavailable(reason)) => (running(id, None, reason), RETRY),
-                Err(error) => (failed(id, error.to_string()), RETRY_FAILED),
+                Err(error) => error,
             };
-            self.report(status);
-            sleep(pause).await;
+            if delay.note(&error) {
+                tracing::warn!(cluster = %self.replica.id.cluster, kind = ?origin.kind, %error, "failed to read the cluster's origin; retrying");
+            }
+            if let RecallError::Unavailable(reason) = error {
+                self.report(running(id, None, reason));
+                delay.pause().await;
+            } else {
+                self.report(Ending::Failed { reason: error.to_string() }.status(id));
+                sleep(RETRY_FAILED).await;
+            }
         };
         self.report(running(id, Some(from), String::new()));
         let _unlimited = self.lift_quota();
         let founded = begun.unwrap_or(Founded { from, revision: if origin.kind == OriginKind::Clone { 0 } else { first_revision(from) } });
-        self.persist(id, || self.loader.commit(Txn::default().put(FROZEN, keys::encode(&Marker::Founding { founded })))).await;
+        let begin = Txn::default().put(FROZEN, keys::encode(&Marker::Founding { founded }));
+        self.persist("freeze the API", Some(id), || self.loader.commit(begin.clone())).await;
         if self.state().revision() < founded.revision {
-            self.persist(id, || self.replica.store.commit(Command::Rebase { revision: founded.revision })).await;
+            self.persist("raise the revision", Some(id), || self.replica.store.commit(Command::Rebase { revision: founded.revision })).await;
         }
-        self.load(id, &wanted, Txn::default().put(FOUNDED, keys::encode(&founded))).await;
+        self.persist("load the records", Some(id), || self.load(&wanted)).await;
+        self.persist("compact the history", Some(id), || self.loader.compact()).await;
+        let finish = Txn::default().put(FOUNDED, keys::encode(&founded)).delete(FROZEN);
+        self.persist("unfreeze the API", Some(id), || self.loader.commit(finish.clone())).await;
         tracing::info!(cluster = %self.replica.id.cluster, kind = ?origin.kind, %from, "loaded the cluster from an archive");
         founded
     }
@@ -77,8 +90,8 @@ impl Restorer<'_> {
         check_not_future(moment)?;
         let archive = match origin.source.as_ref().filter(|source| **source != self.replica.id.cluster) {
             None => self.own_archive()?,
-            Some(source) => {
-                let bundle = self.host.fetch_bundle(source).await.map_err(|error| RecallError::Unavailable(error.to_string()))?;
+            Some(original) => {
+                let bundle = self.host.fetch_bundle(original).await.map_err(|error| RecallError::Unavailable(error.to_string()))?;
                 let archive = self.host.backups.as_ref().ok_or_else(no_archive)?.archive(&bundle, &self.replica.server);
                 self.await_upload(&archive, &bundle, moment).await?;
                 archive
@@ -88,7 +101,7 @@ impl Restorer<'_> {
         let select = if origin.kind == OriginKind::Clone { rules::clone } else { rules::recovery };
         let wanted = self.replica.server.cpu().compute("archive", || select(&state)).await;
         if origin.kind == OriginKind::Clone {
-            self.check_quota(&wanted).map_err(RecallError::TooLarge)?;
+            self.check_quota(&wanted).map_err(|error| RecallError::TooLarge(error.to_string()))?;
         }
         Ok((point, wanted))
     }
