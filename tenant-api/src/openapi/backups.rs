@@ -40,7 +40,7 @@ pub fn cluster_fields() -> Value {
         "id": string("ID of the restore."),
         "phase": one_of("A failed restore has changed nothing.", &["Running", "Succeeded", "Failed"]),
         "restored": nullable(point("The state that was asked for, once it is found.")),
-        "message": string("Why the restore failed, or what delays it."),
+        "message": string("Why the restore failed, what delays it, or which claims did not find their volumes."),
     });
     json!({
         "held": boolean("Nothing acts outside the cluster until it is released. A new clone is held."),
