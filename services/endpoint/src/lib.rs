@@ -22,5 +22,6 @@ pub mod metrics;
 mod pacing;
 pub mod program;
 mod silence;
+mod status;
 pub mod streams;
 pub mod table;

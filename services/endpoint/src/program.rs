@@ -44,10 +44,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let (of_status, accepts) = (Arc::clone(&endpoint), accepting.stop_signal());
     status_server::serve(&background, status, move |path| match path {
         "/metrics" => Some(Page::ok(of_status.metrics.render())),
-        "/healthz" | "/livez" | "/readyz" if accepts.is_stopped() => Some(Page::unavailable("draining\n")),
-        "/readyz" if of_status.table.read().hosts().next().is_none() => Some(Page::unavailable("no host is known yet\n")),
-        "/healthz" | "/livez" | "/readyz" => Some(Page::ok("ok\n")),
-        _ => None,
+        _ => crate::status::health(path, &of_status.table.read(), accepts.is_stopped()),
     });
     if config.cluster_addresses {
         crate::cluster_addresses::serve(&accepting, &connections, Arc::clone(&endpoint), clients.local_addr()?);

@@ -14,7 +14,7 @@ use tokio::sync::{Notify, mpsc};
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use wheelhouse_base::HostName;
-use wheelhouse_base::routes::{HostRoutes, MAX_LINE, SILENCE, peers_server_name};
+use wheelhouse_base::routes::{BEAT, HostRoutes, MAX_LINE, SILENCE, peers_server_name};
 use wheelhouse_runtime::Tasks;
 
 use crate::listener::Endpoint;
@@ -22,6 +22,9 @@ use crate::table::Table;
 
 /// Connecting and TLS together.
 const CONNECT_TIME: Duration = Duration::from_secs(3);
+
+/// A host that is silent for two beats counts as unheard, although its stream stays open. Load balancers must learn of that within seconds.
+const LATE: Duration = BEAT.saturating_mul(2);
 
 /// Between attempts to reach a host: short, since its clients wait for it, and constant, since there is one stream for each host.
 const RETRY: Duration = Duration::from_millis(500);
@@ -167,7 +170,7 @@ impl Follow {
         loop {
             line.clear();
             let mut limited = (&mut reader).take(MAX_LINE as u64);
-            let read = timeout(SILENCE, limited.read_until(b'\n', &mut line)).await.map_err(|_| io::ErrorKind::TimedOut)??;
+            let read = self.unless_silent(host.as_ref(), limited.read_until(b'\n', &mut line)).await?;
             if read == 0 || line.last() != Some(&b'\n') {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
@@ -177,6 +180,19 @@ impl Follow {
                 self.take(routes).await;
             }
         }
+    }
+
+    /// Waits for a line, and marks the host as late while it is overdue.
+    async fn unless_silent(&self, host: Option<&HostName>, read: impl Future<Output = io::Result<usize>>) -> io::Result<usize> {
+        let mut read = std::pin::pin!(read);
+        if let Ok(read) = timeout(LATE, read.as_mut()).await {
+            return read;
+        }
+        let set_late = |late| host.into_iter().for_each(|host| self.endpoint.table.write().set_late(host, late));
+        set_late(true);
+        let length = timeout(SILENCE - LATE, read).await.map_err(|_| io::ErrorKind::TimedOut)??;
+        set_late(false);
+        Ok(length)
     }
 
     async fn take(&self, routes: HostRoutes) {

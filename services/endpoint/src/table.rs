@@ -67,6 +67,15 @@ struct Report {
     /// Whether the host's stream is up; never so in a table read from disk.
     #[serde(skip)]
     fresh: bool,
+    /// The stream is up, but its beat is overdue.
+    #[serde(skip)]
+    late: bool,
+}
+
+impl Report {
+    fn is_heard(&self) -> bool {
+        self.fresh && !self.late
+    }
 }
 
 impl Table {
@@ -82,7 +91,7 @@ impl Table {
             self.hosts.retain(|name, _| said.contains(&name) || *name == routes.host.name || reports.get(name).is_some_and(|r| r.fresh));
         }
         let name = routes.host.name.clone();
-        let old = self.reports.insert(name, Report { routes: routes.clone(), fresh: true });
+        let old = self.reports.insert(name, Report { routes: routes.clone(), fresh: true, late: false });
         let hosts = &self.hosts;
         self.reports.retain(|name, _| hosts.contains_key(name));
         old.is_none_or(|old| old.routes != routes)
@@ -93,6 +102,18 @@ impl Table {
         if let Some(report) = self.reports.get_mut(host) {
             report.fresh = false;
         }
+    }
+
+    /// The host's beat is overdue, or has arrived after all.
+    pub fn set_late(&mut self, host: &HostName, late: bool) {
+        if let Some(report) = self.reports.get_mut(host) {
+            report.late = late;
+        }
+    }
+
+    /// The reports of the hosts whose beats arrive in time.
+    pub fn heard(&self) -> impl Iterator<Item = &HostRoutes> {
+        self.reports.values().filter(|report| report.is_heard()).map(|report| &report.routes)
     }
 
     /// Hosts to hold a stream to.
@@ -118,7 +139,7 @@ impl Table {
     fn replicas<'a>(&'a self, cluster: &'a ClusterId) -> impl Iterator<Item = (Standing, Candidate)> + 'a {
         self.reports.values().flat_map(move |report| {
             report.routes.replicas.iter().filter(move |r| r.cluster == *cluster).map(move |replica| {
-                let standing = match (replica.ready && !report.routes.draining, report.fresh) {
+                let standing = match (replica.ready && !report.routes.draining, report.is_heard()) {
                     (true, true) => Standing::Ready,
                     (true, false) => Standing::Stale,
                     (false, _) => Standing::NotReady,
@@ -212,6 +233,15 @@ mod tests {
         table.report(report("b", 2, false));
         assert_eq!(order(&table, "", 0), ["c", "a", "b"]);
         assert_eq!(order(&table, "c", 0), ["a", "b", "c"]);
+    }
+
+    #[test]
+    fn a_late_host_ranks_as_stale_until_its_next_beat() {
+        let (mut table, a) = (table(), "a".parse().unwrap());
+        table.set_late(&a, true);
+        assert_eq!(order(&table, "", 0), ["b", "c", "a"]);
+        table.set_late(&a, false);
+        assert_eq!(order(&table, "", 0), ["a", "b", "c"]);
     }
 
     #[test]

@@ -204,6 +204,12 @@ impl GroupManager {
         self.groups.lock().values().map(|group| ReplicatedStore { group: group.clone() }).collect()
     }
 
+    /// Whether this host runs replicas, and reaches a quorum for none of them.
+    pub fn is_cut_off(&self) -> bool {
+        let groups = self.all();
+        !groups.is_empty() && !groups.iter().any(|group| group.has_live_quorum())
+    }
+
     /// Stops a replica; what it holds stays on disk. A replica that does not run is stopped.
     pub async fn stop(&self, id: &GroupId) {
         let group = self.groups.lock().remove(id);

@@ -190,3 +190,23 @@ async fn leader_stays_if_it_is_outreached_briefly_before_and_after_hibernation()
         assert_eq!(*stores[first].leadership().borrow(), before, "cut after {idle_millis} ms");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn host_is_cut_off_only_while_it_reaches_no_quorum() {
+    let world = World::new(3);
+    assert!(!World::new(1).manager(0).is_cut_off(), "it runs no replica");
+    let (managers, stores) = three(&world).await;
+    leader(&stores).await;
+    let cut_off = async || {
+        tokio::time::sleep(Duration::from_secs(3)).await;
+        managers.iter().map(|manager| manager.is_cut_off()).collect::<Vec<_>>()
+    };
+    assert_eq!(cut_off().await, [false; 3]);
+    for other in [1, 2] {
+        world.network.cut(&host(0), &host(other));
+        world.network.cut(&host(other), &host(0));
+    }
+    assert_eq!(cut_off().await, [true, false, false]);
+    world.network.mend_all();
+    assert_eq!(cut_off().await, [false; 3]);
+}
