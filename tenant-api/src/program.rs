@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use tokio::net::TcpListener;
+use wheelhouse_runtime::handover::Handover;
 use wheelhouse_runtime::telemetry::{self, LogFormat};
 use wheelhouse_runtime::tls::api_server_config;
 use wheelhouse_runtime::{CertificateFiles, Tasks};
@@ -22,6 +22,8 @@ const PATIENCE: Duration = Duration::from_secs(10);
 #[tokio::main]
 pub async fn run(config: Config) -> anyhow::Result<()> {
     let _telemetry = telemetry::init("wheelhouse-api", if config.json_logs { LogFormat::Json } else { LogFormat::Human })?;
+    let handover = Handover::inherit();
+    handover.retain(|address| address == config.listen);
     let system = wheelhouse_client::kubeconfig::client_of_file(&config.kubeconfig).context("--kubeconfig")?;
     let system = system.user_agent("wheelhouse-api").patient(PATIENCE);
     let operator_key = crate::operator_key::read(&config.operator_key)?;
@@ -30,7 +32,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let tls = api_server_config(certificate.clone(), &[b"h2", b"http/1.1"])?;
     let background = Tasks::new("tenant API");
     background.spawn("certificate", files.follow(certificate, background.stop_signal()));
-    let listener = TcpListener::bind(config.listen).await.with_context(|| format!("cannot listen on {}", config.listen))?;
+    let listener = handover.bind(config.listen).with_context(|| format!("cannot listen on {}", config.listen))?;
     tracing::info!(address = %config.listen, "serving the tenant API");
     let app = App::new(system, operator_key, &config);
     background.spawn("live", Arc::clone(&app.live).run(app.system.clone()));
@@ -40,7 +42,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
         // Streams have no end of their own.
         live.close();
     };
-    serve::serve(listener, tls, router(app), stop).await;
+    serve::serve(listener, &handover, tls, router(app), stop).await;
     background.stop(GRACE).await;
     Ok(())
 }

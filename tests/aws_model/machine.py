@@ -88,6 +88,8 @@ class Machine:
             f"--directory={self.root}",
             f"--machine={self.id}",
             "--capability=CAP_NET_ADMIN",
+            # A virtual machine has no filter of system calls. A restarted endpoint takes its socket with this one.
+            "--system-call-filter=pidfd_getfd",
             f"--network-namespace-path={self.namespace}",
             f"--bind={self.disk}:/dev/nvme1n1",
             f"--bind-ro={self.site.programs}:{PROGRAMS}",

@@ -1,5 +1,6 @@
 """The life of a service on AWS. Each step builds on the previous ones."""
 
+import functools
 import json
 import re
 import shutil
@@ -39,6 +40,30 @@ def a_tenant_creates_a_cluster_through_a_restricted_load_balancer(account: Accou
     account.wheelhouse("cluster", "create", "shop", "--wait")
     (account.site.work / "shop").write_text(account.wheelhouse("cluster", "kubeconfig", "shop"))
     account.write("created")
+
+
+def systemd_keeps_the_ports_open_over_a_restart(account: Account) -> None:
+    host = account.hosts[0]
+
+    def socket_of_main_process(unit: str, port: int) -> list[str]:
+        listener = host.run("ss", "--no-header", "--listening", "--tcp", "--extended", "--processes", f"sport = {port}")
+        return [word for word in listener.split() if word.startswith("ino:") and f"pid={host.show(unit, 'MainPID')}," in listener]
+
+    for unit, port in (("wheelhouse-endpoint", 6443), ("wheelhouse-api", 7443)):
+        listening = functools.partial(socket_of_main_process, unit, port)
+        account.wait(f"{unit} listens", listening)
+        before = listening()
+        # The second time, it passes on a socket that it has inherited.
+        for _ in range(2):
+            host.run("systemctl", "restart", unit)
+            account.wait(f"{unit} has taken the socket", functools.partial(has_empty_store, host, unit))
+            account.wait(f"{unit} listens", listening)
+            check(listening() == before, f"{unit} closed its socket")
+    account.write("restarted")
+
+
+def has_empty_store(host: Machine, unit: str) -> bool:
+    return host.show(unit, "NFileDescriptorStore") == "0"
 
 
 def a_node_joins_and_is_drained_before_termination(account: Account) -> None:
@@ -138,6 +163,7 @@ STEPS = (
     three_hosts_form_one_service_despite_failed_writes_and_an_invalid_secret,
     every_host_has_the_ssm_agent_and_operator_credentials,
     a_tenant_creates_a_cluster_through_a_restricted_load_balancer,
+    systemd_keeps_the_ports_open_over_a_restart,
     a_node_joins_and_is_drained_before_termination,
     each_host_keeps_its_data_over_a_reboot,
     the_founder_is_lost_and_replaced,

@@ -14,6 +14,7 @@ pub mod cpu_time;
 pub mod delay;
 pub mod first_bytes;
 pub mod gather;
+pub mod handover;
 mod headroom;
 pub mod lanes;
 pub mod metrics;

@@ -41,7 +41,7 @@ pub struct Config {
     /// Maximum number of open connections. Each uses two file descriptors.
     #[arg(long, default_value_t = 50_000)]
     pub connections: usize,
-    /// Seconds to wait for open connections after SIGTERM.
+    /// Seconds to wait for busy connections after SIGTERM. Idle ones close sooner, and new ones are still accepted.
     #[arg(long, default_value_t = 30)]
     pub drain_seconds: u64,
     /// Log format: `human` or `json`.

@@ -14,6 +14,7 @@ use wheelhouse_base::HostName;
 use wheelhouse_runtime::{proxy, trace_context};
 
 use crate::copy::one_way;
+use crate::drain::Member;
 use crate::hello::{self, Hello, MAX_HELLO};
 use crate::listener::{Admitted, Endpoint};
 use crate::table::{Candidate, Route};
@@ -121,7 +122,7 @@ async fn pass_on(
                 admitted.enter_host(&candidate.host);
                 endpoint.silent.set(&candidate.host, false);
                 if client.write_all(&answer).await.is_ok() {
-                    return splice(endpoint, route, &candidate.host, &client, &replica).await;
+                    return splice(endpoint, route, &candidate.host, &client, &replica, &mut admitted.drain).await;
                 }
                 return "ok";
             }
@@ -161,19 +162,25 @@ async fn reach(mut replica: TcpStream, client: &TcpStream, address: SocketAddr, 
     }
 }
 
-/// Both directions until both have ended or the host is silent; an error in one ends both.
-async fn splice(endpoint: &Endpoint, route: &Route, host: &HostName, client: &TcpStream, replica: &TcpStream) -> &'static str {
+/// Both directions until both have ended, the host is silent or the endpoint drains; an error in one ends both.
+async fn splice(endpoint: &Endpoint, route: &Route, host: &HostName, client: &TcpStream, replica: &TcpStream, drain: &mut Member) -> &'static str {
     let (inbound, outbound) = endpoint.metrics.bytes(&route.cluster);
-    let received = AtomicBool::new(false);
+    let (received, carried) = (AtomicBool::new(false), AtomicBool::new(false));
+    let from_client = |bytes: u64| {
+        inbound.add(bytes);
+        carried.store(true, Ordering::Relaxed);
+    };
     let from_replica = |bytes: u64| {
         outbound.add(bytes);
         received.store(true, Ordering::Relaxed);
+        carried.store(true, Ordering::Relaxed);
     };
-    let both = async { tokio::try_join!(one_way(client, replica, |bytes| inbound.add(bytes)), one_way(replica, client, from_replica)) };
+    let both = async { tokio::try_join!(one_way(client, replica, from_client), one_way(replica, client, from_replica)) };
     tokio::select! {
         // How a connection broke is the two ends' affair.
         _ = both => "ok",
         () = endpoint.silent.until_dead(host, &received) => "silent_host",
+        () = drain.until_idle(&carried) => "ok",
     }
 }
 

@@ -16,6 +16,7 @@ pub mod cluster_addresses;
 pub mod config;
 pub mod connection;
 mod copy;
+mod drain;
 pub mod hello;
 pub mod listener;
 pub mod metrics;

@@ -12,6 +12,7 @@ use wheelhouse_base::{ClusterId, HostName};
 use wheelhouse_runtime::Tasks;
 
 use crate::connection;
+use crate::drain::{Drain, Member};
 use crate::metrics::EndpointMetrics;
 use crate::pacing::Pacing;
 use crate::silence::SilentHosts;
@@ -28,6 +29,7 @@ pub struct Endpoint {
     pub base_domain: String,
     pub metrics: EndpointMetrics,
     pub table: RwLock<Table>,
+    pub(crate) drain: Drain,
     pub(crate) pacing: Pacing,
     pub(crate) silent: SilentHosts,
     pub(crate) table_changed: tokio::sync::Notify,
@@ -63,6 +65,7 @@ impl Endpoint {
             base_domain,
             metrics,
             table: RwLock::new(table),
+            drain: Drain::default(),
             pacing: Pacing::new(limits.new_per_second),
             silent,
             table_changed,
@@ -110,7 +113,7 @@ impl Endpoint {
         }
         counts.total += 1;
         self.metrics.open.set(counts.total as f64);
-        Some(Admitted { endpoint: Arc::clone(self), cluster: None, host: None })
+        Some(Admitted { endpoint: Arc::clone(self), cluster: None, host: None, drain: self.drain.join() })
     }
 
     pub fn open_connections(&self) -> usize {
@@ -123,6 +126,7 @@ pub(crate) struct Admitted {
     endpoint: Arc<Endpoint>,
     cluster: Option<ClusterId>,
     host: Option<HostName>,
+    pub(crate) drain: Member,
 }
 
 impl Admitted {

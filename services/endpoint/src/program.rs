@@ -6,20 +6,30 @@ use std::time::Duration;
 use anyhow::Context;
 use tokio::net::TcpListener;
 use wheelhouse_base::routes::ALPN;
+use wheelhouse_runtime::handover::Handover;
 use wheelhouse_runtime::status_server::{self, Page};
 use wheelhouse_runtime::{CertificateFiles, Metrics, Tasks, shutdown, telemetry, tls};
 
 use crate::config::Config;
 use crate::listener::{self, Endpoint, Limits};
 use crate::metrics::EndpointMetrics;
-use crate::streams;
+use crate::{cluster_addresses, status, streams};
 
 /// What is left after the drain is closed; the tasks themselves need no time.
 const GRACE: Duration = Duration::from_secs(1);
 
+/// During the drain, a connection closes after this long without traffic: more than nearly any request takes.
+const IDLE: Duration = Duration::from_secs(2);
+
+/// The same for connections that were accepted during the drain, and how long they get in all. New clients wait for the next process meanwhile.
+const LAST_IDLE: Duration = Duration::from_millis(250);
+const LAST_DRAIN: Duration = Duration::from_secs(1);
+
 #[tokio::main]
 pub async fn run(config: Config) -> anyhow::Result<()> {
     let _telemetry = telemetry::init("wheelhouse-endpoint", config.log_format.parse().map_err(anyhow::Error::msg).context("--log-format")?)?;
+    let handover = Arc::new(Handover::inherit());
+    handover.retain(|address| address == config.listen || (config.cluster_addresses && cluster_addresses::is_beside(config.listen, address)));
 
     std::fs::create_dir_all(&config.data_dir).with_context(|| format!("cannot create {}", config.data_dir.display()))?;
     let credential = |name: &str| {
@@ -37,29 +47,29 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let endpoint = Endpoint::new(config.base_domain.clone(), table, limits, metrics);
     let (accepting, connections, background) = (Tasks::new("accept"), Tasks::new("connections"), Tasks::new("endpoint"));
 
-    let clients = TcpListener::bind(config.listen).await.with_context(|| format!("cannot listen on {}", config.listen))?;
+    let clients = handover.bind(config.listen).with_context(|| format!("cannot listen on {}", config.listen))?;
     let status = TcpListener::bind(config.metrics_listen).await.with_context(|| format!("cannot listen on {}", config.metrics_listen))?;
     streams::run(&background, Arc::clone(&endpoint), tls, config.hosts.clone(), config.data_dir.clone())?;
     background.spawn("certificate", files.follow(identity, background.stop_signal()));
-    let (of_status, accepts) = (Arc::clone(&endpoint), accepting.stop_signal());
+    let (of_status, (begin_drain, draining)) = (Arc::clone(&endpoint), shutdown::stop_pair());
     status_server::serve(&background, status, move |path| match path {
         "/metrics" => Some(Page::ok(of_status.metrics.render())),
-        _ => crate::status::health(path, &of_status.table.read(), accepts.is_stopped()),
+        _ => status::health(path, &of_status.table.read(), draining.is_stopped()),
     });
     if config.cluster_addresses {
-        crate::cluster_addresses::serve(&accepting, &connections, Arc::clone(&endpoint), clients.local_addr()?);
+        cluster_addresses::serve(&accepting, &connections, Arc::clone(&endpoint), clients.local_addr()?, Arc::clone(&handover));
     }
     listener::serve(&accepting, &connections, Arc::clone(&endpoint), clients);
     tracing::info!(listen = %config.listen, metrics = %config.metrics_listen, "the endpoint is up");
 
     shutdown::requested().await?;
+    begin_drain.stop();
+    // The next process starts only after this one, so this one accepts for as long as it can.
+    endpoint.drain.close_idle(IDLE, config.drain()).await;
+    handover.pass_on();
     accepting.stop(GRACE).await;
-    let drained = async {
-        while endpoint.open_connections() > 0 {
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-    };
-    if tokio::time::timeout(config.drain(), drained).await.is_err() {
+    endpoint.drain.close_idle(LAST_IDLE, LAST_DRAIN).await;
+    if endpoint.open_connections() > 0 {
         tracing::info!(connections = endpoint.open_connections(), "closing connections that did not end in time");
     }
     connections.stop(Duration::ZERO).await;

@@ -86,10 +86,10 @@ async fn start(layout: &Layout, children: &mut Children) -> Result<(), CliError>
         children.add(name, layout.host_command(name));
         children.start(name)?;
     }
-    children.add("endpoint", layout.endpoint_command());
+    children.add_server("endpoint", layout.endpoint_command())?;
     children.start("endpoint")?;
     layout.issue_api_certificate()?;
-    children.add("api", layout.api_command());
+    children.add_server("api", layout.api_command())?;
     children.start("api")?;
     if let Ok(nodes) = layout.nodes_command() {
         if let Err(error) = images::install(&layout.binaries().join("../share/wheelhouse/images"), &layout.images()) {

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::{Child, Command};
+use wheelhouse_runtime::handover::Keeper;
 
 use crate::error::CliError;
 
@@ -33,16 +34,25 @@ pub struct Children {
     spare_hosts: usize,
     failed_hosts: BTreeSet<String>,
     invocations: BTreeMap<String, Invocation>,
+    /// Keep the ports of the processes that serve clients open while they restart.
+    keepers: BTreeMap<String, Keeper>,
     running: BTreeMap<String, Child>,
 }
 
 impl Children {
     pub fn new(logs: PathBuf, run: PathBuf, spare_hosts: usize) -> Self {
-        Self { logs, run, spare_hosts, failed_hosts: BTreeSet::new(), invocations: BTreeMap::new(), running: BTreeMap::new() }
+        Self { logs, run, spare_hosts, failed_hosts: BTreeSet::new(), invocations: BTreeMap::new(), keepers: BTreeMap::new(), running: BTreeMap::new() }
     }
 
     pub fn add(&mut self, name: &str, invocation: Invocation) {
         self.invocations.insert(name.to_owned(), invocation);
+    }
+
+    /// Adds a process that passes its listening sockets on to its successor.
+    pub fn add_server(&mut self, name: &str, invocation: Invocation) -> Result<(), CliError> {
+        self.keepers.insert(name.to_owned(), Keeper::new().map_err(|error| CliError::file(&invocation.program, error))?);
+        self.add(name, invocation);
+        Ok(())
     }
 
     /// Starts a process that was added; its output goes to its log.
@@ -50,9 +60,13 @@ impl Children {
         let invocation = &self.invocations[name];
         let log = open_log(&self.logs, name)?;
         let errors = log.try_clone().map_err(|error| CliError::file(&self.logs, error))?;
-        let child = Command::new(&invocation.program)
+        let mut command = Command::new(&invocation.program);
+        command.stdin(Stdio::null());
+        if let Some(keeper) = self.keepers.get_mut(name) {
+            keeper.attach(command.as_std_mut()).map_err(|error| CliError::file(&invocation.program, error))?;
+        }
+        let child = command
             .args(&invocation.arguments)
-            .stdin(Stdio::null())
             .stdout(log)
             .stderr(errors)
             .kill_on_drop(true)
@@ -119,6 +133,7 @@ impl Children {
 
     /// SIGTERM to all, what serves clients first, and SIGKILL to what is left after the limit.
     pub async fn stop(&mut self) {
+        self.keepers.clear();
         for child in self.running.values() {
             if let Some(pid) = child.id().and_then(|id| Pid::from_raw(id.cast_signed())) {
                 // A group of its own, so that Ctrl-C reaches only this process and the order is ours.
