@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::Parser;
+use wheelhouse_runtime::proxies::ProxyNetwork;
 
 /// Serve the tenant API and the web console.
 #[derive(Clone, Debug, Parser)]
@@ -45,6 +46,9 @@ pub struct Config {
     /// Maximum requests per second from one IP address. Bursts may be ten times as large.
     #[arg(long, default_value_t = 50)]
     pub requests_per_second: u32,
+    /// Addresses or CIDRs of load balancers. Their connections must start with a PROXY protocol v2 header, which names the client.
+    #[arg(long, value_name = "CIDR", value_delimiter = ',')]
+    pub proxy_protocol_from: Vec<ProxyNetwork>,
     /// Write logs as JSON lines.
     #[arg(long)]
     pub json_logs: bool,

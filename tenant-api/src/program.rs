@@ -42,7 +42,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
         // Streams have no end of their own.
         live.close();
     };
-    serve::serve(listener, &handover, tls, router(app), stop).await;
+    serve::serve(listener, &handover, &config.proxy_protocol_from, tls, router(app), stop).await;
     background.stop(GRACE).await;
     Ok(())
 }

@@ -15,6 +15,7 @@ use tokio_rustls::TlsAcceptor;
 use tower::ServiceExt;
 use wheelhouse_runtime::first_bytes;
 use wheelhouse_runtime::handover::Handover;
+use wheelhouse_runtime::proxies::{ProxyNetwork, client_address};
 
 /// A client that does not finish its TLS handshake or request head by then is cut off.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -26,10 +27,17 @@ const DRAIN: Duration = Duration::from_secs(10);
 const LAST_DRAIN: Duration = Duration::from_secs(2);
 
 /// Serves `router` until `stop` resolves, then lets requests finish. It accepts connections until it passes the listener on.
-pub async fn serve(listener: TcpListener, handover: &Handover, tls: Arc<ServerConfig>, router: Router, stop: impl Future<Output = ()>) {
-    let acceptor = TlsAcceptor::from(tls);
-    let earlier = accept(&listener, &acceptor, &router, stop).await;
-    let later = accept(&listener, &acceptor, &router, drain(earlier, DRAIN)).await;
+pub async fn serve(
+    listener: TcpListener,
+    handover: &Handover,
+    proxies: &[ProxyNetwork],
+    tls: Arc<ServerConfig>,
+    router: Router,
+    stop: impl Future<Output = ()>,
+) {
+    let (acceptor, proxies) = (TlsAcceptor::from(tls), Arc::<[ProxyNetwork]>::from(proxies));
+    let earlier = accept(&listener, &proxies, &acceptor, &router, stop).await;
+    let later = accept(&listener, &proxies, &acceptor, &router, drain(earlier, DRAIN)).await;
     handover.pass_on();
     drop(listener);
     drain(later, LAST_DRAIN).await;
@@ -42,11 +50,17 @@ async fn drain(connections: watch::Sender<()>, limit: Duration) {
 }
 
 /// Accepts until `stop` resolves. Each connection holds a receiver of the result.
-async fn accept(listener: &TcpListener, acceptor: &TlsAcceptor, router: &Router, stop: impl Future<Output = ()>) -> watch::Sender<()> {
+async fn accept(
+    listener: &TcpListener,
+    proxies: &Arc<[ProxyNetwork]>,
+    acceptor: &TlsAcceptor,
+    router: &Router,
+    stop: impl Future<Output = ()>,
+) -> watch::Sender<()> {
     let connections = watch::Sender::new(());
     tokio::pin!(stop);
     loop {
-        let (tcp, peer) = tokio::select! {
+        let (mut tcp, peer) = tokio::select! {
             accepted = listener.accept() => match accepted {
                 Ok(accepted) => accepted,
                 // Out of file handles, or a connection that died in the queue: the next one may do.
@@ -59,7 +73,12 @@ async fn accept(listener: &TcpListener, acceptor: &TlsAcceptor, router: &Router,
             () = &mut stop => break,
         };
         let (acceptor, router, mut draining) = (acceptor.clone(), router.clone(), connections.subscribe());
+        let proxies = Arc::clone(proxies);
         tokio::spawn(async move {
+            let Ok(Ok(peer)) = tokio::time::timeout(HANDSHAKE_TIMEOUT, client_address(&proxies, peer, &mut tcp)).await else {
+                tracing::debug!(%peer, "load balancer sent no PROXY header");
+                return;
+            };
             let Ok(Ok(stream)) = tokio::time::timeout(HANDSHAKE_TIMEOUT, acceptor.accept(tcp)).await else { return };
             let Ok(stream) = first_bytes(stream, HANDSHAKE_TIMEOUT).await else { return };
             let requested = Arc::new(Notify::new());

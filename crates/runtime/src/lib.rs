@@ -20,6 +20,7 @@ pub mod lanes;
 pub mod metrics;
 mod overrun;
 pub mod problems;
+pub mod proxies;
 pub mod proxy;
 mod self_signed;
 pub mod shutdown;

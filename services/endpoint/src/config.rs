@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Parser;
+use wheelhouse_runtime::proxies::ProxyNetwork;
 
 /// Forward TLS connections to a ready replica of the cluster that they name.
 #[derive(Clone, Debug, Parser)]
@@ -32,6 +33,9 @@ pub struct Config {
     /// Also listen on each cluster's own loopback address (127.x.y.z), for clients on this machine that send no TLS server name.
     #[arg(long)]
     pub cluster_addresses: bool,
+    /// Addresses or CIDRs of load balancers. Their connections must start with a PROXY protocol v2 header, which names the client.
+    #[arg(long, value_name = "CIDR", value_delimiter = ',')]
+    pub proxy_protocol_from: Vec<ProxyNetwork>,
     /// Maximum number of open connections per cluster.
     #[arg(long, default_value_t = 10_000)]
     pub cluster_connections: usize,

@@ -11,7 +11,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tracing::Instrument;
 use wheelhouse_base::HostName;
-use wheelhouse_runtime::{proxy, trace_context};
+use wheelhouse_runtime::{proxies, proxy, trace_context};
 
 use crate::copy::one_way;
 use crate::drain::Member;
@@ -39,8 +39,12 @@ const KEEPALIVE_PROBES: u32 = 3;
 const MAX_UNSENT: u32 = 256 * 1024;
 
 /// Runs a connection to its end.
-pub(crate) async fn carry(endpoint: Arc<Endpoint>, mut admitted: Admitted, mut client: TcpStream, address: SocketAddr) {
+pub(crate) async fn carry(endpoint: Arc<Endpoint>, mut admitted: Admitted, mut client: TcpStream, peer: SocketAddr) {
     tune(&client);
+    let Ok(Ok(address)) = timeout(HELLO_TIME, proxies::client_address(&endpoint.proxies, peer, &mut client)).await else {
+        tracing::debug!(%peer, "load balancer sent no PROXY header");
+        return endpoint.metrics.ended("malformed");
+    };
     let result = match timeout(HELLO_TIME, read_hello(&mut client)).await {
         Err(_) => "slow",
         Ok(Err(_)) => "closed",

@@ -10,6 +10,7 @@ use parking_lot::{Mutex, RwLock};
 use tokio::net::TcpListener;
 use wheelhouse_base::{ClusterId, HostName};
 use wheelhouse_runtime::Tasks;
+use wheelhouse_runtime::proxies::ProxyNetwork;
 
 use crate::connection;
 use crate::drain::{Drain, Member};
@@ -31,6 +32,7 @@ pub struct Endpoint {
     pub table: RwLock<Table>,
     pub(crate) drain: Drain,
     pub(crate) pacing: Pacing,
+    pub(crate) proxies: Vec<ProxyNetwork>,
     pub(crate) silent: SilentHosts,
     pub(crate) table_changed: tokio::sync::Notify,
     limits: Limits,
@@ -59,6 +61,11 @@ struct Counts {
 
 impl Endpoint {
     pub fn new(base_domain: String, table: Table, limits: Limits, metrics: EndpointMetrics) -> Arc<Self> {
+        Self::behind(Vec::new(), base_domain, table, limits, metrics)
+    }
+
+    /// An endpoint that expects the PROXY protocol from `proxies`.
+    pub fn behind(proxies: Vec<ProxyNetwork>, base_domain: String, table: Table, limits: Limits, metrics: EndpointMetrics) -> Arc<Self> {
         let silent = SilentHosts::default();
         let table_changed = tokio::sync::Notify::new();
         Arc::new(Self {
@@ -67,6 +74,7 @@ impl Endpoint {
             table: RwLock::new(table),
             drain: Drain::default(),
             pacing: Pacing::new(limits.new_per_second),
+            proxies,
             silent,
             table_changed,
             limits,
