@@ -10,6 +10,7 @@ mod machine;
 pub mod process;
 mod proxy;
 mod service;
+pub mod site;
 mod stream;
 mod terraform;
 mod vm;

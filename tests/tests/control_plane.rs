@@ -18,6 +18,8 @@ mod claims;
 mod console;
 #[path = "disks/main.rs"]
 mod disks;
+#[path = "failover.rs"]
+mod failover;
 #[path = "histories.rs"]
 mod histories;
 #[path = "import.rs"]

@@ -49,7 +49,8 @@ def program_files(program: Path) -> dict[str, Entry]:
 
 
 def service_files() -> dict[str, Entry]:
-    files = {f"usr/share/wheelhouse/monitoring/{file.name}": Entry(file.read_bytes()) for file in (HERE / "monitoring").iterdir()}
+    shared = [file for folder in ("balancers", "monitoring") for file in (HERE / folder).iterdir()]
+    files = {f"usr/share/wheelhouse/{file.relative_to(HERE)}": Entry(file.read_bytes()) for file in shared}
     files["usr/share/wheelhouse/images/demo.tar"] = Entry(subprocess.check_output([CHECKOUT / "tools/demo-image", "wheelhouse.local/demo:1"]))
     files["usr/share/doc/wheelhouse/copyright.busybox"] = Entry(Path("/usr/share/doc/busybox-static/copyright").read_bytes())
     for page in output("git", "ls-files", ":(glob)*.md", "docs", "terraform/README.md").splitlines():

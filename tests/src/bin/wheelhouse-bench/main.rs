@@ -5,6 +5,7 @@
 //!   clusters   a service of its own: making clusters, memory and processor time while they idle
 //!   api        a service of its own: one cluster beside Kubernetes, row by row; then its leader's host killed and stopped
 //!   elections  a service of its own, twice: leader changes and a neighbour's writes while tenants apply large definitions
+//!   endpoint   three machines behind keepalived and HAProxy: the gap in writes when one restarts, is cut off or dies
 //!   neighbours a service for each load: one cluster's latency while another gets the most expensive requests
 //!   backup     services of its own: the archive's lag and cost, a clone, an export and a restore of a gigabyte
 //!   console    a service of its own: the console's pages in Chromium
@@ -26,6 +27,7 @@ mod backup;
 mod clusters;
 mod console;
 mod elections;
+mod endpoint;
 mod faults;
 mod figure;
 mod hollow;
@@ -48,10 +50,11 @@ use tokio::runtime::Runtime;
 
 type Part = fn(&Runtime) -> Result<()>;
 
-const PARTS: [(&str, Part); 11] = [
+const PARTS: [(&str, Part); 12] = [
     ("clusters", clusters::run),
     ("api", api::run),
     ("elections", elections::run),
+    ("endpoint", endpoint::run),
     ("neighbours", neighbours::run),
     ("backup", backup::run),
     ("console", console::run),
