@@ -69,8 +69,9 @@ fn export_and_diff_show_the_past(owner: &Owner, blue: &str, green: &str) {
     assert_eq!([&change["change"], &change["before"]["data"]["colour"], &change["after"]["data"]["colour"]], ["Changed", "blue", "green"]);
     let status = owner.api.get("/v1/clusters/shop/backup").json();
     let first = status["spans"][0]["from"]["time"].as_str().unwrap_or_else(|| panic!("no period: {status}"));
-    let page = owner.console.get("/clusters/shop/backups").body;
-    assert!(page.contains(first) && page.contains("Up to date") && page.contains("Lag"), "{page}");
+    let read = || Some(owner.console.get("/clusters/shop/backups").body).filter(|page| page.contains("Up to date"));
+    let page = until("the console shows that the leader has confirmed its backup", SOON, read);
+    assert!(page.contains(first) && page.contains("Lag"), "{page}");
 }
 
 fn namespace_is_restored_after_a_preview(owner: &Owner, blue: &str, green: &str) {

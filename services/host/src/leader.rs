@@ -172,7 +172,7 @@ impl LeaderContext {
 
     async fn purge_deleted_clusters(&self) {
         let system = self.client().identity(Identity::loopback()).user_agent("wheelhouse-purge");
-        Box::pin(backup::purge::run(self.host.backups.as_ref(), system)).await;
+        Box::pin(backup::purge::run(&self.host, system)).await;
     }
 
     async fn rotate_keys(&self) {

@@ -347,10 +347,14 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
             // Dropping the tasks aborts them, and the fence refuses what is still under way.
             leading = None;
         }
-        if now.here && leading.is_none() && replica.serves {
+        if now.here && leading.is_none() {
             let tasks = Tasks::with_budget(format!("{} leader", replica.id), replica.tasks.budget());
-            let context = LeaderContext { host: Arc::clone(&host), replica: Arc::clone(&replica), term: now.term };
-            tasks.spawn("leader", leader::run(context));
+            if replica.serves {
+                let context = LeaderContext { host: Arc::clone(&host), replica: Arc::clone(&replica), term: now.term };
+                tasks.spawn("leader", leader::run(context));
+            } else {
+                tasks.spawn("last-upload", crate::backup::upload_last_changes(Arc::clone(&host), Arc::clone(&replica)));
+            }
             leading = Some((now.term, tasks));
         }
         match (now.leader, leaderless) {

@@ -50,7 +50,9 @@ impl Report {
 
     fn replaces(&self, (old, written_at): &(Self, Instant)) -> bool {
         let is_usage_due = if written_at.elapsed() < USAGE_REFRESH { differs_much(&old.usage, &self.usage) } else { old.usage != self.usage };
-        is_usage_due || self.told != old.told || self.low_memory != old.low_memory || self.backup != old.backup
+        // Before a cluster stops, the fleet compares the revisions that were reported under its last order.
+        let is_awaited = !self.backup.archiving.serves() && (self.revision != old.revision || written_at.elapsed() >= USAGE_INTERVAL / 2);
+        is_usage_due || is_awaited || self.told != old.told || self.low_memory != old.low_memory || self.backup != old.backup
     }
 }
 
@@ -84,8 +86,9 @@ async fn round(host: &Host, written: &mut Written) -> usize {
         let is_leader = state.role == Role::Leader;
         let told = Told::State(state, is_leader.then(|| replica.stored_bytes()));
         let (usage, low_memory) = (replica.usage(is_leader), is_leader && replica.store.is_at_memory_ceiling());
-        let backup = if is_leader { replica.backup.report() } else { BackupReport::default() };
-        now.insert(name, Report { told, revision: replica.store.outline().revision(), usage, low_memory, backup });
+        let revision = replica.store.outline().revision();
+        let backup = replica.backup_report(is_leader, revision);
+        now.insert(name, Report { told, revision, usage, low_memory, backup });
     }
     for (name, cause) in host.faulted() {
         now.insert(name, Report::stopped(Told::State(State { fault: Some(cause), ..State::default() }, None)));
@@ -146,7 +149,9 @@ async fn write(system: &Client, name: &str, report: &Report) -> Result<(), Clien
         Told::State(..) => (false, reason::STARTING, "waiting for the leader".to_owned()),
     };
     let reading = Reading { kind: READY, status: Some(ready), reason: why, message };
-    conditions::set(&mut status.conditions, reading, object["metadata"]["generation"].as_i64().unwrap_or_default(), SystemClock.now());
+    for reading in [reading, report.backup.archiving.reading()] {
+        conditions::set(&mut status.conditions, reading, object["metadata"]["generation"].as_i64().unwrap_or_default(), SystemClock.now());
+    }
     // These fields are replaced as a whole, also by an empty value, which the struct leaves out.
     let mut status = serde_json::to_value(&status).unwrap_or_default();
     for field in ["voters", "usage", "lowMemory", "archiveProblem"] {

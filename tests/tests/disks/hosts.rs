@@ -68,7 +68,7 @@ pub fn until_all_replicas_serve(service: &Service, clusters: usize) {
     for host in HOSTS {
         until(&format!("{host} reports {running}"), SOON, || service.metrics(host).lines().any(|line| line == running).then_some(()));
     }
-    let query = ["get", "cpr", "-A", "--request-timeout=10s", "-o", "jsonpath={..reason}"];
+    let query = ["get", "cpr", "-A", "--request-timeout=10s", "-o", "jsonpath={..conditions[0].reason}"];
     let serving = vec!["Serving"; clusters * HOSTS.len()].join(" ");
     until("all replicas serve", SOON, || (service.operator().run(&query).out == serving).then_some(()));
 }

@@ -10,7 +10,7 @@ use wheelhouse_kinds::fleet::{Cluster, SYSTEM_NAMESPACE};
 use wheelhouse_kinds::plan::{DeleteOptions, Operation, PatchStrategy};
 use wheelhouse_kinds::view::{Key, ResourceName};
 
-use super::Subject;
+use super::{Subject, archiving};
 use crate::names::{BUNDLE_KEY, BUNDLE_TYPE, CLUSTER_LABEL, SECRETS, bundle_name};
 
 /// On the Secret: `<namespace>/<name>` of its Cluster.
@@ -81,19 +81,26 @@ pub(super) fn withdraw_offer(subject: &Subject<'_>) -> Option<Operation> {
     Some(Operation::Delete { resource: CONFIG_MAPS, key: Key::new(namespace, name), options: DeleteOptions::default() })
 }
 
-/// Keeps a deleted cluster's keys, and offers its tenant to undelete it. The host's `backup::purge` destroys both later.
+/// Keeps a deleted cluster's keys, and offers its tenant to undelete it if it has an archive. The host's `backup::purge` destroys both later.
 pub(super) fn keep_for_undelete(subject: &Subject<'_>, secret: &Secret) -> Vec<Operation> {
     let (cluster, namespace) = (&subject.cluster, subject.cluster.namespace());
     let mut operations = Vec::new();
     if Owner::of(secret).is_none_or(|owner| owner.deleted_at.is_none()) {
         operations.push(mark(secret, cluster, Some(subject.now)));
     }
-    let has_tenant = subject.view.get::<Namespace>("", namespace).is_some_and(|namespace| namespace.metadata.deletion_timestamp.is_none());
-    if has_tenant && subject.view.get::<ConfigMap>(namespace, &DeletedCluster::config_map_name(&subject.id)).is_none() {
+    let is_offered = subject.has_tenant() && archiving::can_be_undeleted(cluster);
+    if is_offered && subject.view.get::<ConfigMap>(namespace, &DeletedCluster::config_map_name(&subject.id)).is_none() {
         let object = DeletedCluster::of(cluster, subject.now).config_map(namespace);
         operations.push(Operation::Create { resource: CONFIG_MAPS, namespace: namespace.to_owned(), object });
     }
     operations
+}
+
+impl Subject<'_> {
+    /// False once the account is being deleted.
+    pub(super) fn has_tenant(&self) -> bool {
+        self.view.get::<Namespace>("", self.cluster.namespace()).is_some_and(|namespace| namespace.metadata.deletion_timestamp.is_none())
+    }
 }
 
 fn mark(secret: &Secret, owner: &Cluster, deleted_at: Option<Timestamp>) -> Operation {

@@ -10,6 +10,7 @@
 //!
 //! Memory after a leader change: empty. Proofs that failed are tried again at once; what was proven is in the status and stays.
 
+pub mod archiving;
 pub mod custody;
 mod limits;
 mod removal;
@@ -124,6 +125,7 @@ impl Reconciler for ClusterReconciler {
         let after = restores::after_replica_id(&subject.cluster);
         let superseded: Vec<_> = subject.replicas.extract_if(.., |replica| replica.spec.replica_id.0 <= after).collect();
         let mut plan = only(restores::retire(&subject, &superseded).into_iter().chain(custody::withdraw_offer(&subject)).collect());
+        plan.operations.extend(archiving::acknowledge_request(&subject));
         let placement = subject.placement();
         let settled = subject.order_members(&placement, &mut plan);
         let keyed = subject.ensure_keys(cx, memory, &mut plan);

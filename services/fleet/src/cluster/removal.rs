@@ -4,27 +4,21 @@ use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
 use serde_json::json;
 use std::time::Duration;
-use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
 use wheelhouse_kinds::fleet::cluster::FINALIZER;
 use wheelhouse_kinds::plan::{DeleteOptions, Operation, Plan};
 use wheelhouse_kinds::view::{Key, ResourceName};
 
-use super::{Subject, custody, replicas, restores};
+use super::{Subject, archiving, custody, replicas, restores};
 use crate::names::{ROLE_BINDINGS, ROLES, SECRETS, bundle_name};
 
 /// Whether a silent host has been given up meanwhile is looked at this often.
 const LOOK_AGAIN: Duration = Duration::from_secs(30);
 
-/// How long a deleted cluster keeps its replicas while its last changes cannot be archived.
-const ARCHIVE_TIMEOUT: Duration = Duration::from_secs(3600);
-
 pub(super) fn take_down(subject: &Subject<'_>) -> Plan {
     let mut plan = Plan::default();
-    let deleted_at = subject.cluster.metadata.deletion_timestamp.as_ref().map_or(subject.now, |at| Timestamp::from_secs(at.0.as_second()));
-    if restores::awaits_upload(subject) && subject.now.since(deleted_at) < ARCHIVE_TIMEOUT && !subject.replicas.iter().any(|replica| replica.is_deleting()) {
-        plan.requeue_at = Some(subject.now.plus(LOOK_AGAIN));
-        return plan;
+    if archiving::awaits_last_upload(subject) {
+        return Plan { operations: archiving::prepare_deletion(subject), requeue_at: Some(subject.now.plus(LOOK_AGAIN)), ..plan };
     }
     if !subject.replicas.is_empty() {
         for replica in &subject.replicas {

@@ -70,6 +70,7 @@ fn has_left(subject: &Subject<'_>, id: ReplicaId) -> bool {
 }
 
 /// Whether the stores of a suspended cluster must run. Only a leader can change the membership and send data to a new member.
+/// They also run until the last changes are archived.
 ///
 /// A move starts when replicas and members differ. It ends when all members vote and have caught up. What replicas report while they stop cannot
 /// start it again.
@@ -78,7 +79,7 @@ fn is_moving(subject: &Subject<'_>) -> bool {
         return false;
     }
     let members: BTreeSet<ReplicaId> = subject.cluster.spec.members.iter().map(|member| member.replica_id).collect();
-    if members != subject.replicas.iter().map(|replica| replica.spec.replica_id).collect() {
+    if members != subject.replicas.iter().map(|replica| replica.spec.replica_id).collect() || super::archiving::awaits_last_upload(subject) {
         return true;
     }
     let leader = leader(&subject.replicas).and_then(|replica| replica.status.as_ref());

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind, Restore, RestorePhase, RestoreStatus};
-use wheelhouse_kinds::fleet::conditions::{ARCHIVED, READY, Reading, reason};
+use wheelhouse_kinds::fleet::conditions::{READY, Reading, reason};
 use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica};
 use wheelhouse_kinds::plan::Operation;
 
@@ -98,22 +98,4 @@ pub(super) fn readiness(subject: &Subject<'_>, restore: Option<&RestoreStatus>) 
         RestorePhase::Failed | RestorePhase::Succeeded => return None,
     };
     Some(Reading { kind: READY, status: Some(false), reason, message })
-}
-
-/// What the leader says is wrong with the archive; empty if nothing is. `None` without an archive or a leader.
-fn archive_problem<'a>(subject: &'a Subject<'_>) -> Option<&'a str> {
-    let leader = replicas::leader(&subject.replicas).filter(|leader| subject.settings.has_archive && subject.serves(leader))?;
-    Some(&leader.status.as_ref()?.archive_problem)
-}
-
-/// Whether changes that an undelete would need are still on their way to the service's archive.
-pub(super) fn awaits_upload(subject: &Subject<'_>) -> bool {
-    let problem = archive_problem(subject).filter(|_| !subject.is_suspended());
-    problem.is_some_and(|problem| !["", NO_ARCHIVE].contains(&problem) && !problem.starts_with(OWN_BUCKET))
-}
-
-pub(super) fn archived(subject: &Subject<'_>) -> Option<Reading<'static>> {
-    let problem = archive_problem(subject).filter(|_| !subject.is_suspended())?;
-    let reason = if problem.is_empty() { reason::UP_TO_DATE } else { reason::BEHIND };
-    Some(Reading { kind: ARCHIVED, status: Some(problem.is_empty()), reason, message: problem.to_owned() })
 }

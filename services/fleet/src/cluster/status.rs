@@ -53,7 +53,7 @@ pub(super) fn report(subject: &Subject<'_>, placement: &Placement, cx: &Context<
     let within_limits = limits::within_limits(&status.usage, low_memory);
     conditions.retain(|condition| condition.type_ != WITHIN_LIMITS || within_limits.is_some());
     conditions.retain(|condition| condition.type_ != ARCHIVED || subject.settings.has_archive);
-    for reading in [placed, progressing, readiness].into_iter().chain(quota).chain(within_limits).chain(restores::archived(subject)) {
+    for reading in [placed, progressing, readiness].into_iter().chain(quota).chain(within_limits).chain(super::archiving::archived(subject)) {
         conditions::set(&mut conditions, reading, subject.cluster.generation(), subject.now);
     }
     status.conditions = conditions;

@@ -1,8 +1,8 @@
 //! What the bucket keeps for the recovery key: a cluster's keys, and enough to register the cluster again if the system cluster never archived it.
 
 use serde::{Deserialize, Serialize};
-use wheelhouse_archive::{Bucket, RecoveryKey};
-use wheelhouse_base::ClusterId;
+use wheelhouse_archive::{Bucket, Opened, RecoveryKey};
+use wheelhouse_base::{ClusterId, Revision};
 use wheelhouse_kinds::fleet::cluster::{ClusterSpec, DEFAULT_REPLICAS};
 use wheelhouse_kinds::fleet::control_plane_replica::{ClusterRef, ReplicaSpec};
 use wheelhouse_pki::{ClusterBundle, SealingKey};
@@ -19,6 +19,9 @@ pub struct Escrowed {
     /// Only the system cluster has it. Its CA is the service's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<ServiceSecrets>,
+    /// Of the group that wrote it. Hosts of an earlier build write their keys even when their group is superseded.
+    #[serde(default)]
+    pub founded: Revision,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -28,10 +31,13 @@ pub struct ServiceSecrets {
     pub operator_keys: Vec<[u8; 32]>,
     pub base_domain: String,
     pub endpoint: String,
+    /// The archive's location. Empty if an earlier build wrote the file.
+    #[serde(default)]
+    pub archive: String,
 }
 
 impl Escrowed {
-    pub fn new(bundle: &ClusterBundle, replica: &ReplicaSpec, host: &HostFile, operator_key: &SealingKey) -> Self {
+    pub fn new(bundle: &ClusterBundle, replica: &ReplicaSpec, host: &HostFile, operator_key: &SealingKey, location: &str, founded: Revision) -> Self {
         let spec = ClusterSpec {
             replicas: DEFAULT_REPLICAS,
             version: replica.version.clone(),
@@ -46,12 +52,40 @@ impl Escrowed {
             operator_keys: [Some(operator_key.clone()), operator_key.fallback()].iter().flatten().map(|key| *key.as_bytes()).collect(),
             base_domain: host.base_domain.clone(),
             endpoint: host.endpoint.clone(),
+            archive: location.to_owned(),
         });
-        Self { bundle: bundle.clone(), cluster_ref: replica.cluster_ref.clone(), spec, service }
+        Self { bundle: bundle.clone(), cluster_ref: replica.cluster_ref.clone(), spec, service, founded }
     }
 
     /// `None` if the bucket has no keys of the cluster.
     pub async fn open(bucket: &Bucket, cluster: &ClusterId, key: &RecoveryKey) -> anyhow::Result<Option<Self>> {
-        Ok(bucket.open_escrow(cluster, key).await?.map(|secrets| serde_json::from_slice(&secrets)).transpose()?)
+        Ok(Self::newest(&bucket.open_escrow(cluster, key).await?)?)
+    }
+
+    /// The last file of the latest group, even if an earlier group wrote one after it.
+    pub fn newest(opened: &Opened) -> serde_json::Result<Option<Self>> {
+        let all = opened.secrets.iter().map(|secrets| serde_json::from_slice::<Self>(secrets)).collect::<Result<Vec<_>, _>>()?;
+        Ok(all.into_iter().max_by_key(|escrowed| escrowed.founded))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use wheelhouse_base::{Clock, SystemClock};
+    use wheelhouse_pki::{Authority, RsaKey, Validity};
+
+    use super::*;
+
+    #[test]
+    fn keys_of_the_latest_group_win_over_a_later_file_of_an_earlier_build() {
+        let now = SystemClock.now();
+        let authority = Authority::create("test", Validity::lasting(now, std::time::Duration::from_secs(60))).unwrap();
+        let bundle = ClusterBundle::with_authority(ClusterId::system(), &authority, &RsaKey::generate().unwrap(), now).unwrap();
+        let outdated = json!({"bundle": bundle, "clusterRef": ClusterRef::default(), "spec": {}});
+        let mut recovered = outdated.clone();
+        recovered["founded"] = 7.into();
+        let secrets = [recovered, outdated].map(|file| file.to_string().into_bytes().into()).into();
+        assert_eq!(Escrowed::newest(&Opened { secrets, others: 0 }).unwrap().unwrap().founded, 7);
     }
 }

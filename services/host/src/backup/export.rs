@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::path::Path;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use wheelhouse_apiserver::Catalogue;
 use wheelhouse_apiserver::export::{Export, Exported};
 use wheelhouse_archive::{Archive, Bucket, Selection};
@@ -23,11 +23,15 @@ pub async fn run(flags: &ExportArchive) -> anyhow::Result<()> {
         Some(cluster) => cluster.clone(),
         None => only_cluster(&bucket).await?,
     };
-    let secrets = bucket.open_escrow(&cluster, &key).await?.with_context(|| format!("the archive has no cluster {cluster}"))?;
-    let keys = match serde_json::from_slice::<CopyKeys>(&secrets) {
-        Ok(copy) => copy.archive_keys,
-        Err(_) => serde_json::from_slice::<Escrowed>(&secrets)?.bundle.archive_keys(),
-    };
+    let opened = bucket.open_escrow(&cluster, &key).await?;
+    ensure!(!opened.secrets.is_empty(), "the archive has no cluster {cluster}");
+    let mut keys = Vec::new();
+    for secrets in &opened.secrets {
+        keys.extend(match serde_json::from_slice::<CopyKeys>(secrets) {
+            Ok(copy) => copy.archive_keys,
+            Err(_) => serde_json::from_slice::<Escrowed>(secrets)?.bundle.archive_keys(),
+        });
+    }
     let past = Archive::new(bucket, cluster.clone(), &keys).recall(flags.at, &Selection::default()).await?;
     write_snapshot(&past.state, &flags.out)?;
     eprintln!("Wrote {}: cluster {cluster} as of {}. It contains the cluster's Secrets.", flags.out.display(), past.point);

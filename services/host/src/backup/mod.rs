@@ -3,6 +3,7 @@
 //! ```text
 //! every replica:  timeline (when each revision was applied)      past.rs: exports and diffs for the API server
 //! the leader:     archiver ─▶ bucket ─▶ restore.rs ─▶ rules.rs (which records) ─▶ load.rs (transactions under the marker)
+//! on a stop:      stopping.rs (the last upload)                  stopped.rs: the system cluster's leader checks what has no leader
 //! `init`:         bucket + recovery key ─▶ recover/ ─▶ the system cluster's first state
 //! ```
 //!
@@ -13,24 +14,29 @@
 mod escrow;
 pub mod export;
 mod keys;
+mod leading;
 mod load;
 mod own_bucket;
 mod past;
+pub mod probe;
 pub mod purge;
 pub mod recover;
 mod restore;
 mod rules;
+mod source;
+mod stopped;
+mod stopping;
 mod urgency;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
-use wheelhouse_apiserver::{ApiServer, frozen};
+use wheelhouse_apiserver::ApiServer;
 use wheelhouse_archive::{Archive, Archiver, ArchiverParts, Bucket, Escrow, RecoveryPublicKey, Retention, Timeline};
-use wheelhouse_base::{Clock, Point, SystemClock};
+use wheelhouse_base::{Clock, Point, Revision, SystemClock};
+use wheelhouse_fleet::cluster::archiving::ReplicaReport;
 use wheelhouse_fleet::cluster::{NO_ARCHIVE, OWN_BUCKET};
 use wheelhouse_kinds::fleet::cluster::backup::RestoreStatus;
 use wheelhouse_pki::ClusterBundle;
@@ -42,14 +48,13 @@ use crate::config::ArchiveFlags;
 use crate::replica::Replica;
 
 pub(crate) use restore::Restorer;
-
-/// How long a stopping leader tries to upload its last changes.
-const LAST_UPLOAD: Duration = Duration::from_secs(3);
+pub(crate) use stopping::upload_last_changes;
 
 /// Where a host archives.
 #[derive(Clone)]
 pub struct Backups {
     bucket: Bucket,
+    location: String,
     recipient: RecoveryPublicKey,
     retention: Retention,
     /// The hash of the service's CA.
@@ -65,7 +70,8 @@ impl Backups {
         let Some((location, recipient)) = flags.checked()? else { return Ok(None) };
         let retention = Retention { days: flags.archive_days, daily_days: flags.archive_daily_days };
         let tenant_endpoints = flags.tenant_bucket_endpoints.clone();
-        Ok(Some(Self { bucket: Bucket::open(location)?, recipient, retention, service, tenant_endpoints, runtime: Handle::current() }))
+        let bucket = Bucket::open(location)?;
+        Ok(Some(Self { bucket, location: recover::canonical(location), recipient, retention, service, tenant_endpoints, runtime: Handle::current() }))
     }
 
     /// The replica's group must have its first state.
@@ -93,13 +99,16 @@ pub(crate) struct ReplicaBackup {
     copy: Mutex<Option<Result<Arc<Archiver>, String>>>,
     restore: Mutex<Option<RestoreStatus>>,
     loading: AtomicBool,
+    /// Of a leader that serves no clients: how the upload up to a revision went.
+    last_upload: Mutex<Option<(Revision, ReplicaReport)>>,
 }
 
-/// What a leader tells the fleet.
+/// What a replica tells the fleet.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct BackupReport {
     pub restore: Option<RestoreStatus>,
     pub archive_problem: String,
+    pub archiving: ReplicaReport,
 }
 
 impl ReplicaBackup {
@@ -109,7 +118,15 @@ impl ReplicaBackup {
         let past =
             past::ClusterPast { store: store.clone(), timeline: timeline.clone(), archive: archive.clone(), transit: server.transit().clone() };
         server.set_past(Arc::new(past));
-        Self { timeline, archive, archiver: Mutex::default(), copy: Mutex::default(), restore: Mutex::default(), loading: AtomicBool::new(false) }
+        Self {
+            timeline,
+            archive,
+            archiver: Mutex::default(),
+            copy: Mutex::default(),
+            restore: Mutex::default(),
+            loading: AtomicBool::new(false),
+            last_upload: Mutex::default(),
+        }
     }
 
     /// The quota does not apply meanwhile: a restore may be the way out of a full cluster, and its result was checked before.
@@ -117,32 +134,48 @@ impl ReplicaBackup {
         self.loading.load(Ordering::Relaxed)
     }
 
-    pub fn report(&self) -> BackupReport {
+    fn problem(&self) -> String {
         let problem = if self.archive.is_none() { Some(NO_ARCHIVE.to_owned()) } else { self.archiver().and_then(|archiver| archiver.problem()) };
         let of_copy = || self.copy.lock().clone()?.map_or_else(Some, |archiver| archiver.problem()).map(|problem| format!("{OWN_BUCKET}{problem}"));
-        BackupReport { restore: self.restore.lock().clone(), archive_problem: problem.or_else(of_copy).unwrap_or_default() }
+        problem.or_else(of_copy).unwrap_or_default()
     }
 
     fn archiver(&self) -> Option<Arc<Archiver>> {
         self.archiver.lock().clone()
     }
+
+    fn copy_archiver(&self) -> Option<Arc<Archiver>> {
+        self.copy.lock().clone()?.ok()
+    }
 }
 
 impl Replica {
-    /// Uploads what is still waiting, before a leader stops. A deleted or suspended cluster has no next leader to do it.
-    pub(crate) async fn archive_last_changes(&self) {
-        let leads = self.store.leadership().borrow().leader == Some(self.id.replica);
-        let has_state = || self.store.load().is_ok() && !frozen::is_frozen(&self.store.snapshot());
-        let Some(archiver) = self.backup.archiver().filter(|_| leads && has_state()) else { return };
-        match tokio::time::timeout(LAST_UPLOAD, archiver.flush()).await {
-            Ok(Ok(())) => {}
-            Ok(Err(error)) => tracing::warn!(replica = %self.id, error = error.detailed(), "failed to archive the last changes"),
-            Err(_) => tracing::warn!(replica = %self.id, "timed out archiving the last changes"),
+    /// `revision` is the one that is reported with it.
+    pub(crate) fn backup_report(&self, is_leader: bool, revision: Revision) -> BackupReport {
+        let backup = &self.backup;
+        let archiving = match (self.serves, is_leader) {
+            (true, true) if !backup.archiver().is_some_and(|archiver| archiver.has_backup()) => ReplicaReport::Starting,
+            (true, _) => ReplicaReport::Serving,
+            (false, true) => match backup.last_upload.lock().clone() {
+                Some((reached, report)) if reached >= revision => report,
+                _ => ReplicaReport::Quiet,
+            },
+            (false, false) => ReplicaReport::Quiet,
+        };
+        if is_leader {
+            BackupReport { restore: backup.restore.lock().clone(), archive_problem: backup.problem(), archiving }
+        } else {
+            BackupReport { archiving, ..BackupReport::default() }
         }
     }
 
     /// Called before each scrape of the host's metrics. Followers report 0.
     pub(crate) fn update_archive_metrics(&self, metrics: &Metrics) {
+        if self.id.cluster.is_system() {
+            let count = if self.store.leadership().borrow().here { stopped::count_unarchived(&self.store.snapshot()) } else { 0 };
+            let help = "Clusters whose condition Archived is false, own buckets aside. The system cluster's leader counts them.";
+            metrics.gauge("wheelhouse_clusters_not_archived", help, &[]).set(count as f64);
+        }
         if self.backup.archive.is_none() {
             return;
         }

@@ -11,6 +11,8 @@ use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 use wheelhouse_apiserver::stored;
 use wheelhouse_archive::{Archive, Archiver, Escrow, TenantBucket};
+use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
+use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
 use wheelhouse_mvcc::KeyValue;
 use wheelhouse_pki::SealingKey;
 use wheelhouse_store::Store;
@@ -19,6 +21,8 @@ use super::{Backups, keys};
 use crate::replica::Replica;
 
 pub const SECRET_KEY: &str = "/registry/core/secrets/kube-system/wheelhouse-backup-bucket";
+
+const PAUSED: &str = "not written while the recovered cluster is held";
 
 /// Between two clients, however fast the Secret changes. Building one reads the system's certificates.
 const REOPEN_PAUSE: Duration = Duration::from_secs(1);
@@ -32,11 +36,13 @@ pub struct CopyKeys {
 
 /// Archives as the Secret says, until it is dropped.
 pub async fn run(backups: &Backups, replica: &Replica) {
+    let mut orders = replica.orders();
     loop {
         let state = replica.store.snapshot();
         let (secret, revision) = (state.get(SECRET_KEY.as_bytes()).cloned(), state.revision());
         drop(state);
-        let copy = secret.map(|secret| open(backups, replica, &secret).map(Arc::new));
+        let paused = is_paused(&orders.borrow_and_update());
+        let copy = secret.map(|secret| if paused { Err(PAUSED.to_owned()) } else { open(backups, replica, &secret).map(Arc::new) });
         replica.backup.copy.lock().clone_from(&copy);
         let archiving = async {
             if let Some(Ok(archiver)) = &copy {
@@ -46,9 +52,15 @@ pub async fn run(backups: &Backups, replica: &Replica) {
         };
         tokio::select! {
             () = archiving => {}
+            () = async { drop(orders.wait_for(|orders| is_paused(orders) != paused).await) } => {}
             () = keys::changed(&replica.store, SECRET_KEY, revision) => tokio::time::sleep(REOPEN_PAUSE).await,
         }
     }
+}
+
+/// A rehearsal holds the clusters that it recovers. They have the ids of the real ones, whose copies they would take over.
+fn is_paused(orders: &ReplicaSpec) -> bool {
+    orders.held && orders.origin.as_ref().is_some_and(|origin| origin.kind == OriginKind::Recovery)
 }
 
 fn open(backups: &Backups, replica: &Replica, secret: &KeyValue) -> Result<Archiver, String> {

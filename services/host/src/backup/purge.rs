@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Secret;
 use serde_json::Value;
-use wheelhouse_base::{Clock, ClusterId, SystemClock, Timestamp};
+use wheelhouse_base::{Clock, ClusterId, Revision, SystemClock, Timestamp};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_fleet::cluster::custody::{DELETED_AT_LABEL, Owner};
 use wheelhouse_fleet::names::CLUSTER_LABEL;
@@ -13,6 +13,8 @@ use wheelhouse_kinds::fleet::cluster::backup::{DeletedCluster, UNDELETE_WINDOW};
 use wheelhouse_kinds::plan::DeleteOptions;
 
 use super::Backups;
+use super::stopped::Checker;
+use crate::host::Host;
 
 const FIRST_PASS: Duration = Duration::from_secs(60);
 const INTERVAL: Duration = Duration::from_secs(3600);
@@ -20,12 +22,31 @@ const INTERVAL: Duration = Duration::from_secs(3600);
 /// Between the end of the window and the purge, so that an undelete at its last moment still finds everything.
 const GRACE: Duration = Duration::from_secs(2 * 3600);
 
-/// Runs until it is dropped.
-pub async fn run(backups: Option<&Backups>, system: Client) {
-    let Some(backups) = backups else { return std::future::pending().await };
+/// Purges, and checks the archives of stopped clusters, until it is dropped.
+pub async fn run(host: &Host, system: Client) {
+    let Some(backups) = &host.backups else { return std::future::pending().await };
+    let checker = Checker { host, backups, system: &system };
+    tokio::join!(checker.run(), purge(backups, &system));
+}
+
+/// The cluster whose keys a Secret holds.
+pub(super) fn owner(secret: &Value) -> Option<(ClusterId, Owner)> {
+    let cluster = secret["metadata"]["labels"][CLUSTER_LABEL].as_str()?.parse().ok()?;
+    Some((cluster, Owner::of(&Secret { metadata: serde_json::from_value(secret["metadata"].clone()).ok()?, ..Secret::default() })?))
+}
+
+/// Fails unless the bucket belongs to the system cluster that returned `list`. The old hosts of a recovered service must change nothing there.
+pub(super) async fn check_ownership(backups: &Backups, list: &Value) -> anyhow::Result<()> {
+    backups.bucket.claim(&backups.service).await?;
+    let revision: Revision = list["metadata"]["resourceVersion"].as_str().unwrap_or_default().parse()?;
+    anyhow::ensure!(revision >= backups.bucket.founding(&ClusterId::system()).await?, "the service was recovered on other hosts");
+    Ok(())
+}
+
+async fn purge(backups: &Backups, system: &Client) {
     tokio::time::sleep(FIRST_PASS).await;
     loop {
-        if let Err(error) = pass(backups, &system, SystemClock.now()).await {
+        if let Err(error) = pass(backups, system, SystemClock.now()).await {
             tracing::warn!(error = format!("{error:#}"), "failed to purge deleted clusters; retrying");
         }
         tokio::time::sleep(INTERVAL).await;
@@ -36,9 +57,7 @@ async fn pass(backups: &Backups, system: &Client, now: Timestamp) -> anyhow::Res
     let secrets = system.api("", "v1", "secrets", SYSTEM_NAMESPACE);
     let list: Value = secrets.list(&ListOptions { label_selector: DELETED_AT_LABEL.to_owned(), ..ListOptions::default() }).await?;
     for item in list["items"].as_array().into_iter().flatten() {
-        let secret = Secret { metadata: serde_json::from_value(item["metadata"].clone())?, ..Secret::default() };
-        let cluster = item["metadata"]["labels"][CLUSTER_LABEL].as_str().and_then(|id| id.parse::<ClusterId>().ok());
-        let (Some(cluster), Some(Owner { namespace, deleted_at: Some(deleted_at), .. })) = (cluster, Owner::of(&secret)) else { continue };
+        let Some((cluster, Owner { namespace, deleted_at: Some(deleted_at), .. })) = owner(item) else { continue };
         let age = now.since(deleted_at);
         if age < UNDELETE_WINDOW || !backups.bucket.confirms(now).await? {
             continue;
@@ -48,10 +67,10 @@ async fn pass(backups: &Backups, system: &Client, now: Timestamp) -> anyhow::Res
             _ => {}
         }
         if age >= UNDELETE_WINDOW + GRACE {
-            backups.bucket.claim(&backups.service).await?;
+            check_ownership(backups, &list).await?;
             backups.bucket.purge(&cluster).await?;
-            let options = DeleteOptions { uid: secret.metadata.uid.clone(), ..DeleteOptions::default() };
-            secrets.delete(secret.metadata.name.as_deref().unwrap_or_default(), &options).await?;
+            let options = DeleteOptions { uid: item["metadata"]["uid"].as_str().map(str::to_owned), ..DeleteOptions::default() };
+            secrets.delete(item["metadata"]["name"].as_str().unwrap_or_default(), &options).await?;
             tracing::info!(%cluster, "destroyed the keys and the archive of a deleted cluster");
         }
     }

@@ -11,17 +11,15 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 use wheelhouse_apiserver::frozen::is_frozen;
 use wheelhouse_apiserver::past::{RecallError, Recalled};
-use wheelhouse_archive::{Archiver, Escrow};
+use wheelhouse_archive::Archiver;
 use wheelhouse_base::{Backoff, Moment, Point, Term};
 use wheelhouse_kinds::fleet::cluster::backup::{Restore, RestorePhase, RestoreStatus};
 use wheelhouse_kinds::fleet::cluster::storage_quota;
 use wheelhouse_mvcc::{Fence, RECORD_OVERHEAD, Snapshot, Txn};
 use wheelhouse_store::{CommitError, Store};
 
-use super::escrow::Escrowed;
 use super::keys::{self, FROZEN, Marker, RESTORED, Restored};
 use super::load::Loader;
-use super::own_bucket;
 use super::past::{ClusterPast, for_tenant};
 use super::rules::{self, InPlace, Records};
 use crate::host::Host;
@@ -81,10 +79,7 @@ impl<'a> Restorer<'a> {
 
     /// Archives until it is dropped.
     pub async fn archive(&self) {
-        if let Some((archiver, backups)) = self.archiver().ok().zip(self.host.backups.as_ref()) {
-            tokio::join!(archiver.run(), own_bucket::run(backups, self.replica));
-        }
-        std::future::pending().await
+        self.replica.archive(self.host).await;
     }
 
     /// Returns when something else, such as an import, has frozen the cluster.
@@ -267,21 +262,7 @@ impl<'a> Restorer<'a> {
     }
 
     fn archiver(&self) -> Result<Arc<Archiver>, RestoreError> {
-        self.start_archiver().ok_or(RestoreError::NoArchive)
-    }
-
-    /// The archiver of this leadership. It must not be asked for before the group has its first state.
-    fn start_archiver(&self) -> Option<Arc<Archiver>> {
-        let (backups, backup) = (self.host.backups.as_ref()?, &self.replica.backup);
-        let archive = backup.archive.clone()?;
-        let start = || {
-            let (bundle, orders) = (self.replica.bundle().clone(), self.replica.orders());
-            let (host, operator_key) = (self.host.file.clone(), self.host.keys.operator.clone());
-            let secrets = move || keys::encode(&Escrowed::new(&bundle, &orders.borrow(), &host, &operator_key.get())).to_vec().into();
-            let escrow = Escrow { service: backups.service.clone(), recipient: backups.recipient.clone(), secrets: Box::new(secrets) };
-            Arc::new(backups.archiver(self.replica, archive, escrow))
-        };
-        Some(Arc::clone(backup.archiver.lock().get_or_insert_with(start)))
+        self.replica.archiver(self.host).ok_or(RestoreError::NoArchive)
     }
 
     fn report(&self, status: RestoreStatus) {

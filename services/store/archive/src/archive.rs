@@ -50,8 +50,7 @@ impl Archive {
     pub async fn catalog(&self) -> Result<Catalog, ArchiveError> {
         let folder = cluster_folder(&self.cluster);
         let listed = self.bucket.objects.list(&folder).await?;
-        let name = |name: &str| Name::parse(name.strip_prefix(&folder)?.strip_prefix('/')?);
-        Ok(self.compute(|| Catalog::new(listed.iter().filter_map(|object| Some((name(&object.name)?, object.bytes, object.written))))).await)
+        Ok(self.compute(|| Catalog::of_listing(&folder, &listed)).await)
     }
 
     /// Stores a state as a run of its own.

@@ -3,29 +3,31 @@
 //! ```text
 //! history ─▶ segments, every few seconds ─┐
 //! state   ─▶ a base, when the log is long ├─▶ the current run
-//!            merging and retention       ─┘
+//!            checks, merging, retention  ─┘
 //! ```
 //!
 //! The three run side by side, so that a large base does not delay the segments. The store's own history is the only buffer: if it is compacted
 //! while the bucket is away, the moments in between are lost, and a new run starts with the present.
 
+mod attach;
+mod upkeep;
+
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
 use wheelhouse_base::{Backoff, Point, Revision, Timestamp};
 use wheelhouse_mvcc::{Event, Snapshot};
 use wheelhouse_store::{ReadError, Store};
 use zeroize::Zeroizing;
 
-use crate::catalog::Run;
 use crate::codec::{self, Digest};
-use crate::names::{Base, Name, RunId, Segment};
+use crate::names::{Name, RunId, Segment};
 use crate::pending::{CUT_AFTER, Pending, SEGMENT_BYTES};
 use crate::timeline::FOR_EVER;
-use crate::{Archive, ArchiveError, Catalog, Committed, RecoveryPublicKey, Retention, Timeline, Urgency};
+use crate::{Archive, ArchiveError, Committed, RecoveryPublicKey, Retention, Timeline, Urgency};
 
 const RETRY: Backoff = Backoff { first: Duration::from_millis(250), max: Duration::from_secs(5) };
 
@@ -37,9 +39,6 @@ const MIN_LOG_BYTES: u64 = 64 << 20;
 
 /// A cluster that changes gets a base this often, so that older ones can expire.
 const BASE_INTERVAL: Duration = Duration::from_secs(86_400);
-
-/// Between merges while a cluster changes. Its archive then has at most 720 small segments.
-const TIDY_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// Each gap is an object, so further ones in a segment are merged with the last.
 const MAX_GAPS: usize = 16;
@@ -77,6 +76,7 @@ pub struct Archiver {
     basing: tokio::sync::Mutex<()>,
     progress: Mutex<Progress>,
     uploaded: Notify,
+    is_superseded: watch::Sender<bool>,
 }
 
 #[derive(Default)]
@@ -105,6 +105,15 @@ struct Progress {
     last_error: String,
     /// Uploads so far.
     uploads: u64,
+    last_upload: Timestamp,
+    /// A check did not find what was uploaded, and it has not been replaced yet.
+    is_lost: bool,
+}
+
+impl Progress {
+    fn has_base(&self) -> bool {
+        self.run.is_some_and(|run| run.base.is_ok())
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -117,7 +126,14 @@ struct RunProgress {
 
 impl Archiver {
     pub fn new(parts: ArchiverParts) -> Self {
-        Self { parts, log: Default::default(), basing: Default::default(), progress: Default::default(), uploaded: Notify::new() }
+        Self {
+            parts,
+            log: Default::default(),
+            basing: Default::default(),
+            progress: Default::default(),
+            uploaded: Notify::new(),
+            is_superseded: watch::Sender::new(false),
+        }
     }
 
     /// Runs until the store stops. Cancel-safe.
@@ -125,15 +141,20 @@ impl Archiver {
         tokio::select! {
             () = self.write_segments() => {}
             () = self.write_bases() => {}
-            () = self.tidy() => {}
+            () = self.keep_up() => {}
         }
     }
 
     /// Makes the store's present state restorable, without waiting for anything to become due.
     pub async fn flush(&self) -> Result<(), ArchiveError> {
         self.flush_log().await?;
-        let has_base = self.progress.lock().run.is_some_and(|run| run.base.is_ok());
-        if has_base { Ok(()) } else { self.write_base_if_due().await }
+        if self.has_backup() { Ok(()) } else { self.write_base_if_due().await }
+    }
+
+    /// Returns when a later group of the cluster has written to the archive. Nothing is uploaded from then on.
+    pub async fn superseded(&self) {
+        // The sender is a part of `self`.
+        let _ = self.is_superseded.subscribe().wait_for(|is_superseded| *is_superseded).await;
     }
 
     /// The time of the oldest change that a recovery would lose now, heartbeats aside.
@@ -142,12 +163,26 @@ impl Archiver {
         progress.waiting_since.into_iter().chain(progress.run.and_then(|run| run.base.err())).min()
     }
 
+    /// Whether this leader has found or written a state that can be restored.
+    pub fn has_backup(&self) -> bool {
+        self.progress.lock().has_base()
+    }
+
     /// Why the archive is behind, for the tenant. `None` while it keeps up.
     pub fn problem(&self) -> Option<String> {
-        let since = self.behind_since()?;
+        let (since, now) = (self.behind_since()?, self.parts.timeline.now());
         let progress = self.progress.lock();
-        let is_behind = progress.failures >= REPORTED_FAILURES || self.parts.timeline.now().since(since) >= BEHIND_AFTER;
-        let cause = if progress.failures > 0 { &progress.last_error } else { "uploads are slow" };
+        let is_writing_base = progress.run.is_some_and(|run| run.base.is_err());
+        let cause = match progress.failures {
+            0 if is_writing_base || now.since(progress.last_upload) < BEHIND_AFTER => "uploads are slow",
+            0 => "the backup bucket does not answer",
+            _ => &progress.last_error,
+        };
+        if progress.is_lost {
+            let cause = if progress.failures > 0 { cause } else { "uploading it again" };
+            return Some(format!("the latest backup is missing from the bucket: {cause}"));
+        }
+        let is_behind = progress.failures >= REPORTED_FAILURES || now.since(since) >= BEHIND_AFTER;
         is_behind.then(|| format!("changes since {} are not archived: {cause}", wheelhouse_base::rfc3339(Timestamp::from_secs(since.as_secs()))))
     }
 
@@ -198,40 +233,6 @@ impl Archiver {
         }
     }
 
-    /// Makes no request for a cluster that has not changed and has nothing left to expire.
-    async fn tidy(&self) {
-        let (mut uploads, mut next_pass) = (None, None);
-        loop {
-            // Spread out, because a host's leaderships all begin at once.
-            sleep(TIDY_INTERVAL.mul_f64(rand::random_range(0.5..1.0))).await;
-            let (now, uploaded) = (self.parts.timeline.now(), self.progress.lock().uploads);
-            if uploads == Some(uploaded) && next_pass.is_none_or(|due| now < due) {
-                continue;
-            }
-            match self.parts.archive.tidy(self.parts.retention, now).await {
-                Ok(tidied) => {
-                    (uploads, next_pass) = (Some(uploaded), tidied.will_expire.then(|| now.plus(BASE_INTERVAL)));
-                    if tidied.needs_base {
-                        self.repair(now).await;
-                    }
-                }
-                Err(error) => tracing::warn!(cluster = %self.parts.archive.cluster, error = error.detailed(), "failed to tidy the archive; retrying"),
-            }
-        }
-    }
-
-    /// Whatever removed a piece may have removed the keys too.
-    async fn repair(&self, now: Timestamp) {
-        self.log.lock().await.escrowed.clear();
-        while let Err(error) = self.flush_log().await {
-            self.back_off(&error).await;
-        }
-        if let Some(run) = &mut self.progress.lock().run {
-            run.base = Err(now);
-        }
-        self.uploaded.notify_one();
-    }
-
     async fn back_off(&self, error: &ArchiveError) {
         let archive = &self.parts.archive;
         archive.metrics.counter("wheelhouse_archive_failures_total", "Failed attempts to write to the cluster's archive.", &[]).increment();
@@ -252,15 +253,22 @@ impl Archiver {
         let mut log = self.log.lock().await;
         let Escrow { service, recipient, secrets } = &self.parts.escrow;
         let (archive, secrets) = (&self.parts.archive, secrets());
-        if secrets != log.escrowed {
-            archive.bucket.claim(service).await?;
-            archive.bucket.escrow(&archive.cluster, recipient, &secrets, self.parts.timeline.now()).await?;
-            log.escrowed = secrets;
-        }
         let mut state = self.parts.store.snapshot();
         let mut cursor = match log.cursor.filter(|cursor| state.history_since(cursor.revision).is_ok()) {
-            Some(cursor) => cursor,
-            None => self.attach(&mut state).await?,
+            Some(cursor) if secrets == log.escrowed => cursor,
+            continued => {
+                archive.bucket.claim(service).await?;
+                // Before the keys are written: those of a superseded group would pass for the newest.
+                let catalog = self.fenced_catalog().await?;
+                if secrets != log.escrowed {
+                    archive.bucket.escrow(&archive.cluster, recipient, &secrets, self.parts.timeline.now()).await?;
+                    log.escrowed = secrets;
+                }
+                match continued {
+                    Some(cursor) => cursor,
+                    None => self.attach(&catalog, &mut state).await?,
+                }
+            }
         };
         log.cursor = Some(cursor);
         while cursor.revision < state.revision() {
@@ -269,78 +277,11 @@ impl Archiver {
         }
         let mut progress = self.progress.lock();
         progress.waiting_since = None;
-        if progress.run.is_some_and(|run| run.base.is_ok()) {
+        if progress.has_base() {
             progress.failures = 0;
+            progress.is_lost = false;
         }
         Ok(cursor.revision)
-    }
-
-    /// Continues the newest run if `state` continues it, or else opens a new one. `state` may be replaced with a newer one.
-    async fn attach(&self, state: &mut Snapshot) -> Result<Cursor, ArchiveError> {
-        let catalog = self.parts.archive.catalog().await?;
-        if catalog.runs.last().is_some_and(|run| run.id.founded > self.parts.founded) {
-            return Err(ArchiveError::Superseded);
-        }
-        if let Some(cursor) = self.resume(&catalog, state).await? {
-            return Ok(cursor);
-        }
-        // The archive may be ahead only because this replica was deposed. After a barrier, it is not.
-        // A state that is ahead needs none, which matters to the last upload of a deleted cluster, whose quorum is gone.
-        if catalog.runs.last().is_some_and(|run| run.end().revision > state.revision()) {
-            *state = self.parts.store.barrier().await.map_err(|_| ArchiveError::NoQuorum)?;
-            if let Some(cursor) = self.resume(&catalog, state).await? {
-                return Ok(cursor);
-            }
-        }
-        self.close_previous_run(&catalog).await?;
-        let run = RunId { founded: self.parts.founded, random: rand::random() };
-        let known = Point { revision: state.revision(), time: self.parts.timeline.time_of(state.revision()) };
-        let cursor = Cursor { run, revision: state.revision(), digest: self.parts.archive.digest(state).await, known };
-        tracing::info!(cluster = %self.parts.archive.cluster, revision = cursor.revision, "starting a new run of the archive");
-        let since = self.behind_since().unwrap_or_else(|| self.parts.timeline.now());
-        self.begin(RunProgress { id: run, base: Err(since), log_bytes: 0 });
-        Ok(cursor)
-    }
-
-    /// A group that was rebuilt from a run's last state continues that state, so it covers the time in between.
-    async fn close_previous_run(&self, catalog: &Catalog) -> Result<(), ArchiveError> {
-        let previous = catalog.runs.iter().rfind(|run| !run.bases.is_empty()).filter(|run| run.id.founded < self.parts.founded);
-        match previous.zip(self.parts.rebuilt_from) {
-            Some((run, at)) if run.end().revision == at.revision => self.parts.archive.put(Name::Idle(Base { run: run.id, at }), &[]).await,
-            _ => Ok(()),
-        }
-    }
-
-    async fn resume(&self, catalog: &Catalog, state: &Snapshot) -> Result<Option<Cursor>, ArchiveError> {
-        let Some(run) = catalog.runs.last().filter(|run| run.id.founded == self.parts.founded) else { return Ok(None) };
-        let end = run.end();
-        let Ok(then) = state.at(end.revision) else { return Ok(None) };
-        let digest = match self.digest_at_end(run, end).await {
-            Err(ArchiveError::Damaged { .. }) => return Ok(None),
-            digest => digest?,
-        };
-        if digest != self.parts.archive.digest(&then).await {
-            return Ok(None);
-        }
-        let base = run.bases.last().filter(|_| run.spans().last().is_some_and(|span| span.to.revision == end.revision));
-        let log_bytes = base.map_or(0, |base| run.chain(base.at.revision).iter().map(|(_, bytes)| bytes).sum());
-        self.begin(RunProgress { id: run.id, base: base.map(|base| base.at.time).ok_or(end.time), log_bytes });
-        Ok(Some(Cursor { run: run.id, revision: end.revision, digest, known: end }))
-    }
-
-    async fn digest_at_end(&self, run: &Run, end: Point) -> Result<Digest, ArchiveError> {
-        let archive = &self.parts.archive;
-        match run.segments.iter().find(|(segment, _)| segment.last == end) {
-            Some((segment, _)) => archive.get(Name::Segment(*segment), |body| Some(codec::decode_segment(body)?.pop()?.digest)).await,
-            None => archive.get(Name::Index(Base { run: run.id, at: end }), |body| Some(codec::decode_index(body)?.digest)).await,
-        }
-    }
-
-    fn begin(&self, run: RunProgress) {
-        self.progress.lock().run = Some(run);
-        if run.base.is_err() {
-            self.uploaded.notify_one();
-        }
     }
 
     /// `state` has history after the cursor.
@@ -375,6 +316,7 @@ impl Archiver {
         archive.put(Name::Segment(segment), &body).await?;
         let mut progress = self.progress.lock();
         progress.uploads += 1;
+        progress.last_upload = timeline.now();
         progress.waiting_since = progress.waiting_since.map(|since| since.max(segment.last.time));
         if let Some(run) = &mut progress.run {
             run.log_bytes += body.len() as u64;
@@ -397,6 +339,7 @@ impl Archiver {
         if let Some(current) = progress.run.as_mut().filter(|current| current.id == run.id) {
             *current = RunProgress { base: Ok(timeline.now()), log_bytes: current.log_bytes.saturating_sub(run.log_bytes), ..run };
             progress.failures = 0;
+            progress.is_lost = false;
         }
         Ok(())
     }

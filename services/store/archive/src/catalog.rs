@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use wheelhouse_base::{Moment, Point, Revision, Span, Timestamp};
 
+use crate::Listed;
 use crate::names::{Base, Name, RunId, Segment};
 
 #[derive(Clone, Debug, Default)]
@@ -44,6 +45,11 @@ pub(crate) fn includes(moment: Moment, point: Point) -> bool {
 }
 
 impl Catalog {
+    pub(crate) fn of_listing(folder: &str, listed: &[Listed]) -> Self {
+        let name = |name: &str| Name::parse(name.strip_prefix(folder)?.strip_prefix('/')?);
+        Self::new(listed.iter().filter_map(|object| Some((name(&object.name)?, object.bytes, object.written))))
+    }
+
     /// From each object's name, size and time of upload.
     pub(crate) fn new(objects: impl IntoIterator<Item = (Name, u64, Timestamp)>) -> Self {
         let (mut runs, mut parts) = (BTreeMap::new(), Vec::new());
@@ -75,6 +81,11 @@ impl Catalog {
     /// The last archived change. A run that has no base yet does not count.
     pub fn end(&self) -> Option<Point> {
         self.runs.iter().rfind(|run| !run.bases.is_empty()).map(Run::end)
+    }
+
+    /// The revision at which the newest group was founded, or 0.
+    pub fn founding(&self) -> Revision {
+        self.runs.last().map_or(0, |run| run.id.founded)
     }
 
     pub fn reaches(&self, revision: Revision) -> bool {

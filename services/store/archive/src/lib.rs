@@ -4,7 +4,8 @@
 //! store ─▶ Timeline (when) ─▶ Archiver ─▶ segments and bases ─▶ Bucket ─▶ Archive::recall ─▶ a past state
 //!
 //! wheelhouse/1/service                                   which service writes here
-//!              keys/<cluster>/<time>-<fingerprint>       the cluster's keys, for the recovery key alone
+//!              watch/canary                              tells hosts that the bucket was emptied
+//!              keys/<cluster>/<time>-<fingerprints>      the cluster's keys, for the recovery key alone
 //!              cluster/<cluster>/<run>/base/<point>      the index of a whole state; written after its parts
 //!                                     /part/<point>/<n>  its records in key order
 //!                                     /log/<point>-<point>   every revision from the first to the last
@@ -24,10 +25,12 @@
 mod archive;
 mod archiver;
 mod bucket;
+mod canary;
 mod catalog;
 mod codec;
 mod envelope;
 mod error;
+mod escrow;
 mod names;
 mod objects;
 mod pending;
@@ -42,8 +45,10 @@ mod timeline;
 pub use archive::Archive;
 pub use archiver::{Archiver, ArchiverParts, Escrow};
 pub use bucket::Bucket;
+pub use canary::BucketWatch;
 pub use catalog::Catalog;
 pub use error::ArchiveError;
+pub use escrow::{KeyFiles, Opened};
 pub use objects::{Listed, Objects, OpenError};
 pub use pending::{CUT_AFTER, Urgency};
 pub use recall::{Recalled, Selection};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use futures::{Stream, StreamExt, stream};
-use wheelhouse_base::{Moment, Point};
+use wheelhouse_base::{Moment, Point, Revision};
 use wheelhouse_mvcc::codec::Header;
 use wheelhouse_mvcc::{KeyRange, KeyValue, RECORD_OVERHEAD, Snapshot, State};
 use wheelhouse_runtime::budget::{Account, Charge};
@@ -13,7 +13,7 @@ use crate::bucket::AT_ONCE;
 use crate::catalog::{Route, includes};
 use crate::codec::{self, Digest};
 use crate::names::{Base, Name};
-use crate::{Archive, ArchiveError};
+use crate::{Archive, ArchiveError, Catalog};
 
 /// The archive does not keep leases. A hosted cluster uses them only to expire Events, after an hour.
 const LEASE_SECONDS: i64 = 3600;
@@ -59,6 +59,16 @@ impl Archive {
             excluded.iter().for_each(|piece| catalog.exclude(*piece));
         }
         Err(ArchiveError::Unreachable { moment, damage, spans: catalog.spans() })
+    }
+
+    /// Whether the bucket has every piece that leads to `revision`. Reads only the index of a base.
+    pub async fn holds(&self, catalog: &Catalog, revision: Revision) -> Result<bool, ArchiveError> {
+        let Some(route) = catalog.route(Moment::Revision(revision)) else { return Ok(false) };
+        match self.get(Name::Index(route.base), codec::decode_index).await {
+            Ok(index) => Ok(catalog.parts.iter().filter(|(base, ..)| *base == route.base).count() >= index.first_keys.len()),
+            Err(ArchiveError::Damaged { .. }) => Ok(false),
+            Err(error) => Err(error),
+        }
     }
 
     /// Reads a base back and checks its digest, without keeping its records.

@@ -6,6 +6,7 @@ use wheelhouse_kinds::fleet::cluster::backup::{DeletedCluster, Origin, RestorePh
 use wheelhouse_kinds::fleet::conditions::ARCHIVED;
 
 use super::*;
+use crate::cluster::archiving::{self, ReplicaReport, SKIP_ANNOTATION, UPLOAD_AGAIN_ANNOTATION};
 use crate::names::NAMESPACES;
 
 fn archived() -> World {
@@ -34,6 +35,42 @@ impl World {
     /// Replica ids with whether each is suspended and whether it is being deleted.
     fn roster(&self) -> Vec<(u64, bool, bool)> {
         self.replicas().iter().map(|replica| (replica.spec.replica_id.0, replica.spec.suspended, replica.is_deleting())).collect()
+    }
+
+    fn delete(&mut self) {
+        self.ask(json!({"metadata": {"deletionTimestamp": wheelhouse_base::rfc3339(self.now)}}));
+    }
+
+    fn reports(&mut self, id: u64, revision: u64, report: ReplicaReport) {
+        let replica = self.replicas().into_iter().find(|replica| replica.spec.replica_id.0 == id).unwrap();
+        let mut reported = replica.status.clone().unwrap().conditions;
+        conditions::set(&mut reported, report.reading(), replica.generation(), self.now);
+        self.replica_reports(id, json!({"revision": revision, "conditions": reported}));
+    }
+
+    /// The followers are quiet, and the leader has this to say.
+    fn all_report(&mut self, report: ReplicaReport) {
+        self.reports(2, 7, ReplicaReport::Quiet);
+        self.reports(3, 7, ReplicaReport::Quiet);
+        self.reports(1, 7, report);
+    }
+
+    /// The replicas whose stores run without clients.
+    fn moving(&self) -> usize {
+        self.replicas().iter().filter(|replica| replica.spec.suspended && replica.spec.moving).count()
+    }
+
+    fn archived_message(&self) -> String {
+        archiving::condition(&self.cluster()).unwrap().message.clone()
+    }
+
+    /// Finishes a deletion, and returns whether it can be undone.
+    fn is_offered(&mut self) -> bool {
+        let name = DeletedCluster::config_map_name(&self.cluster().cluster_id());
+        self.destroy_deleted();
+        self.settle();
+        assert_eq!(self.view.get::<Cluster>(KEY.0, KEY.1), None);
+        self.view.get::<ConfigMap>(KEY.0, &name).is_some()
     }
 
     fn replace_cluster(&mut self, mut cluster: Cluster) {
@@ -76,14 +113,17 @@ fn lost_group_is_stopped_at_once_and_deleted_only_when_the_new_one_serves() {
 }
 
 #[test]
-fn deletion_waits_for_the_archive_and_can_be_undone() {
+fn deletion_waits_for_the_last_upload_and_can_be_undone() {
     let mut world = archived();
     let id = world.cluster().cluster_id();
-    world.replica_reports(1, json!({"archiveProblem": "the bucket is away"}));
-    assert_eq!(world.condition(ARCHIVED), ("False".into(), reason::BEHIND.into()));
-    world.ask(json!({"metadata": {"deletionTimestamp": wheelhouse_base::rfc3339(world.now)}}));
+    world.delete();
+    assert_eq!((world.roster(), world.moving()), (vec![(1, true, false), (2, true, false), (3, true, false)], 3));
+    world.all_report(ReplicaReport::Failing("the bucket is away".into()));
+    world.now = world.now.plus(Duration::from_secs(7200));
+    world.settle();
+    assert_eq!(world.archived_message(), "waiting to archive the last changes: the bucket is away");
     assert!(world.roster().iter().all(|(_, _, is_deleting)| !is_deleting));
-    world.replica_reports(1, json!({"archiveProblem": null}));
+    world.all_report(ReplicaReport::Complete);
     world.destroy_deleted();
     world.settle();
 
@@ -122,9 +162,81 @@ fn clone_that_failed_to_load_leaves_nothing_behind() {
     world.ask(json!({"spec": {"origin": Origin::clone_of(ClusterId::from_random(1), Moment::Latest)}}));
     world.replica_reports(1, json!({"restore": {"id": "origin-0", "phase": "Failed"}}));
     let id = world.cluster().cluster_id();
-    world.ask(json!({"metadata": {"deletionTimestamp": wheelhouse_base::rfc3339(world.now)}}));
+    world.delete();
+    world.all_report(ReplicaReport::Missing("nothing is archived".into()));
     world.destroy_deleted();
     world.settle();
     assert!(world.view.get::<Secret>(SYSTEM_NAMESPACE, &bundle_name(&id)).is_none());
     assert!(world.view.get::<ConfigMap>(KEY.0, &DeletedCluster::config_map_name(&id)).is_none());
+}
+
+#[test]
+fn suspended_stores_run_until_the_leader_has_archived_what_every_replica_acknowledged() {
+    let mut world = archived();
+    world.ask(json!({"spec": {"suspended": true}}));
+    assert_eq!((world.moving(), world.condition(ARCHIVED).0), (3, "Unknown".into()));
+    world.reports(1, 7, ReplicaReport::Complete);
+    world.reports(2, 7, ReplicaReport::Quiet);
+    world.reports(3, 7, ReplicaReport::Serving);
+    assert_eq!(world.archived_message(), "waiting for the replica on c before the last upload");
+    world.reports(3, 8, ReplicaReport::Quiet);
+    assert_eq!(world.moving(), 3);
+    world.reports(1, 8, ReplicaReport::Complete);
+    assert_eq!((world.moving(), world.condition(ARCHIVED)), (0, ("True".into(), "Complete".into())));
+
+    assert_eq!([true, false].map(|is_whole| archiving::needs_upload(&world.cluster(), is_whole)), [false, true]);
+    world.ask(json!({"metadata": {"annotations": {UPLOAD_AGAIN_ANNOTATION: "true"}}}));
+    assert_eq!((world.moving(), world.cluster().annotation(UPLOAD_AGAIN_ANNOTATION)), (3, None), "the earlier reports do not count");
+    world.all_report(ReplicaReport::Complete);
+    world.delete();
+    assert!(world.is_offered());
+}
+
+#[test]
+fn deletion_gives_up_when_it_is_forced_or_has_had_no_leader_for_an_hour() {
+    let mut forced = archived();
+    forced.delete();
+    forced.all_report(ReplicaReport::Failing("the bucket is away".into()));
+    forced.ask(json!({"metadata": {"annotations": {SKIP_ANNOTATION: "true"}}}));
+    assert_eq!(forced.archived_message(), "the last changes may not be archived: the operator has skipped the upload");
+    assert!(forced.is_offered());
+
+    let mut leaderless = archived();
+    leaderless.replica_reports(1, json!({"role": "Unknown"}));
+    leaderless.delete();
+    assert_eq!(leaderless.archived_message(), "waiting for a leader to archive the last changes");
+    leaderless.now = leaderless.now.plus(Duration::from_secs(3600));
+    leaderless.settle();
+    assert!(leaderless.is_offered());
+}
+
+#[test]
+fn cluster_whose_leader_has_no_archive_is_not_offered_for_an_undelete() {
+    let mut world = archived();
+    world.delete();
+    world.all_report(ReplicaReport::Missing(NO_ARCHIVE.into()));
+    assert!(!world.is_offered());
+}
+
+#[test]
+fn host_of_an_earlier_build_is_not_waited_for() {
+    let mut world = archived();
+    world.ask(json!({"spec": {"suspended": true}}));
+    for replica in world.replicas() {
+        let mut reported = replica.status.clone().unwrap().conditions;
+        reported[0].observed_generation = Some(replica.generation());
+        world.replica_reports(replica.spec.replica_id.0, json!({"conditions": reported}));
+    }
+    assert_eq!((world.moving(), world.condition(ARCHIVED)), (0, ("False".into(), "Incomplete".into())));
+}
+
+#[test]
+fn archived_is_unknown_until_a_leader_has_a_backup() {
+    let mut world = archived();
+    world.replica_reports(1, json!({"role": "Unknown"}));
+    world.reports(1, 7, ReplicaReport::Starting);
+    world.replica_reports(1, json!({"role": "Leader"}));
+    assert_eq!((world.condition(ARCHIVED).0, world.archived_message()), ("Unknown".into(), "waiting for the first upload".into()));
+    world.reports(1, 7, ReplicaReport::Serving);
+    assert_eq!(world.condition(ARCHIVED), ("True".into(), reason::UP_TO_DATE.into()));
 }

@@ -3,6 +3,8 @@
 //! The recovery key opens the system cluster's keys, and with them its last archived state. That state is changed so that every cluster is loaded
 //! from its own archive on new replicas, and is left in the data directory for the system cluster's first leader.
 
+mod check;
+mod rehearsal;
 mod system_state;
 
 use std::collections::BTreeMap;
@@ -18,9 +20,14 @@ use wheelhouse_base::{Clock, ClusterId, Moment, SystemClock, rfc3339};
 use wheelhouse_pki::{ClusterBundle, SealingKey};
 
 use super::escrow::Escrowed;
-use crate::config::{ArchiveSource, Init};
+use crate::config::Init;
 use crate::directory::Directory;
 use crate::init;
+
+pub use check::check;
+pub use rehearsal::Purpose;
+pub(super) use rehearsal::canonical;
+pub(super) use system_state::decode_cluster;
 
 /// In the data directory, until the system cluster has loaded it.
 const SEED: &str = "recovered";
@@ -38,6 +45,8 @@ pub async fn init(flags: &Init, location: &str, key_file: &Path) -> anyhow::Resu
     let host = init::host_file(&flags.identity, &flags.endpoint);
     ensure!(host.base_domain == service.base_domain, "kubeconfigs and nodes use the old base domain; pass --base-domain {}", service.base_domain);
 
+    let is_rehearsal = rehearsal::decide(&Purpose::default(), service, &canonical(location), &host.endpoint)?;
+
     let archive = Archive::new(bucket.clone(), ClusterId::system(), &system.bundle.archive_keys());
     let past = archive.recall(flags.system_at.unwrap_or(Moment::Latest), &Selection::default()).await.context("failed to read the system cluster")?;
     let mut escrows = BTreeMap::new();
@@ -49,7 +58,7 @@ pub async fn init(flags: &Init, location: &str, key_file: &Path) -> anyhow::Resu
         }
     }
     let operator_key = operator_key(&service.operator_keys)?;
-    let recovered = system_state::recover(&past.state, &escrows, &operator_key, &host.name, SystemClock.now())?;
+    let recovered = system_state::recover(&past.state, &escrows, &operator_key, &host.name, is_rehearsal, SystemClock.now())?;
 
     let _ = std::fs::remove_dir_all(directory.path(SEED));
     let seed = Archive::new(Bucket::open(&seed_folder(&directory))?, ClusterId::system(), &system.bundle.archive_keys());
@@ -67,34 +76,13 @@ pub async fn init(flags: &Init, location: &str, key_file: &Path) -> anyhow::Resu
         println!("{}", line?);
     }
     println!("Later changes are lost. While the archive kept up, those were at most the last 10 s of writes.");
-    if host.endpoint != service.endpoint {
+    if is_rehearsal {
+        directory.write_text(rehearsal::MARKER, "")?;
+        println!("{}", rehearsal::NOTICE);
+    } else if host.endpoint != service.endpoint {
         eprintln!("warning: the service was at {}; kubeconfigs and nodes that use that address must be changed", service.endpoint);
     }
     init::create(&directory, &host, &system.bundle, operator_key.without_fallback(), &recovered.system)
-}
-
-/// `check-archive`: proves that a recovery would work, and changes nothing.
-pub async fn check(flags: &ArchiveSource) -> anyhow::Result<()> {
-    let (bucket, key) = (open_existing(&flags.archive)?, read_key(&flags.key)?);
-    open_system(&bucket, &flags.archive, &key).await?;
-    let mut failures = 0;
-    for (cluster, opened) in open_all(&bucket, &key).await? {
-        let read = async {
-            let escrowed = opened?.context("its keys were deleted meanwhile")?;
-            let archive = Archive::new(bucket.clone(), cluster.clone(), &escrowed.bundle.archive_keys());
-            let past = archive.recall(Moment::Latest, &Selection::default()).await?;
-            anyhow::Ok(format!("{}/{}, {} records as of {}", escrowed.cluster_ref.namespace, escrowed.cluster_ref.name, past.state.len(), past.point))
-        };
-        match read.await {
-            Ok(summary) => println!("{cluster}: ok, {summary}"),
-            Err(error) => {
-                failures += 1;
-                println!("{cluster}: FAILED, {error:#}");
-            }
-        }
-    }
-    ensure!(failures == 0, "{failures} clusters cannot be recovered");
-    Ok(())
 }
 
 /// `recovery-key`: writes a new key, and prints its public half.

@@ -11,7 +11,7 @@ use wheelhouse_base::{ClusterId, HostName, Moment, ReplicaId, Timestamp};
 use wheelhouse_fleet::cluster::custody::bundle_secret;
 use wheelhouse_fleet::effects::{unwrap_bundle, wrap_bundle};
 use wheelhouse_fleet::names::{BUNDLE_KEY, NODE_GROUP_ACCESS_NAMESPACE, bundle_name};
-use wheelhouse_kinds::fleet::cluster::backup::Origin;
+use wheelhouse_kinds::fleet::cluster::backup::{DeletedCluster, Origin};
 use wheelhouse_kinds::fleet::cluster::{FINALIZER, Member};
 use wheelhouse_kinds::fleet::tenant::TenantSpec;
 use wheelhouse_kinds::fleet::{API_VERSION, Cluster, GROUP, Object, SYSTEM_NAMESPACE, Tenant, tenant_of_namespace};
@@ -45,6 +45,7 @@ pub fn recover(
     escrows: &BTreeMap<ClusterId, Escrowed>,
     operator_key: &SealingKey,
     host: &HostName,
+    is_rehearsal: bool,
     now: Timestamp,
 ) -> anyhow::Result<Recovered> {
     let mut edit = Edit { state: State::restore(&past.header(), past.range(b"", None).map(|record| (**record).clone()), [])?, now };
@@ -54,10 +55,8 @@ pub fn recover(
         edit.commit(Txn { success: vec![Op::Delete(DeleteRange { range, prev_kv: false })], ..Txn::default() });
     }
 
-    let records = past.records(&KeyRange::prefix(format!("/registry/{GROUP}/clusters/")));
-    let decode = |value: &Bytes| anyhow::Ok(serde_json::from_value::<Cluster>(stored::decode(value, API_VERSION, "Cluster", 0)?)?);
-    let known = records.map(|record| decode(&record.value)).collect::<Result<Vec<_>, _>>().context("failed to decode a Cluster")?;
-    let mut clusters: BTreeMap<ClusterId, (Cluster, bool)> = known.into_iter().map(|cluster| (cluster.cluster_id(), (cluster, false))).collect();
+    let mut clusters: BTreeMap<ClusterId, (Cluster, bool)> =
+        clusters(past)?.into_iter().map(|cluster| (cluster.cluster_id(), (cluster, false))).collect();
     // A deleted cluster still has its keys here, so one without them was never seen.
     for (id, escrowed) in escrows {
         if !clusters.contains_key(id) && past.get(bundle_key(id).as_bytes()).is_none() {
@@ -68,6 +67,7 @@ pub fn recover(
     let (mut system, mut listed) = (None, Vec::new());
     for (id, (mut cluster, is_adopted)) in clusters {
         refound(&mut cluster, &id, host);
+        cluster.spec.held |= is_rehearsal && !id.is_system();
         edit.put(cluster_key(cluster.namespace(), cluster.name()), &json!(cluster));
         let bundle = edit.keep_newest_bundle(&cluster, escrows.get(&id), operator_key)?;
         if id.is_system() {
@@ -76,8 +76,33 @@ pub fn recover(
             listed.push(RecoveredCluster { id, name: format!("{}/{}", cluster.namespace(), cluster.name()), bundle, is_adopted });
         }
     }
+    for (key, mut config_map, mut deleted) in offers(past).into_iter().filter(|_| is_rehearsal) {
+        deleted.spec.held = true;
+        config_map["data"] = deleted.config_map("")["data"].take();
+        edit.commit(Txn::default().put(key, stored::encode(&config_map)));
+    }
     listed.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(Recovered { state: edit.state.snapshot(), system: system.context("the archive has no system cluster")?, clusters: listed })
+}
+
+pub fn decode_cluster(value: &[u8]) -> anyhow::Result<Cluster> {
+    Ok(serde_json::from_value(stored::decode(value, API_VERSION, "Cluster", 0)?)?)
+}
+
+pub fn clusters(system: &Snapshot) -> anyhow::Result<Vec<Cluster>> {
+    let records = system.records(&KeyRange::prefix(format!("/registry/{GROUP}/clusters/")));
+    records.map(|record| decode_cluster(&record.value)).collect::<Result<_, _>>().context("failed to decode a Cluster")
+}
+
+/// The clusters that can be undeleted, each with the key and the content of its ConfigMap.
+pub fn offers(system: &Snapshot) -> Vec<(Bytes, Value, DeletedCluster)> {
+    let records = system.records(&KeyRange::prefix("/registry/core/configmaps/"));
+    let offers = records.filter_map(|record| {
+        let config_map = stored::decode(&record.value, "v1", "ConfigMap", 0).ok()?;
+        let deleted = DeletedCluster::read(&serde_json::from_value(config_map.clone()).ok()?)?;
+        Some((record.key.clone(), config_map, deleted))
+    });
+    offers.collect()
 }
 
 /// Orders a new group from the cluster's archive. Only the system cluster's founder is placed here; the fleet places the rest.

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::sleep;
 use wheelhouse_apiserver::past::RecallError;
-use wheelhouse_archive::{Archive, Bucket, CUT_AFTER, Recalled, Selection};
+use wheelhouse_archive::{Archive, Bucket, Recalled, Selection};
 use wheelhouse_base::{Clock, Moment, Point, Revision, SystemClock};
 use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind};
 use wheelhouse_mvcc::{Command, Txn};
-use wheelhouse_pki::ClusterBundle;
 use wheelhouse_store::Store;
 
 use super::step::{Ending, running};
@@ -16,13 +15,10 @@ use super::{Delay, Restorer};
 use crate::backup::keys::{self, FOUNDED, FROZEN, Founded, Marker};
 use crate::backup::past::{check_not_future, for_tenant};
 use crate::backup::rules::{self, Records};
-use crate::backup::{NO_ARCHIVE, recover};
+use crate::backup::{NO_ARCHIVE, recover, source};
 
 /// An operator may put a missing piece back, or raise the quota.
 const RETRY_FAILED: Duration = Duration::from_secs(60);
-
-/// Between listings while a clone waits for its source's upload.
-const UPLOAD_PAUSE: Duration = Duration::from_millis(100);
 
 /// More revisions than a group can have made since its last upload.
 const UNARCHIVED_REVISIONS: Revision = 1 << 32;
@@ -93,7 +89,7 @@ impl Restorer<'_> {
             Some(original) => {
                 let bundle = self.host.fetch_bundle(original).await.map_err(|error| RecallError::Unavailable(error.to_string()))?;
                 let archive = self.host.backups.as_ref().ok_or_else(no_archive)?.archive(&bundle, &self.replica.server);
-                self.await_upload(&archive, &bundle, moment).await?;
+                source::await_upload(self.host, &archive, &bundle, moment).await?;
                 archive
             }
         };
@@ -113,34 +109,6 @@ impl Restorer<'_> {
         }
         let seed = Bucket::open(&recover::seed_folder(&self.host.directory)).map_err(|error| RecallError::Unavailable(error.to_string()))?;
         Ok(Archive::new(seed, self.replica.id.cluster.clone(), &self.replica.bundle().archive_keys()))
-    }
-
-    /// Waits until a clone's source has archived every write that it acknowledged before now. A source that does not answer writes nothing either.
-    async fn await_upload(&self, archive: &Archive, source: &ClusterBundle, moment: Moment) -> Result<(), RecallError> {
-        let end = || async { archive.catalog().await.map(|catalog| catalog.end().unwrap_or_default()).map_err(for_tenant) };
-        let is_archived = |end: Point| match moment {
-            Moment::Latest => false,
-            Moment::Time(time) => time <= end.time,
-            Moment::Revision(revision) => revision <= end.revision,
-        };
-        if is_archived(end().await?) {
-            return Ok(());
-        }
-        let deadline = Instant::now() + 2 * CUT_AFTER;
-        let file = &self.host.file;
-        let proof =
-            wheelhouse_fleet::effects::write_proof(source, &file.endpoint, format!("{}.{}", source.cluster, file.base_domain), SystemClock.now());
-        let Ok(Ok(written)) = timeout(CUT_AFTER, proof).await else {
-            sleep((deadline - CUT_AFTER).saturating_duration_since(Instant::now())).await;
-            return Ok(());
-        };
-        while end().await?.revision < written {
-            if Instant::now() >= deadline {
-                return Err(RecallError::Unavailable("waiting for the source's latest changes to be archived".to_owned()));
-            }
-            sleep(UPLOAD_PAUSE).await;
-        }
-        Ok(())
     }
 }
 

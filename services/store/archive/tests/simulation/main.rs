@@ -3,6 +3,8 @@
 #![allow(clippy::unwrap_used, reason = "helpers of tests may panic")]
 
 mod bucket;
+mod keys;
+mod losses;
 mod times;
 mod world;
 
@@ -137,7 +139,7 @@ async fn wrong_keys_foreign_archives_and_moments_outside_are_refused() {
     }
     assert!(refusal(Archive::new(bucket.clone(), other, &[KEY]), Moment::Latest).await.contains("is damaged"));
 
-    assert_eq!(**bucket.open_escrow(&cluster(), &world.recovery_key).await.unwrap().unwrap(), KEY);
+    assert_eq!(**bucket.open_escrow(&cluster(), &world.recovery_key).await.unwrap().secrets[0], KEY);
     assert!(bucket.open_escrow(&cluster(), &RecoveryKey::generate()).await.is_err());
     assert!(matches!(bucket.claim("theirs").await, Err(ArchiveError::ForeignBucket)));
 }

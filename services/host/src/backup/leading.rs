@@ -1,0 +1,100 @@
+//! A leader's archivers: the one for the service's bucket, and the one for the tenant's.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::ensure;
+use wheelhouse_archive::{Archiver, Escrow};
+use wheelhouse_base::{Clock, ClusterId, Point, SystemClock};
+use wheelhouse_kinds::fleet::{ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE, VERSION};
+use wheelhouse_mvcc::{Fence, Txn};
+use wheelhouse_store::Store;
+
+use super::escrow::Escrowed;
+use super::keys::{self, FOUNDED, Founded};
+use super::load::Loader;
+use super::{Backups, own_bucket};
+use crate::host::Host;
+use crate::replica::Replica;
+
+/// How long a stopping leader tries to upload its last changes.
+const LAST_UPLOAD: Duration = Duration::from_secs(3);
+
+/// Before each attempt to take an archive back. A service that was just recovered has archived its system cluster by then.
+const RECLAIM_PAUSE: Duration = Duration::from_secs(5);
+
+impl Replica {
+    /// The archiver of this leadership. It must not be asked for before the group has its first state.
+    pub(super) fn archiver(&self, host: &Host) -> Option<Arc<Archiver>> {
+        let (backups, archive) = (host.backups.as_ref()?, self.backup.archive.clone()?);
+        let start = || {
+            let founded = keys::read::<Founded>(&self.store.snapshot(), FOUNDED).map_or(0, |founded| founded.revision);
+            let (bundle, orders, location) = (self.bundle().clone(), self.orders(), backups.location.clone());
+            let (host, operator_key) = (host.file.clone(), host.keys.operator.clone());
+            let secrets =
+                move || keys::encode(&Escrowed::new(&bundle, &orders.borrow(), &host, &operator_key.get(), &location, founded)).to_vec().into();
+            let escrow = Escrow { service: backups.service.clone(), recipient: backups.recipient.clone(), secrets: Box::new(secrets) };
+            Arc::new(backups.archiver(self, archive, escrow))
+        };
+        Some(Arc::clone(self.backup.archiver.lock().get_or_insert_with(start)))
+    }
+
+    /// Archives until it is dropped.
+    pub(super) async fn archive(&self, host: &Host) {
+        while let Some((archiver, backups)) = self.archiver(host).zip(host.backups.as_ref()) {
+            tokio::select! {
+                _ = async { tokio::join!(archiver.run(), own_bucket::run(backups, self)) } => break,
+                () = self.reclaim(host, backups, &archiver) => *self.backup.archiver.lock() = None,
+            }
+        }
+        std::future::pending().await
+    }
+
+    /// Uploads what is still waiting, before a leader stops. There may be no next leader to do it.
+    pub(crate) async fn archive_last_changes(&self) {
+        let leads = self.store.leadership().borrow().leader == Some(self.id.replica);
+        let has_state = || self.store.load().is_ok() && !wheelhouse_apiserver::frozen::is_frozen(&self.store.snapshot());
+        let Some(archiver) = self.backup.archiver().filter(|_| leads && has_state()) else { return };
+        tokio::join!(self.try_flush(Some(archiver), LAST_UPLOAD), self.try_flush(self.backup.copy_archiver(), LAST_UPLOAD));
+    }
+
+    pub(super) async fn try_flush(&self, archiver: Option<Arc<Archiver>>, limit: Duration) {
+        let Some(archiver) = archiver else { return };
+        match tokio::time::timeout(limit, archiver.flush()).await {
+            Ok(Ok(())) => {}
+            Ok(Err(error)) => tracing::warn!(replica = %self.id, error = error.detailed(), "failed to archive the last changes"),
+            Err(_) => tracing::warn!(replica = %self.id, "timed out archiving the last changes"),
+        }
+    }
+
+    /// Returns once this group was superseded and has been founded again. That happens when all hosts return to a copy of their data, and the
+    /// cluster was undeleted or rebuilt after the copy was made.
+    async fn reclaim(&self, host: &Host, backups: &Backups, archiver: &Archiver) {
+        if self.id.cluster.is_system() {
+            return std::future::pending().await;
+        }
+        loop {
+            archiver.superseded().await;
+            tokio::time::sleep(RECLAIM_PAUSE).await;
+            match Box::pin(self.found_again(host, backups)).await {
+                Ok(()) => return tracing::warn!(cluster = %self.id.cluster, "took the archive back from a group that no longer exists"),
+                Err(error) => tracing::debug!(cluster = %self.id.cluster, error = format!("{error:#}"), "left the archive to the later group"),
+            }
+        }
+    }
+
+    /// Only the group that the system cluster names may do this, and only if that system cluster is not superseded itself.
+    async fn found_again(&self, host: &Host, backups: &Backups) -> anyhow::Result<()> {
+        let (theirs, of_service) = (backups.bucket.founding(&self.id.cluster).await?, backups.bucket.founding(&ClusterId::system()).await?);
+        let replicas = host.system.api(GROUP, VERSION, "controlplanereplicas", SYSTEM_NAMESPACE);
+        let own: ControlPlaneReplica = replicas.get(&ControlPlaneReplica::object_name(&self.id.cluster, self.id.replica)).await?;
+        ensure!(!own.is_deleting() && (!own.spec.suspended || own.spec.moving), "this group was given up");
+        // A recovered system cluster starts above its founding, which an earlier one never reaches.
+        ensure!(own.metadata.resource_version.unwrap_or_default().parse::<u64>()? >= of_service, "the service was recovered on other hosts");
+
+        let from = keys::read::<Founded>(&self.store.snapshot(), FOUNDED).map_or(Point::default(), |founded| founded.from);
+        let founded = Founded { from, revision: u64::try_from(SystemClock.now().as_micros())?.max(theirs + 1) };
+        let term = self.store.leadership().borrow().term;
+        Ok(Loader { store: &self.store, fence: Fence { term } }.commit(Txn::default().put(FOUNDED, keys::encode(&founded))).await?)
+    }
+}

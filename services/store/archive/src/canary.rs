@@ -1,0 +1,73 @@
+//! Notices that a bucket was emptied, with one request for all of a host's clusters.
+//!
+//! The bucket has an object with random content. A host that finds it missing writes another, so every host sees either no object or a new one.
+
+use std::time::Duration;
+
+use tokio::sync::{Mutex, watch};
+
+use crate::bucket::ROOT;
+use crate::envelope::fingerprint;
+use crate::{ArchiveError, Bucket};
+
+const POLL_INTERVAL: Duration = Duration::from_secs(10);
+
+pub(crate) struct Canary {
+    /// The fingerprint of the content. The watcher that holds the lock polls for all.
+    seen: Mutex<Option<[u8; 8]>>,
+    replaced: watch::Sender<()>,
+}
+
+/// See [`Bucket::watch`].
+pub struct BucketWatch {
+    bucket: Bucket,
+    replaced: watch::Receiver<()>,
+}
+
+impl Default for Canary {
+    fn default() -> Self {
+        Self { seen: Mutex::default(), replaced: watch::Sender::new(()) }
+    }
+}
+
+impl Bucket {
+    pub fn watch(&self) -> BucketWatch {
+        BucketWatch { bucket: self.clone(), replaced: self.canary.replaced.subscribe() }
+    }
+
+    async fn poll_canary(&self) {
+        let mut seen = self.canary.seen.lock().await;
+        loop {
+            // Uploads report a bucket that is away.
+            if let Ok(true) = self.is_canary_replaced(&mut seen).await {
+                self.canary.replaced.send_replace(());
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    async fn is_canary_replaced(&self, seen: &mut Option<[u8; 8]>) -> Result<bool, ArchiveError> {
+        // The name sorts last, so a deletion that follows the listing reaches it last.
+        let name = format!("{ROOT}/watch/canary");
+        if let Some(content) = self.objects.get(&name).await? {
+            let found = fingerprint(&[&content]);
+            return Ok(seen.replace(found).is_some_and(|before| before != found));
+        }
+        let content = format!("{:032x}\n", rand::random::<u128>());
+        let written = fingerprint(&[content.as_bytes()]);
+        self.objects.put(&name, content.into()).await?;
+        *seen = Some(written);
+        Ok(true)
+    }
+}
+
+impl BucketWatch {
+    /// Returns when the bucket may have lost its objects since the last call. Cancel-safe.
+    pub async fn emptied(&mut self) {
+        tokio::select! {
+            biased;
+            _ = self.replaced.changed() => {}
+            () = self.bucket.poll_canary() => {}
+        }
+    }
+}
