@@ -28,7 +28,7 @@ pub enum CliError {
 impl CliError {
     pub fn report(&self) {
         // The message can quote a cluster's objects.
-        let lines: Vec<String> = self.to_string().lines().map(crate::output::printable).collect();
+        let lines: Vec<String> = crate::moment::localize_refusal(&self.to_string()).lines().map(crate::output::printable).collect();
         eprintln!("error: {}", lines.join("\n"));
     }
 

@@ -9,8 +9,11 @@ use wheelhouse_base::Moment;
 use crate::output::text;
 
 /// The help text of every command that takes a TIME.
-pub const HELP: &str = "TIME is a local time (14:05, 14:05:30, \"2026-12-25 14:05\"), a time in RFC 3339, an age (10s, 1h30m, 2d), a revision, or \
-                        `latest`. A time of day that is later than now means yesterday.";
+pub const HELP: &str = "TIME is a local time (14:05, 14:05:30, \"yesterday 14:05\", \"2026-12-25 14:05\"), the same followed by UTC, a time in RFC \
+                        3339, an age (10s, 1h30m, 2d), a revision, or `latest`. A time of day that is later than now means yesterday.";
+
+/// In a refusal of the service, this precedes a list of periods.
+const PERIODS: &str = "these moments can be restored: ";
 
 const TIME_FORMATS: [&str; 2] = ["%H:%M", "%H:%M:%S%.f"];
 
@@ -30,6 +33,22 @@ pub fn describe(moment: Moment) -> String {
         Moment::Revision(revision) => format!("revision {revision}"),
         Moment::Time(time) => Timestamp::from_microsecond(time.as_micros()).map_or_else(|_| moment.to_string(), local),
     }
+}
+
+/// Rewrites a refusal that lists periods: one period a line, and all times local, as the user typed them.
+pub fn localize_refusal(message: &str) -> String {
+    rewrite_refusal(message, local)
+}
+
+fn rewrite_refusal(message: &str, show: impl Fn(Timestamp) -> String) -> String {
+    let Some((refusal, periods)) = message.split_once(PERIODS) else { return message.to_owned() };
+    let localize = |word: &str| match word.split_once('Z').and_then(|(time, rest)| Some((format!("{time}Z").parse().ok()?, rest))) {
+        Some((time, rest)) => show(time) + rest,
+        None => word.to_owned(),
+    };
+    let (periods, advice) = periods.split_once('\n').map_or((periods, String::new()), |(periods, advice)| (periods, format!("\n{advice}")));
+    let message = format!("{refusal}{}\n  {}{advice}", PERIODS.trim_end(), periods.replace(", ", "\n  "));
+    message.split(' ').map(localize).collect::<Vec<_>>().join(" ")
 }
 
 /// A field that holds a time, in the local time zone.
@@ -55,10 +74,19 @@ fn resolve(text: &str, now: Timestamp, zone: impl FnOnce() -> Result<TimeZone, S
     if let Ok(moment) = text.parse() {
         return Ok(moment);
     }
-    let time = if let Some(age) = wheelhouse_tenant_client::duration(text) {
+    if text == "now" {
+        return Ok(Moment::Latest);
+    }
+    let in_utc = text.strip_suffix(" UTC");
+    let zone = || if in_utc.is_some() { Ok(TimeZone::UTC) } else { zone() };
+    let text = in_utc.unwrap_or(text);
+    let time = if let Some(age) = wheelhouse_tenant_client::duration(text.strip_suffix(" ago").unwrap_or(text)) {
         now.checked_sub(age).ok().filter(|time| *time >= Timestamp::UNIX_EPOCH).ok_or("the age is too large")?
     } else if let Some(time) = time_of_day(text) {
         last_occurrence(time, &now.to_zoned(zone()?))?
+    } else if let Some(time) = text.strip_prefix("yesterday ").and_then(time_of_day) {
+        let now = now.to_zoned(zone()?);
+        instant(now.date().yesterday().map_err(|error| error.to_string())?.to_datetime(time), now.time_zone())?
     } else if let Some(time) = date_and_time(text) {
         instant(time, &zone()?)?
     } else {
@@ -118,11 +146,29 @@ mod tests {
             ("2026-12-25T14:05:00-05:00", "2026-12-25T19:05:00Z"),
             ("1h30m", "2026-12-26T12:30:00Z"),
             ("2d", "2026-12-24T14:00:00Z"),
+            ("2m ago", "2026-12-26T13:58:00Z"),
+            ("yesterday 14:05", "2026-12-25T13:05:00Z"),
+            ("13:05 UTC", "2026-12-26T13:05:00Z"),
+            ("2026-12-24 14:05 UTC", "2026-12-24T14:05:00Z"),
+            ("now", "latest"),
             ("1405", "1405"),
             ("latest", "latest"),
         ] {
             assert_eq!(at("2026-12-26T14:00:00Z", text).as_deref(), Ok(moment), "{text}");
         }
+    }
+
+    #[test]
+    fn refusal_lists_one_local_period_a_line() {
+        let refusal = "cannot restore 2026-12-01T00:00:00Z: it is not in the archive; these moments can be restored: 2026-12-02T00:00:00Z (revision 2) to \
+                       2026-12-03T00:00:00Z (revision 5), 2026-12-04T00:00:00Z (revision 9)";
+        let shown = rewrite_refusal(refusal, |time| time.display_with_offset(Offset::constant(1)).to_string());
+        let expected = [
+            "cannot restore 2026-12-01T01:00:00+01:00: it is not in the archive; these moments can be restored:",
+            "  2026-12-02T01:00:00+01:00 (revision 2) to 2026-12-03T01:00:00+01:00 (revision 5)",
+            "  2026-12-04T01:00:00+01:00 (revision 9)",
+        ];
+        assert_eq!(shown.lines().collect::<Vec<_>>(), expected);
     }
 
     #[test]

@@ -76,7 +76,11 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             api.delete(&format!("/v1/clusters/{name}")).await?;
             if let Some(limit) = wait.wait {
                 let what = format!("cluster {name} still exists");
-                api.follow(&format!("/v1/clusters/{name}"), limit, &what, |_| {}, |cluster| cluster.is_none()).await?;
+                let mut progress = Progress::default();
+                let tell = |cluster: &Value| archive_problem(cluster).into_iter().for_each(|problem| progress.say(&format!("cluster {name}: {problem}")));
+                let followed = api.follow(&format!("/v1/clusters/{name}"), limit, &what, tell, |cluster| cluster.is_none()).await;
+                progress.finish(followed.is_ok());
+                followed?;
                 output::result(output, &json!({"name": name, "state": "Deleted"}), &format!("Cluster {name} deleted."));
             } else {
                 output::result(output, &json!({"name": name, "state": "Deleting"}), &format!("Cluster {name} is being deleted."));
@@ -166,6 +170,11 @@ pub async fn versions(connection: &Connection, output: Output) -> Result<(), Cli
 /// Waits until the cluster accepts writes, with every replica that has a host.
 pub async fn ready(api: &Api, name: &str, limit: Duration) -> Result<Value, CliError> {
     wait_for(api, name, limit, |cluster| !is_restoring(cluster) && (has_all_replicas(cluster) || lacks_hosts(cluster))).await
+}
+
+/// A deletion waits for the last upload, or has given up on it.
+fn archive_problem(cluster: &Value) -> Option<&str> {
+    cluster["conditions"].as_array()?.iter().find(|condition| condition["type"] == "Archived" && condition["status"] == "False")?["message"].as_str()
 }
 
 fn is_restoring(cluster: &Value) -> bool {

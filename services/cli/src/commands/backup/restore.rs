@@ -22,7 +22,8 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
     if !yes {
         api.get(&path).await?;
         let effect = if lost { "Its replicas are given up, with any writes that were not archived." } else { "Its API is unavailable meanwhile." };
-        confirm(&name, &format!("This returns cluster {name} to {} and undoes all later changes. {effect}", describe(at)))?;
+        let target = if lost { describe(at) } else { describe_target(api, &path, at).await? };
+        confirm(&name, &format!("This returns cluster {name} to {target} and undoes all later changes. {effect}"))?;
     }
     let undo = if lost { None } else { Some(present(api, &path).await) };
     let accepted = api.post(&format!("{path}/restore"), &json!({"at": at, "lost": lost})).await?;
@@ -43,6 +44,17 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
     }
     output::result(output, &cluster, &message);
     Ok(())
+}
+
+/// A revision is shown with its time and age, because it may be an age without its unit.
+async fn describe_target(api: &Api, cluster_path: &str, at: Moment) -> Result<String, CliError> {
+    let Moment::Revision(revision) = at else { return Ok(describe(at)) };
+    let path = format!("{cluster_path}/backup/diff?from={revision}&kind=namespaces&namespace=default");
+    match api.get(&path).await {
+        Ok(diff) => Ok(format!("{}, {} ago,", describe_point(&diff["from"]), output::age(&diff["from"], "time"))),
+        Err(error) if error.code() == 422 => Err(error.into()),
+        Err(_) => Ok(describe(at)),
+    }
 }
 
 /// The cluster's current revision, which the smallest diff reports. This machine's clock is the fallback, because it may be ahead of the service's.
