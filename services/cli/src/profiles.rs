@@ -2,6 +2,7 @@
 
 use wheelhouse_tenant_client::{Config, Overrides, Profile};
 
+use crate::api::Api;
 use crate::error::CliError;
 
 /// The profile that `wheelhouse up` creates.
@@ -34,6 +35,22 @@ fn add(config: &mut Config, preferred: &str, profile: Profile) -> String {
     }
     config.profiles.insert(name.clone(), profile);
     name
+}
+
+/// Gives the new CA of a recovered service to the profiles at its `endpoint` whose keys it accepts. The others belong to another service.
+pub async fn trust_recovered_service(endpoint: &str, ca: &str) -> Result<(), CliError> {
+    let mut accepted = Vec::new();
+    for profile in Config::load()?.profiles.into_values().filter(|profile| profile.endpoint == endpoint && !profile.api_key.is_empty()) {
+        if Api::with_profile(&Profile { ca: ca.to_owned(), ..profile.clone() })?.get("/v1/clusters").await.is_ok() {
+            accepted.push(profile);
+        }
+    }
+    let (mut config, _lock) = Config::load_locked()?;
+    for profile in config.profiles.values_mut().filter(|profile| accepted.contains(profile)) {
+        ca.clone_into(&mut profile.ca);
+    }
+    config.save()?;
+    Ok(())
 }
 
 /// Points the profiles of the service with this CA at `endpoint`, and selects one, preferably with a key.

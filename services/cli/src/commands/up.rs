@@ -65,6 +65,9 @@ async fn serve(layout: &Layout, children: &mut Children, with_demo: bool) -> Res
     start(layout, children).await?;
     let ca = layout.api_ca()?;
     children.during_start(wait_ready(layout, &ca)).await?;
+    if layout.has_taken_over() {
+        profiles::trust_recovered_service(&layout.api_url(), &ca).await?;
+    }
     let config = write_profile(layout, &ca)?;
     announce(layout, &config, with_demo);
     let demo = async {

@@ -2,10 +2,15 @@
 
 use std::path::{Path, PathBuf};
 
+use serde::{Deserialize, Serialize};
+
 use super::Up;
 use crate::error::CliError;
 
 const PUBLIC_KEY_PREFIX: &str = "wheelhouse-recovery-public-";
+
+/// In the data directory.
+const REMEMBERED: &str = "archive.json";
 
 pub struct Archive {
     /// A URL or a folder.
@@ -15,10 +20,43 @@ pub struct Archive {
     public_key_file: PathBuf,
 }
 
+/// The flags that a later start may omit. The defaults would move the backups to the hosts' own disk, or bring a replaced key back.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Remembered {
+    archive: Option<String>,
+    recovery_key: Option<PathBuf>,
+}
+
+/// Fills in the flags from the last start, and makes their paths absolute.
+pub fn recall(up: &mut Up) -> Result<(), CliError> {
+    let path = up.data_dir.join(REMEMBERED);
+    let last: Remembered = match std::fs::read(&path) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Remembered::default(),
+        read => read.and_then(|json| Ok(serde_json::from_slice(&json)?)).map_err(|error| CliError::file(&path, error))?,
+    };
+    let absolute = |path: &Path| std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    // A mistyped URL stays as it is, so that the host refuses it.
+    let has_scheme = |location: &str| location.split('/').next().is_some_and(|first| first.contains(':'));
+    let given = up.archive.take().filter(|location| !location.is_empty());
+    up.archive =
+        given.map(|location| if has_scheme(&location) { location } else { absolute(location.as_ref()).display().to_string() }).or(last.archive);
+    up.recovery_key = up.recovery_key.as_deref().map(absolute).or(last.recovery_key);
+    Ok(())
+}
+
+pub fn remember(up: &Up) -> Result<(), CliError> {
+    let flags = Remembered { archive: up.archive.clone(), recovery_key: up.recovery_key.clone() };
+    let (path, json) = (up.data_dir.join(REMEMBERED), serde_json::to_string_pretty(&flags).map_err(|error| CliError::Failed(error.to_string()))?);
+    // An unchanged file is not written, so that the service starts on a full disk.
+    let is_known = std::fs::read_to_string(&path).map_or(flags.archive.is_none() && flags.recovery_key.is_none(), |stored| stored == json);
+    if is_known { Ok(()) } else { crate::files::write_private(&path, &json) }
+}
+
 impl Archive {
     /// `None` with `--no-archive`.
     pub fn new(up: &Up, root: &Path) -> Option<Self> {
-        let location = up.archive.clone().filter(|location| !location.is_empty()).unwrap_or_else(|| root.join("archive").display().to_string());
+        let location = up.archive.clone().unwrap_or_else(|| root.join("archive").display().to_string());
         let key_file = up.recovery_key.clone().unwrap_or_else(|| root.join("recovery.key"));
         (!up.no_archive).then(|| Self { location, key_file, public_key_file: root.join("recovery.pub") })
     }
@@ -41,5 +79,29 @@ impl Archive {
             return Ok(Some(key.to_owned()));
         }
         Ok(None)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+    use crate::args::{Args, Command};
+
+    #[test]
+    fn location_and_key_are_kept_until_other_ones_are_given() {
+        let folder = tempfile::tempdir().unwrap();
+        let start = |flags: &[&str]| {
+            let words = [&["wheelhouse", "up", "--data-dir", folder.path().to_str().unwrap()], flags].concat();
+            let Command::Up(mut up) = Args::parse_from(words).command else { panic!("not up") };
+            recall(&mut up).unwrap();
+            remember(&up).unwrap();
+            Archive::new(&up, folder.path()).map(|archive| format!("{} {}", archive.location, archive.key_file.display()))
+        };
+        assert_eq!(start(&["--archive", "s3://far/a", "--recovery-key", "/keys/a"]).unwrap(), "s3://far/a /keys/a");
+        assert_eq!(start(&["--no-archive"]), None);
+        assert_eq!(start(&[]).unwrap(), "s3://far/a /keys/a");
+        assert_eq!(start(&["--archive", "s3:/typo"]).unwrap(), "s3:/typo /keys/a");
     }
 }

@@ -42,18 +42,26 @@ pub struct Up {
     /// Server address in kubeconfigs. Defaults to `auto` with a base domain, `loopback` on a loopback address, and otherwise `endpoint`.
     #[arg(long, value_enum, value_name = "STYLE")]
     pub kubeconfig_server: Option<ServerStyle>,
-    /// Where to keep backups: `s3://BUCKET/PREFIX`, `gs://…`, `az://…` or a folder. Defaults to `archive` in the data directory.
+    /// Where to keep backups: `s3://BUCKET/PREFIX`, `gs://…`, `az://…` or a folder. Defaults to the last start's, or to `archive` in the
+    /// data directory.
     #[arg(long, env = "WHEELHOUSE_ARCHIVE", value_name = "URL")]
     pub archive: Option<String>,
     /// Keep no backups.
     #[arg(long, conflicts_with = "recover")]
     pub no_archive: bool,
-    /// Key that opens the backups, created if it is missing. Defaults to `recovery.key` in the data directory.
+    /// Key that opens the backups, created if it is missing. Defaults to the last start's, or to `recovery.key` in the data directory.
     #[arg(long, value_name = "FILE")]
     pub recovery_key: Option<PathBuf>,
     /// Rebuild the service from its backups, after the hosts' folders were lost.
     #[arg(long)]
     pub recover: bool,
+    /// With --recover: rehearse on a copy of the archive. Every cluster is held, no node is started, and nothing but that copy is written.
+    /// Implied if both the archive's location and the endpoint differ from the service's.
+    #[arg(long, requires = "recover")]
+    pub rehearse: bool,
+    /// With --recover: replace the service, although both the archive's location and the endpoint differ from the service's.
+    #[arg(long, requires = "recover", conflicts_with = "rehearse")]
+    pub take_over: bool,
 }
 
 impl Up {

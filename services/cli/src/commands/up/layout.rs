@@ -11,7 +11,7 @@ use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_pki::{AltName, Authority, Leaf, Subject, Usage, Validity};
 use wheelhouse_tenant_api::kubeconfig_server::ServerStyle;
 
-use super::archive::Archive;
+use super::archive::{self, Archive};
 use super::child::Invocation;
 use super::flags::{DEFAULT_BASE_DOMAIN, Up};
 use super::preflight::Port;
@@ -37,6 +37,7 @@ pub struct Layout {
 impl Layout {
     pub fn new(mut up: Up) -> Result<Self, CliError> {
         resume::adopt_fixed_settings(&mut up)?;
+        archive::recall(&mut up)?;
         let failed = |error| CliError::file(&up.data_dir, error);
         std::fs::create_dir_all(&up.data_dir).map_err(failed)?;
         let root = up.data_dir.canonicalize().map_err(failed)?;
@@ -182,6 +183,7 @@ impl Layout {
         if let Some(name) = self.host_names().find(|name| self.up.recover && self.is_joined(name)) {
             return Err(CliError::Usage(format!("cannot recover while {} has data; move the hosts' folders away first", self.host_dir(&name).display())));
         }
+        self.probe_archive().await?;
         if self.is_joined("host-a") {
             return resume::set_endpoint(&self.root, self.host_names(), &endpoint);
         }
@@ -191,6 +193,8 @@ impl Layout {
         match self.archive() {
             Some(archive) if self.up.recover => {
                 arguments.extend(["--recover".to_owned(), archive.location, "--key".to_owned(), archive.key_file.display().to_string()]);
+                arguments.extend(self.up.rehearse.then(|| "--rehearse".to_owned()));
+                arguments.extend(self.up.take_over.then(|| "--take-over".to_owned()));
             }
             Some(archive) if archive.is_in_use() => {
                 let advice = "pass --recover to rebuild that service, or move the folder away to start a new one";
@@ -202,6 +206,32 @@ impl Layout {
         let (from, to) = (self.host_dir("host-a").join("credentials/operator.kubeconfig"), self.system_kubeconfig());
         let text = std::fs::read_to_string(&from).map_err(|error| CliError::file(&from, error))?;
         write_private(&to, &text)
+    }
+
+    /// Tries a location that the operator chose. A bucket that is away is only a warning, because it must not keep the service down.
+    async fn probe_archive(&self) -> Result<(), CliError> {
+        let Some(location) = self.up.archive.as_ref().filter(|_| !self.up.no_archive && !self.up.recover) else { return Ok(()) };
+        let own = self.is_joined("host-a").then(|| format!("--data-dir={}", self.host_dir("host-a").display()));
+        let is_new = own.is_none();
+        match self.host_tool(["probe-archive".to_owned(), location.clone()].into_iter().chain(own).collect()).await?.trim() {
+            "ok" => {}
+            "foreign" if is_new => {
+                let advice = "pass --recover to rebuild that service, or choose another --archive";
+                return Err(CliError::Usage(format!("{location} holds the backups of another service; {advice}")));
+            }
+            "foreign" => eprintln!("warning: nothing is backed up, because {location} belongs to another service"),
+            cause => eprintln!("warning: nothing is backed up until {location} works: {cause}"),
+        }
+        Ok(())
+    }
+
+    fn is_rehearsal(&self) -> bool {
+        self.host_dir("host-a").join("rehearsal").exists()
+    }
+
+    /// Whether this start has rebuilt a service in place of the old one.
+    pub fn has_taken_over(&self) -> bool {
+        self.up.recover && !self.is_rehearsal()
     }
 
     pub fn archive(&self) -> Option<Archive> {
@@ -220,6 +250,7 @@ impl Layout {
             location = archive.location;
         }
         self.archive_arguments = vec![format!("--archive={location}"), format!("--recovery-public-key={key}")];
+        archive::remember(&self.up)?;
         Ok(())
     }
 
@@ -263,6 +294,9 @@ impl Layout {
     /// Makes nodes on this machine for groups of the provider local; or why nobody does.
     pub fn nodes_command(&self) -> Result<Invocation, String> {
         let program = self.binaries.join("wheelhouse-local");
+        if self.is_rehearsal() {
+            return Err("a rehearsal starts no nodes".to_owned());
+        }
         // The folder of a process belongs to whom it runs as.
         if !std::fs::metadata("/proc/self").is_ok_and(|own| own.uid() == 0) {
             return Err("nodes on this machine need root".to_owned());
