@@ -5,7 +5,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 use wheelhouse_tests::{Kubectl, Ran, Request, Service, Tenant, binary, holds, until};
 
-use crate::archive::{SOON, burn, create, get, now, object, set, until_archived, until_ready};
+use crate::archive::{SOON, burn, copy_into, create, during_outage, get, now, object, set, until_archived, until_ready};
 
 /// ConfigMaps of 256 KiB, so that loading them takes many transactions.
 const LARGE: usize = 64;
@@ -23,21 +23,11 @@ fn restores_survive_dead_leaders_and_the_archive_survives_an_absent_bucket() {
 }
 
 fn bucket_that_is_away_delays_no_write(service: &Service, shop: &Kubectl) {
-    until_archived(service);
-    let (folder, aside) = (service.data().join("archive"), service.data().join("aside"));
-    std::fs::rename(&folder, &aside).unwrap();
-    // A host may create the folder again in between.
-    until("a file is in the folder's place", SOON, || std::fs::write(&folder, "").map_err(|_| std::fs::remove_dir_all(&folder)).ok());
-    set(shop, "unarchived", "yes");
-    until("the cluster says that it is behind", SOON, || object(service, "shop").to_string().contains("are not archived").then_some(()));
-    std::fs::remove_file(&folder).unwrap();
-    copy_into(&aside, &folder);
+    during_outage(service, || {
+        set(shop, "unarchived", "yes");
+        until("the cluster says that it is behind", SOON, || object(service, "shop").to_string().contains("are not archived").then_some(()));
+    });
     until("the archive has caught up", SOON, || holds(&object(service, "shop"), "Archived").then_some(()));
-}
-
-/// Retries, because hosts write to one of the folders meanwhile.
-fn copy_into(from: &std::path::Path, to: &std::path::Path) {
-    until("the folder is copied", SOON, || Command::new("cp").arg("-aT").args([from, to]).status().unwrap().success().then_some(()));
 }
 
 fn next_leader_finishes_restore_and_clone(service: &Service, tenant: &Tenant, shop: &Kubectl) {

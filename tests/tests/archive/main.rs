@@ -3,11 +3,16 @@
 #![allow(clippy::unwrap_used, reason = "helpers of tests may panic")]
 
 mod faults;
+mod minio;
 mod s3;
+mod stops;
 mod story;
 
+use std::path::Path;
+use std::process::Command;
 use std::time::Duration;
 
+use rustix::fs::{CWD, RenameFlags, renameat_with};
 use serde_json::{Value, json};
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Kubectl, Service, Tenant, holds, until};
@@ -63,6 +68,25 @@ fn until_archived(service: &Service) {
     until("the archive has caught up", SOON, || {
         (HOSTS.iter().all(is_archived) && service.operator().object(&["hosts"]).is_object() && HOSTS.iter().all(is_archived)).then_some(())
     });
+}
+
+/// Runs `work` while every request to the archive fails.
+fn during_outage<T>(service: &Service, work: impl FnOnce() -> T) -> T {
+    until_archived(service);
+    let (folder, aside) = (service.data().join("archive"), service.data().join("aside"));
+    std::fs::rename(&folder, &aside).unwrap();
+    // A host may create the folder again in between.
+    until("a file is in the folder's place", SOON, || std::fs::write(&folder, "").map_err(|_| std::fs::remove_dir_all(&folder)).ok());
+    let result = work();
+    // In one step: hosts would take a half-filled folder for a bucket that has lost objects.
+    renameat_with(CWD, &aside, CWD, &folder, RenameFlags::EXCHANGE).unwrap();
+    std::fs::remove_file(aside).unwrap();
+    result
+}
+
+/// Retries, because hosts write to one of the folders meanwhile.
+fn copy_into(from: &Path, to: &Path) {
+    until("the folder is copied", SOON, || Command::new("cp").arg("-aT").args([from, to]).status().unwrap().success().then_some(()));
 }
 
 /// All hosts lose their disks at once, without a chance to upload anything more.
