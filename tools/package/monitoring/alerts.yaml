@@ -52,6 +52,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "Changes of cluster {{ $labels.cluster }} have not been archived for {{ $value }} seconds."}
+      - alert: WheelhouseClusterNotArchived
+        expr: max(wheelhouse_clusters_not_archived) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value }} clusters have the condition Archived=False."}
       - alert: WheelhouseFrequentElections
         expr: sum(increase(wheelhouse_consensus_elections_won_total[10m])) > 3 * sum(wheelhouse_host_leaders)
         for: 15m
