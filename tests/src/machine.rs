@@ -70,6 +70,11 @@ impl Machine {
         self.environment.push((name, value.to_owned()));
     }
 
+    /// Leaves a flag to its default, from the next start on.
+    pub fn unset(&mut self, name: &'static str) {
+        self.environment.retain(|(known, _)| *known != name);
+    }
+
     /// Stops the host and starts another build of `wheelhouse-host` on its data.
     pub fn restart_with(&mut self, program: PathBuf) {
         self.stop();

@@ -6,7 +6,7 @@ use wheelhouse_base::ClusterId;
 use wheelhouse_kinds::fleet::cluster::{ClusterSpec, DEFAULT_REPLICAS, FINALIZER, Member};
 use wheelhouse_kinds::fleet::{Cluster, GROUP, Object, SYSTEM_NAMESPACE};
 
-use crate::names::{CLUSTER_ADMINS_GROUP, HOSTS_GROUP, NODE_BOOTSTRAPPERS_GROUP, NODE_GROUP_ACCESS_NAMESPACE, NODE_GROUPS_USER, OPERATORS_GROUP};
+use crate::names::{CLUSTER_ADMINS_GROUP, HOSTS_GROUP, NODE_BOOTSTRAPPERS_GROUP, NODE_GROUP_ACCESS_NAMESPACE, NODE_GROUPS_USER, OPERATORS_GROUP, SERVICE_SETTINGS};
 
 /// What a tenant may do in its namespace, through the tenant API.
 pub const TENANT_ROLE: &str = "wheelhouse:tenant";
@@ -102,6 +102,7 @@ pub fn system_cluster() -> Vec<Wanted> {
     let all = json!(["get", "list", "watch", "create", "update", "patch", "delete"]);
     let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": SYSTEM_NAMESPACE}});
     let accesses = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NODE_GROUP_ACCESS_NAMESPACE}});
+    let settings = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": SERVICE_SETTINGS, "namespace": SYSTEM_NAMESPACE}});
     let [access, access_bound] =
         node_groups_in(NODE_GROUP_ACCESS_NAMESPACE, json!([{"apiGroups": [""], "resources": ["secrets"], "verbs": ["get"]}]));
     // By which the controllers of one provider choose the one that is at work.
@@ -112,6 +113,7 @@ pub fn system_cluster() -> Vec<Wanted> {
     vec![
         Wanted { resource: ("", "v1", "namespaces"), namespace: "", object: namespace },
         Wanted { resource: ("", "v1", "namespaces"), namespace: "", object: accesses },
+        Wanted { resource: ("", "v1", "configmaps"), namespace: SYSTEM_NAMESPACE, object: settings },
         access,
         access_bound,
         leases,
@@ -133,6 +135,7 @@ pub fn system_cluster() -> Vec<Wanted> {
                 {"apiGroups": [GROUP], "resources": ["controlplanereplicas/status"], "verbs": ["get", "patch", "update"]},
                 {"apiGroups": [GROUP], "resources": ["hosts"], "verbs": ["get", "list", "watch", "create", "patch", "update"]},
                 {"apiGroups": [GROUP], "resources": ["hosts/status"], "verbs": ["get", "patch", "update"]},
+                {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [SERVICE_SETTINGS], "verbs": ["get", "patch"]},
             ]),
         ),
         binding(HOST_ROLE, HOST_ROLE, group(HOSTS_GROUP)),

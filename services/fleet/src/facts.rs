@@ -1,7 +1,7 @@
 //! Hosts as placement sees them, out of their objects.
 
 use wheelhouse_base::{HostName, Timestamp};
-use wheelhouse_kinds::fleet::conditions::{self, MEMORY_PRESSURE, READY, reason};
+use wheelhouse_kinds::fleet::conditions::{self, ARCHIVE_MISSING, MEMORY_PRESSURE, READY, reason};
 use wheelhouse_kinds::fleet::{Host, conditions::since};
 use wheelhouse_kinds::view::View;
 
@@ -35,6 +35,8 @@ fn facts(host: &Host) -> Option<HostFacts> {
         "being deleted"
     } else if conditions::is_true(&status.conditions, MEMORY_PRESSURE) {
         "short of memory"
+    } else if conditions::is_true(&status.conditions, ARCHIVE_MISSING) {
+        "without the archive"
     } else if status.replicas >= capacity {
         "full"
     } else {

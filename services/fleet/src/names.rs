@@ -34,6 +34,9 @@ pub const NODE_GROUPS_USER: &str = "wheelhouse:node-groups";
 /// Where the system cluster keeps those controllers' credentials for hosted clusters: one Secret for each, named by the cluster's id.
 pub const NODE_GROUP_ACCESS_NAMESPACE: &str = "wheelhouse-node-groups";
 
+/// The ConfigMap in `wheelhouse-system` with the settings that all hosts share.
+pub const SERVICE_SETTINGS: &str = "service-settings";
+
 /// The Secret, Role and RoleBinding of a cluster's keys, in `wheelhouse-system`.
 pub fn bundle_name(cluster: &ClusterId) -> String {
     format!("bundle-{cluster}")

@@ -83,7 +83,7 @@ pub struct ArchiveSource {
 
 #[derive(Clone, Debug, Args)]
 pub struct ArchiveFlags {
-    /// Where to back up all clusters: `s3://BUCKET/PREFIX`, `gs://…`, `az://…` or a folder that all hosts share. Use the same value on every host.
+    /// Where to back up all clusters: `s3://BUCKET/PREFIX`, `gs://…`, `az://…` or a folder that all hosts share. Defaults to the service's archive.
     #[arg(long, env = "WHEELHOUSE_ARCHIVE", value_name = "URL")]
     pub archive: Option<String>,
     /// Public half of the recovery key, from `wheelhouse-host recovery-key`. Required with --archive.
@@ -215,6 +215,9 @@ pub struct Run {
     /// Memory that the host may use; its largest clusters give way as it fills. Defaults to the limit of its cgroup, or the machine's memory.
     #[arg(long, env = "WHEELHOUSE_MEMORY_LIMIT_MIB", value_name = "MIB", value_parser = clap::value_parser!(u64).range(64..=1 << 30))]
     pub memory_limit_mib: Option<u64>,
+    /// Run without backups. Without this flag and --archive, the host uses the service's archive.
+    #[arg(long)]
+    pub no_archive: bool,
     #[command(flatten)]
     pub archive: ArchiveFlags,
 }

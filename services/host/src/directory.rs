@@ -8,7 +8,7 @@
 //! replicas/NAME.json one replica: its spec, and its cluster's bundle under host.key
 //! quarantine/        files of replicas whose assignment disappeared
 //! witnessed.json     how far the other hosts' databases have come
-//! enrolment.json     the uid of this host's Host object
+//! enrolment.json     the uid of this host's Host object             service.json the service's settings, as last known
 //! audit/CLUSTER/     a cluster's audit log, as far as its requests came here
 //! ```
 //!

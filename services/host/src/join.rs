@@ -27,6 +27,7 @@ use wheelhouse_runtime::tls;
 
 use crate::directory::{Directory, DirectoryError, HostFile, HostKeys};
 use crate::identity::{LIFE, host_leaf};
+use crate::service_settings::{self, Settings};
 use crate::token;
 
 pub const ALPN: &[u8] = b"wheelhouse-join/1";
@@ -87,6 +88,8 @@ struct Answer {
     endpoint: String,
     #[serde(default)]
     hosts: Vec<KnownHost>,
+    #[serde(default)]
+    settings: Option<Settings>,
 }
 
 /// What a running host answers joins with.
@@ -94,6 +97,7 @@ pub struct Registrar {
     pub authority: Authority,
     pub operator_key: SharedKey,
     pub host: HostFile,
+    pub directory: Directory,
 }
 
 impl Registrar {
@@ -140,6 +144,7 @@ impl Registrar {
             base_domain: self.host.base_domain.clone(),
             endpoint: self.host.endpoint.clone(),
             hosts,
+            settings: service_settings::known(&self.directory),
             error: String::new(),
         })
     }
@@ -177,6 +182,7 @@ pub async fn join(directory: &Directory, mut host: HostFile, through: &str, toke
     directory.write_text("tls.key", &key.to_pem())?;
     directory.write_text("tls.crt", &format!("{}{}", answer.certificate, answer.authority))?;
     directory.write_hosts(&answer.hosts)?;
+    service_settings::inherit(directory, answer.settings)?;
     // Last: its presence says that the directory is complete.
     directory.write_host(&host)?;
     Ok(())
@@ -255,7 +261,7 @@ mod tests {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let hash = authority.hash();
-        let registrar = Registrar { authority, operator_key: key.clone().into(), host: host_file("a") };
+        let registrar = Registrar { authority, operator_key: key.clone().into(), host: host_file("a"), directory: Directory::new("absent") };
         tokio::spawn(async move {
             let acceptor = tokio_rustls::TlsAcceptor::from(config);
             while let Ok((stream, _)) = listener.accept().await {

@@ -48,6 +48,7 @@ pub mod report;
 mod restarts;
 mod revocation;
 pub mod routes;
+pub mod service_settings;
 mod storage;
 pub mod store_only;
 pub mod system;

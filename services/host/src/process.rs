@@ -21,7 +21,6 @@ use wheelhouse_replication::{GroupManager, HostParts as ReplicationParts, Limits
 use wheelhouse_runtime::status_server::{self, Page};
 use wheelhouse_runtime::{Metrics, Stop, Tasks, delay, shutdown, tls};
 
-use crate::backup::Backups;
 use crate::config::Run;
 use crate::consensus_runtime::ConsensusRuntime;
 use crate::directory::{Directory, KeptHosts};
@@ -34,6 +33,7 @@ use crate::peers::PeersPort;
 use crate::plan::Assigned;
 use crate::registration::Registration;
 use crate::routes::{self, Routes};
+use crate::service_settings::Follower;
 use crate::system::SystemTransport;
 use crate::transport::{self, Frames, MtlsTransport};
 use crate::witness::{self, Links, Witness};
@@ -62,7 +62,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     let authority = directory.authority(&keys)?;
     let certificate = identity::load_or_reissue(&directory, &authority, &file, flags.certificate_life(), SystemClock.now())?;
     identity::renew_if_due(&directory, &keys, &file, &certificate, flags.certificate_life(), SystemClock.now())?;
-    let backups = Backups::open(&flags.archive, authority.hash())?;
+    let (settings, backups) = Follower::start(&directory, flags, authority.hash())?;
     let incarnation = incarnation();
     let metrics = Metrics::default();
     let tasks = Tasks::new(format!("host {}", file.name));
@@ -119,7 +119,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
         backups,
     });
 
-    let registrar = Registrar { authority, operator_key: keys.operator.clone(), host: file.clone() };
+    let registrar = Registrar { authority, operator_key: keys.operator.clone(), host: file.clone(), directory: directory.clone() };
     let (learned, kept) = (routes.clone(), Arc::new(KeptHosts::new(directory.clone())));
     let keeping = Arc::clone(&kept);
     // On disk before the new host has its answer: from then on it may be one of a quorum that this host must find again after a restart.
@@ -141,6 +141,8 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     tasks.spawn("assignments", follow_assignments(system.clone(), file.name.clone(), assigned_to, tasks.stop_signal()));
     tasks.spawn("known-hosts", follow_hosts(system.clone(), Arc::clone(&host), kept, tasks.stop_signal()));
     tasks.spawn("operator-key", crate::operator_key::follow(Arc::clone(&host), tasks.stop_signal()));
+    host.vitals.send_modify(|vitals| vitals.archive_gap = settings.first_gap());
+    tasks.spawn("service-settings", settings.run(Arc::clone(&host), tasks.stop_signal()));
     tasks.spawn("reports", report::run(Arc::clone(&host), tasks.stop_signal()));
     tasks.spawn("disk-space", Arc::clone(&host).watch_disk(tasks.stop_signal()));
     tasks.spawn("memory", memory::guard(Arc::clone(&host), tasks.stop_signal()));
@@ -219,6 +221,7 @@ fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>, consensu
             Some(Page::ok(host.metrics.render_with(&clusters) + host.groups.metrics().render().as_str()))
         }
         "/healthz" | "/livez" | "/readyz" if host.vitals.borrow().draining => Some(Page::unavailable("draining\n")),
+        "/readyz" if host.groups.is_cut_off() => Some(Page::unavailable("no replica reaches a quorum\n")),
         "/healthz" | "/livez" | "/readyz" => Some(Page::ok("ok\n")),
         _ => None,
     });

@@ -7,13 +7,14 @@ use serde_json::json;
 use tokio::sync::watch;
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Client, PatchKind};
-use wheelhouse_kinds::fleet::conditions::{self, MEMORY_PRESSURE, READY, Reading, reason};
+use wheelhouse_kinds::fleet::conditions::{self, ARCHIVE_MISSING, MEMORY_PRESSURE, READY, Reading, reason};
 use wheelhouse_kinds::fleet::host::HostSpec;
 use wheelhouse_kinds::fleet::{GROUP, Host, VERSION};
 use wheelhouse_runtime::Stop;
 
 use crate::directory::HostFile;
 use crate::enrolment::{self, EnrolmentError};
+use crate::service_settings::ArchiveGap;
 
 /// Between attempts while the system API does not answer.
 const RETRY: Duration = Duration::from_secs(1);
@@ -32,6 +33,7 @@ pub struct Vitals {
     pub memory_pressure: bool,
     /// Other hosts answer this one, and none calls it.
     pub unreachable: bool,
+    pub archive_gap: Option<ArchiveGap>,
     pub replicas: i64,
     pub leaders: i64,
 }
@@ -110,6 +112,13 @@ impl Registration {
             conditions::set(&mut status.conditions, reading, host.generation(), now);
         } else {
             status.conditions.retain(|condition| condition.type_ != MEMORY_PRESSURE);
+        }
+        if let Some(gap) = vitals.archive_gap {
+            let why = if gap == ArchiveGap::Unreachable { reason::UNREACHABLE } else { reason::SETTINGS_DIFFER };
+            let reading = Reading { kind: ARCHIVE_MISSING, status: Some(true), reason: why, message: gap.message().to_owned() };
+            conditions::set(&mut status.conditions, reading, host.generation(), now);
+        } else {
+            status.conditions.retain(|condition| condition.type_ != ARCHIVE_MISSING);
         }
         status.last_heartbeat = Some(wheelhouse_kinds::time::api_time(now));
         status.incarnation = self.incarnation.clone();

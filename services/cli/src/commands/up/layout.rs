@@ -250,6 +250,7 @@ impl Layout {
             location = archive.location;
         }
         self.archive_arguments = vec![format!("--archive={location}"), format!("--recovery-public-key={key}")];
+        self.archive_arguments.extend(location.is_empty().then(|| "--no-archive".to_owned()));
         archive::remember(&self.up)?;
         Ok(())
     }

@@ -1,0 +1,208 @@
+//! The settings that all hosts share. They stand once, in a ConfigMap of the system cluster.
+//!
+//! ```text
+//! a host's changed flags ─▶ ConfigMap service-settings ─▶ service.json on every host ─▶ the next start of a host without flags
+//!                                                              └─▶ the answer to a join
+//! ```
+//!
+//! A host starts from its copy, because it must start while the system cluster is down. One that does not archive to the service's location
+//! says so in its Host, and gets no new replicas.
+
+mod decide;
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use wheelhouse_archive::Bucket;
+use wheelhouse_base::ClusterId;
+use wheelhouse_client::PatchKind;
+use wheelhouse_fleet::names::SERVICE_SETTINGS;
+use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
+use wheelhouse_runtime::Stop;
+
+use self::decide::Archive;
+pub use self::decide::{ArchiveGap, Settings};
+use crate::backup::Backups;
+use crate::config::{ArchiveFlags, Run};
+use crate::directory::{Directory, DirectoryError};
+use crate::host::Host;
+
+const FILE: &str = "service.json";
+
+/// The key in the ConfigMap's data.
+const KEY: &str = "settings.json";
+
+/// Between attempts while the system cluster or the archive does not answer.
+const RETRY: Duration = Duration::from_secs(1);
+
+const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// `service.json`
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+struct Saved {
+    /// The service's settings as last read.
+    service: Option<Settings>,
+    /// The last settings that this host ran with while they were the service's.
+    agreed: Option<Settings>,
+}
+
+/// One process's settings, and its part in keeping the service's.
+pub struct Follower {
+    own: Settings,
+    /// Whether `own` comes from flags.
+    has_flags: bool,
+    /// Whether the host has failed to open an inherited archive.
+    is_unusable: bool,
+    /// Flags are published only at the start of a process, so that two hosts do not take turns.
+    may_publish: bool,
+    saved: Saved,
+}
+
+/// The service's settings as this host knows them, for a host that joins.
+pub(crate) fn known(directory: &Directory) -> Option<Settings> {
+    load(directory).ok()?.service
+}
+
+/// Saves the settings that came with the answer to a join.
+pub(crate) fn inherit(directory: &Directory, service: Option<Settings>) -> Result<(), DirectoryError> {
+    directory.write_json(FILE, &Saved { service, agreed: None })
+}
+
+fn load(directory: &Directory) -> Result<Saved, DirectoryError> {
+    if directory.path(FILE).exists() { directory.read_json(FILE) } else { Ok(Saved::default()) }
+}
+
+impl Follower {
+    /// Opens the archive that the flags name, or else the service's. `service` is the hash of the service's CA.
+    pub fn start(directory: &Directory, flags: &Run, service: String) -> anyhow::Result<(Self, Option<Backups>)> {
+        let mut saved = load(directory)?;
+        let given = of_flags(flags)?;
+        let has_flags = given.is_some();
+        if saved.service.is_none() && has_flags {
+            // Other hosts may join before the system cluster has its first objects.
+            saved.service.clone_from(&given);
+            save(directory, &saved);
+        }
+        let own = given.or_else(|| saved.service.clone()).unwrap_or_default();
+        let opened = match &own.archive {
+            None => Ok(None),
+            // Opening would create the folder, and this host would archive to its own disk.
+            Some(Archive { location, .. }) if !has_flags && !location.contains("://") && !Path::new(location).is_dir() => {
+                Err(anyhow::anyhow!("the folder {location} does not exist on this machine"))
+            }
+            Some(archive) => Backups::open(&as_flags(archive, &flags.archive), service),
+        };
+        let (backups, is_unusable) = match opened {
+            Err(error) if !has_flags => {
+                tracing::error!(error = format!("{error:#}"), "failed to open the service's archive; taking no new replicas");
+                (None, true)
+            }
+            opened => (opened?, false),
+        };
+        Ok((Self { own, has_flags, is_unusable, may_publish: has_flags, saved }, backups))
+    }
+
+    /// What is known of this host's gap before the system cluster answers.
+    pub fn first_gap(&self) -> Option<ArchiveGap> {
+        (self.is_unusable || self.needs_probe()).then_some(ArchiveGap::Unreachable)
+    }
+
+    /// Compares this host's settings with the service's at every heartbeat, until stopped.
+    pub async fn run(mut self, host: Arc<Host>, mut stop: Stop) {
+        let mut last_error = String::new();
+        while let Some(result) = stop.or(self.sync(&host)).await {
+            let pause = if result.is_ok() { host.patience.heartbeat } else { RETRY };
+            let error = result.err().map(|error| format!("{error:#}")).unwrap_or_default();
+            if !error.is_empty() && error != last_error {
+                tracing::info!(error, "failed to check the service's settings; retrying");
+            }
+            last_error = error;
+            stop.or(tokio::time::sleep(pause)).await;
+        }
+    }
+
+    async fn sync(&mut self, host: &Host) -> anyhow::Result<()> {
+        let api = host.system.api("", "v1", "configmaps", SYSTEM_NAMESPACE);
+        let object: Value = api.get(SERVICE_SETTINGS).await?;
+        let stored = object["data"][KEY].as_str().map(serde_json::from_str::<Settings>).transpose().context("the ConfigMap is malformed")?;
+        // Until a host has published something, a joining host knows better from the host that it joined through.
+        let mut service = stored.clone().or_else(|| self.saved.service.clone().filter(|_| !self.has_flags)).unwrap_or_default();
+        if self.may_publish && decide::publishes(&self.own, self.saved.agreed.as_ref(), &service) {
+            let data = json!({KEY: serde_json::to_string_pretty(&self.own)?});
+            let patch = json!({"metadata": {"resourceVersion": object["metadata"]["resourceVersion"]}, "data": data});
+            api.patch::<Value>(SERVICE_SETTINGS, "", PatchKind::Merge, "wheelhouse-host", &patch).await?;
+            tracing::info!(archive = self.own.location(), "changed the service's settings");
+            service = self.own.clone();
+        }
+        self.may_publish = false;
+
+        let gap = decide::gap(&self.own, self.has_flags, &service);
+        let probed = if gap.is_none() && service.archive.is_some() { self.probe().await } else { Ok(()) };
+        let gap = gap.or(probed.is_err().then_some(ArchiveGap::Unreachable));
+        host.vitals.send_if_modified(|vitals| std::mem::replace(&mut vitals.archive_gap, gap) != gap);
+
+        let agreed = if gap.is_none() && self.own == service { Some(service.clone()) } else { self.saved.agreed.clone() };
+        let next = Saved { service: Some(service), agreed };
+        if next != self.saved {
+            if next.service.as_ref() != Some(&self.own) {
+                tracing::warn!("this host's archive settings differ from the service's; restart it with the service's, or without any");
+            }
+            if save(&host.directory, &next) {
+                self.saved = next;
+            }
+        }
+        probed
+    }
+
+    /// An inherited location says nothing about this machine's credentials and mounts, until the host has read from it once.
+    fn needs_probe(&self) -> bool {
+        let proven = self.saved.agreed.as_ref().and_then(Settings::location);
+        !self.has_flags && self.own.archive.is_some() && proven != self.own.location()
+    }
+
+    async fn probe(&self) -> anyhow::Result<()> {
+        anyhow::ensure!(!self.is_unusable, "the archive could not be opened when this host started");
+        let Some(archive) = self.own.archive.as_ref().filter(|_| self.needs_probe()) else { return Ok(()) };
+        let bucket = Bucket::open(&archive.location)?;
+        let clusters = tokio::time::timeout(PROBE_TIMEOUT, bucket.clusters()).await.context("the archive does not answer")??;
+        anyhow::ensure!(clusters.contains(&ClusterId::system()), "{} holds no backup of the system cluster", archive.location);
+        Ok(())
+    }
+}
+
+/// A full disk must not keep a host from starting, so a failure is only logged.
+fn save(directory: &Directory, saved: &Saved) -> bool {
+    directory.write_json(FILE, saved).inspect_err(|error| tracing::warn!(%error, "failed to save the service's settings")).is_ok()
+}
+
+/// `None` if the flags leave the archive to the service.
+fn of_flags(run: &Run) -> anyhow::Result<Option<Settings>> {
+    if run.no_archive {
+        return Ok(Some(Settings::default()));
+    }
+    let flags = &run.archive;
+    let Some((location, key)) = flags.checked()? else { return Ok(None) };
+    let archive = Archive {
+        location: location.to_owned(),
+        recovery_public_key: key.to_string(),
+        days: flags.archive_days,
+        daily_days: flags.archive_daily_days,
+        tenant_bucket_endpoints: flags.tenant_bucket_endpoints.clone(),
+    };
+    Ok(Some(Settings { archive: Some(archive) }))
+}
+
+fn as_flags(archive: &Archive, given: &ArchiveFlags) -> ArchiveFlags {
+    let mut flags = given.clone();
+    flags.archive = Some(archive.location.clone());
+    flags.recovery_public_key = Some(archive.recovery_public_key.clone());
+    flags.archive_days = archive.days;
+    flags.archive_daily_days = archive.daily_days;
+    flags.tenant_bucket_endpoints.clone_from(&archive.tenant_bucket_endpoints);
+    flags
+}
