@@ -9,6 +9,7 @@ mod api;
 mod download;
 mod duration;
 mod error;
+mod health;
 mod profile;
 mod restore;
 
@@ -16,5 +17,6 @@ pub use api::Api;
 pub use download::Download;
 pub use duration::duration;
 pub use error::{ApiError, FieldProblem, Problem};
+pub use health::is_settled_but_degraded;
 pub use profile::{Config, Overrides, Profile, ProfileError, resolve};
 pub use restore::load_failure;

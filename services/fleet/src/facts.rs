@@ -42,7 +42,9 @@ fn facts(host: &Host) -> Option<HostFacts> {
     } else {
         ""
     };
+    let is_excluded = host.spec.unschedulable || host.evacuates() || conditions::is_true(&status.conditions, ARCHIVE_MISSING);
     Some(HostFacts {
+        may_return: matches!(reason, "not ready" | "draining") && !is_excluded,
         name,
         zone: host.zone().to_owned(),
         takes_replicas: reason.is_empty(),

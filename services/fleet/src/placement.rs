@@ -3,6 +3,7 @@
 //! - A cluster starts once three replicas have a host, also if it wants five. It grows from 3 to 5 in one step, since an even number of
 //!   voters tolerates no more than the odd one below it. The system cluster is the exception at its birth: one founder runs alone until
 //!   there are hosts for all.
+//! - A new cluster that finds only two hosts puts its third replica on a host that is down. The two are a quorum.
 //! - A replica moves when its host is gone (deleted, or NotReady for [`Wanted::gone_after`]) or evacuates, and only if a spare host exists.
 //! - Zones first, then load: a new replica goes where the fewest replicas of this cluster share a zone, then where the fewest replicas run.
 //! - Replica ids count up and are never reused.
@@ -28,6 +29,8 @@ pub struct HostFacts {
     /// Since when it has not been heard; `None` while it is.
     pub silent_since: Option<Timestamp>,
     pub evacuates: bool,
+    /// It is down or restarting, and would take replicas otherwise.
+    pub may_return: bool,
     /// Replicas of all clusters.
     pub load: i64,
 }
@@ -67,6 +70,21 @@ pub struct Placement {
 
 /// Chooses members. Idempotent: placing what was placed changes nothing.
 pub fn place(wanted: Wanted<'_>, hosts: &[HostFacts], now: Timestamp) -> Placement {
+    let placed = place_on_live_hosts(wanted, hosts, now);
+    let Some(down) = hosts.iter().filter(|host| host.may_return).max_by_key(|host| host.silent_since) else { return placed };
+    if !placed.members.is_empty() || wanted.replicas < BASE_REPLICAS {
+        return placed;
+    }
+    let mut quorum = place_exactly(Wanted { replicas: BASE_REPLICAS - 1, ..wanted }, hosts, now);
+    if quorum.missing.is_some() {
+        return placed;
+    }
+    quorum.last_replica_id += 1;
+    quorum.members.push(Member { replica_id: ReplicaId(quorum.last_replica_id), host: down.name.clone() });
+    Placement { missing: placed.missing.filter(|_| wanted.replicas > BASE_REPLICAS), ..quorum }
+}
+
+fn place_on_live_hosts(wanted: Wanted<'_>, hosts: &[HostFacts], now: Timestamp) -> Placement {
     let full = place_exactly(wanted, hosts, now);
     if full.missing.is_none() || wanted.replicas <= BASE_REPLICAS || wanted.members.len() > BASE_REPLICAS {
         return full;
@@ -184,6 +202,7 @@ mod tests {
                     _ => None,
                 },
                 evacuates: mark == Some('>'),
+                may_return: matches!(mark, Some('?' | '!')),
                 load: 0,
             }
         };
@@ -226,6 +245,15 @@ mod tests {
         assert_eq!((members.as_str(), missing.as_deref()), ("1a 2b 3c", Some("no host for 2 of 5 replicas; of 3 hosts: 3 free")));
         assert_eq!(placed(3, "", "a1 b2- c3?").1.as_deref(), Some("no host for 2 of 3 replicas; of 3 hosts: 1 cordoned, 1 free, 1 not ready"));
         assert_eq!(placed(3, "", "").1.as_deref(), Some("no host for 3 of 3 replicas; there are no hosts"));
+    }
+
+    #[test]
+    fn new_cluster_starts_while_one_of_three_hosts_is_down() {
+        assert_eq!(placed(3, "", "a1? b2 c3"), ("1b 2c 3a".to_owned(), None), "the founder is on a live host");
+        assert_eq!(placed(5, "", "a1! b2 c3 d4?").0, "1b 2c 3d", "the host that was heard last");
+        assert_eq!(placed(3, "", "a1? b2 c3 d4").0, "1b 2c 3d");
+        assert_eq!(placed(3, "", "a1? b2? c3").0, "");
+        assert_eq!(placed(3, "", "a1- b2 c3").0, "");
     }
 
     #[test]

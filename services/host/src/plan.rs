@@ -91,8 +91,8 @@ pub fn plan(assigned: Option<&BTreeMap<String, Assigned>>, stored: &BTreeMap<Str
             && (ordered != spec || *uid != replica.uid)
         {
             actions.push(Action::Update { name: name.clone(), spec: ordered.clone(), uid: uid.clone() });
-            // Whether a replica serves is fixed when it starts. A start waits for the next round, which reads the updated file.
-            if ordered.suspended != spec.suspended && running.contains(name) {
+            // Whether a replica serves or founds is fixed when it starts. A start waits for the next round, which reads the updated file.
+            if (ordered.suspended != spec.suspended || (ordered.founder && !spec.founder)) && running.contains(name) {
                 actions.push(Action::Stop { name: name.clone() });
             }
             continue;

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use wheelhouse_tenant_client::load_failure;
+use wheelhouse_tenant_client::{is_settled_but_degraded, load_failure};
 
 use crate::api::{self, Api};
 use crate::args::{Cluster, Connection, Output};
@@ -167,9 +167,9 @@ pub async fn versions(connection: &Connection, output: Output) -> Result<(), Cli
     Ok(())
 }
 
-/// Waits until the cluster accepts writes, with every replica that has a host.
+/// Waits until the cluster accepts writes, with every replica whose host is up.
 pub async fn ready(api: &Api, name: &str, limit: Duration) -> Result<Value, CliError> {
-    wait_for(api, name, limit, |cluster| !is_restoring(cluster) && (has_all_replicas(cluster) || lacks_hosts(cluster))).await
+    wait_for(api, name, limit, |cluster| !is_restoring(cluster) && (has_all_replicas(cluster) || lacks_hosts(cluster) || is_settled_but_degraded(cluster))).await
 }
 
 /// A deletion waits for the last upload, or has given up on it.
@@ -223,6 +223,9 @@ pub fn show(output: Output, cluster: &Value) {
     output::one(output, cluster, &output.columns(&COLUMNS, &WIDE));
     if lacks_hosts(cluster) {
         eprintln!("warning: the cluster runs with 3 of 5 replicas because the service has too few hosts; it grows when hosts are added");
+    }
+    if is_settled_but_degraded(cluster) {
+        eprintln!("warning: a replica of the cluster is down; it catches up or is replaced by itself");
     }
 }
 

@@ -12,6 +12,7 @@
 
 pub mod archiving;
 pub mod custody;
+mod founding;
 mod limits;
 mod removal;
 mod replicas;
@@ -25,7 +26,7 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::Secret;
 use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
 use serde_json::{Value, json};
-use wheelhouse_base::{ClusterId, ReplicaId, Timestamp};
+use wheelhouse_base::{ClusterId, HostName, ReplicaId, Timestamp};
 use wheelhouse_kinds::fleet::cluster::FINALIZER;
 use wheelhouse_kinds::fleet::conditions::{self, READY};
 use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, Host, SYSTEM_NAMESPACE, Tenant, tenant_namespace, tenant_of_namespace};
@@ -136,7 +137,8 @@ impl Reconciler for ClusterReconciler {
         }
         status::report(&subject, &placement, cx, memory, &mut plan);
         let replacements = subject.replicas.iter().filter_map(|replica| replicas::replace_at(&subject, replica)).filter(|at| *at > cx.now);
-        if let Some(at) = replacements.chain(placement.look_again).min() {
+        let founding = founding::all_found_at(&subject).filter(|at| *at > cx.now);
+        if let Some(at) = replacements.chain(placement.look_again).chain(founding).min() {
             plan.requeue_no_later_than(at);
         }
         plan
@@ -145,6 +147,11 @@ impl Reconciler for ClusterReconciler {
 
 impl Subject<'_> {
     fn placement(&self) -> Placement {
+        let (best, spec) = (self.best_placement(), &self.cluster.spec);
+        if founding::is_pending(self) { Placement { members: spec.members.clone(), last_replica_id: spec.last_replica_id, ..best } } else { best }
+    }
+
+    fn best_placement(&self) -> Placement {
         let spec = &self.cluster.spec;
         let given_up = |replica: &ControlPlaneReplica| replicas::replace_at(self, replica).is_some_and(|at| at <= self.now);
         let lost: Vec<ReplicaId> = self.replicas.iter().filter(|r| replicas::is_lost(r) || given_up(r)).map(|r| r.spec.replica_id).collect();
@@ -246,9 +253,14 @@ impl Subject<'_> {
 
     /// Whether a replica serves, as far as anybody can tell: a host that is not heard any more cannot take its word back.
     fn serves(&self, replica: &ControlPlaneReplica) -> bool {
-        let host = self.view.get::<Host>("", replica.spec.host.as_str());
+        replica.is_ready() && self.is_heard(&replica.spec.host)
+    }
+
+    /// Whether a host exists and sends heartbeats.
+    fn is_heard(&self, host: &HostName) -> bool {
+        let host = self.view.get::<Host>("", host.as_str());
         let silent = |host: &Host| host.status.as_ref().and_then(|s| conditions::find(&s.conditions, READY)).is_some_and(|c| c.status == "Unknown");
-        replica.is_ready() && host.is_some_and(|host| !silent(&host))
+        host.is_some_and(|host| !silent(&host))
     }
 
     /// Suspended itself, or its tenant is.

@@ -12,7 +12,7 @@ use wheelhouse_kinds::fleet::{ControlPlaneReplica, Object, SYSTEM_NAMESPACE};
 use wheelhouse_kinds::plan::{DeleteOptions, Operation, PatchStrategy, Plan};
 use wheelhouse_kinds::view::{Key, View};
 
-use super::{REPLACE_FAULTED_AFTER, Subject, restores};
+use super::{REPLACE_FAULTED_AFTER, Subject, founding, restores};
 use crate::facts;
 use crate::names::{CLUSTER_LABEL, REPLICAS};
 
@@ -78,6 +78,9 @@ fn is_moving(subject: &Subject<'_>) -> bool {
     if !subject.is_suspended() {
         return false;
     }
+    if founding::holds_back_a_move(subject) {
+        return true;
+    }
     let members: BTreeSet<ReplicaId> = subject.cluster.spec.members.iter().map(|member| member.replica_id).collect();
     if members != subject.replicas.iter().map(|replica| replica.spec.replica_id).collect() || super::archiving::awaits_last_upload(subject) {
         return true;
@@ -126,13 +129,14 @@ fn create(subject: &Subject<'_>, member: &Member) -> Operation {
 
 fn update(subject: &Subject<'_>, replica: &ControlPlaneReplica) -> Option<Operation> {
     let member = Member { replica_id: replica.spec.replica_id, host: replica.spec.host.clone() };
-    let wanted = ReplicaSpec { origin: replica.spec.origin.clone(), ..spec(subject, &member, replica.spec.founder) };
+    let wanted = ReplicaSpec { origin: replica.spec.origin.clone(), ..spec(subject, &member, founding::is_founder(subject, replica)) };
     if wanted == replica.spec || replica.is_deleting() {
         return None;
     }
     let patch = json!({
         "metadata": {"resourceVersion": replica.metadata.resource_version},
         "spec": {
+            "founder": wanted.founder.then_some(true),
             "members": wanted.members,
             "generation": wanted.generation,
             "suspended": wanted.suspended,

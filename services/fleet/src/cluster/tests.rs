@@ -345,4 +345,5 @@ fn suspended_cluster_runs_its_stores_only_while_a_replica_moves() {
     assert_eq!(world.replicas().len(), 3);
 }
 
+mod hosts;
 mod restores;

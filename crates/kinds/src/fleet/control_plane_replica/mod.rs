@@ -4,7 +4,7 @@
 //! wrapped keys, and the host keeps a copy on disk, so that a restart needs nobody. Which cluster, which host and which id never change; `members`
 //! and `generation` move together, and a host refuses a generation older than the one it has seen.
 //!
-//! A replica told to join never initialises its group: only the one with `founder` does, once, with the members of its first generation.
+//! A replica told to join never initialises its group: only those with `founder` do, once, with the members of their first generation.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::{Deserialize, Serialize};

@@ -192,10 +192,11 @@ async fn scale(cx: &Context, name: &str, replicas: Option<i64>) -> Result<(), Ca
     patiently(cx, LONG, || cx.api.patch(&path, &body)).await.map(drop)
 }
 
-/// Waits until every replica that was asked for serves.
+/// Waits until every replica that was asked for serves, unless its host is down.
 async fn ready(cx: &Context, name: &str, clock: Clock) -> Result<Json, CallError> {
     let (path, what) = (format!("/v1/clusters/{name}"), format!("cluster {name} is not ready"));
-    let serves = |c: &Json| c["state"] == "Ready" && c["readyReplicas"] == c["replicas"] && c["restore"]["phase"] != "Running";
+    let has_replicas = |c: &Json| c["readyReplicas"] == c["replicas"] || wheelhouse_tenant_client::is_settled_but_degraded(c);
+    let serves = |c: &Json| c["state"] == "Ready" && has_replicas(c) && c["restore"]["phase"] != "Running";
     let done = |cluster: Option<&Json>| cluster.is_some_and(|cluster| serves(cluster) || load_failure(cluster).is_some());
     let answer = follow(cx, &path, clock, &what, |_| {}, done).await?.unwrap_or_default();
     match load_failure(&answer) {
