@@ -15,7 +15,8 @@ pub fn hosts(view: &View) -> Vec<HostFacts> {
     view.list::<Host>(None).filter_map(|host| facts(&host)).collect()
 }
 
-fn facts(host: &Host) -> Option<HostFacts> {
+/// `None` for an invalid name.
+pub fn facts(host: &Host) -> Option<HostFacts> {
     let name: HostName = host.name().parse().ok()?;
     let status = host.status.clone().unwrap_or_default();
     let ready = conditions::find(&status.conditions, READY);

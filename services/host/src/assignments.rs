@@ -37,6 +37,7 @@ fn assignment(object: &Value) -> Assigned {
         uid: metadata["uid"].as_str().unwrap_or_default().to_owned(),
         deleting: metadata["deletionTimestamp"].is_string(),
         keys: Revisions::of(object),
+        expired: object["status"]["conditions"].as_array().into_iter().flatten().any(|c| c["type"] == "Ready" && c["status"] == "Unknown"),
     }
 }
 
@@ -50,7 +51,10 @@ mod tests {
     fn unknown_fields_and_any_status_are_ignored() {
         let mut object = json!({"metadata": {"uid": "u"}, "spec": ReplicaSpec::default(), "status": {"role": "Witness", "term": "7.1"}});
         object["spec"]["tier"] = json!("gold");
-        assert_eq!(assignment(&object), Assigned { spec: Ok(ReplicaSpec::default()), uid: "u".into(), deleting: false, keys: Revisions::default() });
+        assert_eq!(
+            assignment(&object),
+            Assigned { spec: Ok(ReplicaSpec::default()), uid: "u".into(), deleting: false, keys: Revisions::default(), expired: false }
+        );
     }
 
     #[test]
@@ -58,7 +62,7 @@ mod tests {
         let object = json!({"metadata": {"uid": "u", "deletionTimestamp": "2026-01-01T00:00:00Z"}, "spec": {}});
         assert_eq!(
             assignment(&object),
-            Assigned { spec: Err("missing field `clusterRef`".into()), uid: "u".into(), deleting: true, keys: Revisions::default() }
+            Assigned { spec: Err("missing field `clusterRef`".into()), uid: "u".into(), deleting: true, keys: Revisions::default(), expired: false }
         );
     }
 }

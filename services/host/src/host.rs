@@ -91,6 +91,8 @@ pub struct Host {
     unreadable: Mutex<BTreeMap<String, String>>,
     /// Replicas of suspended clusters that have lost their data.
     missing: Mutex<BTreeSet<String>>,
+    /// Replicas whose status the fleet has expired.
+    expired: Mutex<Vec<String>>,
     claims: Claims,
     /// Whether the Host of this name is known to be this machine's.
     enrolled: AtomicBool,
@@ -216,6 +218,7 @@ impl Host {
             replicas: Mutex::default(),
             unreadable: Mutex::default(),
             missing: Mutex::default(),
+            expired: Mutex::default(),
             claims: Claims::default(),
             enrolled: AtomicBool::new(false),
             restarts: Mutex::default(),
@@ -339,7 +342,21 @@ impl Host {
         self.reported.notify_one();
     }
 
-    pub(crate) fn is_enrolled(&self) -> bool {
+    /// Replicas whose status must be written again although nothing has changed. None on a deleted host: the fleet would only expire it again.
+    pub(crate) fn expired(&self) -> Vec<String> {
+        if self.is_enrolled() { self.expired.lock().clone() } else { Vec::new() }
+    }
+
+    fn note_expired(&self, orders: Option<&BTreeMap<String, Assigned>>) {
+        let expired: Vec<String> = orders.into_iter().flatten().filter(|(_, order)| order.expired).map(|(name, _)| name.clone()).collect();
+        let is_due = !expired.is_empty();
+        *self.expired.lock() = expired;
+        if is_due {
+            self.reported.notify_one();
+        }
+    }
+
+    fn is_enrolled(&self) -> bool {
         self.enrolled.load(Ordering::Relaxed)
     }
 
@@ -397,6 +414,7 @@ impl Host {
                 }
             };
             self.publish_kept(orders.as_ref(), &files);
+            self.note_expired(orders.as_ref());
             let stored: BTreeMap<String, Stored> = files.iter().map(|(name, item)| (name.clone(), item.stored())).collect();
             let files: BTreeMap<String, ReplicaFile> = files.into_iter().filter_map(|(name, item)| Some((name, item.file.ok()?))).collect();
             let known: BTreeSet<String> = self.replicas.lock().keys().cloned().collect();

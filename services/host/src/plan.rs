@@ -19,6 +19,8 @@ pub struct Assigned {
     /// Its object is deleted and waits for this host to say that the data is destroyed.
     pub deleting: bool,
     pub keys: Revisions,
+    /// The fleet has set its status to Unknown, because this host was silent.
+    pub expired: bool,
 }
 
 /// A replica on disk.
@@ -141,7 +143,7 @@ mod tests {
     fn assigned(list: &[(&str, i64, bool)]) -> BTreeMap<String, Assigned> {
         list.iter()
             .map(|(n, g, deleting)| {
-                ((*n).to_owned(), Assigned { spec: Ok(spec(*g)), uid: "u".into(), deleting: *deleting, keys: Revisions::default() })
+                ((*n).to_owned(), Assigned { spec: Ok(spec(*g)), uid: "u".into(), deleting: *deleting, keys: Revisions::default(), expired: false })
             })
             .collect()
     }

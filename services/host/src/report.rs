@@ -99,7 +99,8 @@ async fn round(host: &Host, written: &mut Written) -> usize {
     for (name, cause) in host.unreadable() {
         now.entry(name).or_insert(Report::stopped(Told::Unreadable(cause)));
     }
-    written.retain(|name, _| now.contains_key(name));
+    let expired = host.expired();
+    written.retain(|name, _| now.contains_key(name) && !expired.contains(name));
     let mut failures = 0;
     for (name, report) in now {
         if written.get(&name).is_some_and(|old| !report.replaces(old)) {

@@ -69,6 +69,7 @@ fn explanation(condition: &Condition) -> &str {
         "Settled" => "No change is in progress.",
         "Starting" | "NotProven" => "The control plane is starting.",
         "Proven" => "The Kubernetes API accepts reads and writes.",
+        "ReplicaDown" => "A replica is down, so the cluster tolerates fewer failures. It catches up or is replaced by itself.",
         "NoQuorum" => "Too few replicas are running to serve requests.",
         "ProbeFailed" => "The Kubernetes API failed its health check.",
         "Suspended" => "The cluster is suspended.",
@@ -115,7 +116,7 @@ fn conditions(conditions: &[Condition]) -> Markup {
 /// Being at work on something is neither good nor bad.
 fn class_of(condition: &Condition) -> &'static str {
     match (condition.type_.as_str(), condition.status.as_str()) {
-        ("Progressing", "True") => "busy",
+        ("Progressing" | "Degraded", "True") => "busy",
         ("Progressing", _) => "off",
         (_, "True") => "good",
         (_, "False") => "bad",

@@ -55,14 +55,13 @@ async fn list(client: &Client, output: Output) -> Result<(), CliError> {
         ("READY", |h| ready(h)),
         ("ZONE", |h| output::text(&h["spec"], "zone")),
         ("TAKES REPLICAS", |h| {
-            if is_evacuating(h) {
-                "evacuating"
-            } else if h["spec"]["unschedulable"] == true {
-                "cordoned"
-            } else {
-                "yes"
+            let facts = serde_json::from_value(h.clone()).ok().and_then(|host| wheelhouse_fleet::facts::facts(&host));
+            match facts.filter(|facts| !facts.takes_replicas) {
+                _ if is_evacuating(h) => "evacuating".to_owned(),
+                _ if h["spec"]["unschedulable"] == true => "cordoned".to_owned(),
+                Some(facts) => format!("no: {}", facts.reason),
+                None => "yes".to_owned(),
             }
-            .to_owned()
         }),
         ("REPLICAS", |h| h["status"]["replicas"].as_i64().unwrap_or(0).to_string()),
         ("LEADERS", |h| h["status"]["leaders"].as_i64().unwrap_or(0).to_string()),

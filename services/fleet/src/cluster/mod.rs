@@ -13,6 +13,7 @@
 pub mod archiving;
 pub mod custody;
 mod founding;
+mod health;
 mod limits;
 mod removal;
 mod replicas;
@@ -134,6 +135,10 @@ impl Reconciler for ClusterReconciler {
             plan.operations.extend(crate::import::forget_keys(&subject.cluster));
             subject.grant_keys(&mut plan);
             replicas::bring_about(&subject, &mut plan);
+        }
+        // Alone, because a write of a replica's spec would make it conflict.
+        if plan.operations.is_empty() {
+            plan.operations = health::expire(&subject);
         }
         status::report(&subject, &placement, cx, memory, &mut plan);
         let replacements = subject.replicas.iter().filter_map(|replica| replicas::replace_at(&subject, replica)).filter(|at| *at > cx.now);

@@ -87,7 +87,7 @@ fn is_moving(subject: &Subject<'_>) -> bool {
     }
     let leader = leader(&subject.replicas).and_then(|replica| replica.status.as_ref());
     let all_vote = leader.is_some_and(|status| members == status.voters.iter().copied().collect());
-    let finished = all_vote && subject.replicas.iter().all(|replica| replica.is_ready());
+    let finished = all_vote && subject.replicas.iter().all(|replica| replica.is_ready() || !subject.is_heard(&replica.spec.host));
     !finished && subject.replicas.iter().any(|replica| replica.spec.moving)
 }
 

@@ -4,12 +4,12 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_kinds::fleet::cluster::{ClusterStatus, MemberStatus, storage_quota};
-use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, PLACED, PROGRESSING, READY, Reading, WITHIN_LIMITS, WITHIN_QUOTA, reason};
+use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, DEGRADED, PLACED, PROGRESSING, READY, Reading, WITHIN_LIMITS, WITHIN_QUOTA, reason};
 use wheelhouse_kinds::plan::{Effect, EffectKind, EventNote, EventType, Operation, Plan};
 use wheelhouse_kinds::reconciler::Context;
 use wheelhouse_kinds::view::Key;
 
-use super::{Memory, RETRY, Subject, limits, replicas, restores};
+use super::{Memory, RETRY, Subject, health, limits, replicas, restores};
 use crate::placement::Placement;
 
 /// Computes the status, asks for a proof where one is due, and writes the status if it changed.
@@ -48,12 +48,14 @@ pub(super) fn report(subject: &Subject<'_>, placement: &Placement, cx: &Context<
     let readiness = readiness(subject, &mut status, term, cx, memory, plan);
     let (progressing, placed) = (progress(subject, &status), placed(placement));
     let mut conditions = old.conditions.clone();
+    let degraded = if readiness.status == Some(true) { health::degraded(subject, &status, plan) } else { None };
+    conditions.retain(|condition| condition.type_ != DEGRADED || degraded.is_some());
     let quota = within_quota(&status);
     conditions.retain(|condition| condition.type_ != WITHIN_QUOTA || quota.is_some());
     let within_limits = limits::within_limits(&status.usage, low_memory);
     conditions.retain(|condition| condition.type_ != WITHIN_LIMITS || within_limits.is_some());
     conditions.retain(|condition| condition.type_ != ARCHIVED || subject.settings.has_archive);
-    for reading in [placed, progressing, readiness].into_iter().chain(quota).chain(within_limits).chain(super::archiving::archived(subject)) {
+    for reading in [placed, progressing, readiness].into_iter().chain(degraded).chain(quota).chain(within_limits).chain(super::archiving::archived(subject)) {
         conditions::set(&mut conditions, reading, subject.cluster.generation(), subject.now);
     }
     status.conditions = conditions;
@@ -205,7 +207,7 @@ fn event(cluster: &Cluster, old: &[Condition], new: &[Condition]) -> Option<Even
     }
     let Some(ready) = turned(READY) else {
         let behind = turned(ARCHIVED).filter(|archived| archived.status == "False");
-        return turned(WITHIN_QUOTA).or(turned(WITHIN_LIMITS)).or(behind).map(|limit| warning(cluster, &limit.reason, &limit.message));
+        return turned(DEGRADED).or(turned(WITHIN_QUOTA)).or(turned(WITHIN_LIMITS)).or(behind).map(|limit| warning(cluster, &limit.reason, &limit.message));
     };
     match ready.status.as_str() {
         "True" => Some(note(cluster, EventType::Normal, "Ready", "readiness probe through the endpoint succeeded")),
