@@ -255,7 +255,9 @@ fn a_silent_host_is_replaced(demo: &World<'_>, d: &mut Machine) {
     assert!(demo.replica_ids().iter().any(|id| !before.contains(id)), "a new replica has an id of its own");
     demo.works();
     d.run();
-    until_nothing_is_on("host-d", &d.data());
+    // With five hosts again, the system cluster puts a new replica there.
+    let is_tenants = |file: std::io::Result<std::fs::DirEntry>| file.is_ok_and(|file| file.file_name().to_string_lossy().starts_with("c-"));
+    until("the replaced replica is gone", SOON, || (!std::fs::read_dir(d.data().join("replicas")).ok()?.any(is_tenants)).then_some(()));
 }
 
 fn a_deleted_host_is_replaced_at_once(demo: &World<'_>, d: &mut Machine) {

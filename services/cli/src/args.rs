@@ -496,6 +496,12 @@ pub enum Host {
         #[command(flatten)]
         wait: Wait,
     },
+    /// Move replicas from full hosts to emptier ones, one at a time.
+    Rebalance {
+        /// List the moves without making them.
+        #[arg(long)]
+        dry_run: bool,
+    },
     /// Print the token flags for `wheelhouse-host join`, which adds a host.
     Token {
         /// Data directory of a host on this machine.

@@ -18,6 +18,7 @@ pub mod key_pool;
 pub mod names;
 pub mod node_group_access;
 pub mod placement;
+pub mod rebalance;
 pub mod rotation;
 pub mod scaling;
 pub mod tenant;

@@ -7,7 +7,7 @@ impl World<'_> {
     fn reasons_on(&self, host: &str) -> String {
         let id = self.cluster()["status"]["clusterID"].as_str().unwrap_or_default().to_owned();
         let selector = format!("--field-selector=spec.host={host},spec.clusterID={id}");
-        self.operator.run(&["get", "cpr", "-A", &selector, "-o", "jsonpath={..reason}"]).out
+        self.operator.run(&["get", "cpr", "-A", &selector, "-o", "jsonpath={..conditions[0].reason}"]).out
     }
 
     fn until_written(&self, name: &str) {
@@ -24,6 +24,7 @@ impl World<'_> {
 
 /// Three further hosts that hold only tenants' replicas, so that the system cluster runs whatever happens to them.
 fn tenant_hosts(service: &Service, tenant: &Tenant) -> [Machine; 3] {
+    fix_system_size(service);
     let machines = NEW_HOSTS.map(|name| Machine::join(service, name));
     let system = service.operator().path().display().to_string();
     for host in UP {

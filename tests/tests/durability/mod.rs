@@ -2,6 +2,7 @@
 
 mod budgets;
 mod etcd;
+mod growth;
 mod identity;
 mod limits;
 mod upgrade;
@@ -42,6 +43,11 @@ impl<'a> World<'a> {
             self.host(&["evacuate", host, "--wait=1m"]);
         }
     }
+}
+
+/// Keeps the system cluster at three replicas, however many hosts join.
+fn fix_system_size(service: &Service) {
+    service.operator().run(&["annotate", "cluster", "system", "-n", "wheelhouse-system", "fleet.wheelhouse.dev/size=manual"]).ok();
 }
 
 /// Waits until a host's metrics have a line that starts with `name` and ends with `value`.
@@ -109,7 +115,7 @@ fn replica_recovers_from_a_failed_start_and_from_lost_synced_writes() {
     // As after a power cut between the two writes of a renewal.
     std::fs::copy(service.data().join("host-a/tls.key"), host.join("tls.key")).unwrap();
     service.up();
-    let reasons = ["get", "cpr", "-A", "--field-selector=spec.host=host-b", "-o", "jsonpath={..reason}"];
+    let reasons = ["get", "cpr", "-A", "--field-selector=spec.host=host-b", "-o", "jsonpath={..conditions[0].reason}"];
     until("the fault is reported", SOON, || (service.operator().run(&reasons).out == "Faulted Serving").then_some(()));
     std::fs::remove_file(&audit).unwrap();
     until("the replica restarts", SOON, || (service.operator().run(&reasons).out == "Serving Serving").then_some(()));

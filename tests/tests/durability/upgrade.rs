@@ -37,6 +37,8 @@ fn rolling_upgrade_and_rollback_lose_no_write() {
     let service = Service::start();
     let tenant = service.tenant("first");
     let demo = World::create(&service, &tenant);
+    // An older build would not shrink it again.
+    fix_system_size(&service);
     let mut machines = NEW_HOSTS.map(|name| Machine::join(&service, name));
     until("six hosts are ready", SOON, || (demo.ready_hosts() == 6).then_some(()));
     machines.iter_mut().for_each(|machine| machine.restart_with(old.clone()));

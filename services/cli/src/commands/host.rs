@@ -1,5 +1,7 @@
 //! `wheelhouse host …`: the operator's view, straight from the system control plane.
 
+mod rebalance;
+
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -40,6 +42,7 @@ pub async fn run(system: &System, output: Output, command: Host) -> Result<(), C
                 None => Ok(()),
             }
         }
+        Host::Rebalance { dry_run } => rebalance::run(&client, output, dry_run).await,
         Host::Token { .. } => unreachable!("handled before a kubeconfig is read"),
     }
 }

@@ -19,6 +19,7 @@ mod removal;
 mod replicas;
 mod restores;
 mod status;
+mod system_size;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -122,6 +123,10 @@ impl Reconciler for ClusterReconciler {
         let refounding = restores::refound(&subject);
         if !refounding.is_empty() {
             return only(refounding);
+        }
+
+        if let Some(resize) = system_size::adjust(&subject) {
+            return only(vec![resize]);
         }
 
         let after = restores::after_replica_id(&subject.cluster);

@@ -1,0 +1,100 @@
+//! Plans moves that even out the number of replicas on the hosts, without making any cluster's spread over zones worse.
+
+use std::collections::BTreeMap;
+
+use wheelhouse_base::HostName;
+
+use crate::placement::HostFacts;
+
+/// One running cluster.
+#[derive(Clone, Debug)]
+pub struct Group {
+    pub hosts: Vec<HostName>,
+    /// Moving the leader costs an election, so another cluster's follower is preferred.
+    pub leader: Option<HostName>,
+    /// False for a cluster that only counts towards its hosts' load.
+    pub is_movable: bool,
+}
+
+/// Replaces one replica.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Move {
+    /// An index into the planner's groups.
+    pub group: usize,
+    pub from: HostName,
+    pub to: HostName,
+}
+
+/// Returns moves to carry out in order. Each goes to a host with at least two replicas fewer, so the plan is finite.
+pub fn plan(hosts: &[HostFacts], mut groups: Vec<Group>) -> Vec<Move> {
+    let zones: BTreeMap<&HostName, &str> = hosts.iter().map(|host| (&host.name, host.zone.as_str())).collect();
+    let count = |host: &HostFacts| groups.iter().filter(|group| group.hosts.contains(&host.name)).count();
+    let mut loads: Vec<(usize, &HostFacts)> = hosts.iter().map(|host| (count(host), host)).collect();
+    let mut moves = Vec::new();
+    loop {
+        loads.sort_by_key(|&(load, host)| (load, &host.name));
+        let Some(next) = next_move(&loads, &groups, &zones) else { return moves };
+        for (load, host) in &mut loads {
+            *load = *load + usize::from(host.name == next.to) - usize::from(host.name == next.from);
+        }
+        groups[next.group].hosts.retain(|host| *host != next.from);
+        groups[next.group].hosts.push(next.to.clone());
+        moves.push(next);
+    }
+}
+
+/// From the fullest host to the emptiest one that some cluster allows. `loads` is ascending.
+fn next_move(loads: &[(usize, &HostFacts)], groups: &[Group], zones: &BTreeMap<&HostName, &str>) -> Option<Move> {
+    for &(high, from) in loads.iter().rev() {
+        for &(_, to) in loads.iter().filter(|(low, to)| low + 2 <= high && to.takes_replicas && !to.evacuates) {
+            let fits = |group: &Group| {
+                let in_zone = |zone: &str| group.hosts.iter().filter(|host| **host != from.name && zones.get(host) == Some(&zone)).count();
+                group.is_movable && group.hosts.contains(&from.name) && !group.hosts.contains(&to.name) && in_zone(&to.zone) <= in_zone(&from.zone)
+            };
+            let fitting = groups.iter().enumerate().filter(|(_, group)| fits(group));
+            if let Some((group, _)) = fitting.min_by_key(|(_, group)| group.leader.as_ref() == Some(&from.name)) {
+                return Some(Move { group, from: from.name.clone(), to: to.name.clone() });
+            }
+        }
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `a1` is host a in zone 1, and `-` cordons it. All clusters start on a, b and c. Returns the hosts' loads after the plan.
+    fn balanced(hosts: &str, clusters: usize) -> Vec<usize> {
+        let facts = |word: &str| HostFacts {
+            name: word[..1].parse().unwrap(),
+            zone: word[1..2].to_owned(),
+            takes_replicas: !word.ends_with('-'),
+            reason: "",
+            silent_since: None,
+            evacuates: false,
+            may_return: false,
+            load: 0,
+        };
+        let hosts: Vec<HostFacts> = hosts.split(' ').map(facts).collect();
+        let mut groups = vec![Group { hosts: hosts[..3].iter().map(|host| host.name.clone()).collect(), leader: None, is_movable: true }; clusters];
+        for step in plan(&hosts, groups.clone()) {
+            let members = &mut groups[step.group].hosts;
+            assert!(!members.contains(&step.to));
+            *members.iter_mut().find(|host| **host == step.from).unwrap() = step.to;
+        }
+        assert_eq!(plan(&hosts, groups.clone()), []);
+        hosts.iter().map(|host| groups.iter().filter(|group| group.hosts.contains(&host.name)).count()).collect()
+    }
+
+    #[test]
+    fn new_hosts_get_their_share() {
+        assert_eq!(balanced("a1 b2 c3 d4 e5", 10), [6; 5]);
+        assert_eq!(balanced("a1 b2 c3 d4 e5-", 4), [3, 3, 3, 3, 0]);
+    }
+
+    #[test]
+    fn no_cluster_gets_two_replicas_in_one_zone() {
+        assert_eq!(balanced("a1 b2 c3 d1", 10), [5, 10, 10, 5]);
+    }
+}

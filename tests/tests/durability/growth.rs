@@ -1,0 +1,71 @@
+//! Hosts that are added to a service: their settings, the system cluster's size, and rebalancing.
+
+use super::*;
+
+fn takes_replicas(demo: &World<'_>, host: &str) -> String {
+    let list = demo.host(&["list"]);
+    list.lines().find(|line| line.starts_with(host)).unwrap_or_default().to_owned()
+}
+
+#[test]
+fn added_hosts_inherit_the_archive_and_share_the_load() {
+    let service = Service::start();
+    let tenant = service.tenant("first");
+    let demo = World::create(&service, &tenant);
+    let other = World::create_named(&service, &tenant, "other");
+    let system = World { service: &service, tenant: &tenant, operator: service.operator(), kubectl: service.operator(), name: "system" };
+    let [mut d, _e] = ["host-d", "host-e"].map(|name| Machine::join(&service, name));
+    system.until_settled("the system cluster grows with the hosts", |hosts| hosts.len() == 5);
+
+    d.stop();
+    d.set("WHEELHOUSE_ARCHIVE", &service.data().join("typo").display().to_string());
+    std::fs::remove_file(d.data().join("service.json")).unwrap();
+    d.run();
+    until("a host with another archive is refused", SOON, || takes_replicas(&demo, "host-d").contains("no: without the archive").then_some(()));
+    d.stop();
+    d.unset("WHEELHOUSE_ARCHIVE");
+    d.unset("WHEELHOUSE_RECOVERY_PUBLIC_KEY");
+    d.run();
+    until("a host without flags is accepted", SOON, || takes_replicas(&demo, "host-d").contains(" yes ").then_some(()));
+
+    demo.host(&["rebalance"]);
+    let placed = [&demo, &other].map(|world| world.until_settled("the move has ended", |hosts| hosts.len() == 3)).concat();
+    assert_eq!(["host-d", "host-e"].map(|host| placed.iter().filter(|placed| *placed == host).count()), [1, 1], "{placed:?}");
+    assert!(service.metrics("host-d").contains("wheelhouse_archive_lag_seconds{"), "the host archives without flags");
+    assert_eq!(demo.host(&["rebalance"]), "", "a second run lists no move");
+    demo.works();
+
+    demo.host(&["evacuate", "host-e", "--wait=1m"]);
+    system.until_settled("the system cluster shrinks with the hosts", |hosts| hosts.len() == 3);
+}
+
+#[test]
+fn cluster_starts_without_its_founder_and_says_that_it_is_degraded() {
+    let service = Service::start_with(Options { environment: vec![("WHEELHOUSE_HEARTBEAT_SECONDS", "2".to_owned())], ..Options::default() });
+    let tenant = service.tenant("first");
+    let demo = World::create(&service, &tenant);
+    let mut d = Machine::join(&service, "host-d");
+    until("the machine is ready", SOON, || (demo.ready_hosts() == 4).then_some(()));
+    demo.host(&["cordon", "host-c"]);
+
+    // The emptiest host gets the founder.
+    d.kill();
+    tenant.run(&["cluster", "create", "orphan", "--wait=2m"]).ok();
+    let orphan = World::new(&service, &tenant, "orphan");
+    assert!(holds(&orphan.cluster(), "Degraded"), "{}", orphan.cluster());
+    orphan.kubectl.run(&["create", "configmap", "kept"]).ok();
+    assert!(takes_replicas(&demo, "host-d").contains("no: not ready"));
+    tenant.run(&["cluster", "create", "later", "--wait=2m"]).ok();
+
+    d.run();
+    orphan.until_settled("the third replica catches up", |hosts| hosts.len() == 3);
+    until("the cluster is whole", SOON, || (!holds(&orphan.cluster(), "Degraded")).then_some(()));
+    orphan.works();
+
+    // A paused host has no change of its own to report when it continues.
+    let replicas = ["get", "cpr", "-A", "--field-selector=spec.host=host-d", "-o", "jsonpath={..conditions[0].status}"];
+    for (signal, expected) in [("STOP", "Unknown Unknown"), ("CONT", "True True")] {
+        d.process().signal(signal).unwrap();
+        until(expected, SOON, || (demo.operator.run(&replicas).out == expected).then_some(()));
+    }
+}
