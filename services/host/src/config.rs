@@ -54,6 +54,14 @@ pub enum Command {
     CheckArchive(ArchiveSource),
     /// Write one moment of a cluster from an archive as an etcd snapshot. Needs no running service.
     ExportArchive(ExportArchive),
+    /// Try an archive's location once, for `wheelhouse up`.
+    #[command(hide = true)]
+    ProbeArchive {
+        archive: String,
+        /// Data directory of a host of the service that may own the location.
+        #[arg(long)]
+        data_dir: Option<PathBuf>,
+    },
 }
 
 #[derive(Clone, Debug, Args)]
@@ -157,6 +165,8 @@ pub struct Init {
     /// With --recover: take accounts and the list of clusters from this time (RFC 3339) or revision, if the latest state is damaged.
     #[arg(long, value_name = "MOMENT", requires = "recover")]
     pub system_at: Option<Moment>,
+    #[command(flatten)]
+    pub purpose: crate::backup::recover::Purpose,
 }
 
 #[derive(Clone, Debug, Args)]

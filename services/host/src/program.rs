@@ -61,6 +61,7 @@ pub async fn run(cli: Cli) -> anyhow::Result<()> {
         }
         Some(Command::RecoveryKey { out }) => recover::create_key(&out),
         Some(Command::CheckArchive(flags)) => recover::check(&flags).await,
+        Some(Command::ProbeArchive { archive, data_dir }) => crate::backup::probe::run(&archive, data_dir.as_deref()).await,
         Some(Command::ExportArchive(flags)) => export::run(&flags).await,
         Some(Command::Credentials(flags)) => {
             let directory = Directory::new(&flags.data_dir);

@@ -45,7 +45,7 @@ pub async fn init(flags: &Init, location: &str, key_file: &Path) -> anyhow::Resu
     let host = init::host_file(&flags.identity, &flags.endpoint);
     ensure!(host.base_domain == service.base_domain, "kubeconfigs and nodes use the old base domain; pass --base-domain {}", service.base_domain);
 
-    let is_rehearsal = rehearsal::decide(&Purpose::default(), service, &canonical(location), &host.endpoint)?;
+    let is_rehearsal = rehearsal::decide(&flags.purpose, service, &canonical(location), &host.endpoint)?;
 
     let archive = Archive::new(bucket.clone(), ClusterId::system(), &system.bundle.archive_keys());
     let past = archive.recall(flags.system_at.unwrap_or(Moment::Latest), &Selection::default()).await.context("failed to read the system cluster")?;

@@ -10,7 +10,7 @@ use wheelhouse_apiserver::stored;
 use wheelhouse_base::{ClusterId, HostName, Moment, ReplicaId, Timestamp};
 use wheelhouse_fleet::cluster::custody::bundle_secret;
 use wheelhouse_fleet::effects::{unwrap_bundle, wrap_bundle};
-use wheelhouse_fleet::names::{BUNDLE_KEY, NODE_GROUP_ACCESS_NAMESPACE, bundle_name};
+use wheelhouse_fleet::names::{BUNDLE_KEY, NODE_GROUP_ACCESS_NAMESPACE, SERVICE_SETTINGS, bundle_name};
 use wheelhouse_kinds::fleet::cluster::backup::{DeletedCluster, Origin};
 use wheelhouse_kinds::fleet::cluster::{FINALIZER, Member};
 use wheelhouse_kinds::fleet::tenant::TenantSpec;
@@ -54,6 +54,9 @@ pub fn recover(
         let range = KeyRange::prefix(format!("/registry/{prefix}"));
         edit.commit(Txn { success: vec![Op::Delete(DeleteRange { range, prev_kv: false })], ..Txn::default() });
     }
+
+    // They name the old archive, which may not be the one to write to. The first host publishes its own.
+    edit.commit(Txn::default().delete(format!("/registry/core/configmaps/{SYSTEM_NAMESPACE}/{SERVICE_SETTINGS}")));
 
     let mut clusters: BTreeMap<ClusterId, (Cluster, bool)> =
         clusters(past)?.into_iter().map(|cluster| (cluster.cluster_id(), (cluster, false))).collect();
