@@ -119,7 +119,9 @@ fn pod(kubectl: &Kubectl, node: &Node, name: &str, containers: &[&str], ip: &str
 
 #[test]
 fn what_is_carried_to_nodes() {
-    let service = Service::start();
+    // The node is a stand-in without heartbeats. A slow run must not outlast its grace period.
+    let environment = vec![("WHEELHOUSE_NODE_GRACE_SECONDS", "600".to_owned())];
+    let service = Service::start_with(wheelhouse_tests::Options { environment, ..Default::default() });
     let tenant = service.tenant("carried");
     tenant.run(&["cluster", "create", "demo", "--wait=120s"]).ok();
     let kubectl = tenant.kubectl("demo");
