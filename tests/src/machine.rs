@@ -91,6 +91,13 @@ impl Machine {
         self.child = Some(spawn(command, log));
     }
 
+    /// Starts the host again if it has exited, as a service manager does.
+    pub fn keep_running(&mut self) {
+        if self.child.as_mut().is_none_or(|child| child.try_wait().is_ok_and(|status| status.is_some())) {
+            self.run();
+        }
+    }
+
     pub fn data(&self) -> PathBuf {
         self.service.join(&self.name)
     }

@@ -32,6 +32,8 @@ mod machines;
 mod python;
 #[path = "service.rs"]
 mod service;
+#[path = "service_model/main.rs"]
+mod service_model;
 #[path = "terraform.rs"]
 mod terraform;
 #[path = "terraform_modules.rs"]

@@ -1,0 +1,109 @@
+//! What must hold after every step, once its failure is healed.
+
+use std::process::Command;
+
+use serde_json::Value;
+use wheelhouse_base::{Moment, Point, Span};
+use wheelhouse_tests::process::HOSTS;
+use wheelhouse_tests::{Ran, binary, holds, observe, until};
+
+use super::load::names_in;
+use super::world::{LIMIT, World};
+
+/// Points of each cluster that one check exports, by revision and by time.
+const SAMPLES: usize = 2;
+
+impl World {
+    pub fn check(&mut self, pick: usize) {
+        self.stop_writers();
+        self.until_settled();
+        for index in 0..self.clusters.len() {
+            let (point, found) = self.read(index);
+            let cluster = &mut self.clusters[index];
+            cluster.history.at(Moment::Latest).unwrap().check(&found).unwrap_or_else(|wrong| panic!("{} is wrong: {wrong}", cluster.name));
+            cluster.history.read(point, &found);
+        }
+        self.check_archive();
+        (0..self.clusters.len()).for_each(|index| self.check_moments(index, pick));
+    }
+
+    /// Waits until every operation has ended, and every replica runs and votes.
+    pub fn until_settled(&self) {
+        until("the service settles", LIMIT, || self.unsettled().inspect(|what| observe(|| what.clone())).is_none().then_some(()));
+    }
+
+    fn unsettled(&self) -> Option<String> {
+        let clusters = self.system_objects("clusters");
+        if let Some(cluster) = clusters.iter().find(|cluster| !is_whole(cluster)) {
+            return Some(cluster.to_string());
+        }
+        let (replicas, hosts) = (self.system_objects("controlplanereplicas"), self.system_objects("hosts"));
+        if replicas.len() != clusters.iter().map(|cluster| members(cluster, "spec").len()).sum::<usize>() {
+            return Some("a former replica remains".to_owned());
+        }
+        // A status may be that of a process that was killed since, so each host is asked too.
+        HOSTS.into_iter().chain(self.machines.keys().copied()).find_map(|name| {
+            let assigned = replicas.iter().filter(|replica| replica["spec"]["host"] == name).count();
+            let is_ready = hosts.iter().any(|host| host["metadata"]["name"] == name && holds(host, "Ready"));
+            let runs_all = self.service.metrics(name).lines().any(|line| line == format!("wheelhouse_host_replicas {assigned}"));
+            (!is_ready || !runs_all).then(|| format!("{name} is not ready, or does not run its {assigned} replicas"))
+        })
+    }
+
+    /// The archive catches up. Then `Archived` is true, and `check-archive` passes and names every cluster.
+    fn check_archive(&self) {
+        until("the archive has every cluster", LIMIT, || {
+            let has_caught_up = |host: &str| {
+                let page = self.service.metrics(host);
+                page.lines().filter(|line| line.starts_with("wheelhouse_archive_lag_seconds{")).all(|line| line.ends_with(" 0"))
+            };
+            HOSTS.into_iter().chain(self.machines.keys().copied()).all(has_caught_up).then_some(())?;
+            self.system_objects("clusters").iter().all(|cluster| holds(cluster, "Archived")).then_some(())?;
+            let mut command = Command::new(binary("wheelhouse-host"));
+            command.args(["check-archive", &self.path("archive"), "--key", &self.path("recovery.key")]);
+            let ran = Ran::of_output(command.output().unwrap());
+            (ran.code == 0 && self.clusters.iter().all(|cluster| ran.out.contains(&format!("/{}, ", cluster.name)))).then_some(())
+        });
+    }
+
+    /// A listed moment gives exactly its state. Any other does so too, or is refused.
+    fn check_moments(&self, index: usize, pick: usize) {
+        let (cluster, spans) = (&self.clusters[index], self.spans(index));
+        let mut points = cluster.history.points();
+        points.sort_by_key(|point| point.time);
+        // One of the last step's points, and one of any step.
+        let samples: [Point; SAMPLES] = [points[points.len() - 1 - pick % points.len().min(20)], points[pick % points.len()]];
+        for moment in samples.into_iter().flat_map(|point| [Moment::Revision(point.revision), Moment::Time(point.time)]) {
+            let Some(expected) = cluster.history.at(moment) else { continue };
+            let export = ["cluster", "export", &cluster.name, "--at", &moment.to_string(), "-n", "default", "configmaps"].map(str::to_owned);
+            let export = export.each_ref().map(String::as_str);
+            let exported = if spans.iter().any(|span| lists(span, moment)) {
+                Some(self.until_done(cluster.tenant, &export))
+            } else {
+                Some(self.tenants[cluster.tenant].run(&export)).filter(|ran| ran.code == 0).map(|ran| ran.out)
+            };
+            if let Some(Err(wrong)) = exported.map(|text| expected.check(&names_in(&text))) {
+                panic!("{} at {moment} is wrong: {wrong}; its backups are {spans:?}", cluster.name);
+            }
+        }
+    }
+}
+
+fn lists(span: &Span, moment: Moment) -> bool {
+    match moment {
+        Moment::Latest => true,
+        Moment::Revision(revision) => (span.from.revision..=span.to.revision).contains(&revision),
+        Moment::Time(time) => (span.from.time..=span.to.time).contains(&time),
+    }
+}
+
+fn members<'a>(cluster: &'a Value, part: &str) -> &'a [Value] {
+    cluster[part]["members"].as_array().map(Vec::as_slice).unwrap_or_default()
+}
+
+fn is_whole(cluster: &Value) -> bool {
+    let (ordered, present) = (members(cluster, "spec"), members(cluster, "status"));
+    let is_current = cluster["status"]["observedGeneration"] == cluster["metadata"]["generation"];
+    let all_vote = present.len() == ordered.len() && present.iter().all(|member| member["voter"] == true && member["ready"] == true);
+    is_current && all_vote && cluster["spec"]["replicas"] == ordered.len() && holds(cluster, "Ready") && !holds(cluster, "Degraded")
+}

@@ -1,0 +1,228 @@
+//! Runs an operation through its failure.
+//!
+//! An operation is requested while the failure lasts. That request may be refused, or have an unknown outcome. After the healing it is repeated
+//! until it has its effect, as a user would.
+
+use serde_json::Value;
+use wheelhouse_base::Moment;
+use wheelhouse_tests::process::HOSTS;
+use wheelhouse_tests::{Options, Process, Service, holds, until};
+
+use super::history::Bounds;
+use super::plan::{Operation, Step};
+use super::world::{LIMIT, World, run};
+
+/// Further clusters are deleted once they have been checked.
+const MAX_CLUSTERS: usize = 3;
+
+const CLUSTER_KEYS: [&str; 4] = ["data", "ca", "service-account", "front-proxy-ca"];
+
+impl World {
+    pub fn take(&mut self, step: Step) {
+        let index = step.pick % self.clusters.len();
+        let (name, tenant) = (self.clusters[index].name.clone(), self.clusters[index].tenant);
+        let name = name.as_str();
+        match step.operation {
+            Operation::Create => self.create(step, tenant, &[], &Bounds::default()),
+            Operation::Scale => {
+                self.ensure_machines(5);
+                self.until_settled();
+                self.during(step, None, |world| drop(world.tenants[tenant].run(&["cluster", "scale", name, "--replicas=5"])));
+                for replicas in ["--replicas=5", "--replicas=3"] {
+                    self.until_done(tenant, &["cluster", "scale", name, replicas]);
+                    self.until_settled();
+                }
+            }
+            Operation::Suspend => {
+                self.during(step, None, |world| drop(world.tenants[tenant].run(&["cluster", "suspend", name])));
+                self.until_done(tenant, &["cluster", "suspend", name]);
+                self.until_cluster(name, "is suspended and archived", |cluster| has_reason(cluster, "Complete"));
+                self.stop_writer(index);
+                let (copy, latest) = (self.new_name(), self.clusters[index].history.at(Moment::Latest).unwrap());
+                self.until_created(tenant, &copy, &["--from", name]);
+                self.adopt(tenant, copy, &latest);
+                self.until_done(tenant, &["cluster", "resume", name]);
+            }
+            Operation::Delete => {
+                self.during(step, None, |world| drop(world.tenants[tenant].run(&["cluster", "delete", name, "--yes"])));
+                self.delete(tenant, name);
+                self.until_done(tenant, &["cluster", "undelete", name]);
+            }
+            Operation::Clone => {
+                let (moment, expected) = self.restorable(index, step.pick);
+                self.create(step, tenant, &["--from", &format!("{name}@{moment}")], &expected);
+            }
+            Operation::Restore => {
+                let (moment, expected) = self.restorable(index, step.pick);
+                let restore = ["cluster", "restore", name, "--at", &moment.to_string(), "--yes", "--wait=1s"].map(str::to_owned);
+                let mut restore = restore.each_ref().map(String::as_str);
+                self.during(step, Some(index), |world| drop(world.tenants[tenant].run(&restore)));
+                restore[6] = "--wait=1m";
+                self.until_done(tenant, &restore);
+                self.begin_epoch(index, &expected);
+            }
+            Operation::RestoreObjects => {
+                let history = &self.clusters[index].history;
+                let (at, expected) = (history.reads().last().unwrap().revision.to_string(), history.at(Moment::Latest).unwrap());
+                let mut names: Vec<String> = self.read(index).1.into_iter().take(3).collect();
+                names.push("absent".to_owned());
+                let kubectl = self.kubectl(index);
+                kubectl
+                    .run(&["delete", "--ignore-not-found", "configmap"].into_iter().chain(names.iter().map(String::as_str)).collect::<Vec<_>>())
+                    .ok();
+                let restore = ["cluster", "restore", name, "--at", &at, "-n", "default", "--kind=configmaps", "--yes"];
+                self.during(step, Some(index), |world| drop(world.tenants[tenant].run(&restore)));
+                self.until_done(tenant, &restore);
+                self.begin_epoch(index, &expected);
+            }
+            Operation::RotateClusterKey => {
+                let cluster = self.until_cluster(name, "exists", Value::is_object);
+                let (id, key) = (cluster["status"]["clusterID"].as_str().unwrap(), CLUSTER_KEYS[step.pick / 3 % CLUSTER_KEYS.len()]);
+                self.during(step, None, |world| drop(world.operator(&["key", "rotate", id, key])));
+                self.operator_until_done(&["key", "rotate", id, key, "--wait=1m"]);
+                self.clusters[index].kubeconfig = self.until_done(tenant, &["cluster", "kubeconfig", name]);
+                self.operator_until_done(&["key", "retire", id, key, "--force", "--wait=1m"]);
+            }
+            Operation::RotateOperatorKey => {
+                self.during(step, None, |world| drop(world.operator(&["operator-key", "rotate"])));
+                ["rotate", "retire"].iter().for_each(|verb| self.operator_until_done(&["operator-key", verb, "--wait=1m"]));
+            }
+            Operation::AddHost => {
+                self.ensure_machines(self.machines.len() + 1);
+                self.during(step, None, |_| {});
+            }
+            Operation::Evacuate | Operation::Retire => self.evacuate(step),
+            Operation::Rebalance => {
+                self.ensure_machines(4);
+                self.during(step, None, |_| {});
+                self.operator_until_done(&["host", "rebalance"]);
+            }
+            Operation::RestartEndpoint => self.during(step, None, |world| {
+                until("the endpoint is told to stop", LIMIT, || Process::of_endpoint(&world.service.data())?.signal("TERM").ok());
+            }),
+            Operation::Recover | Operation::Rehearse => {
+                self.during(step, None, |_| {});
+                self.check(step.pick);
+                if step.operation == Operation::Recover { self.recover(step) } else { self.rehearse() }
+            }
+        }
+        self.check(step.pick);
+        while self.clusters.len() > MAX_CLUSTERS {
+            let cluster = self.clusters.remove(step.pick % self.clusters.len());
+            self.delete(cluster.tenant, &cluster.name);
+        }
+    }
+
+    /// Writers work before, during and after the failure, except in the cluster `quiet`, whose state the operation replaces.
+    fn during(&mut self, step: Step, quiet: Option<usize>, request: impl FnOnce(&Self)) {
+        self.start_writers();
+        quiet.into_iter().for_each(|index| self.stop_writer(index));
+        self.cause(step);
+        self.hold();
+        request(self);
+        (0..2).for_each(|_| self.hold());
+        self.heal(step);
+    }
+
+    fn create(&mut self, step: Step, tenant: usize, flags: &[&str], expected: &Bounds) {
+        let name = self.new_name();
+        self.during(step, None, |world| drop(world.tenants[tenant].run(&[&["cluster", "create", name.as_str()], flags].concat())));
+        self.until_created(tenant, &name, flags);
+        self.adopt(tenant, name, expected);
+    }
+
+    fn until_created(&self, tenant: usize, name: &str, flags: &[&str]) {
+        let succeeds = |args: &[&str]| self.tenants[tenant].run(args).code == 0;
+        until("the cluster exists", LIMIT, || {
+            (succeeds(&["cluster", "get", name]) || succeeds(&[&["cluster", "create", name], flags].concat())).then_some(())
+        });
+    }
+
+    fn delete(&self, tenant: usize, name: &str) {
+        const NOT_FOUND: i32 = 3;
+        let is_accepted = || [0, NOT_FOUND].contains(&self.tenants[tenant].run(&["cluster", "delete", name, "--yes"]).code);
+        until("the deletion is accepted", LIMIT, || is_accepted().then_some(()));
+        self.until_cluster(name, "is gone", Value::is_null);
+    }
+
+    fn kubectl(&self, index: usize) -> wheelhouse_tests::Kubectl {
+        let path = self.service.data().join("model.kubeconfig");
+        std::fs::write(&path, &self.clusters[index].kubeconfig).unwrap();
+        wheelhouse_tests::Kubectl::with_kubeconfig(path)
+    }
+
+    /// A moment that `cluster backups` lists, and the state that it must give.
+    fn restorable(&self, index: usize, pick: usize) -> (Moment, Bounds) {
+        until("a moment is listed", LIMIT, || {
+            let (spans, history) = (self.spans(index), &self.clusters[index].history);
+            let is_listed = |revision: &u64| spans.iter().any(|span| (span.from.revision..=span.to.revision).contains(revision));
+            let revisions = history.points().into_iter().map(|point| point.revision).chain(spans.iter().map(|span| span.to.revision));
+            let known: Vec<_> = revisions.filter(is_listed).map(Moment::Revision).filter_map(|moment| Some((moment, history.at(moment)?))).collect();
+            known.get(pick % known.len().max(1)).cloned()
+        })
+    }
+
+    fn evacuate(&mut self, step: Step) {
+        self.ensure_machines(4);
+        self.until_settled();
+        let host = self.machine_name(step.pick);
+        self.during(step, None, |world| drop(world.operator(&["host", "evacuate", host])));
+        self.operator_until_done(&["host", "evacuate", host, "--wait=1m"]);
+        if step.operation == Operation::Evacuate {
+            return self.operator_until_done(&["host", "uncordon", host]);
+        }
+        // It has saved the uid of its Host by then.
+        self.until_settled();
+        self.machine(host).kill();
+        let operator = self.service.operator();
+        until("the Host is deleted", LIMIT, || (operator.run(&["delete", "host", host, "--ignore-not-found"]).code == 0).then_some(()));
+        self.start_once_more(host);
+    }
+
+    /// Starts a machine that does not belong to the service any more, and erases it once it has noticed.
+    fn start_once_more(&mut self, host: &'static str) {
+        let log = self.path(&format!("logs/{host}.log"));
+        let refusals = || std::fs::read_to_string(&log).unwrap().matches("host is retired").count();
+        let before = refusals();
+        self.machine(host).run();
+        until("the old host is refused", LIMIT, || (refusals() > before).then_some(()));
+        self.machines.remove(host).unwrap().erase();
+    }
+
+    /// Every host loses its disk after the archive has caught up, so no write may be lost.
+    fn recover(&mut self, step: Step) {
+        let old = self.machine_name(step.pick);
+        self.machine(old).kill();
+        self.machines.extract_if(.., |name, _| *name != old).for_each(|(_, machine)| machine.erase());
+        self.service.stop();
+        HOSTS.iter().for_each(|host| std::fs::remove_dir_all(self.path(host)).unwrap());
+        self.service.up_with(&["--recover"]);
+        self.start_once_more(old);
+        self.add_first_machines();
+    }
+
+    /// The check that follows shows whether the rehearsal has changed the real service.
+    fn rehearse(&self) {
+        let mut rehearsal = Service::stopped(Options::default());
+        let copy = rehearsal.data().join("copy").display().to_string();
+        self.with_frozen_hosts(|| run("cp", &["-a", &self.path("archive"), &copy]));
+        rehearsal.up_with(&["--recover", "--rehearse", "--archive", &copy, "--recovery-key", &self.path("recovery.key")]);
+        until("the rehearsal's clusters are ready", LIMIT, || {
+            let list = rehearsal.operator().object(&["clusters", "-A"]);
+            let clusters = list["items"].as_array()?;
+            (clusters.len() > self.clusters.len() && clusters.iter().all(|cluster| holds(cluster, "Ready"))).then_some(())
+        });
+    }
+
+    /// An upload renames a file, which would fail a copy of the folder.
+    fn with_frozen_hosts(&self, work: impl FnOnce()) {
+        let hosts: Vec<Process> = self.machines.values().map(|machine| machine.process()).chain(HOSTS.map(|host| self.service.host(host))).collect();
+        hosts.iter().for_each(|host| host.signal("STOP").unwrap());
+        work();
+        hosts.iter().for_each(|host| host.signal("CONT").unwrap());
+    }
+}
+
+fn has_reason(cluster: &Value, reason: &str) -> bool {
+    cluster["status"]["conditions"].as_array().into_iter().flatten().any(|condition| condition["reason"] == reason)
+}

@@ -1,0 +1,135 @@
+//! What a seed does: operations, each of which meets one failure. Pure.
+//!
+//! A step names clusters, hosts and moments by a number that is taken modulo those that exist. So every subsequence of a plan is a plan.
+
+use rand::rngs::StdRng;
+use rand::seq::IndexedRandom;
+use rand::{RngExt, SeedableRng};
+use serde::{Deserialize, Serialize};
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Step {
+    pub operation: Operation,
+    pub failure: Failure,
+    /// Selects the cluster, the hosts and the moments.
+    pub pick: usize,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Operation {
+    Create,
+    /// To five replicas and back.
+    Scale,
+    /// Also clones the suspended cluster, and resumes it.
+    Suspend,
+    /// Also undeletes it.
+    Delete,
+    Clone,
+    Restore,
+    RestoreObjects,
+    RotateClusterKey,
+    RotateOperatorKey,
+    AddHost,
+    Evacuate,
+    /// The retired host starts once more.
+    Retire,
+    Rebalance,
+    RestartEndpoint,
+    /// An old host starts once more.
+    Recover,
+    Rehearse,
+}
+
+/// Each stays within what docs/backup.md promises to survive: hosts may stop, but only one disk is lost.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Failure {
+    None,
+    Kill,
+    KillFirstHost,
+    Pause,
+    /// Nothing reaches the host's peers port, and its own connections work.
+    OneWayPartition,
+    FullDisk,
+    Reinstall,
+    /// The reinstalled host returns together with one that has missed writes, while the third is down.
+    ReinstallBesideStaleHost,
+    EarlierCopy,
+    BucketRefuses,
+    /// All hosts restart before the bucket is back.
+    BucketRefusesAcrossRestart,
+    BucketEmptied,
+}
+
+const OPERATIONS: [Operation; 16] = {
+    use Operation::*;
+    [
+        Create,
+        Scale,
+        Suspend,
+        Delete,
+        Clone,
+        Restore,
+        RestoreObjects,
+        RotateClusterKey,
+        RotateOperatorKey,
+        AddHost,
+        Evacuate,
+        Retire,
+        Rebalance,
+        RestartEndpoint,
+        Recover,
+        Rehearse,
+    ]
+};
+
+const FAILURES: [Failure; 12] = {
+    use Failure::*;
+    [
+        None,
+        Kill,
+        KillFirstHost,
+        Pause,
+        OneWayPartition,
+        FullDisk,
+        Reinstall,
+        ReinstallBesideStaleHost,
+        EarlierCopy,
+        BucketRefuses,
+        BucketRefusesAcrossRestart,
+        BucketEmptied,
+    ]
+};
+
+pub fn draw(seed: u64, length: usize) -> Vec<Step> {
+    let mut rng = StdRng::seed_from_u64(seed);
+    let mut step =
+        || Step { operation: *OPERATIONS.choose(&mut rng).unwrap(), failure: *FAILURES.choose(&mut rng).unwrap(), pick: rng.random_range(0..840) };
+    std::iter::repeat_with(&mut step).filter(Step::is_survivable).take(length).collect()
+}
+
+impl Step {
+    /// An emptied bucket loses the past that these operations read.
+    fn is_survivable(&self) -> bool {
+        use Operation::*;
+        self.failure != Failure::BucketEmptied || !matches!(self.operation, Suspend | Delete | Clone | Restore | RestoreObjects)
+    }
+}
+
+/// Drops steps for as long as the rest `fails`.
+pub fn shrink(mut steps: Vec<Step>, mut fails: impl FnMut(&[Step]) -> bool) -> Vec<Step> {
+    for index in (0..steps.len()).rev() {
+        let mut shorter = steps.clone();
+        shorter.remove(index);
+        if !shorter.is_empty() && fails(&shorter) {
+            steps = shorter;
+        }
+    }
+    steps
+}
+
+#[test]
+fn plan_shrinks_to_the_steps_that_matter() {
+    let steps = draw(1, 12);
+    let needed = [steps[2], steps[7]];
+    assert_eq!(shrink(steps, |steps| needed.iter().all(|step| steps.contains(step))), needed);
+}

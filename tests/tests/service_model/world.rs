@@ -1,0 +1,171 @@
+//! The service under test, and the model of its clusters.
+//!
+//! `wheelhouse up` runs the first three hosts, which are cordoned. Tenants' replicas run on further machines, which the test can stop and erase.
+
+use std::collections::BTreeMap;
+use std::process::Command;
+use std::time::Duration;
+
+use serde_json::Value;
+use tokio::runtime::Runtime;
+use wheelhouse_base::{Point, Span};
+use wheelhouse_tests::process::HOSTS;
+use wheelhouse_tests::{Machine, Options, Ran, Service, Tenant, binary, observe, until};
+
+use super::history::{Bounds, History, Names};
+use super::load::{self, Writer};
+
+/// Every operation ends within this time once the failures are healed.
+pub const LIMIT: Duration = Duration::from_secs(120);
+
+const MACHINES: [&str; 5] = ["host-d", "host-e", "host-f", "host-g", "host-h"];
+
+/// A hold lasts for this many attempts of the busiest writer: about a second, or ten if all attempts time out.
+const HOLD_ATTEMPTS: usize = 10;
+
+pub struct World {
+    pub clusters: Vec<Cluster>,
+    /// Before the service, so that they are dropped first.
+    pub machines: BTreeMap<&'static str, Machine>,
+    pub service: Service,
+    pub tenants: [Tenant; 2],
+    pub runtime: Runtime,
+    /// Clusters that were ever created.
+    pub created: usize,
+}
+
+pub struct Cluster {
+    pub name: String,
+    pub tenant: usize,
+    pub kubeconfig: String,
+    pub history: History,
+    pub writer: Option<Writer>,
+}
+
+impl World {
+    pub fn start() -> Self {
+        let service = Service::start_with(Options { environment: vec![("WHEELHOUSE_HEARTBEAT_SECONDS", "2".to_owned())], ..Options::default() });
+        let tenants = ["first", "second"].map(|name| service.tenant(name));
+        let mut world = Self { clusters: Vec::new(), machines: BTreeMap::new(), service, tenants, runtime: Runtime::new().unwrap(), created: 0 };
+        world.add_first_machines();
+        for tenant in 0..2 {
+            let name = world.new_name();
+            world.until_done(tenant, &["cluster", "create", &name]);
+            world.adopt(tenant, name, &Bounds::default());
+        }
+        world
+    }
+
+    pub fn add_first_machines(&mut self) {
+        self.ensure_machines(3);
+        HOSTS.iter().for_each(|host| self.operator_until_done(&["host", "cordon", host]));
+    }
+
+    pub fn ensure_machines(&mut self, count: usize) {
+        let free: Vec<_> = MACHINES.into_iter().filter(|name| !self.machines.contains_key(name)).collect();
+        for name in free.into_iter().take(count.saturating_sub(self.machines.len())) {
+            self.machines.insert(name, Machine::join(&self.service, name));
+        }
+    }
+
+    pub fn machine_name(&self, pick: usize) -> &'static str {
+        self.machines.keys().nth(pick % self.machines.len()).unwrap()
+    }
+
+    pub fn machine(&mut self, name: &str) -> &mut Machine {
+        self.machines.get_mut(name).unwrap()
+    }
+
+    pub fn new_name(&mut self) -> String {
+        self.created += 1;
+        format!("c{}", self.created)
+    }
+
+    /// Waits for a new cluster, checks its first state, and adds it to the model.
+    pub fn adopt(&mut self, tenant: usize, name: String, expected: &Bounds) {
+        self.until_done(tenant, &["cluster", "get", &name, "--wait=20s"]);
+        let kubeconfig = self.until_done(tenant, &["cluster", "kubeconfig", &name]);
+        self.clusters.push(Cluster { name, tenant, kubeconfig, history: History::default(), writer: None });
+        self.begin_epoch(self.clusters.len() - 1, expected);
+    }
+
+    pub fn begin_epoch(&mut self, index: usize, expected: &Bounds) {
+        let (point, found) = self.read(index);
+        let cluster = &mut self.clusters[index];
+        expected.check(&found).unwrap_or_else(|wrong| panic!("{} is not in the state that was asked for: {wrong}", cluster.name));
+        cluster.history.begin(point, &found);
+    }
+
+    pub fn read(&self, index: usize) -> (Point, Names) {
+        let cluster = &self.clusters[index];
+        let attempt = || load::read(&self.runtime, &cluster.kubeconfig).inspect_err(|error| observe(|| error.clone())).ok();
+        until(&format!("{} answers", cluster.name), LIMIT, attempt)
+    }
+
+    pub fn spans(&self, index: usize) -> Vec<Span> {
+        let cluster = &self.clusters[index];
+        let mut status: Value = serde_json::from_str(&self.until_done(cluster.tenant, &["cluster", "backups", &cluster.name, "-o", "json"])).unwrap();
+        serde_json::from_value(status["spans"].take()).unwrap_or_default()
+    }
+
+    pub fn start_writers(&mut self) {
+        for cluster in &mut self.clusters {
+            cluster.writer = Some(Writer::start(&self.runtime, &cluster.kubeconfig, cluster.history.reads().last().unwrap().revision));
+        }
+    }
+
+    pub fn stop_writer(&mut self, index: usize) {
+        let cluster = &mut self.clusters[index];
+        if let Some(writer) = cluster.writer.take() {
+            cluster.history.extend(writer.stop(&self.runtime));
+        }
+    }
+
+    pub fn stop_writers(&mut self) {
+        (0..self.clusters.len()).for_each(|index| self.stop_writer(index));
+    }
+
+    /// Lets the writers work under the present conditions.
+    pub fn hold(&self) {
+        let writers: Vec<_> = self.clusters.iter().filter_map(|cluster| cluster.writer.as_ref()).map(|writer| (writer, writer.attempts())).collect();
+        let has_worked = |(writer, before): &(&Writer, usize)| writer.attempts() >= before + HOLD_ATTEMPTS;
+        until("the writers have worked", LIMIT, || (writers.is_empty() || writers.iter().any(has_worked)).then_some(()));
+    }
+
+    /// Repeats a tenant's command until it succeeds, and returns its output.
+    pub fn until_done(&self, tenant: usize, args: &[&str]) -> String {
+        until(&format!("{args:?} succeeds"), LIMIT, || Some(self.tenants[tenant].run(args)).filter(|ran| ran.code == 0)).out
+    }
+
+    pub fn operator(&self, args: &[&str]) -> Ran {
+        let mut command = Command::new(binary("wheelhouse"));
+        Ran::of_output(command.args(args).env("WHEELHOUSE_SYSTEM_KUBECONFIG", self.service.operator().path()).output().unwrap())
+    }
+
+    pub fn operator_until_done(&self, args: &[&str]) {
+        until(&format!("{args:?} succeeds"), LIMIT, || (self.operator(args).code == 0).then_some(()));
+    }
+
+    /// All objects of a kind in the system cluster. Call it within a wait.
+    pub fn system_objects(&self, plural: &str) -> Vec<Value> {
+        self.service.operator().object(&[plural, "-A", "--request-timeout=10s"])["items"].as_array().cloned().unwrap_or_default()
+    }
+
+    /// Waits until the system cluster's object of a cluster, or null, passes `is_wanted`.
+    pub fn until_cluster(&self, name: &str, what: &str, is_wanted: impl Fn(&Value) -> bool) -> Value {
+        until(&format!("{name} {what}"), LIMIT, || {
+            let found = self.system_objects("clusters").into_iter().find(|cluster| cluster["metadata"]["name"] == name).unwrap_or_default();
+            observe(|| found["status"].to_string());
+            Some(found).filter(&is_wanted)
+        })
+    }
+
+    pub fn path(&self, name: &str) -> String {
+        self.service.data().join(name).display().to_string()
+    }
+}
+
+/// Runs one of the system's programs.
+pub fn run(program: &str, args: &[&str]) {
+    Ran::of_output(Command::new(program).args(args).output().unwrap()).ok();
+}
