@@ -16,6 +16,8 @@ use crate::system::System;
 
 /// Between two looks at a host that is evacuating.
 const LOOK: Duration = Duration::from_millis(500);
+/// How long a change of a Host is repeated while the system cluster is unavailable.
+const MARK_PATIENCE: Duration = Duration::from_secs(5);
 
 pub async fn run(system: &System, output: Output, command: Host) -> Result<(), CliError> {
     if let Host::Token { data_dir, hours } = command {
@@ -136,8 +138,15 @@ fn ready(host: &Value) -> String {
     ready.map_or_else(|| "Unknown".to_owned(), |c| output::text(c, "status"))
 }
 
+/// The previous command may have resized the system cluster, and a replica that leaves cuts its connections.
 async fn mark(client: &Client, name: &str, patch: Value) -> Result<(), CliError> {
-    hosts(client).patch::<Value>(name, "", PatchKind::Merge, "", &patch).await.map_err(refused).map(drop)
+    let started = Instant::now();
+    loop {
+        match hosts(client).patch::<Value>(name, "", PatchKind::Merge, "", &patch).await.map_err(refused) {
+            Err(error) if error.may_pass() && started.elapsed() < MARK_PATIENCE => tokio::time::sleep(LOOK).await,
+            result => return result.map(drop),
+        }
+    }
 }
 
 pub fn refused(error: ClientError) -> CliError {
