@@ -108,10 +108,12 @@ def the_founder_is_lost_and_replaced(account: Account) -> None:
 def a_renewed_certificate_is_served_and_a_mismatched_key_is_not(account: Account) -> None:
     host = account.hosts[0]
     work = account.site.work
+    key = "/var/lib/wheelhouse/api/tls.key"
+    account.wait("the replacement has fetched the certificate", lambda: all(each.run("cat", key) for each in account.hosts.values()))
     put_secret(account, work / "first.crt", work / "aws.key")
     host.fire("wheelhouse-certificate.timer")
     account.wait("the host reports the mismatch", lambda: "does not match" in host.journal("--identifier=wheelhouse-instance"))
-    check(host.run("cat", "/var/lib/wheelhouse/api/tls.key") == (work / "first.key").read_text().strip(), "the host installed a mismatched key")
+    check(host.run("cat", key) == (work / "first.key").read_text().strip(), "the host installed a mismatched key")
     process = host.show("wheelhouse-api", "MainPID")
     install_certificate(account, "renewed")
     check(host.show("wheelhouse-api", "MainPID") == process, "the renewal restarted the tenant API")
