@@ -22,7 +22,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use self::plan::{Failure, Operation, Step};
 use self::world::World;
 
-/// A seed takes about three minutes.
 const STEPS_PER_SEED: usize = 8;
 
 /// Steps as JSON, to run instead of seeds.

@@ -98,7 +98,8 @@ impl World {
                 self.operator_until_done(&["host", "rebalance"]);
             }
             Operation::RestartEndpoint => self.during(step, None, |world| {
-                until("the endpoint is told to stop", LIMIT, || Process::of_endpoint(&world.service.data())?.signal("TERM").ok());
+                let terminate = || Process::of_endpoint(&world.service.data())?.signal("TERM").ok();
+                until("SIGTERM is sent to the endpoint", LIMIT, terminate);
             }),
             Operation::Recover | Operation::Rehearse => {
                 self.during(step, None, |_| {});

@@ -58,7 +58,7 @@ pub fn reconcile(records: &mut Records, past: &Snapshot) -> Vec<String> {
 
 /// `successor` is the volume that is bound to a claim of this name now.
 fn reconnect(records: &mut Records, key: &Bytes, claim: &Value, successor: Option<&str>) -> Option<String> {
-    // A claim that only waits for the volume that it names goes on waiting.
+    // Skip claims that name a volume but were not bound yet; the binder handles them.
     let name = volume_name(claim).filter(|_| claim.annotation("pv.kubernetes.io/bind-completed").is_some())?;
     let volume = records.get(&volume_key(name)).map(Record::object);
     let fate = fate(claim, volume.as_ref());
