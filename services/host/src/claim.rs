@@ -1,51 +1,62 @@
-//! Lets a replica id start on an empty disk only once.
+//! Lets a replica id start on only one disk.
 //!
 //! Assignments name a host, and a name does not prove what a disk holds: a reinstalled machine keeps its name. An empty replica that voted under
-//! its old id could elect a leader that lacks acknowledged writes. So a host writes a ControlPlaneReplica's first status before it stores the replica.
-//! A host that finds a status, and has no file for the replica, must find the replica's data or report it as lost.
+//! its old id could elect a leader that lacks acknowledged writes. So a host notes its database in a ControlPlaneReplica before it stores the
+//! replica. A host that has no file for a replica of another database must find the replica's data or report it as lost.
 
-use std::collections::BTreeSet;
-
-use parking_lot::Mutex;
 use serde_json::{Value, json};
-use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Client, ClientError, PatchKind};
-use wheelhouse_kinds::fleet::conditions::{self, READY, Reading, reason};
 use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE, VERSION};
+
+const DATABASE_ANNOTATION: &str = "fleet.wheelhouse.dev/database";
 
 /// What the system cluster knows about a replica that has no file on this host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum History {
-    /// It has never run.
+    /// It has never run, or only on this database.
     New,
     /// It may have voted or acknowledged writes.
     Started,
 }
 
-/// The replicas that this process has claimed and not stored yet. A retry must not take its own claim for an earlier disk's.
-#[derive(Default)]
-pub(crate) struct Claims(Mutex<BTreeSet<String>>);
+/// Records in the system cluster that the replica starts on `database`, unless it has started before.
+pub(crate) async fn claim(system: &Client, name: &str, database: &str) -> Result<History, ClientError> {
+    let api = system.api(GROUP, VERSION, "controlplanereplicas", SYSTEM_NAMESPACE);
+    let object: Value = api.get(name).await?;
+    if let Some(history) = history(&object, database) {
+        return Ok(history);
+    }
+    let patch = json!({"metadata": {"resourceVersion": object["metadata"]["resourceVersion"], "annotations": {DATABASE_ANNOTATION: database}}});
+    api.patch::<Value>(name, "", PatchKind::Merge, "wheelhouse-host", &patch).await?;
+    Ok(History::New)
+}
 
-impl Claims {
-    /// Records in the system cluster that the replica starts here, unless it has started before.
-    pub async fn claim(&self, system: &Client, name: &str) -> Result<History, ClientError> {
-        let api = system.api(GROUP, VERSION, "controlplanereplicas", SYSTEM_NAMESPACE);
-        let object: Value = api.get(name).await?;
-        if object["status"]["conditions"].is_array() {
-            return Ok(if self.0.lock().contains(name) { History::New } else { History::Started });
-        }
-        // Before the write, because its outcome can be unknown.
-        self.0.lock().insert(name.to_owned());
-        let mut first = Vec::new();
-        let reading = Reading { kind: READY, status: Some(false), reason: reason::STARTING, message: "assigned to its host".to_owned() };
-        conditions::set(&mut first, reading, object["metadata"]["generation"].as_i64().unwrap_or_default(), SystemClock.now());
-        let patch = json!({"metadata": {"resourceVersion": object["metadata"]["resourceVersion"]}, "status": {"conditions": first}});
-        api.patch::<Value>(name, "status", PatchKind::Merge, "wheelhouse-host", &patch).await?;
-        Ok(History::New)
+/// `None` for a replica that nobody has claimed.
+fn history(replica: &Value, database: &str) -> Option<History> {
+    // Earlier releases claim nothing, and only their status shows that they have run.
+    if replica["status"]["conditions"].is_array() {
+        return Some(History::Started);
+    }
+    let claimant = replica["metadata"]["annotations"][DATABASE_ANNOTATION].as_str()?;
+    Some(if claimant == database { History::New } else { History::Started })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn host_that_died_between_its_claim_and_its_file_starts_the_replica() {
+        let claimed = json!({"metadata": {"annotations": {DATABASE_ANNOTATION: "a"}}});
+        assert_eq!([history(&claimed, "a"), history(&claimed, "b")], [Some(History::New), Some(History::Started)]);
+        assert_eq!(history(&json!({}), "a"), None);
     }
 
-    /// The replica's file is on disk, and says from now on whether it has run.
-    pub fn stored(&self, name: &str) {
-        self.0.lock().remove(name);
+    #[test]
+    fn replica_with_a_status_has_started() {
+        for annotations in [json!({}), json!({DATABASE_ANNOTATION: "a"})] {
+            let reported = json!({"metadata": {"annotations": annotations}, "status": {"conditions": []}});
+            assert_eq!(history(&reported, "a"), Some(History::Started));
+        }
     }
 }

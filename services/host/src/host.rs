@@ -32,7 +32,7 @@ use wheelhouse_runtime::lanes::Lanes;
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
 
 use crate::backup::Backups;
-use crate::claim::{Claims, History};
+use crate::claim::{History, claim};
 use crate::clients::Serving;
 use crate::directory::{Directory, DirectoryError, HostFile, HostKeys, ReplicaFile};
 use crate::inventory::{Inventory, QUARANTINE};
@@ -93,7 +93,6 @@ pub struct Host {
     missing: Mutex<BTreeSet<String>>,
     /// Replicas whose status the fleet has expired.
     expired: Mutex<Vec<String>>,
-    claims: Claims,
     /// Whether the Host of this name is known to be this machine's.
     enrolled: AtomicBool,
     restarts: Mutex<Restarts>,
@@ -219,7 +218,6 @@ impl Host {
             unreadable: Mutex::default(),
             missing: Mutex::default(),
             expired: Mutex::default(),
-            claims: Claims::default(),
             enrolled: AtomicBool::new(false),
             restarts: Mutex::default(),
             changed: Notify::new(),
@@ -454,15 +452,14 @@ impl Host {
     async fn act(self: &Arc<Self>, action: &Action, files: &BTreeMap<String, ReplicaFile>) -> Result<(), ActionError> {
         match action {
             Action::Adopt { name, spec, uid } => {
-                let (bundle, history) = tokio::join!(self.fetch_bundle(&spec.cluster_id), self.claims.claim(&self.system, name));
+                let database = self.groups.disk().progress().map(|progress| progress.database).unwrap_or_default();
+                let (bundle, history) = tokio::join!(self.fetch_bundle(&spec.cluster_id), claim(&self.system, name, &database));
                 let (bundle, history) = (bundle?, history.map_err(ActionError::Claim)?);
                 let wrapped = ReplicaFile::new(spec.clone(), uid.clone(), &bundle, &self.keys);
                 let file = wrapped.map_err(|e| ActionError::Keys { cluster: spec.cluster_id.clone(), reason: e.to_string() })?;
                 let file = if history == History::Started { file.as_opened() } else { file };
                 // The data may be here already, if only the file was lost.
-                self.store_replica(name, &file, &bundle).await.map_err(ActionError::Store)?;
-                self.claims.stored(name);
-                Ok(())
+                self.store_replica(name, &file, &bundle).await.map_err(ActionError::Store)
             }
             Action::Update { name, spec, uid } => self.update(name, spec, uid, files),
             Action::Start { name } => match files.get(name) {
