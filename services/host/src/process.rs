@@ -212,13 +212,15 @@ fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>, consensu
             host.metrics.gauge("wheelhouse_host_tasks", "Async tasks alive in this process.", &[]).set(tasks as f64);
             host.memory.update_metrics(&host.metrics);
             unload::update_metrics(&host, &host.metrics);
+            // Not kept between scrapes: the last lag of a replica that has stopped would stay for ever.
+            let archiving = Metrics::default();
             for replica in host.running().values() {
                 replica.update_storage_metrics(&host.metrics);
                 replica.update_limit_metrics(&host.metrics);
-                replica.update_archive_metrics(&host.metrics);
+                replica.update_archive_metrics(&archiving);
             }
             let clusters: Vec<_> = host.running().into_values().map(|replica| (replica.id.cluster.to_string(), replica.server_metrics())).collect();
-            Some(Page::ok(host.metrics.render_with(&clusters) + host.groups.metrics().render().as_str()))
+            Some(Page::ok(host.metrics.render_with(&clusters) + host.groups.metrics().render().as_str() + archiving.render().as_str()))
         }
         "/healthz" | "/livez" | "/readyz" if host.vitals.borrow().draining => Some(Page::unavailable("draining\n")),
         "/readyz" if host.groups.is_cut_off() => Some(Page::unavailable("no replica reaches a quorum\n")),

@@ -75,6 +75,9 @@ fn suspension_and_deletion_wait_for_the_bucket(service: &Service, tenant: &Tenan
             let is_waiting = || archived(service, name)["message"].as_str()?.starts_with("waiting to archive the last changes").then_some(());
             until("the cluster names what it waits for", SOON, is_waiting);
         }
+        let lag = format!("wheelhouse_archive_lag_seconds{{cluster={}}} ", object(service, "shop")["status"]["clusterID"]);
+        let is_lagging = |host: &&str| service.metrics(host).lines().any(|line| line.starts_with(&lag) && !line.ends_with(" 0"));
+        until("the leader reports a lag, which must go when it stops", SOON, || HOSTS.iter().any(is_lagging).then_some(()));
         let is_counted =
             |host: &&str| service.metrics(host).lines().any(|line| line.starts_with("wheelhouse_clusters_not_archived ") && !line.ends_with(" 0"));
         until("the alert's metric counts them", SOON, || HOSTS.iter().any(is_counted).then_some(()));
