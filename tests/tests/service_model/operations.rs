@@ -116,8 +116,7 @@ impl World {
 
     /// Writers work before, during and after the failure, except in the cluster `quiet`, whose state the operation replaces.
     fn during(&mut self, step: Step, quiet: Option<usize>, request: impl FnOnce(&Self)) {
-        self.start_writers();
-        quiet.into_iter().for_each(|index| self.stop_writer(index));
+        self.start_writers(quiet);
         self.cause(step);
         self.hold();
         request(self);

@@ -108,8 +108,8 @@ impl World {
         serde_json::from_value(status["spans"].take()).unwrap_or_default()
     }
 
-    pub fn start_writers(&mut self) {
-        for cluster in &mut self.clusters {
+    pub fn start_writers(&mut self, except: Option<usize>) {
+        for (_, cluster) in self.clusters.iter_mut().enumerate().filter(|(index, _)| Some(*index) != except) {
             cluster.writer = Some(Writer::start(&self.runtime, &cluster.kubeconfig, cluster.history.reads().last().unwrap().revision));
         }
     }
