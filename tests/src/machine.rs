@@ -1,6 +1,7 @@
 //! Parts of a service beside those that `wheelhouse up` runs: machines with a further host, and further endpoints.
 
 use std::fs::OpenOptions;
+use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -88,7 +89,15 @@ impl Machine {
         let log = log_file(&self.service, &self.name);
         let mut command = Command::new(&self.program);
         command.args(["run", "--data-dir", &data, "--name", &self.name]).envs(self.environment.iter().cloned());
+        if rustix::process::geteuid().is_root() {
+            command.gid(self.group());
+        }
         self.child = Some(spawn(command, log));
+    }
+
+    /// Under root the host runs in this group, by which a packet filter can tell its sockets from the others on loopback.
+    pub fn group(&self) -> u32 {
+        60_000 + u32::from(self.name.bytes().last().unwrap_or(b'a'))
     }
 
     /// Starts the host again if it has exited, as a service manager does.

@@ -74,7 +74,8 @@ impl World {
         // One of the last step's points, and one of any step.
         let samples: [Point; SAMPLES] = [points[points.len() - 1 - pick % points.len().min(20)], points[pick % points.len()]];
         for moment in samples.into_iter().flat_map(|point| [Moment::Revision(point.revision), Moment::Time(point.time)]) {
-            let Some(expected) = cluster.history.at(moment) else { continue };
+            let is_doubtful = matches!(moment, Moment::Time(time) if self.is_doubtful(time));
+            let Some(expected) = cluster.history.at(moment).filter(|_| !is_doubtful) else { continue };
             let export = ["cluster", "export", &cluster.name, "--at", &moment.to_string(), "-n", "default", "configmaps"].map(str::to_owned);
             let export = export.each_ref().map(String::as_str);
             let exported = if spans.iter().any(|span| lists(span, moment)) {

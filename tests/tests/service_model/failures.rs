@@ -1,12 +1,23 @@
 //! Causes failures and heals them. Mounts and packet filters exist only in the test's own namespaces.
 
+use std::fs::File;
+use std::process::Command;
+use std::time::Duration;
+
+use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_tests::process::HOSTS;
-use wheelhouse_tests::{Machine, until};
+use wheelhouse_tests::{Machine, Ran, until};
 
 use super::plan::{Failure, Step};
 use super::world::{LIMIT, World, run};
 
 const RESERVE: &str = "WHEELHOUSE_DISK_RESERVE_MIB";
+
+/// Ten heartbeats. A longer step would leave more times unchecked.
+const CLOCK_STEP: Duration = Duration::from_secs(20);
+
+/// libfaketime reads its file once a second.
+const CLOCK_DELAY: Duration = Duration::from_secs(2);
 
 impl World {
     pub fn cause(&mut self, step: Step) {
@@ -20,6 +31,16 @@ impl World {
                 let file: serde_json::Value = serde_json::from_slice(&std::fs::read(self.path(&format!("{host}/host.json"))).unwrap()).unwrap();
                 let (_, port) = file["peersListen"].as_str().unwrap().rsplit_once(':').unwrap();
                 run("nft", &[&format!("table inet model {{ chain input {{ type filter hook input priority 0; tcp dport {port} drop; }}; }}")]);
+            }
+            Failure::Partition => {
+                let group = self.machine(host).group();
+                run("nft", &[&format!("table inet model {{ chain output {{ type filter hook output priority 0; meta skgid {group} drop; }}; }}")]);
+            }
+            Failure::ClockStep => {
+                self.restart_with_own_clock(host);
+                self.until_settled();
+                self.wrong_clocks.push((SystemClock.now(), SystemClock.now()));
+                self.set_clock(host, &format!("{}{}", ["+", "-"][step.pick % 2], CLOCK_STEP.as_secs()));
             }
             Failure::FullDisk => self.restart_with_reserve(host, "1000000000"),
             Failure::ReinstallBesideStaleHost => {
@@ -39,6 +60,14 @@ impl World {
                 let archive = self.path("archive");
                 run("mount", &["--bind", "-o", "ro", &archive, &archive]);
             }
+            Failure::BucketHangs => {
+                // A FUSE mount whose requests nobody reads.
+                let device = File::options().read(true).write(true).open("/dev/fuse").unwrap();
+                let mut mount = Command::new("mount");
+                mount.args(["-inc", "-t", "fuse", "-o", "fd=0,rootmode=40000,user_id=0,group_id=0,allow_other", "hanging", &self.path("archive")]);
+                Ran::of_output(mount.stdin(device.try_clone().unwrap()).output().unwrap()).ok();
+                self.hanging_bucket = Some(device);
+            }
             Failure::BucketEmptied => {
                 let (archive, emptied) = (self.path("archive/wheelhouse"), self.path("emptied"));
                 std::fs::rename(archive, &emptied).unwrap();
@@ -53,7 +82,11 @@ impl World {
             Failure::None | Failure::KillFirstHost | Failure::BucketEmptied => {}
             Failure::Kill => self.machine(host).run(),
             Failure::Pause => self.machine(host).process().signal("CONT").unwrap(),
-            Failure::OneWayPartition => run("nft", &["delete table inet model"]),
+            Failure::OneWayPartition | Failure::Partition => run("nft", &["delete table inet model"]),
+            Failure::ClockStep => {
+                self.set_clock(host, "+0");
+                self.wrong_clocks.last_mut().unwrap().1 = SystemClock.now().plus(CLOCK_DELAY);
+            }
             Failure::FullDisk => self.restart_with_reserve(host, "64"),
             Failure::Reinstall => self.reinstall(host),
             Failure::ReinstallBesideStaleHost => {
@@ -75,6 +108,10 @@ impl World {
                 });
             }
             Failure::BucketRefuses => run("umount", &["--lazy", &self.path("archive")]),
+            Failure::BucketHangs => {
+                run("umount", &["-inc", "--lazy", &self.path("archive")]);
+                self.hanging_bucket = None;
+            }
             Failure::BucketRefusesAcrossRestart => {
                 self.machines.values_mut().for_each(Machine::kill);
                 run("umount", &["--lazy", &self.path("archive")]);
@@ -84,9 +121,15 @@ impl World {
     }
 
     /// Removes what a violation has left in the namespaces, which the next run shares. Either may be absent.
-    pub fn undo_failures(&self) {
-        let _ = std::process::Command::new("nft").arg("delete table inet model").output();
-        let _ = std::process::Command::new("umount").args(["--lazy", &self.path("archive")]).output();
+    pub fn undo_failures(&mut self) {
+        self.hanging_bucket = None;
+        let _ = Command::new("nft").arg("delete table inet model").output();
+        let _ = Command::new("umount").args(["-inc", "--lazy", &self.path("archive")]).output();
+    }
+
+    /// Whether a host may have given this time to a change of another time.
+    pub fn is_doubtful(&self, time: Timestamp) -> bool {
+        self.wrong_clocks.iter().any(|(from, to)| *from <= time.plus(CLOCK_STEP) && time <= to.plus(CLOCK_STEP))
     }
 
     /// Three different machines. No operation adds or removes one between a failure and its healing.
@@ -97,6 +140,29 @@ impl World {
     fn reinstall(&mut self, host: &'static str) {
         self.machines.remove(host).unwrap().erase();
         self.machines.insert(host, Machine::join(&self.service, host));
+    }
+
+    fn set_clock(&self, host: &str, offset: &str) {
+        std::fs::write(self.path("clock.new"), offset).unwrap();
+        std::fs::rename(self.path("clock.new"), self.path(&format!("{host}.clock"))).unwrap();
+    }
+
+    /// libfaketime shifts the wall clock of this one process.
+    fn restart_with_own_clock(&mut self, host: &str) {
+        let library = format!("/usr/lib/{}-linux-gnu/faketime/libfaketimeMT.so.1", std::env::consts::ARCH);
+        assert!(std::fs::exists(&library).unwrap(), "{library} is missing; run `make setup`");
+        // It leaves files there when its process is killed.
+        run("mount", &["-t", "tmpfs", "tmpfs", "/dev/shm"]);
+        self.set_clock(host, "+0");
+        let file = self.path(&format!("{host}.clock"));
+        let machine = self.machine(host);
+        machine.kill();
+        machine.set("LD_PRELOAD", &library);
+        machine.set("FAKETIME_TIMESTAMP_FILE", &file);
+        for flag in ["FAKETIME_CACHE_DURATION", "FAKETIME_DONT_FAKE_MONOTONIC", "NO_FAKE_STAT"] {
+            machine.set(flag, "1");
+        }
+        machine.run();
     }
 
     fn restart_with_reserve(&mut self, host: &str, mib: &str) {

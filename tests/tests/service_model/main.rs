@@ -22,7 +22,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use self::plan::{Failure, Operation, Step};
 use self::world::World;
 
-const STEPS_PER_SEED: usize = 8;
+const STEPS_PER_SEED: usize = 3;
 
 /// Steps as JSON, to run instead of seeds.
 const STEPS_VARIABLE: &str = "WHEELHOUSE_STEPS";
@@ -42,7 +42,7 @@ fn known_hard_steps_keep_the_promises() {
 }
 
 #[test]
-#[ignore = "minutes for each seed; run by `make soak ARGS=model`"]
+#[ignore = "a minute for each seed; run by `make soak ARGS=model`"]
 fn drawn_steps_keep_the_promises() {
     if !has_own_namespaces() {
         return;

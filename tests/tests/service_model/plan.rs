@@ -49,6 +49,10 @@ pub enum Failure {
     Pause,
     /// Nothing reaches the host's peers port, and its own connections work.
     OneWayPartition,
+    /// No packet leaves the host.
+    Partition,
+    /// The host's clock jumps forward or back, and later returns.
+    ClockStep,
     FullDisk,
     Reinstall,
     /// The reinstalled host returns together with one that has missed writes, while the third is down.
@@ -57,6 +61,7 @@ pub enum Failure {
     BucketRefuses,
     /// All hosts restart before the bucket is back.
     BucketRefusesAcrossRestart,
+    BucketHangs,
     BucketEmptied,
 }
 
@@ -82,7 +87,7 @@ const OPERATIONS: [Operation; 16] = {
     ]
 };
 
-const FAILURES: [Failure; 12] = {
+const FAILURES: [Failure; 15] = {
     use Failure::*;
     [
         None,
@@ -90,12 +95,15 @@ const FAILURES: [Failure; 12] = {
         KillFirstHost,
         Pause,
         OneWayPartition,
+        Partition,
+        ClockStep,
         FullDisk,
         Reinstall,
         ReinstallBesideStaleHost,
         EarlierCopy,
         BucketRefuses,
         BucketRefusesAcrossRestart,
+        BucketHangs,
         BucketEmptied,
     ]
 };

@@ -3,12 +3,13 @@
 //! `wheelhouse up` runs the first three hosts, which are cordoned. Tenants' replicas run on further machines, which the test can stop and erase.
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::process::Command;
 use std::time::Duration;
 
 use serde_json::Value;
 use tokio::runtime::Runtime;
-use wheelhouse_base::{Point, Span};
+use wheelhouse_base::{Point, Span, Timestamp};
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Machine, Options, Ran, Service, Tenant, binary, observe, until};
 
@@ -32,6 +33,10 @@ pub struct World {
     pub runtime: Runtime,
     /// Clusters that were ever created.
     pub created: usize,
+    /// From when to when a host's clock was wrong.
+    pub wrong_clocks: Vec<(Timestamp, Timestamp)>,
+    /// Requests to the bucket hang until it is closed.
+    pub hanging_bucket: Option<File>,
 }
 
 pub struct Cluster {
@@ -46,7 +51,16 @@ impl World {
     pub fn start() -> Self {
         let service = Service::start_with(Options { environment: vec![("WHEELHOUSE_HEARTBEAT_SECONDS", "2".to_owned())], ..Options::default() });
         let tenants = ["first", "second"].map(|name| service.tenant(name));
-        let mut world = Self { clusters: Vec::new(), machines: BTreeMap::new(), service, tenants, runtime: Runtime::new().unwrap(), created: 0 };
+        let mut world = Self {
+            clusters: Vec::new(),
+            machines: BTreeMap::new(),
+            service,
+            tenants,
+            runtime: Runtime::new().unwrap(),
+            created: 0,
+            wrong_clocks: Vec::new(),
+            hanging_bucket: None,
+        };
         world.add_first_machines();
         for tenant in 0..2 {
             let name = world.new_name();
