@@ -28,8 +28,20 @@ pub struct Machine {
 impl Machine {
     /// Joins a running service as `host-d`, `host-e` … and runs the host.
     pub fn join(service: &Service, name: &str) -> Self {
-        Self::enrol(service, name);
-        Self::start(service, name)
+        let mut machine = Self::enrolled(service, name);
+        if let Ok(key) = std::fs::read_to_string(service.data().join("recovery.pub")) {
+            machine.set("WHEELHOUSE_ARCHIVE", &service.data().join("archive").display().to_string());
+            machine.set("WHEELHOUSE_RECOVERY_PUBLIC_KEY", &key);
+        }
+        machine.run();
+        machine
+    }
+
+    /// Like [`Self::join`], but the host has to take the archive's settings from the service.
+    pub fn join_without_flags(service: &Service, name: &str) -> Self {
+        let mut machine = Self::enrolled(service, name);
+        machine.run();
+        machine
     }
 
     /// Runs `wheelhouse-host join` alone.
@@ -49,20 +61,15 @@ impl Machine {
         service.host_tool(&arguments);
     }
 
-    fn start(service: &Service, name: &str) -> Self {
-        let mut machine = Self {
+    fn enrolled(service: &Service, name: &str) -> Self {
+        Self::enrol(service, name);
+        Self {
             name: name.to_owned(),
             service: service.data(),
             program: binary("wheelhouse-host"),
             environment: service.environment().collect(),
             child: None,
-        };
-        if let Ok(key) = std::fs::read_to_string(service.data().join("recovery.pub")) {
-            machine.set("WHEELHOUSE_ARCHIVE", &service.data().join("archive").display().to_string());
-            machine.set("WHEELHOUSE_RECOVERY_PUBLIC_KEY", &key);
         }
-        machine.run();
-        machine
     }
 
     /// Sets a flag of the host by its environment, from the next start on.

@@ -139,7 +139,7 @@ impl World {
 
     fn reinstall(&mut self, host: &'static str) {
         self.machines.remove(host).unwrap().erase();
-        self.machines.insert(host, Machine::join(&self.service, host));
+        self.machines.insert(host, Machine::join_without_flags(&self.service, host));
     }
 
     fn set_clock(&self, host: &str, offset: &str) {

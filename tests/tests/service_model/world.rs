@@ -78,7 +78,7 @@ impl World {
     pub fn ensure_machines(&mut self, count: usize) {
         let free: Vec<_> = MACHINES.into_iter().filter(|name| !self.machines.contains_key(name)).collect();
         for name in free.into_iter().take(count.saturating_sub(self.machines.len())) {
-            self.machines.insert(name, Machine::join(&self.service, name));
+            self.machines.insert(name, Machine::join_without_flags(&self.service, name));
         }
     }
 
