@@ -114,7 +114,9 @@ pub(crate) struct BackupReport {
 impl ReplicaBackup {
     /// Also gives `server` the cluster's past.
     pub fn new(backups: Option<&Backups>, bundle: &ClusterBundle, store: &ReplicatedStore, server: &ApiServer) -> Self {
-        let (timeline, archive) = (Timeline::new(Arc::new(SystemClock)), backups.map(|backups| backups.archive(bundle, server)));
+        let followed = store.clone();
+        let timeline = Timeline::new(Arc::new(SystemClock)).with_interruptions(move || followed.last_interruption());
+        let archive = backups.map(|backups| backups.archive(bundle, server));
         let past =
             past::ClusterPast { store: store.clone(), timeline: timeline.clone(), archive: archive.clone(), transit: server.transit().clone() };
         server.set_past(Arc::new(past));

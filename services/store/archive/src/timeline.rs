@@ -4,14 +4,16 @@
 //! archived yet. A noted time is never earlier than the change. So the state "at 14:05" may lack a change of the last few milliseconds, but never
 //! includes a later one.
 //!
-//! A replica that has just started, or has lost its leader, applies changes late. For those it knows only an interval, and the times within that
-//! interval cannot be restored.
+//! A replica that has just started, was paused or cut off, or has lost its leader, applies changes late. For those it knows only an interval, and
+//! cannot restore the times within it.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::sync::Notify;
+use tokio::time::Instant;
 use wheelhouse_base::{Clock, Point, Revision, Timestamp};
 use wheelhouse_store::{Leadership, ReadError, Store};
 
@@ -35,6 +37,8 @@ pub(crate) const FOR_EVER: Duration = Duration::from_secs(365 * 86_400);
 pub struct Timeline {
     marks: Arc<Mutex<Marks>>,
     clock: Arc<dyn Clock>,
+    last_interruption: Arc<dyn Fn() -> Option<Instant> + Send + Sync>,
+    fell_behind: Arc<Notify>,
 }
 
 /// The interval in which a revision was committed.
@@ -55,8 +59,8 @@ struct Mark {
 struct Marks {
     /// Revisions and times only rise.
     list: VecDeque<Mark>,
-    /// The replica applies changes as they are committed.
-    is_current: bool,
+    /// Since when the replica applies changes as they are committed.
+    current_since: Option<Instant>,
     /// The last time at which the replica is known to have had every change.
     known_until: Timestamp,
 }
@@ -74,7 +78,13 @@ impl Committed {
 
 impl Timeline {
     pub fn new(clock: Arc<dyn Clock>) -> Self {
-        Self { marks: Arc::default(), clock }
+        Self { marks: Arc::default(), clock, last_interruption: Arc::new(|| None), fell_behind: Arc::default() }
+    }
+
+    /// `last` returns the last time at which changes may have been held up on their way to this replica.
+    #[must_use]
+    pub fn with_interruptions(self, last: impl Fn() -> Option<Instant> + Send + Sync + 'static) -> Self {
+        Self { last_interruption: Arc::new(last), ..self }
     }
 
     /// Notes the store's revisions until it stops. An idle store costs nothing.
@@ -82,7 +92,7 @@ impl Timeline {
         let mut changes = store.leadership();
         loop {
             let leadership = *changes.borrow_and_update();
-            self.marks.lock().is_current = false;
+            self.marks.lock().current_since = None;
             tokio::select! {
                 biased;
                 changed = changes.changed() => if changed.is_err() { return },
@@ -96,7 +106,15 @@ impl Timeline {
     pub fn committed(&self, revision: Revision) -> Committed {
         let mut marks = self.marks.lock();
         let first_reached = marks.list.partition_point(|mark| mark.revision < revision);
-        marks.list.get(first_reached).map(|mark| mark.committed).unwrap_or_else(|| marks.push(revision, self.clock.now()))
+        if let Some(mark) = marks.list.get(first_reached) {
+            return mark.committed;
+        }
+        // Read first, so that a pause between the two shows.
+        let now = self.clock.now();
+        if marks.current_since.take_if(|since| (self.last_interruption)() >= Some(*since)).is_some() {
+            self.fell_behind.notify_one();
+        }
+        marks.push(revision, now)
     }
 
     /// The time by which `revision` was applied.
@@ -130,20 +148,28 @@ impl Timeline {
 
     /// Trusts the marks that follow once the replica has every committed change. Never returns.
     async fn catch_up(&self, store: &dyn Store, leadership: Leadership) {
-        if leadership.leader.is_some() {
-            while !leadership.here && store.barrier().await.is_err() {
+        if leadership.leader.is_none() {
+            return std::future::pending().await;
+        }
+        loop {
+            let (began, known_until) = (Instant::now(), self.clock.now());
+            if !leadership.here && store.barrier().await.is_err() {
                 tokio::time::sleep(CATCH_UP_PAUSE).await;
+                continue;
             }
             self.committed(store.snapshot().revision());
-            let mut marks = self.marks.lock();
-            marks.is_current = true;
-            marks.known_until = self.clock.now();
+            self.marks.lock().trust(began, known_until);
+            self.fell_behind.notified().await;
         }
-        std::future::pending().await
     }
 }
 
 impl Marks {
+    fn trust(&mut self, since: Instant, known_until: Timestamp) {
+        self.current_since = Some(since);
+        self.known_until = known_until;
+    }
+
     fn push(&mut self, revision: Revision, now: Timestamp) -> Committed {
         // After the clock was set back, older marks are moved back with it. Keeping them would stamp every new change with a time in the future.
         for mark in self.list.iter_mut().rev().take_while(|mark| mark.committed.latest > now) {
@@ -152,7 +178,7 @@ impl Marks {
         if self.list.len() == MAX_MARKS {
             self.thin_out();
         }
-        self.known_until = if self.is_current { now } else { self.known_until.min(now) };
+        self.known_until = if self.current_since.is_some() { now } else { self.known_until.min(now) };
         let committed = Committed { earliest: self.known_until, latest: now };
         self.list.push_back(Mark { revision, committed });
         committed
@@ -173,6 +199,8 @@ impl Marks {
 #[cfg(test)]
 mod tests {
     use wheelhouse_base::ManualClock;
+    use wheelhouse_mvcc::State;
+    use wheelhouse_store::MemoryStore;
 
     use super::*;
 
@@ -180,7 +208,7 @@ mod tests {
     fn thinned_marks_are_bounded_and_never_early() {
         let clock = Arc::new(ManualClock::default());
         let timeline = Timeline::new(clock.clone());
-        timeline.marks.lock().is_current = true;
+        timeline.marks.lock().current_since = Some(Instant::now());
         for revision in 1..=100_000 {
             clock.advance(Duration::from_secs(1));
             timeline.time_of(revision);
@@ -200,11 +228,31 @@ mod tests {
         let timeline = Timeline::new(Arc::new(ManualClock::default()));
         for (revision, second, is_current) in [(1, 10, true), (2, 20, true), (3, 40, false), (4, 50, true)] {
             let mut marks = timeline.marks.lock();
-            marks.is_current = is_current;
+            marks.current_since = is_current.then(Instant::now);
             marks.push(revision, Timestamp::from_secs(second));
         }
         let revision_at = |second| timeline.point_at(Timestamp::from_secs(second)).map(|point| point.revision);
         assert_eq!([5, 15, 30, 45, 55].map(revision_at), [None, Some(1), None, Some(3), Some(4)]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn changes_that_were_held_up_are_inexact_until_the_replica_has_caught_up() {
+        let (clock, interruption) = (Arc::new(ManualClock::default()), Arc::new(Mutex::new(None)));
+        let last = Arc::clone(&interruption);
+        let (timeline, store) = (Timeline::new(clock.clone()).with_interruptions(move || *last.lock()), MemoryStore::new(State::new()));
+        let leadership = *store.leadership().borrow();
+        let mut catching_up = std::pin::pin!(timeline.catch_up(&store, leadership));
+        let is_exact = |revision| {
+            clock.advance(Duration::from_secs(1));
+            timeline.committed(revision).is_exact()
+        };
+        assert!(futures::poll!(&mut catching_up).is_pending());
+        assert!(is_exact(10));
+        *interruption.lock() = Some(Instant::now());
+        assert_eq!([11, 12].map(is_exact), [false; 2]);
+        tokio::time::advance(RESOLUTION).await;
+        assert!(futures::poll!(&mut catching_up).is_pending());
+        assert!(is_exact(13));
     }
 
     #[test]

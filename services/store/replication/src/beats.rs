@@ -58,6 +58,11 @@ impl Peers {
         self.detector.lock().stalled_within(liveness::STALL_MEMORY, Instant::now())
     }
 
+    /// See [`liveness::Detector::last_interruption`].
+    pub fn last_interruption(&self, host: &HostName) -> Option<Instant> {
+        self.detector.lock().last_interruption(host, Instant::now())
+    }
+
     /// Whether `other` reaches each of `hosts` that this host reaches, and one more.
     pub fn outreaches(&self, other: &HostName, hosts: &BTreeSet<HostName>) -> bool {
         self.detector.lock().outreaches(other, hosts)

@@ -169,6 +169,8 @@ struct Peer {
     heard: Instant,
     /// The longest recent gap between its beats, and when it ended.
     longest_gap: (Duration, Instant),
+    /// The end of the last gap between its beats that was as long as a [`STALL`].
+    resumed: Option<Instant>,
     /// Reported late since its last beat.
     late: bool,
     /// Its kernel failed to acknowledge a beat since its own last beat.
@@ -189,6 +191,7 @@ impl Peer {
             incarnation,
             heard: now,
             longest_gap: (Duration::ZERO, now),
+            resumed: None,
             late: false,
             unacknowledged: false,
             seen: 0,
@@ -204,6 +207,9 @@ impl Peer {
         let (longest, ended) = self.longest_gap;
         if gap >= longest || now >= ended + STALL_MEMORY {
             self.longest_gap = (gap, now);
+        }
+        if gap >= STALL {
+            self.resumed = Some(now);
         }
         self.heard = now;
         self.late = false;
@@ -362,6 +368,14 @@ impl Detector {
     /// Whether a stall of this process ended less than `time` ago.
     pub fn stalled_within(&self, time: Duration, now: Instant) -> bool {
         now >= self.looked + STALL || self.stalled.is_some_and(|ended| now < ended + time)
+    }
+
+    /// The last time at which messages of `host` were held up, by a stall of this process or on the way. `now` while that lasts.
+    pub fn last_interruption(&self, host: &HostName, now: Instant) -> Option<Instant> {
+        match self.links.get(host).and_then(|link| link.peer.as_ref()) {
+            Some(peer) if now < peer.heard.min(self.looked) + STALL => peer.resumed.max(self.stalled),
+            _ => Some(now),
+        }
     }
 
     /// Whether `host` is late or down.
@@ -589,6 +603,21 @@ mod tests {
         let mut alone = Detector::new(1, pair.now);
         alone.lose(group(1));
         assert!(alone.losses.is_empty());
+    }
+
+    #[test]
+    fn an_interruption_ends_with_the_silence_or_the_own_pause() {
+        let mut pair = Pair::new().up();
+        let last = |pair: &Pair| pair.a.last_interruption(&host("b"), pair.now);
+        assert_eq!(last(&pair), None);
+        (0..3).for_each(|_| drop(pair.turn(true, false)));
+        assert_eq!(last(&pair), Some(pair.now));
+        (0..2).for_each(|_| drop(pair.turn(true, true)));
+        assert_eq!(last(&pair), Some(pair.now - BEAT));
+        pair.now += STALL;
+        assert_eq!(last(&pair), Some(pair.now), "before the detector has looked");
+        (0..2).for_each(|_| drop(pair.turn(true, true)));
+        assert_eq!(last(&pair), Some(pair.now - BEAT));
     }
 
     #[test]

@@ -82,6 +82,15 @@ impl ReplicatedStore {
         self.group.parking.is_parked()
     }
 
+    /// The last time at which the leader's entries may have been held up on their way here. `None` on the leader.
+    pub fn last_interruption(&self) -> Option<Instant> {
+        match self.group.leader() {
+            Leader::Here => None,
+            Leader::At { host, .. } => self.group.peers.last_interruption(&host),
+            Leader::Nobody => Some(Instant::now()),
+        }
+    }
+
     /// Drops the records and the history from memory, unless they are too large or are changing. Returns whether it did.
     /// Whatever needs them next reads them back from disk, and panics if that fails.
     pub async fn unload(&self) -> bool {
