@@ -3,15 +3,12 @@
 use std::process::Command;
 
 use serde_json::Value;
-use wheelhouse_base::{Moment, Point, Span};
+use wheelhouse_base::{Moment, Span};
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Ran, binary, holds, observe, until};
 
 use super::load::names_in;
 use super::world::{LIMIT, World};
-
-/// Points of each cluster that one check exports, by revision and by time.
-const SAMPLES: usize = 2;
 
 impl World {
     pub fn check(&mut self, pick: usize) {
@@ -71,8 +68,9 @@ impl World {
         let (cluster, spans) = (&self.clusters[index], self.spans(index));
         let mut points = cluster.history.points();
         points.sort_by_key(|point| point.time);
-        // One of the last step's points, and one of any step.
-        let samples: [Point; SAMPLES] = [points[points.len() - 1 - pick % points.len().min(20)], points[pick % points.len()]];
+        // One of the last points of the failure, and one of any step.
+        let before = points.partition_point(|point| point.time <= self.healed);
+        let samples = [points[before.saturating_sub(1 + pick % 4)], points[pick % points.len()]];
         for moment in samples.into_iter().flat_map(|point| [Moment::Revision(point.revision), Moment::Time(point.time)]) {
             let is_doubtful = matches!(moment, Moment::Time(time) if self.is_doubtful(time));
             let Some(expected) = cluster.history.at(moment).filter(|_| !is_doubtful) else { continue };

@@ -4,7 +4,7 @@
 //! until it has its effect, as a user would.
 
 use serde_json::Value;
-use wheelhouse_base::Moment;
+use wheelhouse_base::{Clock, Moment, SystemClock};
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Options, Process, Service, holds, until};
 
@@ -121,6 +121,7 @@ impl World {
         self.hold();
         request(self);
         (0..2).for_each(|_| self.hold());
+        self.healed = SystemClock.now();
         self.heal(step);
     }
 

@@ -33,6 +33,8 @@ pub struct World {
     pub runtime: Runtime,
     /// Clusters that were ever created.
     pub created: usize,
+    /// When the last failure ended.
+    pub healed: Timestamp,
     /// From when to when a host's clock was wrong.
     pub wrong_clocks: Vec<(Timestamp, Timestamp)>,
     /// Requests to the bucket hang until it is closed.
@@ -58,6 +60,7 @@ impl World {
             tenants,
             runtime: Runtime::new().unwrap(),
             created: 0,
+            healed: Timestamp::default(),
             wrong_clocks: Vec::new(),
             hanging_bucket: None,
         };
