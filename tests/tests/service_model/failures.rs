@@ -98,13 +98,11 @@ impl World {
                 self.machine(host).kill();
                 std::fs::remove_dir_all(self.path(host)).unwrap();
                 std::fs::rename(self.path("copy"), self.path(host)).unwrap();
-                self.machine(host).run();
-                // As a service manager would, once the host has refused the copy.
-                until("the copy is moved aside", LIMIT, || {
+                let starts = self.logged(host, "host started");
+                // A host that refuses its copy exits. One that has written nothing since the copy accepts it.
+                until("the host starts", LIMIT, || {
                     self.machine(host).keep_running();
-                    let mut files = std::fs::read_dir(self.path(host)).ok()?.flatten();
-                    let aside = files.find(|file| file.file_name().to_string_lossy().starts_with("db.outdated-"))?;
-                    std::fs::remove_dir_all(aside.path()).ok()
+                    (self.logged(host, "host started") > starts).then_some(())
                 });
             }
             Failure::BucketRefuses => run("umount", &["--lazy", &self.path("archive")]),

@@ -182,11 +182,9 @@ impl World {
 
     /// Starts a machine that does not belong to the service any more, and erases it once it has noticed.
     fn start_once_more(&mut self, host: &'static str) {
-        let log = self.path(&format!("logs/{host}.log"));
-        let refusals = || std::fs::read_to_string(&log).unwrap().matches("host is retired").count();
-        let before = refusals();
+        let before = self.logged(host, "host is retired");
         self.machine(host).run();
-        until("the old host is refused", LIMIT, || (refusals() > before).then_some(()));
+        until("the old host is refused", LIMIT, || (self.logged(host, "host is retired") > before).then_some(()));
         self.machines.remove(host).unwrap().erase();
     }
 

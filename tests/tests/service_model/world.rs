@@ -177,6 +177,11 @@ impl World {
         })
     }
 
+    /// How often a host has logged `text`.
+    pub fn logged(&self, host: &str, text: &str) -> usize {
+        std::fs::read_to_string(self.path(&format!("logs/{host}.log"))).unwrap().matches(text).count()
+    }
+
     pub fn path(&self, name: &str) -> String {
         self.service.data().join(name).display().to_string()
     }
