@@ -10,14 +10,14 @@ use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 
 use openraft::entry::EntryPayload;
-use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
+use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage, RaftLogStorageExt};
 use parking_lot::Mutex;
 use wheelhouse_rocks::codec::{DecodeError, Reader, Writer};
 use wheelhouse_rocks::{Boot, DiskError, Done, GroupDisk, OpenGroupError, Undecodable};
 
 use crate::blocking::blocking;
 use crate::encode;
-use crate::raft_types::{Entry, LogId, TypeConfig, Vote};
+use crate::raft_types::{Entry, LogId, Membership, TypeConfig, Vote, log_id};
 use crate::trim::LogSize;
 
 /// The cache's bounds per group. A follower further behind is served from disk. An idle group keeps at most this.
@@ -104,6 +104,15 @@ impl Log {
     /// The newest entry.
     pub fn last(&self) -> Option<LogId> {
         self.inner.lock().last
+    }
+
+    /// Gives an empty log that has voted the entry that every founder begins with. Raft refuses to initialise such a replica, so a group would
+    /// wait for ever for a founder that died between its election and its first append.
+    pub async fn found_after_vote(&mut self, members: Membership) -> io::Result<()> {
+        if self.last().is_some() || self.inner.lock().vote.is_none() {
+            return Ok(());
+        }
+        self.blocking_append([Entry { log_id: log_id(0, 0), payload: EntryPayload::Membership(members) }]).await.map_err(io::Error::other)
     }
 
     fn read(&self, from: u64, to: u64, max_bytes: usize) -> io::Result<Vec<Entry>> {

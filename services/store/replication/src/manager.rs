@@ -170,7 +170,10 @@ impl GroupManager {
             Start::Resume | Start::ResumeFounder { .. } => Expect::Existing,
         };
         self.disk.drain().await;
-        let (machine, log) = blocking(|| self.open(&id, spec.key, expect))?;
+        let (machine, mut log) = blocking(|| self.open(&id, spec.key, expect))?;
+        if let Some(voters) = &founding {
+            log.found_after_vote(voters.clone().into()).await.map_err(|e| StartError::Raft(e.to_string()))?;
+        }
         let parking = Arc::new(Parking::new(self.limits.park_after));
         let network = Network { peers: self.peers.clone(), cluster: id.cluster.clone(), replica: id.replica, parking: parking.clone() };
         let starting = Raft::new(id.replica.0, config(&id, self.limits.log), network, log.clone(), machine.clone());

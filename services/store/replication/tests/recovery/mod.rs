@@ -210,3 +210,30 @@ async fn host_is_cut_off_only_while_it_reaches_no_quorum() {
     world.network.mend_all();
     assert_eq!(cut_off().await, [false; 3]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn group_starts_although_its_founder_died_after_the_others_voted() {
+    let world = World::new(3);
+    let Start::Found { voters } = world.founding() else { unreachable!() };
+    let managers: Vec<_> = (0..3).map(|i| world.manager(i)).collect();
+    let mut stores = Vec::new();
+    for i in [1, 2] {
+        world.network.cut(&host(i), &host(0));
+        stores.push(managers[i].start(world.spec(i, Start::Join)).await.unwrap());
+    }
+    managers[0].start(world.spec(0, world.founding())).await.unwrap();
+    for store in &stores {
+        store.leadership().wait_for(|leadership| leadership.term > 0).await.unwrap();
+    }
+    managers[0].stop(&world.id(0)).await;
+    for i in [1, 2] {
+        managers[i].stop(&world.id(i)).await;
+        stores[i - 1] = managers[i].start(world.spec(i, Start::ResumeFounder { voters: voters.clone() })).await.unwrap();
+    }
+    let first = tokio::time::timeout(Duration::from_secs(60), leader(&stores)).await.expect("the two elect a leader");
+    stores[first].commit(put("/a", "1")).await.unwrap();
+
+    world.network.mend_all();
+    let founder = managers[0].start(world.spec(0, Start::ResumeFounder { voters })).await.unwrap();
+    assert_eq!(founder.barrier().await.unwrap().len(), 1);
+}
