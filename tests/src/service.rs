@@ -120,7 +120,11 @@ pub fn binary(name: &str) -> PathBuf {
 /// A page of plain HTTP; empty if nobody answers.
 pub(crate) fn page(url: &str) -> String {
     let ran = Command::new("curl").args(["--disable", "--silent", "--max-time", "10", url]).output().expect("curl runs");
-    Ran::of_output(ran).out
+    let page = String::from_utf8_lossy(&ran.stdout).into_owned();
+    // Of a page of metrics, the API server's series alone would fill the message.
+    let is_telling = |line: &&str| !line.starts_with('#') && !line.starts_with("apiserver_") && !line.contains("_bucket{");
+    observe(|| format!("{url}, {}:\n{}", ran.status, page.lines().filter(is_telling).collect::<Vec<_>>().join("\n")));
+    page
 }
 
 /// A port that nobody listens on now. Tests of one run do not overlap, and others rarely take high ports in the moment between.
