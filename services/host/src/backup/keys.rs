@@ -32,12 +32,15 @@ pub struct Founded {
     pub from: Point,
     /// The revision that the store was raised to, or 0 for a clone.
     pub revision: Revision,
+    /// When a rebuilt group took up the state of `from`. Earlier releases did not note it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time: Option<Timestamp>,
 }
 
 impl Founded {
-    /// A rebuilt group starts at the time in microseconds as its revision.
-    pub fn time(self) -> Timestamp {
-        Timestamp::from_micros(i64::try_from(self.revision).unwrap_or(i64::MAX))
+    /// The archived revision that the cluster had until this group began, with that time.
+    pub fn rebuilt_from(self) -> Option<Point> {
+        Some(Point { revision: self.from.revision, time: self.time? })
     }
 }
 

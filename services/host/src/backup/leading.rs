@@ -93,7 +93,7 @@ impl Replica {
         ensure!(own.metadata.resource_version.unwrap_or_default().parse::<u64>()? >= of_service, "the service was recovered on other hosts");
 
         let from = keys::read::<Founded>(&self.store.snapshot(), FOUNDED).map_or(Point::default(), |founded| founded.from);
-        let founded = Founded { from, revision: u64::try_from(SystemClock.now().as_micros())?.max(theirs + 1) };
+        let founded = Founded { from, revision: u64::try_from(SystemClock.now().as_micros())?.max(theirs + 1), time: None };
         let term = self.store.leadership().borrow().term;
         Ok(Loader { store: &self.store, fence: Fence { term } }.commit(Txn::default().put(FOUNDED, keys::encode(&founded))).await?)
     }

@@ -35,7 +35,7 @@ use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use wheelhouse_apiserver::ApiServer;
 use wheelhouse_archive::{Archive, Archiver, ArchiverParts, Bucket, Escrow, RecoveryPublicKey, Retention, Timeline};
-use wheelhouse_base::{Clock, Point, Revision, SystemClock};
+use wheelhouse_base::{Clock, Revision, SystemClock};
 use wheelhouse_fleet::cluster::archiving::ReplicaReport;
 use wheelhouse_fleet::cluster::{NO_ARCHIVE, OWN_BUCKET};
 use wheelhouse_kinds::fleet::cluster::backup::RestoreStatus;
@@ -78,7 +78,7 @@ impl Backups {
     fn archiver(&self, replica: &Replica, archive: Archive, escrow: Escrow) -> Archiver {
         let founding = keys::read::<keys::Founded>(&replica.store.snapshot(), keys::FOUNDED).filter(|founded| founded.revision > 0);
         let founded = founding.map_or(0, |founded| founded.revision);
-        let rebuilt_from = founding.map(|founded| Point { revision: founded.from.revision, time: founded.time() });
+        let rebuilt_from = founding.and_then(keys::Founded::rebuilt_from);
         let (store, timeline) = (Arc::new(replica.store.clone()), replica.backup.timeline.clone());
         Archiver::new(ArchiverParts { archive, store, timeline, escrow, retention: self.retention, founded, rebuilt_from, urgency: urgency::of })
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::sleep;
 use wheelhouse_apiserver::past::RecallError;
 use wheelhouse_archive::{Archive, Bucket, Recalled, Selection};
-use wheelhouse_base::{Clock, Moment, Point, Revision, SystemClock};
+use wheelhouse_base::{Clock, Moment, Point, Revision, SystemClock, Timestamp};
 use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind};
 use wheelhouse_mvcc::{Command, Txn};
 use wheelhouse_store::Store;
@@ -68,7 +68,11 @@ impl Restorer<'_> {
         };
         self.report(running(id, Some(from), String::new()));
         let _unlimited = self.lift_quota();
-        let founded = begun.unwrap_or(Founded { from, revision: if origin.kind == OriginKind::Clone { 0 } else { first_revision(from) } });
+        let founded = begun.unwrap_or(if origin.kind == OriginKind::Clone {
+            Founded { from, revision: 0, time: None }
+        } else {
+            rebuilt(from, SystemClock.now())
+        });
         let begin = Txn::default().put(FROZEN, keys::encode(&Marker::Founding { founded }));
         self.persist("freeze the API", Some(id), || self.loader.commit(begin.clone())).await;
         if self.state().revision() < founded.revision {
@@ -112,11 +116,33 @@ impl Restorer<'_> {
     }
 }
 
-/// Above every revision that an earlier group of the cluster has answered, without knowing how far it came: no group makes one per microsecond.
-fn first_revision(archived: Point) -> Revision {
-    u64::try_from(SystemClock.now().as_micros()).unwrap_or(0).max(archived.revision + UNARCHIVED_REVISIONS)
+/// Starts above every revision that an earlier group of the cluster has answered, without knowing how far it came: no group makes one per
+/// microsecond.
+fn rebuilt(from: Point, now: Timestamp) -> Founded {
+    let revision = u64::try_from(now.as_micros()).unwrap_or(0).max(from.revision + UNARCHIVED_REVISIONS);
+    Founded { from, revision, time: Some(now) }
 }
 
 fn no_archive() -> RecallError {
     RecallError::Unreachable(NO_ARCHIVE.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn group_that_is_rebuilt_twice_in_an_hour_vouches_for_no_future_time() {
+        let at = |seconds: i64| Timestamp::from_secs(1_800_000_000 + seconds);
+        let first = rebuilt(Point { revision: 7, time: at(0) }, at(1));
+        let second = rebuilt(Point { revision: first.revision, time: at(2) }, at(3));
+        assert_eq!(second.revision, first.revision + UNARCHIVED_REVISIONS);
+        assert_eq!(second.rebuilt_from(), Some(Point { revision: first.revision, time: at(3) }));
+    }
+
+    #[test]
+    fn founding_of_an_earlier_release_has_no_time() {
+        let stored = serde_json::json!({"from": Point::default(), "revision": 1_800_000_000_000_000_u64});
+        assert_eq!(serde_json::from_value::<Founded>(stored).unwrap().rebuilt_from(), None);
+    }
 }
