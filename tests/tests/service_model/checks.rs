@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use serde_json::Value;
-use wheelhouse_base::{Moment, Span};
+use wheelhouse_base::{Clock, Moment, Span, SystemClock};
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Ran, binary, holds, observe, until};
 
@@ -66,6 +66,8 @@ impl World {
     /// A listed moment gives exactly its state. Any other does so too, or is refused.
     fn check_moments(&self, index: usize, pick: usize) {
         let (cluster, spans) = (&self.clusters[index], self.spans(index));
+        let now = SystemClock.now();
+        assert!(spans.iter().all(|span| span.to.time <= now || self.is_doubtful(span.to.time)), "{} lists the future: {spans:?}", cluster.name);
         let mut points = cluster.history.points();
         points.sort_by_key(|point| point.time);
         // One of the last points of the failure, and one of any step.
