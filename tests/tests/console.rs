@@ -189,7 +189,8 @@ fn forged_forms_are_refused(api: &Https, other: &Https) {
     };
     refused("no token", 403, &Request::form("/api-keys", &[("description", "forged")]), &[]);
     refused("another session's token", 403, &fields(&foreign), &[]);
-    refused("a token with one letter changed", 403, &fields(&format!("B{}", &token[1..])), &[]);
+    let another_letter = if token.starts_with('B') { 'C' } else { 'B' };
+    refused("a token with one letter changed", 403, &fields(&format!("{another_letter}{}", &token[1..])), &[]);
     refused("another site's page", 403, &fields(&token), &["Sec-Fetch-Site: cross-site"]);
     refused("a neighbour's page", 403, &fields(&token), &["Sec-Fetch-Site: same-site"]);
     refused("another origin", 403, &fields(&token), &["Origin: https://evil.example"]);
