@@ -9,6 +9,7 @@ pub const HOSTS: ResourceName = ResourceName::new("fleet.wheelhouse.dev", "hosts
 pub const NODE_GROUPS: ResourceName = ResourceName::new("fleet.wheelhouse.dev", "nodegroups");
 pub const TENANTS: ResourceName = ResourceName::new("fleet.wheelhouse.dev", "tenants");
 pub const SECRETS: ResourceName = ResourceName::new("", "secrets");
+pub const CONFIG_MAPS: ResourceName = ResourceName::new("", "configmaps");
 pub const NAMESPACES: ResourceName = ResourceName::new("", "namespaces");
 pub const ROLES: ResourceName = ResourceName::new("rbac.authorization.k8s.io", "roles");
 pub const ROLE_BINDINGS: ResourceName = ResourceName::new("rbac.authorization.k8s.io", "rolebindings");
@@ -36,6 +37,9 @@ pub const NODE_GROUP_ACCESS_NAMESPACE: &str = "wheelhouse-node-groups";
 
 /// The ConfigMap in `wheelhouse-system` with the settings that all hosts share.
 pub const SERVICE_SETTINGS: &str = "service-settings";
+
+/// The key in that ConfigMap's data.
+pub const SETTINGS_KEY: &str = "settings.json";
 
 /// The Secret, Role and RoleBinding of a cluster's keys, in `wheelhouse-system`.
 pub fn bundle_name(cluster: &ClusterId) -> String {

@@ -11,14 +11,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use serde_json::json;
+use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
 use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, READY, Reading, reason};
-use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, Host};
+use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, Host, SYSTEM_NAMESPACE};
 use wheelhouse_kinds::plan::Operation;
 
 use super::{Subject, replicas, restores};
+use crate::names::{SERVICE_SETTINGS, SETTINGS_KEY};
 
 /// `"true"` on a Cluster lets it stop without its last upload.
 pub const SKIP_ANNOTATION: &str = "fleet.wheelhouse.dev/skip-archive";
@@ -99,6 +101,17 @@ impl ReplicaReport {
     }
 }
 
+impl Subject<'_> {
+    /// Whether the service keeps backups. The host that leads the system cluster may have failed to open the archive, or started before it was set.
+    pub(super) fn has_archive(&self) -> bool {
+        let published = || {
+            let config_map = self.view.get::<ConfigMap>(SYSTEM_NAMESPACE, SERVICE_SETTINGS)?;
+            serde_json::from_str::<Value>(config_map.data.as_ref()?.get(SETTINGS_KEY)?).ok()
+        };
+        self.settings.has_archive || published().is_some_and(|settings| settings["archive"].is_object())
+    }
+}
+
 /// A cluster's condition `Archived`.
 pub fn condition(cluster: &Cluster) -> Option<&Condition> {
     conditions::find(&cluster.status.as_ref()?.conditions, ARCHIVED)
@@ -112,7 +125,7 @@ pub fn needs_upload(cluster: &Cluster, is_whole: bool) -> bool {
 
 /// The next value of the condition. `None` leaves it as it is.
 pub(super) fn archived(subject: &Subject<'_>) -> Option<Reading<'static>> {
-    if !subject.settings.has_archive {
+    if !subject.has_archive() {
         return None;
     }
     if subject.is_suspended() || subject.cluster.is_deleting() {
@@ -165,7 +178,7 @@ pub(super) fn prepare_deletion(subject: &Subject<'_>) -> Vec<Operation> {
 /// Removes the request for another upload once it has had its effect.
 pub(super) fn acknowledge_request(subject: &Subject<'_>) -> Option<Operation> {
     subject.cluster.annotation(UPLOAD_AGAIN_ANNOTATION)?;
-    let is_void = !subject.is_suspended() || !subject.settings.has_archive || is_skipped(&subject.cluster);
+    let is_void = !subject.is_suspended() || !subject.has_archive() || is_skipped(&subject.cluster);
     (is_void || group(subject).all(|replica| is_quiet(replica)))
         .then(|| subject.patch_cluster("", json!({"metadata": {"annotations": {UPLOAD_AGAIN_ANNOTATION: null}}})))
 }
@@ -176,7 +189,7 @@ pub(super) fn can_be_undeleted(cluster: &Cluster) -> bool {
 }
 
 fn last_upload(subject: &Subject<'_>) -> LastUpload {
-    if !subject.settings.has_archive || !is_due(subject) || group(subject).next().is_none() {
+    if !subject.has_archive() || !is_due(subject) || group(subject).next().is_none() {
         return LastUpload::Over(None);
     }
     let cluster = &subject.cluster;

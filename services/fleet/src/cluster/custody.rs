@@ -8,18 +8,16 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::cluster::backup::{DeletedCluster, OriginKind};
 use wheelhouse_kinds::fleet::{Cluster, SYSTEM_NAMESPACE};
 use wheelhouse_kinds::plan::{DeleteOptions, Operation, PatchStrategy};
-use wheelhouse_kinds::view::{Key, ResourceName};
+use wheelhouse_kinds::view::Key;
 
 use super::{Subject, archiving};
-use crate::names::{BUNDLE_KEY, BUNDLE_TYPE, CLUSTER_LABEL, SECRETS, bundle_name};
+use crate::names::{BUNDLE_KEY, BUNDLE_TYPE, CLUSTER_LABEL, CONFIG_MAPS, SECRETS, bundle_name};
 
 /// On the Secret: `<namespace>/<name>` of its Cluster.
 pub(super) const OWNER_ANNOTATION: &str = "fleet.wheelhouse.dev/cluster";
 
 /// On the Secret of a deleted cluster: seconds since 1970.
 pub const DELETED_AT_LABEL: &str = "fleet.wheelhouse.dev/deleted-at";
-
-const CONFIG_MAPS: ResourceName = ResourceName::new("", "configmaps");
 
 pub struct Owner {
     pub namespace: String,

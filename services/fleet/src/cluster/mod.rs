@@ -40,7 +40,7 @@ use self::custody::Custody;
 pub use self::restores::{NO_ARCHIVE, OWN_BUCKET, restore_patch};
 use crate::facts;
 use crate::host::Patience;
-use crate::names::{CLUSTER_LABEL, CLUSTERS, HOSTS, REPLICAS, ROLE_BINDINGS, ROLES, SECRETS, TENANTS, bundle_name, host_user};
+use crate::names::{CLUSTER_LABEL, CLUSTERS, CONFIG_MAPS, HOSTS, REPLICAS, ROLE_BINDINGS, ROLES, SECRETS, SERVICE_SETTINGS, TENANTS, bundle_name, host_user};
 use crate::placement::{Placement, Wanted, place};
 
 /// How long after a failed effect the next attempt is made.
@@ -56,7 +56,7 @@ pub struct Settings {
     /// `https://host:port`, as tenants reach the endpoint.
     pub endpoint: String,
     pub patience: Patience,
-    /// Whether hosts back clusters up.
+    /// Whether this host backs clusters up.
     pub has_archive: bool,
 }
 
@@ -98,6 +98,7 @@ impl Reconciler for ClusterReconciler {
             Trigger { resource: HOSTS, keys: clusters_if_host_matters },
             Trigger { resource: TENANTS, keys: clusters_of_tenant },
             Trigger { resource: SECRETS, keys: cluster_of_bundle },
+            Trigger { resource: CONFIG_MAPS, keys: clusters_if_settings_changed },
         ]
     }
 
@@ -289,6 +290,13 @@ fn cluster_of_replica(_: &View, change: &ObjectChange) -> Vec<Key> {
 fn clusters_if_host_matters(view: &View, change: &ObjectChange) -> Vec<Key> {
     let host = |record: &Option<Arc<wheelhouse_kinds::view::Record>>| record.as_ref().and_then(|r| r.typed::<Host>());
     if !facts::matters(host(&change.old).as_deref(), host(&change.new).as_deref()) {
+        return Vec::new();
+    }
+    view.records(&CLUSTERS, None).map(|r| r.key.clone()).collect()
+}
+
+fn clusters_if_settings_changed(view: &View, change: &ObjectChange) -> Vec<Key> {
+    if change.reference.key != Key::new(SYSTEM_NAMESPACE, SERVICE_SETTINGS) {
         return Vec::new();
     }
     view.records(&CLUSTERS, None).map(|r| r.key.clone()).collect()

@@ -42,7 +42,7 @@ pub(super) fn take_down(subject: &Subject<'_>) -> Plan {
     remove(ROLE_BINDINGS, subject.view.get::<RoleBinding>(SYSTEM_NAMESPACE, &name).is_some());
     remove(ROLES, subject.view.get::<Role>(SYSTEM_NAMESPACE, &name).is_some());
     match subject.view.get::<Secret>(SYSTEM_NAMESPACE, &name) {
-        Some(secret) if subject.settings.has_archive && !restores::is_failed_clone(&subject.cluster) => {
+        Some(secret) if subject.has_archive() && !restores::is_failed_clone(&subject.cluster) => {
             plan.operations.extend(custody::keep_for_undelete(subject, &secret));
         }
         secret => remove(SECRETS, secret.is_some()),

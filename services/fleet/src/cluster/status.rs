@@ -54,7 +54,7 @@ pub(super) fn report(subject: &Subject<'_>, placement: &Placement, cx: &Context<
     conditions.retain(|condition| condition.type_ != WITHIN_QUOTA || quota.is_some());
     let within_limits = limits::within_limits(&status.usage, low_memory);
     conditions.retain(|condition| condition.type_ != WITHIN_LIMITS || within_limits.is_some());
-    conditions.retain(|condition| condition.type_ != ARCHIVED || subject.settings.has_archive);
+    conditions.retain(|condition| condition.type_ != ARCHIVED || subject.has_archive());
     for reading in [placed, progressing, readiness].into_iter().chain(degraded).chain(quota).chain(within_limits).chain(super::archiving::archived(subject)) {
         conditions::set(&mut conditions, reading, subject.cluster.generation(), subject.now);
     }

@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use wheelhouse_archive::Bucket;
 use wheelhouse_base::ClusterId;
 use wheelhouse_client::PatchKind;
-use wheelhouse_fleet::names::SERVICE_SETTINGS;
+use wheelhouse_fleet::names::{SERVICE_SETTINGS, SETTINGS_KEY};
 use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
 use wheelhouse_runtime::Stop;
 
@@ -32,9 +32,6 @@ use crate::directory::{Directory, DirectoryError};
 use crate::host::Host;
 
 const FILE: &str = "service.json";
-
-/// The key in the ConfigMap's data.
-const KEY: &str = "settings.json";
 
 /// Between attempts while the system cluster or the archive does not answer.
 const RETRY: Duration = Duration::from_secs(1);
@@ -129,11 +126,11 @@ impl Follower {
     async fn sync(&mut self, host: &Host) -> anyhow::Result<()> {
         let api = host.system.api("", "v1", "configmaps", SYSTEM_NAMESPACE);
         let object: Value = api.get(SERVICE_SETTINGS).await?;
-        let stored = object["data"][KEY].as_str().map(serde_json::from_str::<Settings>).transpose().context("the ConfigMap is malformed")?;
+        let stored = object["data"][SETTINGS_KEY].as_str().map(serde_json::from_str::<Settings>).transpose().context("the ConfigMap is malformed")?;
         // Until a host has published something, a joining host knows better from the host that it joined through.
         let mut service = stored.clone().or_else(|| self.saved.service.clone().filter(|_| !self.has_flags)).unwrap_or_default();
         if self.may_publish && decide::publishes(&self.own, self.saved.agreed.as_ref(), &service) {
-            let data = json!({KEY: serde_json::to_string_pretty(&self.own)?});
+            let data = json!({SETTINGS_KEY: serde_json::to_string_pretty(&self.own)?});
             let patch = json!({"metadata": {"resourceVersion": object["metadata"]["resourceVersion"]}, "data": data});
             api.patch::<Value>(SERVICE_SETTINGS, "", PatchKind::Merge, "wheelhouse-host", &patch).await?;
             tracing::info!(archive = self.own.location(), "changed the service's settings");

@@ -7,7 +7,7 @@ use wheelhouse_kinds::fleet::conditions::ARCHIVED;
 
 use super::*;
 use crate::cluster::archiving::{self, ReplicaReport, SKIP_ANNOTATION, UPLOAD_AGAIN_ANNOTATION};
-use crate::names::NAMESPACES;
+use crate::names::{NAMESPACES, SETTINGS_KEY};
 
 fn archived() -> World {
     let mut world = running();
@@ -239,4 +239,37 @@ fn archived_is_unknown_until_a_leader_has_a_backup() {
     assert_eq!((world.condition(ARCHIVED).0, world.archived_message()), ("Unknown".into(), "waiting for the first upload".into()));
     world.reports(1, 7, ReplicaReport::Serving);
     assert_eq!(world.condition(ARCHIVED), ("True".into(), reason::UP_TO_DATE.into()));
+}
+
+#[test]
+fn system_leader_without_the_archive_deletes_as_the_service_settings_say() {
+    for archive in [json!({"location": "s3://backups"}), Value::Null] {
+        let mut world = archived();
+        world.has_archive = false;
+        let metadata = json!({"name": SERVICE_SETTINGS, "namespace": SYSTEM_NAMESPACE});
+        let data = json!({SETTINGS_KEY: json!({"archive": archive}).to_string()});
+        world.put(CONFIG_MAPS, json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}));
+        let keys = bundle_name(&world.cluster().cluster_id());
+        world.delete();
+        if archive.is_object() {
+            assert_eq!(world.moving(), 3, "the deletion waits for the last upload");
+            world.all_report(ReplicaReport::Complete);
+        }
+        assert_eq!(world.is_offered(), archive.is_object());
+        assert_eq!(world.view.get::<Secret>(SYSTEM_NAMESPACE, &keys).is_some(), archive.is_object());
+    }
+}
+
+#[test]
+fn deletion_gives_up_when_most_hosts_are_deleted() {
+    let mut world = archived();
+    world.delete();
+    world.all_report(ReplicaReport::Failing("the bucket is away".into()));
+    for (host, message) in
+        [("b", "waiting to archive the last changes: the bucket is away"), ("c", "the last changes may not be archived: most replicas have failed")]
+    {
+        world.view.apply(ObjectRef { resource: HOSTS, key: Key::cluster(host) }, None);
+        world.settle();
+        assert_eq!(world.archived_message(), message);
+    }
 }
