@@ -6,7 +6,7 @@ use std::process::Command;
 use serde_json::Value;
 use wheelhouse_base::{Clock, SystemClock, rfc3339};
 use wheelhouse_tests::process::HOSTS;
-use wheelhouse_tests::{Ran, Service, Tenant, binary, until};
+use wheelhouse_tests::{Machine, Ran, Service, Tenant, binary, until};
 
 use crate::archive::{SOON, burn, create, during_outage, get, object, set, until_archived, until_ready};
 
@@ -17,6 +17,38 @@ fn stopped_clusters_keep_their_last_writes_and_stay_recoverable() {
     suspension_and_deletion_wait_for_the_bucket(&service, &tenant);
     suspended_cluster_is_missed_and_archived_again(&mut service);
     new_recovery_key_opens_stopped_clusters_and_the_old_one_nothing(&mut service);
+}
+
+#[test]
+fn recovery_key_that_one_host_replaces_holds_on_hosts_with_the_old_flags() {
+    let service = Service::start();
+    let tenant = service.tenant("acme");
+    let [_shop, _blog] = ["shop", "blog"].map(|name| create(&tenant, name));
+    tenant.run(&["cluster", "delete", "blog", "--yes", "--wait"]).ok();
+    until_archived(&service);
+    let mut machine = Machine::join(&service, "host-d");
+    until("the host has run with the service's settings", SOON, || {
+        let saved: Value = serde_json::from_slice(&std::fs::read(machine.data().join("service.json")).ok()?).ok()?;
+        saved["agreed"].is_object().then_some(())
+    });
+    machine.stop();
+    let public_key = service.host_tool(&["recovery-key", "--out", &service.data().join("new.key").display().to_string()]);
+    machine.set("WHEELHOUSE_RECOVERY_PUBLIC_KEY", &public_key);
+    machine.run();
+    let until_only_the_new_key_opens = |clusters: usize| {
+        until("the new key opens every file", SOON, || {
+            Some(check_archive(&service, "new.key"))
+                .filter(|ran| ran.out.matches(": ok, ").count() == clusters && !ran.err.contains("another recovery key"))
+        })
+    };
+    until_only_the_new_key_opens(3);
+
+    let is_offered = || Some(tenant.run(&["cluster", "list", "--deleted"])).filter(|ran| ran.code == 0).map(|ran| ran.out.contains("blog"));
+    assert_eq!(is_offered(), Some(true));
+    HOSTS.iter().for_each(|host| service.kill_host(host));
+    std::fs::rename(service.data().join("archive/wheelhouse"), service.data().join("lost")).unwrap();
+    until_only_the_new_key_opens(2);
+    until("a deleted cluster without an archive is not offered", SOON, || (is_offered() == Some(false)).then_some(()));
 }
 
 #[test]

@@ -33,7 +33,7 @@ impl Replica {
             let (host, operator_key) = (host.file.clone(), host.keys.operator.clone());
             let secrets =
                 move || keys::encode(&Escrowed::new(&bundle, &orders.borrow(), &host, &operator_key.get(), &location, founded)).to_vec().into();
-            let escrow = Escrow { service: backups.service.clone(), recipient: backups.recipient.clone(), secrets: Box::new(secrets) };
+            let escrow = Escrow { service: backups.service.clone(), recipient: backups.recipient(), secrets: Box::new(secrets) };
             Arc::new(backups.archiver(self, archive, escrow))
         };
         Some(Arc::clone(self.backup.archiver.lock().get_or_insert_with(start)))
@@ -44,8 +44,10 @@ impl Replica {
         while let Some((archiver, backups)) = self.archiver(host).zip(host.backups.as_ref()) {
             tokio::select! {
                 _ = async { tokio::join!(archiver.run(), own_bucket::run(backups, self)) } => break,
-                () = self.reclaim(host, backups, &archiver) => *self.backup.archiver.lock() = None,
+                () = self.reclaim(host, backups, &archiver) => {}
+                () = backups.recipient_replaced(archiver.recipient()) => {}
             }
+            *self.backup.archiver.lock() = None;
         }
         std::future::pending().await
     }

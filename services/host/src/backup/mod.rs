@@ -33,6 +33,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
+use tokio::sync::watch;
 use wheelhouse_apiserver::ApiServer;
 use wheelhouse_archive::{Archive, Archiver, ArchiverParts, Bucket, Escrow, RecoveryPublicKey, Retention, Timeline};
 use wheelhouse_base::{Clock, Revision, SystemClock};
@@ -55,7 +56,7 @@ pub(crate) use stopping::upload_last_changes;
 pub struct Backups {
     bucket: Bucket,
     location: String,
-    recipient: RecoveryPublicKey,
+    recipient: watch::Sender<RecoveryPublicKey>,
     retention: Retention,
     /// The hash of the service's CA.
     service: String,
@@ -71,7 +72,25 @@ impl Backups {
         let retention = Retention { days: flags.archive_days, daily_days: flags.archive_daily_days };
         let tenant_endpoints = flags.tenant_bucket_endpoints.clone();
         let bucket = Bucket::open(location)?;
+        let recipient = watch::Sender::new(recipient);
         Ok(Some(Self { bucket, location: recover::canonical(location), recipient, retention, service, tenant_endpoints, runtime: Handle::current() }))
+    }
+
+    /// Makes this host's leaders seal their clusters' keys for `key`, unless they do already.
+    pub(crate) fn set_recipient(&self, key: &RecoveryPublicKey) {
+        if self.recipient.send_if_modified(|recipient| std::mem::replace(recipient, key.clone()) != *key) {
+            tracing::info!(%key, "switched to the service's recovery key");
+        }
+    }
+
+    fn recipient(&self) -> RecoveryPublicKey {
+        self.recipient.borrow().clone()
+    }
+
+    /// Returns once the recovery key differs from `old`.
+    async fn recipient_replaced(&self, old: &RecoveryPublicKey) {
+        // The sender is a field of `self`, so the wait cannot fail.
+        let _ = self.recipient.subscribe().wait_for(|key| key != old).await;
     }
 
     /// The replica's group must have its first state.

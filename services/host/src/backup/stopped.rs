@@ -62,8 +62,12 @@ impl Checker<'_> {
     /// Runs until it is dropped.
     pub async fn run(&self) {
         let (mut watch, mut pause) = (self.backups.bucket.watch(), FIRST_PASS);
+        let mut recipient = self.backups.recipient.subscribe();
         loop {
-            let is_emptied = timeout(pause, watch.emptied()).await.is_ok();
+            let is_emptied = tokio::select! {
+                emptied = timeout(pause, watch.emptied()) => emptied.is_ok(),
+                _ = recipient.changed() => false,
+            };
             let passed = Box::pin(self.pass()).await;
             if let Err(error) = &passed {
                 tracing::warn!(error = format!("{error:#}"), "failed to check the archives of stopped clusters; retrying");
@@ -127,7 +131,8 @@ impl Checker<'_> {
 
     /// Seals the cluster's keys for the present recovery key. Returns the last revision, if the bucket has all its pieces.
     async fn inspect(&self, id: &ClusterId, owner: &Owner, spec: &ClusterSpec, secret: &Value) -> anyhow::Result<Option<Revision>> {
-        let Backups { bucket, recipient, .. } = self.backups;
+        let bucket = &self.backups.bucket;
+        let recipient = &self.backups.recipient();
         let bundle = unwrap_bundle(secret, id, &self.host.keys.operator.get()).map_err(anyhow::Error::msg)?;
         let archive = Archive::new(bucket.clone(), id.clone(), &bundle.archive_keys());
         let (catalog, files) = (archive.catalog().await?, bucket.key_files(id, recipient).await?);

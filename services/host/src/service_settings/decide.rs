@@ -62,6 +62,13 @@ pub fn gap(own: &Settings, has_flags: bool, service: &Settings) -> Option<Archiv
     differs.then_some(if has_flags { ArchiveGap::OtherFlags } else { ArchiveGap::NeedsRestart })
 }
 
+/// The service's recovery key, if the host archives to the service's location.
+///
+/// It overrides the host's own key. A leader deletes the key files for other keys, so one host with an old key would lock the operator out.
+pub fn recovery_key<'a>(own: &Settings, service: &'a Settings) -> Option<&'a str> {
+    service.archive.as_ref().filter(|_| own.location() == service.location()).map(|archive| archive.recovery_public_key.as_str())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -86,5 +93,11 @@ mod tests {
         assert_eq!(gap(&at("a/"), true, &at("a")), None);
         assert_eq!(gap(&at("b"), true, &at("a")), Some(ArchiveGap::OtherFlags));
         assert_eq!(gap(&at(""), false, &at("a")), Some(ArchiveGap::NeedsRestart));
+    }
+
+    #[test]
+    fn recovery_key_of_the_service_applies_only_at_its_location() {
+        let service = Settings { archive: Some(Archive { location: "a".into(), recovery_public_key: "new".into(), ..Archive::default() }) };
+        assert_eq!(["a/", "b", ""].map(|location| recovery_key(&at(location), &service)), [Some("new"), None, None]);
     }
 }

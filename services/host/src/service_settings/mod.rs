@@ -17,7 +17,7 @@ use std::time::Duration;
 use anyhow::Context;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use wheelhouse_archive::Bucket;
+use wheelhouse_archive::{Bucket, RecoveryPublicKey};
 use wheelhouse_base::ClusterId;
 use wheelhouse_client::PatchKind;
 use wheelhouse_fleet::names::{SERVICE_SETTINGS, SETTINGS_KEY};
@@ -101,6 +101,9 @@ impl Follower {
             }
             opened => (opened?, false),
         };
+        if let Some(service) = saved.service.as_ref().filter(|service| !decide::publishes(&own, saved.agreed.as_ref(), service)) {
+            adopt_recovery_key(backups.as_ref(), &own, service);
+        }
         Ok((Self { own, has_flags, is_unusable, may_publish: has_flags, saved }, backups))
     }
 
@@ -137,6 +140,7 @@ impl Follower {
             service = self.own.clone();
         }
         self.may_publish = false;
+        adopt_recovery_key(host.backups.as_ref(), &self.own, &service);
 
         let gap = decide::gap(&self.own, self.has_flags, &service);
         let probed = if gap.is_none() && service.archive.is_some() { self.probe().await } else { Ok(()) };
@@ -169,6 +173,14 @@ impl Follower {
         let clusters = tokio::time::timeout(PROBE_TIMEOUT, bucket.clusters()).await.context("the archive does not answer")??;
         anyhow::ensure!(clusters.contains(&ClusterId::system()), "{} holds no backup of the system cluster", archive.location);
         Ok(())
+    }
+}
+
+fn adopt_recovery_key(backups: Option<&Backups>, own: &Settings, service: &Settings) {
+    let Some((backups, key)) = backups.zip(decide::recovery_key(own, service)) else { return };
+    match key.parse::<RecoveryPublicKey>() {
+        Ok(key) => backups.set_recipient(&key),
+        Err(error) => tracing::warn!(%error, "the service's recovery key is malformed; keeping this host's"),
     }
 }
 

@@ -157,6 +157,11 @@ impl Archiver {
         let _ = self.is_superseded.subscribe().wait_for(|is_superseded| *is_superseded).await;
     }
 
+    /// The recovery key for which the cluster's keys are sealed.
+    pub fn recipient(&self) -> &RecoveryPublicKey {
+        &self.parts.escrow.recipient
+    }
+
     /// The time of the oldest change that a recovery would lose now, heartbeats aside.
     pub fn behind_since(&self) -> Option<Timestamp> {
         let progress = self.progress.lock();
