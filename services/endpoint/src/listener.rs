@@ -85,6 +85,9 @@ impl Endpoint {
 
     /// Replicas to try for a connection, best first.
     pub fn candidates(&self, route: &Route) -> Vec<Candidate> {
+        if !self.table.read().has_ready_replica(&route.cluster) {
+            self.metrics.unready.increment();
+        }
         let turn = self.turn.fetch_add(1, Ordering::Relaxed);
         let counts = self.counts.lock();
         let load = |host: &HostName| counts.by_host.get(host).copied().unwrap_or(0);

@@ -12,6 +12,8 @@ pub struct EndpointMetrics {
     pub hosts: Gauge,
     /// Attempts to reach a replica that failed.
     pub ejections: Counter,
+    /// Connections for which no ready replica was found. A replica without a quorum still accepts them, so they end as `ok`.
+    pub unready: Counter,
 }
 
 impl EndpointMetrics {
@@ -20,6 +22,7 @@ impl EndpointMetrics {
             open: metrics.gauge("wheelhouse_endpoint_connections", "Open client connections.", &[]),
             hosts: metrics.gauge("wheelhouse_endpoint_hosts", "Hosts whose routes stream is up.", &[]),
             ejections: metrics.counter("wheelhouse_endpoint_ejections_total", "Failed attempts to reach a replica.", &[]),
+            unready: metrics.counter("wheelhouse_endpoint_unready_connections_total", "Connections to a cluster without a ready replica.", &[]),
             metrics,
         }
     }

@@ -136,6 +136,11 @@ impl Table {
         self.replicas(cluster).next().is_some()
     }
 
+    /// Whether a host that is heard has a ready replica of the cluster.
+    pub fn has_ready_replica(&self, cluster: &ClusterId) -> bool {
+        self.replicas(cluster).any(|(standing, _)| standing == Standing::Ready)
+    }
+
     fn replicas<'a>(&'a self, cluster: &'a ClusterId) -> impl Iterator<Item = (Standing, Candidate)> + 'a {
         self.reports.values().flat_map(move |report| {
             report.routes.replicas.iter().filter(move |r| r.cluster == *cluster).map(move |replica| {
@@ -276,5 +281,14 @@ mod tests {
         assert_eq!((back.fresh_hosts(), order(&back, "", 0).len()), (0, 3));
         back.report(report("c", 3, true));
         assert_eq!(order(&back, "", 0)[0], "c");
+    }
+
+    #[test]
+    fn cluster_without_a_quorum_has_candidates_but_no_ready_replica() {
+        let mut table = table();
+        ["b", "c"].into_iter().for_each(|name| table.lost(&host(name).name));
+        assert!(table.has_ready_replica(&any().cluster));
+        table.report(report("a", 1, false));
+        assert_eq!((table.has_ready_replica(&any().cluster), order(&table, "", 0).len()), (false, 3));
     }
 }

@@ -18,7 +18,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "Endpoint {{ $labels.instance }} receives routes from only {{ $value }} hosts."}
       - alert: WheelhouseClusterUnreachable
-        expr: rate(wheelhouse_endpoint_connections_total{result="no_replica"}[2m]) > 0
+        expr: rate(wheelhouse_endpoint_connections_total{result="no_replica"}[2m]) > 0 or (rate(wheelhouse_endpoint_unready_connections_total[2m]) > 0)
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "Endpoint {{ $labels.instance }} finds no ready replica for a cluster."}
