@@ -61,7 +61,7 @@ impl HostDisk {
 
     /// The same with a reserve of so many bytes instead of the usual share of the disk.
     pub fn open_reserving(path: &Path, reserve: Option<u64>) -> Result<Arc<Self>, DiskError> {
-        Ok(Self::start_reserving(Arc::new(RocksEngine::open(path)?), Driver::Thread, reserve))
+        Ok(Self::start_reserving(Arc::new(RocksEngine::open_reserving(path, reserve)?), Driver::Thread, reserve))
     }
 
     /// A process's view of a simulated disk. Must be called inside a tokio runtime.

@@ -14,6 +14,7 @@
 //! open ([`OpenGroupError::Lost`]).
 
 pub mod codec;
+mod compaction;
 mod disk;
 mod engine;
 mod folder;

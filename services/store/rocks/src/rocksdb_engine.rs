@@ -10,10 +10,12 @@ use rocksdb::{
     FlushOptions, IteratorMode, Options, ReadOptions, WriteBatch, WriteBufferManager, WriteOptions,
 };
 
+use crate::compaction;
 use crate::engine::{Durability, Engine, EngineError, Family, Op, Pair, Progress, Space, Visit};
 use crate::folder::create_dir_durably;
 use crate::small_files::{self, TableFile};
 use crate::sync_mark::SyncMark;
+use crate::writer::default_reserve;
 
 /// All memtables of all families together. Filling it makes RocksDB flush, so it also bounds what a restart replays from the log.
 const WRITE_BUFFERS_BYTES: usize = 128 << 20;
@@ -26,6 +28,9 @@ const MAX_WAL_BYTES: u64 = 256 << 20;
 
 /// Reads are rare (start of a group, a follower far behind), so a small cache is enough for index blocks.
 const BLOCK_CACHE_BYTES: usize = 16 << 20;
+
+/// Four times the default, so that the indexes of a large level 0 fit in the cache.
+const BLOCK_BYTES: usize = 16 << 10;
 
 /// A thousand clusters fit in a few hundred table files; the cap keeps a host's descriptor count predictable.
 const MAX_OPEN_FILES: i32 = 512;
@@ -45,18 +50,25 @@ pub struct RocksEngine {
 impl RocksEngine {
     /// Opens or creates the database in `path`. Fails if anything but an unsynced end of the log is damaged.
     pub fn open(path: &Path) -> Result<Self, EngineError> {
+        Self::open_reserving(path, None)
+    }
+
+    /// The same for a disk that keeps `reserve` bytes free instead of the usual share.
+    pub(crate) fn open_reserving(path: &Path, reserve: Option<u64>) -> Result<Self, EngineError> {
         create_dir_durably(path).map_err(|e| EngineError { action: "create its directory", cause: e.to_string() })?;
-        match Self::open_with(path, VERIFY_LOGS) {
+        // Compactions cannot count on a reserve that is used up.
+        let reserve = space_at(path).map_or(0, |space| reserve.unwrap_or(default_reserve(space.total)).min(space.free));
+        match Self::open_with(path, VERIFY_LOGS, reserve) {
             // A power cut came before the first log was created. Opening without the check creates it; the sync mark still notices a loss.
             Err(error) if error.cause.contains("existing DB with no WAL files") => {
-                drop(Self::open_with(path, "track_and_verify_wals=false")?);
-                Self::open_with(path, VERIFY_LOGS)
+                drop(Self::open_with(path, "track_and_verify_wals=false", reserve)?);
+                Self::open_with(path, VERIFY_LOGS, reserve)
             }
             opened => opened,
         }
     }
 
-    fn open_with(path: &Path, settings: &str) -> Result<Self, EngineError> {
+    fn open_with(path: &Path, settings: &str, reserve: u64) -> Result<Self, EngineError> {
         let mut options = Options::default().get_options_from_string(settings).map_err(|e| failed("set options", e))?;
         options.create_if_missing(true);
         options.create_missing_column_families(true);
@@ -72,10 +84,12 @@ impl RocksEngine {
         let families = Family::ALL.map(|family| {
             let mut table = BlockBasedOptions::default();
             table.set_block_cache(&cache);
+            table.set_block_size(BLOCK_BYTES);
             table.set_cache_index_and_filter_blocks(true);
             let mut options = Options::default();
             options.set_block_based_table_factory(&table);
             options.set_write_buffer_size(FAMILY_BUFFER_BYTES);
+            compaction::configure(&mut options, FAMILY_BUFFER_BYTES as u64, reserve);
             options.set_compression_type(DBCompressionType::None);
             ColumnFamilyDescriptor::new(family.name(), options)
         });
@@ -109,6 +123,11 @@ impl RocksEngine {
         let of_family = live.into_iter().filter(|file| file.column_family_name == family.name());
         Ok(of_family.filter_map(|file| Some(TableFile { bytes: file.size as u64, first: file.start_key?, last: file.end_key? })).collect())
     }
+}
+
+fn space_at(path: &Path) -> Result<Space, EngineError> {
+    let stat = rustix::fs::statvfs(path).map_err(|e| EngineError { action: "read free space", cause: e.to_string() })?;
+    Ok(Space { total: stat.f_blocks * stat.f_frsize, free: stat.f_bavail * stat.f_frsize })
 }
 
 fn failed(action: &'static str, error: rocksdb::Error) -> EngineError {
@@ -209,8 +228,7 @@ impl Engine for RocksEngine {
     }
 
     fn space(&self) -> Result<Space, EngineError> {
-        let stat = rustix::fs::statvfs(&self.path).map_err(|e| EngineError { action: "read free space", cause: e.to_string() })?;
-        Ok(Space { total: stat.f_blocks * stat.f_frsize, free: stat.f_bavail * stat.f_frsize })
+        space_at(&self.path)
     }
 }
 

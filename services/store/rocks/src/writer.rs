@@ -146,7 +146,7 @@ impl Writer {
         if check.looked.is_none_or(|looked| looked.elapsed() >= check.interval) {
             check.looked = Some(Instant::now());
             // An unreadable file system is not proof of a full one.
-            let reserve = |total: u64| check.reserve.unwrap_or(RESERVE_BYTES.max(total / RESERVE_FRACTION));
+            let reserve = |total: u64| check.reserve.unwrap_or(default_reserve(total));
             check.pressure = match self.engine.space() {
                 Ok(space) if space.free < CRITICAL_BYTES.min(reserve(space.total) / 2) => DiskPressure::Critical,
                 Ok(space) if space.free < reserve(space.total) => DiskPressure::Low,
@@ -218,6 +218,11 @@ impl Writer {
             finish(done, result.clone());
         }
     }
+}
+
+/// The bytes that stay free on a disk of `total` bytes.
+pub(crate) fn default_reserve(total: u64) -> u64 {
+    RESERVE_BYTES.max(total / RESERVE_FRACTION)
 }
 
 fn finish(done: Option<Done>, result: Result<(), DiskError>) {

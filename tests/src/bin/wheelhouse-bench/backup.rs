@@ -30,6 +30,9 @@ const RATE_TIME: Duration = Duration::from_secs(11);
 const OBJECT_BYTES: usize = 100_000;
 const PER_NAMESPACE: u64 = 100;
 
+/// The default of a 160 GiB disk. The reserve sets how often RocksDB compacts, and the suites run with almost none.
+const DISK_RESERVE_MIB: &str = "8192";
+
 pub fn run(runtime: &Runtime) -> Result<()> {
     runtime.block_on(async {
         lag().await.context("lag")?;
@@ -39,7 +42,8 @@ pub fn run(runtime: &Runtime) -> Result<()> {
 }
 
 async fn start(flags: &[&str]) -> Result<(Service, Account, Client)> {
-    let mut service = Service::stopped(Options::default());
+    let environment = vec![("WHEELHOUSE_DISK_RESERVE_MIB", DISK_RESERVE_MIB.to_owned())];
+    let mut service = Service::stopped(Options { environment, ..Options::default() });
     service.up_with(flags);
     let account = Account::sign_up(&service, "bench")?;
     account.create("load").await?;
