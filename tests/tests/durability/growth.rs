@@ -14,10 +14,15 @@ fn added_hosts_inherit_the_archive_and_share_the_load() {
     let demo = World::create(&service, &tenant);
     let other = World::create_named(&service, &tenant, "other");
     let system = World { service: &service, tenant: &tenant, operator: service.operator(), kubectl: service.operator(), name: "system" };
-    let [mut d, _e] = ["host-d", "host-e"].map(|name| Machine::join(&service, name));
+    let [mut d, mut e] = ["host-d", "host-e"].map(|name| Machine::join(&service, name));
     system.until_settled("the system cluster grows with the hosts", |hosts| hosts.len() == 5);
 
-    d.stop();
+    d.kill();
+    e.kill();
+    let label = ["label", "--overwrite", "host", "host-a", "written=without-two-hosts"];
+    until("the system cluster takes a write with two hosts down", SOON, || (system.operator.run(&label).code == 0).then_some(()));
+    e.run();
+
     d.set("WHEELHOUSE_ARCHIVE", &service.data().join("typo").display().to_string());
     std::fs::remove_file(d.data().join("service.json")).unwrap();
     d.run();
@@ -28,6 +33,7 @@ fn added_hosts_inherit_the_archive_and_share_the_load() {
     d.run();
     until("a host without flags is accepted", SOON, || takes_replicas(&demo, "host-d").contains(" yes ").then_some(()));
 
+    until("all hosts are ready", SOON, || (demo.ready_hosts() == 5).then_some(()));
     demo.host(&["rebalance"]);
     let placed = [&demo, &other].map(|world| world.until_settled("the move has ended", |hosts| hosts.len() == 3)).concat();
     assert_eq!(["host-d", "host-e"].map(|host| placed.iter().filter(|placed| *placed == host).count()), [1, 1], "{placed:?}");
@@ -68,4 +74,30 @@ fn cluster_starts_without_its_founder_and_says_that_it_is_degraded() {
         d.process().signal(signal).unwrap();
         until(expected, SOON, || (demo.operator.run(&replicas).out == expected).then_some(()));
     }
+}
+
+#[test]
+fn host_that_lacks_the_shared_folder_or_that_no_peer_reaches_takes_no_replicas() {
+    let service = Service::start();
+    let tenant = service.tenant("first");
+    let demo = World::create(&service, &tenant);
+    let mut d = Machine::join_without_flags(&service, "host-d");
+    until("the host is accepted", SOON, || takes_replicas(&demo, "host-d").contains(" yes ").then_some(()));
+
+    let unmounted = service.data().join("unmounted");
+    // It accepts no connection.
+    let deaf = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    for (file, field, value, verdict) in [
+        ("service.json", "/service/archive/location", unmounted.display().to_string(), "no: without the archive"),
+        ("host.json", "/addresses/peers", deaf.local_addr().unwrap().to_string(), "no: unreachable"),
+    ] {
+        d.stop();
+        let path = d.data().join(file);
+        let mut content: serde_json::Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
+        *content.pointer_mut(field).unwrap() = value.into();
+        std::fs::write(&path, content.to_string()).unwrap();
+        d.run();
+        until(verdict, SOON, || takes_replicas(&demo, "host-d").contains(verdict).then_some(()));
+    }
+    assert!(!unmounted.exists(), "the host must not archive to its own disk");
 }

@@ -117,6 +117,12 @@ pub fn condition(cluster: &Cluster) -> Option<&Condition> {
     conditions::find(&cluster.status.as_ref()?.conditions, ARCHIVED)
 }
 
+/// Why the service's archive lacks changes of a cluster. A failure of the tenant's own bucket does not count.
+pub fn failure(cluster: &Cluster) -> Option<&str> {
+    let archived = condition(cluster)?;
+    (archived.status == "False" && !archived.message.starts_with(restores::OWN_BUCKET)).then_some(archived.message.as_str())
+}
+
 /// Whether the condition of a stopped cluster disagrees with the bucket, which `is_whole` describes.
 pub fn needs_upload(cluster: &Cluster, is_whole: bool) -> bool {
     let expected: &[&str] = if is_whole { &[COMPLETE] } else { &[INCOMPLETE, MISSING] };

@@ -14,7 +14,6 @@ use tokio::time::{sleep, timeout};
 use wheelhouse_archive::Archive;
 use wheelhouse_base::{Clock, ClusterId, Revision, SystemClock};
 use wheelhouse_client::{Client, ListOptions, PatchKind};
-use wheelhouse_fleet::cluster::OWN_BUCKET;
 use wheelhouse_fleet::cluster::archiving::{self, UPLOAD_AGAIN_ANNOTATION};
 use wheelhouse_fleet::cluster::custody::Owner;
 use wheelhouse_fleet::effects::unwrap_bundle;
@@ -52,10 +51,7 @@ pub(super) fn count_unarchived(system: &Snapshot) -> usize {
     // Most clusters need no decoding.
     let suspects =
         records.filter(|record| std::str::from_utf8(&record.value).is_ok_and(|json| archiving::FAILURES.iter().any(|reason| json.contains(reason))));
-    let is_unarchived = |cluster: &Cluster| {
-        archiving::condition(cluster).is_some_and(|archived| archived.status == "False" && !archived.message.starts_with(OWN_BUCKET))
-    };
-    suspects.filter_map(|record| decode_cluster(&record.value).ok()).filter(is_unarchived).count()
+    suspects.filter_map(|record| decode_cluster(&record.value).ok()).filter(|cluster| archiving::failure(cluster).is_some()).count()
 }
 
 impl Checker<'_> {

@@ -33,10 +33,7 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
     progress.finish(restored.is_ok());
     let mut cluster = restored?;
 
-    let mut message = format!("Cluster {name} restored to {}.", describe_point(&cluster["restore"]["restored"]));
-    for warning in cluster["restore"]["message"].as_str().unwrap_or_default().split("; ").filter(|warning| !warning.is_empty()) {
-        message.push_str(&format!("\nwarning: {}", output::printable(warning)));
-    }
+    let mut message = summary(&name, &cluster["restore"]);
     if let Some(before_request) = undo {
         let undo = end_of_period(api, &path, before_request).await.unwrap_or(before_request);
         message.push_str(&format!("\nTo undo: wheelhouse cluster restore {name} --at {undo}"));
@@ -46,12 +43,24 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
     Ok(())
 }
 
+fn summary(name: &str, restore: &Value) -> String {
+    let mut message = format!("Cluster {name} restored to {}.", describe_point(&restore["restored"]));
+    for warning in restore["message"].as_str().unwrap_or_default().split("; ").filter(|warning| !warning.is_empty()) {
+        message.push_str(&format!("\nwarning: {}", output::printable(warning)));
+    }
+    message
+}
+
+fn with_age(point: &Value) -> String {
+    format!("{}, {} ago,", describe_point(point), output::age(point, "time"))
+}
+
 /// A revision is shown with its time and age, because it may be an age without its unit.
 async fn describe_target(api: &Api, cluster_path: &str, at: Moment) -> Result<String, CliError> {
     let Moment::Revision(revision) = at else { return Ok(describe(at)) };
     let path = format!("{cluster_path}/backup/diff?from={revision}&kind=namespaces&namespace=default");
     match api.get(&path).await {
-        Ok(diff) => Ok(format!("{}, {} ago,", describe_point(&diff["from"]), output::age(&diff["from"], "time"))),
+        Ok(diff) => Ok(with_age(&diff["from"])),
         Err(error) if error.code() == 422 => Err(error.into()),
         Err(_) => Ok(describe(at)),
     }
@@ -104,5 +113,19 @@ mod tests {
         let advice = |origin: Origin| load_advice(&json!({"name": "shop", "held": true, "restore": {"id": origin.id()}}));
         assert!(advice(Origin::clone_of(ClusterId::system(), Moment::Latest)).contains("cluster delete shop"));
         assert!(advice(Origin::recovery_of(ClusterId::system(), Moment::Latest, 3)).contains("cluster restore shop --lost --at"));
+    }
+
+    #[test]
+    fn each_affected_claim_gets_a_warning() {
+        let printed = summary("shop", &json!({"message": "claim a is unbound; claim b is unbound"}));
+        assert_eq!(printed.lines().skip(1).collect::<Vec<_>>(), ["warning: claim a is unbound", "warning: claim b is unbound"]);
+        assert_eq!(summary("shop", &json!({})).lines().count(), 1);
+    }
+
+    #[test]
+    fn revision_is_shown_with_its_age() {
+        let time = jiff::Timestamp::now() - Duration::from_secs(3 * 86_400 + 60);
+        let shown = with_age(&json!({"revision": 10, "time": time.to_string()}));
+        assert!(shown.ends_with(" (revision 10), 3d ago,"), "{shown}");
     }
 }

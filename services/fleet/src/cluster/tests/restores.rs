@@ -273,3 +273,13 @@ fn deletion_gives_up_when_most_hosts_are_deleted() {
         assert_eq!(world.archived_message(), message);
     }
 }
+
+#[test]
+fn only_the_bucket_of_the_service_counts_as_a_failure() {
+    let mut world = archived();
+    let own = format!("{OWN_BUCKET}: access denied");
+    for (problem, failure) in [("access denied", Some("access denied")), (own.as_str(), None), ("", None)] {
+        world.replica_reports(1, json!({"archiveProblem": problem}));
+        assert_eq!(archiving::failure(&world.cluster()), failure);
+    }
+}

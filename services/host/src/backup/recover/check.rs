@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use wheelhouse_archive::{Archive, Bucket, RecoveryKey, Selection};
 use wheelhouse_base::{Clock, ClusterId, Moment, SystemClock};
-use wheelhouse_fleet::cluster::{OWN_BUCKET, archiving};
+use wheelhouse_fleet::cluster::archiving;
 use wheelhouse_kinds::fleet::Cluster;
 
 use super::{open_existing, open_system, read_key, system_state};
@@ -26,9 +26,8 @@ pub async fn check(flags: &ArchiveSource) -> anyhow::Result<()> {
     // If this fails, so does the system cluster's own line below.
     let archive = Archive::new(bucket.clone(), ClusterId::system(), &system.bundle.archive_keys());
     if let Ok(past) = archive.recall(Moment::Latest, &Selection::default()).await {
-        let age = SystemClock.now().since(past.point.time);
-        if age > STALE_AFTER {
-            eprintln!("warning: the last upload was {} minutes ago; the service is stopped, or archives elsewhere", age.as_secs() / 60);
+        if let Some(warning) = staleness(SystemClock.now().since(past.point.time)) {
+            eprintln!("warning: {warning}");
         }
         // A cluster without the condition has never served.
         let expected =
@@ -62,9 +61,23 @@ async fn check_cluster(bucket: &Bucket, key: &RecoveryKey, id: &ClusterId, clust
     }
     let past = Archive::new(bucket.clone(), id.clone(), &escrowed.bundle.archive_keys()).recall(Moment::Latest, &Selection::default()).await?;
     // The system cluster's own condition is archived only once it is out of date.
-    let reported = cluster.filter(|_| !id.is_system()).and_then(archiving::condition);
-    if let Some(behind) = reported.filter(|archived| archived.status == "False" && !archived.message.starts_with(OWN_BUCKET)) {
-        anyhow::bail!("its state as of {} can be read, but the service reports: {}", past.point, behind.message);
+    if let Some(failure) = cluster.filter(|_| !id.is_system()).and_then(archiving::failure) {
+        anyhow::bail!("its state as of {} can be read, but the service reports: {failure}", past.point);
     }
     Ok(format!("{}/{}, {} records as of {}", escrowed.cluster_ref.namespace, escrowed.cluster_ref.name, past.state.len(), past.point))
+}
+
+fn staleness(age: Duration) -> Option<String> {
+    (age > STALE_AFTER).then(|| format!("the last upload was {} minutes ago; the service is stopped, or archives elsewhere", age.as_secs() / 60))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn archive_is_stale_only_after_more_than_two_uploads_of_heartbeats() {
+        assert_eq!(staleness(Duration::from_secs(12 * 60)), None);
+        assert!(staleness(Duration::from_secs(16 * 60)).unwrap().starts_with("the last upload was 16 minutes ago"));
+    }
 }
