@@ -81,9 +81,9 @@ pub struct Witness {
     new_caller: Notify,
 }
 
-/// Open connections to the other hosts.
+/// Open connections to the other hosts, by name and address. A connection to a former address proves nothing about the present one.
 #[derive(Default)]
-pub struct Links(BTreeMap<HostName, TlsStream<TcpStream>>);
+pub struct Links(BTreeMap<(HostName, String), TlsStream<TcpStream>>);
 
 impl Witness {
     /// `run` is unique to this process, and `tls` offers [`ALPN`].
@@ -147,10 +147,10 @@ impl Witness {
     pub async fn round(&self, links: &mut Links, vitals: &watch::Sender<Vitals>) {
         let mut open = std::mem::take(&mut links.0);
         let others = self.routes.hosts().into_iter().filter(|other| other.name != self.host.name);
-        let calls: Vec<_> = others.map(|other| (open.remove(&other.name), other.name)).collect();
-        let calls = calls.into_iter().map(|(link, host)| async move {
+        let calls: Vec<_> = others.map(|other| (other.name, other.peers)).map(|peer| (open.remove(&peer), peer)).collect();
+        let calls = calls.into_iter().map(|(link, (host, address))| async move {
             let link = self.call(&host, link).await.ok()??;
-            Some((host, link))
+            Some(((host, address), link))
         });
         links.0 = futures::future::join_all(calls).await.into_iter().flatten().collect();
 
