@@ -32,8 +32,7 @@ pub struct ClusterPast {
 impl Past for ClusterPast {
     async fn status(&self) -> Result<BackupStatus, RecallError> {
         let Some(archive) = &self.archive else { return Ok(BackupStatus::default()) };
-        let listed = tokio::time::timeout(LISTING_TIMEOUT, archive.catalog()).await;
-        let catalog = listed.map_err(|_| RecallError::Unavailable("the backup bucket does not answer".to_owned()))?.map_err(for_tenant)?;
+        let catalog = in_time(archive.catalog()).await?;
         let (state, now, mut spans) = (self.store.snapshot(), SystemClock.now(), catalog.spans());
         let archived = spans.last().map_or(0, |span| span.to.revision);
         let waiting_since = self.first_change_after(archived, &state).map(|change| change.latest);
@@ -103,6 +102,11 @@ impl ClusterPast {
     }
 }
 
+async fn in_time<T>(listing: impl Future<Output = Result<T, ArchiveError>>) -> Result<T, RecallError> {
+    let listed = tokio::time::timeout(LISTING_TIMEOUT, listing).await;
+    listed.map_err(|_| RecallError::Unavailable("the backup bucket does not answer".to_owned()))?.map_err(for_tenant)
+}
+
 pub fn check_not_future(moment: Moment) -> Result<(), RecallError> {
     let now = SystemClock.now();
     match moment {
@@ -121,5 +125,15 @@ pub fn for_tenant(error: ArchiveError) -> RecallError {
             tracing::warn!(error = error.detailed(), "failed to read an archive");
             RecallError::Unavailable(error.to_string())
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn hanging_listing_blames_the_bucket() {
+        assert_eq!(in_time::<()>(std::future::pending()).await.unwrap_err().to_string(), "the backup bucket does not answer");
     }
 }

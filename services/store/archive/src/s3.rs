@@ -34,7 +34,13 @@ pub(crate) fn from_variables(variables: impl Iterator<Item = (String, String)>) 
 
 #[cfg(test)]
 mod tests {
-    use object_store::ClientConfigKey;
+    use std::io::{BufRead, BufReader, Write};
+    use std::net::TcpListener;
+    use std::sync::Arc;
+
+    use object_store::{ClientConfigKey, ObjectStoreExt, PutPayload};
+    use rustls::pki_types::PrivateKeyDer;
+    use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
     use super::*;
 
@@ -61,5 +67,38 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let variables = [("AWS_CA_BUNDLE".to_owned(), folder.path().join("ca.pem").display().to_string())];
         assert!(matches!(from_variables(variables.into_iter()), Err(OpenError::CaBundle(..))));
+    }
+
+    /// Starts a server on loopback that accepts empty uploads. Returns its URL and its self-signed certificate.
+    fn private_store() -> (String, String) {
+        let issued = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+        let key = PrivateKeyDer::Pkcs8(issued.signing_key.serialize_der().into());
+        let config = Arc::new(ServerConfig::builder().with_no_client_auth().with_single_cert(vec![issued.cert.der().clone()], key).unwrap());
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("https://{}", listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            for socket in listener.incoming() {
+                let mut stream = StreamOwned::new(ServerConnection::new(Arc::clone(&config)).unwrap(), socket.unwrap());
+                if BufReader::new(&mut stream).lines().map_while(Result::ok).any(|line| line.is_empty()) {
+                    stream.write_all(b"HTTP/1.1 200 OK\r\netag: 1\r\ncontent-length: 0\r\n\r\n").unwrap();
+                }
+            }
+        });
+        (url, issued.cert.pem())
+    }
+
+    #[tokio::test]
+    async fn private_certificate_is_trusted_only_through_the_ca_bundle() {
+        let (url, certificate) = private_store();
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, certificate).unwrap();
+        for bundle in ["", file.path().to_str().unwrap()] {
+            let variables =
+                [("AWS_ENDPOINT", url.as_str()), ("AWS_ACCESS_KEY_ID", "id"), ("AWS_SECRET_ACCESS_KEY", "key"), ("AWS_CA_BUNDLE", bundle)];
+            let builder = from_variables(variables.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned()))).unwrap();
+            let store = builder.with_bucket_name("backups").with_retry(crate::objects::retries()).build().unwrap();
+            let uploaded = store.put(&"object".into(), PutPayload::new()).await;
+            assert_eq!(uploaded.is_err(), bundle.is_empty(), "{uploaded:?}");
+        }
     }
 }
