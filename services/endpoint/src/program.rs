@@ -1,7 +1,7 @@
 //! Wires the endpoint together.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use tokio::net::TcpListener;
@@ -40,7 +40,10 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let identity = files.load().context("--credentials")?;
     let tls = tls::client_config(&credential("ca.crt")?, Some(identity.clone()), &[ALPN])?;
     let table = streams::load(&config.data_dir)?;
-    anyhow::ensure!(table.hosts().next().is_some() || !config.hosts.is_empty(), "the routing table is empty; pass a host's peers address with --host");
+    anyhow::ensure!(
+        table.hosts().next().is_some() || !config.hosts.is_empty(),
+        "the routing table is empty; pass a host's peers address with --host"
+    );
 
     let limits = Limits { per_cluster: config.cluster_connections, total: config.connections, new_per_second: config.cluster_connection_rate };
     let metrics = EndpointMetrics::new(Metrics::default());
@@ -52,9 +55,10 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     streams::run(&background, Arc::clone(&endpoint), tls, config.hosts.clone(), config.data_dir.clone())?;
     background.spawn("certificate", files.follow(identity, background.stop_signal()));
     let (of_status, (begin_drain, draining)) = (Arc::clone(&endpoint), shutdown::stop_pair());
+    let started = Instant::now();
     status_server::serve(&background, status, move |path| match path {
         "/metrics" => Some(Page::ok(of_status.metrics.render())),
-        _ => status::health(path, &of_status.table.read(), draining.is_stopped()),
+        _ => status::health(path, &of_status.table.read(), draining.is_stopped(), started.elapsed()),
     });
     if config.cluster_addresses {
         cluster_addresses::serve(&accepting, &connections, Arc::clone(&endpoint), clients.local_addr()?, Arc::clone(&handover));

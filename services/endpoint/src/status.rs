@@ -2,16 +2,22 @@
 //!
 //! An endpoint whose machine is cut off from the others still accepts connections, and passes them to replicas that have no quorum.
 
+use std::time::Duration;
+
 use wheelhouse_base::routes::HostRoutes;
 use wheelhouse_runtime::status_server::Page;
 
 use crate::table::Table;
 
+/// A new process routes by its saved table, and has this long to hear from the hosts before it counts as cut off.
+const START_TIME: Duration = Duration::from_secs(2);
+
 /// The page of a health check; `None` for a 404.
-pub(crate) fn health(path: &str, table: &Table, is_draining: bool) -> Option<Page> {
+pub(crate) fn health(path: &str, table: &Table, is_draining: bool, uptime: Duration) -> Option<Page> {
     let is_readiness = matches!(path, "/readyz" | "/readyz/haproxy");
     match path {
         _ if is_readiness && table.hosts().next().is_none() => Some(Page::unavailable("no host is known yet\n")),
+        _ if is_readiness && !reaches_quorum(table) && uptime < START_TIME => Some(Page::unavailable("starting\n")),
         _ if is_readiness && !reaches_quorum(table) => {
             Some(Page::unavailable(format!("only {} of {} hosts respond\n", table.heard().count(), table.hosts().count())))
         }
@@ -67,18 +73,25 @@ mod tests {
             ("abcde", "de", 503),
         ];
         for (known, heard, status) in cases {
-            assert_eq!(health("/readyz", &table(known, heard), false).unwrap().status, status, "{heard} of {known}");
+            assert_eq!(health("/readyz", &table(known, heard), false, START_TIME).unwrap().status, status, "{heard} of {known}");
         }
     }
 
     #[test]
     fn a_drain_differs_from_a_lost_quorum() {
         let statuses = |heard: &str, is_draining: bool| {
-            ["/livez", "/readyz", "/readyz/haproxy"].map(|path| health(path, &table("abc", heard), is_draining).map_or(404, |page| page.status))
+            ["/livez", "/readyz", "/readyz/haproxy"]
+                .map(|path| health(path, &table("abc", heard), is_draining, START_TIME).map_or(404, |page| page.status))
         };
         assert_eq!(statuses("abc", false), [200, 200, 200]);
         assert_eq!(statuses("abc", true), [503, 503, 404]);
         assert_eq!(statuses("a", false), [200, 503, 503]);
-        assert_eq!(health("/readyz", &table("abc", "a"), true).unwrap().body, "only 1 of 3 hosts respond\n");
+        assert_eq!(health("/readyz", &table("abc", "a"), true, START_TIME).unwrap().body, "only 1 of 3 hosts respond\n");
+    }
+
+    #[test]
+    fn new_process_is_starting_before_it_is_cut_off() {
+        let body = |uptime| health("/readyz", &table("abc", ""), false, uptime).unwrap().body;
+        assert_eq!([Duration::ZERO, START_TIME].map(body), ["starting\n", "only 0 of 3 hosts respond\n"]);
     }
 }
