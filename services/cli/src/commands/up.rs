@@ -170,7 +170,7 @@ fn announce(layout: &Layout, config: &Config, with_demo: bool) {
     println!("Wheelhouse is up: {} hosts, endpoint {}, tenant API {}.", layout.host_names().count(), layout.endpoint_url(), layout.api_url());
     println!("  logs      {}", layout.logs().display());
     if let Some(archive) = layout.archive() {
-        println!("  backups   {}; to recover from them, keep a copy of {} elsewhere", archive.location, archive.key_file.display());
+        println!("  backups   {}; {}", archive.location, archive.key_advice());
     }
     println!("  console   {}/", layout.api_url());
     println!("  operators kubectl --kubeconfig {} get clusters,hosts -A", layout.system_kubeconfig().display());

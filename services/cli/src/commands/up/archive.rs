@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::Up;
 use crate::error::CliError;
@@ -18,6 +19,8 @@ pub struct Archive {
     pub key_file: PathBuf,
     /// Lets the hosts start after the operator has moved the key file away, as they should.
     public_key_file: PathBuf,
+    /// The first host's copy of the service's settings.
+    settings_file: PathBuf,
 }
 
 /// The flags that a later start may omit. The defaults would move the backups to the hosts' own disk, or bring a replaced key back.
@@ -58,12 +61,37 @@ impl Archive {
     pub fn new(up: &Up, root: &Path) -> Option<Self> {
         let location = up.archive.clone().unwrap_or_else(|| root.join("archive").display().to_string());
         let key_file = up.recovery_key.clone().unwrap_or_else(|| root.join("recovery.key"));
-        (!up.no_archive).then(|| Self { location, key_file, public_key_file: root.join("recovery.pub") })
+        (!up.no_archive).then(|| Self {
+            location,
+            key_file,
+            public_key_file: root.join("recovery.pub"),
+            settings_file: root.join("host-a/service.json"),
+        })
     }
 
     /// Whether a folder holds a service's backups. A bucket is not asked.
     pub fn is_in_use(&self) -> bool {
         Path::new(&self.location).join("wheelhouse/1/service").exists()
+    }
+
+    /// Tells the operator which key opens the backups.
+    pub fn key_advice(&self) -> String {
+        let file = self.key_file.display();
+        match self.replacement_key() {
+            None => format!("to recover from them, keep a copy of {file} elsewhere"),
+            Some(key) => format!("warning: {file} does not open them; pass --recovery-key with the file of the service's key, {key}"),
+        }
+    }
+
+    /// The service's public key, if a host outside `up` has replaced ours.
+    fn replacement_key(&self) -> Option<String> {
+        let saved: Value = serde_json::from_slice(&std::fs::read(&self.settings_file).ok()?).ok()?;
+        let service = &saved["service"]["archive"];
+        let key = service["recoveryPublicKey"].as_str()?;
+        let is_same_place = service["location"].as_str()?.trim_end_matches('/') == self.location.trim_end_matches('/');
+        // A host that has agreed with the service makes its changed flags the service's.
+        let is_overruled = is_same_place && saved["agreed"] != saved["service"];
+        (is_overruled && std::fs::read_to_string(&self.public_key_file).ok()?.trim() != key).then(|| key.to_owned())
     }
 
     /// `None` until a key has been created.
@@ -85,6 +113,7 @@ impl Archive {
 #[cfg(test)]
 mod tests {
     use clap::Parser;
+    use serde_json::json;
 
     use super::*;
     use crate::args::{Args, Command};
@@ -103,5 +132,18 @@ mod tests {
         assert_eq!(start(&["--no-archive"]), None);
         assert_eq!(start(&[]).unwrap(), "s3://far/a /keys/a");
         assert_eq!(start(&["--archive", "s3:/typo"]).unwrap(), "s3:/typo /keys/a");
+    }
+
+    #[test]
+    fn key_that_another_host_has_replaced_gets_a_warning() {
+        let folder = tempfile::tempdir().unwrap();
+        let [key_file, public_key_file, settings_file] = ["key", "pub", "settings"].map(|name| folder.path().join(name));
+        let archive = Archive { location: "s3://far/a".into(), key_file, public_key_file, settings_file };
+        let settings = |key: &str| json!({"archive": {"location": "s3://far/a", "recoveryPublicKey": key}});
+        for (own, service, warns) in [("old", "old", false), ("old", "new", true), ("new", "new", false), ("new", "old", false)] {
+            std::fs::write(&archive.public_key_file, format!("{own}\n")).unwrap();
+            std::fs::write(&archive.settings_file, json!({"service": settings(service), "agreed": settings("old")}).to_string()).unwrap();
+            assert_eq!(archive.key_advice().starts_with("warning"), warns, "{own} in a service with {service}");
+        }
     }
 }
