@@ -7,7 +7,7 @@ use anyhow::Context;
 use wheelhouse_runtime::handover::Handover;
 use wheelhouse_runtime::telemetry::{self, LogFormat};
 use wheelhouse_runtime::tls::api_server_config;
-use wheelhouse_runtime::{CertificateFiles, Tasks};
+use wheelhouse_runtime::{CertificateFiles, Tasks, shutdown};
 
 use crate::config::Config;
 use crate::state::App;
@@ -22,6 +22,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 #[tokio::main]
 pub async fn run(config: Config) -> anyhow::Result<()> {
     let _telemetry = telemetry::init("wheelhouse-api", if config.json_logs { LogFormat::Json } else { LogFormat::Human })?;
+    let stop_requested = shutdown::listen()?;
     let handover = Handover::inherit();
     handover.retain(|address| address == config.listen);
     let system = wheelhouse_client::kubeconfig::client_of_file(&config.kubeconfig).context("--kubeconfig")?;
@@ -38,7 +39,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     background.spawn("live", Arc::clone(&app.live).run(app.system.clone()));
     let live = Arc::clone(&app.live);
     let stop = async move {
-        let _ = wheelhouse_runtime::shutdown::requested().await;
+        stop_requested.await;
         // Streams have no end of their own.
         live.close();
     };

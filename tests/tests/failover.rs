@@ -28,6 +28,11 @@ fn both_packaged_balancers_fail_over() {
     let machine = site.until_whole();
     site.kill(machine);
     until_moved_from(&site, machine);
+
+    drop(writers);
+    for (program, file, port) in [("api", "api/tls.key", 7443), ("endpoint", "host/credentials/endpoint/ca.crt", 6443)] {
+        assert!(site.stop_during_start((machine + 1) % 3, program, file, port), "two quick restarts closed the port of the {program}");
+    }
 }
 
 fn clients_behind_haproxy_have_their_own_limits(site: &Site) {

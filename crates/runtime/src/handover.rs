@@ -49,6 +49,7 @@ pub struct Handover {
 
 impl Handover {
     /// Takes the previous process's sockets. Call it before anything that can fail, so that a failed start closes them.
+    /// Call [`listen`](crate::shutdown::listen) first, or a SIGTERM during the start closes them too.
     pub fn inherit() -> Self {
         let inherited = if std::env::var_os(KEEPER_VARIABLE).is_some() {
             io::stdin().as_fd().try_clone_to_owned().map(|socket| Self::from_keeper(socket.into()))

@@ -50,13 +50,20 @@ impl Stop {
 
 /// Resolves at the first SIGTERM or SIGINT.
 pub async fn requested() -> std::io::Result<()> {
+    listen()?.await;
+    Ok(())
+}
+
+/// Like [`requested`], but handles the signals from this call on instead of from the first poll. Needs a tokio runtime.
+pub fn listen() -> std::io::Result<impl Future<Output = ()>> {
     use tokio::signal::unix::{SignalKind, signal};
     let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
-    tokio::select! {
-        _ = terminate.recv() => tracing::info!(signal = "SIGTERM", "shutting down"),
-        _ = interrupt.recv() => tracing::info!(signal = "SIGINT", "shutting down"),
-    }
-    Ok(())
+    Ok(async move {
+        tokio::select! {
+            _ = terminate.recv() => tracing::info!(signal = "SIGTERM", "shutting down"),
+            _ = interrupt.recv() => tracing::info!(signal = "SIGINT", "shutting down"),
+        }
+    })
 }
 
 #[cfg(test)]

@@ -28,6 +28,7 @@ const LAST_DRAIN: Duration = Duration::from_secs(1);
 #[tokio::main]
 pub async fn run(config: Config) -> anyhow::Result<()> {
     let _telemetry = telemetry::init("wheelhouse-endpoint", config.log_format.parse().map_err(anyhow::Error::msg).context("--log-format")?)?;
+    let stop_requested = shutdown::listen()?;
     let handover = Arc::new(Handover::inherit());
     handover.retain(|address| address == config.listen || (config.cluster_addresses && cluster_addresses::is_beside(config.listen, address)));
 
@@ -66,7 +67,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     listener::serve(&accepting, &connections, Arc::clone(&endpoint), clients);
     tracing::info!(listen = %config.listen, metrics = %config.metrics_listen, "the endpoint is up");
 
-    shutdown::requested().await?;
+    stop_requested.await;
     begin_drain.stop();
     // The next process starts only after this one, so this one accepts for as long as it can.
     endpoint.drain.close_idle(IDLE, config.drain()).await;

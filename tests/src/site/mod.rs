@@ -10,6 +10,8 @@
 mod probe;
 
 use std::fs::File;
+use std::io::Write;
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
@@ -124,12 +126,25 @@ impl Site {
 
     /// Stops a machine's `endpoint` or `api` with SIGTERM, and starts it again as a supervisor does.
     pub fn restart(&mut self, machine: usize, program: &str) {
-        let name = format!("{}-{program}", NAMES[machine]);
-        let daemon = self.daemons.iter_mut().find(|daemon| daemon.name == name).expect("the program was launched");
-        let child = daemon.child.as_mut().expect("the program runs");
-        Process::of_child(child).signal("TERM").expect("the program takes a signal");
-        assert!(child.wait().expect("it is a child of this process").success(), "{name} failed to stop");
-        daemon.start(&self.machines[machine]);
+        let (daemon, namespace) = self.daemon(machine, program);
+        daemon.stop(|| ());
+        daemon.start(namespace);
+    }
+
+    /// Restarts a program, and stops it again while its start waits for `file`. Returns whether `port` is still open then.
+    pub fn stop_during_start(&mut self, machine: usize, program: &str, file: &str, port: u16) -> bool {
+        let (path, aside) = (self.at(&format!("{}-{file}", NAMES[machine])), self.at("aside"));
+        let content = std::fs::read(&path).expect("the file exists");
+        let (daemon, namespace) = self.daemon(machine, program);
+        daemon.stop(|| ());
+        std::fs::rename(&path, &aside).expect("the file moves");
+        rustix::fs::mkfifoat(rustix::fs::CWD, &path, rustix::fs::Mode::RWXU).expect("a named pipe");
+        daemon.start(namespace);
+        // This returns when the program has opened the other end.
+        let mut pipe = File::create(&path).expect("the pipe opens");
+        std::fs::rename(&aside, &path).expect("the file moves back");
+        daemon.stop(move || pipe.write_all(&content).expect("the program survives the signal"));
+        namespace.enter(|| TcpStream::connect(("127.0.0.1", port))).is_ok()
     }
 
     /// Drops all IP packets between a machine and the other two. The client and HAProxy still reach it.
@@ -154,6 +169,11 @@ impl Site {
     pub fn kill(&mut self, machine: usize) {
         self.switch.ip(&format!("link set port{machine} down"));
         self.daemons.retain(|daemon| !daemon.name.starts_with(&format!("{}-", NAMES[machine])));
+    }
+
+    fn daemon(&mut self, machine: usize, program: &str) -> (&mut Daemon, &Namespace) {
+        let name = format!("{}-{program}", NAMES[machine]);
+        (self.daemons.iter_mut().find(|daemon| daemon.name == name).expect("the program was launched"), &self.machines[machine])
     }
 
     fn connect(&self) {
@@ -248,6 +268,13 @@ impl Daemon {
     fn start(&mut self, namespace: &Namespace) {
         self.keeper.attach(&mut self.command).expect("a descriptor");
         self.child = Some(namespace.enter(|| self.command.spawn()).unwrap_or_else(|error| panic!("{} does not start: {error}", self.name)));
+    }
+
+    fn stop(&mut self, after_signal: impl FnOnce()) {
+        let child = self.child.as_mut().expect("the program runs");
+        Process::of_child(child).signal("TERM").expect("the program takes a signal");
+        after_signal();
+        assert!(child.wait().expect("it is a child of this process").success(), "{} failed to stop", self.name);
     }
 }
 

@@ -19,7 +19,6 @@ mod resume;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use futures::FutureExt;
 use wheelhouse_tenant_client::{Config, Profile};
 
 use crate::api::Api;
@@ -36,11 +35,7 @@ const START_LIMIT: Duration = Duration::from_secs(120);
 const LOOK: Duration = Duration::from_millis(200);
 
 pub async fn run(up: Up) -> Result<(), CliError> {
-    // The first poll installs the signal handlers, so that no signal is lost from here on.
-    let mut stop = std::pin::pin!(stop_requested());
-    if stop.as_mut().now_or_never().is_some() {
-        return Ok(());
-    }
+    let stop = wheelhouse_runtime::shutdown::listen().map_err(|error| CliError::Failed(format!("failed to handle signals: {error}")))?;
     let with_demo = up.demo;
     let mut layout = Layout::new(up)?;
     let _lock = preflight::lock(&layout.run())?;
@@ -189,11 +184,4 @@ fn announce(layout: &Layout, config: &Config, with_demo: bool) {
         println!("            {advice}");
     }
     println!("Ctrl-C stops it.");
-}
-
-async fn stop_requested() {
-    // Without a signal handler the default one ends the process, children included by their own handlers.
-    if wheelhouse_runtime::shutdown::requested().await.is_err() {
-        std::future::pending::<()>().await;
-    }
 }
