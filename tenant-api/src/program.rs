@@ -36,7 +36,11 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let listener = handover.bind(config.listen).with_context(|| format!("cannot listen on {}", config.listen))?;
     tracing::info!(address = %config.listen, "serving the tenant API");
     let app = App::new(system, operator_key, &config);
-    background.spawn("live", Arc::clone(&app.live).run(app.system.clone()));
+    let following = Arc::clone(&app.live).run(app.system.clone());
+    let mut stopped = background.stop_signal();
+    background.spawn("live", async move {
+        stopped.or(following).await;
+    });
     let live = Arc::clone(&app.live);
     let stop = async move {
         stop_requested.await;
