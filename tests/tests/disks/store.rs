@@ -15,7 +15,7 @@ use wheelhouse_base::{ClusterId, ReplicaId};
 use wheelhouse_mvcc::{Command, State, Txn};
 use wheelhouse_rocks::{DataKey, DiskError, Done, Expect, GroupDisk, GroupId, HostDisk, StateWrite};
 
-use crate::disks::mount::Disk;
+use crate::disks::mount::{Disk, Mount};
 
 const GROUPS: u64 = 3;
 
@@ -69,6 +69,25 @@ fn store_opens_with_every_synced_write_and_no_hole() {
         }
         workload.open(&path).unwrap_or_else(|error| panic!("after the last cut: {error:#}"));
     });
+}
+
+#[test]
+fn start_below_the_reserve_does_not_compact_level_0() {
+    // More than a small level 0 holds, and fewer than one of this reserve.
+    const STARTS: u64 = 12;
+    let Some(small) = Mount::small(512) else { return };
+    let path = small.path().join("db");
+    for start in 0..STARTS {
+        let disk = HostDisk::open_reserving(&path, Some(8 << 30)).unwrap();
+        let group = disk.group(&id(0), DataKey::from_bytes([1; 32]), Expect::MayBeNew).unwrap();
+        let (done, written) = callback();
+        // The same entry each time, so that a compaction would merge the files.
+        group.append([(1, start.to_be_bytes().to_vec())], done);
+        written.recv_timeout(WRITE_LIMIT).unwrap().unwrap();
+        disk.flush_buffers().unwrap();
+    }
+    let tables = std::fs::read_dir(&path).unwrap().filter(|file| file.as_ref().unwrap().path().extension().is_some_and(|kind| kind == "sst"));
+    assert!(tables.count() as u64 >= STARTS);
 }
 
 /// Here a seed is the number of syncs before the cut. A whole deletion takes fewer than the last seed.

@@ -56,8 +56,8 @@ impl RocksEngine {
     /// The same for a disk that keeps `reserve` bytes free instead of the usual share.
     pub(crate) fn open_reserving(path: &Path, reserve: Option<u64>) -> Result<Self, EngineError> {
         create_dir_durably(path).map_err(|e| EngineError { action: "create its directory", cause: e.to_string() })?;
-        // Compactions cannot count on a reserve that is used up.
-        let reserve = space_at(path).map_or(0, |space| reserve.unwrap_or(default_reserve(space.total)).min(space.free));
+        // Not limited by the free space: a smaller level 0 would start its largest compaction on a full disk.
+        let reserve = space_at(path).map_or(0, |space| reserve.unwrap_or(default_reserve(space.total)));
         match Self::open_with(path, VERIFY_LOGS, reserve) {
             // A power cut came before the first log was created. Opening without the check creates it; the sync mark still notices a loss.
             Err(error) if error.cause.contains("existing DB with no WAL files") => {
