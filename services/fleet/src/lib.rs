@@ -21,6 +21,7 @@ pub mod placement;
 pub mod rebalance;
 pub mod rotation;
 pub mod scaling;
+pub mod service_settings;
 pub mod tenant;
 
 use std::sync::Arc;

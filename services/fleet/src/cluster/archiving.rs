@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use serde_json::{Value, json};
+use serde_json::json;
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
 use wheelhouse_kinds::fleet::conditions::{self, ARCHIVED, READY, Reading, reason};
 use wheelhouse_kinds::fleet::{Cluster, ControlPlaneReplica, Host, SYSTEM_NAMESPACE};
@@ -21,6 +21,7 @@ use wheelhouse_kinds::plan::Operation;
 
 use super::{Subject, replicas, restores};
 use crate::names::{SERVICE_SETTINGS, SETTINGS_KEY};
+use crate::service_settings;
 
 /// `"true"` on a Cluster lets it stop without its last upload.
 pub const SKIP_ANNOTATION: &str = "fleet.wheelhouse.dev/skip-archive";
@@ -106,9 +107,9 @@ impl Subject<'_> {
     pub(super) fn has_archive(&self) -> bool {
         let published = || {
             let config_map = self.view.get::<ConfigMap>(SYSTEM_NAMESPACE, SERVICE_SETTINGS)?;
-            serde_json::from_str::<Value>(config_map.data.as_ref()?.get(SETTINGS_KEY)?).ok()
+            serde_json::from_str::<service_settings::Settings>(config_map.data.as_ref()?.get(SETTINGS_KEY)?).ok()
         };
-        self.settings.has_archive || published().is_some_and(|settings| settings["archive"].is_object())
+        self.settings.has_archive || published().is_some_and(|settings| settings.archive.is_some())
     }
 }
 

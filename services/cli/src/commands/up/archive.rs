@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use wheelhouse_fleet::service_settings::{self, Saved, Settings};
 
 use super::Up;
 use crate::error::CliError;
@@ -65,7 +65,7 @@ impl Archive {
             location,
             key_file,
             public_key_file: root.join("recovery.pub"),
-            settings_file: root.join("host-a/service.json"),
+            settings_file: root.join("host-a").join(service_settings::FILE),
         })
     }
 
@@ -85,13 +85,11 @@ impl Archive {
 
     /// The service's public key, if a host outside `up` has replaced ours.
     fn replacement_key(&self) -> Option<String> {
-        let saved: Value = serde_json::from_slice(&std::fs::read(&self.settings_file).ok()?).ok()?;
-        let service = &saved["service"]["archive"];
-        let key = service["recoveryPublicKey"].as_str()?;
-        let is_same_place = service["location"].as_str()?.trim_end_matches('/') == self.location.trim_end_matches('/');
-        // A host that has agreed with the service makes its changed flags the service's.
-        let is_overruled = is_same_place && saved["agreed"] != saved["service"];
-        (is_overruled && std::fs::read_to_string(&self.public_key_file).ok()?.trim() != key).then(|| key.to_owned())
+        let saved: Saved = serde_json::from_slice(&std::fs::read(&self.settings_file).ok()?).ok()?;
+        let own_key = std::fs::read_to_string(&self.public_key_file).ok()?.trim().to_owned();
+        let archive = service_settings::Archive { location: self.location.clone(), recovery_public_key: own_key.clone(), ..Default::default() };
+        let own = Settings { archive: Some(archive) };
+        service_settings::recovery_key(&own, saved.prevailing(&own)?).filter(|key| *key != own_key).map(str::to_owned)
     }
 
     /// `None` until a key has been created.

@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+/// The file in a host's data directory that holds [`Saved`].
+pub const FILE: &str = "service.json";
+
 /// What all hosts of a service share. Credentials are not part of it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
@@ -19,6 +22,16 @@ pub struct Archive {
     pub days: u32,
     pub daily_days: u32,
     pub tenant_bucket_endpoints: Vec<String>,
+}
+
+/// What a host remembers of the service's settings.
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Saved {
+    /// The service's settings as last read.
+    pub service: Option<Settings>,
+    /// The last settings that this host ran with while they were the service's.
+    pub agreed: Option<Settings>,
 }
 
 /// Why a host cannot archive to the service's location.
@@ -46,6 +59,13 @@ impl ArchiveGap {
 impl Settings {
     pub fn location(&self) -> Option<&str> {
         self.archive.as_ref().map(|archive| archive.location.trim_end_matches('/'))
+    }
+}
+
+impl Saved {
+    /// The service's settings, unless a host that starts with `own` replaces them.
+    pub fn prevailing(&self, own: &Settings) -> Option<&Settings> {
+        self.service.as_ref().filter(|service| !publishes(own, self.agreed.as_ref(), service))
     }
 }
 

@@ -8,45 +8,30 @@
 //! A host starts from its copy, because it must start while the system cluster is down. One that does not archive to the service's location
 //! says so in its Host, and gets no new replicas.
 
-mod decide;
-
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wheelhouse_archive::{Bucket, RecoveryPublicKey};
 use wheelhouse_base::ClusterId;
 use wheelhouse_client::PatchKind;
 use wheelhouse_fleet::names::{SERVICE_SETTINGS, SETTINGS_KEY};
+use wheelhouse_fleet::service_settings::{self as decide, Archive, FILE, Saved};
+pub use wheelhouse_fleet::service_settings::{ArchiveGap, Settings};
 use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
 use wheelhouse_runtime::Stop;
 
-use self::decide::Archive;
-pub use self::decide::{ArchiveGap, Settings};
 use crate::backup::Backups;
 use crate::config::{ArchiveFlags, Run};
 use crate::directory::{Directory, DirectoryError};
 use crate::host::Host;
 
-const FILE: &str = "service.json";
-
 /// Between attempts while the system cluster or the archive does not answer.
 const RETRY: Duration = Duration::from_secs(1);
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// `service.json`
-#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-struct Saved {
-    /// The service's settings as last read.
-    service: Option<Settings>,
-    /// The last settings that this host ran with while they were the service's.
-    agreed: Option<Settings>,
-}
 
 /// One process's settings, and its part in keeping the service's.
 pub struct Follower {
@@ -101,7 +86,7 @@ impl Follower {
             }
             opened => (opened?, false),
         };
-        if let Some(service) = saved.service.as_ref().filter(|service| !decide::publishes(&own, saved.agreed.as_ref(), service)) {
+        if let Some(service) = saved.prevailing(&own) {
             adopt_recovery_key(backups.as_ref(), &own, service);
         }
         Ok((Self { own, has_flags, is_unusable, may_publish: has_flags, saved }, backups))
