@@ -148,6 +148,7 @@ impl Caller {
             .await
             .map_err(|error| Problem::from_client("tenant", tenant, &error))?;
         let tenant = tenant.filter(|tenant| !tenant.is_deleting()).ok_or_else(refused)?;
+        app.known_keys.remember(&key.hash, tenant.name(), app.clock.now());
         let client = impersonate(app.system.clone(), tenant.name())?;
         Ok(Self { tenant, client })
     }

@@ -43,7 +43,8 @@ pub struct Config {
     /// Maximum sign-ups per hour from one IP address.
     #[arg(long, default_value_t = 20)]
     pub signups_per_hour: u32,
-    /// Maximum requests per second from one IP address. Bursts may be ten times as large.
+    /// Maximum requests per second from one IP address. Requests with a valid API key count separately for each account.
+    /// Bursts may be ten times as large.
     #[arg(long, default_value_t = 50)]
     pub requests_per_second: u32,
     /// Addresses or CIDRs of load balancers. Their connections must start with a PROXY protocol v2 header, which names the client.

@@ -23,6 +23,7 @@ mod deletion_protection;
 pub mod draw;
 pub mod idempotency;
 mod import;
+mod known_keys;
 pub mod kubeconfig_server;
 pub mod kubeconfigs;
 mod kubernetes;

@@ -78,14 +78,16 @@ pub fn client_of(address: IpAddr) -> IpAddr {
     }
 }
 
-/// Refuses an address that asks too often.
+/// Refuses an address that asks too often. Each account at an address has its own limit, since tenants may share a proxy.
 pub async fn per_address(
     State(app): State<App>,
     ConnectInfo(peer): ConnectInfo<SocketAddr>,
     request: Request,
     next: Next,
 ) -> Result<Response, Problem> {
-    match app.requests.take(client_of(peer.ip()), app.clock.now()) {
+    let now = app.clock.now();
+    let account = app.known_keys.account_of(request.headers(), now);
+    match app.requests.take((client_of(peer.ip()), account), now) {
         Ok(()) => Ok(next.run(request).await),
         Err(seconds) => Err(Problem::too_many("rate limit exceeded for this IP address; try again later", seconds)),
     }

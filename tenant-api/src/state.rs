@@ -12,6 +12,7 @@ use crate::cluster_reader::ReadPermits;
 use crate::config::Config;
 use crate::console::Live;
 use crate::import::Uploads;
+use crate::known_keys::KnownKeys;
 use crate::kubernetes::Gateway;
 use crate::limits::Buckets;
 
@@ -32,7 +33,9 @@ pub struct Parts {
     pub kubeconfig_server: crate::kubeconfig_server::ServerStyle,
     pub base_domain: String,
     pub invitation: Option<String>,
-    pub requests: Buckets<IpAddr>,
+    /// By address, and by account if the key is known.
+    pub requests: Buckets<(IpAddr, Option<String>)>,
+    pub(crate) known_keys: KnownKeys,
     pub signups: Buckets<IpAddr>,
     pub(crate) gateway: Gateway,
     pub(crate) read_permits: ReadPermits,
@@ -72,6 +75,7 @@ impl App {
             base_domain: config.base_domain.clone(),
             invitation: config.invitation.clone(),
             requests: Buckets::new(rate, rate * 10.0),
+            known_keys: KnownKeys::default(),
             signups: Buckets::new(signups / 3600.0, signups),
             gateway: Gateway::new(config.kubeconfig.clone()),
             read_permits: ReadPermits::default(),

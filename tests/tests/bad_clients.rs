@@ -46,7 +46,7 @@ fn bad_clients_are_answered_or_let_go() {
         too_large(&kubectl, &tenant);
         assert_eq!(kubectl.run(&["get", "ns", "default", "-o", "name"]).ok().trim(), "namespace/default", "others are served meanwhile");
     });
-    too_many(&tenant);
+    too_many(&tenant, &service.tenant("second"));
     assert_eq!(kubectl.run(&["get", "ns", "default", "-o", "name"]).ok().trim(), "namespace/default");
 }
 
@@ -101,7 +101,7 @@ fn too_large(kubectl: &Kubectl, tenant: &Tenant) {
     }
 }
 
-fn too_many(tenant: &Tenant) {
+fn too_many(tenant: &Tenant, neighbour: &Tenant) {
     let api = tenant.api();
     let flood = || api.send_all(&vec![Request::get("/v1/tenants/me"); TOO_MANY]);
     let answers: Vec<_> = std::thread::scope(|scope| {
@@ -111,4 +111,6 @@ fn too_many(tenant: &Tenant) {
     let refused = answers.iter().find(|answer| answer.status == 429).expect("one address may not ask without end");
     assert!(refused.body.contains("\"type\":\"https://wheelhouse.dev/problems/too-many-requests\""), "{refused:?}");
     assert!(answers.iter().all(|answer| matches!(answer.status, 200 | 429)), "nothing else is answered");
+    let beside = neighbour.api().send_all(&vec![Request::get("/v1/tenants/me"); TOO_MANY / 2]);
+    assert!(beside.iter().all(|answer| answer.status == 200), "another account at the same address has its whole burst");
 }

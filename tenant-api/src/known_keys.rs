@@ -1,0 +1,53 @@
+//! API keys that were valid a moment ago, so that the rate limit can tell accounts apart before any read.
+//!
+//! A key names its account, but a client could forge that name to drain a neighbour's limit or to escape its own. This never authenticates a request.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use axum::http::HeaderMap;
+use axum::http::header::AUTHORIZATION;
+use parking_lot::Mutex;
+use wheelhouse_base::Timestamp;
+
+use crate::auth::sha256;
+
+/// How long a revoked key can still count against its account.
+const LIFETIME: Duration = Duration::from_secs(600);
+
+/// At this number all keys are forgotten, and the next request with each counts against its address.
+const MAX_KEYS: usize = 65_536;
+
+/// By the key's hash: its account, and when it was last valid.
+#[derive(Default)]
+pub(crate) struct KnownKeys(Mutex<HashMap<String, (String, Timestamp)>>);
+
+impl KnownKeys {
+    pub fn remember(&self, hash: &str, account: &str, now: Timestamp) {
+        let mut keys = self.0.lock();
+        if keys.len() >= MAX_KEYS {
+            keys.clear();
+        }
+        keys.insert(hash.to_owned(), (account.to_owned(), now));
+    }
+
+    /// The account of a request's bearer token, if that is known.
+    pub fn account_of(&self, headers: &HeaderMap, now: Timestamp) -> Option<String> {
+        let hash = sha256(headers.get(AUTHORIZATION)?.to_str().ok()?.strip_prefix("Bearer ")?);
+        self.0.lock().get(&hash).filter(|(_, seen)| now.since(*seen) < LIFETIME).map(|(account, _)| account.clone())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_recently_valid_key_names_its_account() {
+        let (keys, now) = (KnownKeys::default(), Timestamp::from_secs(100));
+        let account_of = |key: &str, at| keys.account_of(&HeaderMap::from_iter([(AUTHORIZATION, format!("Bearer {key}").parse().unwrap())]), at);
+        keys.remember(&sha256("whk_acme_secret"), "acme", now);
+        assert_eq!(account_of("whk_acme_secret", now).as_deref(), Some("acme"));
+        assert_eq!([account_of("whk_acme_guess", now), account_of("whk_acme_secret", now.plus(LIFETIME))], [None, None]);
+    }
+}
