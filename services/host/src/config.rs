@@ -94,7 +94,7 @@ pub struct ArchiveFlags {
     /// Where to back up all clusters: `s3://BUCKET/PREFIX`, `gs://…`, `az://…` or a folder that all hosts share. Defaults to the service's archive.
     #[arg(long, env = "WHEELHOUSE_ARCHIVE", value_name = "URL")]
     pub archive: Option<String>,
-    /// Public half of the recovery key, from `wheelhouse-host recovery-key`. Required with --archive.
+    /// Public half of the recovery key, from `wheelhouse-host recovery-key`. Required with --archive. A newer key of the service overrides it.
     #[arg(long, env = "WHEELHOUSE_RECOVERY_PUBLIC_KEY", value_name = "KEY")]
     pub recovery_public_key: Option<String>,
     /// Days of which every moment can be restored.

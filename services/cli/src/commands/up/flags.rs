@@ -55,7 +55,7 @@ pub struct Up {
     /// Rebuild the service from its backups, after the hosts' folders were lost.
     #[arg(long)]
     pub recover: bool,
-    /// With --recover: rehearse on a copy of the archive. Every cluster is held, no node is started, and nothing but that copy is written.
+    /// With --recover: rehearse on a copy of the archive. Every cluster is held, no node is started, and no other archive is written.
     /// Implied if both the archive's location and the endpoint differ from the service's.
     #[arg(long, requires = "recover")]
     pub rehearse: bool,

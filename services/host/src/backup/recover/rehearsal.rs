@@ -13,7 +13,7 @@ pub const NOTICE: &str = "This is a rehearsal: every cluster is held, and tenant
 /// What a recovery is for.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct Purpose {
-    /// With --recover: rehearse on a copy of the archive. Every cluster is held, and nothing but that copy is written. Implied if both the archive's
+    /// With --recover: rehearse on a copy of the archive. Every cluster is held, and no other archive is written. Implied if both the archive's
     /// location and --endpoint differ from the service's.
     #[arg(long, requires = "recover")]
     pub rehearse: bool,
