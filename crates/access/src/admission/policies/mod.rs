@@ -121,10 +121,19 @@ struct Concerned {
     bindings: Vec<Value>,
 }
 
+/// A policy about policies, or about authentication and authorization, could lock everybody out.
+fn is_exempt(request: &Request<'_>) -> bool {
+    matches!(
+        (request.group(), request.resource()),
+        (GROUP, "validatingadmissionpolicies" | "validatingadmissionpolicybindings" | "mutatingadmissionpolicies" | "mutatingadmissionpolicybindings")
+            | ("authentication.k8s.io", "tokenreviews" | "selfsubjectreviews")
+            | ("authorization.k8s.io", "subjectaccessreviews" | "localsubjectaccessreviews" | "selfsubjectaccessreviews" | "selfsubjectrulesreviews")
+    )
+}
+
 /// The policies of a kind that concern the request.
 fn concerned(request: &Request<'_>, object: Option<&Value>, lookups: &dyn Lookups, plural: &str) -> Vec<Concerned> {
-    // A policy about policies could lock everybody out.
-    if request.group() == GROUP || request.subresource() == "token" || request.resource().ends_with("reviews") {
+    if is_exempt(request) {
         return Vec::new();
     }
     let policies = lookups.list(GROUP, plural, "");
