@@ -4,6 +4,7 @@
 //! texts are upstream's.
 
 use serde_json::Value;
+use wheelhouse_meta::{GroupResource, Status};
 
 use super::pod::{is_mirror, text};
 use super::{Operation, Request};
@@ -184,7 +185,9 @@ impl Check<'_> {
             Some(pod) if pod["spec"]["nodeName"] != self.node => {
                 self.refuse(format!("node {:?} can only evict pods with spec.nodeName set to itself", self.node))
             }
-            _ => Ok(()),
+            Some(_) => Ok(()),
+            // This replica may not have seen another node's pod yet.
+            None => Err(Status::not_found(&GroupResource::new("", "pods"), name).into()),
         }
     }
 
@@ -258,6 +261,9 @@ impl Check<'_> {
     fn audience(&self, token: &Value, pod: &Value) -> Answer<()> {
         let asked: Vec<&str> =
             token["spec"]["audiences"].as_array().into_iter().flatten().filter_map(Value::as_str).filter(|a| !a.is_empty()).collect();
+        if self.request.server.default_audiences() == asked {
+            return Ok(());
+        }
         let [audience] = asked[..] else {
             return if asked.is_empty() { Ok(()) } else { self.refuse("node may only request 0 or 1 audiences") };
         };
@@ -393,6 +399,7 @@ mod tests {
             assert_eq!(check(Operation::Delete, ("", "pods", ""), ("ns", name), Some(&old), None).is_ok(), allowed);
             assert_eq!(check(Operation::Create, ("", "pods", "eviction"), ("ns", name), None, None).is_ok(), allowed);
         }
+        assert!(check(Operation::Create, ("", "pods", "eviction"), ("ns", "unseen"), None, None).is_err());
         let mut relabelled = pod("mine");
         relabelled["metadata"]["labels"] = json!({"a": "b"});
         assert!(check(Operation::Update, ("", "pods", "status"), ("ns", "mine"), Some(&pod("mine")), Some(&relabelled)).is_err());

@@ -46,6 +46,11 @@ pub trait Server: Sync {
         None
     }
 
+    /// The audiences of a token whose request names none.
+    fn default_audiences(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// The request's own options object.
     fn options(&self) -> Value;
 

@@ -5,12 +5,18 @@ use wheelhouse_access::admission::Operation;
 use wheelhouse_access::{Attributes, admission};
 
 use super::Call;
+use super::own_body::BodyType;
 use super::surroundings::Surroundings;
 use crate::request::Answer;
 use crate::webhooks::{self, Admission};
 use crate::{conversion, heavy};
 
 impl Call<'_> {
+    /// False if admission sees the request's [own body](super::own_body) instead.
+    pub fn admits_stored_object(&self) -> bool {
+        BodyType::of(self.route).is_none()
+    }
+
     /// Mutating admission.
     pub async fn admit_mutating(&self, operation: Operation, object: &mut Value, old: Option<&Value>, dry_run: bool) -> Answer<()> {
         let attributes = self.attributes();

@@ -48,7 +48,9 @@ pub async fn remove(call: &Call<'_>, name: &str, options: &DeleteOptions) -> Ans
 /// The phases of every delete. The caller passes the committed result to [`finish`].
 pub async fn decide(call: &Call<'_>, old: &Value, options: &DeleteOptions, snapshot: &Snapshot) -> Answer<Decision> {
     preconditions::check_delete(call.resource(), old, options)?;
-    call.admit_validating(Operation::Delete, None, Some(old), options.dry_run).await?;
+    if call.admits_stored_object() {
+        call.admit_validating(Operation::Delete, None, Some(old), options.dry_run).await?;
+    }
     let mut object = old.clone();
     Ok(match termination::begin(call.resource().kind().as_ref(), &mut object, options, call.now) {
         Effect::Remove => Decision::commit(Effect::Remove, object, release(call, old, snapshot)?),

@@ -35,6 +35,7 @@ mod incoming;
 mod intact;
 pub mod meta;
 pub mod options;
+pub mod own_body;
 pub mod patch;
 mod patcher;
 pub mod preconditions;

@@ -2,6 +2,7 @@
 
 use http::StatusCode;
 use serde_json::{Value, json};
+use wheelhouse_access::admission::Operation;
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::duration::human_duration;
 use wheelhouse_meta::field::{FieldError, Path};
@@ -9,11 +10,11 @@ use wheelhouse_meta::gvk::GroupKind;
 use wheelhouse_meta::selector::LabelSelector;
 use wheelhouse_meta::{Status, time};
 use wheelhouse_mvcc::Snapshot;
-use wheelhouse_schema::Schema;
 
 use super::fields::FieldManager;
 use super::incoming::{Incoming, decode_applied};
 use super::options::{OptionsKind, WriteOptions};
+use super::own_body::BodyType;
 use super::patch::applied_body;
 use super::patcher::Patcher;
 use super::write::{Current, Decision, guaranteed_update, served};
@@ -59,8 +60,8 @@ pub async fn set(call: &Call<'_>, patch: bool) -> Answer<Reply> {
     };
     let options = WriteOptions::parse(call, kind)?;
     let resource = call.resource();
-    let schema = schema();
-    let expected = decode::Expected { api_version: API_VERSION, kind: "Scale", schema: &schema, custom: false };
+    let body_type = BodyType::required(call);
+    let expected = body_type.expected();
     let body = if applies {
         Body::Applied(applied_body(call, API_VERSION, "Scale", options.validation)?)
     } else if patch {
@@ -107,13 +108,14 @@ async fn change(
     let path = replicas_path(call.resource());
     scale_fields::set_entries(&mut live, scale_fields::to_scale(&parent, &path));
     let manager = call.field_manager(&options.manager);
-    let scale = match body {
+    let mut scale = match body {
         Body::Whole(scale) => tracked(&manager, &live, scale.clone(), expected),
         Body::Applied(applied) => decode_applied(call, manager.apply_as(expected, &live, applied, options.force)?, expected)?,
         Body::Patch(patcher) => tracked(&manager, &live, patcher.patch(call, &live, expected, options.validation)?, expected),
     };
 
     preconditions::check_name(target, &scale)?;
+    call.admit_mutating(Operation::Update, &mut scale, Some(&live), options.dry_run).await?;
     let replicas = scale["spec"]["replicas"].as_i64().unwrap_or(0);
     validate_replicas(target.resource, target.name, replicas)?;
     preconditions::check_parent(target, &scale, &current.object)?;
@@ -121,7 +123,11 @@ async fn change(
     let mut new = current.to_served(target.resource).into_owned();
     put(&mut new, &path, replicas.into());
     scale_fields::set_entries(&mut new, scale_fields::to_parent(&parent, &scale_fields::entries(&scale), &target.resource.api_version, &path));
-    update::decide(call, Incoming::from_live(call, new)?, &current, options.dry_run, &snapshot).await
+    let before = shown_or(target.resource, &current.object, Some(0))?;
+    let after = shown(target.resource, &new)?;
+    let decision = update::decide(call, Incoming::from_live(call, new)?, &current, options.dry_run, &snapshot).await?;
+    call.admit_validating(Operation::Update, Some(&after), Some(&before), options.dry_run).await?;
+    Ok(decision)
 }
 
 /// The canonical form omits a count of zero, so a manager that scales to zero gives up the field.
@@ -145,10 +151,6 @@ fn validate_replicas(resource: &Resource, name: &str, replicas: i64) -> Answer<(
         return Err(Status::invalid(&GroupKind::new("autoscaling", "Scale"), name, &errors).into());
     }
     Ok(())
-}
-
-fn schema() -> Schema {
-    wheelhouse_schema::catalog().kind("autoscaling", "v1", "Scale").map_or(Schema::Any, |kind| kind.schema.clone())
 }
 
 /// The Scale as `kubectl get --subresource=scale` shows it.

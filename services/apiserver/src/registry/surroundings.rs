@@ -11,6 +11,7 @@ use wheelhouse_access::admission::Operation;
 use wheelhouse_access::admission::server::{Matched, Place, Server};
 use wheelhouse_access::{Attributes, Decision};
 
+use super::own_body::BodyType;
 use super::{Call, delete_options, incoming};
 use crate::conversion;
 use crate::request::Answer;
@@ -113,6 +114,9 @@ impl Server for Surroundings<'_> {
     fn object_at(&self, object: &Value, place: Matched) -> Value {
         let resource = self.resource_at(place);
         let mut object = object.clone();
+        if !self.call.admits_stored_object() {
+            return object;
+        }
         if resource.is_custom() {
             return self.converted(object, self.call.resource(), resource);
         }
@@ -121,6 +125,9 @@ impl Server for Surroundings<'_> {
     }
 
     fn object_from(&self, object: Value, place: Matched) -> Value {
+        if !self.call.admits_stored_object() {
+            return object;
+        }
         let resource = self.resource_at(place);
         if resource.is_custom() {
             return self.converted(object, resource, self.call.resource());
@@ -131,7 +138,14 @@ impl Server for Surroundings<'_> {
     }
 
     fn decode_mutated(&self, object: Value, place: Matched) -> Result<Value, String> {
-        incoming::decode_mutated(self.resource_at(place), object)
+        match BodyType::of(self.call.route) {
+            Some(body_type) => body_type.decode_mutated(object),
+            None => incoming::decode_mutated(self.resource_at(place), object),
+        }
+    }
+
+    fn default_audiences(&self) -> Vec<String> {
+        self.call.server.security.audiences()
     }
 
     fn resource_of_kind(&self, group: &str, version: &str, kind: &str) -> Option<(String, bool)> {

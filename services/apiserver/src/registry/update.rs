@@ -39,7 +39,9 @@ pub async fn decide(call: &Call<'_>, new: Incoming, current: &Current, dry_run: 
     let old = &current.object;
     let (mut new, sent) = new.into_stored(resource);
 
-    call.admit_mutating(Operation::Update, &mut new, Some(old), dry_run).await?;
+    if call.admits_stored_object() {
+        call.admit_mutating(Operation::Update, &mut new, Some(old), dry_run).await?;
+    }
     call.warn(meta::dedup_owners(&mut new, true));
     preconditions::match_resource_version(call.target(), &mut new, current)?;
     meta::keep_system_fields(&mut new, old, call.subresource());
@@ -49,7 +51,9 @@ pub async fn decide(call: &Call<'_>, new: Incoming, current: &Current, dry_run: 
     let wording = wording::of_write(call, resource, Some(&current.record.value));
     changes::update_generation(resource, call.subresource(), &mut new, current, &wording);
     let mut extras = call.cluster_hooks(dry_run).allocate(&mut new, Some(old), snapshot)?;
-    call.admit_validating(Operation::Update, Some(&new), Some(old), dry_run).await?;
+    if call.admits_stored_object() {
+        call.admit_validating(Operation::Update, Some(&new), Some(old), dry_run).await?;
+    }
 
     if termination::is_finalized(resource.strategy(), &new) {
         // The new object is never stored, so its allocations are dropped.

@@ -271,6 +271,11 @@ impl Security {
         token::request::create(request, body, &self.credentials.current().issuer, &current)
     }
 
+    /// The audiences of a token whose request names none.
+    pub fn audiences(&self) -> Vec<String> {
+        self.credentials.current().issuer.audiences.clone()
+    }
+
     /// `/openid/v1/jwks`, media type `application/jwk-set+json`.
     pub fn jwks(&self) -> Value {
         self.credentials.current().issuer.jwks()

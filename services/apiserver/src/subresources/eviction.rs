@@ -3,7 +3,6 @@
 //! The budget is compared and lowered in the transaction that deletes the pod, so two evictions can never spend one disruption.
 
 use serde_json::Value;
-use wheelhouse_access::admission::Operation;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::core::pod::eviction;
 use wheelhouse_meta::Status;
@@ -14,10 +13,11 @@ use super::created;
 use crate::encode::{Item, read};
 use crate::registry::delete_options::DeleteOptions;
 use crate::registry::options::{OptionsKind, WriteOptions};
+use crate::registry::own_body::{self, BodyType};
 use crate::registry::transaction::TxnExtras;
 use crate::registry::write::{Current, Decision, guaranteed_update};
 use crate::registry::{Call, delete, fields};
-use crate::request::{Answer, decode, media};
+use crate::request::{Answer, media};
 use crate::resource::Catalogue;
 use crate::respond::Reply;
 use crate::stored;
@@ -26,10 +26,13 @@ use crate::stored;
 pub async fn evict(call: &Call<'_>) -> Answer<Reply> {
     let media = media::negotiate(call.headers, false)?;
     let options = WriteOptions::parse(call, OptionsKind::Create)?;
-    let eviction = read_eviction(call, &options)?;
-    if eviction.name() != call.name() {
-        return Err(Status::bad_request("name in URL does not match name in Eviction object").into());
-    }
+    let check = |eviction: &mut Value| {
+        if eviction.name() != call.name() {
+            return Err(Status::bad_request("name in URL does not match name in Eviction object").into());
+        }
+        Ok(())
+    };
+    let eviction = own_body::admit(call, read_eviction(call, &options)?, options.dry_run, check).await?;
     let mut deletion = DeleteOptions::from_object(&eviction["deleteOptions"])?;
     deletion.dry_run |= options.dry_run;
     let written = guaranteed_update(call, call.target(), deletion.dry_run, |current, snapshot| decide(call, &deletion, current, snapshot)).await?;
@@ -38,21 +41,15 @@ pub async fn evict(call: &Call<'_>) -> Answer<Reply> {
 }
 
 fn read_eviction(call: &Call<'_>, options: &WriteOptions) -> Answer<Value> {
-    let schema = wheelhouse_schema::catalog().kind("policy", "v1", "Eviction").map_or(wheelhouse_schema::Schema::Any, |kind| kind.schema.clone());
     let encoding = media::body_encoding(call.headers)?;
     // The beta version has the same fields and is still sent.
     let beta = encoding == media::Encoding::Json
         && serde_json::from_slice::<Value>(call.body).is_ok_and(|body| body.get("apiVersion").is_some_and(|version| version == "policy/v1beta1"));
-    let api_version = if beta { "policy/v1beta1" } else { "policy/v1" };
-    let expected = decode::Expected { api_version, kind: "Eviction", schema: &schema, custom: false };
-    let decoded = decode::body(call.body, encoding, expected, options.validation)?;
-    call.warn(decoded.warnings);
-    Ok(decoded.object)
+    BodyType::required(call).decode(call, options.validation, beta.then_some("policy/v1beta1"))
 }
 
 async fn decide(call: &Call<'_>, options: &DeleteOptions, current: Option<Current>, snapshot: Snapshot) -> Answer<Decision> {
     let pod = current.ok_or_else(|| call.target().not_found())?.object;
-    call.admit_validating(Operation::Create, Some(&pod), None, options.dry_run).await?;
     let mut decision = delete::decide(call, &pod, options, &snapshot).await?;
     if let Decision::Commit(change) = &mut decision {
         change.extras.extend(charge_budget(&call.server.catalogue, &pod, &snapshot, call.now)?);

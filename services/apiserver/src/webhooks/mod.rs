@@ -217,18 +217,8 @@ impl<'h> Asked<'h> {
         };
         // A patch that cannot be applied is no failure that a policy may pass over.
         let patched = json_patch(object, &patch).map_err(|error| Status::internal_error(error.to_string()))?;
-        let patched = self.completed(admission, patched, object)?;
+        let patched = admission.surroundings.decode_mutated(patched, self.matched).map_err(Status::internal_error)?;
         admission.surroundings.object_here(&patched, self.matched).await.map(Some)
-    }
-
-    /// Without what its type does not know, and with its defaults.
-    fn completed(&self, admission: Admission<'_>, patched: Value, before: &Value) -> Answer<Value> {
-        let resource = admission.surroundings.resource_at(self.matched);
-        // Some subresources have bodies of their own, which nobody stores.
-        if before["kind"] != resource.info().kind {
-            return Ok(patched);
-        }
-        admission.surroundings.decode_mutated(patched, self.matched).map_err(|why| Status::internal_error(why).into())
     }
 
     fn passed_over(&self, why: &str) -> Answer<()> {

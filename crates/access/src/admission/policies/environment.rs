@@ -70,6 +70,8 @@ pub(in crate::admission) fn describe(request: &Request<'_>, matched: Matched, ob
     let kind = kind_of(whole, &there);
     let request_kind = match matched {
         Matched::Requested => kind.clone(),
+        // A Scale is the same at every version of its parent.
+        Matched::Other(_) if kind["group"] != there.group => kind.clone(),
         Matched::Other(_) => json!({"group": own.group, "version": own.version, "kind": kind["kind"]}),
     };
     let mut described = json!({
