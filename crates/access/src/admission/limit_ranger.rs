@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use wheelhouse_meta::quantity::Quantity;
 
-use super::pod::{containers, text};
+use super::pod::{containers, containers_mut, text};
 use super::resources::{self, Resources};
 use super::{Operation, Request};
 use crate::lookups::{Answer, Lookups};
@@ -59,7 +59,7 @@ fn limits_of<'a>(range: &'a Value, kind: &'a str) -> impl Iterator<Item = &'a Va
 fn set_defaults(pod: &mut Value, requests: &Resources, limits: &Resources) {
     let mut notes = Vec::new();
     for (list, word) in [("containers", "container"), ("initContainers", "init container")] {
-        for container in pod["spec"][list].as_array_mut().into_iter().flatten() {
+        for container in containers_mut(pod, list) {
             for (part, defaults, what) in [("requests", requests, "request"), ("limits", limits, "limit")] {
                 let mut set = Vec::new();
                 for (name, value) in defaults {

@@ -14,6 +14,11 @@ pub(super) fn containers<'a>(pod: &'a Value, list: &str) -> &'a [Value] {
     pod["spec"][list].as_array().map_or(&[], Vec::as_slice)
 }
 
+/// The same for changes. Indexing would leave a null for a missing list, which policies and webhooks would see.
+pub(super) fn containers_mut<'a>(pod: &'a mut Value, list: &str) -> &'a mut [Value] {
+    pod["spec"].get_mut(list).and_then(Value::as_array_mut).map(Vec::as_mut_slice).unwrap_or_default()
+}
+
 pub(super) fn text<'a>(value: &'a Value, key: &str) -> &'a str {
     value[key].as_str().unwrap_or_default()
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::pod::{containers, is_mirror, list_mut, text};
+use super::pod::{containers, containers_mut, is_mirror, list_mut, text};
 use super::{Operation, Request};
 use crate::lookups::{Answer, Lookups};
 
@@ -117,7 +117,7 @@ fn mount_token(pod: &mut Value, seed: u64) {
     let mount = json!({"name": volume, "readOnly": true, "mountPath": TOKEN_MOUNT_PATH});
     let mut needed = false;
     for list in ["initContainers", "containers"] {
-        for container in pod["spec"][list].as_array_mut().into_iter().flatten() {
+        for container in containers_mut(pod, list) {
             // A container that mounts something there itself keeps it.
             let taken = container["volumeMounts"].as_array().is_some_and(|m| m.iter().any(|m| m["mountPath"] == TOKEN_MOUNT_PATH));
             if !taken {
