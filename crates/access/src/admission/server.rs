@@ -3,6 +3,7 @@
 use std::fmt;
 
 use serde_json::Value;
+use wheelhouse_schema::Schema;
 
 use crate::attributes::{Attributes, Decision};
 
@@ -41,6 +42,11 @@ pub trait Server: Sync {
         Ok(object)
     }
 
+    /// The schema of the request's object at a place, if the server has one.
+    fn schema(&self, _place: Matched) -> Option<&Schema> {
+        None
+    }
+
     /// The plural of a served kind, and whether it is namespaced.
     fn resource_of_kind(&self, _group: &str, _version: &str, _kind: &str) -> Option<(String, bool)> {
         None
@@ -54,9 +60,17 @@ pub trait Server: Sync {
     /// The request's own options object.
     fn options(&self) -> Value;
 
-    /// Whether the plugins run once more, since a webhook changed the object.
+    /// Whether the plugins run once more, since a webhook or a policy changed the object.
     fn is_again(&self) -> bool {
         false
+    }
+
+    /// Notes that the policy of a binding has applied a mutation, which asks for a second round.
+    fn note_mutation(&self, _binding: &str) {}
+
+    /// Whether that was noted. Only such a binding can take part in the second round.
+    fn has_mutated(&self, _binding: &str) -> bool {
+        true
     }
 }
 

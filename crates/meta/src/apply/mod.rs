@@ -13,6 +13,7 @@
 //! another version are followed through [`Versions`].
 
 mod compare;
+mod configuration;
 mod conflict;
 mod in_place;
 mod last_applied;
@@ -28,6 +29,7 @@ mod typed;
 mod update;
 
 pub use compare::Comparison;
+pub use configuration::{ConfigurationError, merge_configuration};
 pub use conflict::Conflicts;
 pub use last_applied::LAST_APPLIED;
 pub use managed::{MAX_UPDATE_MANAGERS, Managed, ManagedError, ManagerId, Operation, Owned};

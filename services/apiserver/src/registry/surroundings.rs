@@ -3,13 +3,16 @@
 //! Plugins are pure functions and cannot wait for a conversion webhook. They get whatever is at hand, what is missing is asked for, and they run again
 //! ([`Surroundings::learn`]); that happens for custom resources only, and only if a policy's rules name another version than the request.
 
+use std::collections::BTreeSet;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use wheelhouse_access::admission::Operation;
 use wheelhouse_access::admission::server::{Matched, Place, Server};
 use wheelhouse_access::{Attributes, Decision};
+use wheelhouse_schema::Schema;
 
 use super::own_body::BodyType;
 use super::{Call, delete_options, incoming};
@@ -26,11 +29,14 @@ pub struct Surroundings<'a> {
     others: OnceLock<(Vec<Arc<Resource>>, Vec<Place>)>,
     converted: conversion::Memo,
     again: AtomicBool,
+    /// The policy bindings that have applied a mutation.
+    mutated_by: Mutex<BTreeSet<String>>,
 }
 
 impl<'a> Surroundings<'a> {
     pub fn of(call: &'a Call<'a>, operation: Operation) -> Self {
-        Self { call, operation, others: OnceLock::new(), converted: conversion::Memo::default(), again: AtomicBool::new(false) }
+        let converted = conversion::Memo::default();
+        Self { call, operation, others: OnceLock::new(), converted, again: AtomicBool::new(false), mutated_by: Mutex::default() }
     }
 
     fn served(&self) -> &(Vec<Arc<Resource>>, Vec<Place>) {
@@ -96,6 +102,10 @@ impl<'a> Surroundings<'a> {
         }
     }
 
+    pub fn is_mutated_by_policy(&self) -> bool {
+        !self.mutated_by.lock().is_empty()
+    }
+
     /// From now on plugins run for the second time.
     pub fn begin_again(&self) {
         self.again.store(true, Ordering::Relaxed);
@@ -144,6 +154,10 @@ impl Server for Surroundings<'_> {
         }
     }
 
+    fn schema(&self, place: Matched) -> Option<&Schema> {
+        Some(BodyType::of(self.call.route).map_or(&self.resource_at(place).schema, |body_type| body_type.schema))
+    }
+
     fn default_audiences(&self) -> Vec<String> {
         self.call.server.security.audiences()
     }
@@ -184,5 +198,13 @@ impl Server for Surroundings<'_> {
 
     fn is_again(&self) -> bool {
         self.again.load(Ordering::Relaxed)
+    }
+
+    fn note_mutation(&self, binding: &str) {
+        self.mutated_by.lock().insert(binding.to_owned());
+    }
+
+    fn has_mutated(&self, binding: &str) -> bool {
+        self.mutated_by.lock().contains(binding)
     }
 }

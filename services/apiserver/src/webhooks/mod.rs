@@ -88,13 +88,14 @@ impl Reinvocation {
 /// none for deletions, which hooks can only refuse.
 pub async fn mutate(admission: Admission<'_>, mut object: Option<&mut Value>) -> Answer<()> {
     let hooks = Webhooks::of(admission.call.server.webhooks(), admission.call, true);
-    if hooks.is_empty() {
+    let by_policy = admission.surroundings.is_mutated_by_policy();
+    if hooks.is_empty() && !by_policy {
         return Ok(());
     }
     let mut reinvocation = Reinvocation { called: vec![false; hooks.len()], wanted: vec![false; hooks.len()] };
     // Boxed, because every write moves this future and few call a webhook.
     let changed = Box::pin(round(admission, &hooks, &mut reinvocation, false, object.as_deref_mut())).await?;
-    let Some(object) = object.filter(|_| changed) else { return Ok(()) };
+    let Some(object) = object.filter(|_| changed || by_policy) else { return Ok(()) };
     admission.surroundings.begin_again();
     let before = object.clone();
     admission.call.admit_by_own_plugins(admission.request, admission.surroundings, object).await?;

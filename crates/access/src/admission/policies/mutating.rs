@@ -1,13 +1,15 @@
 //! MutatingAdmissionPolicy.
 
 use serde_json::Value;
-use wheelhouse_cel::Budget;
-use wheelhouse_meta::patch::{PatchError, json_patch, strategic_merge_patch};
+use wheelhouse_cel::{Bindings, Budget};
+use wheelhouse_meta::apply::merge_configuration;
+use wheelhouse_meta::patch::{PatchError, json_patch};
 use wheelhouse_schema::Schema;
 
 use super::{Concerned, Environment, Failure, POLICY_BUDGET, Rules, compile, concerned, each, fails_closed, parameters};
 use crate::admission::Request;
 use crate::admission::pod::text;
+use crate::admission::server::Matched;
 use crate::attributes::Target;
 use crate::lookups::{Answer, Lookups};
 
@@ -28,11 +30,14 @@ pub fn mutate(request: &Request<'_>, object: &mut Value, lookups: &dyn Lookups) 
             }
         };
         for binding in bindings {
+            let binding_name = text(&binding["metadata"], "name");
+            if request.server.is_again() && !request.server.has_mutated(binding_name) {
+                continue;
+            }
             let seen = request.server.object_at(object, *matched);
             let environment = Environment::new(request, *matched, Some(&seen), old.as_ref(), lookups);
-            let decode = |new: Value| if new == seen { Ok(new) } else { request.server.decode_mutated(new, *matched).map_err(Failure) };
-            let params = parameters::of(source.as_ref(), binding, request, lookups);
-            match params.and_then(|params| apply(policy, params, request, &seen, &environment)).and_then(decode) {
+            let invocation = Invocation { policy, binding: binding_name, request, matched: *matched };
+            match parameters::of(source.as_ref(), binding, request, lookups).and_then(|params| invocation.apply(params, &seen, &environment)) {
                 Ok(changed) if changed != seen => *object = request.server.object_from(changed, *matched),
                 Ok(_) => {}
                 Err(Failure(message)) if fails_closed(policy) => {
@@ -47,36 +52,59 @@ pub fn mutate(request: &Request<'_>, object: &mut Value, lookups: &dyn Lookups) 
     Ok(())
 }
 
-fn apply(policy: &Value, parameters: Vec<Value>, request: &Request<'_>, object: &Value, environment: &Environment<'_>) -> Result<Value, Failure> {
-    let rules = Rules::read(policy)?;
-    let mut budget = Budget::shared(POLICY_BUDGET);
-    let mut object = object.clone();
-    for params in parameters {
-        if !rules.hold(&rules.bindings(environment, &object, &params), &mut budget)? {
-            continue;
-        }
-        for mutation in each(&policy["spec"], "mutations") {
-            let is_patch = mutation["patchType"] == "JSONPatch";
-            let expression = text(&mutation[if is_patch { "jsonPatch" } else { "applyConfiguration" }], "expression");
-            let program = compile(expression)?;
-            let bindings = rules.bindings(environment, &object, &params);
-            budget.renew(POLICY_BUDGET);
-            let value = program.run(&bindings, &mut budget).map_err(|error| Failure::of(expression, &error, &budget))?;
-            let patch = value.to_json().ok_or_else(|| Failure(format!("expression '{expression}' did not return an object")))?.to_string();
-            let changed = if is_patch {
-                json_patch(&object, patch.as_bytes())
-            } else {
-                strategic_merge_patch(&object, patch.as_bytes(), &schema(request, &object))
-            };
-            match changed {
-                Ok(changed) => object = changed,
-                // A failed `test` operation skips the patch.
-                Err(PatchError::NotApplicable(why)) if why.starts_with("testing value") => {}
-                Err(error) => return Err(Failure(error.to_string())),
+/// One policy with one of its bindings.
+struct Invocation<'a> {
+    policy: &'a Value,
+    binding: &'a str,
+    request: &'a Request<'a>,
+    matched: Matched,
+}
+
+impl Invocation<'_> {
+    fn apply(&self, parameters: Vec<Value>, object: &Value, environment: &Environment<'_>) -> Result<Value, Failure> {
+        let rules = Rules::read(self.policy)?;
+        let mut budget = Budget::shared(POLICY_BUDGET);
+        let mut object = object.clone();
+        for params in parameters {
+            if !rules.hold(&rules.bindings(environment, &object, &params), &mut budget)? {
+                continue;
+            }
+            for mutation in each(&self.policy["spec"], "mutations") {
+                budget.renew(POLICY_BUDGET);
+                let mutated = self.apply_one(mutation, &object, &rules.bindings(environment, &object, &params), &mut budget);
+                match mutated {
+                    Ok(mutated) => {
+                        self.request.server.note_mutation(self.binding);
+                        object = mutated;
+                    }
+                    Err(failure) if fails_closed(self.policy) || budget.is_exhausted() => return Err(failure),
+                    Err(_) => {}
+                }
             }
         }
+        Ok(object)
     }
-    Ok(object)
+
+    /// The result has its defaults, which the next mutation may read.
+    fn apply_one(&self, mutation: &Value, object: &Value, bindings: &Bindings<'_>, budget: &mut Budget) -> Result<Value, Failure> {
+        let is_patch = mutation["patchType"] == "JSONPatch";
+        let expression = text(&mutation[if is_patch { "jsonPatch" } else { "applyConfiguration" }], "expression");
+        let program = compile(expression)?;
+        let value = program.run(bindings, budget).map_err(|error| Failure::of(expression, &error, budget))?;
+        let patch = value.to_json().filter(|patch| is_patch || patch.is_object());
+        let patch = patch.ok_or_else(|| Failure(format!("expression '{expression}' did not return an object")))?;
+        let changed = if is_patch {
+            match json_patch(object, patch.to_string().as_bytes()) {
+                // A failed `test` operation skips the patch.
+                Err(PatchError::NotApplicable(why)) if why.starts_with("testing value") => object.clone(),
+                patched => patched.map_err(|error| Failure(error.to_string()))?,
+            }
+        } else {
+            let schema = self.request.server.schema(self.matched).cloned().unwrap_or_else(|| schema(self.request, object));
+            merge_configuration(object, &patch, &schema).map_err(|error| Failure(format!("error applying patch: {error}")))?
+        };
+        if changed == *object { Ok(changed) } else { self.request.server.decode_mutated(changed, self.matched).map_err(Failure) }
+    }
 }
 
 /// How lists of the object merge.
