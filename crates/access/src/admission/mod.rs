@@ -23,6 +23,7 @@ mod service_account;
 mod storage_class;
 mod storage_objects;
 mod taints;
+mod topology_labels;
 pub mod webhooks;
 
 use server::Server;
@@ -124,6 +125,7 @@ pub fn mutate(request: &Request<'_>, object: &mut Value, lookups: &dyn Lookups) 
     storage_objects::protect(request, object);
     runtime_class::mutate(request, object, lookups)?;
     ingress_class::mutate(request, object, lookups);
+    topology_labels::mutate(request, object, lookups);
     policies::mutate(request, object, lookups)
 }
 

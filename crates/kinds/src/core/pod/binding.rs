@@ -49,6 +49,9 @@ pub fn assign(pod: &mut Value, binding: &Value, now: Timestamp) -> ApiResult<()>
             values.extend(added.clone());
         }
     }
+    if let Some(status) = pod.get_mut("status").and_then(Value::as_object_mut) {
+        status.remove("nominatedNodeName");
+    }
     set_condition(pod, json!({"type": "PodScheduled", "status": "True", "lastProbeTime": null, "lastTransitionTime": time::rfc3339(now)}));
     Ok(())
 }
