@@ -12,7 +12,7 @@ import sys
 from collections.abc import Iterable
 from pathlib import Path
 
-from . import catalog, generate, intended, sandbox, servers
+from . import admission, catalog, generate, intended, sandbox, servers
 from .case import Case, Verb
 from .client import Client, Request
 from .report import Report
@@ -31,6 +31,9 @@ def main() -> int:
         saved = _saved_cases(options.replay, bases) if options.replay else None
         if not options.in_namespace:
             sandbox.enter(sys.argv[1:])
+        if options.admission:
+            with servers.running(programs, admission.STOCK_FLAGS) as (stock, ours):
+                return admission.compare(stock, ours, bases)
         with servers.running(programs) as (stock, ours):
             return _compare(stock, ours, bases, saved, options)
     except (SetupError, OSError, subprocess.CalledProcessError) as error:
@@ -51,6 +54,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--shrink", type=int, default=40, metavar="N", help="attempts to reduce each reproduction (default: 40)")
     parser.add_argument("--report", type=Path, metavar="FILE", help="also write the unexplained differences as JSON")
     parser.add_argument("--replay", type=Path, metavar="FILE", help="play only the cases of an earlier JSON report")
+    parser.add_argument("--admission", action="store_true", help="compare requests under admission policies instead")
     parser.add_argument("--in-namespace", action="store_true", help=argparse.SUPPRESS)
     return parser
 

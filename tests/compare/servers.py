@@ -5,7 +5,7 @@ import re
 import ssl
 import subprocess
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -47,7 +47,7 @@ class Programs:
 
 
 @contextmanager
-def running(programs: Programs) -> Iterator[tuple[Client, Client]]:
+def running(programs: Programs, stock_flags: Iterable[str] = ()) -> Iterator[tuple[Client, Client]]:
     """Yields clients for the stock server and for ours. Both authenticate with the same certificate."""
     with sandbox.prepared(), tempfile.TemporaryDirectory(prefix="wheelhouse-compare-") as name, ExitStack() as stack:
         folder = Path(name)
@@ -61,7 +61,7 @@ def running(programs: Programs) -> Iterator[tuple[Client, Client]]:
         for key, data in re.findall(r"([a-z-]+)-data: (\S+)", kubeconfig.read_text()):
             (folder / key).write_bytes(base64.b64decode(data))
 
-        processes.start("kube-apiserver", _stock_command(programs.stock, folder))
+        processes.start("kube-apiserver", [*_stock_command(programs.stock, folder), *stock_flags])
         processes.wait("kube-apiserver's certificate", (folder / "apiserver.key").exists)
         stock = Client("kube-apiserver", STOCK_PORT, _tls(folder, "apiserver.crt"))
         processes.wait("kube-apiserver to start", lambda: stock.get("/readyz").ok)

@@ -57,6 +57,11 @@ fn responses_equal_those_of_kube_apiserver() {
 }
 
 #[test]
+fn admission_equals_that_of_kube_apiserver() {
+    run("tools/compare", &["--admission"]);
+}
+
+#[test]
 fn the_comparison_passes_its_unit_tests() {
     unittest(&["discover", "--start-directory", "tests/compare", "--top-level-directory", "tests"]);
 }

@@ -18,6 +18,8 @@ mod custom_resources;
 mod malformed;
 #[path = "node_quota.rs"]
 mod node_quota;
+#[path = "own_bodies.rs"]
+mod own_bodies;
 #[path = "past/main.rs"]
 mod past;
 #[path = "races.rs"]
