@@ -216,10 +216,7 @@ impl Sync<'_> {
         let Some(second) = table.next(first, zone).filter(|second| *second <= self.now) else { return Ticks { due: Some(first), ..none } };
         let interval = (second.as_secs() - first.as_secs()).max(1);
         let missed = (self.now.as_secs() - first.as_secs()) / interval + 1;
-        // Near the end, and one interval back, since intervals differ.
-        let from = Timestamp::from_secs(first.as_secs() + (missed - 2).max(0) * interval);
-        let later = std::iter::successors(table.next(from, zone), |tick| table.next(*tick, zone));
-        let due = later.take_while(|tick| *tick <= self.now).last().unwrap_or(second);
+        let due = table.latest(second, self.now, zone);
         Ticks { earliest, due: Some(due), missed }
     }
 

@@ -151,3 +151,14 @@ fn a_job_that_goes_missing_is_told_and_not_made_again() {
     assert!(run.jobs().is_empty() && run.status()["active"].is_null());
     assert!(run.told(&format!("MissingJob: Active job went missing: {name}")));
 }
+
+#[test]
+fn an_uneven_schedule_starts_one_job_after_a_long_pause() {
+    for (schedule, latest) in [("0 9,10 * * *", "2026-01-11T10:00:00Z"), ("*/30 8-15 * * *", "2026-01-11T15:30:00Z")] {
+        let mut run = Run::new(json!({"schedule": schedule}));
+        run.0.wait((10 * 24 + 20) * 3600);
+        run.settle();
+        assert_eq!(run.jobs().len(), 1, "{schedule}");
+        assert_eq!(run.status()["lastScheduleTime"], latest);
+    }
+}

@@ -62,6 +62,25 @@ impl Timetable {
             Self::Fields { sets, any_day, any_weekday } => next(sets, *any_day, *any_weekday, after, zone),
         }
     }
+
+    /// The last tick at or before `now`, given any `tick` at or before `now`.
+    ///
+    /// Intervals between ticks can differ, so this bisects the period: a pause of a century takes at most 32 steps.
+    pub fn latest(&self, mut tick: Timestamp, now: Timestamp, zone: &TimeZone) -> Timestamp {
+        if let Self::Every(interval) = self {
+            let elapsed = now.since(tick).as_secs();
+            return tick.plus(Duration::from_secs(elapsed - elapsed % interval.as_secs()));
+        }
+        let mut upper_bound = now.as_secs();
+        while tick.as_secs() < upper_bound {
+            let middle = tick.as_secs() + (upper_bound - tick.as_secs()) / 2;
+            match self.next(Timestamp::from_secs(middle), zone) {
+                Some(later) if later <= now => tick = later,
+                _ => upper_bound = middle,
+            }
+        }
+        tick
+    }
 }
 
 fn next(sets: &[u64; 5], any_day: bool, any_weekday: bool, after: Timestamp, zone: &TimeZone) -> Option<Timestamp> {
@@ -132,5 +151,25 @@ mod tests {
         assert_eq!(ticks("0 12 * * *", "Europe/Berlin", "2026-03-28T00:00:00Z", 2), ["2026-03-28T11:00:00Z", "2026-03-29T10:00:00Z"]);
         assert_eq!(ticks("30 2 * * *", "Europe/Berlin", "2026-03-28T12:00:00Z", 1), ["2026-03-30T00:30:00Z"], "there is no 2:30 that day");
         assert_eq!(ticks("30 2 * * *", "Europe/Berlin", "2026-10-24T12:00:00Z", 2), ["2026-10-25T00:30:00Z", "2026-10-25T01:30:00Z"]);
+    }
+
+    #[test]
+    fn the_latest_tick_is_found_whatever_the_intervals() {
+        let at = |time: &str| Timestamp::from_secs(time.parse::<jiff::Timestamp>().unwrap().as_second());
+        for (schedule, zone_name, now, expected) in [
+            ("0 9,10 * * *", "UTC", "2026-01-11T09:59:59Z", "2026-01-11T09:00:00Z"),
+            ("0 9,10 * * *", "UTC", "2026-01-11T10:00:00Z", "2026-01-11T10:00:00Z"),
+            ("0 9 * * 1-5", "UTC", "2026-01-11T20:00:00Z", "2026-01-09T09:00:00Z"),
+            ("0 0 29 feb *", "UTC", "2035-01-01T00:00:00Z", "2032-02-29T00:00:00Z"),
+            ("* * * * *", "UTC", "9000-01-01T00:00:30Z", "9000-01-01T00:00:00Z"),
+            ("30 2 * * *", "Europe/Berlin", "2026-03-29T12:00:00Z", "2026-03-28T01:30:00Z"),
+            ("30 2 * * *", "Europe/Berlin", "2026-10-25T12:00:00Z", "2026-10-25T01:30:00Z"),
+            ("@every 7h", "UTC", "2026-01-02T10:00:00Z", "2026-01-02T04:00:00Z"),
+        ] {
+            let table = Timetable::parse(schedule).unwrap();
+            let zone = zone::load(zone_name).unwrap();
+            let first = table.next(at("2026-01-01T00:00:00Z"), &zone).unwrap();
+            assert_eq!(table.latest(first, at(now), &zone), at(expected), "{schedule} at {now}");
+        }
     }
 }
