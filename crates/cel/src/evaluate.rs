@@ -209,8 +209,8 @@ impl<'p, 'a> Evaluation<'_, 'p, 'a> {
             (name @ ("or" | "orValue"), [optional, fallback]) if call.receiver => match self.eval(optional)? {
                 Value::Optional(None) => self.eval(fallback),
                 Value::Optional(Some(value)) if name == "orValue" => Ok(Arc::unwrap_or_clone(value)),
-                present @ Value::Optional(_) => Ok(present),
-                _ => Err(EvalError::NoOverload),
+                // cel-go also returns a `dyn` receiver unchanged if it is not an optional.
+                receiver => Ok(receiver),
             },
             (_, args) => {
                 let mut values = Vec::with_capacity(args.len());

@@ -88,3 +88,12 @@ fn hostile_expressions_end() {
     assert!(eval(&"a+".repeat(20_000)).is_err());
     assert!(eval(&format!("'{}'.matches('(a{{1000}}){{1000}}')", "a".repeat(100))).is_err());
 }
+
+#[test]
+fn or_and_or_value_return_a_receiver_that_is_not_optional() {
+    assert_eq!(eval("object.data.orValue({}).all(key, key != 'bad')"), Ok(json!(true)));
+    assert_eq!(eval("object.data.k.or(optional.of('other'))"), Ok(json!("v")));
+    assert_eq!(eval("object.data.k.orValue(object.absent)"), Ok(json!("v")));
+    assert_eq!(eval("oldObject.orValue(1)"), Ok(Json::Null));
+    assert_eq!(eval("object.absent.orValue(1)"), Err("no such key: absent".to_owned()));
+}
