@@ -58,11 +58,7 @@ async fn patch_status(client: &Client, pod: &PodInfo, status: Value) -> Result<(
 
 /// Marks a victim as disrupted and deletes it. One that is gone already is fine.
 pub async fn evict(client: &Client, victim: &PodInfo, now: Timestamp) -> Result<(), ClientError> {
-    let condition = json!({
-        "type": "DisruptionTarget", "status": "True", "reason": "PreemptionByScheduler",
-        "message": format!("{DEFAULT_SCHEDULER}: preempting to accommodate a higher priority pod"),
-        "lastProbeTime": null, "lastTransitionTime": api_time(now),
-    });
+    let condition = preempted_condition(victim, now);
     let gone = |result: Result<(), ClientError>| match result {
         Err(error) if error.is_not_found() => Ok(()),
         other => other,
@@ -71,6 +67,14 @@ pub async fn evict(client: &Client, victim: &PodInfo, now: Timestamp) -> Result<
     let options = DeleteOptions { uid: Some(victim.uid.clone()), ..DeleteOptions::default() };
     let api = client.api("", "v1", "pods", victim.namespace());
     gone(api.delete(&victim.key.name, &options).await.map(drop))
+}
+
+fn preempted_condition(victim: &PodInfo, now: Timestamp) -> Value {
+    json!({
+        "type": "DisruptionTarget", "status": "True", "reason": "PreemptionByScheduler",
+        "message": format!("{DEFAULT_SCHEDULER}: preempting to accommodate a higher priority pod"),
+        "lastProbeTime": null, "lastTransitionTime": api_time(now), "observedGeneration": victim.pod.metadata.generation,
+    })
 }
 
 pub fn scheduled_event(pod: &PodInfo, node: &str) -> EventNote {
@@ -143,5 +147,11 @@ mod tests {
         let long = failed_event(&pod("p", json!({})), &"é".repeat(1_000));
         assert!(long.message.len() <= MAX_NOTE && long.message.ends_with(" ..."));
         assert_eq!(scheduled_event(&pod("p", json!({})), "n").message, "Successfully assigned default/p to n");
+    }
+
+    #[test]
+    fn the_condition_of_a_victim_has_its_generation() {
+        let victim = pod("p", json!({"metadata": {"generation": 3}}));
+        assert_eq!(preempted_condition(&victim, Timestamp::default())["observedGeneration"], 3);
     }
 }

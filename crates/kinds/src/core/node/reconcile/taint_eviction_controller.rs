@@ -134,7 +134,7 @@ fn mark(pod: &Pod, key: &Key, now: Timestamp) -> Option<Operation> {
     }
     let condition = json!({
         "type": "DisruptionTarget", "status": "True", "reason": REASON, "message": "Taint manager: deleting due to NoExecute taint",
-        "lastTransitionTime": api_time(now),
+        "lastTransitionTime": api_time(now), "observedGeneration": pod.metadata.generation,
     });
     let patch = json!({"metadata": {"uid": pod.metadata.uid}, "status": {"conditions": [condition]}});
     Some(Operation::Patch { resource: PODS, key: key.clone(), subresource: "status", strategy: PatchStrategy::Strategic, patch })
@@ -165,7 +165,7 @@ mod tests {
 
     fn pod(tolerations: &str) -> String {
         format!(
-            r#"{{"apiVersion":"v1","kind":"Pod","metadata":{{"name":"p","namespace":"a","uid":"p"}},
+            r#"{{"apiVersion":"v1","kind":"Pod","metadata":{{"name":"p","namespace":"a","uid":"p","generation":3}},
             "spec":{{"nodeName":"n","containers":[],"tolerations":[{tolerations}]}},"status":{{"phase":"Running"}}}}"#
         )
     }
@@ -194,6 +194,7 @@ mod tests {
         let plan = at(&World::new().with(&node(UNREACHABLE)).with(&pod("")), 0, &mut Memory::new());
         let [Operation::Patch { patch, .. }, Operation::Delete { options, .. }] = &plan.operations[..] else { panic!("{plan:?}") };
         assert_eq!(patch["status"]["conditions"][0]["reason"], REASON);
+        assert_eq!(patch["status"]["conditions"][0]["observedGeneration"], 3);
         assert_eq!(options.uid.as_deref(), Some("p"));
         assert_eq!((plan.events[0].reason.as_str(), plan.events[0].message.as_str()), ("TaintManagerEviction", "Marking for deletion Pod a/p"));
         let ending = pod("").replace(r#""uid":"p""#, r#""uid":"p","deletionTimestamp":"2026-01-01T00:00:00Z""#);

@@ -167,7 +167,7 @@ fn remove(pod: &Pod, key: &Key, orphan: bool, now: Timestamp, plan: &mut Plan) {
         if orphan {
             status["conditions"] = json!([{
                 "type": "DisruptionTarget", "status": "True", "reason": "DeletionByPodGC", "message": "PodGC: node no longer exists",
-                "lastTransitionTime": api_time(now),
+                "lastTransitionTime": api_time(now), "observedGeneration": pod.metadata.generation,
             }]);
         }
         let patch = json!({"metadata": {"uid": pod.metadata.uid}, "status": status});
@@ -184,7 +184,7 @@ mod tests {
 
     fn pod(name: &str, node: &str, phase: &str, meta: &str) -> String {
         format!(
-            r#"{{"apiVersion":"v1","kind":"Pod","metadata":{{"name":"{name}","namespace":"a","uid":"u-{name}"{meta}}},
+            r#"{{"apiVersion":"v1","kind":"Pod","metadata":{{"name":"{name}","namespace":"a","generation":3,"uid":"u-{name}"{meta}}},
             "spec":{{"nodeName":"{node}","containers":[]}},"status":{{"phase":"{phase}"}}}}"#
         )
     }
@@ -233,6 +233,7 @@ mod tests {
         assert_eq!(removed(&due), ["p"]);
         let Operation::Patch { patch, .. } = &due.operations[0] else { panic!("{due:?}") };
         assert_eq!((&patch["status"]["phase"], &patch["status"]["conditions"][0]["reason"]), (&json!("Failed"), &json!("DeletionByPodGC")));
+        assert_eq!(patch["status"]["conditions"][0]["observedGeneration"], 3);
         let after = World::new().with(node).with(&pod("q", "here", "Running", ""));
         assert!(look(&collector, &after, 60, &mut memory).is_empty());
     }

@@ -53,7 +53,10 @@ impl Reconciler for StaleDisruptionController {
             plan.requeue_no_later_than(due);
             return plan;
         }
-        let condition = json!({"type": CONDITION, "status": "False", "reason": "", "message": "", "lastTransitionTime": api_time(cx.now)});
+        let condition = json!({
+            "type": CONDITION, "status": "False", "reason": "", "message": "", "lastTransitionTime": api_time(cx.now),
+            "observedGeneration": pod.metadata.generation,
+        });
         let patch = json!({"metadata": {"uid": pod.metadata.uid}, "status": {"conditions": [condition]}});
         plan.operations.push(Operation::Patch { resource: PODS, key: key.clone(), subresource: "status", strategy: PatchStrategy::Strategic, patch });
         plan
@@ -68,7 +71,7 @@ mod tests {
     #[test]
     fn an_announcement_lapses() {
         let world = World::new().with(
-            r#"{"apiVersion":"v1","kind":"Pod","metadata":{"name":"p","namespace":"a","uid":"p"},"spec":{"containers":[]},
+            r#"{"apiVersion":"v1","kind":"Pod","metadata":{"name":"p","namespace":"a","uid":"p","generation":3},"spec":{"containers":[]},
             "status":{"phase":"Running","conditions":[{"type":"DisruptionTarget","status":"True","lastTransitionTime":"2026-01-01T00:09:00Z"}]}}"#,
         );
         let at = |seconds: u64| {
@@ -78,5 +81,6 @@ mod tests {
         assert_eq!(at(0).requeue_at, Some(NOW.plus(Duration::from_secs(60))));
         let [Operation::Patch { patch, .. }] = &at(60).operations[..] else { panic!("it stands") };
         assert_eq!(patch["status"]["conditions"][0]["status"], "False");
+        assert_eq!(patch["status"]["conditions"][0]["observedGeneration"], 3);
     }
 }
