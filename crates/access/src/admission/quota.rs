@@ -285,6 +285,10 @@ fn unstated(request: &Request<'_>, pod: &Value, hard: &Resources) -> Option<Stri
     if !request.is("", "pods") || request.operation != Operation::Create {
         return None;
     }
+    // Any pod-level request or limit exempts the containers, as in Kubernetes (KEP-2837).
+    if ["requests", "limits"].into_iter().any(|part| !resources::read(&pod["spec"]["resources"][part]).is_empty()) {
+        return None;
+    }
     let mut open: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for container in ["containers", "initContainers"].into_iter().flat_map(|list| containers(pod, list)) {
         let stated = names(&resources::read(&container["resources"]["requests"]), &resources::read(&container["resources"]["limits"]));
@@ -493,5 +497,17 @@ mod tests {
         assert_eq!(used["fast.storageclass.storage.k8s.io/requests.storage"].to_string(), "1Gi");
         assert_eq!(used["requests.storage"].to_string(), "1Gi");
         assert_eq!(usage("apps", "deployments", &json!({})).keys().collect::<Vec<_>>(), ["count/deployments.apps"]);
+    }
+
+    #[test]
+    fn pod_level_resources_are_charged_and_exempt_the_containers() {
+        let q = quota(json!({"limits.cpu": "1"}), json!({"limits.cpu": "0"}));
+        let create = |limits: Value| {
+            let pod = json!({"metadata": {"name": "p"}, "spec": {"resources": {"limits": limits}, "containers": [{"name": "c"}]}});
+            play("pods", Operation::Create, Some(&pod), None, &q)
+        };
+        assert_eq!(create(json!({"cpu": "500m"})).unwrap()[0]["status"]["used"]["limits.cpu"], "500m");
+        assert!(create(json!({"cpu": "2"})).unwrap_err().message.contains("exceeded quota: q, requested: limits.cpu=2"));
+        assert!(create(json!({})).unwrap_err().message.contains("must specify limits.cpu for: c"));
     }
 }
