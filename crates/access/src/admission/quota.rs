@@ -25,6 +25,12 @@ const STATED: [&str; 6] = ["cpu", "limits.cpu", "limits.memory", "memory", "requ
 /// Kinds that are counted under their plain plural beside `count/<plural>`.
 const PLAIN_COUNTS: [&str; 7] = ["configmaps", "persistentvolumeclaims", "pods", "replicationcontrollers", "resourcequotas", "secrets", "services"];
 
+/// Follows the name of a DeviceClass in a limit on its devices.
+const DEVICES_SUFFIX: &str = ".deviceclass.resource.k8s.io/devices";
+
+/// The most devices that a ResourceClaim can be allocated, and so the charge for `allocationMode: All`.
+const MAX_DEVICES: i64 = 32;
+
 /// The ledger of a namespace after the write: `{"<uid of a quota>": {"<resource>": "<quantity>"}}`. `ledger` is the one before, `quotas` all
 /// quotas of the namespace; `lookups` must be of the same state. A quota that has no entry, or one for other resources than it limits now,
 /// is counted afresh.
@@ -97,6 +103,7 @@ pub fn counted_resources<'a>(limits: impl Iterator<Item = &'a str>) -> BTreeSet<
             None if PLAIN_COUNTS.contains(&name) => core(name),
             None if name.starts_with("services.") => core("services"),
             None if name == "requests.storage" || name.contains(".storageclass.storage.k8s.io/") => core("persistentvolumeclaims"),
+            None if name.ends_with(DEVICES_SUFFIX) => ("resource.k8s.io".to_owned(), "resourceclaims".to_owned()),
             None => core("pods"),
         })
         .collect()
@@ -192,6 +199,9 @@ pub fn usage(group: &str, resource: &str, object: &Value) -> Resources {
     let mut used = Resources::new();
     let counted = if group.is_empty() { format!("count/{resource}") } else { format!("count/{resource}.{group}") };
     used.insert(counted, one());
+    if (group, resource) == ("resource.k8s.io", "resourceclaims") {
+        used.extend(device_usage(object));
+    }
     if !group.is_empty() {
         return used;
     }
@@ -276,6 +286,21 @@ fn claim_usage(claim: &Value) -> Resources {
     }
     if !class.is_empty() {
         note(format!("{class}.storageclass.storage.k8s.io/persistentvolumeclaims"), one);
+    }
+    used
+}
+
+/// The most devices of each class that a ResourceClaim can get, whichever alternatives the scheduler picks.
+fn device_usage(claim: &Value) -> Resources {
+    let mut used = Resources::new();
+    for request in claim["spec"]["devices"]["requests"].as_array().into_iter().flatten() {
+        let mut largest = Resources::new();
+        for choice in request["firstAvailable"].as_array().into_iter().flatten().chain(request.get("exactly")) {
+            let count = if choice["allocationMode"] == "All" { MAX_DEVICES } else { choice["count"].as_i64().unwrap_or(1) };
+            let name = format!("{}{DEVICES_SUFFIX}", text(choice, "deviceClassName"));
+            resources::raise(&mut largest, &Resources::from([(name, Quantity::new(count, Format::DecimalSi))]));
+        }
+        add(&mut used, &largest);
     }
     used
 }
@@ -509,5 +534,17 @@ mod tests {
         assert_eq!(create(json!({"cpu": "500m"})).unwrap()[0]["status"]["used"]["limits.cpu"], "500m");
         assert!(create(json!({"cpu": "2"})).unwrap_err().message.contains("exceeded quota: q, requested: limits.cpu=2"));
         assert!(create(json!({})).unwrap_err().message.contains("must specify limits.cpu for: c"));
+    }
+
+    #[test]
+    fn a_resource_claim_is_charged_its_largest_alternative_of_each_class() {
+        let devices = |class: &str, count: i64| json!({"deviceClassName": class, "allocationMode": "ExactCount", "count": count});
+        let claim = json!({"spec": {"devices": {"requests": [
+            {"exactly": devices("gpu", 3)},
+            {"firstAvailable": [devices("gpu", 2), devices("gpu", 4), devices("tpu", 1)]},
+            {"exactly": {"deviceClassName": "nic", "allocationMode": "All"}},
+        ]}}});
+        let used = usage("resource.k8s.io", "resourceclaims", &claim);
+        assert_eq!(["gpu", "tpu", "nic"].map(|class| used[&format!("{class}{DEVICES_SUFFIX}")].to_string()), ["7", "1", "32"]);
     }
 }

@@ -26,7 +26,7 @@ pub fn add(sum: &mut Resources, more: &Resources) {
     }
 }
 
-fn raise(top: &mut Resources, other: &Resources) {
+pub(super) fn raise(top: &mut Resources, other: &Resources) {
     for (name, value) in other {
         if top.get(name).is_none_or(|known| known < value) {
             top.insert(name.clone(), value.clone());

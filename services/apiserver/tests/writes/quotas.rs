@@ -79,3 +79,16 @@ async fn huge_pages_can_be_limited_without_the_requests_prefix() {
     large["spec"]["containers"][0]["resources"]["limits"]["hugepages-2Mi"] = json!("4Mi");
     h.post(PODS, &large).await.expect_error(403, "requested: hugepages-2Mi=4Mi");
 }
+
+#[tokio::test]
+async fn devices_of_a_class_are_counted_limited_and_released() {
+    let h = Harness::start().await;
+    let claims = "/apis/resource.k8s.io/v1/namespaces/default/resourceclaims";
+    let request = json!({"name": "r", "exactly": {"deviceClassName": "gpu", "allocationMode": "ExactCount", "count": 2}});
+    let claim = |name: &str| json!({"metadata": {"name": name}, "spec": {"devices": {"requests": [request]}}});
+    h.post(claims, &claim("a")).await.expect(201);
+    h.post(QUOTAS, &json!({"metadata": {"name": "q"}, "spec": {"hard": {"gpu.deviceclass.resource.k8s.io/devices": "3"}}})).await.expect(201);
+    h.post(claims, &claim("b")).await.expect_error(403, "used: gpu.deviceclass.resource.k8s.io/devices=2");
+    h.delete(&format!("{claims}/a")).await.expect(200);
+    h.post(claims, &claim("b")).await.expect(201);
+}
