@@ -70,7 +70,9 @@ pub fn concerns(request: &Request<'_>, new: Option<&Value>) -> bool {
 /// Whether an update keeps all that [`usage`] and [`scope_inputs`] read, which is cheaper to find out than to compute them.
 fn has_same_inputs(request: &Request<'_>, old: &Value, new: &Value) -> bool {
     match (request.group(), request.resource()) {
-        ("", "pods") => old["status"]["phase"] == new["status"]["phase"] && old["spec"] == new["spec"],
+        ("", "pods") => {
+            old["status"]["phase"] == new["status"]["phase"] && old["spec"] == new["spec"] && resources::reported(old).eq(resources::reported(new))
+        }
         ("", "services" | "persistentvolumeclaims") => false,
         _ => true,
     }
@@ -221,7 +223,7 @@ pub fn usage(group: &str, resource: &str, object: &Value) -> Resources {
 fn pod_usage(pod: &Value) -> Resources {
     let overhead = resources::read(&pod["spec"]["overhead"]);
     let with_overhead = |part: &str| {
-        let mut total = resources::of_pod(pod, part);
+        let mut total = resources::held_by_pod(pod, part);
         if part == "requests" {
             add(&mut total, &overhead);
         } else {
@@ -272,7 +274,10 @@ fn service_usage(service: &Value) -> Resources {
 
 fn claim_usage(claim: &Value) -> Resources {
     let one = Quantity::new(1, Format::DecimalSi);
-    let storage = resources::read(&claim["spec"]["resources"]["requests"]).remove("storage");
+    let mut held = resources::read(&claim["spec"]["resources"]["requests"]);
+    // A request can be lowered while the volume is still being expanded to the earlier size (KEP-1790).
+    resources::raise(&mut held, &resources::read(&claim["status"]["allocatedResources"]));
+    let storage = held.remove("storage");
     let class = text(&claim["spec"], "storageClassName");
     let mut used = Resources::new();
     let mut note = |key: String, value: Quantity| {
@@ -546,5 +551,18 @@ mod tests {
         ]}}});
         let used = usage("resource.k8s.io", "resourceclaims", &claim);
         assert_eq!(["gpu", "tpu", "nic"].map(|class| used[&format!("{class}{DEVICES_SUFFIX}")].to_string()), ["7", "1", "32"]);
+    }
+
+    #[test]
+    fn the_larger_of_spec_and_status_is_charged() {
+        for (spec, allocated, actual, expected) in [("1", "1", "3", ["3", "3"]), ("3", "1", "1", ["3", "3"]), ("1", "3", "2", ["3", "2"])] {
+            let mut resized = pod(spec);
+            let actual = json!({"requests": {"cpu": actual}, "limits": {"cpu": actual}});
+            resized["status"] = json!({"containerStatuses": [{"name": "c", "allocatedResources": {"cpu": allocated}, "resources": actual}]});
+            let used = usage("", "pods", &resized);
+            assert_eq!(["requests.cpu", "limits.cpu"].map(|name| used[name].to_string()), expected);
+        }
+        let claim = json!({"spec": {"resources": {"requests": {"storage": "2Gi"}}}, "status": {"allocatedResources": {"storage": "5Gi"}}});
+        assert_eq!(usage("", "persistentvolumeclaims", &claim)["requests.storage"].to_string(), "5Gi");
     }
 }

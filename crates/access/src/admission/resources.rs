@@ -38,7 +38,38 @@ pub(super) fn raise(top: &mut Resources, other: &Resources) {
 /// restart always run on beside everything that starts later (KEP-753). What the pod itself states replaces the sum (KEP-2837).
 /// Overhead is not included.
 pub fn of_pod(pod: &Value, part: &str) -> Resources {
-    let of = |container: &Value| read(&container["resources"][part]);
+    aggregate(pod, part, |container| read(&container["resources"][part]))
+}
+
+/// Like [`of_pod`], with the larger of each container's spec and status: it keeps its resources until the node has resized it (KEP-1287).
+///
+/// Unlike in Kubernetes, the spec also counts while a resize is infeasible. Otherwise the next resize would not be checked against quotas.
+pub(super) fn held_by_pod(pod: &Value, part: &str) -> Resources {
+    let statuses: BTreeMap<&str, &Value> = container_statuses(pod).map(|status| (text(status, "name"), status)).collect();
+    aggregate(pod, part, |container| {
+        let mut held = read(&container["resources"][part]);
+        if let Some(&status) = statuses.get(text(container, "name")) {
+            raise(&mut held, &read(&status["resources"][part]));
+            if part == "requests" {
+                raise(&mut held, &read(&status["allocatedResources"]));
+            }
+        }
+        held
+    })
+}
+
+/// The fields of a pod's status that [`held_by_pod`] reads.
+pub(super) fn reported(pod: &Value) -> impl Iterator<Item = [&Value; 3]> {
+    container_statuses(pod).map(|status| [&status["name"], &status["resources"], &status["allocatedResources"]])
+}
+
+/// The statuses of the containers for which the node reports resources.
+fn container_statuses(pod: &Value) -> impl Iterator<Item = &Value> {
+    let lists = [&pod["status"]["containerStatuses"], &pod["status"]["initContainerStatuses"]];
+    lists.into_iter().filter_map(Value::as_array).flatten().filter(|status| status["resources"].is_object())
+}
+
+fn aggregate(pod: &Value, part: &str, of: impl Fn(&Value) -> Resources) -> Resources {
     let mut total = Resources::new();
     for container in containers(pod, "containers") {
         add(&mut total, &of(container));

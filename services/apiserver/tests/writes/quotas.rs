@@ -92,3 +92,23 @@ async fn devices_of_a_class_are_counted_limited_and_released() {
     h.delete(&format!("{claims}/a")).await.expect(200);
     h.post(claims, &claim("b")).await.expect(201);
 }
+
+#[tokio::test]
+async fn a_downsized_pod_frees_quota_when_the_node_reports_it() {
+    let h = Harness::for_pods().await;
+    add_quota(&h, "q", "requests.cpu", "1500m", scope("NotTerminating")).await;
+    let size = |cpu: &str| json!({"requests": {"cpu": cpu, "memory": "1Mi"}, "limits": {"cpu": cpu, "memory": "1Mi"}});
+    let report = |cpu: &str| {
+        let container = json!({"name": "c", "image": "i", "imageID": "i", "ready": true, "restartCount": 0, "resources": size(cpu)});
+        json!({"status": {"phase": "Running", "containerStatuses": [container]}})
+    };
+    h.post(PODS, &pod("a", "1Mi")).await.expect(201);
+    h.merge(&format!("{PODS}/a/status"), &report("1")).await.expect(200);
+    let mut containers = h.get(&format!("{PODS}/a")).await.body["spec"]["containers"].clone();
+    containers[0]["resources"] = size("500m");
+    h.merge(&format!("{PODS}/a/resize"), &json!({"spec": {"containers": containers}})).await.expect(200);
+    h.post(PODS, &pod("b", "1Mi")).await.expect_error(403, "used: requests.cpu=1,");
+    h.merge(&format!("{PODS}/a/status"), &report("500m")).await.expect(200);
+    assert_eq!(used(&h, "requests.cpu").await, ["500m"]);
+    h.post(PODS, &pod("b", "1Mi")).await.expect(201);
+}
