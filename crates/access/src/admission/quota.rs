@@ -39,7 +39,8 @@ pub fn settle(request: &Request<'_>, new: Option<&Value>, quotas: &[Value], ledg
     for quota in quotas {
         let hard = resources::read(&quota["spec"]["hard"]);
         let entry = resources::read(&ledger[text(&quota["metadata"], "uid")]);
-        let used = if entry.keys().eq(hard.keys()) { entry } else { count(quota, request.attributes.namespace(), lookups) };
+        let is_current = entry.keys().eq(hard.keys()) && !is_undercounted(request, quota, &entry);
+        let used = if is_current { entry } else { count(quota, request.attributes.namespace(), lookups) };
         let mut quota = quota.clone();
         quota["status"] = json!({"hard": hard, "used": used});
         counted.push(quota);
@@ -51,6 +52,13 @@ pub fn settle(request: &Request<'_>, new: Option<&Value>, quotas: &[Value], ledg
         }
     }
     Ok(counted.iter().map(|quota| (text(&quota["metadata"], "uid").to_owned(), quota["status"]["used"].clone())).collect())
+}
+
+/// Whether a ledger entry is less than the stored object alone uses, so that releasing the object would make it negative.
+/// An older release may have charged the object less.
+fn is_undercounted(request: &Request<'_>, quota: &Value, entry: &Resources) -> bool {
+    let Some(old) = request.old.filter(|old| matches(request.group(), request.resource(), quota, old)) else { return false };
+    usage(request.group(), request.resource(), old).iter().any(|(name, used)| entry.get(name).is_some_and(|total| total < used))
 }
 
 /// Whether a write can change what is used at all.

@@ -112,3 +112,17 @@ async fn a_downsized_pod_frees_quota_when_the_node_reports_it() {
     assert_eq!(used(&h, "requests.cpu").await, ["500m"]);
     h.post(PODS, &pod("b", "1Mi")).await.expect(201);
 }
+
+#[tokio::test]
+async fn a_ledger_that_would_become_negative_is_counted_again() {
+    let h = Harness::for_pods().await;
+    add_quota(&h, "q", "requests.cpu", "5", scope("NotTerminating")).await;
+    for name in ["a", "b"] {
+        h.post(PODS, &pod(name, "1Mi")).await.expect(201);
+    }
+    let quota = h.get(&format!("{QUOTAS}/q")).await.body;
+    let uid = quota["metadata"]["uid"].as_str().unwrap();
+    old_records::store(&h, "ranges/quotas/default", json!({uid: {"requests.cpu": "500m"}}).to_string().into()).await;
+    h.delete(&format!("{PODS}/a")).await.expect(200);
+    assert_eq!(used(&h, "requests.cpu").await, ["1"]);
+}
