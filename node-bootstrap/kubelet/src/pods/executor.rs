@@ -34,7 +34,7 @@ use crate::spec::env::{self, Environment};
 use crate::spec::user_namespace::{self, IdRange};
 use crate::spec::{NodeFacts, References, cgroups, container, labels, meta, resources, sandbox};
 use crate::volumes::claims::Claimed;
-use crate::volumes::payload::{Inputs, TokenWish};
+use crate::volumes::payload::{Inputs, Tokens};
 use crate::volumes::{Volumes, image_place, mounts, remove_orphan, sub_path, tear_down};
 
 /// A container gets this long after SIGTERM even if its hook used the grace period up; upstream's minimum.
@@ -227,10 +227,10 @@ impl Executor {
         self.volumes(pod, &ips, &references, &tokens, &claimed).await.map(drop).map_err(failed)
     }
 
-    async fn pod_references(&self, pod: &Pod) -> Result<(References, BTreeMap<TokenWish, String>), String> {
+    async fn pod_references(&self, pod: &Pod) -> Result<(References, Tokens), String> {
         let references = self.references.read(pod).await.map_err(text)?;
-        let tokens = self.references.tokens(pod, self.clock.now()).await.map_err(|error| format!("failed to fetch token: {}", text(error)))?;
-        Ok((references, tokens))
+        let tokens = self.references.tokens(pod, self.clock.now()).await;
+        Ok((references, tokens.into_iter().map(|(wish, token)| (wish, token.map_err(text))).collect()))
     }
 
     /// Makes the volumes and answers where they lie.
@@ -239,7 +239,7 @@ impl Executor {
         pod: &Pod,
         ips: &[String],
         references: &References,
-        tokens: &BTreeMap<TokenWish, String>,
+        tokens: &Tokens,
         claimed: &Claimed,
     ) -> Result<BTreeMap<String, PathBuf>, String> {
         let facts = self.facts.load_full();
@@ -390,7 +390,7 @@ impl Executor {
         let services = services.ok_or_else(|| failed("services have not yet been read at least once, cannot construct envvars".into()))?;
         let (references, tokens) = self.pod_references(pod).await.map_err(&failed)?;
         let ips = pod_ips(runtime, &facts, pod);
-        let claimed = self.references.claimed(pod).await.map_err(&failed)?;
+        let claimed = self.references.last_claimed(pod).await.map_err(&failed)?;
         let volumes = self.volumes(pod, &ips, &references, &tokens, &claimed).await.map_err(&failed)?;
         let files = env_files(wanted, &volumes);
         let inputs = env::Inputs { pod, node: &facts, ips: &ips, references: &references, services: &services, files: &files };

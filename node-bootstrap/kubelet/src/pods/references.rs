@@ -29,6 +29,8 @@ pub(super) struct ReferenceReader {
     objects: Remembered,
     /// By pod uid and wish: the token and when it is to be renewed.
     tokens: Mutex<BTreeMap<TokenKey, (String, Timestamp)>>,
+    /// By pod uid: the last result of `claimed`.
+    claimed: Mutex<BTreeMap<String, Claimed>>,
 }
 
 /// What a pod refers to.
@@ -40,7 +42,7 @@ struct Names {
 
 impl ReferenceReader {
     pub(super) fn new(client: Client) -> Self {
-        Self { objects: Remembered::new(client.clone()), client, tokens: Mutex::default() }
+        Self { objects: Remembered::new(client.clone()), client, tokens: Mutex::default(), claimed: Mutex::default() }
     }
 
     /// Everything that the pod refers to; what does not exist is left out.
@@ -75,7 +77,19 @@ impl ReferenceReader {
             claims::check(pod, volume, &claim, &found)?;
             claimed.insert(volume.name.clone(), found);
         }
+        if !claimed.is_empty() {
+            self.claimed.lock().insert(meta(&pod.metadata.uid).to_owned(), claimed.clone());
+        }
         Ok(claimed)
+    }
+
+    /// The PersistentVolumes that the pod was prepared with. They stay mounted even if a restore removes their claims.
+    pub(super) async fn last_claimed(&self, pod: &Pod) -> Result<Claimed, String> {
+        let known = self.claimed.lock().get(meta(&pod.metadata.uid)).cloned();
+        match known {
+            Some(claimed) => Ok(claimed),
+            None => self.claimed(pod).await,
+        }
     }
 
     async fn claim(&self, pod: &Pod, name: &str) -> Result<Option<PersistentVolumeClaim>, ClientError> {
@@ -92,27 +106,27 @@ impl ReferenceReader {
     }
 
     /// The tokens of the pod's projected volumes, new ones where they are due.
-    pub(super) async fn tokens(&self, pod: &Pod, now: Timestamp) -> Result<BTreeMap<TokenWish, String>, ClientError> {
+    pub(super) async fn tokens(&self, pod: &Pod, now: Timestamp) -> BTreeMap<TokenWish, Result<String, ClientError>> {
         let uid = meta(&pod.metadata.uid);
         let mut tokens = BTreeMap::new();
         for wish in token_wishes(pod) {
             let key = (uid.to_owned(), wish.clone());
             let known = self.tokens.lock().get(&key).cloned();
             let token = match known {
-                Some((token, renew)) if renew > now => token,
+                Some((token, renew)) if renew > now => Ok(token),
                 known => match (self.request(pod, &wish).await, known) {
                     (Ok(token), _) => {
                         let life = Duration::from_secs(u64::try_from(wish.seconds).unwrap_or(0));
                         self.tokens.lock().insert(key, (token.clone(), now.plus((life * 4 / 5).min(TOKEN_KEPT))));
-                        token
+                        Ok(token)
                     }
-                    (Err(error), Some((token, _))) if error.is_unavailable() => token,
-                    (Err(error), _) => return Err(error),
+                    (Err(error), Some((token, _))) if error.is_unavailable() => Ok(token),
+                    (Err(error), _) => Err(error),
                 },
             };
             tokens.insert(wish, token);
         }
-        Ok(tokens)
+        tokens
     }
 
     async fn request(&self, pod: &Pod, wish: &TokenWish) -> Result<String, ClientError> {
@@ -134,6 +148,7 @@ impl ReferenceReader {
 
     pub(super) fn forget(&self, uid: &str) {
         self.objects.forget(uid);
+        self.claimed.lock().remove(uid);
         self.tokens.lock().retain(|(pod, _), _| pod != uid);
     }
 }
@@ -166,6 +181,12 @@ fn names(pod: &Pod) -> Names {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicBool, Ordering};
+
+    use bytes::Bytes;
+    use wheelhouse_client::{ResponseBody, Transport, TransportError, full_body};
+
     use super::*;
 
     #[test]
@@ -178,5 +199,39 @@ mod tests {
         let names = names(&pod);
         assert_eq!(names.config_maps, BTreeSet::from(["m1".to_owned(), "m2".to_owned()]));
         assert_eq!(names.secrets, BTreeSet::from(["s1".to_owned(), "s2".to_owned()]));
+    }
+
+    /// Serves one bound claim and its PersistentVolume until they are removed.
+    #[derive(Default)]
+    struct Api {
+        removed: AtomicBool,
+    }
+
+    #[async_trait::async_trait]
+    impl Transport for Api {
+        async fn send(&self, request: http::Request<Bytes>) -> Result<http::Response<ResponseBody>, TransportError> {
+            let (code, body): (u16, &'static str) = if self.removed.load(Ordering::Relaxed) {
+                (404, r#"{"kind":"Status","apiVersion":"v1","code":404}"#)
+            } else if request.uri().path().ends_with("/pv") {
+                (200, r#"{"kind":"PersistentVolume","apiVersion":"v1","metadata":{"name":"pv"},"spec":{"claimRef":{"uid":"c"}}}"#)
+            } else {
+                (200, r#"{"kind":"PersistentVolumeClaim","apiVersion":"v1","metadata":{"uid":"c"},"spec":{"volumeName":"pv"}}"#)
+            };
+            Ok(http::Response::builder().status(code).body(full_body(body)).unwrap())
+        }
+    }
+
+    #[tokio::test]
+    async fn a_prepared_pod_keeps_the_volume_of_a_removed_claim() {
+        let api = Arc::new(Api::default());
+        let reader = ReferenceReader::new(Client::new(Arc::clone(&api) as Arc<dyn Transport>));
+        let pod: Pod = serde_json::from_value(json!({"metadata": {"namespace": "n", "uid": "pod"},
+            "spec": {"containers": [], "volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": "data"}}]}}))
+        .unwrap();
+        reader.claimed(&pod).await.unwrap();
+        api.removed.store(true, Ordering::Relaxed);
+        assert_eq!(reader.last_claimed(&pod).await.unwrap()["v"].metadata.name.as_deref(), Some("pv"));
+        reader.forget("pod");
+        assert_eq!(reader.last_claimed(&pod).await.unwrap_err(), r#"persistentvolumeclaim "data" not found"#);
     }
 }

@@ -425,7 +425,9 @@ impl Worker {
 
     /// Writes changed ConfigMaps, Secrets, labels and tokens into the pod's files.
     fn refresh(&mut self) {
-        if self.memory.ending.is_some() || !self.memory.prepared {
+        // After an agent restart, a running pod needs new tokens even while one of its claims fails `Prepare`.
+        let has_volumes = self.memory.prepared || self.runtime.ready_sandbox().is_some();
+        if self.memory.ending.is_some() || !has_volumes {
             return;
         }
         if !self.refreshing.is_empty() {

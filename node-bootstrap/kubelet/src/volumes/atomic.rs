@@ -48,6 +48,11 @@ pub fn write(folder: &Path, payload: &Payload, group: Option<u32>, stamp: &str) 
     Ok(true)
 }
 
+/// Whether `folder` has the files of an earlier write.
+pub fn is_written(folder: &Path) -> bool {
+    folder.join(DATA).is_dir()
+}
+
 fn own(path: &Path, mode: u32, group: Option<u32>) -> io::Result<()> {
     if group.is_some() {
         chown(path, None, group)?;

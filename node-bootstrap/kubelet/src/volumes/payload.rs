@@ -27,13 +27,16 @@ pub struct TokenWish {
     pub seconds: i64,
 }
 
+/// Each token of a pod, or why its request failed.
+pub type Tokens = BTreeMap<TokenWish, Result<String, String>>;
+
 /// What files are made of.
 pub struct Inputs<'a> {
     pub pod: &'a Pod,
     pub node: &'a NodeFacts,
     pub ips: &'a [String],
     pub references: &'a References,
-    pub tokens: &'a BTreeMap<TokenWish, String>,
+    pub tokens: &'a Tokens,
 }
 
 /// Whether the volume consists of files that the kubelet writes.
@@ -78,6 +81,7 @@ pub fn files(volume: &Volume, inputs: &Inputs<'_>) -> Result<Payload, ConfigErro
             }
             if let Some(s) = &source.service_account_token {
                 let token = inputs.tokens.get(&wish(s)).ok_or_else(|| ConfigError("failed to fetch token".into()))?;
+                let token = token.as_ref().map_err(|error| ConfigError(format!("failed to fetch token: {error}")))?;
                 // The container's user must be able to read it, others need not.
                 let group = inputs.pod.spec.as_ref().and_then(|spec| spec.security_context.as_ref()).and_then(|context| context.fs_group);
                 let mode = if group.is_some() { 0o640 } else { mode };
@@ -197,7 +201,7 @@ mod tests {
         let map =
             serde_json::from_value(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {}, "data": {"ca.crt": "CA", "other": "x"}})).unwrap();
         let references = References { config_maps: [("kube-root-ca.crt".to_owned(), map)].into(), ..References::default() };
-        let tokens = [(TokenWish { audience: String::new(), seconds: 3607 }, "jwt".to_owned())].into();
+        let tokens = [(TokenWish { audience: String::new(), seconds: 3607 }, Ok("jwt".to_owned()))].into();
         let node = NodeFacts::default();
         let payload = files(&volume, &Inputs { pod: &pod, node: &node, ips: &[], references: &references, tokens: &tokens }).unwrap();
         let all: Vec<String> =

@@ -63,11 +63,14 @@ impl Volumes<'_> {
     }
 
     /// Writes the files of the volumes that have some; for a running pod.
+    /// A volume that fails does not stop the others. Returns the first failure.
     pub fn refresh(&self) -> Result<(), VolumeError> {
+        let mut result = Ok(());
         for volume in self.volumes().filter(|volume| payload::is_payload(volume)) {
-            self.write(volume, &self.place(volume))?;
+            let written = self.write(volume, &self.place(volume));
+            result = result.and(written);
         }
-        Ok(())
+        result
     }
 
     fn place(&self, volume: &Volume) -> PathBuf {
@@ -99,8 +102,11 @@ impl Volumes<'_> {
             } else {
                 self.in_memory(&place, mounted, None).await.map_err(disk)?;
             }
-            self.write(volume, &place)?;
-            return Ok(place);
+            return match self.write(volume, &place) {
+                // A running pod keeps the last files of a deleted source. `refresh` reports the failure.
+                Err(VolumeError::Content { .. }) if !self.first && atomic::is_written(&place) => Ok(place),
+                written => written.map(|()| place),
+            };
         }
         if volume.image.is_some() {
             // Mounted when the first container needs it: the image has to be pulled.
@@ -282,7 +288,12 @@ pub fn part_place(folder: &Path, volume: &str, container: &str, index: usize) ->
 
 #[cfg(test)]
 mod tests {
+    use k8s_openapi::api::core::v1::Pod;
+    use serde_json::{from_value, json};
+    use wheelhouse_base::{Clock, SystemClock};
+
     use super::*;
+    use crate::spec::{NodeFacts, References};
 
     #[test]
     fn an_empty_directory_is_made_once() {
@@ -310,5 +321,39 @@ mod tests {
         }
         remove_orphan(&folder).await.unwrap();
         assert!(!folder.exists());
+    }
+
+    #[tokio::test]
+    async fn a_volume_with_a_deleted_source_keeps_its_files_and_the_others_are_updated() {
+        let folder = tempfile::tempdir().unwrap();
+        let pod: Pod = from_value(json!({"metadata": {}, "spec": {"containers": [], "volumes": [
+            {"name": "map", "configMap": {"name": "old"}},
+            {"name": "secret", "secret": {"secretName": "old"}},
+            {"name": "refused", "projected": {"sources": [{"serviceAccountToken": {"path": "key", "audience": "other"}}]}},
+            {"name": "live", "projected": {"sources": [{"serviceAccountToken": {"path": "key"}}]}}]}}))
+        .unwrap();
+        let tokens: payload::Tokens = payload::token_wishes(&pod).into_iter().zip([Err("forbidden".to_owned()), Ok("new".to_owned())]).collect();
+        let node = NodeFacts::default();
+        let references = References::default();
+        let claimed = BTreeMap::new();
+        let inputs = Inputs { pod: &pod, node: &node, ips: &[], references: &references, tokens: &tokens };
+        let mut volumes = Volumes { folder: folder.path().to_owned(), inputs, claimed: &claimed, first: false, now: SystemClock.now() };
+        assert!(volumes.prepare().await.is_err(), "the volume has no files to keep");
+
+        let places: Vec<PathBuf> = volumes.volumes().map(|volume| volumes.place(volume)).collect();
+        let old = payload::Payload::from([("key".to_owned(), payload::File { bytes: b"old".to_vec(), mode: 0o644 })]);
+        for place in &places {
+            atomic::write(place, &old, None, "1").unwrap();
+        }
+        assert_eq!(volumes.refresh().unwrap_err().to_string(), r#"MountVolume.SetUp failed for volume "map" : configmap "old" not found"#);
+        let contents: Vec<String> = places.iter().map(|place| fs::read_to_string(place.join("key")).unwrap()).collect();
+        assert_eq!(contents, ["old", "old", "old", "new"]);
+
+        // A container restarts. All places count as mounted, so the test needs no tmpfs.
+        for volume in volumes.volumes() {
+            assert_eq!(volumes.one(volume, &places).await.unwrap(), volumes.place(volume));
+        }
+        volumes.first = true;
+        assert!(volumes.prepare().await.is_err(), "a pod that starts needs every source");
     }
 }
