@@ -40,6 +40,10 @@ impl CriError {
         matches!(self, CriError::Refused(status) if status.code() == Code::NotFound)
     }
 
+    pub fn is_timeout(&self) -> bool {
+        matches!(self, CriError::Refused(status) if status.code() == Code::DeadlineExceeded)
+    }
+
     pub fn is_unimplemented(&self) -> bool {
         matches!(self, CriError::Refused(status) if status.code() == Code::Unimplemented)
     }

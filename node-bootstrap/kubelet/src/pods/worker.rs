@@ -25,7 +25,7 @@ use crate::lifecycle::resize::{self, Allocated};
 use crate::lifecycle::{self, Action, Decision, Ending, Memory, Outcome, ProbeFacts, Stage, Why, conditions, status};
 use crate::node::admit;
 use crate::observed::{PodRuntime, State};
-use crate::probes::{self, Count, Kind, Target};
+use crate::probes::{self, Count, Kind, ProbeError, Target};
 use crate::spec::meta;
 
 /// Between looks at a runtime that does not answer, and between writes that fail.
@@ -392,9 +392,14 @@ impl Worker {
             let mut count = Count::default();
             loop {
                 let answer = executor.prober.probe(&target, &probe).await;
+                if let Err(ProbeError::Unknown(why)) = &answer {
+                    executor.note(&pod, EventType::Warning, "Unhealthy", format!("{} probe errored: {why}", kind.name()));
+                    tokio::time::sleep(probes::period(&probe)).await;
+                    continue;
+                }
                 let good = answer.is_ok();
                 shared.note_probe(meta(&pod.metadata.uid), &target.container.name, kind, good);
-                if let Err(why) = answer {
+                if let Err(ProbeError::Failed(why)) = answer {
                     executor.unhealthy(&pod, kind.name(), &why);
                 }
                 if let Some(good) = count.observe(&probe, good)

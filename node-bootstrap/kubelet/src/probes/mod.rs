@@ -8,7 +8,7 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::{Container, Probe};
 
 pub use any::accept_any;
-pub use run::{Prober, Target};
+pub use run::{ProbeError, Prober, Target};
 
 /// What a probe is asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

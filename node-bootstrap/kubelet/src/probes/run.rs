@@ -13,7 +13,7 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use rustls::pki_types::ServerName;
 use tokio::net::TcpStream;
 
-use crate::cri::Runtime;
+use crate::cri::{CriError, Runtime};
 
 /// Of an answer's body; upstream's limit.
 const MAX_BODY: usize = 10 << 10;
@@ -69,6 +69,17 @@ pub struct Target {
     pub pod_ip: Option<IpAddr>,
 }
 
+/// Why a probe did not succeed.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ProbeError {
+    /// The container gave a bad answer, or none in time.
+    #[error("{0}")]
+    Failed(String),
+    /// The probe could not run, so it counts toward neither threshold.
+    #[error("{0}")]
+    Unknown(String),
+}
+
 /// Carries probes and hooks out.
 #[derive(Clone)]
 pub struct Prober {
@@ -83,29 +94,33 @@ impl Prober {
     }
 
     /// `Ok` or why not.
-    pub async fn probe(&self, target: &Target, probe: &Probe) -> Result<(), String> {
+    pub async fn probe(&self, target: &Target, probe: &Probe) -> Result<(), ProbeError> {
         let limit = super::timeout(probe);
         let work = async {
             if let Some(exec) = &probe.exec {
                 self.exec(target, exec, limit).await
             } else if let Some(get) = &probe.http_get {
-                match self.http(target, get, "kube-probe").await? {
+                address(target, get.host.as_deref(), &get.port).map_err(ProbeError::Unknown)?;
+                match self.http(target, get, "kube-probe").await.map_err(ProbeError::Failed)? {
                     200..400 => Ok(()),
-                    status => Err(format!("HTTP probe failed with statuscode: {status}")),
+                    status => Err(ProbeError::Failed(format!("HTTP probe failed with statuscode: {status}"))),
                 }
             } else if let Some(socket) = &probe.tcp_socket {
-                let (host, port) = address(target, socket.host.as_deref(), &socket.port)?;
-                TcpStream::connect((host.as_str(), port)).await.map(drop).map_err(|error| format!("dial tcp {host}:{port}: {error}"))
+                let (host, port) = address(target, socket.host.as_deref(), &socket.port).map_err(ProbeError::Unknown)?;
+                let connected = TcpStream::connect((host.as_str(), port)).await;
+                connected.map(drop).map_err(|error| ProbeError::Failed(format!("dial tcp {host}:{port}: {error}")))
             } else if let Some(grpc) = &probe.grpc {
-                self.grpc(target, u16::try_from(grpc.port).unwrap_or(0), grpc.service.as_deref().unwrap_or_default()).await
+                self.grpc(target, u16::try_from(grpc.port).unwrap_or(0), grpc.service.as_deref().unwrap_or_default())
+                    .await
+                    .map_err(ProbeError::Failed)
             } else {
                 Ok(())
             }
         };
         let limit = if probe.exec.is_some() { limit + Duration::from_secs(1) } else { limit };
         tokio::time::timeout(limit, work).await.unwrap_or_else(|_| match &probe.exec {
-            Some(_) => Err("command timed out: context deadline exceeded".to_owned()),
-            None => Err(format!("timed out after {}s", limit.as_secs())),
+            Some(_) => Err(ProbeError::Failed("command timed out: context deadline exceeded".to_owned())),
+            None => Err(ProbeError::Failed(format!("timed out after {}s", limit.as_secs()))),
         })
     }
 
@@ -113,7 +128,7 @@ impl Prober {
     pub async fn hook(&self, target: &Target, hook: &LifecycleHandler, limit: Duration) -> Result<(), String> {
         let work = async {
             if let Some(exec) = &hook.exec {
-                self.exec(target, exec, limit).await
+                self.exec(target, exec, limit).await.map_err(|error| error.to_string())
             } else if let Some(get) = &hook.http_get {
                 // Whoever answered was told, whatever the answer.
                 self.http(target, get, "kube-lifecycle").await.map(drop)
@@ -127,14 +142,9 @@ impl Prober {
         tokio::time::timeout(limit, work).await.unwrap_or_else(|_| Err("the hook timed out".to_owned()))
     }
 
-    async fn exec(&self, target: &Target, exec: &ExecAction, limit: Duration) -> Result<(), String> {
+    async fn exec(&self, target: &Target, exec: &ExecAction, limit: Duration) -> Result<(), ProbeError> {
         let command = exec.command.clone().unwrap_or_default();
-        match self.runtime.exec_sync(&target.container_id, &command, limit).await {
-            Ok((0, _)) => Ok(()),
-            Ok((code, output)) if output.is_empty() => Err(format!("command exited with {code}")),
-            Ok((_, output)) => Err(output.chars().take(MAX_BODY).collect()),
-            Err(error) => Err(error.to_string()),
-        }
+        exec_result(self.runtime.exec_sync(&target.container_id, &command, limit).await)
     }
 
     /// The status in the end. Follows redirects as long as they stay with the host; one that leads elsewhere is an answer, and a good one.
@@ -210,6 +220,17 @@ impl Prober {
             1 => Ok(()),
             status => Err(format!("service unhealthy (responded with {status})")),
         }
+    }
+}
+
+/// Only the command's exit code or its timeout is a failure of the container.
+fn exec_result(answer: Result<(i32, String), CriError>) -> Result<(), ProbeError> {
+    match answer {
+        Ok((0, _)) => Ok(()),
+        Ok((code, output)) if output.is_empty() => Err(ProbeError::Failed(format!("command exited with {code}"))),
+        Ok((_, output)) => Err(ProbeError::Failed(output.chars().take(MAX_BODY).collect())),
+        Err(error) if error.is_timeout() => Err(ProbeError::Failed(error.to_string())),
+        Err(error) => Err(ProbeError::Unknown(error.to_string())),
     }
 }
 
@@ -319,7 +340,29 @@ mod tests {
         assert!(prober.probe(&target, &closed).await.is_err());
 
         let nobody: Probe = serde_json::from_value(json!({"httpGet": {"port": 1, "path": "/ready"}})).unwrap();
-        let why = prober.probe(&target, &nobody).await.unwrap_err();
+        let why = prober.probe(&target, &nobody).await.unwrap_err().to_string();
         assert!(why.starts_with("Get \"http://127.0.0.1:1/ready\": Connection refused"), "{why}");
+    }
+
+    #[test]
+    fn an_exec_probe_fails_only_by_exit_code_or_timeout() {
+        let refused = |status: tonic::Status| exec_result(Err(status.into()));
+        assert_eq!(exec_result(Ok((0, String::new()))), Ok(()));
+        assert_eq!(exec_result(Ok((1, "down".into()))), Err(ProbeError::Failed("down".into())));
+        assert_eq!(refused(tonic::Status::deadline_exceeded("slow")), Err(ProbeError::Failed("slow".into())));
+        assert_eq!(refused(tonic::Status::unknown("no shim")), Err(ProbeError::Unknown("no shim".into())));
+    }
+
+    #[tokio::test]
+    async fn a_probe_without_a_runtime_or_a_port_is_unknown() {
+        let folder = tempfile::tempdir().unwrap();
+        let prober = Prober::new(Runtime::new(&folder.path().join("absent")), crate::probes::accept_any());
+        let target = Target { container: Container::default(), container_id: String::new(), pod_ip: Some([127, 0, 0, 1].into()) };
+        let exec = json!({"timeoutSeconds": 10, "exec": {"command": ["true"]}});
+        for probe in [exec, json!({"httpGet": {"port": "absent"}}), json!({"tcpSocket": {"port": "absent"}})] {
+            let probe: Probe = serde_json::from_value(probe).unwrap();
+            let answer = prober.probe(&target, &probe).await;
+            assert!(matches!(answer, Err(ProbeError::Unknown(_))), "{answer:?}");
+        }
     }
 }
