@@ -14,6 +14,7 @@ use rustls::pki_types::ServerName;
 use tokio::net::TcpStream;
 
 use crate::cri::{CriError, Runtime};
+use crate::spec::env::Environment;
 
 /// Of an answer's body; upstream's limit.
 const MAX_BODY: usize = 10 << 10;
@@ -98,7 +99,7 @@ impl Prober {
         let limit = super::timeout(probe);
         let work = async {
             if let Some(exec) = &probe.exec {
-                self.exec(target, exec, limit).await
+                self.exec(target, &expanded(exec, &target.container), limit).await
             } else if let Some(get) = &probe.http_get {
                 address(target, get.host.as_deref(), &get.port).map_err(ProbeError::Unknown)?;
                 match self.http(target, get, "kube-probe").await.map_err(ProbeError::Failed)? {
@@ -221,6 +222,15 @@ impl Prober {
             status => Err(format!("service unhealthy (responded with {status})")),
         }
     }
+}
+
+/// Expands `$(NAME)` in a probe's command from the container's literal `env` values. As in Kubernetes, a `valueFrom` variable is empty here.
+fn expanded(exec: &ExecAction, container: &Container) -> ExecAction {
+    let mut environment = Environment::default();
+    for variable in container.env.iter().flatten() {
+        environment.set(&variable.name, variable.value.clone().unwrap_or_default());
+    }
+    ExecAction { command: Some(exec.command.iter().flatten().map(|word| environment.expand(word)).collect()) }
 }
 
 /// Only the command's exit code or its timeout is a failure of the container.
@@ -364,5 +374,15 @@ mod tests {
             let answer = prober.probe(&target, &probe).await;
             assert!(matches!(answer, Err(ProbeError::Unknown(_))), "{answer:?}");
         }
+    }
+
+    #[test]
+    fn an_exec_probe_expands_literal_variables_once() {
+        let container: Container = serde_json::from_value(json!({"name": "c", "env": [
+            {"name": "USER", "value": "shop"}, {"name": "NESTED", "value": "$(USER)"},
+            {"name": "POD", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}]}))
+        .unwrap();
+        let exec: ExecAction = serde_json::from_value(json!({"command": ["-U$(USER)", "$$(USER)", "$(NESTED)", "$(POD)", "$(date)"]})).unwrap();
+        assert_eq!(expanded(&exec, &container).command.unwrap(), ["-Ushop", "$(USER)", "$(USER)", "", "$(date)"]);
     }
 }
