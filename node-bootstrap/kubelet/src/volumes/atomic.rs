@@ -33,6 +33,9 @@ pub fn write(folder: &Path, payload: &Payload, group: Option<u32>, stamp: &str) 
             }
         }
         fs::write(&at, &file.bytes)?;
+        if file.owner.is_some() {
+            chown(&at, file.owner, None)?;
+        }
         // The group reads what the owner may read: the pod's processes come by it.
         let mode = if group.is_some() { file.mode | (file.mode & 0o400) >> 3 } else { file.mode };
         own(&at, mode, group)?;
@@ -107,7 +110,7 @@ mod tests {
     use super::*;
 
     fn payload(files: &[(&str, &str)]) -> Payload {
-        files.iter().map(|(path, text)| ((*path).to_owned(), File { bytes: text.as_bytes().to_vec(), mode: 0o640 })).collect()
+        files.iter().map(|(path, text)| ((*path).to_owned(), File { bytes: text.as_bytes().to_vec(), mode: 0o640, owner: None })).collect()
     }
 
     #[test]

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::{DownwardAPIVolumeFile, KeyToPath, Pod, ServiceAccountTokenProjection, Volume};
 
+use crate::lifecycle::all_containers;
 use crate::spec::{ConfigError, NodeFacts, References, fields, meta};
 
 /// The API's default of `defaultMode`.
@@ -15,6 +16,8 @@ pub const TOKEN_SECONDS: i64 = 3600;
 pub struct File {
     pub bytes: Vec<u8>,
     pub mode: u32,
+    /// The user that owns the file, if not the kubelet's.
+    pub owner: Option<u32>,
 }
 
 /// Files by relative path.
@@ -84,8 +87,13 @@ pub fn files(volume: &Volume, inputs: &Inputs<'_>) -> Result<Payload, ConfigErro
                 let token = token.as_ref().map_err(|error| ConfigError(format!("failed to fetch token: {error}")))?;
                 // The container's user must be able to read it, others need not.
                 let group = inputs.pod.spec.as_ref().and_then(|spec| spec.security_context.as_ref()).and_then(|context| context.fs_group);
-                let mode = if group.is_some() { 0o640 } else { mode };
-                payload.insert(checked(&s.path)?, File { bytes: token.clone().into_bytes(), mode });
+                let owner = common_user(inputs.pod);
+                let mode = match (group, owner) {
+                    (Some(_), _) => 0o640,
+                    (None, Some(_)) => 0o600,
+                    (None, None) => mode,
+                };
+                payload.insert(checked(&s.path)?, File { bytes: token.clone().into_bytes(), mode, owner });
             }
             if source.cluster_trust_bundle.is_some() || source.pod_certificate.is_some() {
                 return Err(ConfigError("projected volumes of trust bundles and pod certificates are not supported by this node".into()));
@@ -93,6 +101,15 @@ pub fn files(volume: &Volume, inputs: &Inputs<'_>) -> Result<Payload, ConfigErro
         }
     }
     Ok(payload)
+}
+
+/// The effective `runAsUser`, if all containers of the pod have the same one.
+fn common_user(pod: &Pod) -> Option<u32> {
+    let spec = pod.spec.as_ref()?;
+    let default = spec.security_context.as_ref().and_then(|context| context.run_as_user);
+    let mut users = all_containers(spec).map(|(container, _)| container.security_context.and_then(|context| context.run_as_user).or(default));
+    let first = users.next()??;
+    if users.all(|user| user == Some(first)) { u32::try_from(first).ok() } else { None }
 }
 
 fn mode(mode: Option<i32>) -> u32 {
@@ -141,7 +158,7 @@ fn select(
 ) -> Result<(), ConfigError> {
     let Some(items) = items.as_ref().filter(|items| !items.is_empty()) else {
         for (key, bytes) in data {
-            payload.insert(checked(key)?, File { bytes, mode: default });
+            payload.insert(checked(key)?, File { bytes, mode: default, owner: None });
         }
         return Ok(());
     };
@@ -149,7 +166,7 @@ fn select(
         match data.get(item.key.as_str()) {
             Some(bytes) => {
                 let mode = item.mode.map_or(default, |own| mode(Some(own)));
-                payload.insert(checked(&item.path)?, File { bytes: bytes.clone(), mode });
+                payload.insert(checked(&item.path)?, File { bytes: bytes.clone(), mode, owner: None });
             }
             None if optional == Some(true) => {}
             None => return Err(ConfigError(format!("{kind} references non-existent config key: {}", item.key))),
@@ -168,7 +185,7 @@ fn downward(payload: &mut Payload, inputs: &Inputs<'_>, items: Option<&[Downward
             String::new()
         };
         let mode = item.mode.map_or(default, |own| mode(Some(own)));
-        payload.insert(checked(&item.path)?, File { bytes: text.into_bytes(), mode });
+        payload.insert(checked(&item.path)?, File { bytes: text.into_bytes(), mode, owner: None });
     }
     Ok(())
 }
@@ -215,5 +232,32 @@ mod tests {
             assert!(checked(bad).is_err(), "{bad}");
         }
         assert!(checked("a/b..c").is_ok());
+    }
+
+    #[test]
+    fn the_mode_and_owner_of_a_token_follow_run_as_user_and_fs_group() {
+        let volume: Volume =
+            serde_json::from_value(json!({"name": "v", "projected": {"sources": [{"serviceAccountToken": {"path": "token"}}]}})).unwrap();
+        let tokens = Tokens::from([(TokenWish { audience: String::new(), seconds: TOKEN_SECONDS }, Ok("jwt".to_owned()))]);
+        let node = NodeFacts::default();
+        let references = References::default();
+        let user = |id: u32| json!({"runAsUser": id});
+        // The security contexts of the pod, its init container and its container.
+        let cases = [
+            ([json!({}), json!({}), json!({})], (0o644, None)),
+            ([user(7), json!({}), json!({})], (0o600, Some(7))),
+            ([user(7), user(8), user(8)], (0o600, Some(8))),
+            ([user(7), user(8), json!({})], (0o644, None)),
+            ([json!({}), user(7), json!({})], (0o644, None)),
+            ([json!({"fsGroup": 9}), json!({}), json!({})], (0o640, None)),
+            ([json!({"fsGroup": 9}), user(7), user(7)], (0o640, Some(7))),
+        ];
+        for (contexts, expected) in cases {
+            let pod: Pod = serde_json::from_value(json!({"metadata": {}, "spec": {"securityContext": contexts[0],
+                "initContainers": [{"name": "i", "securityContext": contexts[1]}], "containers": [{"name": "c", "securityContext": contexts[2]}]}}))
+            .unwrap();
+            let payload = files(&volume, &Inputs { pod: &pod, node: &node, ips: &[], references: &references, tokens: &tokens }).unwrap();
+            assert_eq!((payload["token"].mode, payload["token"].owner), expected, "{contexts:?}");
+        }
     }
 }

@@ -341,7 +341,7 @@ mod tests {
         assert!(volumes.prepare().await.is_err(), "the volume has no files to keep");
 
         let places: Vec<PathBuf> = volumes.volumes().map(|volume| volumes.place(volume)).collect();
-        let old = payload::Payload::from([("key".to_owned(), payload::File { bytes: b"old".to_vec(), mode: 0o644 })]);
+        let old = payload::Payload::from([("key".to_owned(), payload::File { bytes: b"old".to_vec(), mode: 0o644, owner: None })]);
         for place in &places {
             atomic::write(place, &old, None, "1").unwrap();
         }
