@@ -209,6 +209,13 @@ pub fn unverified_client_config(alpn: &[&[u8]]) -> Result<Arc<ClientConfig>, Tls
     Ok(Arc::new(config))
 }
 
+/// Like [`unverified_client_config`], for a client that authenticates with a certificate.
+pub fn unverified_client_config_with_identity(identity: CertificateSlot, alpn: &[&[u8]]) -> Result<Arc<ClientConfig>, TlsError> {
+    let mut config = Arc::unwrap_or_clone(unverified_client_config(alpn)?);
+    config.client_auth_cert_resolver = Arc::new(identity);
+    Ok(Arc::new(config))
+}
+
 /// Accepts every server; for [`shown_certificates`] and [`unverified_client_config`] alone.
 #[derive(Debug)]
 struct AnyServer(Arc<CryptoProvider>);

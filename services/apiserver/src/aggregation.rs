@@ -34,7 +34,6 @@ use wheelhouse_runtime::tls;
 
 use crate::connect::{endpoint_of_service, upgrade};
 use crate::discovery::extra::{ExtraGroup, ExtraGroups};
-use crate::nodes::NodeAccess;
 use crate::nodes::reach::{self, ProxyBody, is_fine, no_body, strip_credentials, strip_hop_by_hop};
 use crate::request::Answer;
 use crate::request::path::RequestInfo;
@@ -113,11 +112,11 @@ impl Backend {
         })
     }
 
-    fn tls(&self, access: &NodeAccess) -> Result<Arc<rustls::ClientConfig>, String> {
+    fn tls(&self, front_proxy: &tls::CertificateSlot) -> Result<Arc<rustls::ClientConfig>, String> {
         let config = if self.unverified {
-            tls::unverified_client_config(&[b"http/1.1"])
+            tls::unverified_client_config_with_identity(front_proxy.clone(), &[b"http/1.1"])
         } else {
-            tls::client_config(&self.authority, Some(access.front_proxy.clone()), &[b"http/1.1"])
+            tls::client_config(&self.authority, Some(front_proxy.clone()), &[b"http/1.1"])
         };
         config.map_err(|error| error.to_string())
     }
@@ -131,7 +130,7 @@ impl Backend {
         let stream = server.nodes().dial(&node, &destination).await.map_err(|error| error.to_string())?;
         let host = format!("{}.{}.svc", self.service, self.namespace);
         let name = ServerName::try_from(host.clone()).map_err(|error| error.to_string())?;
-        let connecting = TlsConnector::from(self.tls(access)?).connect(name, stream);
+        let connecting = TlsConnector::from(self.tls(&access.front_proxy)?).connect(name, stream);
         let stream = tokio::time::timeout(HANDSHAKE, connecting).await.map_err(|_| "no TLS handshake in time")?.map_err(|error| error.to_string())?;
         request.headers_mut().insert(HOST, HeaderValue::try_from(host.as_str()).map_err(|error| error.to_string())?);
         reach::send(access, Box::new(stream), request, &host).await.map_err(|error| error.to_string())
@@ -304,6 +303,8 @@ async fn ask(server: &ApiServer, backend: &Backend, path: &str) -> Option<Value>
 mod tests {
     use super::*;
     use serde_json::json;
+    use wheelhouse_base::{Clock, ClusterId, SystemClock};
+    use wheelhouse_pki::{ClusterBundle, RsaKey, SERVING_LIFE};
 
     #[test]
     fn only_what_has_a_service_is_behind_this_server() {
@@ -338,5 +339,19 @@ mod tests {
         let all = |name: &str| headers.get_all(name).iter().map(|value| value.to_str().unwrap()).collect::<Vec<_>>();
         assert_eq!((all("x-remote-user"), all("x-remote-uid"), all("x-remote-group")), (vec!["u"], vec!["1"], vec!["g", "h"]));
         assert_eq!(all("x-remote-extra-scope%2fx"), ["a", "b"]);
+    }
+
+    #[tokio::test]
+    async fn a_server_with_insecure_skip_tls_verify_receives_the_client_certificate() {
+        let now = SystemClock.now();
+        let bundle = ClusterBundle::create(ClusterId::from_random(7), &RsaKey::generate().unwrap(), now).unwrap();
+        let (certificate, key) = bundle.issue_serving("test", std::net::IpAddr::from([10, 96, 0, 1]), &[], SERVING_LIFE, now).unwrap();
+        let slot = tls::CertificateSlot::from_pem(&certificate, &key).unwrap();
+        let backend = Backend::read(&json!({"spec": {"service": {}, "insecureSkipTLSVerify": true}})).unwrap();
+        let connector = TlsConnector::from(backend.tls(&slot).unwrap());
+        let acceptor = tokio_rustls::TlsAcceptor::from(tls::api_server_config(slot.clone(), &[b"http/1.1"]).unwrap());
+        let (near, far) = tokio::io::duplex(1 << 16);
+        let (_client, server) = tokio::try_join!(connector.connect(ServerName::try_from("pod").unwrap(), near), acceptor.accept(far)).unwrap();
+        assert_eq!(server.get_ref().1.peer_certificates().unwrap()[0].to_vec(), slot.leaf());
     }
 }
