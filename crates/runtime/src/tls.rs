@@ -217,6 +217,8 @@ pub fn unverified_client_config_with_identity(identity: CertificateSlot, alpn: &
 }
 
 /// Accepts every server; for [`shown_certificates`] and [`unverified_client_config`] alone.
+///
+/// Skips the handshake signature too: webpki cannot parse X.509 version 1, and a signature by an unverified key does not authenticate the server.
 #[derive(Debug)]
 struct AnyServer(Arc<CryptoProvider>);
 
@@ -232,25 +234,51 @@ impl rustls::client::danger::ServerCertVerifier for AnyServer {
         Ok(rustls::client::danger::ServerCertVerified::assertion())
     }
 
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls12_signature(message, cert, dss, &self.0.signature_verification_algorithms)
+    fn verify_tls12_signature(&self, _: &[u8], _: &CertificateDer<'_>, _: &DigitallySignedStruct) -> Result<HandshakeSignatureValid, rustls::Error> {
+        Ok(HandshakeSignatureValid::assertion())
     }
 
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls13_signature(message, cert, dss, &self.0.signature_verification_algorithms)
+    fn verify_tls13_signature(&self, _: &[u8], _: &CertificateDer<'_>, _: &DigitallySignedStruct) -> Result<HandshakeSignatureValid, rustls::Error> {
+        Ok(HandshakeSignatureValid::assertion())
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.0.signature_verification_algorithms.supported_schemes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    use rustls::pki_types::ServerName;
+    use tokio_rustls::{TlsAcceptor, TlsConnector};
+
+    use super::*;
+
+    /// Rewrites the version field, because the version that OpenSSL writes depends on its release.
+    fn version_1_certificate() -> CertificateSlot {
+        const VERSION_3: &[u8] = &[0xa0, 3, 2, 1, 2];
+        let arguments = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout - -subj /CN=pod -addext subjectAltName=DNS:pod";
+        let pem = String::from_utf8(Command::new("openssl").args(arguments.split_whitespace()).output().unwrap().stdout).unwrap();
+        let mut key = certified(&pem, &pem).unwrap();
+        let mut der = key.cert[0].to_vec();
+        let field = der.windows(VERSION_3.len()).position(|bytes| bytes == VERSION_3).unwrap();
+        der[field + VERSION_3.len() - 1] = 0;
+        key.cert = vec![CertificateDer::from(der)];
+        CertificateSlot(Arc::new(ArcSwap::from_pointee(key)))
+    }
+
+    #[tokio::test]
+    async fn an_unverified_client_accepts_a_version_1_certificate() {
+        let slot = version_1_certificate();
+        for &version in rustls::ALL_VERSIONS {
+            let builder = ServerConfig::builder_with_provider(provider()).with_protocol_versions(&[version]).unwrap();
+            let acceptor = TlsAcceptor::from(Arc::new(builder.with_no_client_auth().with_cert_resolver(Arc::new(slot.clone()))));
+            let connector = TlsConnector::from(unverified_client_config(&[]).unwrap());
+            let (near, far) = tokio::io::duplex(1 << 16);
+            let (client, _server) = tokio::try_join!(connector.connect(ServerName::try_from("pod").unwrap(), near), acceptor.accept(far)).unwrap();
+            assert_eq!(client.get_ref().1.peer_certificates().unwrap()[0].to_vec(), slot.leaf());
+        }
     }
 }
