@@ -160,6 +160,7 @@ fn in_zone(question: &Query, below: &[String], zone: &Zone, origin: &Origin, mut
         Meaning::NameServer => {
             reply.add_answers(addresses(&question.name, asked, &origin.addresses));
         }
+        Meaning::Addresses(_) if asked == RecordType::SRV => services(question, &zone.all_ports(&below), origin, &mut reply),
         Meaning::Addresses(list) => {
             let mut records = addresses(&question.name, asked, &list);
             // Clients mostly take the first: each is first for some.
@@ -208,7 +209,7 @@ fn services(question: &Query, targets: &[SrvTarget], origin: &Origin, reply: &mu
     for target in targets {
         let Some(name) = origin.absolute(&target.labels) else { continue };
         reply.add_answer(Record::from_rdata(question.name.clone(), TTL, RData::SRV(SRV::new(0, weight, target.port, name.clone()))));
-        if targets.len() <= MAX_ADDITIONAL {
+        if targets.len() <= MAX_ADDITIONAL && reply.additionals.iter().all(|record| record.name != name) {
             let both = [RecordType::A, RecordType::AAAA];
             reply.add_additionals(both.into_iter().flat_map(|kind| addresses(&name, kind, &target.addresses)));
         }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::Service;
+use k8s_openapi::api::core::v1::{Namespace, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use tokio::net::{TcpListener, UdpSocket};
 use tokio::sync::mpsc;
@@ -31,6 +31,7 @@ const STOP_GRACE: Duration = Duration::from_secs(2);
 const BIND_ATTEMPTS: usize = 20;
 const BIND_WAIT: Duration = Duration::from_millis(100);
 
+const NAMESPACES: Resource = Resource { group: "", version: "v1", plural: "namespaces" };
 const SERVICES: Resource = Resource { group: "", version: "v1", plural: "services" };
 const SLICES: Resource = Resource { group: "discovery.k8s.io", version: "v1", plural: "endpointslices" };
 
@@ -72,8 +73,10 @@ pub async fn run(client: Client, config: Config, metrics: &Metrics, mut stop: St
     }
     let (services, mut service_changes) = mpsc::channel(CHANGES);
     let (slices, mut slice_changes) = mpsc::channel(CHANGES);
+    let (namespaces, mut namespace_changes) = mpsc::channel(CHANGES);
     let following = async {
         tokio::join!(
+            follow::<Namespace>(client.clone(), NAMESPACES, ListOptions::default(), namespaces),
             follow::<Service>(client.clone(), SERVICES, ListOptions::default(), services),
             follow::<EndpointSlice>(client.clone(), SLICES, ListOptions::default(), slices),
         )
@@ -83,6 +86,7 @@ pub async fn run(client: Client, config: Config, metrics: &Metrics, mut stop: St
             tokio::select! {
                 Some(change) = service_changes.recv() => learn_service(&server, change),
                 Some(change) = slice_changes.recv() => learn_slice(&server, change),
+                Some(change) = namespace_changes.recv() => learn_namespace(&server, change),
                 else => return,
             }
         }
@@ -106,6 +110,17 @@ async fn bind(address: SocketAddr) -> Result<(UdpSocket, TcpListener), DnsError>
             }
             Err(source) => return Err(DnsError::Listen(address, source)),
         }
+    }
+}
+
+/// The zone does not wait for this list: only names in namespaces without Services depend on it.
+fn learn_namespace(server: &Server, change: Change<Namespace>) {
+    let name = |namespace: &Namespace| namespace.metadata.name.clone().unwrap_or_default();
+    let mut state = server.zone.write();
+    match change {
+        Change::Listed(namespaces) => state.zone.set_namespaces(namespaces.iter().map(name).collect()),
+        Change::Stored(namespace) => state.zone.add_namespace(name(&namespace)),
+        Change::Deleted(namespace) => state.zone.remove_namespace(&name(&namespace)),
     }
 }
 

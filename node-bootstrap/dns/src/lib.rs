@@ -1,7 +1,7 @@
 //! The cluster's DNS, on every node: `cluster.local` from the API, everything else from the node's own resolvers or configured ones, with a cache.
 //!
 //! ```text
-//! Services, EndpointSlices --watch--> Zone
+//! Namespaces, Services, EndpointSlices --watch--> Zone
 //! query (UDP, TCP) --> answer::decide: pure -- in the zone ----------> reply
 //!                                           \- elsewhere --> Cache --> Upstreams --> reply
 //! ```

@@ -34,7 +34,7 @@ pub struct PortRecord {
     pub port: u16,
 }
 
-/// One address behind a headless service. Only those that may be used are kept.
+/// One address behind a service. Only those that may be used are kept.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Endpoint {
     pub address: IpAddr,
@@ -134,6 +134,7 @@ pub enum Meaning {
 /// Everything that the zone's names follow from.
 #[derive(Default)]
 pub struct Zone {
+    namespaces: BTreeSet<String>,
     services: BTreeMap<ServiceName, ServiceRecord>,
     /// By service, then by name of the slice.
     endpoints: BTreeMap<ServiceName, BTreeMap<String, Vec<Endpoint>>>,
@@ -142,6 +143,18 @@ pub struct Zone {
 }
 
 impl Zone {
+    pub fn set_namespaces(&mut self, listed: BTreeSet<String>) {
+        self.namespaces = listed;
+    }
+
+    pub fn add_namespace(&mut self, name: String) {
+        self.namespaces.insert(name);
+    }
+
+    pub fn remove_namespace(&mut self, name: &str) {
+        self.namespaces.remove(name);
+    }
+
     pub fn set_service(&mut self, name: ServiceName, record: Option<ServiceRecord>) {
         self.unindex(&name);
         match record {
@@ -211,7 +224,7 @@ impl Zone {
 
     fn has_namespace(&self, namespace: &str) -> bool {
         let first = ServiceName { namespace: namespace.to_owned(), name: String::new() };
-        self.services.range(first..).next().is_some_and(|(name, _)| name.namespace == namespace)
+        self.namespaces.contains(namespace) || self.services.range(first..).next().is_some_and(|(name, _)| name.namespace == namespace)
     }
 
     /// Names of an address, as labels below the zone.
@@ -243,6 +256,18 @@ impl Zone {
         }
     }
 
+    /// The SRV targets for the bare name of a Service or of one of its endpoints: one for each host and port number, as in CoreDNS.
+    pub fn all_ports(&self, labels: &[&str]) -> Vec<SrvTarget> {
+        let [below @ .., name, namespace, "svc"] = labels else { return Vec::new() };
+        let name = ServiceName { namespace: (*namespace).to_owned(), name: (*name).to_owned() };
+        let Some(record) = self.services.get(&name) else { return Vec::new() };
+        // An endpoint has its own ports, whether or not the Service has a cluster IP.
+        let ports = if below.is_empty() { self.targets(&name, record) } else { self.targets(&name, &ServiceRecord::Headless) };
+        let targets = ports.into_iter().map(|(_, target)| target).filter(|target| below.is_empty() || target.labels == labels);
+        let mut seen = BTreeSet::new();
+        targets.filter(|target| seen.insert((target.labels.clone(), target.port))).collect()
+    }
+
     fn exists(&self, exists: bool) -> Meaning {
         if exists { Meaning::Empty } else { Meaning::Nothing }
     }
@@ -266,7 +291,7 @@ impl Zone {
                     self.targets(name, record).into_iter().filter(|(port, _)| asked(port)).map(|(_, target)| target).collect();
                 if targets.is_empty() { Meaning::Nothing } else { Meaning::Services(targets) }
             }
-            (ServiceRecord::Headless, [label]) => {
+            (_, [label]) => {
                 let addresses: BTreeSet<IpAddr> = self.endpoints_of(name).filter(|e| e.label == *label).map(|e| e.address).collect();
                 if addresses.is_empty() { Meaning::Nothing } else { Meaning::Addresses(addresses.into_iter().collect()) }
             }

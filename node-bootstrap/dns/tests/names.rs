@@ -41,6 +41,13 @@ fn zone() -> Zone {
           ports: [{name: sql, port: 5432, protocol: TCP}],
           endpoints: [{addresses: [10.244.1.2], hostname: db-0}, {addresses: [10.244.2.2]}, {addresses: [10.244.2.3], hostname: db-9, conditions: {ready: false}}]}",
     );
+    slice(
+        &mut zone,
+        "{apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, addressType: IPv4, metadata: {namespace: d, name: web-1, labels: {kubernetes.io/service-name: web}},
+          ports: [{name: http, port: 8080}, {name: dns, port: 8080, protocol: UDP}],
+          endpoints: [{addresses: [10.244.4.2], hostname: web-0}, {addresses: [10.244.4.3]}]}",
+    );
+    zone.add_namespace("plain".to_owned());
     zone
 }
 
@@ -133,6 +140,30 @@ fn services() {
         ("cluster.local.", SOA, "SOA ns.dns.cluster.local. hostmaster.cluster.local. 1 7200 1800 86400 5;"),
         ("ns.dns.cluster.local.", A, "A 10.96.0.10;"),
         ("nothing.cluster.local.", A, "nxdomain"),
+    ];
+    for (name, kind, answer) in expected {
+        assert_eq!(ask(name, kind), answer, "{name} {kind}");
+    }
+}
+
+#[test]
+fn names_beyond_the_specification_are_answered_as_by_coredns() {
+    use RecordType::{A, SRV};
+    assert_eq!(ask("db.d.svc.cluster.local.", SRV), ask("_sql._tcp.db.d.svc.cluster.local.", SRV));
+    let expected = [
+        (
+            "web.d.svc.cluster.local.",
+            SRV,
+            "SRV 0 50 53 web.d.svc.cluster.local.; SRV 0 50 80 web.d.svc.cluster.local.; \
+             +web.d.svc.cluster.local. A 10.96.0.5; +web.d.svc.cluster.local. AAAA fd00:96::5;",
+        ),
+        ("idle.d.svc.cluster.local.", SRV, "nxdomain"),
+        ("web-0.web.d.svc.cluster.local.", A, "A 10.244.4.2;"),
+        ("web-0.web.d.svc.cluster.local.", SRV, "SRV 0 100 8080 web-0.web.d.svc.cluster.local.; +web-0.web.d.svc.cluster.local. A 10.244.4.2;"),
+        ("10-244-4-3.web.d.svc.cluster.local.", A, "A 10.244.4.3;"),
+        ("10-244-4-9.web.d.svc.cluster.local.", A, "nxdomain"),
+        ("10-244-7-9.plain.pod.cluster.local.", A, "A 10.244.7.9;"),
+        ("plain.svc.cluster.local.", A, "nodata"),
     ];
     for (name, kind, answer) in expected {
         assert_eq!(ask(name, kind), answer, "{name} {kind}");
