@@ -1,7 +1,6 @@
 //! `endpointslice-controller`: the pods behind a service, in slices per address family and set of ports.
 //!
-//! Hints follow `spec.trafficDistribution`. Those of the annotation `service.kubernetes.io/topology-mode: Auto` are not given: upstream
-//! also withholds them whenever it knows too little of the zones, and proxies then use every endpoint.
+//! Hints follow `spec.trafficDistribution`. Those of the annotation `service.kubernetes.io/topology-mode: Auto` take precedence.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -14,6 +13,7 @@ use serde_json::{Value, json};
 use super::backends::{self, HEADLESS_LABEL, SERVICES};
 use super::slice_packing::{Identity, Packing, identity, pack};
 use super::slices::{self, MANAGED_BY, PortsKey, SERVICE_NAME, SLICES, deletion, family_of, ports_key};
+use super::topology;
 use super::trigger_time::{self, TriggerTimes};
 use crate::core::pod::state;
 use crate::owned::controller_reference;
@@ -22,11 +22,11 @@ use crate::reconciler::{Context, Reconciler, Trigger};
 use crate::validation::{items, text};
 use crate::view::{Key, ObjectChange, ResourceName, View};
 
-const NODES: ResourceName = ResourceName::new("", "nodes");
+pub(super) const NODES: ResourceName = ResourceName::new("", "nodes");
 const MANAGER: &str = "endpointslice-controller.k8s.io";
-const ZONE: &str = "topology.kubernetes.io/zone";
+pub(super) const ZONE: &str = "topology.kubernetes.io/zone";
 /// Either annotation hands the hints to the topology-aware rules; the first is the older and counts for more.
-const TOPOLOGY_MODES: [&str; 2] = ["service.kubernetes.io/topology-aware-hints", "service.kubernetes.io/topology-mode"];
+pub(super) const TOPOLOGY_MODES: [&str; 2] = ["service.kubernetes.io/topology-aware-hints", "service.kubernetes.io/topology-mode"];
 
 pub struct EndpointSliceController;
 
@@ -61,7 +61,8 @@ impl Reconciler for EndpointSliceController {
                 services.collect::<BTreeSet<_>>().into_iter().collect()
             },
         };
-        vec![Trigger::itself(SERVICES), backends::pod_trigger(), managed, nodes]
+        let capacity = Trigger { resource: NODES, keys: topology::affected_services };
+        vec![Trigger::itself(SERVICES), backends::pod_trigger(), managed, nodes, capacity]
     }
 
     fn reconcile(&self, key: &Key, view: &View, _: &Context<'_>, memory: &mut TriggerTimes) -> Plan {
@@ -127,6 +128,10 @@ impl Sync<'_> {
         plan: &mut Plan,
     ) {
         let mut groups = self.groups(family, pods);
+        if topology::is_auto(&self.service.metadata) {
+            let endpoints = groups.values_mut().flat_map(|group| group.endpoints.values_mut());
+            plan.events.extend(topology::add_hints(self.service, family, existing, endpoints, self.view));
+        }
         let mut by_ports: BTreeMap<PortsKey, Vec<Arc<EndpointSlice>>> = BTreeMap::new();
         for slice in existing {
             by_ports.entry(ports_key(items(&slice.ports))).or_default().push(slice.clone());
@@ -223,9 +228,7 @@ impl Sync<'_> {
     }
 
     fn hints(&self, zone: Option<&str>, node: Option<&str>) -> Option<EndpointHints> {
-        let annotations = self.service.metadata.annotations.as_ref();
-        let mode = TOPOLOGY_MODES.iter().find_map(|name| annotations?.get(*name));
-        if mode.is_some_and(|mode| mode == "Auto" || mode == "auto") {
+        if topology::is_auto(&self.service.metadata) {
             return None;
         }
         let (by_zone, by_node) = match self.spec.traffic_distribution.as_deref() {

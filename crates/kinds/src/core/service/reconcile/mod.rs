@@ -7,6 +7,7 @@ mod endpoints_controller;
 mod repack;
 mod slice_packing;
 mod slices;
+mod topology;
 mod trigger_time;
 
 pub use endpoint_slice_controller::EndpointSliceController;

@@ -177,3 +177,82 @@ fn services_of_others_are_left_alone() {
     let ending = service("").replace(r#""uid":"s""#, r#""uid":"s","deletionTimestamp":"2026-01-01T00:00:00Z""#);
     assert!(plan(&World::new().with(&ending)).is_empty(), "nothing is made for a service that goes");
 }
+
+/// A ready node that is named after its zone.
+fn zone_node(zone: &str, cpu: &str) -> Value {
+    json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": zone, "uid": zone, "labels": {ZONE: zone}},
+        "status": {"allocatable": {"cpu": cpu}, "conditions": [{"type": "Ready", "status": "True"}]}})
+}
+
+/// A Service in mode `Auto`, nodes `a`, `b` and `c` with these CPUs, and a ready pod on the node that each letter of `pods` names.
+fn auto_world(cpus: &[&str], pods: &str) -> World {
+    let annotated = r#""uid":"s","annotations":{"service.kubernetes.io/topology-mode":"Auto"}"#;
+    let mut world = World::new().with(&service("").replace(r#""uid":"s""#, annotated));
+    for (zone, cpu) in ["a", "b", "c"].into_iter().zip(cpus) {
+        world.put(zone_node(zone, cpu));
+    }
+    for (number, node) in pods.chars().enumerate() {
+        let pod = pod(&format!("p{number}"), &format!("10.0.0.{}", number + 10), true, "");
+        world = world.with(&pod.replace(r#""nodeName":"n""#, &format!(r#""nodeName":"{node}""#)));
+    }
+    world
+}
+
+fn hinted_zones(plan: &Plan) -> String {
+    let endpoints = written(plan)["endpoints"].as_array().unwrap();
+    endpoints.iter().filter_map(|endpoint| endpoint["hints"]["forZones"][0]["name"].as_str()).collect()
+}
+
+#[test]
+fn auto_mode_divides_ready_endpoints_by_cpu() {
+    for (cpus, pods, expected) in [
+        (["4", "4"], "ba", "ba"),
+        (["4", "4"], "aaaabbb", "aaaabbb"),
+        (["4", "4"], "aaaaaaaaaaaa", "aaaaaabbbbbb"),
+        (["1500m", "500m"], "aabb", "aaba"),
+    ] {
+        let unready = pod("unready", "10.0.0.1", false, "").replace(r#""nodeName":"n""#, r#""nodeName":"a""#);
+        let world = auto_world(&cpus, pods).with(&unready);
+        let first = plan(&world);
+        assert_eq!(hinted_zones(&first), expected);
+        assert_eq!(first.events[0].reason, "TopologyAwareHintsEnabled");
+        assert!(plan(&carried_out(world, &first)).is_empty());
+    }
+}
+
+#[test]
+fn auto_mode_without_hints_reports_the_reason() {
+    for (world, why) in [
+        (auto_world(&["4"], "aa"), "fewer than two zones have ready nodes"),
+        (auto_world(&["4", "4", "0"], "ab"), "node c has no zone label or no allocatable CPU"),
+        (auto_world(&["4", "4"], "an").with(&NODE.replace("z1", "")), "a ready endpoint has no zone"),
+        (auto_world(&["4", "4"], ""), "too few ready endpoints (0) to balance 2 zones; add replicas"),
+        (auto_world(&["4", "4"], "aab"), "too few ready endpoints (3) to balance 2 zones; add replicas"),
+    ] {
+        let plan = plan(&world);
+        assert_eq!(hinted_zones(&plan), "");
+        assert_eq!(plan.events[0].reason, "TopologyAwareHintsDisabled");
+        assert_eq!(plan.events[0].message, format!("No zone hints for IPv4: {why}"));
+    }
+}
+
+#[test]
+fn a_change_of_capacity_triggers_auto_services_and_a_heartbeat_does_not() {
+    let triggered = |edit: fn(&mut Value)| -> Vec<Key> {
+        let plain = service("").replace(r#""name":"web","namespace":"a","uid":"s""#, r#""name":"plain","namespace":"a","uid":"t""#);
+        let mut world = auto_world(&["4", "4"], "ab").with(&plain);
+        let old = world.view().record(&NODES, &Key::cluster("a")).cloned().unwrap();
+        let mut node = zone_node("a", "4");
+        edit(&mut node);
+        world.put(node);
+        let new = world.view().record(&NODES, &old.key).cloned();
+        let change = ObjectChange { reference: old.reference(), old: Some(old), new };
+        let triggers = EndpointSliceController.triggers().into_iter().filter(|trigger| trigger.resource == NODES);
+        triggers.flat_map(|trigger| (trigger.keys)(world.view(), &change)).collect()
+    };
+    let web = [Key::new("a", "web")];
+    assert!(triggered(|node| node["status"]["conditions"][0]["lastHeartbeatTime"] = json!("2026-01-01T00:05:00Z")).is_empty());
+    assert_eq!(triggered(|node| node["status"]["conditions"][0]["status"] = json!("False")), web);
+    assert_eq!(triggered(|node| node["status"]["allocatable"]["cpu"] = json!("8")), web);
+    assert_eq!(triggered(|node| node["metadata"]["labels"]["node-role.kubernetes.io/control-plane"] = json!("")), web);
+}
