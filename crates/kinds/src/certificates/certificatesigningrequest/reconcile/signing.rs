@@ -57,12 +57,7 @@ fn check(csr: &CertificateSigningRequest) -> Result<(), String> {
     let usages = csr.spec.usages.clone().unwrap_or_default();
     match csr.spec.signer_name.as_str() {
         CLIENT_KUBELET => node_request::client(&request, &usages).map_err(|error| error.to_string()),
-        KUBELET_SERVING => {
-            if csr.spec.username.as_deref() != Some(request.subject.common_name.as_str()) {
-                return Err("subject common name does not match the requestor's user name".to_owned());
-            }
-            node_request::serving(&request, &usages).map_err(|error| error.to_string())
-        }
+        KUBELET_SERVING => node_request::serving(&request, &usages).map_err(|error| error.to_string()),
         CLIENT => {
             let known = ["digital signature", "key encipherment", "client auth"];
             let fits = usages.iter().any(|usage| usage == "client auth") && usages.iter().all(|usage| known.contains(&usage.as_str()));
@@ -98,7 +93,7 @@ mod tests {
     use super::*;
     use crate::reconciler::Reconciler;
     use crate::reconciler::testing::{NOW, World, context};
-    use wheelhouse_pki::{EcKey, Subject};
+    use wheelhouse_pki::{AltName, EcKey, Subject};
 
     fn world(organization: &str, conditions: serde_json::Value) -> World {
         let subject = Subject::new("system:node:vm-1", &[organization]);
@@ -124,6 +119,23 @@ mod tests {
         let plan = SigningController.reconcile(&Key::cluster("c"), world.view(), &cx, &mut ());
         let Operation::Update { subresource: "status", object, .. } = &plan.operations[0] else { panic!() };
         assert_eq!(object["status"]["certificate"], "UEVN");
+    }
+
+    #[test]
+    fn an_approved_serving_request_of_another_user_is_signed_for_server_auth_only() {
+        let subject = Subject::new("system:node:web.ns.svc", &["system:nodes"]);
+        let pem = CertificateRequest::create(&subject, &[AltName::Dns("web.ns.svc".into())], &EcKey::generate().unwrap()).unwrap();
+        let request = ByteString(pem.into_bytes());
+        let plan = |usages: &[&str]| {
+            let object = json!({"apiVersion": "certificates.k8s.io/v1", "kind": "CertificateSigningRequest", "metadata": {"name": "c", "uid": "u"},
+                "spec": {"signerName": KUBELET_SERVING, "username": "admin", "usages": usages, "request": request},
+                "status": {"conditions": [{"type": "Approved", "status": "True"}]}});
+            let world = World::new().with(&object.to_string());
+            SigningController.reconcile(&Key::cluster("c"), world.view(), &context(), &mut ())
+        };
+        let signed = plan(&["digital signature", "server auth"]);
+        assert_eq!((&signed.effects[0].input["server"], &signed.effects[0].input["client"]), (&json!(true), &json!(false)));
+        assert!(plan(&["digital signature", "server auth", "client auth"]).effects.is_empty());
     }
 
     #[test]
