@@ -9,6 +9,9 @@ use crate::request::query::Query;
 use crate::respond::Reply;
 use crate::server::ApiServer;
 
+/// Prefix of the checks that pass once [`bootstrap::run`] has finished. All three paths serve them by name.
+const HOOK: &str = "poststarthook/";
+
 /// A health path: which of the three, and one check alone if it names one.
 pub struct Endpoint<'a> {
     kind: Kind,
@@ -37,7 +40,18 @@ impl Kind {
         match self {
             Kind::Live => &["ping", "log"],
             Kind::Health => &["ping", "log", "etcd"],
-            Kind::Ready => &["ping", "log", "etcd", "poststarthook/bootstrap", "shutdown"],
+            Kind::Ready => &[
+                "ping",
+                "log",
+                "etcd",
+                "poststarthook/bootstrap",
+                "poststarthook/bootstrap-controller",
+                "poststarthook/priority-and-fairness-config-producer",
+                "poststarthook/rbac/bootstrap-roles",
+                "poststarthook/scheduling/bootstrap-system-priority-classes",
+                "poststarthook/start-system-namespaces-controller",
+                "shutdown",
+            ],
         }
     }
 }
@@ -64,7 +78,8 @@ impl<'a> Endpoint<'a> {
 /// `ok`, or which checks failed (500). `verbose` lists them all, `exclude` leaves some out.
 pub async fn answer(server: &ApiServer, endpoint: Endpoint<'_>, query: &Query) -> Reply {
     if let Some(check) = endpoint.check {
-        if !endpoint.kind.checks().contains(&check) {
+        let kind = if check.starts_with(HOOK) { Kind::Ready } else { endpoint.kind };
+        if !kind.checks().contains(&check) {
             return crate::nonresource::page_not_found();
         }
         return match run(server, check).await {
@@ -106,7 +121,7 @@ fn failed(text: String) -> Reply {
 async fn run(server: &ApiServer, check: &str) -> Result<(), String> {
     match check {
         "etcd" => server.storage.store().barrier().await.map(|_| ()).map_err(|error| error.to_string()),
-        "poststarthook/bootstrap" if !bootstrap::is_done(&server.storage.local()) => Err("not finished".into()),
+        _ if check.starts_with(HOOK) && !bootstrap::is_done(&server.storage.local()) => Err("not finished".into()),
         "shutdown" if *server.draining().borrow() => Err("process is shutting down".into()),
         _ => Ok(()),
     }

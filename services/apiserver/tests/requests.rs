@@ -214,6 +214,17 @@ async fn documents_are_served_to_clients_that_do_not_have_them() {
     assert_eq!(h.get("/nowhere").await.text, b"404 page not found\n");
 }
 
+#[tokio::test]
+async fn post_start_hook_checks_pass_after_bootstrap() {
+    let h = Harness::start().await;
+    for path in ["readyz", "healthz", "livez"] {
+        assert_eq!(h.get(&format!("/{path}/poststarthook/rbac/bootstrap-roles")).await.text, b"ok");
+        assert_eq!(h.get(&format!("/{path}/poststarthook/unknown")).await.code, 404);
+    }
+    let report = h.get("/readyz?verbose").await.text;
+    assert!(String::from_utf8_lossy(&report).contains("[+]poststarthook/rbac/bootstrap-roles ok\n"));
+}
+
 /// Recorded from upstream, where the phase that a new claim lacks in the store is written with whatever is written next.
 #[tokio::test]
 async fn the_first_update_of_a_claim_is_a_new_version_and_later_ones_of_nothing_are_not() {
