@@ -36,6 +36,9 @@ pub use paths::returns_deleted;
 
 use crate::types::Schema;
 
+/// The extension that lists a custom resource's selectable fields. Set at the root of [`Resource::props`], it appears on the kind and its list.
+pub const SELECTABLE_FIELDS: &str = "x-kubernetes-selectable-fields";
+
 /// A resource as discovery has it.
 #[derive(Clone, Debug)]
 pub struct Resource {

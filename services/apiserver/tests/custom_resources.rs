@@ -99,6 +99,25 @@ async fn discovery_and_documents_know_custom_kinds() {
 }
 
 #[tokio::test]
+async fn openapi_lists_the_current_selectable_fields() {
+    let h = Harness::start().await;
+    establish(&h).await;
+    for field in ["spec.color", "spec.size"] {
+        let mut versions = definition()["spec"]["versions"].take();
+        versions[0]["selectableFields"][0]["jsonPath"] = json!(format!(".{field}"));
+        let patched = h.merge(&format!("{DEFINITIONS}/things.k.example.com"), &json!({"spec": {"versions": versions}})).await;
+        assert_eq!(patched.code, 200, "{}", patched.body);
+        let v2 = h.get("/openapi/v2").await.body;
+        let v3 = h.get("/openapi/v3/apis/k.example.com/v1").await.body;
+        for schemas in [&v2["definitions"], &v3["components"]["schemas"]] {
+            for kind in ["com.example.k.v1.Thing", "com.example.k.v1.ThingList"] {
+                assert_eq!(schemas[kind]["x-kubernetes-selectable-fields"], json!([{"fieldPath": field}]), "{kind}");
+            }
+        }
+    }
+}
+
+#[tokio::test]
 async fn a_deleted_definition_waits_for_its_finalizer() {
     let h = Harness::start().await;
     establish(&h).await;

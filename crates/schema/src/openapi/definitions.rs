@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 
 use serde_json::{Map, Value, json};
 
-use super::Resource;
 use super::descriptions::{Block, Descriptions};
+use super::{Resource, SELECTABLE_FIELDS};
 use crate::types::{Choice, Field, ListKind, PatchStrategy, Presence, Scalar, Schema, Struct, StructRef};
 
 /// Which OpenAPI the definitions are for.
@@ -116,6 +116,10 @@ impl<'a> Definitions<'a> {
                 _ => {
                     let mut custom = self.custom(name);
                     describe_header(&mut custom, descriptions.get(DESCRIBED));
+                    let resource = self.resources.iter().find(|resource| custom_kind(resource, name).is_some());
+                    if let Some(fields) = resource.and_then(|resource| resource.props.as_ref()?.get(SELECTABLE_FIELDS)) {
+                        custom.insert(SELECTABLE_FIELDS.to_owned(), fields.clone());
+                    }
                     custom
                 }
             },

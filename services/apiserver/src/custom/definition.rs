@@ -85,9 +85,9 @@ impl Definition {
         // Entries come in the order of their versions.
         let mut declared = spec.versions.iter().enumerate();
         let versions = entries_within(&json!({"spec": spec, "status": status}), &schemas, names).into_iter().filter_map(|entry| {
-            let (at, _) = declared.find(|(_, version)| version.name == entry.version)?;
+            let (at, version) = declared.find(|(_, version)| version.name == entry.version)?;
             Some(ServedVersion {
-                description: Description::shared(&entry, &schemas[at], &digests[at], cache),
+                description: Description::shared(&entry, &schemas[at], &digests[at], version.selectable_fields(), cache),
                 list_kind: status["acceptedNames"]["listKind"].as_str().map(str::to_owned),
                 index: storage_index + at,
                 storage_index,
@@ -130,6 +130,14 @@ struct VersionOutline<'a> {
     schema: Option<SchemaText<'a>>,
     #[serde(flatten)]
     rest: Map<String, Value>,
+}
+
+impl VersionOutline<'_> {
+    /// The names that a field selector uses, such as `spec.color`.
+    fn selectable_fields(&self) -> Vec<String> {
+        let fields = self.rest.get("selectableFields").and_then(Value::as_array).into_iter().flatten();
+        fields.filter_map(|field| field["jsonPath"].as_str()).map(|path| path.trim_start_matches('.').to_owned()).collect()
+    }
 }
 
 #[derive(Deserialize)]

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use serde_json::{Value, json};
 use wheelhouse_kinds::apiextensions::customresource::VersionSchema;
 use wheelhouse_kinds::registry::Entry;
-use wheelhouse_schema::openapi::{Addition, Document, Documents, Resource, V3Part};
+use wheelhouse_schema::openapi::{Addition, Document, Documents, Resource, SELECTABLE_FIELDS, V3Part};
 
 use super::CustomResources;
 use super::cache::Cache;
@@ -19,17 +19,19 @@ use crate::discovery::{digest, openapi_names};
 pub struct Description {
     names: Resource,
     schema: Arc<VersionSchema>,
-    /// Of the names and the schema.
+    /// Paths without the leading dot.
+    selectable: Vec<String>,
+    /// Of the fields above.
     digest: String,
     v2: OnceLock<Addition>,
     v3: OnceLock<V3Part>,
 }
 
 impl Description {
-    pub fn shared(entry: &Entry, schema: &Arc<VersionSchema>, schema_digest: &str, cache: &Cache) -> Arc<Self> {
+    pub fn shared(entry: &Entry, schema: &Arc<VersionSchema>, schema_digest: &str, selectable: Vec<String>, cache: &Cache) -> Arc<Self> {
         let names = openapi_names(entry);
-        let digest = digest(format!("{schema_digest}{names:?}").as_bytes());
-        let description = Self { names, schema: Arc::clone(schema), digest: digest.clone(), v2: OnceLock::new(), v3: OnceLock::new() };
+        let digest = digest(format!("{schema_digest}{names:?}{selectable:?}").as_bytes());
+        let description = Self { names, schema: Arc::clone(schema), selectable, digest: digest.clone(), v2: OnceLock::new(), v3: OnceLock::new() };
         cache.descriptions.share(&digest, description)
     }
 
@@ -38,7 +40,15 @@ impl Description {
         if slot.get().is_none() {
             tokio::task::yield_now().await;
         }
-        slot.get_or_init(|| render(Resource { props: Some(self.schema.parse()), ..self.names.clone() }))
+        slot.get_or_init(|| render(Resource { props: Some(self.props()), ..self.names.clone() }))
+    }
+
+    fn props(&self) -> Value {
+        let mut props = self.schema.parse();
+        if props.is_object() && !self.selectable.is_empty() {
+            props[SELECTABLE_FIELDS] = self.selectable.iter().map(|path| json!({"fieldPath": path})).collect();
+        }
+        props
     }
 }
 
