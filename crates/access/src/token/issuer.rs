@@ -36,6 +36,15 @@ pub enum SignatureError {
 
 impl Issuer {
     pub fn sign(&self, claims: &Claims) -> Result<String, jsonwebtoken::errors::Error> {
+        self.sign_claims(claims)
+    }
+
+    /// Signs a token that does not expire, and is valid while the Secret named `secret` contains it.
+    pub fn sign_for_secret(&self, namespace: &str, secret: &str, account: &str, account_uid: &str) -> Result<String, jsonwebtoken::errors::Error> {
+        self.sign_claims(&LegacyClaims::new(namespace, secret, account, account_uid))
+    }
+
+    fn sign_claims(&self, claims: &impl serde::Serialize) -> Result<String, jsonwebtoken::errors::Error> {
         let header = Header { alg: self.signing.public.algorithm, typ: None, kid: Some(self.signing.public.id.clone()), ..Header::default() };
         encode(&header, claims, &self.signing.key)
     }

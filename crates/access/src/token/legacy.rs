@@ -1,10 +1,10 @@
-//! The tokens that Kubernetes writes into Secrets of type `kubernetes.io/service-account-token`. Only imported clusters have them.
+//! The tokens in Secrets of type `kubernetes.io/service-account-token`.
 //!
 //! They have their own issuer and claims, and neither an audience nor an expiry. One is valid while its Secret exists and still contains it.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::{Bound, Claims, Reference};
 use crate::lookups::Lookups;
@@ -14,8 +14,9 @@ pub(crate) const ISSUER: &str = "kubernetes/serviceaccount";
 /// kube-controller-manager sets this label on the Secret of a token that has not been used for a year.
 const INVALID_SINCE: &str = "kubernetes.io/legacy-token-invalid-since";
 
-#[derive(Clone, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct LegacyClaims {
+    iss: String,
     sub: String,
     #[serde(rename = "kubernetes.io/serviceaccount/namespace")]
     namespace: String,
@@ -25,6 +26,19 @@ pub(super) struct LegacyClaims {
     account: String,
     #[serde(rename = "kubernetes.io/serviceaccount/service-account.uid")]
     account_uid: String,
+}
+
+impl LegacyClaims {
+    pub(super) fn new(namespace: &str, secret: &str, account: &str, account_uid: &str) -> Self {
+        Self {
+            iss: ISSUER.to_owned(),
+            sub: format!("system:serviceaccount:{namespace}:{account}"),
+            namespace: namespace.to_owned(),
+            secret: secret.to_owned(),
+            account: account.to_owned(),
+            account_uid: account_uid.to_owned(),
+        }
+    }
 }
 
 impl From<LegacyClaims> for Claims {
