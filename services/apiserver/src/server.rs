@@ -161,6 +161,11 @@ impl ApiServer {
         })
     }
 
+    /// The keys that sign and verify service-account tokens.
+    pub fn token_issuer(&self) -> wheelhouse_access::token::Issuer {
+        self.security.token_issuer()
+    }
+
     /// Ends watches now and connections once their requests are answered. New requests are still answered.
     pub fn drain(&self) {
         self.draining.send_if_modified(|draining| !std::mem::replace(draining, true));

@@ -8,6 +8,7 @@
 //! The reconcilers themselves are pure and live with their kinds; this crate holds the loop around them and the one that spans all kinds
 //! (`garbage_collector`).
 
+pub mod account_token;
 pub mod attach;
 mod backlog;
 pub mod catalog;
@@ -82,6 +83,8 @@ impl Controllers {
         for reconciler in self.reconcilers {
             let (identity, agent) = if reconciler.is_part_of_the_server() {
                 (Identity::loopback(), API_SERVER)
+            } else if let Some(user) = reconciler.acts_as() {
+                (Identity::component(user), reconciler.name())
             } else {
                 (Identity::service_account(reconciler.service_account()), reconciler.name())
             };

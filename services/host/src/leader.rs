@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use wheelhouse_apiserver::{InProcess, bootstrap as kubernetes};
 use wheelhouse_base::{Backoff, Clock, ClusterId, Revision, SystemClock, Term};
 use wheelhouse_client::{Client, ClientError, Identity, PatchKind};
+use wheelhouse_controllers::account_token::TokenController;
 use wheelhouse_controllers::effects::{CertificateEffects, EffectHandler, NoEffects};
 use wheelhouse_controllers::feed::Consumer;
 use wheelhouse_controllers::{Controllers, catalog};
@@ -272,6 +273,9 @@ impl LeaderContext {
                 keys: self.host.key_pool(),
                 clock: Arc::clone(&clock),
             });
+        } else {
+            // Not in the system cluster, where access to Secrets must not yield the token of a fleet controller.
+            reconcilers.push(Arc::new(TokenController { ca: self.replica.bundle().trusted_cas(), issuer: self.replica.server.token_issuer() }));
         }
         match self.replica.bundle().authority() {
             Ok(authority) => {

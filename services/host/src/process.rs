@@ -300,6 +300,7 @@ fn selection(names: &[String]) -> anyhow::Result<Selection> {
     let settings = Settings { base_domain: String::new(), endpoint: String::new(), patience: Patience::default(), has_archive: false };
     let fleet = wheelhouse_fleet::reconcilers(settings);
     known.extend(fleet.iter().map(|r| r.name()));
+    known.push(wheelhouse_controllers::account_token::TokenController::NAME);
     Selection::parse(&names.join(","), &known).context("--controllers")
 }
 

@@ -86,6 +86,11 @@ pub trait Reconciler: Send + Sync + 'static {
         self.name()
     }
 
+    /// The user that it acts as instead of a service account.
+    fn acts_as(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Whether upstream runs it inside the API server, as whose own user it then acts and whose selection of controllers it does not belong to.
     fn is_part_of_the_server(&self) -> bool {
         false
@@ -111,6 +116,9 @@ pub trait Reconciler: Send + Sync + 'static {
 pub trait AnyReconciler: Send + Sync + 'static {
     fn name(&self) -> &'static str;
     fn service_account(&self) -> &'static str;
+    fn acts_as(&self) -> Option<&'static str> {
+        None
+    }
     fn is_part_of_the_server(&self) -> bool;
     fn field_manager(&self) -> Option<&'static str>;
     fn component(&self) -> &'static str;
@@ -126,6 +134,10 @@ impl<R: Reconciler> AnyReconciler for R {
 
     fn service_account(&self) -> &'static str {
         Reconciler::service_account(self)
+    }
+
+    fn acts_as(&self) -> Option<&'static str> {
+        Reconciler::acts_as(self)
     }
 
     fn is_part_of_the_server(&self) -> bool {

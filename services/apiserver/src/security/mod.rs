@@ -271,6 +271,10 @@ impl Security {
         token::request::create(request, body, &self.credentials.current().issuer, &current)
     }
 
+    pub(crate) fn token_issuer(&self) -> token::Issuer {
+        self.credentials.current().issuer.clone()
+    }
+
     /// The audiences of a token whose request names none.
     pub fn audiences(&self) -> Vec<String> {
         self.credentials.current().issuer.audiences.clone()

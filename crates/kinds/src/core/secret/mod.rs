@@ -3,6 +3,7 @@
 //! `type` never changes and says which keys must be there. `stringData` is a convenience for writers: it is folded into `data` before anything
 //! looks at the object, and never stored. Once `immutable` is set, neither the data nor the flag changes again.
 
+pub mod account_token;
 mod backup;
 pub mod bootstrap_token;
 mod columns;
