@@ -2,10 +2,12 @@
 
 use std::collections::HashMap;
 
+use serde_json::Value;
 use wheelhouse_kinds::backup::Rank;
+use wheelhouse_kinds::core::secret::account_token::NAME_ANNOTATION;
 
 use super::state::Stored;
-use crate::stored::Meta;
+use crate::stored::{Meta, metadata_json};
 
 /// Bounds the work for cycles and very long chains of owners. A restore adds a reference to a later object in a second pass.
 const MAX_OWNER_DEPTH: usize = 16;
@@ -30,7 +32,8 @@ pub fn sort(objects: Vec<Stored>) -> Vec<(Stage, Stored)> {
             references.extend(meta.owner_references.into_iter().map(|owner| (index, owner.uid)));
         }
     }
-    let edges: Vec<(usize, usize)> = references.into_iter().filter_map(|(dependent, uid)| Some((dependent, *by_uid.get(&uid)?))).collect();
+    let mut edges: Vec<(usize, usize)> = references.into_iter().filter_map(|(dependent, uid)| Some((dependent, *by_uid.get(&uid)?))).collect();
+    edges.extend(token_edges(&objects));
 
     let mut stages: Vec<Stage> = objects.iter().map(|object| Stage { rank: object.of.backup.rank, depth: 0 }).collect();
     for _ in 0..MAX_OWNER_DEPTH {
@@ -41,4 +44,17 @@ pub fn sort(objects: Vec<Stored>) -> Vec<(Stage, Stored)> {
     let mut sorted: Vec<_> = stages.into_iter().zip(objects).collect();
     sorted.sort_by_key(|(stage, _)| *stage);
     sorted
+}
+
+/// The indexes of each token Secret and its ServiceAccount. An owner can delay the account, and a Secret that came first would be deleted.
+fn token_edges(objects: &[Stored]) -> Vec<(usize, usize)> {
+    let of_kind = |plural: &'static str| objects.iter().enumerate().filter(move |(_, object)| object.of.is("", plural));
+    let accounts: HashMap<_, _> = of_kind("serviceaccounts").map(|(index, account)| ((account.namespace(), account.name()), index)).collect();
+    let mut edges = Vec::new();
+    for (index, secret) in of_kind("secrets") {
+        let metadata: Value = serde_json::from_slice(&metadata_json(&secret.record.value, 0)).unwrap_or_default();
+        let Some(name) = metadata["annotations"][NAME_ANNOTATION].as_str() else { continue };
+        edges.extend(accounts.get(&(secret.namespace(), name)).map(|account| (index, *account)));
+    }
+    edges
 }

@@ -9,6 +9,7 @@ mod held;
 mod reading;
 mod restore;
 mod restore_kinds;
+mod token_secrets;
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -23,6 +24,7 @@ use wheelhouse_apiserver::InProcess;
 use wheelhouse_apiserver::past::{BackupStatus, Past, RecallError, Recalled};
 use wheelhouse_base::{Moment, Point, Revision, SystemClock, Timestamp};
 use wheelhouse_client::Client;
+use wheelhouse_controllers::account_token::TokenController;
 use wheelhouse_controllers::effects::NoEffects;
 use wheelhouse_controllers::{Controllers, catalog};
 use wheelhouse_kinds::registry::{Profile, Registry};
@@ -92,13 +94,15 @@ impl Cluster {
         let history = Arc::new(History { store: Arc::clone(&api.store), recalls: Mutex::default(), delay: Mutex::default() });
         api.server.set_past(history.clone());
         let runs = |name: &str| names == ["*"] || names.contains(&name);
+        let mut reconcilers = catalog::all("ca");
+        reconcilers.push(Arc::new(TokenController { ca: "ca".into(), issuer: api.server.token_issuer() }));
         let controllers = Controllers {
             store: Arc::clone(&api.store),
             registry: Arc::new(Registry::new(Profile::Tenant)),
             client: Client::new(Arc::new(InProcess(Arc::clone(&api.server)))),
             clock: Arc::new(SystemClock),
             effects: Arc::new(NoEffects),
-            reconcilers: catalog::all("ca").into_iter().filter(|known| known.is_part_of_the_server() || runs(known.name())).collect(),
+            reconcilers: reconcilers.into_iter().filter(|known| known.is_part_of_the_server() || runs(known.name())).collect(),
             consumers: Vec::new(),
         };
         tokio::spawn(controllers.prepare().1);

@@ -12,6 +12,7 @@ mod object;
 mod owners;
 mod rules;
 mod services;
+mod tokens;
 mod volumes;
 mod writer;
 

@@ -199,13 +199,15 @@ impl Attempt<'_> {
     fn adapt(&self, live: Option<&Value>) -> Answer<(Value, Outcome)> {
         let of = &self.stored.of;
         let mut object = self.past.clone();
-        let Owners { notes, awaits_owner } = self.restorer.resolve_owners(of, &mut object, &self.snapshot)?;
+        let Owners { mut notes, awaits_owner } = self.restorer.resolve_owners(of, &mut object, &self.snapshot)?;
         match live {
             Some(live) => rules::prepare_update(of, &self.resource, &mut object, live),
             None => rules::prepare_create(of, &mut object, &self.snapshot),
         }
         if of.is("", "services") {
             services::give_up_taken(&mut object, live, self.restorer.replace, &self.snapshot);
+        } else if of.is("", "secrets") {
+            notes.extend(self.restorer.resolve_account(&mut object, live, &self.snapshot)?);
         } else if of.is("", "persistentvolumes") {
             volumes::protect(&mut object, live, &self.snapshot);
         } else if let Some(live) = live.filter(|_| of.is("", "persistentvolumeclaims")) {
