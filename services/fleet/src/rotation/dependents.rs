@@ -5,6 +5,7 @@ use std::time::Duration;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
+use wheelhouse_access::token::Issuer;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::core::secret::bootstrap_token;
 use wheelhouse_kinds::time::api_time;
@@ -62,6 +63,12 @@ pub(super) fn pod_with_token(pod: &Value, active_since: Timestamp, now: Timestam
     depends.then(|| format!("pod {}: its token is renewed by {}", pod_name(pod), api_time(renewed).0))
 }
 
+/// A Secret whose token `old` has signed. Its copies outside the cluster are never renewed.
+pub(super) fn token_secret(secret: &Value, old: &Issuer) -> Option<String> {
+    let namespace = text(&secret["metadata"]["namespace"]);
+    old.verify(&field(secret, "token")).is_ok().then(|| format!("token Secret {namespace}/{}: signed with the old key; replace it", name(secret)))
+}
+
 /// `None` once the credential has expired.
 fn credential(what: &str, id: &str, secret: &Value, expiry_field: &str, now: Timestamp) -> Option<String> {
     let expires = parse(&field(secret, expiry_field));
@@ -111,6 +118,8 @@ fn text(value: &Value) -> &str {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use wheelhouse_access::token::SigningKey;
+    use wheelhouse_pki::EcKey;
 
     use super::*;
 
@@ -130,6 +139,18 @@ mod tests {
         assert_eq!(kubeconfig(&secret, "old", old_since, at("11:00:00")), None);
         secret["data"]["ca"] = STANDARD.encode("old").into();
         assert!(kubeconfig(&secret, "old", old_since, at("11:00:00")).is_some());
+    }
+
+    #[test]
+    fn token_secret_depends_only_on_the_key_that_signed_it() {
+        let [old, other] = [(); 2].map(|()| {
+            let signing = SigningKey::from_pem(EcKey::generate().unwrap().to_pem().as_bytes()).unwrap();
+            Issuer { url: String::new(), audiences: Vec::new(), signing, retired: Vec::new() }
+        });
+        let token = old.sign_for_secret("shop", "ci", "robot", "uid").unwrap();
+        let secret = json!({"metadata": {"name": "ci", "namespace": "shop"}, "data": {"token": STANDARD.encode(token)}});
+        assert_eq!(token_secret(&secret, &old).unwrap(), "token Secret shop/ci: signed with the old key; replace it");
+        assert_eq!(token_secret(&secret, &other), None);
     }
 
     #[test]

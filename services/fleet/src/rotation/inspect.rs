@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use anyhow::Context;
 use serde_json::Value;
+use wheelhouse_access::token::{Issuer, SigningKey};
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Client, ListOptions, kubeconfig};
-use wheelhouse_kinds::core::secret::bootstrap_token;
+use wheelhouse_kinds::core::secret::{bootstrap_token, types};
 use wheelhouse_pki::{CertificateInfo, ClusterBundle, Credential, KeyKind, Kubeconfig, Subject, certificates_from_pem, spki_hash};
 
 use super::dependents;
@@ -55,10 +56,7 @@ impl Inspector<'_> {
     pub async fn dependents(&self, kind: KeyKind, active_since: Timestamp) -> Vec<String> {
         match kind {
             KeyKind::Ca => self.read(self.ca_dependents(active_since)).await,
-            KeyKind::ServiceAccount => {
-                let pods = async { find(&self.client()?, "pods", "", None, |pod| dependents::pod_with_token(pod, active_since, self.now)).await };
-                self.read(pods).await
-            }
+            KeyKind::ServiceAccount => self.read(self.token_dependents(active_since)).await,
             KeyKind::FrontProxyCa | KeyKind::Data => Vec::new(),
         }
     }
@@ -93,6 +91,17 @@ impl Inspector<'_> {
         found.extend(find(&client, "secrets", "kube-system", Some(bootstrap_token::TYPE), token).await?);
         found.extend(find(&client, "nodes", "", None, |node| dependents::node(node, &ca)).await?);
         found.extend(find(&client, "pods", "", None, |pod| dependents::pod_with_ca(pod, active_since)).await?);
+        Ok(found)
+    }
+
+    async fn token_dependents(&self, active_since: Timestamp) -> anyhow::Result<Vec<String>> {
+        let client = self.client()?;
+        let mut found = find(&client, "pods", "", None, |pod| dependents::pod_with_token(pod, active_since, self.now)).await?;
+        if let Some(key) = self.bundle.other_service_account_key() {
+            let old = Issuer { url: String::new(), audiences: Vec::new(), signing: SigningKey::from_pem(key.as_bytes())?, retired: Vec::new() };
+            let token = |secret: &Value| dependents::token_secret(secret, &old);
+            found.extend(find(&client, "secrets", "", Some(types::SERVICE_ACCOUNT_TOKEN), token).await?);
+        }
         Ok(found)
     }
 
