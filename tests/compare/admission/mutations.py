@@ -21,13 +21,16 @@ def _label(value: str) -> str:
     return "Object{metadata: Object.metadata{labels: {'seen': " + value + "}}}"
 
 
+CREATE = Request("POST", "/api/v1/{}/pods", _pod("new"))
+
+
 @dataclass(frozen=True)
 class Case:
-    # ApplyConfigurations. Without any, the case has no policy.
+    # CEL expressions. Without any, the case has no policy.
     mutations: tuple[str, ...]
     resource: str = "pods"
     # Paths have `{}` for the namespace.
-    request: Request = Request("POST", "/api/v1/{}/pods", _pod("new"))
+    request: Request = CREATE
     # The object to compare, if it is not the response.
     result: str = ""
     failure_policy: str = "Fail"
@@ -51,7 +54,7 @@ CASES = {
         ("Object{spec: Object.spec{parts: [Object.spec.parts{name: 'back'}]}}",), "widgets", Request("POST", "/apis/example.test/v1/{}/widgets", WIDGET)
     ),
     "token": Case(
-        ("Object{spec: Object.spec{expirationSeconds: 600}}",),
+        ("[JSONPatch{op: 'replace', path: '/spec/expirationSeconds', value: 600}]",),
         "serviceaccounts/token",
         Request("POST", "/api/v1/{}/serviceaccounts/default/token", {"spec": {"expirationSeconds": 86400}}),
     ),
@@ -86,10 +89,15 @@ def _prepare(client: Client, name: str, case: Case) -> None:
             "matchConstraints": policies.matching(case.resource, "CREATE"),
             "failurePolicy": case.failure_policy,
             "reinvocationPolicy": case.reinvocation,
-            "mutations": [{"patchType": "ApplyConfiguration", "applyConfiguration": {"expression": one}} for one in case.mutations],
+            "mutations": [_mutation(expression) for expression in case.mutations],
         }
         selector = {"matchLabels": {"kubernetes.io/metadata.name": name}}
         policies.install(client, "mutating", name, spec, {"matchResources": {"namespaceSelector": selector}})
+
+
+def _mutation(expression: str) -> Json:
+    patch_type, field = ("JSONPatch", "jsonPatch") if expression.startswith("[") else ("ApplyConfiguration", "applyConfiguration")
+    return {"patchType": patch_type, field: {"expression": expression}}
 
 
 def _result(client: Client, namespace: str, case: Case) -> Json:

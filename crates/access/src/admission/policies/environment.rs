@@ -78,7 +78,7 @@ pub(in crate::admission) fn describe(request: &Request<'_>, matched: Matched, ob
         "kind": kind, "resource": place(&there), "requestKind": request_kind, "requestResource": place(&own),
         "operation": operation, "userInfo": user_info(request.attributes.user), "dryRun": request.dry_run, "options": request.server.options(),
     });
-    let (subresource, namespace) = (request.subresource(), request.attributes.namespace());
+    let (subresource, namespace) = (request.subresource(), if request.is("", "namespaces") { name } else { request.attributes.namespace() });
     for (field, value) in [("name", name), ("namespace", namespace), ("subResource", subresource), ("requestSubResource", subresource)] {
         if !value.is_empty() {
             described[field] = value.into();

@@ -2,8 +2,10 @@
 
 use serde_json::Value;
 use wheelhouse_cel::{Bindings, Budget};
+use wheelhouse_meta::Status;
 use wheelhouse_meta::apply::merge_configuration;
 use wheelhouse_meta::patch::{PatchError, json_patch};
+use wheelhouse_meta::status::StatusCause;
 use wheelhouse_schema::Schema;
 
 use super::{Concerned, Environment, Failure, POLICY_BUDGET, Rules, compile, concerned, each, fails_closed, parameters};
@@ -26,7 +28,7 @@ pub fn mutate(request: &Request<'_>, object: &mut Value, lookups: &dyn Lookups) 
             Ok(source) => source,
             Err(_) if !fails_closed(policy) => continue,
             Err(Failure(message)) => {
-                return Err(request.forbidden(Some(object), format!("policy \"{}\" denied request: {message}", text(&policy["metadata"], "name"))));
+                return Err(refusal(request, object, format!("policy \"{}\" denied request: {message}", text(&policy["metadata"], "name"))));
             }
         };
         for binding in bindings {
@@ -43,13 +45,22 @@ pub fn mutate(request: &Request<'_>, object: &mut Value, lookups: &dyn Lookups) 
                 Err(Failure(message)) if fails_closed(policy) => {
                     let name = |object: &Value| text(&object["metadata"], "name").to_owned();
                     let why = format!("policy '{}' with binding '{}' denied request: {message}", name(policy), name(binding));
-                    return Err(request.forbidden(Some(object), why));
+                    return Err(refusal(request, object, why));
                 }
                 Err(_) => {}
             }
         }
     }
     Ok(())
+}
+
+/// Kubernetes answers 403 with the reason of a 422.
+fn refusal(request: &Request<'_>, object: &Value, why: String) -> Box<Status> {
+    let mut status = request.forbidden(Some(object), &why);
+    status.details.get_or_insert_default().causes.push(StatusCause { message: why.clone(), ..StatusCause::default() });
+    status.reason = "Invalid".to_owned();
+    status.message = why;
+    status
 }
 
 /// One policy with one of its bindings.

@@ -133,12 +133,12 @@ fn admit(world: &MemoryLookups) -> Result<Value, String> {
 #[test]
 fn unknown_param_kind_is_named_unless_failures_are_ignored() {
     let cause = "denied request: failed to configure policy: failed to find resource referenced by paramKind: 'nope.example.org/v1, Kind=Nope'";
-    for (family, subject) in [("validating", "ValidatingAdmissionPolicy 'p'"), ("mutating", "policy \"p\"")] {
+    for (family, subject) in [("validating", "configmaps \"c\" is forbidden: ValidatingAdmissionPolicy 'p'"), ("mutating", "policy \"p\"")] {
         let outcome = |failure_policy: &str| {
             let spec = json!({"paramKind": {"apiVersion": "nope.example.org/v1", "kind": "Nope"}, "failurePolicy": failure_policy});
             admit(&world_with(family, spec, json!({"name": "x", "parameterNotFoundAction": "Deny"})))
         };
-        assert_eq!(outcome("Fail"), Err(format!("configmaps \"c\" is forbidden: {subject} {cause}")));
+        assert_eq!(outcome("Fail"), Err(format!("{subject} {cause}")));
         assert!(outcome("Ignore").is_ok());
     }
 }
