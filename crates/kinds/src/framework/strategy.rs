@@ -51,6 +51,8 @@ pub struct Strategy {
     pub heartbeat_namespace: Option<&'static str>,
     /// The first update of an object gets a new resource version even if it changes nothing.
     pub first_update_writes: bool,
+    /// `prepare_create` extends labels that defaulting has filled in. Labels that the client sent stay as they are.
+    pub keeps_sent_labels: bool,
     /// The name of a large field of `spec`. Server-side apply does not decode it again if it is unchanged.
     pub large_spec_field: Option<&'static str>,
     /// The kind's folder in Kubernetes' etcd, if that is not its plural. Only error messages show it.
@@ -76,6 +78,7 @@ impl Strategy {
         ttl: None,
         heartbeat_namespace: None,
         first_update_writes: false,
+        keeps_sent_labels: false,
         large_spec_field: None,
         etcd_folder: None,
         backup: None,

@@ -110,11 +110,12 @@ impl Replay {
     }
 }
 
-/// Details of the request that defaulting erases but validation errors quote.
+/// Details of the request that defaulting erases but validation needs.
 #[derive(Clone, Default)]
 pub struct AsSent {
     /// The paths of empty lists and maps, each with its JSON.
     empty: Vec<(String, &'static str)>,
+    pub has_labels: bool,
 }
 
 impl AsSent {
@@ -124,7 +125,7 @@ impl AsSent {
     const MAX_KEY_BYTES: usize = 64;
 
     fn of(object: &Value) -> Self {
-        let mut sent = Self::default();
+        let mut sent = Self { empty: Vec::new(), has_labels: object.labels().is_some_and(|labels| !labels.is_empty()) };
         sent.find_empty(&object["spec"], &Path::new("spec"), 1);
         sent
     }

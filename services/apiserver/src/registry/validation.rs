@@ -23,7 +23,11 @@ pub struct Validator<'a> {
 impl Validator<'_> {
     /// Returns the kind's warnings, or fails with 422.
     pub fn validate_create(&self, object: &mut Value, sent: AsSent) -> Answer<Vec<String>> {
+        let own_labels = if sent.has_labels && self.resource.strategy().keeps_sent_labels { object.labels().cloned() } else { None };
         let verdict = self.prepare(object, None);
+        if let Some(labels) = own_labels {
+            object.metadata_mut().insert("labels".into(), Value::Object(labels));
+        }
         let mut errors = meta::check_new(self.resource, object);
         errors.extend(self.cluster.validate(object, None, self.storage));
         errors.extend(sent.restore_values(verdict.errors));

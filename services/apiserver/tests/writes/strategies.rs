@@ -36,3 +36,13 @@ async fn only_kinds_with_a_time_to_live_get_a_store_lease() {
     assert_eq!(ttl("/registry/core/configmaps/default/a"), None);
     assert_eq!(ttl("/registry/core/events/default/a"), Some(3660));
 }
+
+#[tokio::test]
+async fn a_job_gains_the_generated_labels_only_if_it_was_sent_without_labels() {
+    let h = Harness::start().await;
+    let jobs = "/apis/batch/v1/namespaces/default/jobs?dryRun=All";
+    let template = json!({"metadata": {"labels": {"app": "a"}}, "spec": {"restartPolicy": "Never", "containers": [{"name": "c", "image": "i"}]}});
+    let job = |labels: Value| json!({"metadata": {"name": "j", "labels": labels}, "spec": {"template": template}});
+    assert_eq!(h.post(jobs, &job(json!({"app": "a"}))).await.expect(201)["metadata"]["labels"], json!({"app": "a"}));
+    assert_eq!(h.post(jobs, &job(json!({}))).await.expect(201)["metadata"]["labels"]["job-name"], "j");
+}

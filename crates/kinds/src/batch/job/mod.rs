@@ -37,6 +37,7 @@ impl TypedKind for JobKind {
         metadata_on_update: MetadataCheck::Both,
         warnings: Some(warnings::workload::job),
         garbage_collection: GarbageCollection::OrphanDependents { warning: Some(ORPHAN_WARNING) },
+        keeps_sent_labels: true,
         backup: Some(backup::RULES),
         ..Strategy::DEFAULT
     };
