@@ -254,7 +254,7 @@ fn version_priority(group: &str, version: &str) -> i32 {
     match (group, version) {
         ("", _) => 1,
         ("autoscaling", "v2") => 30,
-        ("flowcontrol.apiserver.k8s.io", "v1") => 21,
+        ("flowcontrol.apiserver.k8s.io" | "resource.k8s.io", "v1") => 21,
         (group, _) if group_priority(group) > 1000 => 15,
         _ => CUSTOM,
     }

@@ -20,6 +20,7 @@ pub fn with_nodes(ca: &str, pods: NodeIpamController, grace: Duration) -> Vec<Ar
     };
     vec![
         Arc::new(admissionregistration::validatingadmissionpolicy::reconcile::PolicyStatusController),
+        Arc::new(apiregistration::apiservice::reconcile::AutoRegisterController),
         Arc::new(apiregistration::apiservice::reconcile::AvailableController),
         Arc::new(apiextensions::customresourcedefinition::reconcile::CrdFinalizer),
         Arc::new(apiextensions::customresourcedefinition::reconcile::NamingConditionController),

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "test helpers")]
 
+mod autoregister;
 mod autoscaler;
 #[allow(dead_code, reason = "each test binary uses its part of the harness")]
 use crate::common;

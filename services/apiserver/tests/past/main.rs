@@ -95,6 +95,8 @@ impl Cluster {
         api.server.set_past(history.clone());
         let runs = |name: &str| names == ["*"] || names.contains(&name);
         let mut reconcilers = catalog::all("ca");
+        // Its first writes would race with tests that compare revisions.
+        reconcilers.retain(|known| known.name() != "autoregister-controller");
         reconcilers.push(Arc::new(TokenController { ca: "ca".into(), issuer: api.server.token_issuer() }));
         let controllers = Controllers {
             store: Arc::clone(&api.store),

@@ -14,6 +14,9 @@ pub struct APIServiceKind;
 /// The condition that says whether requests can be answered.
 pub const AVAILABLE: &str = "Available";
 
+/// The label of APIServices that the control plane registers: `onstart` for a built-in group, `true` for a group of CRDs.
+const AUTOMANAGED: &str = "kube-aggregator.kubernetes.io/automanaged";
+
 /// The port of a Service that names none.
 const PORT: i32 = 443;
 
@@ -29,7 +32,7 @@ impl TypedKind for APIServiceKind {
     const STRATEGY: Strategy = Strategy {
         reset_fields: &[("status", METADATA_AND_SPEC)],
         etcd_folder: Some("apiregistration.k8s.io/apiservices"),
-        backup: Some(Backup::intent(Rank::Guard)),
+        backup: Some(Backup::intent(Rank::Guard).except(observed_if_automanaged)),
         ..Strategy::DEFAULT
     };
 
@@ -89,4 +92,12 @@ fn always_available(now: Timestamp) -> APIServiceCondition {
         message: Some("Local APIServices are always available".to_owned()),
         last_transition_time: validation::time(now),
     }
+}
+
+fn is_automanaged(label: Option<&str>) -> bool {
+    matches!(label, Some("onstart" | "true"))
+}
+
+fn observed_if_automanaged(object: &wheelhouse_meta::object::ObjectMeta) -> Option<Meaning> {
+    is_automanaged(object.labels.get(AUTOMANAGED).map(String::as_str)).then_some(Meaning::Observation)
 }

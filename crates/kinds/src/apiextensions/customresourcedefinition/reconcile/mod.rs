@@ -8,4 +8,4 @@ pub use naming_condition_controller::NamingConditionController;
 
 use crate::view::ResourceName;
 
-pub(super) const DEFINITIONS: ResourceName = ResourceName::new("apiextensions.k8s.io", "customresourcedefinitions");
+pub(crate) const DEFINITIONS: ResourceName = ResourceName::new("apiextensions.k8s.io", "customresourcedefinitions");

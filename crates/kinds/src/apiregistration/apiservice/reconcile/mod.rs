@@ -1,5 +1,7 @@
 //! Controllers that are keyed by an APIService.
 
+mod autoregister;
 mod available_controller;
 
+pub use autoregister::AutoRegisterController;
 pub use available_controller::AvailableController;
