@@ -16,6 +16,9 @@ use crate::request::path::RequestInfo;
 /// Upstream's buckets, fewer of them.
 const SECONDS: &[f64] = &[0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1.0, 2.0, 5.0, 15.0, 60.0];
 
+/// Availability rules read the buckets 1, 5 and 30.
+const SLI_SECONDS: &[f64] = &[0.05, 0.1, 0.2, 0.4, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0];
+
 const WAIT_SECONDS: &[f64] = &[0.0, 0.005, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 10.0, 15.0];
 
 /// A tenant may name any number of flow schemas; so many of them are labels, the rest are `other`.
@@ -24,6 +27,8 @@ const MAX_FLOW_NAMES: usize = 100;
 #[derive(Clone, Default)]
 pub struct ServerMetrics {
     metrics: Metrics,
+    /// Series that the host does not export for each of its clusters.
+    tenant_only: Metrics,
     flow_names: Arc<FlowNames>,
 }
 
@@ -60,11 +65,13 @@ impl ServerMetrics {
 
     /// The text of `/metrics`.
     pub fn render(&self) -> String {
-        self.metrics.render()
+        [self.metrics.render(), self.tenant_only.render()].concat()
     }
 
     /// Counts an answered request. `known`: the resource exists, so that its name may be a label.
-    pub fn answered(&self, info: &RequestInfo, known: bool, code: u16, took: Duration) {
+    /// `waited` is the part of `took` that was spent in queues and admission webhooks.
+    pub fn answered(&self, info: &RequestInfo, known: bool, code: u16, took: Duration, waited: Duration) {
+        let scope = scope_label(info);
         let verb = verb_label(info);
         let (group, version, resource, subresource) = if known && info.is_resource {
             (info.group.as_str(), info.version.as_str(), info.resource.as_str(), info.subresource.as_str())
@@ -72,13 +79,24 @@ impl ServerMetrics {
             ("", "", "", "")
         };
         let mut digits = itoa::Buffer::new();
-        let labels =
-            [("verb", verb), ("group", group), ("version", version), ("resource", resource), ("subresource", subresource), ("code", digits.format(code))];
+        let labels = [
+            ("verb", verb),
+            ("group", group),
+            ("version", version),
+            ("resource", resource),
+            ("subresource", subresource),
+            ("scope", scope),
+            ("code", digits.format(code)),
+        ];
         self.metrics.counter("apiserver_request_total", "Requests by verb, resource and HTTP code.", &labels).increment();
         if !info.is_long_running() {
             let labels = [("verb", verb), ("group", group), ("resource", resource)];
             let help = "Time from a request's headers to its response, in seconds.";
             self.metrics.histogram("apiserver_request_duration_seconds", help, SECONDS, &labels).observe(took.as_secs_f64());
+            let labels = [("verb", verb), ("resource", resource), ("scope", scope)];
+            let help = "Time of a request without queueing and admission webhooks, in seconds.";
+            let own_time = took.saturating_sub(waited).as_secs_f64();
+            self.tenant_only.histogram("apiserver_request_sli_duration_seconds", help, SLI_SECONDS, &labels).observe(own_time);
         }
     }
 
@@ -188,5 +206,34 @@ fn verb_label(info: &RequestInfo) -> &'static str {
         "deletecollection" => "DELETECOLLECTION",
         "proxy" => "CONNECT",
         _ => "other",
+    }
+}
+
+fn scope_label(info: &RequestInfo) -> &'static str {
+    if !info.is_resource {
+        ""
+    } else if !info.name.is_empty() || info.verb == "create" {
+        "resource"
+    } else if info.namespace.is_empty() {
+        "cluster"
+    } else {
+        "namespace"
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::request::query::Query;
+
+    #[test]
+    fn the_sli_has_a_scope_and_leaves_out_waiting() {
+        let metrics = ServerMetrics::default();
+        let info = RequestInfo::parse(&http::Method::GET, "/api/v1/namespaces/a/pods", &Query::parse(""));
+        metrics.answered(&info, true, 200, Duration::from_secs(7), Duration::from_secs(4));
+        let page = metrics.render();
+        assert!(page.contains(r#"apiserver_request_sli_duration_seconds_sum{verb="LIST",resource="pods",scope="namespace"} 3"#), "{page}");
+        assert!(page.contains(r#"scope="namespace",code="200"} 1"#), "{page}");
+        assert!(!metrics.all().render().contains("_sli_"));
     }
 }

@@ -317,8 +317,11 @@ impl ApiServer {
         let warnings = std::mem::take(&mut *warnings.lock());
         let (mut response, failure) = self.response(&origin, &parts, answer, warnings).await;
         tracing::Span::current().record("code", response.status().as_u16());
-        let known = info.is_resource && self.catalogue.find(&info.group, &info.version, &info.resource).is_some();
-        self.metrics.answered(&info, known, response.status().as_u16(), began.elapsed());
+        let known = self
+            .catalogue
+            .find(&info.group, &info.version, &info.resource)
+            .is_some_and(|resource| info.subresource.is_empty() || resource.subresource(&info.subresource).is_some());
+        self.metrics.answered(&info, known, response.status().as_u16(), began.elapsed(), trail.waited());
         // `new_v4` would make a system call.
         let mut id = uuid::Uuid::encode_buffer();
         let id = &*uuid::Builder::from_random_bytes(rand::random()).into_uuid().hyphenated().encode_lower(&mut id);
@@ -459,6 +462,7 @@ impl ApiServer {
             return Ok(None);
         }
         let class = incoming.class.get_or_init(|| self.flow.classify(&**self.store(), user, info));
+        let _waiting = incoming.trail.waiting();
         match self.flow.admit(class, self.weight(incoming), &self.metrics).await {
             Ok(permit) => Ok(Some(permit)),
             Err(_) => Err(self.refuse(incoming)),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::time::{Duration, Instant};
 
 use http::{HeaderMap, header};
 use parking_lot::Mutex;
@@ -24,9 +25,31 @@ struct Seen {
     impersonated: Option<Impersonated>,
     decision: Option<Decision>,
     annotations: BTreeMap<String, String>,
+    waited: Duration,
+}
+
+/// Adds its lifetime to the request's waiting time, also if the request times out.
+pub(crate) struct Waiting<'a> {
+    trail: &'a AuditTrail,
+    since: Instant,
+}
+
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        self.trail.0.lock().waited += self.since.elapsed();
+    }
 }
 
 impl AuditTrail {
+    /// Times a wait for a seat or an admission webhook, which the latency SLI leaves out.
+    pub(crate) fn waiting(&self) -> Waiting<'_> {
+        Waiting { trail: self, since: Instant::now() }
+    }
+
+    pub(crate) fn waited(&self) -> Duration {
+        self.0.lock().waited
+    }
+
     pub fn authenticated(&self, user: &User) {
         self.0.lock().user = Some(user.clone());
     }

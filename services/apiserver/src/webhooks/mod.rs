@@ -119,6 +119,7 @@ async fn round(
             continue;
         }
         let Some(asked) = Asked::of(admission, hook, object.as_deref()).await? else { continue };
+        let _waiting = admission.call.trail.waiting();
         let new = asked.change(admission).await?;
         if let (Some(new), Some(object)) = (new, object.as_deref_mut())
             && new != *object
@@ -146,6 +147,7 @@ pub async fn validate(admission: Admission<'_>, object: Option<&Value>) -> Answe
             Err(Refusal::Failed(why)) => asked.passed_over(&why),
         }
     });
+    let _waiting = (!concerned.is_empty()).then(|| admission.call.trail.waiting());
     futures::future::join_all(asking).await.into_iter().collect()
 }
 
