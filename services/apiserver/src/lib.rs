@@ -64,6 +64,7 @@ mod warnings;
 mod watch;
 mod webhooks;
 mod yaml;
+mod zpages;
 
 /// The private parsers, for `tests/fuzz`.
 #[doc(hidden)]

@@ -38,6 +38,8 @@ pub async fn serve(server: &ApiServer, parts: &request::Parts, info: &RequestInf
             return Ok(Reply::ok(media::JSON, body.to_string()));
         }
         "/version" | "/version/" => return Ok(discovery::version()),
+        "/statusz" => return crate::zpages::statusz(server, headers),
+        "/flagz" => return crate::zpages::flagz(server, headers),
         "/metrics" => {
             server.observe();
             return Ok(Reply::ok("text/plain; version=0.0.4; charset=utf-8", server.metrics.render()));

@@ -24,7 +24,7 @@ use tokio::time::Instant;
 use tracing::Instrument;
 use wheelhouse_access::rbac::forbidden;
 use wheelhouse_access::{Decision, User};
-use wheelhouse_base::{Clock, SystemClock};
+use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_client::Identity;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::duration::GoDuration;
@@ -107,6 +107,7 @@ pub struct ApiServer {
     pub(crate) converted: conversion::Cache,
     pub(crate) metrics: ServerMetrics,
     pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) started: Timestamp,
     draining: watch::Sender<bool>,
     flow: FlowControl,
     streams: Account,
@@ -152,6 +153,7 @@ impl ApiServer {
             turns: Turns::default(),
             converted: conversion::Cache::default(),
             metrics,
+            started: clock.now(),
             clock,
             draining: watch::Sender::new(false),
             usage_history: Default::default(),

@@ -281,3 +281,13 @@ async fn unusual_paths_and_options_are_answered_as_upstream_does() {
     let components = h.call("GET", "/api/v1/componentstatuses", Options { accept, ..Options::default() }).await;
     assert_eq!(components.body["rows"][0]["cells"], json!(["controller-manager", "Healthy", "ok", ""]));
 }
+
+#[tokio::test]
+async fn statusz_and_flagz_are_plain_text_unless_their_kind_is_requested() {
+    let h = Harness::start().await;
+    assert!(String::from_utf8(h.get("/flagz").await.text).unwrap().contains("\nservice-cluster-ip-range=10.96.0.0/16\n"));
+    let accept = "application/json;v=v1beta1;g=config.k8s.io;as=Statusz";
+    let status = h.call("GET", "/statusz", Options { accept, ..Options::default() }).await.expect(200);
+    assert_eq!([&status["apiVersion"], &status["emulationVersion"]], ["config.k8s.io/v1beta1", "1.36"]);
+    h.call("GET", "/flagz", Options { accept, ..Options::default() }).await.expect(406);
+}

@@ -57,6 +57,7 @@ impl Documents {
         paths.extend(
             [
                 "/.well-known/openid-configuration",
+                "/flagz",
                 "/healthz",
                 "/livez",
                 "/metrics",
@@ -64,6 +65,7 @@ impl Documents {
                 "/openapi/v3",
                 "/openid/v1/jwks",
                 "/readyz",
+                "/statusz",
                 "/version",
             ]
             .map(str::to_owned),

@@ -156,6 +156,25 @@ fn pick(header: &str, supported: &[&str], transforms: bool) -> Option<Media> {
     })
 }
 
+/// For `/statusz` and `/flagz`: the encoding and version of the structured form, or `None` for plain text.
+pub(crate) fn negotiate_zpage(headers: &HeaderMap, kind: &str) -> Answer<Option<(Encoding, &'static str)>> {
+    let header = accept(headers);
+    for clause in clauses(if header.is_empty() { "*/*" } else { header }) {
+        if matches(clause.kind, "text/plain") {
+            return Ok(None);
+        }
+        let has = |name: &str, value: &str| clause.params.iter().any(|param| param.0 == name && param.1 == value);
+        if has("as", kind)
+            && has("g", "config.k8s.io")
+            && let Some(encoding @ (Encoding::Json | Encoding::Yaml)) = encoding_of(clause.kind)
+            && let Some(version) = ["v1beta1", "v1alpha1"].into_iter().find(|version| has("v", version))
+        {
+            return Ok(Some((encoding, version)));
+        }
+    }
+    Err(Status::not_acceptable(&[JSON, YAML, "text/plain"]).into())
+}
+
 fn encoding_of(media_type: &str) -> Option<Encoding> {
     match media_type {
         JSON => Some(Encoding::Json),
