@@ -45,8 +45,8 @@ pub async fn serve(server: &ApiServer, parts: &request::Parts, info: &RequestInf
             return Ok(Reply::ok("text/plain; version=0.0.4; charset=utf-8", server.metrics.render()));
         }
         crate::usage_history::PATH => return Ok(Reply::ok(media::JSON, server.usage_history.report(&server.store().snapshot()).to_string())),
-        "/openid/v1/jwks" => return Ok(issuer("application/jwk-set+json", server.security.jwks().to_string())),
-        "/.well-known/openid-configuration" => {
+        "/openid/v1/jwks" | "/openid/v1/jwks/" => return Ok(issuer("application/jwk-set+json", server.security.jwks().to_string())),
+        "/.well-known/openid-configuration" | "/.well-known/openid-configuration/" => {
             let host = host(headers, &parts.uri).unwrap_or("kubernetes.default.svc");
             let document = server.security.openid_configuration(&format!("https://{host}/openid/v1/jwks"));
             return Ok(issuer(media::JSON, document.to_string()));

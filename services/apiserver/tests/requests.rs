@@ -204,6 +204,8 @@ async fn documents_are_served_to_clients_that_do_not_have_them() {
         "/",
         "/metrics",
         "/openid/v1/jwks",
+        "/openid/v1/jwks/",
+        "/.well-known/openid-configuration/",
     ] {
         assert_eq!(h.get(path).await.code, 200, "{path}");
     }
