@@ -126,6 +126,7 @@ const PATHS: &[(&str, u16)] = &[
     ("/healthz", 200),
     ("/livez", 200),
     ("/metrics", 403),
+    ("/metrics/slis", 403),
     ("/openapi/v2", 403),
     ("/openapi/v3", 403),
     ("/openid/v1/jwks", 403),

@@ -95,7 +95,9 @@ pub async fn answer(server: &ApiServer, endpoint: Endpoint<'_>, query: &Query) -
             let _ = writeln!(report, "[+]{check} excluded: ok");
             continue;
         }
-        match run(server, check).await {
+        let result = run(server, check).await;
+        server.metrics.health_checked(endpoint.kind.name(), check, result.is_ok());
+        match result {
             Ok(()) => {
                 let _ = writeln!(report, "[+]{check} ok");
             }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use wheelhouse_base::Timestamp;
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::budget::Account;
 use wheelhouse_runtime::metrics::{Counter, Gauge};
@@ -29,6 +30,7 @@ pub struct ServerMetrics {
     metrics: Metrics,
     /// Series that the host does not export for each of its clusters.
     tenant_only: Metrics,
+    health: Metrics,
     flow_names: Arc<FlowNames>,
 }
 
@@ -66,6 +68,19 @@ impl ServerMetrics {
     /// The text of `/metrics`.
     pub fn render(&self) -> String {
         [self.metrics.render(), self.tenant_only.render()].concat()
+    }
+
+    /// The text of `/metrics/slis`.
+    pub fn render_slis(&self, started: Timestamp) -> String {
+        self.health.gauge("process_start_time_seconds", "Start of this replica, in seconds since 1970.", &[]).set(started.as_secs() as f64);
+        self.health.render()
+    }
+
+    /// Records one check of `livez`, `readyz` or `healthz`.
+    pub fn health_checked(&self, endpoint: &str, check: &str, passed: bool) {
+        let labels = [("name", check), ("type", endpoint), ("status", if passed { "success" } else { "error" })];
+        self.health.gauge("kubernetes_healthcheck", "Whether a health check last passed.", &labels[..2]).set(f64::from(u8::from(passed)));
+        self.health.counter("kubernetes_healthchecks_total", "Health checks, by result.", &labels).increment();
     }
 
     /// Counts an answered request. `known`: the resource exists, so that its name may be a label.

@@ -18,6 +18,8 @@ use crate::server::ApiServer;
 /// Verifiers may keep the issuer's documents this long; upstream's value.
 const ISSUER_CACHE: &str = "public, max-age=3600";
 
+const PROMETHEUS: &str = "text/plain; version=0.0.4; charset=utf-8";
+
 /// Answers a path outside the API groups.
 pub async fn serve(server: &ApiServer, parts: &request::Parts, info: &RequestInfo, query: &Query) -> Answer<Reply> {
     let (method, headers, path) = (&parts.method, &parts.headers, info.path.as_str());
@@ -42,8 +44,9 @@ pub async fn serve(server: &ApiServer, parts: &request::Parts, info: &RequestInf
         "/flagz" => return crate::zpages::flagz(server, headers),
         "/metrics" => {
             server.observe();
-            return Ok(Reply::ok("text/plain; version=0.0.4; charset=utf-8", server.metrics.render()));
+            return Ok(Reply::ok(PROMETHEUS, server.metrics.render()));
         }
+        "/metrics/slis" => return Ok(Reply::ok(PROMETHEUS, server.metrics.render_slis(server.started))),
         crate::usage_history::PATH => return Ok(Reply::ok(media::JSON, server.usage_history.report(&server.store().snapshot()).to_string())),
         "/openid/v1/jwks" | "/openid/v1/jwks/" => return Ok(issuer("application/jwk-set+json", server.security.jwks().to_string())),
         "/.well-known/openid-configuration" | "/.well-known/openid-configuration/" => {

@@ -293,3 +293,14 @@ async fn statusz_and_flagz_are_plain_text_unless_their_kind_is_requested() {
     assert_eq!([&status["apiVersion"], &status["emulationVersion"]], ["config.k8s.io/v1beta1", "1.36"]);
     h.call("GET", "/flagz", Options { accept, ..Options::default() }).await.expect(406);
 }
+
+#[tokio::test]
+async fn slis_report_the_results_of_health_checks() {
+    let h = Harness::start().await;
+    h.get("/readyz").await.expect(200);
+    h.server.drain();
+    h.get("/readyz").await.expect(500);
+    let page = String::from_utf8(h.get("/metrics/slis").await.text).unwrap();
+    assert!(page.contains(r#"kubernetes_healthcheck{name="shutdown",type="readyz"} 0"#), "{page}");
+    assert!(page.contains(r#"kubernetes_healthchecks_total{name="ping",type="readyz",status="success"} 2"#), "{page}");
+}

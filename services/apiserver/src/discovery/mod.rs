@@ -61,6 +61,7 @@ impl Documents {
                 "/healthz",
                 "/livez",
                 "/metrics",
+                "/metrics/slis",
                 "/openapi/v2",
                 "/openapi/v3",
                 "/openid/v1/jwks",
