@@ -102,6 +102,8 @@ async fn insert_with_free_name(call: &Call<'_>, sent: Incoming, claimed: Option<
         call.field_manager(&options.manager).update(None, &mut object).await?;
         let valid = prepare(call, object, options.dry_run, name_attempt, None).await?;
         if !options.dry_run && claimed.is_some() {
+            // In Kubernetes this error comes from storage, so a refusal by admission precedes it.
+            Box::pin(decide(call, valid, false, &call.server.storage.local())).await?;
             return Err(Status::plain("resourceVersion should not be set on objects to be created").into());
         }
         match insert(call, &valid, options.dry_run).await {

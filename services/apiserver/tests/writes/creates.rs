@@ -51,3 +51,12 @@ async fn put_and_apply_need_the_create_permission_to_create() {
     h.put(LEASE, &named("a")).await.expect(201);
     write("PATCH", APPLY).await.expect(200);
 }
+
+#[tokio::test]
+async fn validating_admission_precedes_the_check_of_the_resource_version() {
+    let h = Harness::for_pods().await;
+    h.merge(CORE, &json!({"metadata": {"labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})).await.expect(200);
+    let mut pod = pod("a", "1Mi");
+    pod["metadata"]["resourceVersion"] = json!("7");
+    h.post(PODS, &pod).await.expect_error(403, "violates PodSecurity");
+}
