@@ -1,7 +1,9 @@
 //! `validatingadmissionpolicy-status-controller`: says what a policy's expressions get wrong about the kinds that it is about.
 //!
 //! A policy is written before anybody knows its objects' types, so this only warns. Kinds that the constraints name outright are looked at, built-in
-//! ones; wildcards are not.
+//! and custom ones; wildcards are not.
+
+use std::collections::BTreeSet;
 
 use k8s_openapi::api::admissionregistration::v1::{ExpressionWarning, TypeChecking, ValidatingAdmissionPolicy};
 use wheelhouse_cel::check::{Environment, Type, check};
@@ -45,7 +47,7 @@ impl Reconciler for PolicyStatusController {
         if policy.metadata.deletion_timestamp.is_some() || status.observed_generation == policy.metadata.generation {
             return plan;
         }
-        let warnings = warnings(&policy);
+        let warnings = warnings(&policy, view);
         let mut new = (*policy).clone();
         let status = new.status.get_or_insert_default();
         status.observed_generation = policy.metadata.generation;
@@ -56,9 +58,9 @@ impl Reconciler for PolicyStatusController {
     }
 }
 
-fn warnings(policy: &ValidatingAdmissionPolicy) -> Vec<ExpressionWarning> {
+fn warnings(policy: &ValidatingAdmissionPolicy, view: &View) -> Vec<ExpressionWarning> {
     let spec = policy.spec.clone().unwrap_or_default();
-    let targets = targets(policy);
+    let targets = targets(policy, view);
     let mut found = Vec::new();
     let mut about = |expression: &str, field: String| {
         let faults = targets.iter().filter_map(|target| {
@@ -89,14 +91,20 @@ fn environment(policy: &ValidatingAdmissionPolicy, of: &Type) -> Environment {
 }
 
 /// The kinds that the constraints name.
-fn targets(policy: &ValidatingAdmissionPolicy) -> Vec<Target> {
+fn targets(policy: &ValidatingAdmissionPolicy, view: &View) -> Vec<Target> {
     let constraints = policy.spec.as_ref().and_then(|spec| spec.match_constraints.as_ref());
     let mut targets: Vec<Target> = Vec::new();
+    let mut resolved = BTreeSet::new();
     for rule in constraints.map(|c| items(&c.resource_rules)).unwrap_or_default() {
         for group in items(&rule.api_groups) {
             for version in items(&rule.api_versions) {
                 for resource in items(&rule.resources) {
-                    let Some((kind, of)) = types::of_resource(group, version, resource) else { continue };
+                    if resolved.contains(&(group, version, resource)) {
+                        continue;
+                    }
+                    let builtin = types::of_resource(group, version, resource).map(|(kind, of)| (kind.to_owned(), of));
+                    let Some((kind, of)) = builtin.or_else(|| types::of_custom_resource(view, group, version, resource)) else { continue };
+                    resolved.insert((group, version, resource));
                     let version = if group.is_empty() { version.clone() } else { format!("{group}/{version}") };
                     targets.push(Target { name: format!("{version}, Kind={kind}"), of });
                 }
@@ -127,6 +135,22 @@ mod tests {
         let plan = PolicyStatusController.reconcile(&Key::cluster("p"), world.view(), &context(), &mut ());
         let [Operation::Update { object, subresource: "status", .. }] = &plan.operations[..] else { panic!("{plan:?}") };
         object["status"].clone()
+    }
+
+    #[test]
+    fn expressions_are_checked_against_the_schema_of_a_crd() {
+        let world = World::new().with(
+            r#"{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "tabs.x.io", "uid": "d"},
+                "spec": {"group": "x.io", "names": {"plural": "tabs", "kind": "Tab"}, "versions": [{"name": "v1", "served": true,
+                "schema": {"openAPIV3Schema": {"type": "object", "properties": {"count": {"type": "integer"}}}}}]}}"#,
+        );
+        let policy = serde_json::json!({"metadata": {}, "spec": {
+            "matchConstraints": {"resourceRules": [{"apiGroups": ["x.io"], "apiVersions": ["v1"], "resources": ["tabs"]}]},
+            "validations": [{"expression": "object.count > 1 && object.metadata.labels['a'] == 'b'"}, {"expression": "object.count > '1'"}],
+        }});
+        let found = warnings(&serde_json::from_value(policy).unwrap(), world.view());
+        let [only] = &found[..] else { panic!("{found:?}") };
+        assert!(only.warning.starts_with("x.io/v1, Kind=Tab: ") && only.warning.contains("'(int, string)'"), "{only:?}");
     }
 
     #[test]

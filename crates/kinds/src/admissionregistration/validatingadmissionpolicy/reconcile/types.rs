@@ -1,4 +1,4 @@
-//! The types of built-in objects in the expression language.
+//! The types of objects in the expression language.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -7,7 +7,11 @@ use wheelhouse_cel::check::{ObjectType, Type};
 use wheelhouse_cel::names;
 use wheelhouse_schema::{Scalar, Schema};
 
+use crate::apiextensions::customresource::rules;
+use crate::apiextensions::customresourcedefinition::Summary;
+use crate::apiextensions::customresourcedefinition::reconcile::DEFINITIONS;
 use crate::registry::{Profile, Registry};
+use crate::view::{Key, View};
 
 /// How deep a type is followed; below that, anything may stand. Only schemas of schemas are deeper.
 const MAX_DEPTH: usize = 12;
@@ -19,6 +23,20 @@ pub fn of_resource(group: &str, version: &str, plural: &str) -> Option<(&'static
     let kind = kinds.resource(group, version, plural)?.info().kind;
     let known = wheelhouse_schema::catalog().kind(group, version, kind)?;
     Some((kind, of_schema(&known.schema, 0)))
+}
+
+/// The same for a version that a CRD serves.
+pub fn of_custom_resource(view: &View, group: &str, version: &str, plural: &str) -> Option<(String, Type)> {
+    let record = view.record(&DEFINITIONS, &Key::cluster(format!("{plural}.{group}")))?;
+    let summary = Summary::of(record)?;
+    let at = summary.spec.versions.iter().position(|defined| defined.served && defined.name == version)?;
+    let Type::Object(root) = rules::root_type(&record.value()["spec"]["versions"][at]["schema"]["openAPIV3Schema"])? else { return None };
+    // Unlike a CRD's own rules, a policy sees all of the metadata, as in any built-in kind.
+    let (_, Type::Object(builtin)) = of_resource("", "v1", "configmaps")? else { return None };
+    let mut fields = root.fields.clone();
+    fields.insert("metadata".to_owned(), builtin.fields.get("metadata")?.clone());
+    let kind = summary.spec.names.kind.clone();
+    Some((kind.clone(), Type::Object(Arc::new(ObjectType { name: kind, fields, open: false }))))
 }
 
 fn of_schema(schema: &Schema, depth: usize) -> Type {

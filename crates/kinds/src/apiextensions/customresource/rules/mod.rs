@@ -22,6 +22,11 @@ use wheelhouse_cel::Program;
 
 pub use compile::compile;
 
+/// The CEL type of a custom resource with this `openAPIV3Schema`.
+pub(crate) fn root_type(props: &serde_json::Value) -> Option<wheelhouse_cel::check::Type> {
+    types::Declaration::new(props, true).map(|declaration| declaration.of)
+}
+
 /// The rules of one version's schema.
 #[derive(Debug, Default)]
 pub struct Rules(Option<Node>);
