@@ -325,7 +325,7 @@ pub(crate) fn account(user: &str) -> Option<(&str, &str)> {
 }
 
 /// Whether the requestor is a service account whose token names exactly this node.
-fn runs_on(requestor: &User, node: &str) -> bool {
+pub(crate) fn runs_on(requestor: &User, node: &str) -> bool {
     let names = requestor.extra.get("authentication.kubernetes.io/node-name");
     account(&requestor.name).is_some() && names.is_some_and(|names| names.len() == 1 && names[0] == node)
 }

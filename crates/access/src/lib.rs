@@ -12,6 +12,7 @@ pub mod audit;
 pub mod authn;
 pub mod authorizer;
 pub mod bootstrap;
+pub mod claim_status;
 pub mod field_selector;
 pub mod impersonation;
 pub mod lookups;

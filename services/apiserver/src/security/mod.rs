@@ -208,6 +208,7 @@ impl Security {
     /// request is refused.
     pub async fn admit_validating(&self, request: &admission::Request<'_>, object: Option<&Value>, notes: &mut Notes) -> Answer<()> {
         if let Some(object) = object {
+            wheelhouse_access::claim_status::check(request, object, &|asked| self.authorize(asked))?;
             admission::certificates::check(request, object, &|asked| self.authorize(asked))?;
         }
         let validate = |lookups: &SnapshotLookups, notes: &mut Notes| {

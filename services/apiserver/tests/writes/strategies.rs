@@ -46,3 +46,26 @@ async fn a_job_gains_the_generated_labels_only_if_it_was_sent_without_labels() {
     assert_eq!(h.post(jobs, &job(json!({"app": "a"}))).await.expect(201)["metadata"]["labels"], json!({"app": "a"}));
     assert_eq!(h.post(jobs, &job(json!({}))).await.expect(201)["metadata"]["labels"]["job-name"], "j");
 }
+
+#[tokio::test]
+async fn the_scheduler_and_the_claim_controller_allocate_but_do_not_report_on_devices() {
+    let h = Harness::start().await;
+    let claims = "/apis/resource.k8s.io/v1/namespaces/default/resourceclaims";
+    let spec = json!({"devices": {"requests": [{"name": "r", "exactly": {"deviceClassName": "c"}}]}});
+    h.post(claims, &json!({"metadata": {"name": "a"}, "spec": spec})).await.expect(201);
+    let path = format!("{claims}/a/status");
+    let result = json!({"request": "r", "driver": "example.com", "pool": "p", "device": "d"});
+    let report = json!({"devices": [{"driver": "example.com", "pool": "p", "device": "d"}]});
+    for name in ["system:kube-scheduler", "system:serviceaccount:kube-system:resource-claim-controller"] {
+        let patch = async |status: Value| {
+            let body = json!({"status": status}).to_string();
+            let user = Some(wheelhouse_client::Identity { user: name.into(), groups: Vec::new() });
+            h.call("PATCH", &path, Options { content_type: MERGE, body: body.as_bytes(), user, ..Options::default() }).await
+        };
+        patch(json!({"allocation": {"devices": {"results": [result]}}})).await.expect(200);
+        patch(report.clone()).await.expect_error(422, r#"resource="resourceclaims/driver", verb="[arbitrary-node:patch]""#);
+        h.merge(&path, &json!({"status": report})).await.expect(200);
+        patch(json!({"reservedFor": [{"resource": "pods", "name": "p", "uid": "u"}]})).await.expect(200);
+        patch(json!({"allocation": null, "reservedFor": null, "devices": null})).await.expect(200);
+    }
+}
