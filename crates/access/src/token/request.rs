@@ -43,6 +43,10 @@ pub fn create(request: TokenRequest<'_>, mut body: Value, issuer: &Issuer, looku
     check_names(request, &body)?;
     let account = lookups.identity("", "serviceaccounts", request.namespace, request.name);
     let account = account.ok_or_else(|| Status::not_found(&GroupResource::new("", "serviceaccounts"), request.name))?;
+    if let Some(uid) = body["metadata"]["uid"].as_str().filter(|uid| !uid.is_empty() && *uid != account.uid) {
+        let why = format!("the UID in the token request ({uid}) does not match the UID of the service account ({})", account.uid);
+        return Err(Box::new(Status::conflict(&GroupResource::new("authentication.k8s.io", "TokenRequest"), request.name, why)));
+    }
     fill(request, &mut body, &account.uid, issuer);
     let asked = body["spec"]["expirationSeconds"].as_i64().unwrap_or(DEFAULT_EXPIRATION);
     check_lifetime(asked)?;

@@ -60,3 +60,12 @@ async fn validating_admission_precedes_the_check_of_the_resource_version() {
     pod["metadata"]["resourceVersion"] = json!("7");
     h.post(PODS, &pod).await.expect_error(403, "violates PodSecurity");
 }
+
+#[tokio::test]
+async fn a_token_request_with_another_uid_conflicts() {
+    let h = Harness::start().await;
+    let account = h.post(&format!("{CORE}/serviceaccounts"), &named("a")).await.expect(201);
+    let path = format!("{CORE}/serviceaccounts/a/token");
+    h.post(&path, &json!({"metadata": {"uid": account["metadata"]["uid"]}})).await.expect(201);
+    h.post(&path, &json!({"metadata": {"uid": "old"}})).await.expect_error(409, "the UID in the token request (old) does not match");
+}
