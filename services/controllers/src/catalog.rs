@@ -5,15 +5,16 @@ use std::time::Duration;
 
 use wheelhouse_kinds::core::node::reconcile::{NodeIpamController, NodeLifecycleController};
 use wheelhouse_kinds::reconciler::AnyReconciler;
+use wheelhouse_pki::AltName;
 
 /// [`with_nodes`] for a cluster with the default pod range, whose nodes may be silent for the default time.
 pub fn all(ca: &str) -> Vec<Arc<dyn AnyReconciler>> {
-    with_nodes(ca, NodeIpamController::default(), NodeLifecycleController::default().grace)
+    with_nodes(ca, NodeIpamController::default(), NodeLifecycleController::default().grace, Vec::new())
 }
 
 /// Every cluster's controllers, in no particular order. `ca` is the PEM of the cluster's CA, `pods` allocates from its pod range, and a node that is
-/// silent for `grace` is not ready.
-pub fn with_nodes(ca: &str, pods: NodeIpamController, grace: Duration) -> Vec<Arc<dyn AnyReconciler>> {
+/// silent for `grace` is not ready. `server_names` are those of the API server's certificate.
+pub fn with_nodes(ca: &str, pods: NodeIpamController, grace: Duration, server_names: Vec<AltName>) -> Vec<Arc<dyn AnyReconciler>> {
     use wheelhouse_kinds::certificates::certificatesigningrequest::reconcile as csr;
     use wheelhouse_kinds::{
         admissionregistration, apiextensions, apiregistration, apps, autoscaling, batch, core, flowcontrol, networking, policy, rbac, storage,
@@ -65,7 +66,7 @@ pub fn with_nodes(ca: &str, pods: NodeIpamController, grace: Duration) -> Vec<Ar
         Arc::new(crate::resource_claim::ResourceClaimController),
         Arc::new(crate::resource_claim::DeviceTaintEvictionController),
         Arc::new(crate::garbage_collector::GarbageCollector),
-        Arc::new(csr::ApprovingController),
+        Arc::new(csr::Approver { server_names }),
         Arc::new(csr::SigningController),
         Arc::new(csr::CleanerController),
         Arc::new(crate::resource_quota::ResourceQuotaController),

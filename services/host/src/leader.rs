@@ -263,7 +263,8 @@ impl LeaderContext {
 
     fn controllers(&self) -> Controllers {
         let clock: Arc<dyn Clock> = Arc::new(SystemClock);
-        let mut reconcilers = catalog::with_nodes(&self.replica.bundle().trusted_cas(), self.pod_ranges(), self.host.node_grace);
+        let server_names = self.replica.server_names();
+        let mut reconcilers = catalog::with_nodes(&self.replica.bundle().trusted_cas(), self.pod_ranges(), self.host.node_grace, server_names);
         let mut effects: Arc<dyn EffectHandler> = Arc::new(NoEffects);
         if self.is_system() {
             reconcilers.extend(wheelhouse_fleet::reconcilers(self.host.fleet_settings()));

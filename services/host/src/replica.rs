@@ -17,7 +17,7 @@ use wheelhouse_apiserver::security::audit_log;
 use wheelhouse_apiserver::{ApiServer, Config, Credentials, NodeAccess, NodeNetwork, PublicAddress, Security, ServiceNetwork};
 use wheelhouse_base::{Clock, ReplicaId, SystemClock, Term};
 use wheelhouse_kinds::fleet::control_plane_replica::{ReplicaSpec, Role};
-use wheelhouse_pki::{ClusterBundle, Subject, certificates_from_pem};
+use wheelhouse_pki::{AltName, ClusterBundle, Subject, certificates_from_pem};
 use wheelhouse_replication::{DataKey, GroupId, ReplicaState, ReplicatedStore, Role as MemberRole, Start, StartError};
 use wheelhouse_runtime::tls::{self, CertificateSlot};
 use wheelhouse_runtime::{Stop, Tasks};
@@ -219,6 +219,11 @@ impl Replica {
 
     pub fn bundle(&self) -> &ClusterBundle {
         &self.bundle
+    }
+
+    /// The names in the API server's certificate, which are the same on every replica.
+    pub(crate) fn server_names(&self) -> Vec<AltName> {
+        wheelhouse_pki::CertificateInfo::parse(&self.certificate.leaf()).expect("this replica issued the certificate").alt_names
     }
 
     /// What pods' addresses are taken from.

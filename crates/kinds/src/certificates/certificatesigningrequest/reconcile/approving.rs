@@ -7,15 +7,15 @@
 //! ```
 //!
 //! The first two are upstream's. Upstream leaves serving certificates to the operator, since it cannot know a machine's addresses; here they are approved
-//! for exactly the addresses that the Node object names, and wait until it does.
+//! for exactly the addresses that the Node object names, and wait until it does. `serving_names` has the exceptions.
 
 use k8s_openapi::api::certificates::v1::{CertificateSigningRequest, CertificateSigningRequestCondition};
 use k8s_openapi::api::core::v1::Node;
 use serde_json::{Value, json};
 use wheelhouse_pki::{AltName, CertificateRequest};
 
-use super::{REQUESTS, RequestController, has, issued, node_request};
-use crate::plan::{Effect, EffectKind, Operation, Plan};
+use super::{KUBELET_SERVING, REQUESTS, RequestController, has, issued, node_request, serving_names};
+use crate::plan::{Effect, EffectKind, EventNote, EventType, Operation, Plan};
 use crate::reconciler::{Context, Trigger};
 use crate::time::api_time;
 use crate::validation::text;
@@ -23,6 +23,13 @@ use crate::view::{Key, ResourceName, View};
 
 const NODES: ResourceName = ResourceName::new("", "nodes");
 
+#[derive(Default)]
+pub struct Approver {
+    /// The names in the API server's certificate, which no node may have.
+    pub server_names: Vec<AltName>,
+}
+
+/// An [`Approver`] for an API server that has no certificate of the cluster's CA.
 pub struct ApprovingController;
 
 /// A right to ask for, and what is written when it is there.
@@ -38,15 +45,31 @@ const NODE_CLIENT: Recognized =
 const SERVING: &str = "Auto approving kubelet serving certificate for the addresses of its Node.";
 
 impl RequestController for ApprovingController {
+    const NAME: &'static str = Approver::NAME;
+
+    fn also(&self) -> Vec<Trigger> {
+        Approver::default().also()
+    }
+
+    fn decide(&self, csr: &CertificateSigningRequest, key: &Key, view: &View, cx: &Context<'_>) -> Plan {
+        Approver::default().decide(csr, key, view, cx)
+    }
+}
+
+impl RequestController for Approver {
     const NAME: &'static str = "certificatesigningrequest-approving-controller";
 
     fn also(&self) -> Vec<Trigger> {
-        // A node's addresses may be what its serving request waits for.
+        // A serving request may wait for its node to report an address, or for another node to give it up.
         let nodes = Trigger {
             resource: NODES,
             keys: |view, change| {
-                let user = format!("system:node:{}", change.reference.key.name);
-                let waiting = view.list::<CertificateSigningRequest>(None).filter(|csr| csr.spec.username.as_deref() == Some(&user) && is_open(csr));
+                let old = change.old.as_ref().and_then(|node| node.typed::<Node>());
+                let new = change.new.as_ref().and_then(|node| node.typed::<Node>());
+                if old.as_deref().map(serving_names::addresses) == new.as_deref().map(serving_names::addresses) {
+                    return Vec::new();
+                }
+                let waiting = view.list::<CertificateSigningRequest>(None).filter(|csr| csr.spec.signer_name == KUBELET_SERVING && is_open(csr));
                 waiting.map(|csr| Key::cluster(text(&csr.metadata.name))).collect()
             },
         };
@@ -60,8 +83,14 @@ impl RequestController for ApprovingController {
         }
         let Ok(request) = CertificateRequest::parse_pem(&String::from_utf8_lossy(&csr.spec.request.0)) else { return plan };
         if node_request::is_own_serving(csr, &request) {
-            if names_are_the_nodes(&request, view) {
-                plan.operations.push(approve(csr, SERVING, cx));
+            let node = node_request::node_name(&request).and_then(|name| view.get::<Node>("", name));
+            let Some(node) = node.filter(|node| names_are_the_nodes(&request, node)) else { return plan };
+            match request.alt_names.iter().find_map(|name| serving_names::conflict(name, text(&node.metadata.name), &self.server_names, view)) {
+                None => plan.operations.push(approve(csr, SERVING, cx)),
+                Some(why) => {
+                    let message = format!("The serving certificate needs manual approval: {why}");
+                    plan.events.push(EventNote::about::<Node>(&node.metadata, EventType::Warning, "ServingCertificateNotApproved", message));
+                }
             }
             return plan;
         }
@@ -98,9 +127,8 @@ fn is_open(csr: &CertificateSigningRequest) -> bool {
 }
 
 /// Every name asked for is an address of the Node whose user asks.
-fn names_are_the_nodes(request: &CertificateRequest, view: &View) -> bool {
-    let Some(node) = node_request::node_name(request).and_then(|name| view.get::<Node>("", name)) else { return false };
-    let addresses = node.status.as_ref().and_then(|status| status.addresses.as_deref()).unwrap_or_default();
+fn names_are_the_nodes(request: &CertificateRequest, node: &Node) -> bool {
+    let addresses = serving_names::addresses(node);
     request.alt_names.iter().all(|name| match name {
         AltName::Dns(name) => addresses.iter().any(|a| matches!(a.type_.as_str(), "Hostname" | "InternalDNS" | "ExternalDNS") && a.address == *name),
         AltName::Ip(ip) => addresses.iter().any(|a| matches!(a.type_.as_str(), "InternalIP" | "ExternalIP") && a.address.parse() == Ok(*ip)),
@@ -202,5 +230,17 @@ mod tests {
             0
         );
         assert_eq!(count(world("system:node:vm-2", own)), 0, "of another node");
+    }
+
+    #[test]
+    fn a_node_that_reports_the_api_servers_name_gets_a_warning_and_no_approval() {
+        let server_names = vec![AltName::Dns("kubernetes".into())];
+        let node = json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "vm-1", "uid": "n"},
+            "status": {"addresses": [{"type": "Hostname", "address": "kubernetes"}]}});
+        let request = csr(KUBELET_SERVING, "system:node:vm-1", &server_names, &["digital signature", "server auth"]);
+        let world = World::new().with(&request).with(&node.to_string());
+        let plan = Approver { server_names }.reconcile(&Key::cluster("c"), world.view(), &context(), &mut ());
+        assert!(plan.operations.is_empty());
+        assert_eq!(plan.events[0].message, r#"The serving certificate needs manual approval: "kubernetes" belongs to the API server"#);
     }
 }

@@ -3,9 +3,10 @@
 mod approving;
 mod cleaner;
 mod node_request;
+mod serving_names;
 mod signing;
 
-pub use approving::ApprovingController;
+pub use approving::{Approver, ApprovingController};
 pub use cleaner::CleanerController;
 pub use signing::SigningController;
 

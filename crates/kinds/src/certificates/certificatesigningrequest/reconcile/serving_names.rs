@@ -1,0 +1,85 @@
+//! Names that a node must not get a serving certificate for, although it reports them as its addresses.
+
+use std::net::IpAddr;
+
+use k8s_openapi::api::core::v1::{Node, NodeAddress};
+use wheelhouse_pki::AltName;
+
+use crate::validation::text;
+use crate::view::View;
+
+pub(super) fn addresses(node: &Node) -> &[NodeAddress] {
+    node.status.as_ref().and_then(|status| status.addresses.as_deref()).unwrap_or_default()
+}
+
+/// Why `node` must not have `name`. `server_names` are those of the API server's certificate.
+pub(super) fn conflict(name: &AltName, node: &str, server_names: &[AltName], view: &View) -> Option<String> {
+    let name = spelled(name);
+    let is_label = |label: &str| !label.is_empty() && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_'));
+    if name.parse::<IpAddr>().is_err() && !name.split('.').all(is_label) {
+        return Some(format!("{name:?} is not the name of a single host"));
+    }
+    if server_names.iter().map(spelled).any(|known| known == name || known.strip_prefix('*').is_some_and(|domain| name.ends_with(domain))) {
+        return Some(format!("{name:?} belongs to the API server"));
+    }
+    // Webhooks and aggregated APIs are verified by such names, some of them against the cluster's CA.
+    if name.ends_with(".svc") {
+        return Some(format!("{name:?} is the name of a Service"));
+    }
+    // The node's client certificate proves its name, whatever other nodes report.
+    if name == node {
+        return None;
+    }
+    let mut others = view.list::<Node>(None).filter(|other| text(&other.metadata.name) != node);
+    let owner = others.find(|other| text(&other.metadata.name) == name || addresses(other).iter().any(|known| canonical(&known.address) == name))?;
+    Some(format!("{name:?} also belongs to node {:?}", text(&owner.metadata.name)))
+}
+
+fn spelled(name: &AltName) -> String {
+    match name {
+        AltName::Dns(name) => canonical(name),
+        AltName::Ip(ip) => ip.to_canonical().to_string(),
+    }
+}
+
+/// One spelling for all that a TLS client may treat as equal.
+fn canonical(name: &str) -> String {
+    let name = name.trim_end_matches('.');
+    name.parse::<IpAddr>().map_or_else(|_| name.to_ascii_lowercase(), |ip| ip.to_canonical().to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use wheelhouse_base::ClusterId;
+
+    use super::*;
+    use crate::reconciler::testing::World;
+
+    #[test]
+    fn names_of_the_api_server_and_of_other_nodes_conflict_in_every_spelling() {
+        let mut world = World::new();
+        for (name, ip) in [("a", "10.0.0.1"), ("b", "10.0.0.2")] {
+            let addresses = json!([{"type": "InternalIP", "address": ip}, {"type": "Hostname", "address": "a"}]);
+            world.put(json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "uid": name}, "status": {"addresses": addresses}}));
+        }
+        let server = wheelhouse_pki::server_names(&ClusterId::system(), "example.org", IpAddr::from([10, 96, 0, 1]));
+        assert!(server.iter().all(|name| conflict(name, "a", &server, world.view()).is_some()));
+        for (name, why) in [
+            ("a", None),
+            ("10.0.0.1", None),
+            ("fd00::1", None),
+            ("a.example.org", None),
+            ("Kubernetes.Default.", Some(r#""kubernetes.default" belongs to the API server"#)),
+            ("r1.system.example.org", Some(r#""r1.system.example.org" belongs to the API server"#)),
+            ("::ffff:10.96.0.1", Some(r#""10.96.0.1" belongs to the API server"#)),
+            ("*.example.org", Some(r#""*.example.org" is not the name of a single host"#)),
+            ("hook.ns.svc", Some(r#""hook.ns.svc" is the name of a Service"#)),
+            ("B", Some(r#""b" also belongs to node "b""#)),
+            ("10.0.0.2", Some(r#""10.0.0.2" also belongs to node "b""#)),
+        ] {
+            let name = name.parse::<IpAddr>().map_or_else(|_| AltName::Dns(name.to_owned()), AltName::Ip);
+            assert_eq!(conflict(&name, "a", &server, world.view()).as_deref(), why);
+        }
+    }
+}
