@@ -81,6 +81,12 @@ impl Client {
         self
     }
 
+    /// Sends `program/component` as the user agent. The default field manager is `program`, and the audit log shows both.
+    pub fn component_agent(mut self, program: &'static str, component: &'static str) -> Self {
+        self.user_agent = HeaderValue::from_str(&format!("{program}/{component}")).unwrap_or_else(|_| HeaderValue::from_static(program));
+        self
+    }
+
     /// Repeats for so long what certainly was not done because nobody could serve it: there was no leader, or no connection.
     pub fn patient(self, patience: Duration) -> Self {
         Self { transport: Arc::new(Patient { transport: self.transport, patience }), ..self }

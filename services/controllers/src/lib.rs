@@ -45,6 +45,8 @@ use crate::feed::{Consumer, Feed};
 
 /// Under this name the API server owns what it writes itself.
 const API_SERVER: &str = "kube-apiserver";
+/// The field manager of the other controllers. Tools such as Argo CD match it by name.
+const CONTROLLER_MANAGER: &str = "kube-controller-manager";
 
 /// The controllers of one cluster for the length of one leadership.
 pub struct Controllers {
@@ -84,12 +86,12 @@ impl Controllers {
             let (identity, agent) = if reconciler.is_part_of_the_server() {
                 (Identity::loopback(), API_SERVER)
             } else if let Some(user) = reconciler.acts_as() {
-                (Identity::component(user), reconciler.name())
+                (Identity::component(user), CONTROLLER_MANAGER)
             } else {
-                (Identity::service_account(reconciler.service_account()), reconciler.name())
+                (Identity::service_account(reconciler.service_account()), CONTROLLER_MANAGER)
             };
             let agent = reconciler.field_manager().unwrap_or(agent);
-            let client = self.client.clone().identity(identity).user_agent(agent);
+            let client = self.client.clone().identity(identity).component_agent(agent, reconciler.name());
             let hands = Hands {
                 store: self.store.clone(),
                 executor: Executor::new(client.clone(), resources.clone(), agent),

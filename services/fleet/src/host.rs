@@ -57,6 +57,10 @@ impl Reconciler for HostReconciler {
         "fleet-host-controller"
     }
 
+    fn field_manager(&self) -> Option<&'static str> {
+        Some("fleet-host-controller")
+    }
+
     fn triggers(&self) -> Vec<Trigger> {
         vec![Trigger::itself(HOSTS)]
     }

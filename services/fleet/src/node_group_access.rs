@@ -49,6 +49,10 @@ impl Reconciler for NodeGroupAccessReconciler {
         "fleet-node-group-controller"
     }
 
+    fn field_manager(&self) -> Option<&'static str> {
+        Some("fleet-node-group-controller")
+    }
+
     fn triggers(&self) -> Vec<Trigger> {
         vec![
             Trigger::itself(CLUSTERS),

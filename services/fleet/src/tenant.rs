@@ -32,6 +32,10 @@ impl Reconciler for TenantReconciler {
         "fleet-tenant-controller"
     }
 
+    fn field_manager(&self) -> Option<&'static str> {
+        Some("fleet-tenant-controller")
+    }
+
     fn triggers(&self) -> Vec<Trigger> {
         let of_namespace = |_: &View, change: &ObjectChange| tenant_of_namespace(&change.reference.key.name).map(Key::cluster).into_iter().collect();
         let of_cluster =

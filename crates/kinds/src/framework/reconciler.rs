@@ -96,7 +96,7 @@ pub trait Reconciler: Send + Sync + 'static {
         false
     }
 
-    /// Whom its writes belong to, where upstream's field manager is not the program or the controller.
+    /// Whom its writes belong to, where upstream's field manager is not the program.
     fn field_manager(&self) -> Option<&'static str> {
         None
     }

@@ -51,7 +51,10 @@ async fn built_in_kinds_are_scaled_whatever_version_the_reference_names() {
         let name = kind.to_lowercase();
         cluster.create(collection, json!({"metadata": {"name": name}, "spec": {"selector": selector, "template": template}})).await;
         assert_eq!(cluster.autoscale(api_version, kind, &name, 3).await["reason"], "SucceededRescale");
-        assert_eq!(cluster.api.get(&format!("{collection}/{name}")).await.body["spec"]["replicas"], 3);
+        let scaled = cluster.api.get(&format!("{collection}/{name}")).await.body;
+        assert_eq!(scaled["spec"]["replicas"], 3);
+        let owner = scaled["metadata"]["managedFields"].as_array().unwrap().iter().find(|entry| entry["subresource"] == "scale");
+        assert_eq!(owner.unwrap()["manager"], "kube-controller-manager");
     }
 }
 

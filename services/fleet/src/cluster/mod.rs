@@ -91,6 +91,10 @@ impl Reconciler for ClusterReconciler {
         "fleet-cluster-controller"
     }
 
+    fn field_manager(&self) -> Option<&'static str> {
+        Some("fleet-cluster-controller")
+    }
+
     fn triggers(&self) -> Vec<Trigger> {
         vec![
             Trigger::itself(CLUSTERS),

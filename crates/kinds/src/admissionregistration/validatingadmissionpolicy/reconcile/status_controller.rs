@@ -36,6 +36,10 @@ impl Reconciler for PolicyStatusController {
         "validatingadmissionpolicy-status-controller"
     }
 
+    fn field_manager(&self) -> Option<&'static str> {
+        Some("validatingadmissionpolicy-status")
+    }
+
     fn triggers(&self) -> Vec<Trigger> {
         vec![Trigger::itself(POLICIES)]
     }

@@ -27,6 +27,10 @@ impl Reconciler for ServiceCidrController {
         "service-cidr-controller"
     }
 
+    fn field_manager(&self) -> Option<&'static str> {
+        Some("service-cidr-controller")
+    }
+
     fn service_account(&self) -> &'static str {
         "service-cidrs-controller"
     }

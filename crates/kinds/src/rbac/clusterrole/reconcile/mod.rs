@@ -21,6 +21,10 @@ impl Reconciler for ClusterRoleAggregation {
         "clusterrole-aggregation-controller"
     }
 
+    fn field_manager(&self) -> Option<&'static str> {
+        Some("clusterrole-aggregation-controller")
+    }
+
     fn triggers(&self) -> Vec<Trigger> {
         // A changed role may be selected by any aggregated one; a cluster has a handful of those.
         let aggregated = |view: &View, _: &crate::view::ObjectChange| {
