@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc;
 use wheelhouse_base::{Clock, Timestamp};
 use wheelhouse_kinds::plan::EventNote;
-use wheelhouse_kinds::time::api_time;
+use wheelhouse_kinds::time::{api_time, micro_time};
 
 use crate::{Client, ClientError, PatchKind};
 
@@ -35,6 +35,15 @@ pub struct EventRecorder {
     component: &'static str,
     clock: Arc<dyn Clock>,
     state: Mutex<Memory>,
+    reporter: Option<Reporter>,
+}
+
+/// What an event of `events.k8s.io/v1` has beyond an [`EventNote`].
+pub struct Reporter {
+    /// The `reportingInstance`: 1 to 128 bytes.
+    pub instance: String,
+    /// Returns an event's `action`: 1 to 128 bytes.
+    pub action: fn(&EventNote) -> &'static str,
 }
 
 /// Takes events without waiting, in the order in which they happen. Beyond [`QUEUED`] they are dropped.
@@ -70,7 +79,12 @@ struct Known {
 
 impl EventRecorder {
     pub fn new(client: Client, component: &'static str, clock: Arc<dyn Clock>) -> Self {
-        Self { client, component, clock, state: Mutex::default() }
+        Self { client, component, clock, state: Mutex::default(), reporter: None }
+    }
+
+    /// Also writes `eventTime`, `action`, `reportingInstance` and `series`. The API then limits a message to 1,024 bytes.
+    pub fn reporting_as(self, reporter: Reporter) -> Self {
+        Self { reporter: Some(reporter), ..self }
     }
 
     /// Records one event. Losing one to an error is upstream's behaviour too: events inform, nothing depends on them.
@@ -104,7 +118,8 @@ impl EventRecorder {
         let namespace = if note.key.namespace.is_empty() { "default" } else { &note.key.namespace };
         let api = self.client.api("", "v1", "events", namespace);
         if known.count > 1 {
-            let patch = json!({"count": known.count, "lastTimestamp": api_time(now)});
+            let mut patch = json!({"count": known.count, "lastTimestamp": api_time(now)});
+            self.add_series(&mut patch, known, now);
             match api.patch::<IgnoredAny>(&known.name, "", PatchKind::Merge, "", &patch).await {
                 Err(error) if error.is_not_found() => {} // its hour is over: begin a new one
                 other => return other.map(drop),
@@ -118,7 +133,7 @@ impl EventRecorder {
         if !note.key.namespace.is_empty() {
             involved["namespace"] = json!(&*note.key.namespace);
         }
-        json!({
+        let mut event = json!({
             "kind": "Event", "apiVersion": "v1",
             "metadata": {"name": known.name, "namespace": namespace},
             "involvedObject": involved,
@@ -126,7 +141,21 @@ impl EventRecorder {
             "source": {"component": self.component},
             "reportingComponent": self.component, "reportingInstance": "",
             "firstTimestamp": api_time(now), "lastTimestamp": api_time(now), "count": known.count,
-        })
+        });
+        if let Some(reporter) = &self.reporter {
+            let action = (reporter.action)(note);
+            event["action"] = json!(action);
+            event["eventTime"] = json!(micro_time(now));
+            event["reportingInstance"] = json!(reporter.instance);
+        }
+        self.add_series(&mut event, known, now);
+        event
+    }
+
+    fn add_series(&self, event: &mut Value, known: &Known, now: Timestamp) {
+        if self.reporter.is_some() && known.count > 1 {
+            event["series"] = json!({"count": known.count, "lastObservedTime": micro_time(now)});
+        }
     }
 }
 

@@ -151,7 +151,8 @@ impl LeaderContext {
     async fn control_until_unused(&self, held: bool, stopped_at: Option<Revision>) -> Option<Revision> {
         let mut controllers = self.controllers();
         controllers.reconcilers.retain(|reconciler| !(held && HELD_CONTROLLERS.contains(&reconciler.name())));
-        let new_scheduler = || Scheduler::new(self.client(), Arc::new(SystemClock), SchedulerMetrics::new(self.replica.server.metrics()));
+        let host = self.host.file.name.as_str();
+        let new_scheduler = || Scheduler::new(self.client(), Arc::new(SystemClock), SchedulerMetrics::new(self.replica.server.metrics()), host);
         let scheduler = (self.host.scheduler && !held).then(new_scheduler);
         controllers.consumers.extend(scheduler.iter().map(|s| Arc::clone(s) as Arc<dyn Consumer>));
         let (views, backlog, running) = controllers.prepare_with_backlog(Some(self.replica.server.cpu().clone()), stopped_at);

@@ -93,6 +93,15 @@ pub fn preempted_event(victim: &PodInfo, by: &PodInfo, node: &str) -> EventNote 
     note(victim, EventType::Normal, "Preempted", format!("Preempted by pod {} on node {node}", by.uid))
 }
 
+/// The `action` that kube-scheduler gives the event.
+pub fn event_action(event: &EventNote) -> &'static str {
+    match event.reason.as_str() {
+        "Scheduled" => "Binding",
+        "Preempted" => "Preempting",
+        _ => "Scheduling",
+    }
+}
+
 fn note(pod: &PodInfo, kind_of_event: EventType, reason: &str, mut message: String) -> EventNote {
     const CUT: &str = " ...";
     if message.len() > MAX_NOTE {

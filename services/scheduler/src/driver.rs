@@ -20,7 +20,7 @@ use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::{Id, JoinError, JoinSet};
 use tracing::{debug, warn};
 use wheelhouse_base::{Clock, Timestamp};
-use wheelhouse_client::events::EventRecorder;
+use wheelhouse_client::events::{EventRecorder, Reporter};
 use wheelhouse_client::{Client, ClientError, Identity};
 use wheelhouse_controllers::feed::Consumer;
 use wheelhouse_kinds::plan::EventNote;
@@ -81,6 +81,8 @@ pub struct Scheduler {
     client: Client,
     clock: Arc<dyn Clock>,
     metrics: SchedulerMetrics,
+    /// The `reportingInstance` of its events.
+    instance: String,
     /// Changes since the last turn. Not bounded: a turn takes all of it, and the records are the view's own.
     inbox: Mutex<Vec<ObjectChange>>,
     wake: Notify,
@@ -142,9 +144,10 @@ struct Running {
 
 impl Scheduler {
     /// `client` is fenced to the leadership; the scheduler acts as `system:kube-scheduler`.
-    pub fn new(client: Client, clock: Arc<dyn Clock>, metrics: SchedulerMetrics) -> Arc<Self> {
+    pub fn new(client: Client, clock: Arc<dyn Clock>, metrics: SchedulerMetrics, host: &str) -> Arc<Self> {
         let client = client.identity(Identity::component("system:kube-scheduler")).user_agent("kube-scheduler");
-        Arc::new(Self { client, clock, metrics, inbox: Mutex::default(), wake: Notify::new() })
+        let instance = format!("{DEFAULT_SCHEDULER}-{host}");
+        Arc::new(Self { client, clock, metrics, instance, inbox: Mutex::default(), wake: Notify::new() })
     }
 
     /// Runs until it is dropped. Register the scheduler as a consumer of the view's feed before that starts.
@@ -160,7 +163,9 @@ impl Scheduler {
         drop(views);
         let (events, waiting) = mpsc::channel(MAX_EVENTS);
         let mut recorders = JoinSet::new();
-        recorders.spawn(inherit(record_events(EventRecorder::new(self.client.clone(), DEFAULT_SCHEDULER, self.clock.clone()), waiting)));
+        let reporter = Reporter { instance: self.instance.clone(), action: binder::event_action };
+        let recorder = EventRecorder::new(self.client.clone(), DEFAULT_SCHEDULER, self.clock.clone()).reporting_as(reporter);
+        recorders.spawn(inherit(record_events(recorder, waiting)));
         let seed = u64::try_from(self.clock.now().as_micros()).unwrap_or(1);
         let (bindings, claiming, storing, reports) = (JoinSet::new(), JoinSet::new(), JoinSet::new(), JoinSet::new());
         let mut running = Running { engine: Engine::new(seed), bindings, bound: HashMap::new(), claiming, storing, reports, events };

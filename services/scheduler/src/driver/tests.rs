@@ -63,7 +63,7 @@ impl Cluster {
     fn start() -> Self {
         let server = Arc::new(Server::default());
         let clock = Arc::new(ManualClock::at(Timestamp::from_secs(1_000)));
-        let scheduler = Scheduler::new(Client::new(server.clone()), clock.clone(), SchedulerMetrics::new(Metrics::default()));
+        let scheduler = Scheduler::new(Client::new(server.clone()), clock.clone(), SchedulerMetrics::new(Metrics::default()), "h");
         let views = watch::Sender::new(Arc::new(View::default()));
         tokio::spawn(scheduler.clone().run(views.subscribe()));
         Self { server, scheduler, clock, views, view: View::default() }
@@ -101,6 +101,8 @@ async fn a_pod_is_bound_and_an_event_says_so() {
     let event = cluster.server.wait_for("/api/v1/namespaces/a/events", 1).await.remove(0);
     assert_eq!((&event["reason"], &event["message"]), (&json!("Scheduled"), &json!("Successfully assigned a/p to n")));
     assert_eq!(event["source"]["component"], "default-scheduler");
+    assert_eq!((&event["action"], &event["reportingInstance"]), (&json!("Binding"), &json!("default-scheduler-h")));
+    assert_eq!(event["eventTime"], "1970-01-01T00:16:40.000000Z");
 }
 
 #[tokio::test]
