@@ -298,12 +298,9 @@ fn resources_change_while_a_container_runs(kubectl: &Kubectl, kubelet: &Https) {
     assert_eq!(seen.stdout.trim(), (64 << 20).to_string(), "{seen:?}");
     // More than the machine has is refused, and what it has stays.
     let patch = json!({"spec": {"containers": [{"name": "c", "resources": resources("900Gi")}]}});
-    kubectl.run(&["patch", "pod", "grower", "--subresource=resize", "-p", &patch.to_string()]).ok();
-    let pod = until("the wish is refused", SOON, || {
-        let pod = kubectl.object(&["pod", "grower"]);
-        let told = pod["status"]["conditions"].as_array()?.iter().any(|c| c["type"] == "PodResizePending" && c["reason"] == "Infeasible");
-        told.then_some(pod)
-    });
+    let refused = kubectl.run(&["patch", "pod", "grower", "--subresource=resize", "-p", &patch.to_string()]);
+    assert!(refused.err.contains("node didn't have enough allocatable resources: memory"), "{}", refused.err);
+    let pod = kubectl.object(&["pod", "grower"]);
     assert_eq!(pod["status"]["containerStatuses"][0]["resources"]["limits"]["memory"], "64Mi");
     kubectl.run(&["delete", "pod", "grower", "--wait=false"]).ok();
 }

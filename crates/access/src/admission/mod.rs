@@ -12,6 +12,7 @@ mod limit_ranger;
 mod namespace_lifecycle;
 pub mod node_restriction;
 mod pod;
+mod pod_resize;
 mod pod_security;
 mod policies;
 mod priority;
@@ -144,6 +145,7 @@ pub fn validate(request: &Request<'_>, object: Option<&Value>, lookups: &dyn Loo
         priority::validate(request, object, lookups)?;
         storage_objects::check_growth(request, object, lookups)?;
         runtime_class::validate(request, object, lookups)?;
+        pod_resize::validate(request, object, lookups)?;
     }
     policies::validate(request, object, lookups, notes)
 }

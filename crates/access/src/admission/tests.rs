@@ -314,3 +314,23 @@ fn an_ingress_without_a_class_gets_the_newest_default() {
     let old = json!({"metadata": {"name": "i", "annotations": {"kubernetes.io/ingress.class": "nginx"}}, "spec": {}});
     assert!(admitted(old)["spec"]["ingressClassName"].is_null());
 }
+
+#[test]
+fn a_resize_must_fit_the_pods_node() {
+    let node = |os: &str| json!({"metadata": {"name": os, "labels": {"kubernetes.io/os": os}}, "status": {"allocatable": {"cpu": "2"}}});
+    let world = in_namespace("ns").with("", "nodes", node("linux")).with("", "nodes", node("windows"));
+    let resize = |node: &str, cpu: &str| {
+        let [old, new] = ["1", cpu].map(|cpu| {
+            let container = json!({"name": "c", "resources": {"requests": {"cpu": cpu}}});
+            json!({"metadata": {"name": "p"}, "spec": {"nodeName": node, "overhead": {"cpu": "100m"}, "containers": [container]}})
+        });
+        let write = Write { subresource: "resize", operation: Operation::Update, old: Some(&old), ..Write::create("", "pods", "ns") };
+        write.admit(new, &world)
+    };
+    assert!(resize("linux", "1900m").is_ok() && resize("", "8").is_ok() && resize("gone", "1").is_ok());
+    let refused = *resize("linux", "2").unwrap_err();
+    assert!(refused.message.ends_with("node didn't have enough allocatable resources: cpu, requested: 2100, allocatable: 2000"));
+    assert_eq!(refused.details.unwrap().causes[0].reason, "NodeCapacity");
+    assert!(resize("windows", "500m").unwrap_err().message.contains("only supported on linux nodes"));
+    assert_eq!(resize("gone", "2").unwrap_err().message, r#"pods "p" is forbidden: node "gone" not found"#);
+}
