@@ -104,7 +104,9 @@ impl DeploymentController {
             return;
         }
         let Some(new) = &rollout.new else {
-            sets::create_new(rollout, view, cx, plan);
+            if !rollout.is_recreate() || stop_old(rollout, view, plan) {
+                sets::create_new(rollout, view, cx, plan);
+            }
             return;
         };
         sets::refresh_annotations(rollout, new, plan);
@@ -121,16 +123,21 @@ impl DeploymentController {
 
 /// Old sets down; then, once none of their pods runs any more, the new one up.
 fn recreate(rollout: &Rollout<'_>, new: &Arc<ReplicaSet>, view: &View, plan: &mut Plan) {
-    let mut waiting = false;
+    if stop_old(rollout, view, plan) && sets::wanted(new) != rollout.replicas {
+        rolling::scale(rollout, new, rollout.replicas, plan);
+    }
+}
+
+/// Scales the old sets to zero, and returns whether all their pods have stopped.
+fn stop_old(rollout: &Rollout<'_>, view: &View, plan: &mut Plan) -> bool {
+    let mut waiting = rollout.old.iter().any(|set| set.status.as_ref().is_some_and(|status| status.replicas > 0));
     for set in rollout.old.iter().filter(|set| sets::wanted(set) > 0) {
         rolling::scale(rollout, set, 0, plan);
         waiting = true;
     }
     let runs = |pod: &Arc<Pod>| !matches!(crate::core::pod::state::phase(pod), "Succeeded" | "Failed");
     let pods_left = rollout.old.iter().any(|set| view.owned_by::<Pod>(set.metadata.uid.as_deref().unwrap_or_default()).any(|pod| runs(&pod)));
-    if !waiting && !pods_left && sets::wanted(new) != rollout.replicas {
-        rolling::scale(rollout, new, rollout.replicas, plan);
-    }
+    !waiting && !pods_left
 }
 
 impl<'a> Rollout<'a> {

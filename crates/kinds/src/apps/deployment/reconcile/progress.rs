@@ -130,15 +130,14 @@ fn progressing_condition(
         plan.requeue_no_later_than(now.plus(Duration::from_secs(u64::try_from(deadline).unwrap_or(0))));
         return;
     }
-    let Some(new) = &rollout.new else {
-        // The set is being created by this very plan.
-        let hash_known = present.is_some();
-        if !hash_known {
-            let message = format!("Created new replica set for deployment {:?}", rollout.name());
-            set(conditions, PROGRESSING, "True", "NewReplicaSetCreated", &message, now);
-        }
+    if let Some(name) = created_set(plan) {
+        touch(conditions, "NewReplicaSetCreated", &format!("Created new replica set {name:?}"), now);
         return;
-    };
+    }
+    // Recreate has no new set while the old pods stop, and that time counts against the deadline.
+    if rollout.new.is_none() && !rollout.is_recreate() {
+        return;
+    }
     let was_complete = present.as_ref().is_some_and(|present| present.reason.as_deref() == Some(NEW_AVAILABLE));
     let same_target = was_complete && counts.updated == old.updated_replicas.unwrap_or(0) && counts.updated == counts.total;
     if is_complete(rollout) {
@@ -155,7 +154,7 @@ fn progressing_condition(
         || counts.available > old.available_replicas.unwrap_or(0);
     let began = present.as_ref().is_none_or(|present| was_complete || matches!(present.reason.as_deref(), Some("FoundNewReplicaSet" | CREATE_ERROR)));
     if progressed || began {
-        if present.is_none() && !progressed {
+        if let Some(new) = rollout.new.as_ref().filter(|_| present.is_none() && !progressed) {
             let message = format!("Found new replica set {:?}", new.metadata.name.as_deref().unwrap_or_default());
             set(conditions, PROGRESSING, "True", "FoundNewReplicaSet", &message, now);
         } else {
@@ -172,6 +171,14 @@ fn progressing_condition(
     } else {
         plan.requeue_no_later_than(due.plus(Duration::from_secs(1)));
     }
+}
+
+/// The name of the ReplicaSet that the plan creates. If that fails, the plan ends before it writes the status.
+fn created_set(plan: &Plan) -> Option<&str> {
+    plan.operations.iter().find_map(|operation| match operation {
+        Operation::Create { object, .. } => object["metadata"]["name"].as_str(),
+        _ => None,
+    })
 }
 
 /// Progress is told by the update time alone when status and reason stay.

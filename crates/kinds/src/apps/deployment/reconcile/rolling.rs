@@ -35,8 +35,7 @@ pub fn max_unavailable(rollout: &Rollout<'_>) -> i32 {
 /// How large the new set may be while the old ones are as they are. `current` is its present size.
 pub fn new_set_size(rollout: &Rollout<'_>, current: i32) -> i32 {
     if rollout.is_recreate() {
-        let old: i32 = rollout.old.iter().map(|set| wanted(set)).sum();
-        return if old > 0 { 0 } else { rollout.replicas };
+        return rollout.replicas;
     }
     let total: i32 = rollout.old.iter().map(|set| wanted(set)).sum::<i32>() + current;
     let room = rollout.replicas + max_surge(rollout) - total;

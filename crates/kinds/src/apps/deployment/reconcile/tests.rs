@@ -215,3 +215,19 @@ fn scaling_in_the_midst_of_a_rollout_keeps_the_proportion() {
     assert_eq!(play.sizes().iter().sum::<i64>(), 18, "{:?}", play.sizes());
     assert!(play.sizes()[0] > before[0] && play.sizes()[1] > before[1], "{before:?} -> {:?}", play.sizes());
 }
+
+#[test]
+fn recreate_creates_and_names_the_new_set_after_the_old_pods_are_gone() {
+    let mut play = Play::new(3, json!({"type": "Recreate"}));
+    play.settle();
+    play.image("two");
+    play.step();
+    assert!(!play.step(), "it waits without writing");
+    assert_eq!(play.sizes(), [0]);
+    assert_eq!(play.condition("Progressing").1, "ReplicaSetUpdated");
+    play.pods_become_ready();
+    play.step();
+    assert_eq!(play.sizes(), [0, 3]);
+    let (name, _) = play.sets.iter().find(|(_, set)| set["spec"]["replicas"] == 3).unwrap();
+    assert_eq!(play.deployment["status"]["conditions"][1]["message"], format!("Created new replica set {name:?}"));
+}
