@@ -36,6 +36,17 @@ pub enum Usage {
     Both,
 }
 
+/// The key usage extension of a leaf certificate (RFC 5280, 4.2.1.3). It is omitted if neither bit is set.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct KeyUses {
+    pub digital_signature: bool,
+    pub key_encipherment: bool,
+}
+
+impl KeyUses {
+    const BOTH: Self = Self { digital_signature: true, key_encipherment: true };
+}
+
 /// A leaf certificate to be.
 #[derive(Clone, Debug)]
 pub struct Leaf {
@@ -102,7 +113,7 @@ impl Authority {
 
     /// Signs a certificate for a public key (SubjectPublicKeyInfo); returns DER.
     pub fn issue(&self, leaf: &Leaf, public_key_der: &[u8]) -> Result<Vec<u8>, AuthorityError> {
-        self.issue_raw(&encode::name(&leaf.subject).map_err(cannot_sign)?, &leaf.alt_names, leaf.usage, leaf.validity, public_key_der)
+        self.issue_raw(&encode::name(&leaf.subject).map_err(cannot_sign)?, &leaf.alt_names, leaf.usage, KeyUses::BOTH, leaf.validity, public_key_der)
     }
 
     /// A certificate with a new key: `(certificate PEM, key PEM)`.
@@ -114,7 +125,12 @@ impl Authority {
 
     /// Signs a request as it is: its subject to the byte and its alternative names. Whether its contents are allowed is the caller's to decide.
     pub fn sign_request(&self, request: &CertificateRequest, usage: Usage, validity: Validity) -> Result<Vec<u8>, AuthorityError> {
-        self.issue_raw(&request.raw_subject, &request.alt_names, usage, validity, &request.public_key_der)
+        self.sign_request_for(request, usage, KeyUses::BOTH, validity)
+    }
+
+    /// Like [`Self::sign_request`], with only the given key usages.
+    pub fn sign_request_for(&self, request: &CertificateRequest, usage: Usage, uses: KeyUses, validity: Validity) -> Result<Vec<u8>, AuthorityError> {
+        self.issue_raw(&request.raw_subject, &request.alt_names, usage, uses, validity, &request.public_key_der)
     }
 
     /// A certificate (PEM) for another CA's name and key, so that its certificates also chain to this CA.
@@ -132,10 +148,11 @@ impl Authority {
         subject: &[u8],
         alt_names: &[AltName],
         usage: Usage,
+        uses: KeyUses,
         validity: Validity,
         public_key: &[u8],
     ) -> Result<Vec<u8>, AuthorityError> {
-        let extensions = encode::leaf_extensions(usage, alt_names, &self.key_id).map_err(cannot_sign)?;
+        let extensions = encode::leaf_extensions(usage, uses, alt_names, &self.key_id).map_err(cannot_sign)?;
         // An authority's certificates end with it: beyond that nobody would accept them.
         let own = CertificateInfo::parse(&self.certificate).map_err(|_| AuthorityError::NoCertificate)?.validity;
         let validity = Validity { not_after: validity.not_after.min(own.not_after), ..validity };
@@ -276,6 +293,19 @@ mod tests {
         let info = CertificateInfo::parse(&der).unwrap();
         assert_eq!((info.subject, info.public_key_der), (request.subject.clone(), request.public_key_der.clone()));
         assert_eq!(info.alt_names, [AltName::Dns("n1".into()), AltName::Ip("10.0.0.7".parse().unwrap())]);
+    }
+
+    #[test]
+    fn a_certificate_has_only_the_requested_key_usages() {
+        let authority = Authority::create("ca", day()).unwrap();
+        let pem = CertificateRequest::create(&Subject::new("alice", &[]), &[], &EcKey::generate().unwrap()).unwrap();
+        let request = CertificateRequest::parse_pem(&pem).unwrap();
+        let cases = [(false, false, None), (true, false, Some(0b001)), (false, true, Some(0b100)), (true, true, Some(0b101))];
+        for (digital_signature, key_encipherment, bits) in cases {
+            let der = authority.sign_request_for(&request, Usage::Client, KeyUses { digital_signature, key_encipherment }, day()).unwrap();
+            let (_, parsed) = X509Certificate::from_der(&der).unwrap();
+            assert_eq!(parsed.key_usage().unwrap().map(|usage| usage.value.flags), bits);
+        }
     }
 
     #[test]

@@ -20,7 +20,7 @@ use x509_cert::time::Time;
 use x509_cert::{AlgorithmIdentifier, Version};
 
 use crate::certificate::key_identifier;
-use crate::{AltName, EcKey, KeyError, Subject, Usage, Validity};
+use crate::{AltName, EcKey, KeyError, KeyUses, Subject, Usage, Validity};
 
 pub(crate) const ECDSA_SHA256: AlgorithmIdentifier = AlgorithmIdentifier { oid: rfc5912::ECDSA_WITH_SHA_256, parameters: None };
 
@@ -110,18 +110,23 @@ pub(crate) fn authority_extensions(public_key: &[u8]) -> Result<Vec<Extension>> 
     ])
 }
 
-pub(crate) fn leaf_extensions(usage: Usage, alt_names: &[AltName], issuer_key_id: &[u8]) -> Result<Vec<Extension>> {
+pub(crate) fn leaf_extensions(usage: Usage, uses: KeyUses, alt_names: &[AltName], issuer_key_id: &[u8]) -> Result<Vec<Extension>> {
     let purposes = match usage {
         Usage::Server => vec![rfc5280::ID_KP_SERVER_AUTH],
         Usage::Client => vec![rfc5280::ID_KP_CLIENT_AUTH],
         Usage::Both => vec![rfc5280::ID_KP_SERVER_AUTH, rfc5280::ID_KP_CLIENT_AUTH],
     };
-    let mut extensions = vec![
-        critical(&KeyUsage(KeyUsages::DigitalSignature | KeyUsages::KeyEncipherment))?,
+    let mut extensions = match (uses.digital_signature, uses.key_encipherment) {
+        (true, true) => vec![critical(&KeyUsage(KeyUsages::DigitalSignature | KeyUsages::KeyEncipherment))?],
+        (true, false) => vec![critical(&KeyUsage(KeyUsages::DigitalSignature.into()))?],
+        (false, true) => vec![critical(&KeyUsage(KeyUsages::KeyEncipherment.into()))?],
+        (false, false) => Vec::new(),
+    };
+    extensions.extend([
         extension(&ExtendedKeyUsage(purposes))?,
         critical(&BasicConstraints { ca: false, path_len_constraint: None })?,
         issuer_extension(issuer_key_id)?,
-    ];
+    ]);
     extensions.extend(alt_name_extension(alt_names)?);
     Ok(extensions)
 }

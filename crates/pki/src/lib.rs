@@ -28,7 +28,7 @@ mod rotation;
 mod seal;
 mod signature;
 
-pub use authority::{Authority, AuthorityError, Leaf, Usage};
+pub use authority::{Authority, AuthorityError, KeyUses, Leaf, Usage};
 pub use bundle::{BundleError, ClusterBundle, SERVING_LIFE};
 pub use certificate::{CertificateError, CertificateInfo, Validity, is_signed_by, spki_hash};
 pub use handover::{Handover, KeyPair, SharedKey};

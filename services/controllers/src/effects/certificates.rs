@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use wheelhouse_base::Clock;
 use wheelhouse_client::Client;
 use wheelhouse_kinds::plan::{Effect, EffectKind};
-use wheelhouse_pki::{Authority, CertificateRequest, Usage, Validity, certificates_to_pem};
+use wheelhouse_pki::{Authority, CertificateRequest, KeyUses, Usage, Validity, certificates_to_pem};
 
 use super::EffectHandler;
 
@@ -27,6 +27,10 @@ struct SignInput {
     request: String,
     server: bool,
     client: bool,
+    #[serde(default)]
+    signature: bool,
+    #[serde(default)]
+    encipherment: bool,
     seconds: u64,
 }
 
@@ -60,7 +64,8 @@ impl CertificateEffects {
             _ => Usage::Client,
         };
         let validity = Validity::lasting(self.clock.now(), Duration::from_secs(input.seconds));
-        let certificate = self.authority.sign_request(&request, usage, validity).map_err(|error| error.to_string())?;
+        let uses = KeyUses { digital_signature: input.signature, key_encipherment: input.encipherment };
+        let certificate = self.authority.sign_request_for(&request, usage, uses, validity).map_err(|error| error.to_string())?;
         Ok(Value::from(certificates_to_pem([certificate.as_slice()])))
     }
 }

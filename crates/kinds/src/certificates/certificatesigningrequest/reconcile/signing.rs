@@ -43,7 +43,8 @@ impl RequestController for SigningController {
                 let usages = csr.spec.usages.clone().unwrap_or_default();
                 let asks = |usage: &str| usages.iter().any(|known| known == usage);
                 let seconds = csr.spec.expiration_seconds.map_or(LONGEST, i64::from).min(LONGEST);
-                let input = json!({"request": String::from_utf8_lossy(&csr.spec.request.0), "server": asks("server auth"), "client": asks("client auth"), "seconds": seconds});
+                let input = json!({"request": String::from_utf8_lossy(&csr.spec.request.0), "server": asks("server auth"), "client": asks("client auth"), "seconds": seconds,
+                    "signature": asks("digital signature") || asks("signing"), "encipherment": asks("key encipherment")});
                 plan.effects.push(Effect { kind: EffectKind::SignCertificate, id, input });
             }
         }
@@ -114,6 +115,7 @@ mod tests {
             (&plan.effects[0].input["seconds"], &plan.effects[0].input["client"], &plan.effects[0].input["server"]),
             (&json!(3600), &json!(true), &json!(false))
         );
+        assert_eq!((&plan.effects[0].input["signature"], &plan.effects[0].input["encipherment"]), (&json!(true), &json!(false)));
         let effects = [((EffectKind::SignCertificate, "u".to_owned()), Ok(json!("PEM")))].into();
         let cx = Context { now: NOW, failure: None, effects: &effects };
         let plan = SigningController.reconcile(&Key::cluster("c"), world.view(), &cx, &mut ());
