@@ -86,18 +86,16 @@ fn with_owners(set: &StatefulSet, pod: &Pod, claim: &Arc<PersistentVolumeClaim>,
     let present = items(&claim.metadata.owner_references);
     // Whoever else controls the claim keeps it.
     let ours = |owner: &OwnerReference| Some(&owner.uid) == set.metadata.uid.as_ref() || Some(&owner.uid) == pod.metadata.uid.as_ref();
-    if present.iter().any(|owner| owner.controller == Some(true) && !ours(owner)) {
-        return None;
-    }
+    let is_foreign = present.iter().any(|owner| owner.controller == Some(true) && !ours(owner));
     let mut owners: Vec<OwnerReference> = present.iter().filter(|owner| !ours(owner)).cloned().collect();
-    if of_set {
+    if of_set && !is_foreign {
         owners.push(reference("apps/v1", "StatefulSet", &set.metadata));
     }
-    if of_pod {
+    if of_pod && !is_foreign {
         owners.push(reference("v1", "Pod", &pod.metadata));
     }
-    let uids = |owners: &[OwnerReference]| owners.iter().map(|owner| owner.uid.clone()).collect::<Vec<_>>();
-    if uids(&owners) == uids(present) {
+    let roles = |owners: &[OwnerReference]| owners.iter().map(|owner| (owner.uid.clone(), owner.controller)).collect::<Vec<_>>();
+    if roles(&owners) == roles(present) {
         return None;
     }
     // The controller's role has `update` on claims and no `patch`.

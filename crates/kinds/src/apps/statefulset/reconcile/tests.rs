@@ -225,3 +225,20 @@ fn only_pods_of_the_right_name_are_adopted() {
     let owned: Vec<bool> = run.names().iter().map(|name| run.pod(name)["metadata"]["ownerReferences"].is_array()).collect();
     assert_eq!(run.names().into_iter().zip(owned).filter(|(_, owned)| *owned).map(|(name, _)| name).collect::<Vec<_>>(), ["web-0"]);
 }
+
+#[test]
+fn a_claim_gets_its_controller_flag_back_unless_it_has_another_controller() {
+    let claim = json!({"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}});
+    let policy = json!({"whenDeleted": "Delete", "whenScaled": "Retain"});
+    let mut run = Run::new(json!({"replicas": 1, "volumeClaimTemplates": [claim], "persistentVolumeClaimRetentionPolicy": policy}));
+    run.run_on();
+    let owners = |run: &Run| run.0.get(&CLAIMS, "a", "data-web-0")["metadata"]["ownerReferences"].clone();
+    let mut demoted = owners(&run)[0].clone();
+    demoted["controller"] = json!(false);
+    let other = json!({"apiVersion": "v1", "kind": "ConfigMap", "name": "other", "uid": "other", "controller": true});
+    for (edited, repaired) in [(json!([demoted]), owners(&run)), (json!([demoted, other]), json!([other]))] {
+        run.0.edit(&CLAIMS, "a", "data-web-0", |claim| claim["metadata"]["ownerReferences"] = edited);
+        run.settle();
+        assert_eq!(owners(&run), repaired);
+    }
+}
