@@ -23,6 +23,14 @@ pub async fn bind(client: &Client, pod: &PodInfo, node: &str) -> Result<(), Clie
     client.api("", "v1", "pods", pod.namespace()).post::<Value>(&pod.key.name, "binding", &binding).await.map(drop)
 }
 
+/// Sets or clears the nominated node of a pod that waits for its volumes or devices (KEP-5278). Autoscalers and the next leader read it.
+/// It is only a hint, so a failure does not stop the binding.
+pub async fn nominate(client: &Client, pod: &PodInfo, node: Option<&str>) {
+    if let Err(error) = patch_status(client, pod, json!({"nominatedNodeName": node})).await {
+        tracing::debug!(pod = %pod.key, error = &error as &dyn std::error::Error, "failed to update a pod's nominated node");
+    }
+}
+
 /// Writes the pod's condition and nomination where they change.
 pub async fn report(client: &Client, pod: &PodInfo, report: &Report, now: Timestamp) -> Result<(), ClientError> {
     let Some(status) = status_patch(pod, report, now) else { return Ok(()) };

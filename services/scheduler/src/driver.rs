@@ -253,7 +253,11 @@ impl Scheduler {
         }
         let (client, clock) = (self.client.clone(), self.clock.clone());
         running.claiming.spawn(inherit(async move {
+            binder::nominate(&client, &binding.pod, Some(&*binding.node)).await;
             let (written, result) = claims::bind(&client, &*clock, &binding.pod, &steps).await;
+            if result.is_err() {
+                binder::nominate(&client, &binding.pod, None).await;
+            }
             Claimed { written, next: Some((binding, volumes, result)) }
         }));
     }
@@ -285,7 +289,11 @@ impl Scheduler {
         }
         let client = self.client.clone();
         running.storing.spawn(inherit(async move {
+            binder::nominate(&client, &binding.pod, Some(&*binding.node)).await;
             let result = volumes::bind(&client, &volumes, &binding.node).await;
+            if result.is_err() {
+                binder::nominate(&client, &binding.pod, None).await;
+            }
             Stored { binding, volumes, result }
         }));
     }

@@ -71,10 +71,11 @@ impl Cluster {
 
     fn put(&mut self, plural: &'static str, kind: &'static str, namespace: &str, name: &str, rest: Value) {
         let revision = self.view.revision() + 1;
-        let (resource, key) = (ResourceName::new("", plural), Key::new(namespace, name));
+        let (group, api_version) = if kind == "StorageClass" { ("storage.k8s.io", "storage.k8s.io/v1") } else { ("", "v1") };
+        let (resource, key) = (ResourceName::new(group, plural), Key::new(namespace, name));
         let rest = rest.to_string();
         let body = format!("\"namespace\":\"{namespace}\",\"name\":\"{name}\",\"uid\":\"uid-{name}\"}},{}", &rest[1..]);
-        let record = Record::parse(resource.clone(), key.clone(), "v1", kind, revision, body.into()).unwrap();
+        let record = Record::parse(resource.clone(), key.clone(), api_version, kind, revision, body.into()).unwrap();
         let change = self.view.apply(ObjectRef { resource, key }, Some(Arc::new(record)));
         self.view.advance(revision);
         self.views.send_replace(Arc::new(self.view.clone()));
@@ -162,4 +163,18 @@ async fn a_pod_that_already_says_why_gets_no_event_from_a_new_scheduler() {
     // Events are recorded in the order of the attempts.
     let events = cluster.server.wait_for("/api/v1/namespaces/a/events", 1).await;
     assert_eq!(events.iter().map(|event| &event["involvedObject"]["name"]).collect::<Vec<_>>(), ["recent"]);
+}
+
+#[tokio::test]
+async fn a_pod_is_nominated_until_its_volume_binding_fails() {
+    let mut cluster = Cluster::start();
+    cluster.node("n");
+    cluster.put("storageclasses", "StorageClass", "", "s", json!({"provisioner": "example.com/p", "volumeBindingMode": "WaitForFirstConsumer"}));
+    cluster.put("persistentvolumeclaims", "PersistentVolumeClaim", "a", "c", json!({"spec": {"storageClassName": "s"}}));
+    let volume = json!({"name": "v", "persistentVolumeClaim": {"claimName": "c"}});
+    cluster.put("pods", "Pod", "a", "p", json!({"spec": {"containers": [{"name": "c"}], "volumes": [volume]}}));
+    // The server returns the claim without a selected node, as after a provisioner has refused it.
+    let patches = cluster.server.wait_for("PATCH /api/v1/namespaces/a/pods/p/status", 2).await;
+    assert_eq!(patches[0]["status"], json!({"nominatedNodeName": "n"}));
+    assert_eq!(patches[1]["status"], json!({"nominatedNodeName": null}));
 }
