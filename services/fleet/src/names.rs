@@ -30,7 +30,7 @@ pub use wheelhouse_kinds::core::secret::bootstrap_token::NODE_BOOTSTRAPPERS as N
 pub const OPERATORS_GROUP: &str = "wheelhouse:operators";
 
 /// The user of the controllers of node groups, in the system cluster and in every hosted one.
-pub const NODE_GROUPS_USER: &str = "wheelhouse:node-groups";
+pub const NODE_GROUPS_USER: &str = wheelhouse_access::admission::node_groups::USER;
 
 /// Where the system cluster keeps those controllers' credentials for hosted clusters: one Secret for each, named by the cluster's id.
 pub const NODE_GROUP_ACCESS_NAMESPACE: &str = "wheelhouse-node-groups";

@@ -10,6 +10,7 @@ pub mod certificates;
 mod ingress_class;
 mod limit_ranger;
 mod namespace_lifecycle;
+pub mod node_groups;
 pub mod node_restriction;
 mod pod;
 mod pod_resize;
@@ -146,6 +147,7 @@ pub fn validate(request: &Request<'_>, object: Option<&Value>, lookups: &dyn Loo
         storage_objects::check_growth(request, object, lookups)?;
         runtime_class::validate(request, object, lookups)?;
         pod_resize::validate(request, object, lookups)?;
+        node_groups::validate(request, object)?;
     }
     policies::validate(request, object, lookups, notes)
 }

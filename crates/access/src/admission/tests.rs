@@ -49,8 +49,12 @@ impl<'a> Write<'a> {
     }
 
     /// Mutates and validates; the answer is the object as it would be stored.
-    fn admit(&self, mut object: Value, lookups: &MemoryLookups) -> Result<Value, Box<Status>> {
-        let user = User::default();
+    fn admit(&self, object: Value, lookups: &MemoryLookups) -> Result<Value, Box<Status>> {
+        self.admit_as("", object, lookups)
+    }
+
+    fn admit_as(&self, user: &str, mut object: Value, lookups: &MemoryLookups) -> Result<Value, Box<Status>> {
+        let user = User { name: user.to_owned(), ..User::default() };
         let Self { group, resource, subresource, namespace, name, .. } = *self;
         let attributes = Attributes::new(&user, "create", Target::Resource { group, version: "v1", resource, subresource, namespace, name });
         let request = Request {
@@ -333,4 +337,13 @@ fn a_resize_must_fit_the_pods_node() {
     assert_eq!(refused.details.unwrap().causes[0].reason, "NodeCapacity");
     assert!(resize("windows", "500m").unwrap_err().message.contains("only supported on linux nodes"));
     assert_eq!(resize("gone", "2").unwrap_err().message, r#"pods "p" is forbidden: node "gone" not found"#);
+}
+
+#[test]
+fn node_group_controllers_create_only_node_tokens() {
+    let (write, world) = (Write::create("", "secrets", "kube-system"), in_namespace("kube-system"));
+    let create = |user: &str, kind: &str| write.admit_as(user, json!({"metadata": {"name": "s"}, "type": kind}), &world);
+    assert!(create(node_groups::USER, "bootstrap.kubernetes.io/token").is_ok());
+    assert_eq!(create(node_groups::USER, "kubernetes.io/service-account-token").unwrap_err().code, 403);
+    assert!(create("admin", "kubernetes.io/service-account-token").is_ok());
 }
