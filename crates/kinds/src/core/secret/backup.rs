@@ -3,7 +3,8 @@
 use serde_json::Value;
 use wheelhouse_meta::object::ObjectMeta;
 
-use super::bootstrap_token;
+use super::account_token::UID_ANNOTATION;
+use super::{bootstrap_token, types};
 use crate::framework::backup::{Backup, Meaning, Rank, remove};
 
 pub const RULES: Backup = Backup::intent(Rank::Configuration).except(credential).detached_by(remove_token).portable_by(remove_token);
@@ -17,8 +18,8 @@ fn credential(secret: &ObjectMeta) -> Option<Meaning> {
 
 /// A stored service-account token opens the cluster that signed it.
 fn remove_token(secret: &mut Value) {
-    if secret["type"] == "kubernetes.io/service-account-token" {
+    if secret["type"] == types::SERVICE_ACCOUNT_TOKEN {
         remove(secret, "", &["data"]);
-        remove(secret, "/metadata/annotations", &["kubernetes.io/service-account.uid"]);
+        remove(secret, "/metadata/annotations", &[UID_ANNOTATION]);
     }
 }

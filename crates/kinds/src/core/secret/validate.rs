@@ -3,13 +3,12 @@
 use k8s_openapi::api::core::v1::Secret;
 use wheelhouse_schema::{FieldValidation, Schema, decode};
 
+use super::account_token::NAME_ANNOTATION;
 use super::types;
 use crate::prelude::*;
 
 /// All values together, in bytes.
 const MAX_DATA_BYTES: usize = 1024 * 1024;
-/// The annotation that names a token's service account.
-const SERVICE_ACCOUNT_NAME: &str = "kubernetes.io/service-account.name";
 /// Stands in messages where the value must not.
 const REDACTED: &str = "<secret contents redacted>";
 
@@ -27,10 +26,10 @@ pub fn create(object: &Secret) -> ErrorList {
     let mut require = |key: &str| errors.push(FieldError::required(&path.key(key), ""));
     match text(&object.type_) {
         types::SERVICE_ACCOUNT_TOKEN => {
-            let named = object.metadata.annotations.iter().flatten().any(|(k, v)| k == SERVICE_ACCOUNT_NAME && !v.is_empty());
+            let named = object.metadata.annotations.iter().flatten().any(|(k, v)| k == NAME_ANNOTATION && !v.is_empty());
             if !named {
                 let (metadata, annotations) = (Path::new("metadata"), "annotations");
-                errors.push(FieldError::required(&metadata.child(annotations).key(SERVICE_ACCOUNT_NAME), ""));
+                errors.push(FieldError::required(&metadata.child(annotations).key(NAME_ANNOTATION), ""));
             }
         }
         types::DOCKERCFG => docker_configuration(object, ".dockercfg", &path, &mut errors),
