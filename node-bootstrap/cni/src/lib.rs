@@ -1,7 +1,7 @@
 //! Pod networking: a CNI plugin that the container runtime calls, and a daemon part that joins the nodes.
 //!
 //! ```text
-//!  containerd --ADD/DEL/…--> plugin: veth, address, routes, host ports          one short process per call, nothing shared but files under a lock
+//!  containerd --ADD/DEL/…--> plugin: veth, address, routes, host ports          one short process per call; ADD waits for the daemon's rules
 //!  Nodes --watch--> daemon:  bridge, routes or VXLAN to every other node, masquerade to the outside, the runtime's network configuration
 //!  Pods, Namespaces, NetworkPolicies --watch--> daemon: one nftables table
 //! ```
@@ -14,6 +14,7 @@
 //! through VXLAN. Link addresses of the tunnel follow from pod networks, so nodes publish nothing to one another.
 
 pub mod daemon;
+mod gate;
 pub mod plugin;
 pub mod policy;
 mod programs;

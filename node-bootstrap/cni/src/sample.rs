@@ -20,6 +20,7 @@ fn policy_rules(family: Family, features: Features) -> Option<Ruleset> {
     let pod = PodFacts {
         namespace: "sample".into(),
         name: "pod".into(),
+        uid: String::new(),
         node: "node".into(),
         labels: None,
         addresses: vec![family.sample_address(2)],

@@ -61,6 +61,11 @@ impl Node {
 
     /// Attaches a pod as containerd would, with the configuration that the daemon wrote, and answers its address.
     fn attach(&self, pod: &Namespace) -> String {
+        self.attach_as(pod, None)
+    }
+
+    /// `pod_name` is the name and the uid of a pod in the namespace `default`.
+    fn attach_as(&self, pod: &Namespace, pod_name: Option<&str>) -> String {
         let path = self.directory.path().join("net.d/05-wheelhouse.conflist");
         let text = wait_for(|| std::fs::read_to_string(&path).ok(), Option::is_some).unwrap();
         let list: Value = serde_json::from_str(&text).unwrap();
@@ -74,6 +79,7 @@ impl Node {
             "CNI_CONTAINERID" => Some(id.clone()),
             "CNI_NETNS" => Some(netns.clone()),
             "CNI_IFNAME" => Some("eth0".to_owned()),
+            "CNI_ARGS" => pod_name.map(|name| format!("IgnoreUnknown=1;K8S_POD_NAMESPACE=default;K8S_POD_NAME={name};K8S_POD_UID={name}")),
             _ => None,
         };
         let result = self.namespace.enter(|| call(variable, config.to_string().as_bytes())).unwrap().unwrap();
@@ -323,4 +329,40 @@ fn without_policy_support_only_isolated_pods_are_cut_off() {
     );
     wait_for(reachable, |reachable| *reachable == [false, true]);
     assert_eq!(cluster.a.namespace.run("nft", &["list", "tables"], ""), "table ip wheelhouse-policy\n");
+}
+
+#[test]
+fn a_pod_is_isolated_before_its_status_has_an_address_and_across_restarts() {
+    if !can_run() {
+        return;
+    }
+    let mut cluster = Cluster::new();
+    let [server, isolated, free] = ["server", "isolated", "free"].map(Namespace::new);
+    // Without policies, a pod need not be in the API.
+    let target = format!("{}:80", cluster.a.attach_as(&server, Some("static")));
+    server.serve("server", &target);
+    cluster.a.stop();
+    cluster.api.put(
+        "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: default, name: deny},
+          spec: {podSelector: {matchLabels: {app: isolated}}, policyTypes: [Ingress, Egress]}}",
+    );
+    for name in ["isolated", "free"] {
+        cluster.api.put(&format!(
+            "{{apiVersion: v1, kind: Pod, metadata: {{namespace: default, name: {name}, uid: {name}, labels: {{app: {name}}}}},
+              spec: {{nodeName: a, containers: []}}, status: {{phase: Pending}}}}"
+        ));
+    }
+    // The status of this dead pod still has the address that `free` gets.
+    cluster.pod("default", "dead", "app: isolated", "a", "10.244.0.4");
+    cluster.a.start(&cluster.api, KernelSupport::default());
+    assert_eq!(cluster.a.attach_as(&isolated, Some("isolated")), "10.244.0.3");
+    cluster.a.stop();
+    isolated.serve("isolated", "10.244.0.3:80");
+    let open = || [isolated.call(&target, SILENCE).is_ok(), server.call("10.244.0.3:80", SILENCE).is_ok()];
+    assert_eq!(open(), [false, false]);
+
+    cluster.a.start(&cluster.api, KernelSupport::default());
+    assert_eq!(cluster.a.attach_as(&free, Some("free")), "10.244.0.4");
+    assert_eq!(free.call(&target, PATIENCE).unwrap(), "server 10.244.0.4");
+    assert_eq!(open(), [false, false]);
 }

@@ -108,6 +108,7 @@ pub fn write_configuration(config: &Config, pod_cidrs: &[Cidr], mtu: u32) -> Res
         "podCIDRs": pod_cidrs.iter().map(Cidr::to_string).collect::<Vec<_>>(),
         "mtu": mtu,
         "dataDir": config.data_directory,
+        "waitForPolicies": true,
         "capabilities": {"portMappings": true, "bandwidth": true},
     });
     let wanted = json!({"cniVersion": CNI_VERSION, "name": crate::NETWORK, "plugins": [plugin]}).to_string();

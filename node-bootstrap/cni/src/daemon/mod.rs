@@ -11,6 +11,7 @@ mod fabric;
 pub mod firewall;
 mod kernel;
 mod mtu;
+mod owners;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -29,7 +30,10 @@ use wheelhouse_runtime::{Stop, Tasks};
 pub use fabric::{Fabric, NodeNetwork, Routing, plan as plan_fabric};
 pub(crate) use kernel::masquerade;
 pub use kernel::remove;
+use owners::Owners;
 
+use crate::gate::{self, Request};
+use crate::plugin::address_owners;
 use crate::policy::{self, PodFacts, World};
 use crate::programs::ProgramError;
 
@@ -72,6 +76,8 @@ pub enum NetworkError {
     Program(#[from] ProgramError),
     #[error("failed to apply the nftables rules")]
     Nft(#[from] NftError),
+    #[error("failed to read the records of pod addresses")]
+    Records(#[source] std::io::Error),
     #[error("cannot write {}", path.display())]
     Write {
         path: PathBuf,
@@ -86,6 +92,7 @@ enum Event {
     Pod(Change<Pod>),
     Namespace(Change<Namespace>),
     Policy(Change<NetworkPolicy>),
+    Starting(Request),
 }
 
 /// Runs until it is told to stop. Interfaces, routes and rules stay, so that pods go on while the program is replaced.
@@ -98,6 +105,11 @@ pub async fn run_on(support: KernelSupport, client: Client, config: Config, mut 
     let tasks = Tasks::new("network");
     tasks.spawn("firewall", firewall::keep_open(config.cluster_cidrs.clone(), tasks.stop_signal()));
     let (sender, mut events) = mpsc::channel(CHANGES);
+    let serving = gate::serve(config.data_directory.clone(), sender.clone(), Event::Starting);
+    let mut stopped = tasks.stop_signal();
+    tasks.spawn("starting pods", async move {
+        stopped.or(serving).await;
+    });
     spawn(&tasks, &client, NODES, sender.clone(), Event::Node);
     spawn(&tasks, &client, PODS, sender.clone(), Event::Pod);
     spawn(&tasks, &client, NAMESPACES, sender.clone(), Event::Namespace);
@@ -130,6 +142,9 @@ struct Network {
     pods: Option<Known<PodFacts>>,
     namespaces: Option<BTreeMap<String, Option<BTreeMap<String, String>>>>,
     policies: Option<Known<NetworkPolicy>>,
+    owners: Owners,
+    /// Pods that wait for their rules.
+    starting: Vec<Request>,
     masquerade: [LoadedTable; 2],
     rules: [LoadedTable; 2],
     fabric_is_stale: bool,
@@ -146,6 +161,8 @@ impl Network {
             pods: None,
             namespaces: None,
             policies: None,
+            owners: Owners::default(),
+            starting: Vec::new(),
             masquerade: unknown(),
             rules: unknown(),
             fabric_is_stale: false,
@@ -160,7 +177,12 @@ impl Network {
                 Ok(Some(event)) => {
                     self.learn(event);
                     let deadline = tokio::time::Instant::now() + GATHER;
-                    while let Ok(Some(event)) = tokio::time::timeout_at(deadline, events.recv()).await {
+                    while !self.starting.iter().any(|request| self.can_plan(request))
+                        && let Ok(Some(event)) = tokio::time::timeout_at(deadline, events.recv()).await
+                    {
+                        self.learn(event);
+                    }
+                    for event in std::iter::from_fn(|| events.try_recv().ok()).take(CHANGES) {
                         self.learn(event);
                     }
                 }
@@ -195,9 +217,29 @@ impl Network {
         if self.rules_are_stale {
             match self.enforce().await {
                 Ok(()) => self.rules_are_stale = false,
-                Err(error) => tracing::error!(%error, "failed to apply NetworkPolicies; retrying"),
+                Err(error) => tracing::error!(error = &error as &dyn std::error::Error, "failed to apply NetworkPolicies; retrying"),
             }
         }
+        for request in std::mem::take(&mut self.starting) {
+            // Rules that fail to load hold back only the pods that they might select.
+            let lacks_rules = self.rules_are_stale && self.has_policies(&request.key().0);
+            if self.can_plan(&request) && !lacks_rules {
+                request.admit();
+            } else if !request.is_expired() {
+                self.starting.push(request);
+            }
+        }
+    }
+
+    /// Whether the informers have delivered all that the rules of a starting pod depend on.
+    fn can_plan(&self, request: &Request) -> bool {
+        let (Some(pods), Some(_), Some(_)) = (&self.pods, &self.namespaces, &self.policies) else { return false };
+        let key = request.key();
+        !self.has_policies(&key.0) || pods.get(&key).is_some_and(|pod| pod.id() == request.pod)
+    }
+
+    fn has_policies(&self, namespace: &str) -> bool {
+        self.policies.iter().flatten().any(|(key, _)| key.0 == namespace)
     }
 
     async fn join_nodes(&mut self) -> Result<(), NetworkError> {
@@ -218,11 +260,13 @@ impl Network {
         kernel::write_configuration(&self.config, &me.pod_cidrs, mtu)
     }
 
-    async fn enforce(&mut self) -> Result<(), NftError> {
+    async fn enforce(&mut self) -> Result<(), NetworkError> {
         let (Some(pods), Some(namespaces), Some(policies)) = (&self.pods, &self.namespaces, &self.policies) else { return Ok(()) };
+        self.owners = Owners(address_owners(&self.config.data_directory.join(crate::NETWORK)).map_err(NetworkError::Records)?);
+        let pods: Vec<_> = pods.values().map(|pod| self.owners.correct(pod, &self.config.node_name)).collect();
         let world = World {
             policies: policies.values().collect(),
-            pods: pods.values().collect(),
+            pods: pods.iter().map(|pod| &**pod).collect(),
             namespaces,
             node: &self.config.node_name,
             dns: &self.config.dns,
@@ -234,13 +278,21 @@ impl Network {
                 result = result.and(table.load(ruleset).await);
             }
         }
-        result
+        result.map_err(NetworkError::Nft)
     }
 
     fn learn(&mut self, event: Event) {
         match event {
             Event::Node(change) => self.fabric_is_stale |= learn(&mut self.nodes, change, |node| (key(&node.metadata), Some(NodeNetwork::of(&node)))),
-            Event::Pod(change) => self.rules_are_stale |= learn(&mut self.pods, change, |pod| (key(&pod.metadata), PodFacts::of(&pod))),
+            Event::Pod(change) => {
+                let node = &self.config.node_name;
+                let matters = |pod: &PodFacts| !pod.addresses.is_empty() || pod.node == *node;
+                self.rules_are_stale |= learn(&mut self.pods, change, |pod| (key(&pod.metadata), PodFacts::of(&pod).filter(matters)));
+            }
+            Event::Starting(request) => {
+                self.starting.push(request);
+                self.rules_are_stale = true;
+            }
             Event::Namespace(change) => {
                 self.rules_are_stale |= learn(&mut self.namespaces, change, |namespace| {
                     (namespace.metadata.name.clone().unwrap_or_default(), Some(namespace.metadata.labels))

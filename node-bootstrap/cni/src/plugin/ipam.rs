@@ -4,6 +4,7 @@
 //! is the last to be used again, so that a packet on its way to a dead pod does not reach a new one. The directory lies on a file system that a
 //! reboot empties, as the reboot empties the namespaces.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
 use std::net::IpAddr;
@@ -35,6 +36,23 @@ pub enum IpamError {
 /// The offset after the last address that is handed out. An IPv4 network's last address is its broadcast address.
 fn end_of(network: &Cidr) -> u128 {
     network.size().min(MAX_TRIED) - u128::from(network.size() <= MAX_TRIED)
+}
+
+/// The pod of each address that has one. Needs no lock: the plugin contacts the daemon after it has completed a record.
+pub fn owners(directory: &Path) -> io::Result<BTreeMap<IpAddr, String>> {
+    fs::create_dir_all(directory)?;
+    let mut owners = BTreeMap::new();
+    for entry in fs::read_dir(directory)? {
+        let entry = entry?;
+        let name = entry.file_name();
+        let Some(address) = name.to_str().and_then(|name| name.strip_prefix("address-")?.parse::<IpAddr>().ok()) else { continue };
+        match fs::read_to_string(entry.path()) {
+            Ok(text) => owners.extend(text.lines().nth(2).map(|pod| (address, pod.to_owned()))),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(owners)
 }
 
 /// The record of addresses, locked for as long as it lives.
@@ -79,6 +97,15 @@ impl Ipam {
             });
         }
         Ok(given)
+    }
+
+    /// Adds the pod to the records of its addresses, as a third line, which older builds ignore.
+    pub fn set_owner(&self, addresses: &[IpAddr], pod: &str) -> Result<(), IpamError> {
+        for path in addresses.iter().map(|address| self.path_of(address)) {
+            let written = OpenOptions::new().append(true).open(&path).and_then(|mut file| file.write_all(format!("{pod}\n").as_bytes()));
+            written.map_err(|source| self.io(&path, source))?;
+        }
+        Ok(())
     }
 
     /// Gives back what this call took before it failed.

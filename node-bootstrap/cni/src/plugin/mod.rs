@@ -6,16 +6,18 @@ mod ipam;
 pub mod protocol;
 
 use std::io::{Read, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use serde_json::{Value, json};
 use wheelhouse_net::{Cidr, alone};
 
+use crate::gate;
 use crate::programs::{self, Programs};
 pub(crate) use attach::{HOST_PREFIX, derived_mac, ensure_bridge};
 use attach::{Wiring, host_interface};
 pub(crate) use hostports::{TABLE as HOST_PORTS, sample_rules as host_port_rules};
+pub(crate) use ipam::owners as address_owners;
 use ipam::{Ipam, IpamError};
 use protocol::{Attachment, CniError, Environment, NetworkConfig, code, names_families, versions};
 
@@ -47,19 +49,21 @@ pub fn main() -> ExitCode {
 
 /// One call: what goes to standard output, as success or as error.
 pub fn call(variable: impl Fn(&str) -> Option<String>, input: &[u8]) -> Result<Option<Value>, Value> {
+    let pod = variable("CNI_ARGS").and_then(|arguments| gate::pod_of_arguments(&arguments));
     let environment = Environment::read(variable).map_err(|error| error.to_json(""))?;
     if environment.command == "VERSION" {
         let asked: Value = serde_json::from_slice(input).unwrap_or_default();
         return Ok(Some(versions(asked["cniVersion"].as_str().unwrap_or_default())));
     }
     let config = NetworkConfig::parse(input).map_err(|error| error.to_json(""))?;
-    let plugin = Plugin { environment, config };
+    let plugin = Plugin { environment, config, pod };
     plugin.run().map_err(|error| error.to_json(&plugin.config.cni_version))
 }
 
 struct Plugin {
     environment: Environment,
     config: NetworkConfig,
+    pod: Option<String>,
 }
 
 impl Plugin {
@@ -119,10 +123,11 @@ impl Plugin {
         let ipam = Ipam::lock(&self.directory()).map_err(ipam_error)?;
         let addresses = ipam.allocate(&networks, &attachment).map_err(ipam_error)?;
         let wiring = Wiring { networks, addresses, mtu: self.mtu(), attachment: attachment.clone(), netns: self.environment.netns.clone() };
-        let prepared = wiring.prepare();
+        let recorded = self.pod.as_ref().map_or(Ok(()), |pod| ipam.set_owner(&wiring.addresses, pod)).map_err(ipam_error);
+        let prepared = recorded.and_then(|()| wiring.prepare());
         // From here on nothing is shared: pods that start together are wired side by side.
         drop(ipam);
-        let made = prepared.and_then(|()| self.wire(&wiring));
+        let made = prepared.and_then(|()| self.wait_for_policies()).and_then(|()| self.wire(&wiring));
         match made {
             Ok((host_mac, pod_mac)) => Ok(self.result(&wiring, &host_mac, &pod_mac)),
             Err(error) => {
@@ -131,6 +136,12 @@ impl Plugin {
                 Err(error)
             }
         }
+    }
+
+    fn wait_for_policies(&self) -> Result<(), CniError> {
+        let Some(pod) = self.pod.as_ref().filter(|_| self.config.wait_for_policies) else { return Ok(()) };
+        let admitted = gate::wait(Path::new(&self.config.data_dir), pod);
+        admitted.map_err(|error| CniError::new(code::TRY_AGAIN_LATER, "the node's network is not ready for the pod", error))
     }
 
     /// Answers the link addresses of the host's and the pod's end.

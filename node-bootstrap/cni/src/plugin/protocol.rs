@@ -32,6 +32,8 @@ pub struct NetworkConfig {
     pub mtu: u32,
     /// Where addresses and attachments are recorded.
     pub data_dir: String,
+    /// Whether ADD waits for the daemon. The daemon of an older build does not reply, and does not set this.
+    pub wait_for_policies: bool,
     pub runtime_config: RuntimeConfig,
     #[serde(rename = "cni.dev/valid-attachments")]
     pub valid_attachments: Option<Vec<Attachment>>,

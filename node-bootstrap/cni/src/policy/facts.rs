@@ -9,6 +9,8 @@ use k8s_openapi::api::core::v1::Pod;
 pub struct PodFacts {
     pub namespace: String,
     pub name: String,
+    /// As the runtime knows it: for a mirror pod, the uid of its static pod.
+    pub uid: String,
     pub node: String,
     pub labels: Option<BTreeMap<String, String>>,
     pub addresses: Vec<IpAddr>,
@@ -25,7 +27,11 @@ pub struct PortFacts {
 }
 
 impl PodFacts {
-    /// None for a pod without an address of its own: not started, ended, or in the host's network.
+    pub(crate) fn id(&self) -> String {
+        crate::gate::pod_id(&self.namespace, &self.name, &self.uid)
+    }
+
+    /// None for a pod that has ended or is in the host's network.
     pub fn of(pod: &Pod) -> Option<Self> {
         let (spec, status) = (pod.spec.as_ref()?, pod.status.as_ref()?);
         let has_ended = matches!(status.phase.as_deref(), Some("Succeeded" | "Failed"));
@@ -36,9 +42,7 @@ impl PodFacts {
         if addresses.is_empty() {
             addresses.extend(status.pod_ip.as_ref().and_then(|ip| ip.parse::<IpAddr>().ok()));
         }
-        if addresses.is_empty() {
-            return None;
-        }
+        let static_uid = pod.metadata.annotations.as_ref().and_then(|all| all.get("kubernetes.io/config.mirror"));
         // Sidecars are init containers that go on.
         let containers = spec.containers.iter().chain(spec.init_containers.iter().flatten());
         let ports = containers.flat_map(|container| container.ports.iter().flatten()).filter_map(|port| {
@@ -48,6 +52,7 @@ impl PodFacts {
         Some(Self {
             namespace: pod.metadata.namespace.clone().unwrap_or_default(),
             name: pod.metadata.name.clone().unwrap_or_default(),
+            uid: static_uid.or(pod.metadata.uid.as_ref()).cloned().unwrap_or_default(),
             node: spec.node_name.clone().unwrap_or_default(),
             labels: pod.metadata.labels.clone(),
             addresses,
