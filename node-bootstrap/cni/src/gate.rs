@@ -27,6 +27,7 @@ const LISTEN_RETRY: Duration = Duration::from_secs(1);
 /// In bytes; room for the longest namespace, name and uid.
 const MAX_REQUEST: u64 = 1024;
 const ADMITTED: u8 = b'y';
+const WRONG_CIDR: u8 = b'c';
 
 /// Identifies a pod in requests and in the records of addresses.
 pub fn pod_id(namespace: &str, name: &str, uid: &str) -> String {
@@ -45,7 +46,8 @@ pub fn wait(data_directory: &Path, pod: &str) -> io::Result<()> {
     let started = Instant::now();
     loop {
         match ask(&data_directory.join(SOCKET), pod) {
-            Ok(_) => return Ok(()),
+            Ok(ADMITTED) => return Ok(()),
+            Ok(_) => return Err(io::Error::other("the node's pod CIDR has changed")),
             Err(_) if started.elapsed() < TIMEOUT => std::thread::sleep(RECONNECT),
             Err(error) => return Err(io::Error::other(format!("timed out waiting for the pod's NetworkPolicies: {error}"))),
         }
@@ -79,9 +81,10 @@ impl Request {
         self.received.elapsed() > TIMEOUT
     }
 
-    pub fn admit(mut self) {
+    /// Admits the pod, unless the runtime used a configuration with an earlier pod CIDR.
+    pub fn reply(mut self, is_in_pod_cidr: bool) {
         // The runtime may have killed the plugin.
-        let _ = self.stream.write_all(&[ADMITTED]);
+        let _ = self.stream.write_all(&[if is_in_pod_cidr { ADMITTED } else { WRONG_CIDR }]);
     }
 
     async fn read(mut stream: tokio::net::UnixStream) -> Option<Self> {

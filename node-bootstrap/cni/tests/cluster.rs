@@ -366,3 +366,26 @@ fn a_pod_is_isolated_before_its_status_has_an_address_and_across_restarts() {
     assert_eq!(free.call(&target, PATIENCE).unwrap(), "server 10.244.0.4");
     assert_eq!(open(), [false, false]);
 }
+
+#[test]
+fn a_node_that_returns_with_another_pod_cidr_moves_its_bridge_and_tunnel() {
+    if !can_run() {
+        return;
+    }
+    let cluster = Cluster::new();
+    let [near, far] = ["near", "far"].map(Namespace::new);
+    let target = format!("{}:80", cluster.c.attach(&far));
+    far.serve("far", &target);
+    let configuration = || std::fs::read_to_string(cluster.a.directory.path().join("net.d/05-wheelhouse.conflist")).unwrap_or_default();
+    wait_for(configuration, |text| text.contains("10.244.0.0/24"));
+    cluster.api.delete("/api/v1/nodes", "", "a");
+    cluster.api.put(
+        "{apiVersion: v1, kind: Node, metadata: {name: a}, spec: {podCIDR: 10.244.9.0/24},
+          status: {addresses: [{type: InternalIP, address: 192.0.2.1}]}}",
+    );
+    wait_for(configuration, |text| text.contains("10.244.9.0/24"));
+    cluster.a.attach_as(&near, Some("near"));
+    assert_eq!(wait_for(|| near.call(&target, SILENCE).ok(), Option::is_some).unwrap(), "far 10.244.9.2");
+    let addresses = cluster.a.namespace.run("ip", &["addr"], "");
+    assert!(!addresses.contains("10.244.0."), "{addresses}");
+}

@@ -95,7 +95,7 @@ pub fn plan(me: &NodeNetwork, others: &[NodeNetwork], links: &[Cidr], routing: R
 }
 
 /// The link address of the tunnel's end on the node that has this pod network first.
-fn link_address(network: &Cidr) -> String {
+pub(super) fn link_address(network: &Cidr) -> String {
     crate::plugin::derived_mac(0xb8, network)
 }
 

@@ -52,6 +52,7 @@ pub fn apply(me: &NodeNetwork, others: &[NodeNetwork], routing: Routing, configu
         }
     }
     ensure_bridge(&me.pod_cidrs, mtu)?;
+    ensure_gateways(&here, &me.pod_cidrs)?;
     let fabric = fabric::plan(me, others, &links(&shown, &me.addresses), routing);
     ensure_tunnel(&here, &fabric, mtu)?;
     here.ip(&fabric.route_lines(&present_routes(&here)?))?;
@@ -68,6 +69,25 @@ fn links(shown: &Value, addresses: &[IpAddr]) -> Vec<Cidr> {
     networks.filter(|network| addresses.iter().any(|address| network.contains(address))).collect()
 }
 
+/// Gives the bridge the gateways of these pod CIDRs and of no others. A Node that registers again may get other CIDRs.
+fn ensure_gateways(here: &Programs, pod_cidrs: &[Cidr]) -> Result<(), ProgramError> {
+    let gateway = |cidr: &Cidr| cidr.gateway().map(|address| format!("{address}/{}", cidr.length()));
+    let wanted: BTreeSet<String> = pod_cidrs.iter().filter_map(gateway).collect();
+    let shown = here.ip_query(&["addr", "show", "dev", BRIDGE])?.unwrap_or_default();
+    let infos = shown[0]["addr_info"].as_array().into_iter().flatten().filter(|info| info["scope"] != "link");
+    let present: BTreeSet<String> = infos.filter_map(|info| Some(format!("{}/{}", info["local"].as_str()?, info["prefixlen"]))).collect();
+    if present == wanted {
+        return Ok(());
+    }
+    let mut lines = format!("link set {BRIDGE} up\n");
+    lines.extend(present.difference(&wanted).map(|address| format!("addr del {address} dev {BRIDGE}\n")));
+    for address in wanted.difference(&present) {
+        let nodad = if address.contains(':') { " nodad" } else { "" };
+        lines.push_str(&format!("addr replace {address} dev {BRIDGE}{nodad}\n"));
+    }
+    here.ip(&lines)
+}
+
 fn ensure_tunnel(here: &Programs, fabric: &Fabric, mtu: u32) -> Result<(), ProgramError> {
     let shown = here.ip_query(&["-d", "link", "show", "dev", TUNNEL])?;
     let local = |shown: &Value| {
@@ -75,9 +95,10 @@ fn ensure_tunnel(here: &Programs, fabric: &Fabric, mtu: u32) -> Result<(), Progr
         data["local"].as_str().or(data["local6"].as_str()).and_then(|text| text.parse::<IpAddr>().ok())
     };
     let wanted = fabric.tunnel.map(|(address, _)| address);
+    let mac = fabric.tunnel.map(|(_, network)| fabric::link_address(&network));
     match shown {
-        Some(shown) if local(&shown) == wanted => return Ok(()),
-        // Not wanted any more, or from another address of this node.
+        Some(shown) if local(&shown) == wanted && shown[0]["address"].as_str() == mac.as_deref() => return Ok(()),
+        // Not wanted any more, or from another address or pod CIDR of this node.
         Some(_) => here.ip(&format!("link del {TUNNEL}\n"))?,
         None => {}
     }

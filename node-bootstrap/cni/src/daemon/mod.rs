@@ -224,7 +224,8 @@ impl Network {
             // Rules that fail to load hold back only the pods that they might select.
             let lacks_rules = self.rules_are_stale && self.has_policies(&request.key().0);
             if self.can_plan(&request) && !lacks_rules {
-                request.admit();
+                let addresses = self.owners.addresses_of(&request.pod);
+                request.reply(addresses.iter().all(|address| self.pod_cidrs().iter().any(|cidr| cidr.contains(address))));
             } else if !request.is_expired() {
                 self.starting.push(request);
             }
@@ -235,7 +236,12 @@ impl Network {
     fn can_plan(&self, request: &Request) -> bool {
         let (Some(pods), Some(_), Some(_)) = (&self.pods, &self.namespaces, &self.policies) else { return false };
         let key = request.key();
-        !self.has_policies(&key.0) || pods.get(&key).is_some_and(|pod| pod.id() == request.pod)
+        !self.pod_cidrs().is_empty() && (!self.has_policies(&key.0) || pods.get(&key).is_some_and(|pod| pod.id() == request.pod))
+    }
+
+    fn pod_cidrs(&self) -> &[Cidr] {
+        let me = self.nodes.as_ref().and_then(|nodes| nodes.get(&(String::new(), self.config.node_name.clone())));
+        me.map(|me| me.pod_cidrs.as_slice()).unwrap_or_default()
     }
 
     fn has_policies(&self, namespace: &str) -> bool {
