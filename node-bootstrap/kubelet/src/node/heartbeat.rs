@@ -121,7 +121,7 @@ impl Heartbeat {
         };
         tracing::info!(node = self.config.node_name, "registered the node");
         registered.store(Arc::new(Some(node.clone())));
-        tokio::join!(self.renew(stop.clone(), &node), self.report(stop, node.clone()));
+        tokio::join!(self.renew(stop.clone(), &registered), self.report(stop, node, &registered));
     }
 
     async fn register(&self) -> Result<Node, ClientError> {
@@ -149,10 +149,12 @@ impl Heartbeat {
         nodes.patch(&self.config.node_name, "", PatchKind::Strategic, "", &json!({"metadata": {"labels": missing}})).await
     }
 
-    async fn renew(&self, mut stop: Stop, node: &Node) {
+    async fn renew(&self, mut stop: Stop, registered: &ArcSwap<Option<Node>>) {
         let (mut wait, mut held) = (Duration::ZERO, None);
         while stop.or(tokio::time::sleep(wait)).await.is_some() {
             let started = tokio::time::Instant::now();
+            let current = registered.load_full();
+            let node = Option::as_ref(&current).expect("the node is registered before its lease is renewed");
             wait = match answered(self.renew_once(node, &mut held)).await {
                 Ok(()) => LEASE_EVERY.saturating_sub(started.elapsed()),
                 Err(error) => {
@@ -195,7 +197,7 @@ impl Heartbeat {
         Ok(())
     }
 
-    async fn report(&self, mut stop: Stop, node: Node) {
+    async fn report(&self, mut stop: Stop, node: Node, registered: &ArcSwap<Option<Node>>) {
         let mut old = node.status.clone();
         let mut written: Option<(NodeStatus, Timestamp)> = None;
         let mut wait = Duration::ZERO;
@@ -228,6 +230,8 @@ impl Heartbeat {
                 Ok(now_known) => {
                     if now_known.metadata.uid != node.metadata.uid {
                         listed = None;
+                        // The garbage collector deletes a Lease or a mirror pod that the old Node owns.
+                        registered.store(Arc::new(Some(now_known.clone())));
                     }
                     node = now_known;
                     written = Some((status.clone(), now));
@@ -294,6 +298,10 @@ mod tests {
     }
 
     impl Api {
+        fn new(away: std::ops::Range<f64>) -> Arc<Self> {
+            Arc::new(Self { start: Instant::now(), requests: Mutex::default(), objects: Mutex::default(), away })
+        }
+
         fn at(&self) -> f64 {
             (self.start.elapsed().as_secs_f64() * 10.0).round() / 10.0
         }
@@ -317,7 +325,7 @@ mod tests {
             let (status, answer) = match *request.method() {
                 Method::POST => {
                     let mut object = body;
-                    object["metadata"]["uid"] = "u".into();
+                    object["metadata"]["uid"] = format!("created-at-{at}").into();
                     let name = object["metadata"]["name"].as_str().unwrap_or_default().to_owned();
                     objects.insert(format!("{path}/{name}"), object.clone());
                     (StatusCode::CREATED, object)
@@ -357,8 +365,11 @@ mod tests {
     }
 
     async fn run_with(seconds: u64, away: std::ops::Range<f64>, held: watch::Receiver<Option<NodeStatus>>) -> Arc<Api> {
-        let start = Instant::now();
-        let api = Arc::new(Api { start, requests: Mutex::default(), objects: Mutex::default(), away });
+        run_against(Api::new(away), seconds, held).await
+    }
+
+    async fn run_against(api: Arc<Api>, seconds: u64, held: watch::Receiver<Option<NodeStatus>>) -> Arc<Api> {
+        let start = api.start;
         let heartbeat = Heartbeat {
             config: Arc::new(config()),
             client: Client::new(Arc::clone(&api) as Arc<dyn Transport>),
@@ -430,6 +441,17 @@ mod tests {
         tokio::time::sleep(Duration::from_millis(700)).await;
         api.send_replace(None);
         assert_eq!(running.await.unwrap().times(&Method::PATCH, &format!("{NODE}/status")), [0.0, 0.5]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_node_that_registers_again_owns_the_lease() {
+        let api = Api::new(0.0..0.0);
+        let delete = async {
+            tokio::time::sleep(Duration::from_secs(5)).await;
+            api.objects.lock().remove(NODE);
+        };
+        tokio::join!(run_against(Arc::clone(&api), 315, watch::channel(None).1), delete);
+        assert_eq!(api.objects.lock()[LEASE]["metadata"]["ownerReferences"][0]["uid"], "created-at-300");
     }
 
     #[tokio::test(start_paused = true)]
