@@ -22,7 +22,7 @@ use crate::network_flags::NetworkFlags;
 use crate::resolver;
 
 /// Where plugins that are installed by DaemonSets put themselves.
-const FOREIGN_CONFIG: &str = "/etc/cni/net.d";
+pub const FOREIGN_CONFIG: &str = "/etc/cni/net.d";
 pub const FOREIGN_PLUGINS: &str = "/opt/cni/bin";
 
 /// What a joined node knows of itself.

@@ -172,6 +172,9 @@ async fn clean_up(layout: &Layout, file: &NodeFile) {
             processes::kill_with_children(&shim, STOP).await;
         }
     }
+    if let Err(error) = crate::cni_dirs::uninstall(layout) {
+        eprintln!("failed to remove the CNI plugin: {error}");
+    }
     for left in network::remove().await {
         eprintln!("failed to remove {left}: {}", std::error::Error::source(&left).map(ToString::to_string).unwrap_or_default());
     }

@@ -15,6 +15,7 @@ pub mod args;
 pub mod authority;
 pub mod check;
 pub mod clock;
+pub mod cni_dirs;
 pub mod container_flags;
 pub mod containerd;
 pub mod credentials;

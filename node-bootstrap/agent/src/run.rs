@@ -18,7 +18,7 @@ use crate::credentials::{self, Purpose};
 use crate::kubelet_dir;
 use crate::layout::{Layout, LayoutError};
 use crate::metrics::{self, MeasuredTransport};
-use crate::network::{self, ClusterNetwork, PartError, Parts};
+use crate::network::{ClusterNetwork, PartError, Parts};
 use crate::node_disk::NodeDisk;
 use crate::processes;
 use crate::program_log;
@@ -64,8 +64,8 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         tracing::warn!(directory = %directory.display(), %error, "failed to make the kubelet's directory a shared mount; CSI drivers may not start");
     }
     let runtime = Runtime::new(&layout.socket(&file));
+    crate::cni_dirs::prepare(&layout, &file)?;
     if file.runtime_socket.is_none() {
-        network::link_plugins(&layout.cni_plugins())?;
         containerd::ensure(&layout, &file, &runtime).await?;
         containerd::seed(&layout).await;
     }

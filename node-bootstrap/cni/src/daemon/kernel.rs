@@ -9,7 +9,7 @@ use wheelhouse_net::{Chain, Cidr, Family, Ruleset, Set};
 
 use crate::BRIDGE;
 use crate::daemon::fabric::{self, Fabric, NodeNetwork, PROTOCOL, Routing, TUNNEL};
-use crate::daemon::{Config, NetworkError, firewall, mtu};
+use crate::daemon::{Config, NetworkError, conflist, firewall, mtu};
 use crate::plugin::{HOST_PORTS, HOST_PREFIX, ensure_bridge};
 use crate::programs::{ProgramError, Programs};
 
@@ -17,10 +17,7 @@ use crate::programs::{ProgramError, Programs};
 const TABLE: &str = "wheelhouse-masquerade";
 
 /// First in the runtime's order of configurations.
-const FILE: &str = "05-wheelhouse.conflist";
-
-/// The version that containerd 1.6 and 2 both read.
-const CNI_VERSION: &str = "1.0.0";
+pub const FILE: &str = "05-wheelhouse.conflist";
 
 /// What leaves the cluster carries the node's address; what stays does not.
 pub fn masquerade(family: Family, own: &[Cidr], cluster: &[Cidr]) -> Ruleset {
@@ -132,14 +129,14 @@ pub fn write_configuration(config: &Config, pod_cidrs: &[Cidr], mtu: u32) -> Res
         "waitForPolicies": true,
         "capabilities": {"portMappings": true, "bandwidth": true},
     });
-    let wanted = json!({"cniVersion": CNI_VERSION, "name": crate::NETWORK, "plugins": [plugin]}).to_string();
     let path = config.cni_directory.join(FILE);
-    match std::fs::read_to_string(&path) {
-        Ok(present) if present == wanted => return Ok(()),
+    let present = match std::fs::read(&path) {
         Err(source) if source.kind() != ErrorKind::NotFound => return Err(NetworkError::Write { path, source }),
-        _ => {}
-    }
-    let fresh = config.cni_directory.join(format!(".{FILE}"));
+        read => read.unwrap_or_default(),
+    };
+    let Some(wanted) = conflist::merge(&present, plugin).map(|list| list.to_string()) else { return Ok(()) };
+    // Runtimes and installers would load a name that ends in `.conflist`.
+    let fresh = config.cni_directory.join(format!(".{FILE}.next"));
     let written =
         std::fs::create_dir_all(&config.cni_directory).and_then(|()| std::fs::write(&fresh, wanted)).and_then(|()| std::fs::rename(&fresh, &path));
     written.map_err(|source| NetworkError::Write { path, source })

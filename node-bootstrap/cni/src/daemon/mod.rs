@@ -7,6 +7,7 @@
 //!
 //! The runtime's configuration is written last: with it containerd calls the network ready, and the kubelet starts pods.
 
+mod conflist;
 mod fabric;
 pub mod firewall;
 mod kernel;
@@ -29,7 +30,7 @@ use wheelhouse_runtime::{Stop, Tasks};
 
 pub use fabric::{Fabric, NodeNetwork, Routing, plan as plan_fabric};
 pub(crate) use kernel::masquerade;
-pub use kernel::remove;
+pub use kernel::{FILE as CONFIG_FILE, remove};
 use owners::Owners;
 
 use crate::gate::{self, Request};
