@@ -23,6 +23,15 @@ use crate::network::{PartError, link_plugins};
 
 const LOOPBACK: &str = "loopback";
 
+/// Checks that `join --builtin-cni` can use the standard directories, and creates them.
+pub fn check_builtin(layout: &Layout) -> Result<(), String> {
+    if is_shared(layout) {
+        return Ok(());
+    }
+    check_movable(layout, Path::new(FOREIGN_CONFIG), Path::new(FOREIGN_PLUGINS))
+        .map_err(|error| format!("--builtin-cni cannot use {FOREIGN_CONFIG} and {FOREIGN_PLUGINS}: {error}"))
+}
+
 /// Makes the plugin available to the runtime. Call it before containerd starts.
 pub fn prepare(layout: &Layout, file: &NodeFile) -> Result<(), PartError> {
     let failed = |source: io::Error| PartError::Plugin { path: FOREIGN_PLUGINS.into(), source };
@@ -32,7 +41,7 @@ pub fn prepare(layout: &Layout, file: &NodeFile) -> Result<(), PartError> {
     }
     let config = Path::new(FOREIGN_CONFIG);
     let plugins = Path::new(FOREIGN_PLUGINS);
-    if is_shared(layout) {
+    if is_shared(layout) || file.network.builtin_cni {
         return install(layout, config, plugins).map_err(failed);
     }
     if layout.state() == Path::new(DEFAULT_STATE_DIR) && containerd::running(layout).is_empty() {

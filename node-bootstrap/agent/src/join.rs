@@ -93,6 +93,11 @@ pub async fn join(flags: &Join) -> Result<(), JoinError> {
     for warning in warnings::all(&file.resolv_conf, file.foreign_cni).into_iter().filter_map(|(_, warning)| warning) {
         eprintln!("warning: {warning}");
     }
+    if file.network.builtin_cni {
+        crate::cni_dirs::check_builtin(&layout).map_err(JoinError::Flags)?;
+    } else if file.runtime_socket.is_some() && !file.foreign_cni {
+        eprintln!("warning: --runtime-endpoint turns the built-in pod network off; pass --builtin-cni, or install a CNI plugin and pass --foreign-cni");
+    }
     let kubelet_dir = kubelet_dir::choose(&layout, flags.node.kubelet_dir.as_deref())?;
     enrol_in_time(&layout, &file, flags).await?;
     if let Some(directory) = kubelet_dir {
@@ -226,6 +231,21 @@ fn is_node_name(name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_existing_runtime_gets_the_built_in_network_only_on_request() {
+        let attaches = |flags: &str| {
+            let line = format!("wheelhouse-node join host:443 --server-name s --token t --ca-cert-hash h --node-name n {flags}");
+            let cli = <crate::args::Cli as clap::Parser>::try_parse_from(line.split_whitespace()).ok()?;
+            let crate::args::Command::Join(join) = cli.command else { return None };
+            let stored = serde_json::to_string(&node_file(&join).unwrap()).unwrap();
+            Some(Layout::new(&join.place).attaches_pods(&serde_json::from_str(&stored).unwrap()))
+        };
+        assert_eq!(attaches(""), Some(true));
+        assert_eq!(attaches("--runtime-endpoint unix:///r"), Some(false));
+        assert_eq!(attaches("--runtime-endpoint unix:///r --builtin-cni"), Some(true));
+        assert_eq!(attaches("--runtime-endpoint unix:///r --builtin-cni --foreign-cni"), None);
+    }
 
     #[test]
     fn what_cannot_be_right_is_refused_before_anything_is_sent() {

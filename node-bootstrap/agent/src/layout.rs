@@ -201,9 +201,9 @@ impl Layout {
         if self.attaches_pods(file) { (self.cni_config(), self.cni_plugins()) } else { (FOREIGN_CONFIG.into(), FOREIGN_PLUGINS.into()) }
     }
 
-    /// Whether the node's own plugin does. Who runs the runtime also says how it attaches pods.
+    /// Whether the node's own plugin does. An existing runtime keeps its own network, unless `--builtin-cni` is set.
     pub fn attaches_pods(&self, file: &NodeFile) -> bool {
-        file.runtime_socket.is_none() && !file.foreign_cni
+        (file.runtime_socket.is_none() || file.network.builtin_cni) && !file.foreign_cni
     }
 
     /// The kubelet's directory, or a symbolic link to it.

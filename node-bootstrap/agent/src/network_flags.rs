@@ -9,6 +9,10 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct NetworkFlags {
+    /// Install the built-in pod network in /etc/cni/net.d and /opt/cni/bin for the runtime at --runtime-endpoint.
+    #[arg(long, requires = "runtime_endpoint", conflicts_with = "foreign_cni")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub builtin_cni: bool,
     /// MTU of pods' interfaces. Defaults to the MTU of the node's link less 50 bytes for VXLAN, or 70 over IPv6.
     #[arg(long, value_name = "BYTES", value_parser = clap::value_parser!(u32).range(576..=65_465))]
     #[serde(skip_serializing_if = "Option::is_none")]
