@@ -33,6 +33,9 @@ pub enum Command {
     Unit(Run),
     /// Print a cloud-init template; `wheelhouse node-token create --cloud-init` prints it filled in.
     CloudInit,
+    /// Serve DNS and the API address to pods while the agent restarts.
+    #[command(hide = true)]
+    StandIn(Run),
 }
 
 /// Where a node keeps what it has.

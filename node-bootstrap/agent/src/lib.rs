@@ -41,6 +41,7 @@ pub mod resolver;
 pub mod run;
 pub mod serving;
 pub mod shutdown_flags;
+pub mod stand_in;
 pub mod stock;
 pub mod transport;
 pub mod trust;

@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde::{Deserialize, Serialize};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 use wheelhouse_client::{Client, ClientError};
 use wheelhouse_cni::daemon::{NetworkError, Routing};
 use wheelhouse_net::{Cidr, CidrError, KernelSupport};
@@ -130,7 +130,17 @@ impl ClusterNetwork {
         layout.save(&layout.network_file(), &text)
     }
 
-    fn kept(layout: &Layout) -> Option<Self> {
+    pub(crate) fn dns_config(&self, file: &NodeFile) -> wheelhouse_dns::Config {
+        wheelhouse_dns::Config {
+            domain: self.domain.clone(),
+            addresses: self.dns.clone(),
+            cluster_networks: self.pods.iter().chain(&self.services).cloned().collect(),
+            resolv_conf: file.resolv_conf.clone(),
+            port: DNS_PORT,
+        }
+    }
+
+    pub(crate) fn kept(layout: &Layout) -> Option<Self> {
         serde_json::from_str(&layout.text(&layout.network_file()).ok()?).ok()
     }
 }
@@ -168,7 +178,7 @@ pub struct Parts<'a> {
 
 impl Parts<'_> {
     /// Starts them as tasks.
-    pub async fn start(&self) -> Result<(), PartError> {
+    pub async fn start(&self, dns_listening: oneshot::Sender<()>) -> Result<(), PartError> {
         let components = Components { proxy: !self.file.stock, cni: self.layout.attaches_pods(self.file) };
         let support = self.probe_kernel(components).await;
         kernel::tune_conntrack().await;
@@ -178,7 +188,7 @@ impl Parts<'_> {
         if components.proxy {
             self.serve_services(support);
         }
-        self.answer_names();
+        self.answer_names(dns_listening);
         Ok(())
     }
 
@@ -228,18 +238,11 @@ impl Parts<'_> {
         });
     }
 
-    fn answer_names(&self) {
-        let network = self.network;
-        let config = wheelhouse_dns::Config {
-            domain: network.domain.clone(),
-            addresses: network.dns.clone(),
-            cluster_networks: network.pods.iter().chain(&network.services).cloned().collect(),
-            resolv_conf: self.file.resolv_conf.clone(),
-            port: DNS_PORT,
-        };
+    fn answer_names(&self, listening: oneshot::Sender<()>) {
+        let config = self.network.dns_config(self.file);
         let (client, metrics, failed, stop) = (self.client.clone(), self.metrics.clone(), self.failures.clone(), self.tasks.stop_signal());
         self.tasks.spawn("dns", async move {
-            if let Err(error) = wheelhouse_dns::run(client, config, &metrics, stop).await {
+            if let Err(error) = wheelhouse_dns::run_and_notify(client, config, &metrics, listening, stop).await {
                 let _ = failed.send(error.into()).await;
             }
         });

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use wheelhouse_runtime::telemetry;
 
 use crate::args::{Cli, Command};
-use crate::{check, join, leave, run, unit};
+use crate::{check, join, leave, run, stand_in, unit};
 
 /// Runs the CNI plugin, or the command that `parse` returns.
 pub fn run(parse: fn() -> Cli) -> ExitCode {
@@ -36,6 +36,7 @@ async fn command(cli: Cli) -> ExitCode {
         Command::Run(flags) => async { Ok(run::run(&flags.place).await?) }.await,
         Command::Leave(flags) => async { Ok(leave::leave(&flags).await?) }.await,
         Command::Check(flags) => check::command(&flags).await,
+        Command::StandIn(flags) => stand_in::run(&flags.place).await,
         Command::Unit(flags) => {
             print!("{}", unit::systemd(&flags.place));
             Ok(())

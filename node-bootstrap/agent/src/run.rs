@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{mpsc, oneshot, watch};
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Client, Target};
 use wheelhouse_kubelet::cri::Runtime;
@@ -23,6 +23,7 @@ use crate::node_disk::NodeDisk;
 use crate::processes;
 use crate::program_log;
 use crate::serving;
+use crate::stand_in;
 use crate::stock::{self, StockError};
 use crate::transport::{IdentityError, NodeTransport};
 
@@ -58,6 +59,7 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         return Err(RunError::Running(other));
     }
     let file = layout.read()?;
+    stand_in::keep(&layout)?;
     layout.save(&layout.pid(), &std::process::id().to_string())?;
     if let Err(error) = kubelet_dir::share(&layout).await {
         let directory = layout.kubelet_root();
@@ -106,12 +108,14 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
             renew: renew_now,
         };
         tasks.spawn("cluster CA", follower.run(tasks.stop_signal()));
+        let (dns_listening, dns) = oneshot::channel();
+        let (api_listening, api) = oneshot::channel();
         Parts { layout: &layout, file: &file, network: &network, client: &client, metrics: &metrics, tasks: &tasks, failures: &failures }
-            .start()
+            .start(dns_listening)
             .await?;
         let disk = NodeDisk { client: client.clone(), node_name: file.node_name.clone(), root: layout.volumes() };
         tasks.spawn("node-disk volumes", disk.run(tasks.stop_signal()));
-        tasks.spawn("tunnel", wheelhouse_tunnel::run(layout.tunnel(&file, client.clone()), tasks.stop_signal()));
+        tasks.spawn("tunnel", wheelhouse_tunnel::run_and_notify(layout.tunnel(&file, client.clone()), api_listening, tasks.stop_signal()));
         let errors = metrics::renewal_errors(&metrics, &Purpose::Client);
         tasks.spawn(
             "renew certificate",
@@ -119,6 +123,10 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         );
         if file.runtime_socket.is_none() {
             tasks.spawn("containerd", containerd::keep(layout.clone(), file.clone(), runtime, tasks.stop_signal()));
+        }
+        tokio::select! {
+            (Ok(()), Ok(())) = async { (dns.await, api.await) } => stand_in::release(&layout),
+            Some(part) = failed.recv() => return Err(RunError::Part(part)),
         }
         // The sender above lives as long as this.
         match failed.recv().await {
@@ -132,6 +140,13 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
     };
     if let Some(graceful) = graceful.get().filter(|_| ended.is_ok()) {
         graceful.run_if_machine_stops().await;
+    }
+    let is_leaving = processes::agent(&layout).is_some();
+    if ended.is_ok()
+        && !is_leaving
+        && let Err(error) = stand_in::start(&layout).await
+    {
+        tracing::warn!(%error, "pods may lack DNS and the API address until the agent runs again");
     }
     tasks.stop(wheelhouse_kubelet::STOP_GRACE).await;
     // `leave` may have taken the file over.

@@ -45,6 +45,7 @@ impl<'a> Follower<'a> {
             match self.list_and_watch().await {
                 Ok(()) => delay = RETRY.first,
                 Err(error) => {
+                    self.server.zone.write().is_configured = true;
                     if delay == RETRY.first {
                         tracing::info!(%error, config_map = NAME, "failed to watch the DNS configuration; retrying");
                     }
@@ -62,6 +63,7 @@ impl<'a> Follower<'a> {
         let mut options = ListOptions { field_selector: format!("metadata.name={NAME}"), ..ListOptions::default() };
         let list: Value = api.list(&options).await?;
         self.apply(list["items"].get(0)).await;
+        self.server.zone.write().is_configured = true;
         options.resource_version = list["metadata"]["resourceVersion"].as_str().unwrap_or_default().to_owned();
         let mut watcher = api.watch(&options).await?;
         while let Some(Ok(event)) = watcher.next().await {

@@ -1,5 +1,6 @@
 //! Binds the addresses, keeps the zone, serves.
 
+use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -8,7 +9,7 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::{Namespace, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use tokio::net::{TcpListener, UdpSocket};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, oneshot};
 use wheelhouse_client::informer::{Change, Resource, follow};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
@@ -18,6 +19,7 @@ use crate::config_map::Follower;
 use crate::forward::Upstreams;
 use crate::interface::{self, InterfaceError};
 use crate::server::Server;
+use crate::shared_port;
 use crate::transport::{serve_datagrams, serve_streams};
 use crate::zone::{Endpoint, ServiceRecord};
 
@@ -59,18 +61,37 @@ pub enum DnsError {
     Listen(SocketAddr, #[source] std::io::Error),
 }
 
-/// Runs until it is told to stop. Fails at once where it cannot bind; everything else is tried again for ever.
-pub async fn run(client: Client, config: Config, metrics: &Metrics, mut stop: Stop) -> Result<(), DnsError> {
+/// Runs until it is told to stop. Fails where it cannot bind; everything else is tried again for ever.
+pub async fn run(client: Client, config: Config, metrics: &Metrics, stop: Stop) -> Result<(), DnsError> {
+    run_and_notify(client, config, metrics, oneshot::channel().0, stop).await
+}
+
+/// Like [`run`], and reports when it listens. While another process serves the port, it loads the zone first.
+pub async fn run_and_notify(
+    client: Client,
+    config: Config,
+    metrics: &Metrics,
+    listening: oneshot::Sender<()>,
+    mut stop: Stop,
+) -> Result<(), DnsError> {
     let origin = Origin::new(&config.domain, config.addresses.clone(), &config.cluster_networks)?;
     interface::ensure(&config.addresses).await?;
     let upstreams = Upstreams::new(config.resolv_conf.clone(), config.addresses.clone());
     let server = Arc::new(Server::new(origin, upstreams, metrics));
     let tasks = Tasks::new("dns");
-    for address in &config.addresses {
-        let (socket, listener) = bind(SocketAddr::new(*address, config.port)).await?;
-        serve_datagrams(&tasks, socket, Arc::clone(&server));
-        serve_streams(&tasks, listener, Arc::clone(&server));
-    }
+    let serving = async {
+        for address in &config.addresses {
+            let address = SocketAddr::new(*address, config.port);
+            while !server.is_loaded() && shared_port::is_in_use(address) {
+                tokio::time::sleep(BIND_WAIT).await;
+            }
+            let (socket, listener) = bind(address).await?;
+            serve_datagrams(&tasks, socket, Arc::clone(&server));
+            serve_streams(&tasks, listener, Arc::clone(&server));
+        }
+        let _ = listening.send(());
+        Ok::<(), DnsError>(())
+    };
     let (services, mut service_changes) = mpsc::channel(CHANGES);
     let (slices, mut slice_changes) = mpsc::channel(CHANGES);
     let (namespaces, mut namespace_changes) = mpsc::channel(CHANGES);
@@ -92,19 +113,21 @@ pub async fn run(client: Client, config: Config, metrics: &Metrics, mut stop: St
         }
     };
     let configuring = Follower::new(client.clone(), &server, &config.addresses).run();
-    stop.or(async { tokio::join!(following, learning, configuring) }).await;
+    let ended = tokio::select! {
+        Err(error) = serving => Err(error),
+        _ = stop.or(async { tokio::join!(following, learning, configuring) }) => Ok(()),
+    };
     tasks.stop(STOP_GRACE).await;
-    Ok(())
+    ended
 }
 
-/// A fresh IPv6 address is tentative for a moment, and cannot be bound meanwhile.
+/// A fresh IPv6 address is tentative for a moment, and cannot be bound meanwhile. A check whether the port is in use also holds it for a moment.
 async fn bind(address: SocketAddr) -> Result<(UdpSocket, TcpListener), DnsError> {
     let mut attempt = 0;
     loop {
-        let bound = async { Ok::<_, std::io::Error>((UdpSocket::bind(address).await?, TcpListener::bind(address).await?)) };
-        match bound.await {
+        match shared_port::bind(address) {
             Ok(pair) => return Ok(pair),
-            Err(error) if error.kind() == std::io::ErrorKind::AddrNotAvailable && attempt < BIND_ATTEMPTS => {
+            Err(error) if matches!(error.kind(), ErrorKind::AddrNotAvailable | ErrorKind::AddrInUse) && attempt < BIND_ATTEMPTS => {
                 attempt += 1;
                 tokio::time::sleep(BIND_WAIT).await;
             }

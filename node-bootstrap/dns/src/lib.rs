@@ -20,9 +20,10 @@ mod forward;
 mod forwarding;
 mod interface;
 mod server;
+mod shared_port;
 mod transport;
 mod zone;
 
-pub use driver::{Config, DnsError, run};
+pub use driver::{Config, DnsError, run, run_and_notify};
 pub use interface::{InterfaceError, remove as remove_interface};
 pub use zone::{Endpoint, Meaning, ServiceName, ServiceRecord, Zone};

@@ -28,6 +28,8 @@ pub struct ZoneState {
     pub zone: Zone,
     pub has_services: bool,
     pub has_slices: bool,
+    /// The first attempt to read the ConfigMap has ended.
+    pub is_configured: bool,
 }
 
 /// A reply with the request that it is for, which says how long it may be.
@@ -74,6 +76,11 @@ impl Server {
             from_cache: counter("cache"),
             forwarded: counter("upstream"),
         }
+    }
+
+    pub fn is_loaded(&self) -> bool {
+        let state = self.zone.read();
+        state.has_services && state.has_slices && state.is_configured
     }
 
     /// A change also empties the cache, which holds the previous servers' answers.

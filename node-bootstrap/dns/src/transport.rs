@@ -10,6 +10,7 @@ use tokio::sync::Semaphore;
 use wheelhouse_runtime::Tasks;
 
 use crate::server::{Server, Taken};
+use crate::shared_port;
 
 /// Queries that wait for other servers at one time; more are answered SERVFAIL by their resolvers' own time-out.
 const MAX_WAITING: usize = 1000;
@@ -28,7 +29,11 @@ pub fn serve_datagrams(tasks: &Tasks, socket: UdpSocket, server: Arc<Server>) {
     tasks.spawn("dns datagrams", async move {
         let mut buffer = vec![0; 4096];
         loop {
-            let Some(received) = stop.or(socket.recv_from(&mut buffer)).await else { return };
+            let mut received = stop.or(socket.recv_from(&mut buffer)).await;
+            if received.is_none() {
+                received = shared_port::drain(&socket, &mut buffer).await;
+            }
+            let Some(received) = received else { return };
             // The error of an earlier send (the peer's port is closed) arrives here; it concerns nobody else.
             let Ok((length, peer)) = received else { continue };
             match server.take(&buffer[..length]) {

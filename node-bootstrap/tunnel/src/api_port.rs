@@ -9,9 +9,9 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::process::Command;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, oneshot};
 use wheelhouse_base::tunnel::{API_PATH, CLIENT_HEADER};
 use wheelhouse_runtime::Tasks;
 
@@ -20,7 +20,7 @@ use crate::{API_ADDRESS, TunnelConfig, dial};
 /// The interface that has the address, where the kernel has such interfaces; elsewhere the loopback has it.
 const INTERFACE: &str = "wheelhouse-api";
 
-/// Between attempts to listen; another node on this machine may have the address.
+/// Between attempts to listen; another program may have the port.
 const RETRY: Duration = Duration::from_secs(10);
 
 /// When accepting fails (file handles, mostly), a pause keeps the loop from spinning.
@@ -29,8 +29,11 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// Clients at once: what runs on a node and talks to the API, several times over.
 const MAX_CLIENTS: usize = 2_000;
 
+/// Connections that wait to be accepted.
+const BACKLOG: u32 = 1024;
+
 /// Serves until its task is stopped.
-pub async fn serve(config: Arc<TunnelConfig>, tasks: Tasks) {
+pub async fn serve(config: Arc<TunnelConfig>, listening: oneshot::Sender<()>, tasks: Tasks) {
     let mut stop = tasks.stop_signal();
     let mut told = false;
     let listener = loop {
@@ -47,6 +50,7 @@ pub async fn serve(config: Arc<TunnelConfig>, tasks: Tasks) {
             return;
         }
     };
+    let _ = listening.send(());
     let clients = Arc::new(Semaphore::new(MAX_CLIENTS));
     loop {
         let Ok(place) = Arc::clone(&clients).acquire_owned().await else { return };
@@ -77,12 +81,21 @@ async fn carry(config: &TunnelConfig, mut client: TcpStream, from: SocketAddr) -
 }
 
 async fn listen(address: SocketAddr) -> io::Result<TcpListener> {
-    match TcpListener::bind(address).await {
+    match bind(address) {
         // Nobody has the address yet.
         Err(error) if error.kind() == io::ErrorKind::AddrNotAvailable => add_address(address.ip()).await?,
         bound => return bound,
     }
-    TcpListener::bind(address).await
+    bind(address)
+}
+
+/// Shares the port, so that the next process can listen before this one exits.
+fn bind(address: SocketAddr) -> io::Result<TcpListener> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    socket.set_reuseaddr(true)?;
+    socket.set_reuseport(true)?;
+    socket.bind(address)?;
+    socket.listen(BACKLOG)
 }
 
 async fn add_address(address: IpAddr) -> io::Result<()> {

@@ -26,7 +26,7 @@ use std::time::Duration;
 
 use http::Method;
 use http_body_util::BodyExt;
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 use wheelhouse_base::ReplicaId;
 use wheelhouse_base::tunnel::{REPLICAS_PATH, Replicas};
 use wheelhouse_client::Client;
@@ -35,7 +35,7 @@ use wheelhouse_runtime::{Stop, Tasks};
 use gate::Gate;
 use link::Link;
 
-pub use api_port::remove_address;
+pub use api_port::{remove_address, serve as serve_api};
 /// For `tests/fuzz`.
 #[doc(hidden)]
 pub use gate::{Destination, parse as parse_destination};
@@ -74,10 +74,15 @@ pub struct TunnelConfig {
 }
 
 /// Runs until stopped; failures are logged and tried again.
-pub async fn run(config: TunnelConfig, mut stop: Stop) {
+pub async fn run(config: TunnelConfig, stop: Stop) {
+    run_and_notify(config, oneshot::channel().0, stop).await;
+}
+
+/// Like [`run`], and reports when the API address accepts connections.
+pub async fn run_and_notify(config: TunnelConfig, listening: oneshot::Sender<()>, mut stop: Stop) {
     let tasks = Tasks::new("tunnel");
     let config = Arc::new(config);
-    tasks.spawn("api-port", api_port::serve(Arc::clone(&config), tasks.clone()));
+    tasks.spawn("api-port", api_port::serve(Arc::clone(&config), listening, tasks.clone()));
     let (told, replicas) = watch::channel(Vec::new());
     let told = Arc::new(told);
     let gate = Arc::new(Gate::new(&config));

@@ -7,6 +7,7 @@ mod heartbeat;
 mod load;
 mod local;
 mod machine;
+mod restart;
 
 use std::time::Instant;
 
@@ -50,6 +51,7 @@ fn services_lose_no_request_on_everyday_machines() {
     drain.assert_none_failed("drain");
 
     machine::proxy_metrics_are_served(&crowded);
+    restart::dns_and_the_api_address_stay_up(&cluster, &mut crowded);
     machine::leave_deletes_only_the_nodes_own_files(&mut plain, &kubelet_dir);
 }
 
