@@ -10,8 +10,10 @@ use wheelhouse_net::alone;
 /// Programs of iproute2 end in milliseconds.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Its name.
-const NAME: &str = "wheelhouse-dns";
+/// Calico skips names that begin with `dummy` when it detects the node's address.
+const NAME: &str = "dummy-wh-dns";
+/// The name in older builds.
+const OLD_NAME: &str = "wheelhouse-dns";
 
 /// What the interface is made of, in the order of trying: a dummy, or where the kernel has none, a bridge without ports, which does as well.
 const KINDS: &[&str] = &["dummy", "bridge"];
@@ -52,13 +54,19 @@ pub async fn ensure(addresses: &[IpAddr]) -> Result<(), InterfaceError> {
         let nodad = if address.is_ipv6() { " nodad" } else { "" };
         ip(&format!("addr replace {} dev {NAME}{nodad}", alone(address))).await?;
     }
-    ip(&format!("link set {NAME} up")).await
+    ip(&format!("link set {NAME} up")).await?;
+    delete(OLD_NAME).await
 }
 
 /// Removes it, when a node leaves its cluster. Absence is fine.
 pub async fn remove() -> Result<(), InterfaceError> {
-    if ip(&format!("link show dev {NAME}")).await.is_err() {
+    delete(OLD_NAME).await?;
+    delete(NAME).await
+}
+
+async fn delete(name: &str) -> Result<(), InterfaceError> {
+    if ip(&format!("link show dev {name}")).await.is_err() {
         return Ok(());
     }
-    ip(&format!("link del {NAME}")).await
+    ip(&format!("link del {name}")).await
 }

@@ -98,6 +98,9 @@ fn a_pod_resolves_names_of_the_cluster_and_of_the_outside() {
     node.join("pod", "10.244.1.1/24", &pod, "eth0", "10.244.1.2/24");
     pod.ip("route add default via 10.244.1.1");
     node.join("eth0", "192.0.2.1/24", &outside, "eth0", "192.0.2.53/24");
+    // As an older build left it.
+    node.ip("link add wheelhouse-dns up type bridge");
+    node.ip("addr add 10.96.0.10/32 dev wheelhouse-dns");
     let asked = resolver(&outside);
     let directory = tempfile::tempdir().unwrap();
     let resolv_conf = directory.path().join("resolv.conf");
@@ -138,6 +141,8 @@ fn a_pod_resolves_names_of_the_cluster_and_of_the_outside() {
     assert_eq!(whole.iter().map(|message| message.answers.len()).collect::<Vec<_>>(), [100, 1]);
     // The node's own programs ask the same server.
     assert!(by_datagram(&node, "late.default.svc.cluster.local.").is_some());
+    let holders = node.run("ip", &["-o", "addr", "show", "to", "10.96.0.10"], "");
+    assert!(holders.contains("dummy-wh-dns") && holders.lines().count() == 1, "{holders}");
     handle.stop();
     thread.join().unwrap();
 }

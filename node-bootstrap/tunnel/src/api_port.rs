@@ -18,7 +18,10 @@ use wheelhouse_runtime::Tasks;
 use crate::{API_ADDRESS, TunnelConfig, dial};
 
 /// The interface that has the address, where the kernel has such interfaces; elsewhere the loopback has it.
-const INTERFACE: &str = "wheelhouse-api";
+/// Calico skips names that begin with `dummy` when it detects the node's address.
+const INTERFACE: &str = "dummy-wh-api";
+/// The name in older builds.
+const OLD_INTERFACE: &str = "wheelhouse-api";
 
 /// Between attempts to listen; another program may have the port.
 const RETRY: Duration = Duration::from_secs(10);
@@ -81,6 +84,9 @@ async fn carry(config: &TunnelConfig, mut client: TcpStream, from: SocketAddr) -
 }
 
 async fn listen(address: SocketAddr) -> io::Result<TcpListener> {
+    if address.ip() == IpAddr::V4(API_ADDRESS) && ip(&["link", "delete", OLD_INTERFACE]).await.is_ok() {
+        add_address(address.ip()).await?;
+    }
     match bind(address) {
         // Nobody has the address yet.
         Err(error) if error.kind() == io::ErrorKind::AddrNotAvailable => add_address(address.ip()).await?,
@@ -117,6 +123,7 @@ async fn add_address(address: IpAddr) -> io::Result<()> {
 /// Takes the address off this machine; for a node that leaves.
 pub async fn remove_address() {
     // What is not there need not go.
+    let _ = ip(&["link", "delete", OLD_INTERFACE]).await;
     let _ = ip(&["link", "delete", INTERFACE]).await;
     let _ = ip(&["address", "delete", &format!("{API_ADDRESS}/32"), "dev", "lo"]).await;
 }
