@@ -29,6 +29,8 @@ pub struct Wanted<'a> {
     pub port: u16,
     /// containerd and what it needs must be installed.
     pub own_runtime: bool,
+    /// False if a replacement of kube-proxy may hold its port.
+    pub own_proxy: bool,
     pub state: &'a Path,
 }
 
@@ -63,7 +65,8 @@ fn rows(wanted: &Wanted<'_>) -> Vec<Row> {
         rows.extend(RUNTIME.map(program));
     }
     rows.extend(PROGRAMS.map(program));
-    for (what, port, flag) in [("kubelet port", wanted.port, "; choose another with --port"), ("kube-proxy port", network::HEALTH_PORT, "")] {
+    let proxy = wanted.own_proxy.then_some(("kube-proxy port", network::HEALTH_PORT, ""));
+    for (what, port, flag) in [("kubelet port", wanted.port, "; choose another with --port")].into_iter().chain(proxy) {
         let problem = ports::holder(port).map(|holder| format!("port {port} is in use by {holder}{flag}"));
         rows.push(Row { what, problem });
     }
@@ -144,7 +147,7 @@ async fn network_rules() -> Vec<Row> {
 /// `wheelhouse-node check`: prints the table and fails if something is missing.
 pub async fn command(flags: &Check) -> anyhow::Result<()> {
     let own_runtime = flags.runtime_endpoint.is_none();
-    let mut rows = rows(&Wanted { port: flags.port, own_runtime, state: &flags.place.state_dir });
+    let mut rows = rows(&Wanted { port: flags.port, own_runtime, own_proxy: true, state: &flags.place.state_dir });
     rows.extend(network_rules().await);
     if let Some(endpoint) = &flags.endpoint {
         rows.extend(cluster(flags, endpoint).await);
@@ -171,7 +174,7 @@ mod tests {
         let port = taken.local_addr().unwrap().port();
         let file = folder.path().join("file");
         std::fs::write(&file, "").unwrap();
-        let problems = problems(&Wanted { port, own_runtime: false, state: &file.join("state") });
+        let problems = problems(&Wanted { port, own_runtime: false, own_proxy: true, state: &file.join("state") });
         let has = |text: &str| problems.iter().any(|problem| problem.contains(text));
         assert!(has(&format!("kubelet port: port {port} is in use by")) && has("state directory: "), "{problems:?}");
         assert!(!has("containerd"), "{problems:?}");

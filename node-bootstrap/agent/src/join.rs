@@ -86,7 +86,8 @@ pub async fn join(flags: &Join) -> Result<(), JoinError> {
         println!("node {} of {} is already running: {}", file.node_name, file.server_name, agent.display());
         return Ok(());
     }
-    let missing = check::problems(&check::Wanted { port: file.port, own_runtime: file.runtime_socket.is_none(), state: layout.state() });
+    let own_proxy = !file.network.no_kube_proxy;
+    let missing = check::problems(&check::Wanted { port: file.port, own_runtime: file.runtime_socket.is_none(), own_proxy, state: layout.state() });
     if !missing.is_empty() {
         return Err(JoinError::Machine(missing.join("\n")));
     }

@@ -179,7 +179,7 @@ pub struct Parts<'a> {
 impl Parts<'_> {
     /// Starts them as tasks.
     pub async fn start(&self, dns_listening: oneshot::Sender<()>) -> Result<(), PartError> {
-        let components = Components { proxy: !self.file.stock, cni: self.layout.attaches_pods(self.file) };
+        let components = Components { proxy: !self.file.stock && !self.file.network.no_kube_proxy, cni: self.layout.attaches_pods(self.file) };
         let support = self.probe_kernel(components).await;
         kernel::tune_conntrack().await;
         if components.cni {
@@ -187,6 +187,8 @@ impl Parts<'_> {
         }
         if components.proxy {
             self.serve_services(support);
+        } else if let Err(error) = wheelhouse_proxy::remove().await {
+            tracing::warn!(%error, "failed to remove the built-in kube-proxy's rules");
         }
         self.answer_names(dns_listening);
         Ok(())

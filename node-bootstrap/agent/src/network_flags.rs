@@ -21,10 +21,28 @@ pub struct NetworkFlags {
     #[arg(long, value_name = "IP:PORT")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proxy_metrics_address: Option<SocketAddr>,
+    /// Turn the built-in kube-proxy off and remove its rules, for a replacement such as Cilium's.
+    #[arg(long, conflicts_with_all = ["stock", "proxy_metrics_address"])]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub no_kube_proxy: bool,
 }
 
 impl NetworkFlags {
     pub fn metrics_address(&self) -> SocketAddr {
         self.proxy_metrics_address.unwrap_or(SocketAddr::from(([127, 0, 0, 1], 10249)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_kube_proxy_is_stored_only_when_set() {
+        for (no_kube_proxy, stored) in [(false, "{}"), (true, r#"{"noKubeProxy":true}"#)] {
+            let flags = NetworkFlags { no_kube_proxy, ..NetworkFlags::default() };
+            assert_eq!(serde_json::to_string(&flags).unwrap(), stored);
+            assert_eq!(serde_json::from_str::<NetworkFlags>(stored).unwrap(), flags);
+        }
     }
 }

@@ -14,7 +14,7 @@ pub use version::Version;
 /// The components that write rules on this node.
 #[derive(Clone, Copy, Debug)]
 pub struct Components {
-    /// False with `--stock`.
+    /// False with `--stock` or `--no-kube-proxy`.
     pub proxy: bool,
     /// False if another CNI plugin attaches the pods.
     pub cni: bool,
