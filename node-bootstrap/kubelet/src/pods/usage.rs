@@ -147,10 +147,15 @@ fn disks_v1(operations: &str, bytes: &str) -> BTreeMap<String, DiskIo> {
     disks.collect()
 }
 
-/// The network of the sandbox in this cgroup; `None` when it has none of its own or is gone.
-pub fn network(sandbox_cgroup: &str, v2: bool) -> Option<Vec<Interface>> {
-    let folder = below(if v2 { "" } else { "memory" }, sandbox_cgroup);
-    let process = fs::read_to_string(folder.join("cgroup.procs")).ok()?.lines().next()?.to_owned();
+/// The network of a pod, read through a process in any of these cgroups. CRI-O keeps no process in the sandbox's.
+pub fn network<'a>(cgroups: impl Iterator<Item = &'a String>, v2: bool) -> Option<Vec<Interface>> {
+    cgroups.map(|cgroup| below(if v2 { "" } else { "memory" }, cgroup)).find_map(|folder| network_of(&folder))
+}
+
+fn network_of(folder: &Path) -> Option<Vec<Interface>> {
+    let first = |file: &str| fs::read_to_string(folder.join(file)).ok()?.lines().next().map(str::to_owned);
+    // Under systemd, crun moves the processes into a child cgroup.
+    let process = first("cgroup.procs").or_else(|| first("container/cgroup.procs"))?;
     fs::read_to_string(format!("/proc/{process}/net/dev")).ok().map(|text| interfaces(&text))
 }
 
@@ -242,5 +247,15 @@ mod tests {
             ..Interface::default()
         };
         assert_eq!(interfaces(text), [eth0]);
+    }
+
+    #[test]
+    fn network_is_read_only_from_a_cgroup_with_a_process() {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("cgroup.procs"), "").unwrap();
+        assert_eq!(network_of(folder.path()), None);
+        fs::create_dir(folder.path().join("container")).unwrap();
+        fs::write(folder.path().join("container/cgroup.procs"), std::process::id().to_string()).unwrap();
+        assert!(network_of(folder.path()).is_some());
     }
 }

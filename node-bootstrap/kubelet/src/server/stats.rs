@@ -90,8 +90,11 @@ pub(super) async fn read(state: &State) -> Reading {
             continue;
         }
         let own_network = view.pod.spec.as_ref().and_then(|spec| spec.host_network) != Some(true);
-        let sandbox = view.runtime.ready_sandbox().filter(|_| own_network).map(|sandbox| sandbox.id.clone());
-        let network = sandbox.and_then(|id| usage::network(&cgroups::container(&view.pod, &facts, &id), facts.cgroup_v2));
+        let sandbox = view.runtime.ready_sandbox().filter(|_| own_network).map(|sandbox| cgroups::container(&view.pod, &facts, &sandbox.id));
+        let network = sandbox.and_then(|sandbox| {
+            let others = containers.iter().map(|container| &container.cgroup_path);
+            usage::network(std::iter::once(&sandbox).chain(others), facts.cgroup_v2)
+        });
         pods.push(PodReading { usage: usage::read(&cgroup, facts.cgroup_v2), network, containers, volumes: state.volumes.of(&view.pod), view });
     }
     let node = NodeReading {
