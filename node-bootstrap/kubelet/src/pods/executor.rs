@@ -20,6 +20,7 @@ use super::cgroup;
 use super::id_ranges::IdRanges;
 use super::images;
 use super::references::ReferenceReader;
+use super::sandbox_queue;
 use super::services::Services;
 use super::usage;
 use crate::config::KubeletConfig;
@@ -47,8 +48,6 @@ const ENV_FILE_MOST: u64 = 1 << 20;
 const STARTS: usize = 8;
 /// Sandboxes that are made at once. Fewer than starts, so that of many new pods the first run before the last begin.
 const SANDBOXES: usize = 4;
-/// The longest wait for a turn: sandboxes that hang hold nobody up.
-const SANDBOX_TURN: Duration = Duration::from_secs(2);
 
 pub struct Executor {
     pub config: Arc<KubeletConfig>,
@@ -270,8 +269,7 @@ impl Executor {
             if config.hostname.len() > sandbox::KERNEL_MAX {
                 return Err(format!("the pod's FQDN {} exceeds the host name limit of {} characters", config.hostname, sandbox::KERNEL_MAX));
             }
-            let _turn = tokio::time::timeout(SANDBOX_TURN, self.sandboxes.acquire()).await;
-            self.runtime.run_sandbox(config, handler).await.map_err(text)
+            sandbox_queue::run(&self.sandboxes, self.runtime.run_sandbox(config, handler)).await.map_err(text)
         };
         if let Err(why) = made.await {
             let message = format!("Failed to create pod sandbox: {why}");

@@ -10,6 +10,7 @@ mod manager;
 mod pull;
 mod references;
 mod remembered;
+mod sandbox_queue;
 mod services;
 mod slices;
 #[cfg(test)]
