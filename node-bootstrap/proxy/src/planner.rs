@@ -1,7 +1,7 @@
 //! From changes of objects to changes of rules: pure, and by one service at a time.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
 use wheelhouse_net::{Family, KernelSupport, Patch, Ruleset};
 
@@ -220,11 +220,11 @@ fn claims(both: &mut [Claims; 2], family: Family) -> &mut Claims {
 /// UDP has no connections that end: flows to endpoints that left, and flows that went nowhere before there was an endpoint, are ended here.
 fn collect_stale(before: Option<&Planned>, after: Option<&Planned>, own: &BTreeSet<IpAddr>, out: &mut BTreeSet<StaleFlow>) {
     let answers = |planned: Option<&Planned>| {
-        let mut answers: BTreeMap<(Option<IpAddr>, u16), BTreeSet<IpAddr>> = BTreeMap::new();
+        let mut answers: BTreeMap<(Option<IpAddr>, u16), BTreeSet<SocketAddr>> = BTreeMap::new();
         if let Some(planned) = planned {
             for (_, port) in &planned.ports {
                 for target in rules::flow_targets(port, &Frontends::of(&planned.facts, port, own)) {
-                    answers.entry(target).or_default().extend(port.cluster.iter().chain(&port.local).map(|endpoint| endpoint.ip()));
+                    answers.entry(target).or_default().extend(port.cluster.iter().chain(&port.local).copied());
                 }
             }
         }
@@ -234,7 +234,7 @@ fn collect_stale(before: Option<&Planned>, after: Option<&Planned>, own: &BTreeS
     let none = BTreeSet::new();
     for ((address, port), old) in &before {
         let new = after.get(&(*address, *port)).unwrap_or(&none);
-        out.extend(old.difference(new).map(|from| StaleFlow { address: *address, port: *port, from: *from }));
+        out.extend(old.difference(new).map(|from| StaleFlow { address: *address, port: *port, from: from.ip() }));
     }
     for ((address, port), new) in &after {
         let had = before.get(&(*address, *port)).is_some_and(|old| !old.is_empty());
@@ -382,5 +382,18 @@ mod tests {
             planner.commit();
             assert_eq!(planner.health_checks()[&30000].1, expected);
         }
+    }
+
+    #[test]
+    fn a_changed_target_port_makes_udp_flows_stale() {
+        let mut planner = planner();
+        let mut endpoints = slice(0, 1);
+        planner.set_service(name(0), Some(service(0, 1)));
+        planner.set_slice(name(0), "s".into(), Some(endpoints.clone()));
+        planner.commit();
+        endpoints.ports[0].port = 9090;
+        planner.set_slice(name(0), "s".into(), Some(endpoints));
+        let stale = |address, port| StaleFlow { address, port, from: IpAddr::from([10, 244, 0, 1]) };
+        assert_eq!(planner.commit().stale_flows, BTreeSet::from([stale(None, 30_000), stale(Some(IpAddr::from([10, 96, 0, 1])), 80)]));
     }
 }
