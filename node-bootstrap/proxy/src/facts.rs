@@ -8,6 +8,8 @@ use k8s_openapi::api::discovery::v1::{EndpointConditions, EndpointSlice};
 
 /// A service with this label is another proxy's.
 const OTHER_PROXY: &str = "service.kubernetes.io/service-proxy-name";
+/// kube-proxy ignores an EndpointSlice with this label.
+const HEADLESS: &str = "service.kubernetes.io/headless";
 const SERVICE_NAME: &str = "kubernetes.io/service-name";
 /// The condition of Services whose load balancer addresses the control plane assigned.
 const ADDRESS_ASSIGNED: &str = "wheelhouse.dev/AddressAssigned";
@@ -180,6 +182,9 @@ impl SliceFacts {
 
     /// A slice of names (address type FQDN) has no endpoints here.
     pub fn of(slice: &EndpointSlice) -> Self {
+        if slice.metadata.labels.as_ref().is_some_and(|labels| labels.contains_key(HEADLESS)) {
+            return Self { ports: Vec::new(), endpoints: Vec::new() };
+        }
         let ports = slice.ports.iter().flatten().filter_map(|port| {
             Some(SlicePort {
                 name: port.name.clone().unwrap_or_default(),
@@ -218,5 +223,18 @@ impl NodeFacts {
     pub fn of(node: &Node) -> Self {
         let zone = node.metadata.labels.as_ref().and_then(|labels| labels.get(ZONE).cloned());
         Self { name: node.metadata.name.clone().unwrap_or_default(), zone }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_slice_with_the_headless_label_has_no_endpoints() {
+        for (label, expected) in [("other", 1), (HEADLESS, 0)] {
+            let slice = serde_json::json!({"metadata": {"labels": {label: ""}}, "addressType": "IPv4", "endpoints": [{"addresses": ["10.244.0.2"]}]});
+            assert_eq!(SliceFacts::of(&serde_json::from_value(slice).unwrap()).endpoints.len(), expected);
+        }
     }
 }
