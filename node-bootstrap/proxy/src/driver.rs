@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use k8s_openapi::api::core::v1::{Node, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use tokio::sync::{mpsc, watch};
+use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_client::informer::{Change, Resource, forward};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_net::nft::{self, NftError};
@@ -77,7 +78,7 @@ pub async fn run(client: Client, config: Config, metrics: &Metrics, stop: Stop) 
 /// Like [`run`], but leaves out the rules that the kernel does not support.
 pub async fn run_on(kernel: KernelSupport, client: Client, config: Config, metrics: &Metrics, mut stop: Stop) -> Result<(), ProxyError> {
     let tasks = Tasks::new("kube-proxy");
-    let (status, observed) = watch::channel(ProxyHealth { rules: Rules::NeverSynced, is_node_eligible: true });
+    let (status, observed) = watch::channel(ProxyHealth { rules: Rules::NeverSynced, last_updated: Timestamp::default(), is_node_eligible: true });
     if let Some(address) = config.health_listen {
         let listener = health::listen(address).await.map_err(|source| ProxyError::Listen(address, source))?;
         let (observed, metrics) = (observed.clone(), metrics.clone());
@@ -291,7 +292,10 @@ impl Proxy {
             return;
         }
         self.measured.sync_succeeded();
-        self.status.send_modify(|status| status.rules = Rules::Current);
+        self.status.send_modify(|status| {
+            status.rules = Rules::Current;
+            status.last_updated = SystemClock.now();
+        });
         if !commit.removed_tcp_endpoints.is_empty() {
             // If the queue is full, the entries expire by themselves.
             let _ = self.removed_endpoints.try_send(commit.removed_tcp_endpoints);

@@ -11,10 +11,12 @@ use http_body_util::Full;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
+use k8s_openapi::jiff;
 use serde_json::{Value, json};
 use socket2::{Domain, Socket, Type};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
+use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_runtime::Tasks;
 
 use crate::facts::ServiceName;
@@ -37,6 +39,8 @@ type Answer = (StatusCode, Value);
 #[derive(Clone, Copy, Debug)]
 pub struct ProxyHealth {
     pub rules: Rules,
+    /// Time of the last successful sync; the epoch before the first.
+    pub last_updated: Timestamp,
     /// False while the Node is being deleted or scaled down.
     pub is_node_eligible: bool,
 }
@@ -61,7 +65,9 @@ impl ProxyHealth {
     /// `/livez` ignores the Node, so that a liveness probe does not restart the proxy of a node that drains. Every other path is `/healthz`.
     pub fn answer(&self, path: &str, now: Instant) -> Answer {
         let (is_healthy, is_synced) = (self.is_healthy(now), !matches!(self.rules, Rules::NeverSynced));
-        let document = json!({"healthy": is_healthy, "nodeEligible": self.is_node_eligible, "synced": is_synced});
+        let rfc3339 = |time: Timestamp| jiff::Timestamp::from_microsecond(time.as_micros()).unwrap_or_default().to_string();
+        let document = json!({"healthy": is_healthy, "nodeEligible": self.is_node_eligible, "synced": is_synced,
+            "lastUpdated": rfc3339(self.last_updated), "currentTime": rfc3339(SystemClock.now())});
         (status(is_healthy && (self.is_node_eligible || path == "/livez")), document)
     }
 }
@@ -175,7 +181,8 @@ mod tests {
     #[test]
     fn rules_that_stay_stale_fail_every_check() {
         let since = Instant::now();
-        let health = ProxyHealth { rules: Rules::StaleSince(since), is_node_eligible: true };
+        let health = ProxyHealth { rules: Rules::StaleSince(since), last_updated: Timestamp::from_secs(60), is_node_eligible: true };
+        assert_eq!(health.answer("/healthz", since).1["lastUpdated"], "1970-01-01T00:01:00Z");
         for (now, expected) in [(since + MAX_STALENESS / 2, 200), (since + MAX_STALENESS, 503)] {
             let service = service_answer(&ServiceName { namespace: "d".into(), name: "s".into() }, 1, health.is_healthy(now));
             assert_eq!([health.answer("/healthz", now), health.answer("/livez", now), service].map(|(status, _)| status.as_u16()), [expected; 3]);
