@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::{Container, PodSpec, ResourceRequirements};
 
-use super::containers::{Role, all_containers, is_sidecar};
+use super::containers::{Role, all_containers};
 use super::memory::Memory;
 use crate::observed::PodRuntime;
 use crate::spec::resources::Applied;
@@ -34,8 +34,8 @@ pub(super) struct Changes {
 pub(super) fn changes(spec: &PodSpec, runtime: &PodRuntime, memory: &Memory) -> Changes {
     let mut changes = Changes::default();
     for (container, role) in all_containers(spec) {
-        let lasting = role == Role::Main || (role == Role::Init && is_sidecar(&container));
-        let Some(running) = runtime.latest(&container.name).filter(|running| lasting && running.is_running()) else { continue };
+        let resizable = role != Role::Ephemeral;
+        let Some(running) = runtime.latest(&container.name).filter(|running| resizable && running.is_running()) else { continue };
         // One that was made before this was written on containers has what its spec says.
         let Some(has) = memory.applied(&running.id).or_else(|| running.applied.clone()) else { continue };
         let to = Applied::of(&container);

@@ -625,3 +625,16 @@ fn termination_messages_of_a_pod_share_twelve_kibibytes() {
     let state = world.status().container_statuses.unwrap().remove(0).state.unwrap();
     assert_eq!(state.terminated.unwrap().message.unwrap().len(), 1754, "a seventh, less half a character");
 }
+
+#[test]
+fn a_running_init_container_is_resized_in_place() {
+    let with_cpu = |cpu: &str| {
+        let init = json!({"name": "init", "image": "i", "resources": {"limits": {"cpu": cpu}}});
+        pod(json!({"initContainers": [init], "containers": [{"name": "a", "image": "i"}]}))
+    };
+    let mut world = World::new(with_cpu("100m"));
+    world.settle();
+    world.pod = with_cpu("200m");
+    let actions = world.settle();
+    assert!(actions.len() == 1 && actions[0].starts_with("resize init0: "), "{actions:?}");
+}
