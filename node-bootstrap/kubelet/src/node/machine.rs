@@ -94,6 +94,23 @@ pub fn memory() -> Memory {
     parse_memory(&fs::read_to_string("/proc/meminfo").unwrap_or_default())
 }
 
+/// The machine's anonymous memory in bytes, and its page faults since the boot.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Paging {
+    pub rss: u64,
+    pub faults: u64,
+    pub major_faults: u64,
+}
+
+pub fn paging() -> Paging {
+    parse_paging(&line("/proc/meminfo"), &line("/proc/vmstat"))
+}
+
+fn parse_paging(meminfo: &str, vmstat: &str) -> Paging {
+    let count = |name: &str| vmstat.lines().find_map(|line| line.strip_prefix(name)?.parse::<u64>().ok()).unwrap_or(0);
+    Paging { rss: meminfo_bytes(meminfo, "AnonPages"), faults: count("pgfault "), major_faults: count("pgmajfault ") }
+}
+
 fn parse_memory(text: &str) -> Memory {
     Memory { total: meminfo_bytes(text, "MemTotal"), available: meminfo_bytes(text, "MemAvailable") }
 }
@@ -214,5 +231,10 @@ mod tests {
     fn memory_is_read_in_bytes() {
         let memory = parse_memory("MemTotal:       2048 kB\nMemFree: 1 kB\nMemAvailable:   1024 kB\n");
         assert_eq!(memory, Memory { total: 2 << 20, available: 1 << 20 });
+    }
+
+    #[test]
+    fn paging_comes_from_meminfo_and_vmstat() {
+        assert_eq!(parse_paging("AnonPages:  2 kB\n", "pgfault 7\npgmajfault 3\n"), Paging { rss: 2048, faults: 7, major_faults: 3 });
     }
 }

@@ -38,6 +38,7 @@ pub(super) struct Reading {
 pub(super) struct NodeReading {
     pub(super) cpu_nanos: u64,
     pub(super) memory: machine::Memory,
+    pub(super) paging: machine::Paging,
     pub(super) pods: Option<CgroupUsage>,
     pub(super) network: Vec<Interface>,
     pub(super) disk: Space,
@@ -100,6 +101,7 @@ pub(super) async fn read(state: &State) -> Reading {
     let node = NodeReading {
         cpu_nanos: machine::cpu_nanos(),
         memory: machine::memory(),
+        paging: machine::paging(),
         pods: usage::read(&cgroups::root(&facts), facts.cgroup_v2),
         network: usage::node_network(),
         disk: machine::space(&state.config.root),
@@ -181,13 +183,14 @@ fn summary(state: &State, reading: &Reading) -> Value {
         cpu
     };
     let pods: Vec<Value> = reading.pods.iter().map(|pod| pod_stats(pod, &time, &cpu, reading.node.disk)).collect();
-    let NodeReading { memory, network, disk, images, .. } = &reading.node;
+    let NodeReading { memory, paging, network, disk, images, .. } = &reading.node;
     let used = memory.total.saturating_sub(memory.available);
     let mut node = json!({
         "nodeName": state.config.node_name,
         "startTime": rfc3339(state.started),
         "cpu": cpu(NODE, reading.node.cpu_nanos),
-        "memory": {"time": time, "availableBytes": memory.available, "usageBytes": used, "workingSetBytes": used},
+        "memory": {"time": time, "availableBytes": memory.available, "usageBytes": used, "workingSetBytes": used,
+            "rssBytes": paging.rss, "pageFaults": paging.faults, "majorPageFaults": paging.major_faults},
         "network": network_stats(network, &time),
         "fs": space(*disk, &time),
         "rlimit": {"time": time, "maxpid": machine::max_pid(), "curproc": machine::processes()},
@@ -212,7 +215,8 @@ fn pod_stats(pod: &PodReading, time: &str, cpu: &impl Fn(&str, u64) -> Value, di
         let mut stats = json!({
             "name": usage.name,
             "cpu": cpu(&usage.container_id, usage.cpu_nanos),
-            "memory": {"time": time, "usageBytes": usage.memory_usage, "workingSetBytes": usage.memory_working_set, "rssBytes": usage.memory_rss},
+            "memory": {"time": time, "usageBytes": usage.memory_usage, "workingSetBytes": usage.memory_working_set, "rssBytes": usage.memory_rss,
+                "pageFaults": container.cgroup.page_faults, "majorPageFaults": container.cgroup.major_page_faults},
             "rootfs": {"time": time, "usedBytes": usage.disk_used, "inodesUsed": usage.inodes_used},
             "logs": {"time": time, "usedBytes": container.log_bytes, "availableBytes": disk.available, "capacityBytes": disk.size},
         });
