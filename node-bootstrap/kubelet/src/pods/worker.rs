@@ -397,6 +397,9 @@ impl Worker {
                     tokio::time::sleep(probes::period(&probe)).await;
                     continue;
                 }
+                if let Ok(Some(warning)) = &answer {
+                    executor.note(&pod, EventType::Warning, "ProbeWarning", format!("{} probe warning: {warning}", kind.name()));
+                }
                 let good = answer.is_ok();
                 shared.note_probe(meta(&pod.metadata.uid), &target.container.name, kind, good);
                 if let Err(ProbeError::Failed(why)) = answer {

@@ -62,6 +62,13 @@ impl Place {
     }
 }
 
+struct HttpResponse {
+    status: u16,
+    location: Option<String>,
+    /// Empty if it is too long or broken.
+    body: Bytes,
+}
+
 /// Where a probe goes.
 #[derive(Clone)]
 pub struct Target {
@@ -94,28 +101,31 @@ impl Prober {
         Self { runtime, tls }
     }
 
-    /// `Ok` or why not.
-    pub async fn probe(&self, target: &Target, probe: &Probe) -> Result<(), ProbeError> {
+    /// Success, possibly with a warning, or why not.
+    pub async fn probe(&self, target: &Target, probe: &Probe) -> Result<Option<String>, ProbeError> {
         let limit = super::timeout(probe);
         let work = async {
             if let Some(exec) = &probe.exec {
-                self.exec(target, &expanded(exec, &target.container), limit).await
+                self.exec(target, &expanded(exec, &target.container), limit).await.map(|()| None)
             } else if let Some(get) = &probe.http_get {
                 address(target, get.host.as_deref(), &get.port).map_err(ProbeError::Unknown)?;
-                match self.http(target, get, "kube-probe").await.map_err(ProbeError::Failed)? {
-                    200..400 => Ok(()),
+                let response = self.http(target, get, "kube-probe").await.map_err(ProbeError::Failed)?;
+                match response.status {
+                    200..300 => Ok(None),
+                    300..400 => Ok(Some(format!("Probe terminated redirects, Response body: {}", String::from_utf8_lossy(&response.body)))),
                     status => Err(ProbeError::Failed(format!("HTTP probe failed with statuscode: {status}"))),
                 }
             } else if let Some(socket) = &probe.tcp_socket {
                 let (host, port) = address(target, socket.host.as_deref(), &socket.port).map_err(ProbeError::Unknown)?;
                 let connected = TcpStream::connect((host.as_str(), port)).await;
-                connected.map(drop).map_err(|error| ProbeError::Failed(format!("dial tcp {host}:{port}: {error}")))
+                connected.map(|_| None).map_err(|error| ProbeError::Failed(format!("dial tcp {host}:{port}: {error}")))
             } else if let Some(grpc) = &probe.grpc {
                 self.grpc(target, u16::try_from(grpc.port).unwrap_or(0), grpc.service.as_deref().unwrap_or_default())
                     .await
+                    .map(|()| None)
                     .map_err(ProbeError::Failed)
             } else {
-                Ok(())
+                Ok(None)
             }
         };
         let limit = if probe.exec.is_some() { limit + Duration::from_secs(1) } else { limit };
@@ -148,25 +158,25 @@ impl Prober {
         exec_result(self.runtime.exec_sync(&target.container_id, &command, limit).await)
     }
 
-    /// The status in the end. Follows redirects as long as they stay with the host; one that leads elsewhere is an answer, and a good one.
-    async fn http(&self, target: &Target, get: &HTTPGetAction, agent: &str) -> Result<u16, String> {
+    /// The last response. Follows redirects as long as they stay with the host; one that leads elsewhere is an answer, and a good one.
+    async fn http(&self, target: &Target, get: &HTTPGetAction, agent: &str) -> Result<HttpResponse, String> {
         let (host, port) = address(target, get.host.as_deref(), &get.port)?;
         let path = get.path.as_deref().filter(|path| !path.is_empty()).unwrap_or("/");
         let path = if path.starts_with('/') { path.to_owned() } else { format!("/{path}") };
         let mut at = Place { https: get.scheme.as_deref() == Some("HTTPS"), host, port, path };
         for _ in 0..MAX_REDIRECTS {
-            let (status, location) = self.get(&at, get, agent).await.map_err(|error| format!("Get \"{at}\": {error}"))?;
-            let next = location.filter(|_| (300..400).contains(&status)).and_then(|location| at.follow(&location));
+            let response = self.get(&at, get, agent).await.map_err(|error| format!("Get \"{at}\": {error}"))?;
+            let next = response.location.as_deref().filter(|_| (300..400).contains(&response.status)).and_then(|location| at.follow(location));
             match next {
                 Some(next) => at = next,
-                None => return Ok(status),
+                None => return Ok(response),
             }
         }
         Err(format!("Get \"{at}\": stopped after {MAX_REDIRECTS} redirects"))
     }
 
-    /// Status and `Location` of one request.
-    async fn get(&self, at: &Place, get: &HTTPGetAction, agent: &str) -> Result<(u16, Option<String>), String> {
+    /// Sends one request.
+    async fn get(&self, at: &Place, get: &HTTPGetAction, agent: &str) -> Result<HttpResponse, String> {
         let Place { https, host, port, path } = at;
         let stream = TcpStream::connect((host.as_str(), *port)).await.map_err(|error| error.to_string())?;
         let mut request = http::Request::get(path);
@@ -244,7 +254,7 @@ fn exec_result(answer: Result<(i32, String), CriError>) -> Result<(), ProbeError
     }
 }
 
-async fn exchange<S>(stream: S, request: http::Request<Empty<Bytes>>) -> Result<(u16, Option<String>), String>
+async fn exchange<S>(stream: S, request: http::Request<Empty<Bytes>>) -> Result<HttpResponse, String>
 where
     S: tokio::io::AsyncRead + tokio::io::AsyncWrite + Unpin + Send + 'static,
 {
@@ -254,8 +264,8 @@ where
         let status = response.status().as_u16();
         let location = response.headers().get(http::header::LOCATION).and_then(|value| value.to_str().ok()).map(str::to_owned);
         // Read to the end so that the server sees a request that was taken, up to a limit.
-        let _ = Limited::new(response.into_body(), MAX_BODY).collect().await;
-        Ok((status, location))
+        let body = Limited::new(response.into_body(), MAX_BODY).collect().await.map(|body| body.to_bytes()).unwrap_or_default();
+        Ok(HttpResponse { status, location, body })
     };
     tokio::pin!(connection);
     tokio::pin!(talk);
@@ -316,7 +326,7 @@ mod tests {
                 let line = String::from_utf8_lossy(&head[..count]).into_owned();
                 let path = line.split(' ').nth(1).unwrap_or_default();
                 let answer = heads.iter().find(|(known, _)| *known == path).map_or("HTTP/1.1 404 Not Found", |(_, head)| head);
-                let _ = stream.write_all(format!("{answer}\r\ncontent-length: 0\r\n\r\n").as_bytes()).await;
+                let _ = stream.write_all(format!("{answer}\r\ncontent-length: 2\r\n\r\nhi").as_bytes()).await;
             }
         });
         port
@@ -342,6 +352,8 @@ mod tests {
             let answer = prober.probe(&target, &probe(path)).await;
             assert_eq!(answer.is_ok(), good, "{path}: {answer:?}");
         }
+        assert_eq!(prober.probe(&target, &probe("/to-ok")).await, Ok(None));
+        assert_eq!(prober.probe(&target, &probe("/away")).await, Ok(Some("Probe terminated redirects, Response body: hi".to_owned())));
         let hook = |path: &str| serde_json::from_value::<LifecycleHandler>(json!({"httpGet": {"port": port, "path": path}})).unwrap();
         assert_eq!(prober.hook(&target, &hook("/bad"), Duration::from_secs(10)).await, Ok(()), "a hook is told and not asked");
         let tcp: Probe = serde_json::from_value(json!({"tcpSocket": {"port": port}})).unwrap();
