@@ -464,6 +464,7 @@ impl Worker {
             self.executor.note(&self.pod, kind, "BackOff", message);
         }
         self.executor.runtime.instruments.pod_status(self.pod.status.as_ref(), &computed, now.since(self.memory.first_seen));
+        self.executor.runtime.instruments.count_terminations(self.pod.status.as_ref(), &computed);
         self.pod.status = Some(computed.clone());
         // Until the API server has the final status, only the containers prove that the pod ran. An eviction cannot wait for that.
         let is_recorded = self.written.as_ref() == Some(&computed) || computed.reason.as_deref() == Some("Evicted");

@@ -1,12 +1,13 @@
 //! Counters and histograms that the kubelet's parts update as they work. Names and labels are those of Kubernetes' kubelet, so that its dashboards
 //! and alerts work unchanged.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use futures::future::BoxFuture;
-use k8s_openapi::api::core::v1::PodStatus;
+use k8s_openapi::api::core::v1::{ContainerStateTerminated, PodStatus};
 use parking_lot::Mutex;
 use tonic::body::Body;
 use tonic::transport::Channel;
@@ -100,6 +101,16 @@ impl Instruments {
         }
     }
 
+    /// Counts the terminated containers that only the new status shows.
+    pub fn count_terminations(&self, old: Option<&PodStatus>, new: &PodStatus) {
+        let known = old.map(terminations).unwrap_or_default();
+        for (_, (kind, state)) in terminations(new).into_iter().filter(|(key, _)| !known.contains_key(key)) {
+            let code = state.exit_code.to_string();
+            let labels = [("container_type", kind), ("exit_code", code.as_str()), ("reason", state.reason.as_deref().unwrap_or_default())];
+            self.metrics.counter("kubelet_terminated_containers_total", "Containers that have terminated.", &labels).increment();
+        }
+    }
+
     /// Times a change of a pod's cgroup: `create`, `update` or `destroy`.
     pub fn cgroup(&self, operation: &str) -> Timer {
         self.timer("kubelet_cgroup_manager_duration_seconds", "Time of a cgroup operation.", &[("operation_type", operation)])
@@ -124,6 +135,24 @@ impl Instruments {
     fn timer(&self, name: &'static str, help: &'static str, labels: &[(&'static str, &str)]) -> Timer {
         Timer { histogram: self.metrics.histogram(name, help, SECONDS, labels), started: Instant::now() }
     }
+}
+
+/// The type and state of terminated containers, by name and id. A container that restarts at once shows its exit only in `lastState`.
+fn terminations(status: &PodStatus) -> BTreeMap<(&str, &str), (&str, &ContainerStateTerminated)> {
+    let lists = [
+        ("init_container", &status.init_container_statuses),
+        ("container", &status.container_statuses),
+        ("ephemeral_container", &status.ephemeral_container_statuses),
+    ];
+    let mut found = BTreeMap::new();
+    for (kind, list) in lists {
+        for container in list.iter().flatten() {
+            for state in container.last_state.iter().chain(&container.state).filter_map(|state| state.terminated.as_ref()) {
+                found.insert((container.name.as_str(), state.container_id.as_deref().unwrap_or_default()), (kind, state));
+            }
+        }
+    }
+    found
 }
 
 /// A channel to the container runtime that counts and times every call.
@@ -197,5 +226,19 @@ mod tests {
         }
         instruments.pod_status(None, &status("Running"), Duration::ZERO);
         assert!(instruments.render().contains("kubelet_pod_start_duration_seconds_count 1\n"));
+    }
+
+    #[test]
+    fn each_termination_is_counted_once() {
+        let instruments = Instruments::default();
+        let mut old = None;
+        for (field, id) in [("state", "a"), ("state", "a"), ("lastState", "a"), ("lastState", "b")] {
+            let container = serde_json::json!({"name": "c", field: {"terminated": {"containerID": id, "exitCode": 139, "reason": "Error"}}});
+            let new: PodStatus = serde_json::from_value(serde_json::json!({"containerStatuses": [container]})).unwrap();
+            instruments.count_terminations(old.as_ref(), &new);
+            old = Some(new);
+        }
+        let page = instruments.render();
+        assert!(page.contains(r#"kubelet_terminated_containers_total{container_type="container",exit_code="139",reason="Error"} 2"#), "{page}");
     }
 }
