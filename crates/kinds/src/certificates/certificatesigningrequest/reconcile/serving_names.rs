@@ -15,8 +15,13 @@ pub(super) fn addresses(node: &Node) -> &[NodeAddress] {
 /// Why `node` must not have `name`. `server_names` are those of the API server's certificate.
 pub(super) fn conflict(name: &AltName, node: &str, server_names: &[AltName], view: &View) -> Option<String> {
     let name = spelled(name);
+    // No other machine connects to these, and a node on a laptop may have nothing else.
+    if name == "localhost" || name == "127.0.0.1" {
+        return None;
+    }
+    let is_ip = name.parse::<IpAddr>().is_ok();
     let is_label = |label: &str| !label.is_empty() && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_'));
-    if name.parse::<IpAddr>().is_err() && !name.split('.').all(is_label) {
+    if !is_ip && !name.split('.').all(is_label) {
         return Some(format!("{name:?} is not the name of a single host"));
     }
     if server_names.iter().map(spelled).any(|known| known == name || known.strip_prefix('*').is_some_and(|domain| name.ends_with(domain))) {
@@ -27,7 +32,8 @@ pub(super) fn conflict(name: &AltName, node: &str, server_names: &[AltName], vie
         return Some(format!("{name:?} is the name of a Service"));
     }
     // The node's client certificate proves its name, whatever other nodes report.
-    if name == node {
+    // Nodes behind different NATs share IP addresses, and so do a dead node and its replacement.
+    if name == node || is_ip {
         return None;
     }
     let mut others = view.list::<Node>(None).filter(|other| text(&other.metadata.name) != node);
@@ -64,7 +70,8 @@ mod tests {
             world.put(json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "uid": name}, "status": {"addresses": addresses}}));
         }
         let server = wheelhouse_pki::server_names(&ClusterId::system(), "example.org", IpAddr::from([10, 96, 0, 1]));
-        assert!(server.iter().all(|name| conflict(name, "a", &server, world.view()).is_some()));
+        let allowed: Vec<_> = server.iter().filter(|name| conflict(name, "a", &server, world.view()).is_none()).map(spelled).collect();
+        assert_eq!(allowed, ["localhost", "127.0.0.1"]);
         for (name, why) in [
             ("a", None),
             ("10.0.0.1", None),
@@ -76,7 +83,7 @@ mod tests {
             ("*.example.org", Some(r#""*.example.org" is not the name of a single host"#)),
             ("hook.ns.svc", Some(r#""hook.ns.svc" is the name of a Service"#)),
             ("B", Some(r#""b" also belongs to node "b""#)),
-            ("10.0.0.2", Some(r#""10.0.0.2" also belongs to node "b""#)),
+            ("10.0.0.2", None),
         ] {
             let name = name.parse::<IpAddr>().map_or_else(|_| AltName::Dns(name.to_owned()), AltName::Ip);
             assert_eq!(conflict(&name, "a", &server, world.view()).as_deref(), why);
