@@ -102,7 +102,7 @@ fn desired(name: &str, view: &View) -> Option<(&'static str, APIServiceSpec)> {
         return Some(("onstart", spec.clone()));
     }
     let (version, group) = name.split_once('.')?;
-    let mut definitions = view.records(&DEFINITIONS, None).filter_map(|record| Summary::of(record));
+    let mut definitions = view.records(&DEFINITIONS, None).filter(|record| record.key.name.ends_with(group)).filter_map(|record| Summary::of(record));
     let is_served =
         definitions.any(|crd| crd.spec.group == group && crd.spec.versions.iter().any(|defined| defined.served && defined.name == version));
     is_served.then(|| ("true", local(group, version, CUSTOM_GROUP_PRIORITY, CUSTOM_VERSION_PRIORITY)))
