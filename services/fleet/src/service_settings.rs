@@ -51,7 +51,7 @@ impl ArchiveGap {
         match self {
             Self::OtherFlags => "the host's flags name another archive than the service's; correct or remove them, and restart the host",
             Self::NeedsRestart => "the service's archive has changed; restart the host",
-            Self::Unreachable => "the host cannot read the service's archive; give it the bucket's credentials or the shared folder, and restart it",
+            Self::Unreachable => "the host cannot read the service's archive; mount the shared folder, or restart it with the bucket's credentials",
         }
     }
 }

@@ -8,13 +8,12 @@
 //! A host starts from its copy, because it must start while the system cluster is down. One that does not archive to the service's location
 //! says so in its Host, and gets no new replicas.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
 use serde_json::{Value, json};
-use wheelhouse_archive::{Bucket, RecoveryPublicKey};
+use wheelhouse_archive::RecoveryPublicKey;
 use wheelhouse_base::ClusterId;
 use wheelhouse_client::PatchKind;
 use wheelhouse_fleet::names::{SERVICE_SETTINGS, SETTINGS_KEY};
@@ -40,6 +39,8 @@ pub struct Follower {
     has_flags: bool,
     /// Whether the host has failed to open an inherited archive.
     is_unusable: bool,
+    /// Whether an inherited folder has not answered since this process started. Its mount may be missing.
+    awaits_folder: bool,
     /// Flags are published only at the start of a process, so that two hosts do not take turns.
     may_publish: bool,
     saved: Saved,
@@ -73,11 +74,8 @@ impl Follower {
         let own = given.or_else(|| saved.service.clone()).unwrap_or_default();
         let opened = match &own.archive {
             None => Ok(None),
-            // Opening would create the folder, and this host would archive to its own disk.
-            Some(Archive { location, .. }) if !has_flags && !location.contains("://") && !Path::new(location).is_dir() => {
-                Err(anyhow::anyhow!("the folder {location} does not exist on this machine"))
-            }
-            Some(archive) => Backups::open(&as_flags(archive, &flags.archive), service),
+            Some(archive) if has_flags => Backups::open(&as_flags(archive, &flags.archive), service),
+            Some(archive) => Backups::inherit(&as_flags(archive, &flags.archive), service),
         };
         let (backups, is_unusable) = match opened {
             Err(error) if !has_flags => {
@@ -89,7 +87,8 @@ impl Follower {
         if let Some(service) = saved.prevailing(&own) {
             adopt_recovery_key(backups.as_ref(), &own, service);
         }
-        Ok((Self { own, has_flags, is_unusable, may_publish: has_flags, saved }, backups))
+        let awaits_folder = !has_flags && own.location().is_some_and(|location| location.starts_with("file:") || !location.contains("://"));
+        Ok((Self { own, has_flags, is_unusable, awaits_folder, may_publish: has_flags, saved }, backups))
     }
 
     /// What is known of this host's gap before the system cluster answers.
@@ -128,7 +127,7 @@ impl Follower {
         adopt_recovery_key(host.backups.as_ref(), &self.own, &service);
 
         let gap = decide::gap(&self.own, self.has_flags, &service);
-        let probed = if gap.is_none() && service.archive.is_some() { self.probe().await } else { Ok(()) };
+        let probed = if gap.is_none() && service.archive.is_some() { self.probe(host).await } else { Ok(()) };
         let gap = gap.or(probed.is_err().then_some(ArchiveGap::Unreachable));
         host.vitals.send_if_modified(|vitals| std::mem::replace(&mut vitals.archive_gap, gap) != gap);
 
@@ -151,12 +150,15 @@ impl Follower {
         !self.has_flags && self.own.archive.is_some() && proven != self.own.location()
     }
 
-    async fn probe(&self) -> anyhow::Result<()> {
+    async fn probe(&mut self, host: &Host) -> anyhow::Result<()> {
         anyhow::ensure!(!self.is_unusable, "the archive could not be opened when this host started");
-        let Some(archive) = self.own.archive.as_ref().filter(|_| self.needs_probe()) else { return Ok(()) };
-        let bucket = Bucket::open(&archive.location)?;
-        let clusters = tokio::time::timeout(PROBE_TIMEOUT, bucket.clusters()).await.context("the archive does not answer")??;
+        let Some((archive, backups)) = self.own.archive.as_ref().zip(host.backups.as_ref()) else { return Ok(()) };
+        if !self.awaits_folder && !self.needs_probe() {
+            return Ok(());
+        }
+        let clusters = tokio::time::timeout(PROBE_TIMEOUT, backups.bucket().clusters()).await.context("the archive does not answer")??;
         anyhow::ensure!(clusters.contains(&ClusterId::system()), "{} holds no backup of the system cluster", archive.location);
+        self.awaits_folder = false;
         Ok(())
     }
 }

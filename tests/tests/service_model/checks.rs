@@ -38,6 +38,9 @@ impl World {
         if replicas.len() != clusters.iter().map(|cluster| members(cluster, "spec").len()).sum::<usize>() {
             return Some("a former replica remains".to_owned());
         }
+        if let Some(host) = hosts.iter().find(|host| holds(host, "ArchiveMissing")) {
+            return Some(host.to_string());
+        }
         // A status may be that of a process that was killed since, so each host is asked too.
         HOSTS.into_iter().chain(self.machines.keys().copied()).find_map(|name| {
             let assigned = replicas.iter().filter(|replica| replica["spec"]["host"] == name).count();

@@ -69,11 +69,24 @@ impl Backups {
     /// `None` if the flags name no archive. A bucket that is away is no error: it must not keep a host from starting.
     pub fn open(flags: &ArchiveFlags, service: String) -> anyhow::Result<Option<Self>> {
         let Some((location, recipient)) = flags.checked()? else { return Ok(None) };
+        Ok(Some(Self::new(Bucket::open(location)?, recover::canonical(location), recipient, flags, service)))
+    }
+
+    /// Opens the archive that another host has set up. A folder is not touched yet, so it may be unmounted or hanging.
+    pub(crate) fn inherit(flags: &ArchiveFlags, service: String) -> anyhow::Result<Option<Self>> {
+        let Some((location, recipient)) = flags.checked()? else { return Ok(None) };
+        Ok(Some(Self::new(Bucket::open_existing(location)?, location.trim_end_matches('/').to_owned(), recipient, flags, service)))
+    }
+
+    fn new(bucket: Bucket, location: String, recipient: RecoveryPublicKey, flags: &ArchiveFlags, service: String) -> Self {
         let retention = Retention { days: flags.archive_days, daily_days: flags.archive_daily_days };
         let tenant_endpoints = flags.tenant_bucket_endpoints.clone();
-        let bucket = Bucket::open(location)?;
         let recipient = watch::Sender::new(recipient);
-        Ok(Some(Self { bucket, location: recover::canonical(location), recipient, retention, service, tenant_endpoints, runtime: Handle::current() }))
+        Self { bucket, location, recipient, retention, service, tenant_endpoints, runtime: Handle::current() }
+    }
+
+    pub(crate) fn bucket(&self) -> &Bucket {
+        &self.bucket
     }
 
     /// Makes this host's leaders seal their clusters' keys for `key`, unless they do already.

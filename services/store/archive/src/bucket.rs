@@ -37,6 +37,11 @@ impl Bucket {
         Ok(Self::new(Arc::new(Remote::open(location)?)))
     }
 
+    /// Like [`Self::open`], but neither touches nor creates a folder. Requests fail until it exists.
+    pub fn open_existing(location: &str) -> Result<Self, OpenError> {
+        Ok(Self::new(Arc::new(Remote::open_existing(location)?)))
+    }
+
     /// Marks the bucket as `service`'s, or fails if it is another one's: every service has a cluster named `system`.
     pub async fn claim(&self, service: &str) -> Result<(), ArchiveError> {
         match self.owner().await? {

@@ -38,6 +38,7 @@ mod recall;
 mod recovery_key;
 mod retention;
 mod s3;
+mod shared_folder;
 mod tenant_bucket;
 mod tidy;
 mod timeline;

@@ -1,5 +1,6 @@
 //! The four requests that the archive makes, and their implementation on `object_store`.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,7 +9,6 @@ use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt};
 use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::GoogleCloudStorageBuilder;
-use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
 use object_store::{ObjectStore, ObjectStoreExt, RetryConfig};
@@ -18,6 +18,7 @@ use url::Url;
 use wheelhouse_base::Timestamp;
 
 use crate::error::NoSuchBucket;
+use crate::shared_folder::{self, SharedFolder};
 use crate::{ArchiveError, s3};
 
 /// Requests to one bucket at once.
@@ -63,35 +64,53 @@ pub enum OpenError {
 
 /// Requests run on the runtime that opened the store. All clusters share its connections, which must not depend on a throttled cluster's threads.
 pub(crate) struct Remote {
-    store: Arc<dyn ObjectStore>,
+    store: Store,
     runtime: Handle,
     requests: Arc<Semaphore>,
     max_listed: usize,
 }
 
+#[derive(Clone)]
+enum Store {
+    Open(Arc<dyn ObjectStore>),
+    Shared(Arc<SharedFolder>),
+}
+
 impl Remote {
     /// Credentials come from the environment, as each cloud's own tools read them.
     pub(crate) fn open(location: &str) -> Result<Self, OpenError> {
-        // A URL that lacks a slash, such as `s3:/backups`, must not become a local folder.
-        let has_scheme = location.split('/').next().is_some_and(|first| first.contains(':'));
-        let store = if has_scheme { at_url(location)? } else { in_folder(location.as_ref())? };
+        let store = folder_of(location).map_or_else(|| at_url(location), |folder| in_folder(&folder))?;
         Ok(Self::new(store, Handle::current(), usize::MAX))
     }
 
+    pub(crate) fn open_existing(location: &str) -> Result<Self, OpenError> {
+        let Some(folder) = folder_of(location) else { return Self::open(location) };
+        Ok(Self::of(Store::Shared(Arc::new(SharedFolder::new(folder))), Handle::current(), usize::MAX))
+    }
+
     pub(crate) fn new(store: Arc<dyn ObjectStore>, runtime: Handle, max_listed: usize) -> Self {
+        Self::of(Store::Open(store), runtime, max_listed)
+    }
+
+    fn of(store: Store, runtime: Handle, max_listed: usize) -> Self {
         Self { store, runtime, requests: Arc::new(Semaphore::new(MAX_REQUESTS)), max_listed }
     }
 
-    async fn request<T, F>(&self, name: &str, send: impl FnOnce(Arc<dyn ObjectStore>, Path) -> F) -> Result<Option<T>, ArchiveError>
+    async fn request<T, F>(&self, name: &str, send: impl FnOnce(Arc<dyn ObjectStore>, Path) -> F + Send + 'static) -> Result<Option<T>, ArchiveError>
     where
         T: Send + 'static,
         F: Future<Output = object_store::Result<T>> + Send + 'static,
     {
         let permit = Arc::clone(&self.requests).acquire_owned().await.expect("the semaphore is never closed");
-        let request = send(Arc::clone(&self.store), Path::from(name));
+        let store = self.store.clone();
+        let path = Path::from(name);
         let task = self.runtime.spawn(async move {
             let _permit = permit;
-            request.await
+            let store = match store {
+                Store::Open(store) => store,
+                Store::Shared(folder) => folder.store().await?,
+            };
+            send(store, path).await
         });
         match task.await.map_err(|error| ArchiveError::Bucket(error.into()))? {
             Ok(answer) => Ok(Some(answer)),
@@ -123,7 +142,7 @@ impl Objects for Remote {
             written: Timestamp::from_micros(meta.last_modified.timestamp_micros()),
         };
         let limit = self.max_listed;
-        let list = |store: Arc<dyn ObjectStore>, path| async move { store.list(Some(&path)).map_ok(listed).take(limit).try_collect().await };
+        let list = move |store: Arc<dyn ObjectStore>, path| async move { store.list(Some(&path)).map_ok(listed).take(limit).try_collect().await };
         let list: Vec<Listed> = self.request(folder, list).await?.ok_or_else(no_such_bucket)?;
         if list.len() < limit { Ok(list) } else { Err(ArchiveError::damaged(folder, "has too many objects")) }
     }
@@ -137,11 +156,16 @@ fn no_such_bucket() -> ArchiveError {
     ArchiveError::Bucket(Box::new(NoSuchBucket))
 }
 
+fn folder_of(location: &str) -> Option<PathBuf> {
+    // A URL that lacks a slash, such as `s3:/backups`, must not become a local folder.
+    let has_scheme = location.split('/').next().is_some_and(|first| first.contains(':'));
+    if has_scheme { Url::parse(location).ok().filter(|url| url.scheme() == "file")?.to_file_path().ok() } else { Some(location.into()) }
+}
+
 fn at_url(location: &str) -> Result<Arc<dyn ObjectStore>, OpenError> {
     let invalid = || OpenError::Location(location.to_owned());
     let url = Url::parse(location).map_err(|_| invalid())?;
     let store: Arc<dyn ObjectStore> = match url.scheme() {
-        "file" => return in_folder(&url.to_file_path().map_err(|()| invalid())?),
         _ if !url.has_host() => return Err(invalid()),
         "s3" => Arc::new(s3::from_variables(variables())?.with_url(location).with_retry(retries()).build()?),
         "gs" => Arc::new(GoogleCloudStorageBuilder::from_env().with_url(location).with_retry(retries()).build()?),
@@ -166,7 +190,7 @@ pub(crate) fn retries() -> RetryConfig {
 
 fn in_folder(folder: &std::path::Path) -> Result<Arc<dyn ObjectStore>, OpenError> {
     std::fs::create_dir_all(folder).map_err(|error| OpenError::Folder(folder.display().to_string(), error))?;
-    Ok(Arc::new(LocalFileSystem::new_with_prefix(folder)?.with_fsync(true).with_automatic_cleanup(true)))
+    Ok(shared_folder::open(folder)?)
 }
 
 #[cfg(test)]

@@ -30,10 +30,12 @@ pub fn canonical(location: &str) -> String {
 
 /// Whether the recovery from `location` to `endpoint` is a rehearsal. Fails for one that would reach the real service.
 pub fn decide(purpose: &Purpose, service: &ServiceSecrets, location: &str, endpoint: &str) -> anyhow::Result<bool> {
+    // A host that has inherited a folder records it as it was spelled.
+    let is_copy = location != service.archive && location != canonical(&service.archive);
     if !purpose.rehearse {
-        return Ok(!purpose.take_over && !service.archive.is_empty() && location != service.archive && endpoint != service.endpoint);
+        return Ok(!purpose.take_over && !service.archive.is_empty() && is_copy && endpoint != service.endpoint);
     }
-    ensure!(location != service.archive, "a rehearsal writes to its archive, and {location} is the service's own; rehearse on a copy");
+    ensure!(is_copy, "a rehearsal writes to its archive, and {location} is the service's own; rehearse on a copy");
     // On another machine, a loopback address is another endpoint.
     let is_loopback = ["https://127.", "https://[::1]", "https://localhost"].iter().any(|start| endpoint.starts_with(start));
     ensure!(
@@ -64,5 +66,11 @@ mod tests {
         assert_eq!(outcomes(&Purpose::default(), "real"), [false, false, false, true].map(Some));
         assert_eq!(outcomes(&Purpose { rehearse: false, take_over: true }, "real"), [Some(false); 4]);
         assert_eq!(outcomes(&Purpose::default(), ""), [Some(false); 4], "an earlier build recorded no location");
+    }
+
+    #[test]
+    fn another_spelling_of_the_services_folder_is_not_a_copy() {
+        let service = ServiceSecrets { operator_keys: Vec::new(), base_domain: String::new(), endpoint: String::new(), archive: "file:///.".into() };
+        assert!(decide(&Purpose { rehearse: true, take_over: false }, &service, "/", "https://other").is_err());
     }
 }
