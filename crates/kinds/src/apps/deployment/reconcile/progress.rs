@@ -181,11 +181,12 @@ fn created_set(plan: &Plan) -> Option<&str> {
     })
 }
 
-/// Progress is told by the update time alone when status and reason stay.
+/// Records progress. The update time and the message change even if status and reason stay.
 fn touch(conditions: &mut Vec<DeploymentCondition>, reason: &str, message: &str, now: Timestamp) {
     set(conditions, PROGRESSING, "True", reason, message, now);
     if let Some(condition) = conditions.iter_mut().find(|condition| condition.type_ == PROGRESSING) {
         condition.last_update_time = Some(api_time(now));
+        condition.message = Some(message.to_owned());
     }
 }
 

@@ -231,3 +231,16 @@ fn recreate_creates_and_names_the_new_set_after_the_old_pods_are_gone() {
     let (name, _) = play.sets.iter().find(|(_, set)| set["spec"]["replicas"] == 3).unwrap();
     assert_eq!(play.deployment["status"]["conditions"][1]["message"], format!("Created new replica set {name:?}"));
 }
+
+#[test]
+fn progress_replaces_a_message_that_names_an_earlier_set() {
+    let mut play = Play::new(2, rolling("25%", "25%"));
+    play.step();
+    play.step();
+    play.deployment["status"]["conditions"][1]["reason"] = json!("ReplicaSetUpdated");
+    play.deployment["status"]["conditions"][1]["message"] = json!("ReplicaSet \"earlier\" is progressing.");
+    play.sets.values_mut().next().unwrap()["status"] = json!({"replicas": 1});
+    play.step();
+    let name = play.sets.keys().next().unwrap();
+    assert_eq!(play.deployment["status"]["conditions"][1]["message"], format!("ReplicaSet {name:?} is progressing."));
+}
