@@ -134,17 +134,16 @@ fn progressing_condition(
         touch(conditions, "NewReplicaSetCreated", &format!("Created new replica set {name:?}"), now);
         return;
     }
-    // Recreate has no new set while the old pods stop, and that time counts against the deadline.
+    // Recreate has no new set while the old pods stop, which can be progress too.
     if rollout.new.is_none() && !rollout.is_recreate() {
         return;
     }
     let was_complete = present.as_ref().is_some_and(|present| present.reason.as_deref() == Some(NEW_AVAILABLE));
-    let same_target = was_complete && counts.updated == old.updated_replicas.unwrap_or(0) && counts.updated == counts.total;
     if is_complete(rollout) {
         set(conditions, PROGRESSING, "True", NEW_AVAILABLE, &format!("{subject} has successfully progressed."), now);
         return;
     }
-    if same_target && old.observed_generation == rollout.deployment.metadata.generation {
+    if was_complete && counts.updated == counts.total {
         // Pods of a finished rollout come and go; that is not a rollout.
         return;
     }
@@ -152,7 +151,11 @@ fn progressing_condition(
         || counts.total - counts.updated < old.replicas.unwrap_or(0) - old.updated_replicas.unwrap_or(0)
         || counts.ready > old.ready_replicas.unwrap_or(0)
         || counts.available > old.available_replicas.unwrap_or(0);
-    let began = present.as_ref().is_none_or(|present| was_complete || matches!(present.reason.as_deref(), Some("FoundNewReplicaSet" | CREATE_ERROR)));
+    if was_complete && !progressed && counts.updated == 0 {
+        // The next rollout, and its deadline, start with the first progress.
+        return;
+    }
+    let began = present.as_ref().is_none_or(|present| was_complete || present.reason.as_deref() == Some(CREATE_ERROR));
     if progressed || began {
         if let Some(new) = rollout.new.as_ref().filter(|_| present.is_none() && !progressed) {
             let message = format!("Found new replica set {:?}", new.metadata.name.as_deref().unwrap_or_default());

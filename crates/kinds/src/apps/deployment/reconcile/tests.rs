@@ -224,7 +224,7 @@ fn recreate_creates_and_names_the_new_set_after_the_old_pods_are_gone() {
     play.step();
     assert!(!play.step(), "it waits without writing");
     assert_eq!(play.sizes(), [0]);
-    assert_eq!(play.condition("Progressing").1, "ReplicaSetUpdated");
+    assert_eq!(play.condition("Progressing").1, "NewReplicaSetAvailable");
     play.pods_become_ready();
     play.step();
     assert_eq!(play.sizes(), [0, 3]);
@@ -243,4 +243,17 @@ fn progress_replaces_a_message_that_names_an_earlier_set() {
     play.step();
     let name = play.sets.keys().next().unwrap();
     assert_eq!(play.deployment["status"]["conditions"][1]["message"], format!("ReplicaSet {name:?} is progressing."));
+}
+
+#[test]
+fn losing_a_pod_or_scaling_does_not_reopen_a_finished_rollout() {
+    let mut play = Play::new(2, rolling("25%", "25%"));
+    play.settle();
+    play.sets.values_mut().next().unwrap()["status"] = json!({"replicas": 1});
+    play.step();
+    assert_eq!(play.condition("Progressing").1, "NewReplicaSetAvailable");
+    play.deployment["spec"]["replicas"] = json!(3);
+    play.deployment["metadata"]["generation"] = json!(2);
+    play.step();
+    assert_eq!(play.condition("Progressing").1, "NewReplicaSetAvailable");
 }
