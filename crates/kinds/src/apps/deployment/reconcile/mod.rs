@@ -98,9 +98,21 @@ impl Reconciler for DeploymentController {
 impl DeploymentController {
     fn step(&self, rollout: &Rollout<'_>, view: &View, cx: &Context<'_>, plan: &mut Plan) {
         let paused = rollout.deployment.spec.as_ref().and_then(|spec| spec.paused).unwrap_or(false);
+        if paused {
+            if let Some(new) = &rollout.new {
+                sets::refresh_annotations(rollout, new, plan);
+            }
+            // A second write of the same set would conflict.
+            if !plan.operations.is_empty() {
+                return;
+            }
+        }
         // A change of `replicas` alone is spread over the sets that are there, also in the midst of a rollout.
         if paused || rolling::is_scaling(rollout) {
             rolling::scale_in_proportion(rollout, plan);
+            if paused && plan.operations.is_empty() {
+                sets::clean_up(rollout, plan);
+            }
             return;
         }
         let Some(new) = &rollout.new else {

@@ -257,3 +257,15 @@ fn losing_a_pod_or_scaling_does_not_reopen_a_finished_rollout() {
     play.step();
     assert_eq!(play.condition("Progressing").1, "NewReplicaSetAvailable");
 }
+
+#[test]
+fn a_paused_deployment_updates_its_set_and_trims_its_history() {
+    let mut play = Play::new(2, rolling("25%", "25%"));
+    play.settle();
+    play.image("two");
+    play.settle();
+    wheelhouse_meta::patch::merge_value(&mut play.deployment["spec"], json!({"paused": true, "minReadySeconds": 5, "revisionHistoryLimit": 0}));
+    play.settle();
+    assert_eq!(play.sizes(), [2]);
+    assert_eq!(play.sets.values().next().unwrap()["spec"]["minReadySeconds"], 5);
+}
