@@ -116,8 +116,22 @@ fn update(sync: &Sync<'_>, replicas: &BTreeMap<i32, Arc<Pod>>, is_available: &im
     }
     let rolling = strategy.rolling_update.unwrap_or_default();
     let partition = sync.start().saturating_add(rolling.partition.unwrap_or(0));
+    let Some(max_unavailable) = &rolling.max_unavailable else {
+        // One pod at a time. Each waits for the pods above it, whatever the state of those below.
+        for ordinal in (partition..sync.start().saturating_add(sync.replicas())).rev() {
+            let Some(pod) = replicas.get(&ordinal).filter(|pod| state::is_active(pod)) else { return };
+            if revision_of(&pod.metadata) != name(&sync.update) {
+                sync.delete(pod, plan);
+                return;
+            }
+            if !is_available(ordinal) {
+                return;
+            }
+        }
+        return;
+    };
     // At least one, or nothing would ever move.
-    let most = rolling.max_unavailable.as_ref().map_or(1, |value| resolve(Some(value), sync.replicas(), true)).max(1);
+    let most = resolve(Some(max_unavailable), sync.replicas(), true).max(1);
     let unavailable = (sync.start()..sync.start().saturating_add(sync.replicas())).filter(|ordinal| !is_available(*ordinal)).count();
     let mut budget = usize::try_from(most).unwrap_or(0).saturating_sub(unavailable);
     for (ordinal, pod) in replicas.iter().rev().filter(|(ordinal, _)| **ordinal >= partition) {

@@ -242,3 +242,18 @@ fn a_claim_gets_its_controller_flag_back_unless_it_has_another_controller() {
         assert_eq!(owners(&run), repaired);
     }
 }
+
+#[test]
+fn a_parallel_set_updates_only_its_highest_pod_whichever_pods_are_unready() {
+    for unready in [vec!["web-0"], vec!["web-0", "web-1", "web-2"]] {
+        let mut run = Run::new(json!({"replicas": 3, "podManagementPolicy": "Parallel"}));
+        run.run_on();
+        for name in unready {
+            run.ready(name, false);
+        }
+        run.image("two");
+        run.settle();
+        let going: Vec<String> = run.names().into_iter().filter(|name| run.pod(name)["metadata"]["deletionTimestamp"].is_string()).collect();
+        assert_eq!(going, ["web-2"]);
+    }
+}
