@@ -128,7 +128,7 @@ fn stateful_set_failure_event_names_the_pod_and_the_claim() {
         for _ in 0..3 {
             cluster.run(&StatefulSetController, &Key::new("a", "x"), &mut ());
         }
-        assert_eq!(cluster.events.last(), Some(&format!("FailedCreate: create {subject} in StatefulSet x failed error: exceeded quota")));
+        assert_eq!(cluster.events.last(), Some(&format!("FailedCreate: Create {subject} in StatefulSet x failed error: exceeded quota")));
     }
 }
 

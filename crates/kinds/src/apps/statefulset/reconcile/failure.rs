@@ -14,10 +14,10 @@ pub fn event(set: &StatefulSet, failure: &Failure, retry: &[Operation]) -> Optio
     }
     let (reason, verb, name) = retry.iter().find_map(|operation| {
         let (resource, found) = match operation {
-            Operation::Create { resource, object, .. } => (resource, ("FailedCreate", "create", object["metadata"]["name"].as_str()?)),
-            Operation::Update { resource, object, .. } => (resource, ("FailedUpdate", "update", object["metadata"]["name"].as_str()?)),
-            Operation::Patch { resource, key, .. } | Operation::Post { resource, key, .. } => (resource, ("FailedUpdate", "update", &*key.name)),
-            Operation::Delete { resource, key, .. } => (resource, ("FailedDelete", "delete", &*key.name)),
+            Operation::Create { resource, object, .. } => (resource, ("FailedCreate", "Create", object["metadata"]["name"].as_str()?)),
+            Operation::Update { resource, object, .. } => (resource, ("FailedUpdate", "Update", object["metadata"]["name"].as_str()?)),
+            Operation::Patch { resource, key, .. } | Operation::Post { resource, key, .. } => (resource, ("FailedUpdate", "Update", &*key.name)),
+            Operation::Delete { resource, key, .. } => (resource, ("FailedDelete", "Delete", &*key.name)),
         };
         (*resource == failure.resource).then_some(found)
     })?;

@@ -153,7 +153,7 @@ impl Sync<'_> {
 
     fn delete(&self, pod: &Pod, plan: &mut Plan) {
         plan.operations.push(Operation::delete::<Pod>(&pod.metadata));
-        let message = format!("delete Pod {} in StatefulSet {} successful", text(&pod.metadata.name), text(&self.set.metadata.name));
+        let message = format!("Delete Pod {} in StatefulSet {} successful", text(&pod.metadata.name), text(&self.set.metadata.name));
         plan.events.push(note(self.set, EventType::Normal, "SuccessfulDelete", message));
     }
 
@@ -165,7 +165,7 @@ impl Sync<'_> {
         }
         let object = identity::pod(self, ordinal);
         plan.operations.push(Operation::Create { resource: PODS, namespace: text(&self.set.metadata.namespace).to_owned(), object });
-        let message = format!("create Pod {name} in StatefulSet {} successful", text(&self.set.metadata.name));
+        let message = format!("Create Pod {name} in StatefulSet {} successful", text(&self.set.metadata.name));
         plan.events.push(note(self.set, EventType::Normal, "SuccessfulCreate", message));
     }
 
@@ -183,7 +183,7 @@ impl Sync<'_> {
                         namespace: text(&self.set.metadata.namespace).to_owned(),
                         object: claim,
                     });
-                    let message = format!("create Claim {name} Pod {pod} in StatefulSet {} success", text(&self.set.metadata.name));
+                    let message = format!("Create Claim {name} Pod {pod} in StatefulSet {} success", text(&self.set.metadata.name));
                     plan.events.push(note(self.set, EventType::Normal, "SuccessfulCreate", message));
                 }
             }

@@ -105,7 +105,7 @@ fn pods_come_up_one_after_the_other() {
     assert_eq!((&status["replicas"], &status["readyReplicas"], &status["availableReplicas"]), (&json!(3), &json!(3), &json!(3)));
     assert_eq!((&status["currentReplicas"], &status["updatedReplicas"], &status["currentRevision"]), (&json!(3), &json!(3), &revision));
     assert_eq!((&status["collisionCount"], &status["observedGeneration"]), (&json!(0), &json!(1)));
-    assert!(run.0.events.contains(&"SuccessfulCreate: create Pod web-2 in StatefulSet web successful".to_owned()));
+    assert!(run.0.events.contains(&"SuccessfulCreate: Create Pod web-2 in StatefulSet web successful".to_owned()));
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn shrinking_goes_from_the_highest_and_halts_at_a_sick_pod() {
     assert!(run.names().iter().all(|name| run.pod(name)["metadata"]["deletionTimestamp"].is_null()));
     run.ready("web-0", true);
     assert_eq!(run.run_on(), ["web-2", "web-1"]);
-    assert!(run.0.events.contains(&"SuccessfulDelete: delete Pod web-2 in StatefulSet web successful".to_owned()));
+    assert!(run.0.events.contains(&"SuccessfulDelete: Delete Pod web-2 in StatefulSet web successful".to_owned()));
 }
 
 #[test]
@@ -194,7 +194,7 @@ fn claims_follow_their_pods_and_the_policy() {
         (owner(&run, "data-web-1"), run.0.get(&CLAIMS, "a", "data-web-1")["metadata"]["labels"]["app"].clone()),
         (json!("StatefulSet"), json!("web"))
     );
-    assert!(run.0.events.contains(&"SuccessfulCreate: create Claim data-web-0 Pod web-0 in StatefulSet web success".to_owned()));
+    assert!(run.0.events.contains(&"SuccessfulCreate: Create Claim data-web-0 Pod web-0 in StatefulSet web success".to_owned()));
     run.edit(|spec| spec["replicas"] = json!(1));
     run.settle();
     assert_eq!(owner(&run, "data-web-1"), "Pod", "it goes with the pod that is scaled away");
