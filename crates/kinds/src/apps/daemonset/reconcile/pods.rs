@@ -31,7 +31,13 @@ pub fn manage(sync: &Sync<'_>, failures: &mut Failures, plan: &mut Plan) -> Chan
         match placement {
             Placement::Run if pods.is_empty() => changes.create.push(name.to_owned()),
             Placement::Go => changes.delete.extend(pods.iter().filter(|pod| pod.metadata.deletion_timestamp.is_none()).cloned()),
-            Placement::Run | Placement::Stay => keep_one(sync, name, pods, failures, &mut changes, plan),
+            Placement::Run | Placement::Stay => {
+                keep_one(sync, name, pods, failures, &mut changes, plan);
+                // A set that may surge does not wait for the previous pod to be gone.
+                if *placement == Placement::Run && pods.iter().all(|pod| pod.metadata.deletion_timestamp.is_some()) && update::max_surge(sync) > 0 {
+                    changes.create.push(name.to_owned());
+                }
+            }
         }
     }
     // A pod that no node has yet, for a node that is gone.

@@ -208,3 +208,16 @@ fn on_delete_waits_for_someone_to_delete() {
     run.settle();
     assert_eq!(run.placed(), ["x two"]);
 }
+
+#[test]
+fn a_set_that_may_surge_replaces_a_terminating_pod_at_once() {
+    let strategy = json!({"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}});
+    let mut run = Run::new(&["x"], json!({"updateStrategy": strategy}));
+    run.settle();
+    run.kubelets();
+    let name = run.cluster.names(&PODS, "a").remove(0);
+    run.cluster.delete(&PODS, "a", &name);
+    run.settle();
+    assert_eq!(run.placed(), ["x one"]);
+    assert_eq!(run.pods().len(), 2);
+}
