@@ -136,7 +136,10 @@ impl Reconciler for DaemonSetController {
             let hash = hash_of(revision, REVISION_LABEL);
             hash == sync.hash || sync.pods.values().flatten().any(|pod| revision_of(&pod.metadata) == hash)
         };
-        plan.operations.extend(history.clean_up(spec.revision_history_limit.unwrap_or(10), live));
+        // Unlike a StatefulSet's, old revisions that pods still use count towards the limit.
+        let in_use = history.revisions.iter().filter(|revision| live(revision)).count().saturating_sub(1);
+        let limit = spec.revision_history_limit.unwrap_or(10).saturating_sub(i32::try_from(in_use).unwrap_or(i32::MAX));
+        plan.operations.extend(history.clean_up(limit.max(0), live));
         plan.operations.truncate(MAX_OPERATIONS);
         plan
     }

@@ -221,3 +221,12 @@ fn a_set_that_may_surge_replaces_a_terminating_pod_at_once() {
     assert_eq!(run.placed(), ["x one"]);
     assert_eq!(run.pods().len(), 2);
 }
+
+#[test]
+fn a_revision_in_use_counts_towards_the_history_limit() {
+    let mut run = Run::new(&["x"], json!({"updateStrategy": {"type": "OnDelete"}, "revisionHistoryLimit": 1}));
+    run.settle();
+    run.image("two");
+    run.image("three");
+    assert_eq!(run.cluster.names(&REVISIONS, "a").len(), 2);
+}
