@@ -69,6 +69,11 @@ pub fn sync<K: k8s_openapi::Resource>(
     let Some(spec) = &set.spec else { return plan };
     let Claim { owned, operations } = claim::<Pod>(view, &set.metadata, K::API_VERSION, K::KIND, &selector(Some(&spec.selector)));
     plan.operations = operations;
+    // Only active pods are adopted or released.
+    plan.operations.retain(|operation| match operation {
+        Operation::Patch { key, .. } => view.get::<Pod>(&key.namespace, &key.name).is_some_and(|pod| state::is_active(&pod)),
+        _ => true,
+    });
     plan.operations.truncate(MAX_CHANGES);
     let active: Vec<Arc<Pod>> = owned.iter().filter(|pod| state::is_active(pod)).cloned().collect();
     let wanted = usize::try_from(spec.replicas.unwrap_or(1)).unwrap_or(0);

@@ -122,3 +122,11 @@ fn availability_by_waiting_is_looked_at_in_time() {
     let Operation::Update { object, .. } = &plan.operations[0] else { panic!("{plan:?}") };
     assert_eq!((object["status"]["readyReplicas"].clone(), object["status"]["availableReplicas"].clone()), (json!(1), Value::Null));
 }
+
+#[test]
+fn a_finished_pod_is_neither_adopted_nor_released() {
+    let failed = r#""phase":"Failed""#;
+    let strayed = pod("strayed", OWNED, "", failed).replace(r#""app":"web""#, r#""app":"other""#);
+    let world = World::new().with(&set(1)).with(&strayed).with(&pod("orphan", "", "", failed));
+    assert_eq!(count(&plan(&world)), (1, 0, 0));
+}
