@@ -1,5 +1,6 @@
 //! Which pods a job creates and which it takes away.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -10,7 +11,7 @@ use serde_json::{Value, json};
 use super::backoff::Backoff;
 use super::job_controller::{MAX_CHANGES, Sync, TRACKING, is_terminating};
 use super::{PODS, policies};
-use crate::apps::replicaset::reconcile::ranking::first_to_go;
+use crate::core::pod::state;
 use crate::owned::{generated_name, pod_from_template, suffixed_name};
 use crate::plan::{EventType, Operation, Plan};
 use crate::validation::text;
@@ -85,7 +86,14 @@ pub fn decide(sync: &Sync<'_>, backoff: &Backoff, plan: &mut Plan) -> Changes {
 
 /// Pods that are too many: those with an index that another has or that is out of range, then the least useful.
 fn surplus(sync: &Sync<'_>, at_least: usize) -> Vec<Arc<Pod>> {
-    let ordered = first_to_go(&sync.active, &[], sync.now);
+    // Unlike a ReplicaSet, a Job compares exact times and ignores the deletion cost.
+    let mut ordered = sync.active.clone();
+    ordered.sort_by_key(|pod| {
+        let phase = ["Unknown", "Running"].iter().position(|phase| *phase == state::phase(pod));
+        let ready = (state::is_ready(pod), state::ready_since(pod).map(Reverse));
+        let created = pod.metadata.creation_timestamp.as_ref().map(|time| Reverse(time.0));
+        (!state::node(pod).is_empty(), phase, ready, Reverse(state::restarts(pod)), created, index_of(pod))
+    });
     let Some(indexed) = &sync.indexed else { return ordered.into_iter().take(at_least).collect() };
     // The most useful pod of an index is the one that stays.
     let mut kept: BTreeMap<u32, &Arc<Pod>> = BTreeMap::new();

@@ -329,3 +329,16 @@ fn refused_creations_are_told_and_tried_one_by_one() {
     assert_eq!(again.operations.iter().filter(|o| matches!(o, Operation::Create { .. })).count(), 1);
     assert!(run.cluster.events.contains(&"FailedCreate: Error creating: pods \"j\" is forbidden: exceeded quota".to_owned()));
 }
+
+#[test]
+fn lowering_parallelism_keeps_the_oldest_pod() {
+    let mut run = Run::new(json!({"completions": 5, "parallelism": 1}));
+    run.settle();
+    let oldest = run.active();
+    for (seconds, parallelism) in [(1, 5), (100, 1)] {
+        run.cluster.wait(seconds);
+        run.cluster.edit(&JOBS, "a", "j", |job| job["spec"]["parallelism"] = json!(parallelism));
+        run.settle();
+    }
+    assert_eq!(run.active(), oldest);
+}
