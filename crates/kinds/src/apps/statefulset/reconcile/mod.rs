@@ -97,20 +97,24 @@ impl Reconciler for StatefulSetController {
         let collisions = set.status.as_ref().and_then(|status| status.collision_count);
         let collided =
             |count| Operation::status(&*set, &StatefulSetStatus { collision_count: Some(count), ..set.status.clone().unwrap_or_default() });
+        let deleting = set.metadata.deletion_timestamp.is_some();
+        let recorded = set.status.as_ref();
         let update = match history.settled::<StatefulSet>(view, &spec.template, HASH_LABEL, collisions, collided) {
             Ok(revision) => revision,
+            Err(_) if deleting => {
+                let Some(name) = recorded.and_then(|status| status.update_revision.clone()) else { return plan };
+                collected(name)
+            }
             Err(first) => {
-                if set.metadata.deletion_timestamp.is_none() {
-                    plan.operations.push(*first);
-                }
+                plan.operations.push(*first);
                 return plan;
             }
         };
-        let current = set.status.as_ref().and_then(|status| history.named(status.current_revision.as_deref()?)).unwrap_or(&update).clone();
+        let current = recorded.and_then(|status| history.named(status.current_revision.as_deref()?)).unwrap_or(&update).clone();
         let pods = pods.into_iter().filter(|pod| identity::ordinal(&set, text(&pod.metadata.name)).is_some()).collect();
         let sync = Sync { set: &set, spec, view, pods, history, current, update };
         status::write(&sync, cx.now, &mut plan);
-        if set.metadata.deletion_timestamp.is_none() {
+        if !deleting {
             rollout::step(&sync, cx.now, &mut plan);
             sync.clean_up(&mut plan);
         }
@@ -204,6 +208,13 @@ impl Sync<'_> {
             plan.operations.push(Operation::patch::<Pod>(&pod.metadata, json!({"metadata": {"labels": missing}})));
         }
     }
+}
+
+/// Stands for a revision that the garbage collector deleted before its set. The status needs only the name.
+fn collected(name: String) -> Arc<ControllerRevision> {
+    let mut revision = ControllerRevision::default();
+    revision.metadata.name = Some(name);
+    Arc::new(revision)
 }
 
 fn note(set: &StatefulSet, kind_of_event: EventType, reason: &str, message: String) -> EventNote {

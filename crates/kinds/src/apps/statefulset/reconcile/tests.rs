@@ -257,3 +257,16 @@ fn a_parallel_set_updates_only_its_highest_pod_whichever_pods_are_unready() {
         assert_eq!(going, ["web-2"]);
     }
 }
+
+#[test]
+fn the_status_follows_the_pods_during_foreground_deletion() {
+    let mut run = Run::new(json!({"replicas": 2}));
+    run.run_on();
+    run.0.edit(&SETS, "a", "web", |set| set["metadata"]["finalizers"] = json!(["foregroundDeletion"]));
+    run.0.delete(&SETS, "a", "web");
+    let revision = run.0.names(&REVISIONS, "a").remove(0);
+    run.0.delete(&REVISIONS, "a", &revision);
+    run.0.delete(&PODS, "a", "web-1");
+    run.run_on();
+    assert_eq!((&run.status()["replicas"], &run.status()["updateRevision"]), (&json!(1), &json!(revision)));
+}
