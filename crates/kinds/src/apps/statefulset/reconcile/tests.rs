@@ -270,3 +270,14 @@ fn the_status_follows_the_pods_during_foreground_deletion() {
     run.run_on();
     assert_eq!((&run.status()["replicas"], &run.status()["updateRevision"]), (&json!(1), &json!(revision)));
 }
+
+#[test]
+fn an_existing_claim_gets_its_owner_when_the_pod_is_created() {
+    let claim = json!({"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}});
+    let mut run = Run::new(json!({"replicas": 1, "volumeClaimTemplates": [claim]}));
+    run.settle();
+    run.0.delete(&PODS, "a", "web-0");
+    run.edit(|spec| spec["persistentVolumeClaimRetentionPolicy"]["whenDeleted"] = json!("Delete"));
+    run.settle();
+    assert_eq!(run.0.get(&CLAIMS, "a", "data-web-0")["metadata"]["ownerReferences"][0]["kind"], "StatefulSet");
+}
