@@ -6,11 +6,11 @@ use std::sync::Arc;
 use k8s_openapi::api::core::v1::Pod;
 use wheelhouse_base::Timestamp;
 
-use super::{Sync, claims, identity};
+use super::{Sync, claims, identity, note};
 use crate::apps::controllerrevision::history::{name, revision_of};
 use crate::apps::workload::resolve;
 use crate::core::pod::state;
-use crate::plan::Plan;
+use crate::plan::{EventType, Plan};
 use crate::validation::text;
 
 /// Running, ready for long enough, and not on its way out. Asks to look again when time alone will make it so.
@@ -77,8 +77,13 @@ fn fill(sync: &Sync<'_>, replicas: &BTreeMap<i32, Arc<Pod>>, is_available: &impl
         if ordered && !is_available(ordinal) {
             return true;
         }
+        let planned = plan.operations.len();
         sync.fix_identity(pod, ordinal, plan);
         claims::fix_owners(sync, pod, ordinal, plan);
+        if plan.operations.len() > planned {
+            let message = format!("Update Pod {} in StatefulSet {} successful", text(&pod.metadata.name), text(&sync.set.metadata.name));
+            plan.events.push(note(sync.set, EventType::Normal, "SuccessfulUpdate", message));
+        }
     }
     false
 }

@@ -281,3 +281,13 @@ fn an_existing_claim_gets_its_owner_when_the_pod_is_created() {
     run.settle();
     assert_eq!(run.0.get(&CLAIMS, "a", "data-web-0")["metadata"]["ownerReferences"][0]["kind"], "StatefulSet");
 }
+
+#[test]
+fn a_new_retention_policy_is_recorded_as_an_update_of_the_pod() {
+    let claim = json!({"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}});
+    let mut run = Run::new(json!({"replicas": 1, "volumeClaimTemplates": [claim]}));
+    run.run_on();
+    run.edit(|spec| spec["persistentVolumeClaimRetentionPolicy"]["whenDeleted"] = json!("Delete"));
+    run.settle();
+    assert_eq!(run.0.events.last().unwrap(), "SuccessfulUpdate: Update Pod web-0 in StatefulSet web successful");
+}
