@@ -119,7 +119,10 @@ impl Reconciler for DaemonSetController {
                 return plan;
             }
         };
-        let sync = Sync::sort_out(&set, spec, view, pods.owned, hash_of(&current, REVISION_LABEL).to_owned(), cx.now);
+        // A pod that has finished and is being deleted no longer occupies its node.
+        let finished = |pod: &Pod| matches!(state::phase(pod), "Failed" | "Succeeded");
+        let present = pods.owned.iter().filter(|pod| pod.metadata.deletion_timestamp.is_none() || !finished(pod)).cloned().collect();
+        let sync = Sync::sort_out(&set, spec, view, present, hash_of(&current, REVISION_LABEL).to_owned(), cx.now);
         let failed = memory.entry(key.clone()).or_default();
         let mut changes = pods::manage(&sync, failed, &mut plan);
         if changes.create.is_empty() && changes.delete.is_empty() {
@@ -134,7 +137,7 @@ impl Reconciler for DaemonSetController {
         pods::carry_out(&sync, changes, &mut plan);
         let live = |revision: &ControllerRevision| {
             let hash = hash_of(revision, REVISION_LABEL);
-            hash == sync.hash || sync.pods.values().flatten().any(|pod| revision_of(&pod.metadata) == hash)
+            hash == sync.hash || pods.owned.iter().any(|pod| revision_of(&pod.metadata) == hash)
         };
         // Unlike a StatefulSet's, old revisions that pods still use count towards the limit.
         let in_use = history.revisions.iter().filter(|revision| live(revision)).count().saturating_sub(1);

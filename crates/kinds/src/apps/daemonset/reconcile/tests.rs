@@ -230,3 +230,15 @@ fn a_revision_in_use_counts_towards_the_history_limit() {
     run.image("three");
     assert_eq!(run.cluster.names(&REVISIONS, "a").len(), 2);
 }
+
+#[test]
+fn a_failed_pod_that_a_finalizer_holds_is_replaced() {
+    let mut run = Run::new(&["x"], json!({}));
+    run.settle();
+    let name = run.cluster.names(&PODS, "a").remove(0);
+    run.cluster.edit(&PODS, "a", &name, |pod| pod["metadata"]["finalizers"] = json!(["example.com/hold"]));
+    run.cluster.pod_stops("a", &name);
+    run.settle();
+    assert_eq!(run.placed(), ["x one"]);
+    assert_eq!(run.pods().len(), 2);
+}
