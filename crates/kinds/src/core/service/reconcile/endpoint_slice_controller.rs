@@ -77,8 +77,10 @@ impl Reconciler for EndpointSliceController {
         let pods = backends::pods(view, &key.namespace, selector);
         let cx = Sync { service: &service, spec, labels: labels(&service, spec), time: memory.observe(key, &service, &pods), view };
         let (ours, others) = cx.existing();
-        // Left over from an earlier service of this name.
-        plan.operations = others.iter().map(|slice| deletion(slice)).collect();
+        // Left over from an earlier service of this name, unless the deletion of this one has just orphaned them.
+        if service.metadata.deletion_timestamp.is_none() {
+            plan.operations = others.iter().map(|slice| deletion(slice)).collect();
+        }
         let families = families(spec);
         let mut names: BTreeSet<String> = BTreeSet::new();
         let mut creations = Vec::new();

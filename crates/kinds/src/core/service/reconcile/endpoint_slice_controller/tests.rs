@@ -256,3 +256,13 @@ fn a_change_of_capacity_triggers_auto_services_and_a_heartbeat_does_not() {
     assert_eq!(triggered(|node| node["status"]["allocatable"]["cpu"] = json!("8")), web);
     assert_eq!(triggered(|node| node["metadata"]["labels"]["node-role.kubernetes.io/control-plane"] = json!("")), web);
 }
+
+#[test]
+fn a_slice_that_the_deletion_of_its_service_orphans_stays() {
+    let mut slice = written(&plan(&World::new().with(&service("")))).clone();
+    slice["metadata"]["uid"] = json!("slice");
+    slice["metadata"]["ownerReferences"] = json!([]);
+    let mut world = World::new().with(&service("").replace(r#""uid":"s""#, r#""uid":"s","deletionTimestamp":"2026-01-01T00:00:00Z""#));
+    world.put(slice);
+    assert!(plan(&world).operations.is_empty());
+}
