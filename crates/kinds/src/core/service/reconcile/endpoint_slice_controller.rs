@@ -257,8 +257,13 @@ impl Sync<'_> {
                 "name": name, "generateName": base, "namespace": meta.namespace, "labels": self.labels,
                 "ownerReferences": [controller_reference("v1", "Service", meta)],
             },
-            "addressType": family, "ports": ports, "endpoints": endpoints,
+            "addressType": family,
         });
+        // The controller does not own the empty lists of a placeholder.
+        if !(endpoints.is_empty() && ports.is_empty()) {
+            object["ports"] = json!(ports);
+            object["endpoints"] = json!(endpoints);
+        }
         if let Some(time) = &self.time {
             object["metadata"]["annotations"] = json!({trigger_time::ANNOTATION: time});
         }

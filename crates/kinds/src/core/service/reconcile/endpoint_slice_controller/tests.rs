@@ -97,7 +97,7 @@ fn a_service_without_pods_has_a_placeholder_that_is_then_filled() {
     let world = World::new().with(NODE).with(&service(""));
     let first = plan(&world);
     let name = written(&first)["metadata"]["name"].clone();
-    assert_eq!(written(&first)["endpoints"], json!([]));
+    assert_eq!((written(&first).get("endpoints"), written(&first).get("ports")), (None, None));
     let world = carried_out(world, &first);
     assert!(plan(&world).is_empty());
     let world = world.with(&pod("p", "10.0.0.1", true, ""));
@@ -199,7 +199,7 @@ fn auto_world(cpus: &[&str], pods: &str) -> World {
 }
 
 fn hinted_zones(plan: &Plan) -> String {
-    let endpoints = written(plan)["endpoints"].as_array().unwrap();
+    let endpoints = written(plan)["endpoints"].as_array().map(Vec::as_slice).unwrap_or_default();
     endpoints.iter().filter_map(|endpoint| endpoint["hints"]["forZones"][0]["name"].as_str()).collect()
 }
 
