@@ -5,7 +5,7 @@
 mod binding;
 pub mod client_config;
 mod expressions;
-mod params;
+pub(crate) mod params;
 mod policy;
 mod rules;
 mod webhook;

@@ -44,7 +44,8 @@ pub fn cell(reference: &Option<ParamRef>) -> Value {
     }
 }
 
-fn go_text(selector: &LabelSelector) -> String {
+/// Formats a selector as Go prints it.
+pub fn go_text(selector: &LabelSelector) -> String {
     let mut out = "&LabelSelector{MatchLabels:map[string]string{".to_owned();
     for (key, value) in selector.match_labels.iter().flatten() {
         let _ = write!(out, "{key}: {value},");

@@ -15,6 +15,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, OwnerReference, 
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use wheelhouse_base::Timestamp;
 
+use crate::admissionregistration::params::go_text;
 use crate::apps::workload::resolve;
 use crate::core::pod::state;
 use crate::owned::{controller_of, matches, selector};
@@ -41,7 +42,8 @@ struct Expected {
 }
 
 impl Reconciler for DisruptionController {
-    type Memory = ();
+    /// The reasons of the events that applied to each budget at its last reconcile.
+    type Memory = BTreeMap<Key, Vec<String>>;
 
     fn name(&self) -> &'static str {
         "disruption-controller"
@@ -67,9 +69,12 @@ impl Reconciler for DisruptionController {
         vec![Trigger::itself(BUDGETS), pods]
     }
 
-    fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, _: &mut ()) -> Plan {
+    fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, memory: &mut Self::Memory) -> Plan {
         let mut plan = Plan::default();
-        let Some(budget) = view.get::<PodDisruptionBudget>(&key.namespace, &key.name) else { return plan };
+        let Some(budget) = view.get::<PodDisruptionBudget>(&key.namespace, &key.name) else {
+            memory.remove(key);
+            return plan;
+        };
         let wanted = selector(budget.spec.as_ref().and_then(|spec| spec.selector.as_ref()));
         let pods: Vec<Arc<Pod>> = view.list::<Pod>(Some(&key.namespace)).filter(|pod| matches(&wanted, pod.metadata.labels.as_ref())).collect();
         let old = budget.status.clone().unwrap_or_default();
@@ -80,8 +85,9 @@ impl Reconciler for DisruptionController {
         let status = match expected(&budget, &pods, view) {
             Ok(expected) => {
                 if !expected.unmanaged.is_empty() {
+                    let shown = budget.spec.as_ref().and_then(|spec| spec.selector.as_ref()).map(go_text).unwrap_or_default();
                     let message = format!(
-                        "Pods selected by this PodDisruptionBudget (selector: {wanted}) were found to be unmanaged. As a result, the status of the PDB cannot be calculated correctly, which may result in undefined behavior. To account for these pods please set \".spec.minAvailable\" field of the PDB to an integer value."
+                        "Pods selected by this PodDisruptionBudget (selector: {shown}) were found to be unmanaged. As a result, the status of the PDB cannot be calculated correctly, which may result in undefined behavior. To account for these pods please set \".spec.minAvailable\" field of the PDB to an integer value."
                     );
                     events.push(note(&budget, EventType::Warning, "UnmanagedPods", message));
                 }
@@ -99,7 +105,11 @@ impl Reconciler for DisruptionController {
         };
         if status != old {
             plan.operations.push(Operation::status(&*budget, &status));
-            // Told when something changes: a look that finds all as it was says nothing.
+        }
+        // Events need a change, so that neither an idle cluster nor a restart writes any.
+        let reasons: Vec<String> = events.iter().map(|event| event.reason.clone()).collect();
+        let previous = memory.insert(key.clone(), reasons.clone());
+        if status != old || previous.is_some_and(|previous| previous != reasons) {
             plan.events.extend(events);
         }
         plan
@@ -250,7 +260,7 @@ mod tests {
 
     /// Expected, desired, healthy, allowed.
     fn look(cluster: &mut Cluster) -> [i64; 4] {
-        cluster.settle(&DisruptionController, &Key::new("a", "b"), &mut ());
+        cluster.settle(&DisruptionController, &Key::new("a", "b"), &mut BTreeMap::new());
         let status = cluster.get(&BUDGETS, "a", "b")["status"].clone();
         ["expectedPods", "desiredHealthy", "currentHealthy", "disruptionsAllowed"].map(|field| status[field].as_i64().unwrap())
     }
@@ -289,10 +299,24 @@ mod tests {
     }
 
     #[test]
+    fn an_unmanaged_pod_is_reported_once_although_the_status_stays() {
+        let mut cluster = cluster(json!({"maxUnavailable": 1}));
+        let key = Key::new("a", "b");
+        let mut memory = BTreeMap::new();
+        cluster.settle(&DisruptionController, &key, &mut memory);
+        cluster.edit(&PODS, "a", "p1", |pod| pod["metadata"]["ownerReferences"] = json!([]));
+        cluster.settle(&DisruptionController, &key, &mut memory);
+        cluster.settle(&DisruptionController, &key, &mut memory);
+        cluster.settle(&DisruptionController, &key, &mut BTreeMap::new());
+        assert_eq!(cluster.events.len(), 1);
+        assert!(cluster.events[0].contains("(selector: &LabelSelector{MatchLabels:map[string]string{app: w,},"), "{:?}", cluster.events);
+    }
+
+    #[test]
     fn what_cannot_be_counted_allows_nothing() {
         let mut cluster = cluster(json!({"maxUnavailable": 1}));
         cluster.delete(&SETS, "a", "w");
-        cluster.settle(&DisruptionController, &Key::new("a", "b"), &mut ());
+        cluster.settle(&DisruptionController, &Key::new("a", "b"), &mut BTreeMap::new());
         let status = cluster.get(&BUDGETS, "a", "b")["status"].clone();
         assert_eq!((&status["disruptionsAllowed"], &status["conditions"][0]["reason"]), (&json!(0), &json!("SyncFailed")));
         assert_eq!(status["conditions"][0]["message"], "found no controllers for pod \"p1\"");
