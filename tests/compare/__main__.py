@@ -12,7 +12,7 @@ import sys
 from collections.abc import Iterable
 from pathlib import Path
 
-from . import admission, catalog, generate, intended, sandbox, servers
+from . import admission, catalog, controllers, generate, intended, sandbox, servers
 from .case import Case, Verb
 from .client import Client, Request
 from .report import Report
@@ -34,6 +34,11 @@ def main() -> int:
         if options.admission:
             with servers.running(programs, admission.STOCK_FLAGS) as (stock, ours):
                 return admission.compare(stock, ours, bases)
+        if options.controllers:
+            count = controllers.BATCH if options.cases is None and options.seconds is None else options.cases
+            seeds = itertools.islice(itertools.count(options.seed), count)
+            with servers.running(programs, controllers=",".join(controllers.NAMES)) as (stock, ours):
+                return controllers.compare(stock, ours, seeds, math.inf if options.seconds is None else options.seconds)
         with servers.running(programs) as (stock, ours):
             return _compare(stock, ours, bases, saved, options)
     except (SetupError, OSError, subprocess.CalledProcessError) as error:
@@ -54,7 +59,9 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--shrink", type=int, default=40, metavar="N", help="attempts to reduce each reproduction (default: 40)")
     parser.add_argument("--report", type=Path, metavar="FILE", help="also write the unexplained differences as JSON")
     parser.add_argument("--replay", type=Path, metavar="FILE", help="play only the cases of an earlier JSON report")
-    parser.add_argument("--admission", action="store_true", help="compare requests under admission policies instead")
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--controllers", action="store_true", help="compare controllers instead; a case is the sequence of one seed, from --seed on")
+    mode.add_argument("--admission", action="store_true", help="compare requests under admission policies instead")
     parser.add_argument("--in-namespace", action="store_true", help=argparse.SUPPRESS)
     return parser
 

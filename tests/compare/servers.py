@@ -1,6 +1,7 @@
 """Starts etcd, the stock kube-apiserver and Wheelhouse's API server, configured alike."""
 
 import base64
+import json
 import re
 import ssl
 import subprocess
@@ -47,15 +48,15 @@ class Programs:
 
 
 @contextmanager
-def running(programs: Programs, stock_flags: Iterable[str] = ()) -> Iterator[tuple[Client, Client]]:
-    """Yields clients for the stock server and for ours. Both authenticate with the same certificate."""
+def running(programs: Programs, stock_flags: Iterable[str] = (), controllers: str = "") -> Iterator[tuple[Client, Client]]:
+    """Yields clients for the stock server and for ours. Both authenticate with the same certificate, and run the comma-separated `controllers`."""
     with sandbox.prepared(), tempfile.TemporaryDirectory(prefix="wheelhouse-compare-") as name, ExitStack() as stack:
         folder = Path(name)
         processes = _Processes(folder, stack)
         processes.start("etcd", _etcd_command(programs.etcd, folder))
 
         kubeconfig = folder / "kubeconfig"
-        flags = ["--listen", f"127.0.0.1:{OUR_PORT}", "--kubeconfig", str(kubeconfig), "--controllers", ""]
+        flags = ["--listen", f"127.0.0.1:{OUR_PORT}", "--kubeconfig", str(kubeconfig), "--controllers", controllers]
         processes.start("wheelhouse", [programs.ours, *flags])
         processes.wait("Wheelhouse to start", lambda: kubeconfig.exists() and "current-context" in kubeconfig.read_text())
         for key, data in re.findall(r"([a-z-]+)-data: (\S+)", kubeconfig.read_text()):
@@ -65,6 +66,8 @@ def running(programs: Programs, stock_flags: Iterable[str] = ()) -> Iterator[tup
         processes.wait("kube-apiserver's certificate", (folder / "apiserver.key").exists)
         stock = Client("kube-apiserver", STOCK_PORT, _tls(folder, "apiserver.crt"))
         processes.wait("kube-apiserver to start", lambda: stock.get("/readyz").ok)
+        if controllers:
+            processes.start("kube-controller-manager", _manager_command(programs.stock, folder, controllers))
         yield stock, Client("Wheelhouse", OUR_PORT, _tls(folder, "certificate-authority"))
 
 
@@ -108,6 +111,27 @@ def _etcd_command(program: str, folder: Path) -> list[str]:
         f"--listen-client-urls={ETCD_URL}",
         f"--advertise-client-urls={ETCD_URL}",
         f"--listen-peer-urls={ETCD_PEER_URL}",
+    ]
+
+
+def _manager_command(apiserver: str, folder: Path, controllers: str) -> list[str]:
+    """Writes a kubeconfig, and returns the command for the kube-controller-manager next to `apiserver`."""
+    kubeconfig = {
+        "clusters": [{"name": "stock", "cluster": {"server": f"https://127.0.0.1:{STOCK_PORT}", "certificate-authority": "apiserver.crt"}}],
+        "users": [{"name": "admin", "user": {"client-certificate": "client-certificate", "client-key": "client-key"}}],
+        "contexts": [{"name": "stock", "context": {"cluster": "stock", "user": "admin"}}],
+        "current-context": "stock",
+    }
+    (folder / "stock.kubeconfig").write_text(json.dumps(kubeconfig))
+    return [
+        str(Path(apiserver).with_name("kube-controller-manager")),
+        f"--kubeconfig={folder}/stock.kubeconfig",
+        f"--controllers={controllers}",
+        "--leader-elect=false",
+        "--secure-port=0",
+        "--kube-api-qps=1000",
+        "--kube-api-burst=1000",
+        "--feature-gates=" + ",".join(f"{gate}=true" for gate in GATES),
     ]
 
 

@@ -1,0 +1,129 @@
+"""Finds the differences between two snapshots, and decides which of them to report."""
+
+import json
+import re
+import tomllib
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from ..sandbox import SetupError
+from ..tree import ABSENT, changes, dotted
+from .sequences import Step, generate
+from .snapshot import Snapshot
+
+
+@dataclass(frozen=True, order=True)
+class Finding:
+    # Counts from 1.
+    step: int
+    seed: int
+    kind: str
+    name: str
+    # Empty if only one side has the object.
+    field: str
+    stock: str
+    ours: str
+    # Whether both sides have an object whose owner is gone.
+    dangling: bool
+
+    @property
+    def signature(self) -> str:
+        """Identifies the class: the difference without names and values."""
+        event = re.sub(r"/\S+|: .*", "", self.name) if self.kind == "Event" else ""
+        side = "extra" if self.stock == ABSENT else "missing" if self.ours == ABSENT else "differs"
+        return " ".join(filter(None, [generate(self.seed)[0].kind + ":", self.kind, event, re.sub(r"\[\d+\]", "", self.field), side]))
+
+    @property
+    def diverges(self) -> bool:
+        """Whether later steps could select different pods on the two sides."""
+        return self.kind == "Pod" and (not self.field or self.field.startswith(("status.phase", "metadata.deletion", "metadata.labels")))
+
+    def render(self) -> str:
+        steps = (f"  {number:5}. {step}" for number, step in enumerate(generate(self.seed)[: self.step], 1))
+        return "\n".join([f"seed {self.seed}: {self.kind} {self.name} {self.field}", f"  stock: {self.stock}", f"  ours:  {self.ours}", *steps, ""])
+
+
+@dataclass(frozen=True)
+class Rule:
+    """An entry of explained.toml. The patterns are regular expressions that must match in full."""
+
+    reason: str
+    kind: str
+    name: str = ".*"
+    field: str = ""
+    stock: str = ".*"
+    ours: str = ".*"
+    # The rule applies only to a stock server older than this minor version.
+    before: int | None = None
+    # The rule applies only while an object's owner is gone.
+    dangling: bool = False
+    # A pattern and its replacement for the names of stock objects. The rule then explains nothing else.
+    rename: list[str] | None = None
+
+    def matches(self, one: Finding) -> bool:
+        if self.rename or (self.dangling and not one.dangling):
+            return False
+        pairs = ((self.kind, one.kind), (self.name, one.name), (self.field, one.field), (self.stock, one.stock), (self.ours, one.ours))
+        return all(re.fullmatch(pattern, text, re.DOTALL) for pattern, text in pairs)
+
+
+@dataclass
+class Trial:
+    """One sequence, played once on both sides."""
+
+    seed: int
+    steps: list[Step]
+    rules: list[Rule]
+    played: int = 0
+    diverged: bool = False
+    found: list[Finding] = field(default_factory=list)
+
+    @property
+    def finished(self) -> bool:
+        return self.diverged or self.played == len(self.steps)
+
+    def compare(self, stock: Snapshot, ours: Snapshot) -> list[Finding]:
+        """Returns all differences after the current step."""
+        expected = {(kind, self._renamed(kind, name)): value for (kind, name), value in stock.objects.items()}
+        found = []
+        for kind, name in sorted(expected.keys() | ours.objects.keys()):
+            if kind == "Event" and name.split()[0] in stock.throttled | ours.throttled:
+                continue
+            for path, *sides in changes(expected.get((kind, name), ABSENT), ours.objects.get((kind, name), ABSENT)):
+                theirs, mine = (ABSENT if side == ABSENT else json.dumps(side, sort_keys=True) if path else "exists" for side in sides)
+                found.append(Finding(self.played + 1, self.seed, kind, name, dotted(path), theirs, mine, stock.dangling and ours.dangling))
+        return found
+
+    def record(self, found: list[Finding]) -> None:
+        """Completes the step. If the pods differ, the other differences are consequences and the trial ends."""
+        causes = [one for one in found if one.diverges]
+        self.played += 1
+        self.diverged = bool(causes)
+        self.found += [one for one in causes or found if not any(rule.matches(one) for rule in self.rules)]
+
+    def _renamed(self, kind: str, name: str) -> str:
+        for rule in self.rules:
+            if rule.rename and re.fullmatch(rule.kind, kind):
+                name = re.sub(rule.rename[0], rule.rename[1], name)
+        return name
+
+
+def examples(found: Iterable[Finding]) -> list[Finding]:
+    """Returns the finding with the fewest steps of each class, shortest first."""
+    return sorted({one.signature: one for one in sorted(found, reverse=True)}.values())
+
+
+def reproduced(one: Finding, replays: list[Trial]) -> bool:
+    """Whether every replay of the seed gave the same two values after the same step."""
+    return all(one in trial.found for trial in replays if trial.seed == one.seed)
+
+
+def load(minor: int) -> list[Rule]:
+    """Returns the rules for a stock server of version 1.`minor`."""
+    file = Path(__file__).with_name("explained.toml")
+    try:
+        rules = [Rule(**entry) for entry in tomllib.loads(file.read_text()).values()]
+    except (TypeError, tomllib.TOMLDecodeError) as error:
+        raise SetupError(f"cannot read {file}: {error}") from error
+    return [rule for rule in rules if rule.before is None or minor < rule.before]
