@@ -37,7 +37,7 @@ pub fn with_nodes(ca: &str, pods: NodeIpamController, grace: Duration, server_na
         Arc::new(networking::ipaddress::reconcile::AddressRepair),
         Arc::new(networking::servicecidr::reconcile::ServiceCidrController),
         Arc::new(core::replicationcontroller::reconcile::ReplicationControllerController),
-        Arc::new(policy::poddisruptionbudget::reconcile::DisruptionController),
+        Arc::new(policy::poddisruptionbudget::reconcile::BudgetController),
         Arc::new(core::pod::reconcile::StaleDisruptionController),
         Arc::new(core::pod::reconcile::EphemeralVolumeController),
         Arc::new(core::node::reconcile::TtlController),

@@ -31,6 +31,9 @@ const PODS: ResourceName = ResourceName::new("", "pods");
 const PROMISE: Duration = Duration::from_secs(120);
 const CONDITION: &str = "DisruptionAllowed";
 
+pub struct BudgetController;
+
+/// A [`BudgetController`] without memory: it records events only when the status changes.
 pub struct DisruptionController;
 
 /// How many pods there should be, and how many of them healthy.
@@ -42,6 +45,26 @@ struct Expected {
 }
 
 impl Reconciler for DisruptionController {
+    type Memory = ();
+
+    fn name(&self) -> &'static str {
+        BudgetController.name()
+    }
+
+    fn component(&self) -> &'static str {
+        BudgetController.component()
+    }
+
+    fn triggers(&self) -> Vec<Trigger> {
+        BudgetController.triggers()
+    }
+
+    fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, _: &mut ()) -> Plan {
+        BudgetController.reconcile(key, view, cx, &mut BTreeMap::new())
+    }
+}
+
+impl Reconciler for BudgetController {
     /// The reasons of the events that applied to each budget at its last reconcile.
     type Memory = BTreeMap<Key, Vec<String>>;
 
@@ -260,7 +283,7 @@ mod tests {
 
     /// Expected, desired, healthy, allowed.
     fn look(cluster: &mut Cluster) -> [i64; 4] {
-        cluster.settle(&DisruptionController, &Key::new("a", "b"), &mut BTreeMap::new());
+        cluster.settle(&DisruptionController, &Key::new("a", "b"), &mut ());
         let status = cluster.get(&BUDGETS, "a", "b")["status"].clone();
         ["expectedPods", "desiredHealthy", "currentHealthy", "disruptionsAllowed"].map(|field| status[field].as_i64().unwrap())
     }
@@ -303,11 +326,11 @@ mod tests {
         let mut cluster = cluster(json!({"maxUnavailable": 1}));
         let key = Key::new("a", "b");
         let mut memory = BTreeMap::new();
-        cluster.settle(&DisruptionController, &key, &mut memory);
+        cluster.settle(&BudgetController, &key, &mut memory);
         cluster.edit(&PODS, "a", "p1", |pod| pod["metadata"]["ownerReferences"] = json!([]));
-        cluster.settle(&DisruptionController, &key, &mut memory);
-        cluster.settle(&DisruptionController, &key, &mut memory);
-        cluster.settle(&DisruptionController, &key, &mut BTreeMap::new());
+        cluster.settle(&BudgetController, &key, &mut memory);
+        cluster.settle(&BudgetController, &key, &mut memory);
+        cluster.settle(&BudgetController, &key, &mut BTreeMap::new());
         assert_eq!(cluster.events.len(), 1);
         assert!(cluster.events[0].contains("(selector: &LabelSelector{MatchLabels:map[string]string{app: w,},"), "{:?}", cluster.events);
     }
@@ -316,7 +339,7 @@ mod tests {
     fn what_cannot_be_counted_allows_nothing() {
         let mut cluster = cluster(json!({"maxUnavailable": 1}));
         cluster.delete(&SETS, "a", "w");
-        cluster.settle(&DisruptionController, &Key::new("a", "b"), &mut BTreeMap::new());
+        cluster.settle(&DisruptionController, &Key::new("a", "b"), &mut ());
         let status = cluster.get(&BUDGETS, "a", "b")["status"].clone();
         assert_eq!((&status["disruptionsAllowed"], &status["conditions"][0]["reason"]), (&json!(0), &json!("SyncFailed")));
         assert_eq!(status["conditions"][0]["message"], "found no controllers for pod \"p1\"");
