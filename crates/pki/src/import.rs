@@ -228,8 +228,10 @@ mod tests {
     #[test]
     fn wrong_keys_are_refused_with_their_field() {
         use {ImportField::*, ImportProblem::*};
-        let (folder, now) = (Folder::new(), SystemClock.now());
+        let folder = Folder::new();
         let good = folder.keys(P256);
+        // openssl does not backdate, so an earlier time could precede the certificate.
+        let now = SystemClock.now();
         let (leaf, _) = bundle(&good).issue_client(Subject::new("a", &[]), SERVING_LIFE, now).expect("a certificate");
         for (keys, expected) in [
             (ImportedKeys { ca_key: folder.openssl(P256), ..good.clone() }, CaKey.error(Mismatch)),
