@@ -12,7 +12,7 @@ use std::sync::Arc;
 use crate::diagnosis::Diagnosis;
 use crate::plugins::volume_binding::VolumeStep;
 use crate::plugins::{
-    Plugin, Rejection, dynamic_resources, image_locality, inter_pod_affinity, node_affinity, node_name, node_ports,
+    Plugin, Rejection, dynamic_resources, image_locality, inter_pod_affinity, node_affinity, node_declared_features, node_name, node_ports,
     node_resources_balanced_allocation, node_resources_fit, node_unschedulable, node_volume_limits, pod_topology_spread, taint_toleration,
     volume_binding, volume_restrictions, volume_zone,
 };
@@ -216,7 +216,8 @@ impl Filters {
         if let Some(affinity) = &self.affinity {
             inter_pod_affinity::filter(affinity, id)?;
         }
-        dynamic_resources::filter(pod, snapshot, id)
+        dynamic_resources::filter(pod, snapshot, id)?;
+        node_declared_features::filter(pod, facts)
     }
 
     /// Checks twice where pods of the same or higher priority are promised room: with them, since they are to come, and without, since they may not.

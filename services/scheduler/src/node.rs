@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Node, Taint, Toleration};
+use wheelhouse_kinds::core::node::declared_features;
 use wheelhouse_kinds::view::Key;
 use wheelhouse_meta::quantity::Quantity;
 
@@ -22,6 +23,7 @@ pub struct NodeFacts {
     pub allowed_pods: usize,
     /// Sizes in bytes of the images it has, by name.
     pub images: HashMap<String, i64>,
+    pub features: Vec<String>,
 }
 
 impl NodeFacts {
@@ -41,6 +43,7 @@ impl NodeFacts {
             allocatable: Resources::from_list(allocatable),
             allowed_pods: pods.map_or(0, |pods| usize::try_from(pods.value()).unwrap_or(0)),
             images,
+            features: declared_features::of_node(node),
         }
     }
 

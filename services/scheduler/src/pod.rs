@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Pod, PodSpec, Toleration, TopologySpreadConstraint};
 use wheelhouse_base::{Revision, Timestamp};
+use wheelhouse_kinds::core::node::declared_features;
 use wheelhouse_kinds::core::pod::state;
 use wheelhouse_kinds::owned;
 use wheelhouse_kinds::time::timestamp;
@@ -84,6 +85,8 @@ pub struct PodInfo {
     pub soft_spread: Vec<Spread>,
     pub claims: Vec<PodClaim>,
     pub disks: Vec<Disk>,
+    /// The features that its node must declare.
+    pub features: Vec<&'static str>,
 }
 
 impl PodInfo {
@@ -114,6 +117,7 @@ impl PodInfo {
             soft_spread: spread(spec, &pod, &namespace, "ScheduleAnyway"),
             claims: claims(spec, &key.name),
             disks: volume_restrictions::disks(spec),
+            features: declared_features::needed_by_pod(spec),
             key,
             pod,
         }

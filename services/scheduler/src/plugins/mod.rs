@@ -8,6 +8,7 @@ pub mod dynamic_resources;
 pub mod image_locality;
 pub mod inter_pod_affinity;
 pub mod node_affinity;
+pub mod node_declared_features;
 pub mod node_name;
 pub mod node_ports;
 pub mod node_resources_balanced_allocation;
@@ -44,10 +45,11 @@ pub enum Plugin {
     PodTopologySpread,
     InterPodAffinity,
     DynamicResources,
+    NodeDeclaredFeatures,
 }
 
 impl Plugin {
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::NodeUnschedulable,
         Self::NodeName,
         Self::TaintToleration,
@@ -61,6 +63,7 @@ impl Plugin {
         Self::PodTopologySpread,
         Self::InterPodAffinity,
         Self::DynamicResources,
+        Self::NodeDeclaredFeatures,
     ];
 
     /// Whether the change may let a node pass that this plugin rejected for the pod.
@@ -79,6 +82,7 @@ impl Plugin {
             Self::PodTopologySpread => pod_topology_spread::helps(pod, change),
             Self::InterPodAffinity => inter_pod_affinity::helps(pod, change),
             Self::DynamicResources => dynamic_resources::helps(pod, change),
+            Self::NodeDeclaredFeatures => node_declared_features::helps(pod, change),
         }
     }
 }

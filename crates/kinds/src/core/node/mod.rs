@@ -2,6 +2,7 @@
 
 pub mod affinity;
 mod columns;
+pub mod declared_features;
 pub mod reconcile;
 pub(crate) mod validate;
 

@@ -7,6 +7,7 @@ use k8s_openapi::api::apps::v1::DaemonSet;
 use k8s_openapi::api::core::v1::{Node, NodeSpec, NodeStatus, Pod, PodSpec};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use wheelhouse_kinds::core::node::declared_features;
 use wheelhouse_kinds::core::persistentvolume::node_disk;
 use wheelhouse_kinds::fleet::node_group::NODE_LABEL;
 use wheelhouse_kinds::validation::text;
@@ -48,7 +49,7 @@ impl<'a> Template<'a> {
             Node {
                 metadata: ObjectMeta { labels: Some(labels), ..ObjectMeta::default() },
                 spec: Some(NodeSpec { taints: Some(spec.taints.clone()), ..NodeSpec::default() }),
-                status: Some(NodeStatus { allocatable: Some(allocatable.clone()), ..NodeStatus::default() }),
+                status: Some(NodeStatus { allocatable: Some(allocatable.clone()), declared_features: Some(features(pool)), ..NodeStatus::default() }),
             }
         };
         let nodes = shape.map_or_else(|| vec![node(&Labels::new())], |shape| shape.placements.iter().map(node).collect());
@@ -75,6 +76,12 @@ fn allocatable(pool: &Pool<'_>, shape: Option<&Shape>) -> Option<Allocatable> {
         (size.milli_cpu, size.memory)
     });
     smallest.cloned().or_else(|| shape.map(estimate))
+}
+
+/// The features of one of the group's nodes. Without a node, the one that every agent has and that scheduling can need.
+fn features(pool: &Pool<'_>) -> Vec<String> {
+    let sampled = pool.samples().next().map(|sample| declared_features::of_node(sample.node));
+    sampled.unwrap_or_else(|| vec![declared_features::RESTART_ALL_CONTAINERS.to_owned()])
 }
 
 fn estimate(shape: &Shape) -> Allocatable {

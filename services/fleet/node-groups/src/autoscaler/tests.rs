@@ -98,6 +98,16 @@ fn one_decision_packs_all_pending_pods_from_zero() {
 }
 
 #[test]
+fn a_group_grows_for_a_pod_only_if_its_nodes_have_the_pods_features() {
+    let decide = |mut bench: Bench| {
+        bench.pod("1", "")["spec"]["containers"][0]["restartPolicyRules"] = json!([{"action": "RestartAllContainers"}]);
+        bench.decide()
+    };
+    assert_eq!(decide(Bench::new(0)), ["a=1"]);
+    assert_eq!(decide(Bench::new(1)), NOTHING);
+}
+
+#[test]
 fn machines_that_are_coming_take_pods_first() {
     let mut bench = Bench::new(0);
     bench.groups[0].spec.desired = Some(2);
