@@ -15,6 +15,7 @@ use wheelhouse_kinds::reconciler::{ANY, Context, Reconciler, Trigger};
 use wheelhouse_kinds::view::{Key, ResourceName, View};
 
 const QUOTAS: ResourceName = ResourceName::new("", "resourcequotas");
+const DEVICE_CLASSES: ResourceName = ResourceName::new("resource.k8s.io", "deviceclasses");
 
 /// Counting a namespace of thousands of pods takes tens of milliseconds.
 const NO_OFTENER_THAN: Duration = Duration::from_secs(1);
@@ -41,7 +42,9 @@ impl Reconciler for ResourceQuotaController {
                 view.records(&QUOTAS, Some(namespace)).map(|quota| quota.key.clone()).collect()
             },
         };
-        vec![Trigger::itself(QUOTAS), content]
+        // A class decides which extended resource its claims count against.
+        let classes = Trigger { resource: DEVICE_CLASSES, keys: |view, _| view.records(&QUOTAS, None).map(|quota| quota.key.clone()).collect() };
+        vec![Trigger::itself(QUOTAS), content, classes]
     }
 
     fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, counted: &mut Self::Memory) -> Plan {
@@ -72,7 +75,8 @@ struct Objects<'a>(&'a View);
 
 impl Lookups for Objects<'_> {
     fn get(&self, group: &str, resource: &str, namespace: &str, name: &str) -> Option<Value> {
-        self.list(group, resource, namespace).into_iter().find(|object| object["metadata"]["name"] == name)
+        let resource = self.0.resources().find(|known| known.group == group && known.plural == resource)?;
+        Some(self.0.record(resource, &Key::new(namespace, name))?.value())
     }
 
     fn list(&self, group: &str, resource: &str, namespace: &str) -> Vec<Value> {

@@ -7,6 +7,8 @@
 //! A plugin is a function of the request, the object and what [`Lookups`] finds. It keeps nothing between requests.
 
 pub mod certificates;
+mod declared_features;
+mod extended_resources;
 mod ingress_class;
 mod limit_ranger;
 mod namespace_lifecycle;
@@ -146,6 +148,7 @@ pub fn validate(request: &Request<'_>, object: Option<&Value>, lookups: &dyn Loo
         priority::validate(request, object, lookups)?;
         storage_objects::check_growth(request, object, lookups)?;
         runtime_class::validate(request, object, lookups)?;
+        declared_features::validate(request, object, lookups)?;
         pod_resize::validate(request, object, lookups)?;
         node_groups::validate(request, object)?;
     }

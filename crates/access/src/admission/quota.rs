@@ -16,7 +16,7 @@ use wheelhouse_meta::quantity::{Format, Quantity};
 
 use super::pod::{containers, text};
 use super::resources::{self, Resources, add};
-use super::{Operation, Request};
+use super::{Operation, Request, extended_resources};
 use crate::lookups::{Answer, Lookups};
 
 /// Resources of pods that containers must state when a quota limits them.
@@ -26,7 +26,9 @@ const STATED: [&str; 6] = ["cpu", "limits.cpu", "limits.memory", "memory", "requ
 const PLAIN_COUNTS: [&str; 7] = ["configmaps", "persistentvolumeclaims", "pods", "replicationcontrollers", "resourcequotas", "secrets", "services"];
 
 /// Follows the name of a DeviceClass in a limit on its devices.
-const DEVICES_SUFFIX: &str = ".deviceclass.resource.k8s.io/devices";
+pub(super) const DEVICES_SUFFIX: &str = ".deviceclass.resource.k8s.io/devices";
+
+const RESOURCE_CLAIMS: (&str, &str) = ("resource.k8s.io", "resourceclaims");
 
 /// The most devices that a ResourceClaim can be allocated, and so the charge for `allocationMode: All`.
 const MAX_DEVICES: i64 = 32;
@@ -39,13 +41,15 @@ pub fn settle(request: &Request<'_>, new: Option<&Value>, quotas: &[Value], ledg
     for quota in quotas {
         let hard = resources::read(&quota["spec"]["hard"]);
         let entry = resources::read(&ledger[text(&quota["metadata"], "uid")]);
-        let is_current = entry.keys().eq(hard.keys()) && !is_undercounted(request, quota, &entry);
+        // What a claim uses of extended resources depends on its class and pod, so it may differ from what the claim was charged.
+        let may_have_changed = (request.group(), request.resource()) == RESOURCE_CLAIMS && extended_resources::are_limited(&hard);
+        let is_current = entry.keys().eq(hard.keys()) && !may_have_changed && !is_undercounted(request, quota, &entry);
         let used = if is_current { entry } else { count(quota, request.attributes.namespace(), lookups) };
         let mut quota = quota.clone();
         quota["status"] = json!({"hard": hard, "used": used});
         counted.push(quota);
     }
-    for changed in charge(request, new, &counted)? {
+    for changed in charge_by(request, new, &counted, |object| usage_in_cluster(request.group(), request.resource(), object, lookups))? {
         let same = |quota: &&mut Value| quota["metadata"]["uid"] == changed["metadata"]["uid"];
         if let Some(quota) = counted.iter_mut().find(same) {
             *quota = changed;
@@ -90,10 +94,14 @@ fn has_same_inputs(request: &Request<'_>, old: &Value, new: &Value) -> bool {
 pub fn count(quota: &Value, namespace: &str, lookups: &dyn Lookups) -> Resources {
     let hard = resources::read(&quota["spec"]["hard"]);
     let mut total: Resources = hard.keys().map(|name| (name.clone(), Quantity::zero(Format::DecimalSi))).collect();
-    for (group, resource) in counted_resources(hard.keys().map(String::as_str)) {
+    let mut counted = counted_resources(hard.keys().map(String::as_str));
+    if extended_resources::are_limited(&hard) {
+        counted.insert((RESOURCE_CLAIMS.0.to_owned(), RESOURCE_CLAIMS.1.to_owned()));
+    }
+    for (group, resource) in counted {
         for object in lookups.list(&group, &resource, namespace) {
             if matches(&group, &resource, quota, &object) {
-                let used = usage(&group, &resource, &object).into_iter().filter(|(name, _)| hard.contains_key(name)).collect();
+                let used = usage_in_cluster(&group, &resource, &object, lookups).into_iter().filter(|(name, _)| hard.contains_key(name)).collect();
                 add(&mut total, &used);
             }
         }
@@ -128,6 +136,10 @@ fn is_charged(request: &Request<'_>) -> bool {
 
 /// The quotas of the namespace that change, or the refusal. `new` is `None` for deletes; `quotas` are all of the namespace.
 pub fn charge(request: &Request<'_>, new: Option<&Value>, quotas: &[Value]) -> Answer<Vec<Value>> {
+    charge_by(request, new, quotas, |object| usage(request.group(), request.resource(), object))
+}
+
+fn charge_by(request: &Request<'_>, new: Option<&Value>, quotas: &[Value], usage: impl Fn(&Value) -> Resources) -> Answer<Vec<Value>> {
     let counted = matches!(request.operation, Operation::Create | Operation::Update | Operation::Delete);
     if !counted || !is_charged(request) {
         return Ok(Vec::new());
@@ -135,14 +147,8 @@ pub fn charge(request: &Request<'_>, new: Option<&Value>, quotas: &[Value]) -> A
     let old = request.old.filter(|_| request.operation != Operation::Create);
     let mut changed = Vec::new();
     for quota in quotas {
-        let before = old
-            .filter(|o| matches(request.group(), request.resource(), quota, o))
-            .map(|o| usage(request.group(), request.resource(), o))
-            .unwrap_or_default();
-        let after = new
-            .filter(|o| matches(request.group(), request.resource(), quota, o))
-            .map(|o| usage(request.group(), request.resource(), o))
-            .unwrap_or_default();
+        let before = old.filter(|o| matches(request.group(), request.resource(), quota, o)).map(&usage).unwrap_or_default();
+        let after = new.filter(|o| matches(request.group(), request.resource(), quota, o)).map(&usage).unwrap_or_default();
         changed.extend(charge_one(request, quota, new, before, after)?);
     }
     Ok(changed)
@@ -209,7 +215,7 @@ pub fn usage(group: &str, resource: &str, object: &Value) -> Resources {
     let mut used = Resources::new();
     let counted = if group.is_empty() { format!("count/{resource}") } else { format!("count/{resource}.{group}") };
     used.insert(counted, one());
-    if (group, resource) == ("resource.k8s.io", "resourceclaims") {
+    if (group, resource) == RESOURCE_CLAIMS {
         used.extend(device_usage(object));
     }
     if !group.is_empty() {
@@ -224,6 +230,15 @@ pub fn usage(group: &str, resource: &str, object: &Value) -> Resources {
         "services" => used.extend(service_usage(object)),
         "persistentvolumeclaims" => used.extend(claim_usage(object)),
         _ => {}
+    }
+    used
+}
+
+/// [`usage`], and what depends on other objects.
+fn usage_in_cluster(group: &str, resource: &str, object: &Value, lookups: &dyn Lookups) -> Resources {
+    let mut used = usage(group, resource, object);
+    if (group, resource) == RESOURCE_CLAIMS {
+        used.extend(extended_resources::usage(object, &used, lookups));
     }
     used
 }

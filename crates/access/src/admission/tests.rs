@@ -340,6 +340,25 @@ fn a_resize_must_fit_the_pods_node() {
 }
 
 #[test]
+fn a_resize_needs_the_features_that_it_uses() {
+    let node = |name: &str, has: &[&str]| json!({"metadata": {"name": name}, "status": {"allocatable": {"cpu": "8"}, "declaredFeatures": has}});
+    let features = ["InPlacePodLevelResourcesVerticalScaling", "InPlacePodVerticalScalingInitContainers"];
+    let world = in_namespace("ns").with("", "nodes", node("new", &features)).with("", "nodes", node("old", &[]));
+    let resize = |node: &str, cpus: [&str; 3]| {
+        let [old, new] = [["1"; 3], cpus].map(|cpus| {
+            let [whole, init, main] = cpus.map(|cpu| json!({"requests": {"cpu": cpu}}));
+            let [init, main] = [init, main].map(|resources| json!([{"name": "c", "resources": resources}]));
+            json!({"metadata": {"name": "p"}, "spec": {"nodeName": node, "resources": whole, "initContainers": init, "containers": main}})
+        });
+        let write = Write { subresource: "resize", operation: Operation::Update, old: Some(&old), ..Write::create("", "pods", "ns") };
+        write.admit(new, &world).err().map(|status| status.message)
+    };
+    assert_eq!([resize("new", ["2"; 3]), resize("", ["2"; 3]), resize("old", ["1", "1", "2"])], [None, None, None]);
+    let expected = format!(r#"pods "p" is forbidden: pod update requires features {} which are not available on node "old""#, features.join(", "));
+    assert_eq!(resize("old", ["2"; 3]), Some(expected));
+}
+
+#[test]
 fn node_group_controllers_create_only_node_tokens() {
     let (write, world) = (Write::create("", "secrets", "kube-system"), in_namespace("kube-system"));
     let create = |user: &str, kind: &str| write.admit_as(user, json!({"metadata": {"name": "s"}, "type": kind}), &world);

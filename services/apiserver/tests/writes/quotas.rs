@@ -94,6 +94,46 @@ async fn devices_of_a_class_are_counted_limited_and_released() {
 }
 
 #[tokio::test]
+async fn claims_and_pods_share_the_limit_on_an_extended_resource() {
+    let h = Harness::for_pods().await;
+    let class = json!({"metadata": {"name": "gpu"}, "spec": {"extendedResourceName": "example.com/gpu"}});
+    h.post("/apis/resource.k8s.io/v1/deviceclasses", &class).await.expect(201);
+    let names = ["requests.example.com/gpu", "requests.deviceclass.resource.kubernetes.io/gpu"];
+    let hard = json!({names[0]: "3", names[1]: "9"});
+    h.post(QUOTAS, &json!({"metadata": {"name": "q"}, "spec": {"hard": hard}})).await.expect(201);
+    h.merge(&format!("{QUOTAS}/q/status"), &json!({"status": {"hard": hard, "used": {names[0]: "0", names[1]: "0"}}})).await.expect(200);
+    let both_used = async || [used(&h, names[0]).await, used(&h, names[1]).await].concat();
+    let create_pod = async |name: &str| {
+        let mut pod = pod(name, "1Mi");
+        pod["spec"]["containers"][0]["resources"]["limits"]["example.com/gpu"] = "1".into();
+        h.post(PODS, &pod).await
+    };
+    let claims = "/apis/resource.k8s.io/v1/namespaces/default/resourceclaims";
+    let owner = create_pod("a").await.expect(201);
+    let create_claim = async |name: &str| {
+        let metadata = json!({
+            "name": name, "annotations": {"resource.kubernetes.io/extended-resource-claim": "true"},
+            "ownerReferences": [{"apiVersion": "v1", "kind": "Pod", "name": "a", "uid": owner["metadata"]["uid"], "controller": true}],
+        });
+        let request = json!({"name": "r", "exactly": {"deviceClassName": "gpu", "allocationMode": "ExactCount", "count": 1}});
+        h.post(claims, &json!({"metadata": metadata, "spec": {"devices": {"requests": [request]}}})).await
+    };
+
+    create_claim("a1").await.expect(201);
+    assert_eq!(both_used().await, ["1", "1"], "the pod is charged for its first claim");
+    create_claim("a2").await.expect(201);
+    create_pod("b").await.expect(201);
+    assert_eq!(both_used().await, ["3", "2"]);
+    create_claim("a3").await.expect_error(403, "requested: requests.example.com/gpu=1, used: requests.example.com/gpu=3");
+    create_pod("c").await.expect_error(403, "exceeded quota: q");
+
+    for path in [format!("{PODS}/a"), format!("{claims}/a1")] {
+        h.delete(&path).await.expect(200);
+    }
+    assert_eq!(both_used().await, ["2", "1"]);
+}
+
+#[tokio::test]
 async fn a_downsized_pod_frees_quota_when_the_node_reports_it() {
     let h = Harness::for_pods().await;
     add_quota(&h, "q", "requests.cpu", "1500m", scope("NotTerminating")).await;
