@@ -39,6 +39,7 @@ mod heavy;
 mod held;
 pub mod import;
 mod leases;
+mod legacy_tokens;
 mod list;
 mod metrics;
 pub mod nodes;

@@ -23,7 +23,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::Instrument;
 use wheelhouse_access::rbac::forbidden;
-use wheelhouse_access::{Decision, User};
+use wheelhouse_access::{Decision, User, authn};
 use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_client::Identity;
 use wheelhouse_meta::Status;
@@ -46,6 +46,7 @@ use crate::discovery::Documents;
 use crate::discovery::extra::{ExtraGroup, ExtraGroups, METRICS_GROUP, METRICS_VERSION};
 use crate::flow::{Class, FlowControl, Permit};
 use crate::leases::TtlLeases;
+use crate::legacy_tokens::{self, LabelWrites};
 use crate::metrics::ServerMetrics;
 use crate::nodes::reach::ProxyBody;
 use crate::nodes::{Nodes, accept, metrics_api};
@@ -103,6 +104,7 @@ pub struct ApiServer {
     pub(crate) events: Arc<EventCache>,
     pub(crate) ttl_leases: TtlLeases,
     pub(crate) turns: Turns,
+    pub(crate) label_writes: LabelWrites,
     /// What conversion webhooks made of custom resources.
     pub(crate) converted: conversion::Cache,
     pub(crate) metrics: ServerMetrics,
@@ -151,6 +153,7 @@ impl ApiServer {
             events: Arc::default(),
             ttl_leases: TtlLeases::default(),
             turns: Turns::default(),
+            label_writes: LabelWrites::default(),
             converted: conversion::Cache::default(),
             metrics,
             started: clock.now(),
@@ -418,6 +421,11 @@ impl ApiServer {
         let authenticated = self.authenticate(incoming).await;
         self.metrics.authenticated(authenticated.is_ok());
         incoming.warnings.lock().extend(crate::warnings::ignored_bearer_token(&incoming.parts.headers, authenticated.as_ref().ok()));
+        if legacy_tokens::may_be_used(authenticated.as_ref().ok())
+            && let Some(token) = authn::bearer_token(&incoming.parts.headers)
+        {
+            Box::pin(legacy_tokens::track(self, &token, incoming.warnings, incoming.trail)).await;
+        }
         let authenticated = authenticated?;
         incoming.trail.authenticated(&authenticated);
         if crate::import::is_route(&incoming.info.path) {

@@ -44,6 +44,8 @@ pub fn with_nodes(ca: &str, pods: NodeIpamController, grace: Duration, server_na
         Arc::new(core::namespace::reconcile::NamespaceController),
         Arc::new(core::namespace::reconcile::RootCaPublisher { ca: ca.to_owned() }),
         Arc::new(core::serviceaccount::reconcile::ServiceAccountController),
+        Arc::new(crate::account_token::TrackingController),
+        Arc::new(crate::account_token::LegacyTokenCleaner),
         Arc::new(core::service::reconcile::EndpointsController),
         Arc::new(core::service::reconcile::EndpointSliceController),
         Arc::new(core::service::reconcile::EndpointSliceMirroringController),

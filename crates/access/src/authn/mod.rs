@@ -10,6 +10,7 @@
 
 pub mod bootstrap_token;
 pub mod credential;
+pub mod legacy_use;
 pub mod service_account;
 pub mod x509;
 
@@ -21,7 +22,7 @@ use wheelhouse_base::Timestamp;
 use crate::lookups::Lookups;
 use crate::token::{Claims, Issuer, SignatureError, legacy};
 use crate::user::User;
-use service_account::{Accepted, TokenError};
+use service_account::Accepted;
 
 /// The extra field that names the credential a user came with.
 pub const CREDENTIAL_ID: &str = "authentication.kubernetes.io/credential-id";
@@ -84,8 +85,7 @@ pub fn token(
 ) -> Result<Accepted, InvalidToken> {
     match claims {
         Ok(claims) => {
-            let revoked = || InvalidToken::Refused(TokenError::Invalidated.to_string());
-            let bound = (claims.iss == legacy::ISSUER).then(|| legacy::bind(claims, token, lookups).ok_or_else(revoked)).transpose()?;
+            let bound = (claims.iss == legacy::ISSUER).then(|| legacy::bind(claims, token, lookups)).transpose().map_err(InvalidToken::Refused)?;
             let claims = bound.as_ref().unwrap_or(claims);
             let accepted = service_account::accept(claims, issuer, audiences, lookups, now).map_err(|e| InvalidToken::Refused(e.to_string()))?;
             Ok(Accepted { user: authenticated(accepted.user), ..accepted })

@@ -146,7 +146,7 @@ fn references(pod: &Value, pod_name: &str, found: &mut dyn FnMut(Kind, &str)) {
         if volume["ephemeral"].is_object() {
             note(Kind::Claim, &format!("{pod_name}-{}", volume["name"].as_str().unwrap_or_default()).into());
         }
-        for source in ["cephfs", "flexVolume", "iscsi", "rbd", "scaleIO", "storageos"] {
+        for source in ["cephfs", "cinder", "flexVolume", "iscsi", "rbd", "scaleIO", "storageos"] {
             note(Kind::Secret, &volume[source]["secretRef"]["name"]);
         }
         note(Kind::Secret, &volume["csi"]["nodePublishSecretRef"]["name"]);
@@ -159,6 +159,13 @@ fn references(pod: &Value, pod_name: &str, found: &mut dyn FnMut(Kind, &str)) {
     each(&spec["resourceClaims"], |claim| note(Kind::ResourceClaim, &claim["resourceClaimName"]));
     each(&pod["status"]["resourceClaimStatuses"], |claim| note(Kind::ResourceClaim, &claim["resourceClaimName"]));
     note(Kind::ResourceClaim, &pod["status"]["extendedResourceClaimStatus"]["resourceClaimName"]);
+}
+
+/// Whether a pod mounts a Secret of its namespace, reads it into its environment, or pulls images with it.
+pub fn uses_secret(pod: &Value, secret: &str) -> bool {
+    let mut is_used = false;
+    references(pod, "", &mut |kind, name| is_used |= matches!(kind, Kind::Secret) && name == secret);
+    is_used
 }
 
 fn each(list: &Value, mut call: impl FnMut(&Value)) {

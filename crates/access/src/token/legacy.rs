@@ -5,14 +5,14 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use wheelhouse_kinds::core::secret::account_token::INVALID_SINCE_LABEL;
 
 use super::{Bound, Claims, Reference};
+use crate::authn::service_account::TokenError;
 use crate::lookups::Lookups;
 
 pub(crate) const ISSUER: &str = "kubernetes/serviceaccount";
-
-/// kube-controller-manager sets this label on the Secret of a token that has not been used for a year.
-const INVALID_SINCE: &str = "kubernetes.io/legacy-token-invalid-since";
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct LegacyClaims {
@@ -54,20 +54,36 @@ impl From<LegacyClaims> for Claims {
 }
 
 /// The claims with the uid of the Secret that contains `token`, so that they are checked like those of any token that is bound to a Secret.
-/// `None` if the token is revoked.
-pub(crate) fn bind(claims: &Claims, token: &str, lookups: &dyn Lookups) -> Option<Claims> {
+/// Fails with the message for a TokenReview if the token is revoked.
+pub(crate) fn bind(claims: &Claims, token: &str, lookups: &dyn Lookups) -> Result<Claims, String> {
+    let secret = secret_of(claims, token, lookups).ok_or_else(|| TokenError::Invalidated.to_string())?;
+    let [name, uid] = ["name", "uid"].map(|field| secret["metadata"][field].as_str().unwrap_or_default().to_owned());
+    if is_marked_invalid(&secret) {
+        let (namespace, account) = (&claims.kubernetes.namespace, &claims.kubernetes.serviceaccount.name);
+        return Err(format!(
+            "the token in secret {namespace}/{name} for service account {namespace}/{account} has been marked invalid. \
+             Request a new token, or remove the '{INVALID_SINCE_LABEL}' label from the secret to use this one again"
+        ));
+    }
     let mut claims = claims.clone();
-    let reference = claims.kubernetes.secret.as_mut()?;
-    let secret = lookups.get("", "secrets", &claims.kubernetes.namespace, &reference.name)?;
-    let is_current = secret["data"]["token"] == STANDARD.encode(token) && secret["metadata"]["labels"][INVALID_SINCE].is_null();
-    secret["metadata"]["uid"].as_str()?.clone_into(&mut reference.uid);
-    is_current.then_some(claims)
+    claims.kubernetes.secret = Some(Reference { name, uid });
+    Ok(claims)
+}
+
+/// The Secret that the claims name, if it still contains `token`.
+pub(crate) fn secret_of(claims: &Claims, token: &str, lookups: &dyn Lookups) -> Option<Value> {
+    let secret = lookups.get("", "secrets", &claims.kubernetes.namespace, &claims.kubernetes.secret.as_ref()?.name)?;
+    (secret["data"]["token"] == STANDARD.encode(token)).then_some(secret)
+}
+
+pub(crate) fn is_marked_invalid(secret: &Value) -> bool {
+    secret["metadata"]["labels"][INVALID_SINCE_LABEL].as_str().is_some_and(|date| !date.is_empty())
 }
 
 #[cfg(test)]
 mod tests {
     use jsonwebtoken::{Algorithm, Header, encode};
-    use serde_json::{Value, json};
+    use serde_json::json;
     use wheelhouse_base::Timestamp;
 
     use super::*;
@@ -94,7 +110,7 @@ mod tests {
         };
         assert_eq!(user(&token, &token, json!({}), "account-uid").as_deref(), Some("system:serviceaccount:ns:ci"));
         assert_eq!(user(&token, "another token", json!({}), "account-uid"), None);
-        assert_eq!(user(&token, &token, json!({INVALID_SINCE: "2026-01-01"}), "account-uid"), None);
+        assert_eq!(user(&token, &token, json!({INVALID_SINCE_LABEL: "2026-01-01"}), "account-uid"), None);
         assert_eq!(user(&token, &token, json!({}), "uid of a new account"), None);
         assert_eq!(user(&forged, &forged, json!({}), "account-uid"), None);
     }

@@ -25,6 +25,7 @@ use std::time::Duration;
 use http::HeaderMap;
 use serde_json::Value;
 use wheelhouse_access::admission::Notes;
+use wheelhouse_access::authn::legacy_use::LegacyUse;
 use wheelhouse_access::authn::service_account::Accepted;
 use wheelhouse_access::authn::{self, InvalidToken};
 use wheelhouse_access::authorizer::node::{self, NodeGraph, Nodes};
@@ -156,6 +157,12 @@ impl Security {
             }
             answer => answer,
         }
+    }
+
+    /// What to record about a token that has just been authenticated, if it is that of a token Secret.
+    pub(crate) fn legacy_use(&self, token: &str) -> Option<LegacyUse> {
+        let claims = self.credentials.verify(&self.credentials.current(), token).ok()?;
+        LegacyUse::of(&claims, token, &self.lookups(), self.clock.now())
     }
 
     /// The user that the request acts as, if its headers name one. `attributes` carry the authenticated user.

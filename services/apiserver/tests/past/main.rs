@@ -24,7 +24,7 @@ use wheelhouse_apiserver::InProcess;
 use wheelhouse_apiserver::past::{BackupStatus, Past, RecallError, Recalled};
 use wheelhouse_base::{Moment, Point, Revision, SystemClock, Timestamp};
 use wheelhouse_client::Client;
-use wheelhouse_controllers::account_token::TokenController;
+use wheelhouse_controllers::account_token::{TokenController, TrackingController};
 use wheelhouse_controllers::effects::NoEffects;
 use wheelhouse_controllers::{Controllers, catalog};
 use wheelhouse_kinds::registry::{Profile, Registry};
@@ -95,8 +95,8 @@ impl Cluster {
         api.server.set_past(history.clone());
         let runs = |name: &str| names == ["*"] || names.contains(&name);
         let mut reconcilers = catalog::all("ca");
-        // Its first writes would race with tests that compare revisions.
-        reconcilers.retain(|known| known.name() != "autoregister-controller");
+        // Their first writes would race with tests that compare revisions.
+        reconcilers.retain(|known| !["autoregister-controller", TrackingController::NAME].contains(&known.name()));
         reconcilers.push(Arc::new(TokenController { ca: "ca".into(), issuer: api.server.token_issuer() }));
         let controllers = Controllers {
             store: Arc::clone(&api.store),

@@ -4,8 +4,10 @@
 //! It selects Secrets by their metadata and reads them with [`Record::value`], which caches nothing, so no Secret stays decoded.
 //! It signs in `reconcile`, because signing needs no I/O. A key rotation restarts the replica, and so this controller.
 
+mod cleaner;
 #[cfg(test)]
 mod tests;
+mod tracking;
 
 use std::time::Duration;
 
@@ -17,6 +19,9 @@ use wheelhouse_kinds::core::secret::account_token::{NAME_ANNOTATION, UID_ANNOTAT
 use wheelhouse_kinds::plan::{DeleteOptions, Operation, Plan};
 use wheelhouse_kinds::reconciler::{Context, Reconciler, Trigger};
 use wheelhouse_kinds::view::{Key, ObjectChange, Record, ResourceName, View};
+
+pub use cleaner::LegacyTokenCleaner;
+pub use tracking::TrackingController;
 
 const SECRETS: ResourceName = ResourceName::new("", "secrets");
 const ACCOUNTS: ResourceName = ResourceName::new("", "serviceaccounts");

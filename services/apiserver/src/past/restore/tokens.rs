@@ -1,7 +1,7 @@
 //! Makes a restored token Secret fit its present ServiceAccount, so that the token controller does not delete it.
 
 use serde_json::Value;
-use wheelhouse_kinds::core::secret::account_token::{UID_ANNOTATION, account_name, account_uid};
+use wheelhouse_kinds::core::secret::account_token::{LAST_USED_LABEL, UID_ANNOTATION, account_name, account_uid};
 use wheelhouse_meta::Status;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::Snapshot;
@@ -29,6 +29,9 @@ impl Restorer<'_> {
                 if let Some(value) = live["data"].get(key) {
                     secret["data"][key] = value.clone();
                 }
+            }
+            if let Some(date) = live["metadata"]["labels"].get(LAST_USED_LABEL) {
+                secret["metadata"]["labels"][LAST_USED_LABEL] = date.clone();
             }
             secret["metadata"]["annotations"][UID_ANNOTATION] = account.uid().into();
             return Ok(differs.then(|| "it keeps its present token".to_owned()));
