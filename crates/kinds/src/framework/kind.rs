@@ -148,6 +148,13 @@ pub trait Kind: Send + Sync + 'static {
         false
     }
 
+    /// The stored object plus the fields that Kubernetes stores but hides on reading, if it can have any. A PUT omits them, and so ends their
+    /// ownership.
+    fn with_hidden_fields(&self, object: &Value) -> Option<Value> {
+        let _ = object;
+        None
+    }
+
     /// Whether `metadata.generation` rises: by default any difference outside `metadata` and `status`. Not to be asked for a write of `status`,
     /// since for some kinds a change of annotations counts.
     fn spec_changed(&self, new: &Value, old: &Value) -> bool {
@@ -248,6 +255,12 @@ pub trait TypedKind: Send + Sync + 'static {
     fn prepare_create(object: &mut Self::Object, cx: &RequestContext<'_>) -> Verdict;
 
     fn prepare_update(new: &mut Self::Object, old: &Self::Object, cx: &RequestContext<'_>) -> Verdict;
+
+    /// See [`Kind::with_hidden_fields`].
+    fn with_hidden_fields(object: &Value) -> Option<Value> {
+        let _ = object;
+        None
+    }
 
     /// See [`Kind::spec_changed`]; `None` leaves it to the comparison of everything outside metadata and status.
     fn spec_changed(new: &Self::Object, old: &Self::Object) -> Option<bool> {
@@ -381,6 +394,10 @@ impl<T: TypedKind> Kind for Typed<T> {
 
     fn keeps_managed_fields(&self) -> bool {
         true
+    }
+
+    fn with_hidden_fields(&self, object: &Value) -> Option<Value> {
+        T::with_hidden_fields(object)
     }
 
     fn spec_changed(&self, new: &Value, old: &Value) -> bool {

@@ -103,6 +103,13 @@ impl TypedKind for ServiceKind {
         }
     }
 
+    fn with_hidden_fields(object: &Value) -> Option<Value> {
+        // The policy is not stored here, so any value that a client sends counts as a change.
+        let mut object = (object["spec"]["type"] == "ExternalName").then(|| object.clone())?;
+        object["spec"]["internalTrafficPolicy"] = "hidden".into();
+        Some(object)
+    }
+
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
     fn row(object: &Service, now: Timestamp) -> Vec<Value> {
