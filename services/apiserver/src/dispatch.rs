@@ -8,6 +8,7 @@ use crate::connect;
 use crate::custom::CustomResources;
 use crate::list::options::ListOptions;
 use crate::list::{Scope, list};
+use crate::registry::admission::Admitted;
 use crate::registry::{Call, collection, create, delete, get, patch, scale, update};
 use crate::request::{Answer, media};
 use crate::resource::Target;
@@ -48,12 +49,20 @@ pub async fn dispatch(call: &Call<'_>, method: &Method) -> Answer<Reply> {
             (Action::Scale, &Method::GET) => Box::pin(scale::get(call)).await,
             (Action::Scale, &Method::PUT) => Box::pin(scale::set(call, false)).await,
             (Action::Scale, &Method::PATCH) => Box::pin(scale::set(call, true)).await,
-            (Action::Bind, _) => Box::pin(binding::bind(call)).await,
-            (Action::Evict, _) => Box::pin(eviction::evict(call)).await,
-            (Action::Token, _) => Box::pin(reviews::token(call)).await,
-            (Action::Connect, method) => Box::pin(connect::connect(call, method)).await,
-            _ => Err(Status::method_not_allowed().into()),
+            (Action::Connect, &Method::GET) if sub.name == "log" => Box::pin(connect::logs(call)).await,
+            (action, method) => Ok(act(call, action, method).await?.0),
         },
+    }
+}
+
+/// Subresources that need not use the write loop. Each handler must return the proof that admission has seen its body.
+async fn act(call: &Call<'_>, action: Action, method: &Method) -> Answer<(Reply, Admitted)> {
+    match action {
+        Action::Bind => Box::pin(binding::bind(call)).await,
+        Action::Evict => Box::pin(eviction::evict(call)).await,
+        Action::Token => Box::pin(reviews::token(call)).await,
+        Action::Connect => Box::pin(connect::connect(call, method)).await,
+        Action::Part | Action::Scale => Err(Status::method_not_allowed().into()),
     }
 }
 

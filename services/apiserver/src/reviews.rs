@@ -4,6 +4,8 @@ use http::StatusCode;
 use serde_json::Value;
 
 use crate::encode::encode_value;
+use crate::legacy_tokens;
+use crate::registry::admission::Admitted;
 use crate::registry::options::{OptionsKind, WriteOptions};
 use crate::registry::own_body::{self, BodyType};
 use crate::registry::{Call, meta};
@@ -14,7 +16,7 @@ use crate::respond::Reply;
 const DEFAULT_EXPIRATION: i64 = 3600;
 
 /// `POST` to one of the review resources.
-pub async fn review(call: &Call<'_>) -> Answer<Reply> {
+pub async fn review(call: &Call<'_>) -> Answer<(Reply, Admitted)> {
     let resource = call.resource();
     let media = media::negotiate_untabled(call.headers)?;
     let options = WriteOptions::parse(call, OptionsKind::Create)?;
@@ -22,14 +24,18 @@ pub async fn review(call: &Call<'_>) -> Answer<Reply> {
     meta::wipe_system_fields(&mut body);
     wheelhouse_schema::normalise(&mut body, &resource.schema);
     call.field_manager(&options.manager).update(None, &mut body).await?;
-    let body = own_body::admit(call, body, options.dry_run, |_| Ok(())).await?;
+    let (body, admitted) = own_body::admit(call, body, options.dry_run, |_| Ok(())).await?;
     let mut answer = call.server.security.review(resource.info().plural, call.namespace(), body, call.user).await?;
+    // A token that only a service such as Vault verifies is in use too.
+    if let Some(token) = answer["spec"]["token"].as_str() {
+        legacy_tokens::track(call.server, token, call.warnings, call.trail).await;
+    }
     decode::set_type(&mut answer, &resource.api_version, resource.info().kind);
-    Ok(Reply::new(StatusCode::CREATED, media.encoding.media_type(), encode_value(&answer, media.encoding)?))
+    Ok((Reply::new(StatusCode::CREATED, media.encoding.media_type(), encode_value(&answer, media.encoding)?), admitted))
 }
 
 /// `POST serviceaccounts/token`.
-pub async fn token(call: &Call<'_>) -> Answer<Reply> {
+pub async fn token(call: &Call<'_>) -> Answer<(Reply, Admitted)> {
     let media = media::negotiate(call.headers, true)?;
     let options = WriteOptions::parse(call, OptionsKind::Create)?;
     let body_type = BodyType::required(call);
@@ -45,7 +51,7 @@ pub async fn token(call: &Call<'_>) -> Answer<Reply> {
         set_default(&mut body["spec"]["audiences"], call.server.security.audiences());
         Ok(())
     };
-    let body = own_body::admit(call, body, options.dry_run, complete).await?;
+    let (body, admitted) = own_body::admit(call, body, options.dry_run, complete).await?;
     let id = uuid::Uuid::new_v4().to_string();
     let managed = body["metadata"]["managedFields"].clone();
     let mut answer = call.server.security.token_request(call.namespace(), call.name(), body, &id).await?;
@@ -53,7 +59,7 @@ pub async fn token(call: &Call<'_>) -> Answer<Reply> {
     if managed.is_array() {
         answer["metadata"]["managedFields"] = managed;
     }
-    Ok(Reply::new(StatusCode::CREATED, media.encoding.media_type(), encode_value(&answer, media.encoding)?))
+    Ok((Reply::new(StatusCode::CREATED, media.encoding.media_type(), encode_value(&answer, media.encoding)?), admitted))
 }
 
 fn set_default(field: &mut Value, default: impl Into<Value>) {

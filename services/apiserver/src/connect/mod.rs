@@ -22,26 +22,26 @@ use http::Method;
 use wheelhouse_meta::Status;
 
 use crate::registry::Call;
+use crate::registry::admission::Admitted;
 use crate::request::Answer;
 use crate::respond::Reply;
 
+pub use logs::logs;
 pub use proxy::endpoint_of_service;
 
-/// Answers whatever a `Connect` subresource is asked.
-pub async fn connect(call: &Call<'_>, method: &Method) -> Answer<Reply> {
+/// Answers whatever a `Connect` subresource is asked, except for [`logs()`], which only reads.
+pub async fn connect(call: &Call<'_>, method: &Method) -> Answer<(Reply, Admitted)> {
     if matches!(call.subresource(), "exec" | "attach" | "portforward") {
         exec::may_create(call)?;
     }
     // Upstream asks before it looks for the pod, so that a refusal tells nothing about it.
-    if let Some(options) = options::of(call)? {
-        call.admit_connect(options).await?;
-    }
-    match call.subresource() {
+    let admitted = call.admit_connect(options::of(call)?.ok_or_else(Status::method_not_allowed)?).await?;
+    let reply = match call.subresource() {
         "proxy" => proxy::proxy(call, method).await,
-        "log" => logs::logs(call).await,
         "exec" => exec::exec(call, "exec").await,
         "attach" => exec::exec(call, "attach").await,
         "portforward" => exec::port_forward(call).await,
         _ => Err(Status::method_not_allowed().into()),
-    }
+    };
+    Ok((reply?, admitted))
 }

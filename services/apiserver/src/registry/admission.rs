@@ -1,4 +1,7 @@
 //! The admission phases: built-in plugins and policies first, then webhooks. They take the whole request, because a webhook receives it.
+//!
+//! Only this module creates [`Mutated`] and [`Admitted`]. The write loop and the handlers of subresources require the latter, so code that
+//! skips a phase does not compile.
 
 use serde_json::Value;
 use wheelhouse_access::admission::Operation;
@@ -11,6 +14,19 @@ use crate::request::Answer;
 use crate::webhooks::{self, Admission};
 use crate::{conversion, heavy};
 
+/// Proof that mutating admission has run.
+#[derive(Clone, Copy)]
+pub struct Mutated(());
+
+/// Proof that both phases of admission have allowed the request.
+#[derive(Clone, Copy)]
+pub struct Admitted(());
+
+impl Admitted {
+    /// For a commit that completes an earlier, admitted one.
+    pub(super) const CONTINUED: Self = Self(());
+}
+
 impl Call<'_> {
     /// False if admission sees the request's [own body](super::own_body) instead.
     pub fn admits_stored_object(&self) -> bool {
@@ -18,12 +34,13 @@ impl Call<'_> {
     }
 
     /// Mutating admission.
-    pub async fn admit_mutating(&self, operation: Operation, object: &mut Value, old: Option<&Value>, dry_run: bool) -> Answer<()> {
+    pub async fn admit_mutating(&self, operation: Operation, object: &mut Value, old: Option<&Value>, dry_run: bool) -> Answer<Mutated> {
         let attributes = self.attributes();
         let surroundings = Surroundings::of(self, operation);
         let request = self.admission(&attributes, operation, old, dry_run, &surroundings);
         self.admit_by_own_plugins(&request, &surroundings, object).await?;
-        webhooks::mutate(Admission { call: self, request: &request, surroundings: &surroundings }, Some(object)).await
+        webhooks::mutate(Admission { call: self, request: &request, surroundings: &surroundings }, Some(object)).await?;
+        Ok(Mutated(()))
     }
 
     /// Mutating admission without webhooks.
@@ -41,8 +58,17 @@ impl Call<'_> {
         }
     }
 
-    /// Validating admission; `object` is `None` for deletes, which mutating hooks may refuse as well.
-    pub async fn admit_validating(&self, operation: Operation, object: Option<&Value>, old: Option<&Value>, dry_run: bool) -> Answer<()> {
+    /// Validating admission.
+    pub async fn admit_validating(&self, _: Mutated, operation: Operation, object: &Value, old: Option<&Value>, dry_run: bool) -> Answer<Admitted> {
+        self.validate(operation, Some(object), old, dry_run).await
+    }
+
+    /// Both phases for a delete, which mutating webhooks may refuse as well.
+    pub async fn admit_delete(&self, old: &Value, dry_run: bool) -> Answer<Admitted> {
+        self.validate(Operation::Delete, None, Some(old), dry_run).await
+    }
+
+    async fn validate(&self, operation: Operation, object: Option<&Value>, old: Option<&Value>, dry_run: bool) -> Answer<Admitted> {
         let attributes = self.attributes();
         let surroundings = Surroundings::of(self, operation);
         let request = self.admission(&attributes, operation, old, dry_run, &surroundings);
@@ -62,17 +88,18 @@ impl Call<'_> {
         self.trail.annotated(notes.annotations);
         self.warn(notes.warnings);
         admitted?;
-        webhooks::validate(admission, object).await
+        webhooks::validate(admission, object).await?;
+        Ok(Admitted(()))
     }
 
     /// Admits a stream such as `exec`. A webhook's changes to `options` are visible to later webhooks, but do not affect the stream.
-    pub async fn admit_connect(&self, mut options: Value) -> Answer<()> {
+    pub async fn admit_connect(&self, mut options: Value) -> Answer<Admitted> {
         let operation = Operation::Connect;
         let attributes = self.attributes();
         let surroundings = Surroundings::of(self, operation);
         let request = self.admission(&attributes, operation, None, false, &surroundings);
         webhooks::mutate(Admission { call: self, request: &request, surroundings: &surroundings }, Some(&mut options)).await?;
-        self.admit_validating(operation, Some(&options), None, false).await
+        self.validate(operation, Some(&options), None, false).await
     }
 
     fn admission<'r>(

@@ -16,6 +16,7 @@ use wheelhouse_meta::object::Object;
 use wheelhouse_meta::{Reason, Status};
 use wheelhouse_mvcc::Snapshot;
 
+use super::admission::Mutated;
 use super::incoming::{Incoming, Replay};
 use super::options::{OptionsKind, WriteOptions};
 use super::transaction::TxnExtras;
@@ -62,6 +63,7 @@ pub(super) struct Valid {
     pub(super) object: Arc<Value>,
     /// Sent once allocation has succeeded, even if admission then refuses the object.
     warnings: Vec<String>,
+    pub(super) mutated: Mutated,
 }
 
 /// The phases that a conflict does not repeat. Only a restore passes a `uid`.
@@ -69,27 +71,27 @@ pub(super) async fn prepare(call: &Call<'_>, object: Incoming, dry_run: bool, na
     custom::check_create(call, object.name())?;
     let (mut object, sent) = object.into_stored(call.resource());
     object.metadata_mut().remove("resourceVersion");
-    call.admit_mutating(Operation::Create, &mut object, None, dry_run).await?;
+    let mutated = call.admit_mutating(Operation::Create, &mut object, None, dry_run).await?;
     call.warn(meta::dedup_owners(&mut object, true));
     meta::fill_new(call.resource(), &mut object, call.now, call.seed, name_attempt);
     if let Some(uid) = uid {
         object.metadata_mut().insert("uid".into(), uid.into());
     }
     let warnings = call.validator(dry_run).validate_create(&mut object, sent)?;
-    Ok(Valid { object: Arc::new(object), warnings })
+    Ok(Valid { object: Arc::new(object), warnings, mutated })
 }
 
 /// The phases that depend on the snapshot.
 async fn decide(call: &Call<'_>, valid: Valid, dry_run: bool, snapshot: &Snapshot) -> Answer<Decision> {
-    let Valid { mut object, warnings } = valid;
+    let Valid { mut object, warnings, mutated } = valid;
     let mut extras = match call.resource().strategy().allocator {
         Some(_) => call.cluster_hooks(dry_run).allocate(Arc::make_mut(&mut object), None, snapshot)?,
         None => TxnExtras::default(),
     };
     call.warn(warnings);
-    call.admit_validating(Operation::Create, Some(&object), None, dry_run).await?;
+    let admitted = call.admit_validating(mutated, Operation::Create, &object, None, dry_run).await?;
     extras.extend(call.quota().charge(&object, None, snapshot)?);
-    Ok(Decision::commit(Effect::Create, object, extras))
+    Ok(Decision::commit(admitted, Effect::Create, object, extras))
 }
 
 /// Prepares and inserts the object. Starts again if a generated name is taken. `claimed` is its resource version.

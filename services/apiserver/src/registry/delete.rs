@@ -8,7 +8,6 @@
 
 use http::StatusCode;
 use serde_json::Value;
-use wheelhouse_access::admission::Operation;
 use wheelhouse_kinds::framework::deletion::GarbageCollection;
 use wheelhouse_kinds::framework::strategy::Strategy;
 use wheelhouse_meta::status::StatusDetails;
@@ -16,6 +15,7 @@ use wheelhouse_meta::{Reason, Status};
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_schema::openapi;
 
+use super::admission::Admitted;
 use super::delete_options::DeleteOptions;
 use super::transaction::TxnExtras;
 use super::write::{Decision, Effect, ObjectRef, Written, guaranteed_update};
@@ -39,23 +39,21 @@ pub async fn remove(call: &Call<'_>, name: &str, options: &DeleteOptions) -> Ans
     let target = ObjectRef { name, ..call.target() };
     let written = guaranteed_update(call, target, options.dry_run, |current, snapshot| async move {
         let current = current.ok_or_else(|| target.not_found())?;
-        decide(call, &current.object, options, &snapshot).await
+        preconditions::check_delete(call.resource(), &current.object, options)?;
+        let admitted = call.admit_delete(&current.object, options.dry_run).await?;
+        decide(call, admitted, &current.object, options, &snapshot)
     })
     .await?;
     finish(call, target, written).await
 }
 
-/// The phases of every delete. The caller passes the committed result to [`finish`].
-pub async fn decide(call: &Call<'_>, old: &Value, options: &DeleteOptions, snapshot: &Snapshot) -> Answer<Decision> {
-    preconditions::check_delete(call.resource(), old, options)?;
-    if call.admits_stored_object() {
-        call.admit_validating(Operation::Delete, None, Some(old), options.dry_run).await?;
-    }
+/// The phases of every delete after its preconditions and admission. The caller passes the committed result to [`finish`].
+pub fn decide(call: &Call<'_>, admitted: Admitted, old: &Value, options: &DeleteOptions, snapshot: &Snapshot) -> Answer<Decision> {
     let mut object = old.clone();
     Ok(match termination::begin(call.resource().kind().as_ref(), &mut object, options, call.now) {
-        Effect::Remove => Decision::commit(Effect::Remove, object, release(call, old, snapshot)?),
+        Effect::Remove => Decision::commit(admitted, Effect::Remove, object, release(call, old, snapshot)?),
         _ if object == *old => Decision::Unchanged,
-        effect => Decision::commit(effect, object, TxnExtras::default()),
+        effect => Decision::commit(admitted, effect, object, TxnExtras::default()),
     })
 }
 
@@ -74,7 +72,7 @@ pub async fn finish(call: &Call<'_>, target: ObjectRef<'_>, written: Written) ->
             return Err(target.conflict());
         }
         let extras = release(call, &current.object, &snapshot)?;
-        Ok(Decision::commit(Effect::Remove, current.object, extras))
+        Ok(Decision::commit(Admitted::CONTINUED, Effect::Remove, current.object, extras))
     });
     match removed.await {
         // Another client removed it first.

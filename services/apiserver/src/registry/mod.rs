@@ -19,7 +19,7 @@
 //!
 //! No lock is held between reading and committing. An object, its allocations and its quota usage commit together or not at all.
 
-mod admission;
+pub mod admission;
 mod call;
 mod changes;
 mod cluster_hooks;

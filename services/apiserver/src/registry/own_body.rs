@@ -6,6 +6,7 @@ use serde_json::Value;
 use wheelhouse_access::admission::Operation;
 use wheelhouse_schema::{FieldValidation, Schema};
 
+use super::admission::Admitted;
 use super::{Call, meta};
 use crate::request::decode::{self, Expected};
 use crate::request::{Answer, media};
@@ -64,9 +65,9 @@ impl BodyType {
 }
 
 /// Runs both phases of admission on the body of a POST. `prepare` completes and validates it in between.
-pub async fn admit(call: &Call<'_>, mut body: Value, dry_run: bool, prepare: impl FnOnce(&mut Value) -> Answer<()>) -> Answer<Value> {
-    call.admit_mutating(Operation::Create, &mut body, None, dry_run).await?;
+pub async fn admit(call: &Call<'_>, mut body: Value, dry_run: bool, prepare: impl FnOnce(&mut Value) -> Answer<()>) -> Answer<(Value, Admitted)> {
+    let mutated = call.admit_mutating(Operation::Create, &mut body, None, dry_run).await?;
     prepare(&mut body)?;
-    call.admit_validating(Operation::Create, Some(&body), None, dry_run).await?;
-    Ok(body)
+    let admitted = call.admit_validating(mutated, Operation::Create, &body, None, dry_run).await?;
+    Ok((body, admitted))
 }

@@ -11,6 +11,7 @@ use wheelhouse_access::admission::Operation;
 use wheelhouse_meta::object::Object;
 use wheelhouse_schema::FieldValidation;
 
+use super::admission::Admitted;
 use super::incoming::Incoming;
 use super::transaction::TxnExtras;
 use super::write::{Decision, Effect, Written, guaranteed_update};
@@ -36,7 +37,7 @@ pub async fn create(call: &Call<'_>, keeps_status: bool, dry_run: bool) -> Answe
 pub async fn admit(call: &Call<'_>) -> Answer<()> {
     let (object, uid) = decode_new(call)?;
     let valid = create::prepare(call, object, true, 0, Some(&uid)).await?;
-    call.admit_validating(Operation::Create, Some(&valid.object), None, true).await
+    call.admit_validating(valid.mutated, Operation::Create, &valid.object, None, true).await.map(drop)
 }
 
 /// Runs only validation for a create. Admission would refuse an object whose namespace a dry run has not really created.
@@ -56,10 +57,10 @@ pub async fn update(call: &Call<'_>, dry_run: bool) -> Answer<Option<Written>> {
     let written = guaranteed_update(call, call.target(), dry_run, |current, snapshot| async move {
         let current = current.ok_or_else(|| call.target().not_found())?;
         let decision = match update::decide(call, object.clone(), &current, dry_run, &snapshot).await? {
-            Decision::Commit(change) if content(&change.object) == content(&current.object) => Decision::Unchanged,
+            Decision::Commit(change, _) if content(&change.object) == content(&current.object) => Decision::Unchanged,
             decision => decision,
         };
-        changes.store(matches!(decision, Decision::Commit(_)), Ordering::Relaxed);
+        changes.store(matches!(decision, Decision::Commit(..)), Ordering::Relaxed);
         Ok(decision)
     })
     .await?;
@@ -71,7 +72,7 @@ pub async fn set_uid(call: &Call<'_>, from: &str, to: &str) -> Answer<Written> {
     guaranteed_update(call, call.target(), false, |current, _| async move {
         let mut object = current.filter(|current| current.object.uid() == from).ok_or_else(|| call.target().conflict())?.object;
         object["metadata"]["uid"] = to.into();
-        Ok(Decision::commit(Effect::Update, object, TxnExtras::default()))
+        Ok(Decision::commit(Admitted::CONTINUED, Effect::Update, object, TxnExtras::default()))
     })
     .await
 }

@@ -115,7 +115,7 @@ async fn change(
     };
 
     preconditions::check_name(target, &scale)?;
-    call.admit_mutating(Operation::Update, &mut scale, Some(&live), options.dry_run).await?;
+    let mutated = call.admit_mutating(Operation::Update, &mut scale, Some(&live), options.dry_run).await?;
     let replicas = scale["spec"]["replicas"].as_i64().unwrap_or(0);
     validate_replicas(target.resource, target.name, replicas)?;
     preconditions::check_parent(target, &scale, &current.object)?;
@@ -125,9 +125,8 @@ async fn change(
     scale_fields::set_entries(&mut new, scale_fields::to_parent(&parent, &scale_fields::entries(&scale), &target.resource.api_version, &path));
     let before = shown_or(target.resource, &current.object, Some(0))?;
     let after = shown(target.resource, &new)?;
-    let decision = update::decide(call, Incoming::from_live(call, new)?, &current, options.dry_run, &snapshot).await?;
-    call.admit_validating(Operation::Update, Some(&after), Some(&before), options.dry_run).await?;
-    Ok(decision)
+    let projection = update::Projection { mutated, new: &after, old: &before };
+    update::decide_as(call, Some(projection), Incoming::from_live(call, new)?, &current, options.dry_run, &snapshot).await
 }
 
 /// The canonical form omits a count of zero, so a manager that scales to zero gives up the field.

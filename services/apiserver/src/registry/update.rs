@@ -1,11 +1,13 @@
 //! Updates an object. A PUT, a patch, an apply and a write to a subresource each compute the new object and then call [`decide`].
 
 use http::StatusCode;
+use serde_json::Value;
 use wheelhouse_access::admission::Operation;
 use wheelhouse_base::Revision;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::Snapshot;
 
+use super::admission::Mutated;
 use super::incoming::{Incoming, Replay};
 use super::options::{OptionsKind, WriteOptions};
 use super::write::{Change, Current, Decision, Effect, Written, guaranteed_update};
@@ -35,13 +37,33 @@ pub async fn update(call: &Call<'_>) -> Answer<Reply> {
 
 /// The phases of every update. The caller has tracked the managed fields of `new`.
 pub async fn decide(call: &Call<'_>, new: Incoming, current: &Current, dry_run: bool, snapshot: &Snapshot) -> Answer<Decision> {
+    decide_as(call, None, new, current, dry_run, snapshot).await
+}
+
+/// What validating admission sees instead of the stored object, such as a Scale.
+pub struct Projection<'a> {
+    pub mutated: Mutated,
+    pub new: &'a Value,
+    pub old: &'a Value,
+}
+
+/// As [`decide`], also for a subresource that has its own kind.
+pub async fn decide_as(
+    call: &Call<'_>,
+    projection: Option<Projection<'_>>,
+    new: Incoming,
+    current: &Current,
+    dry_run: bool,
+    snapshot: &Snapshot,
+) -> Answer<Decision> {
     let resource = call.resource();
     let old = &current.object;
     let (mut new, sent) = new.into_stored(resource);
 
-    if call.admits_stored_object() {
-        call.admit_mutating(Operation::Update, &mut new, Some(old), dry_run).await?;
-    }
+    let mutated = match &projection {
+        Some(projection) => projection.mutated,
+        None => call.admit_mutating(Operation::Update, &mut new, Some(old), dry_run).await?,
+    };
     call.warn(meta::dedup_owners(&mut new, true));
     preconditions::match_resource_version(call.target(), &mut new, current)?;
     meta::keep_system_fields(&mut new, old, call.subresource());
@@ -51,13 +73,12 @@ pub async fn decide(call: &Call<'_>, new: Incoming, current: &Current, dry_run: 
     let wording = wording::of_write(call, resource, Some(&current.record.value));
     changes::update_generation(resource, call.subresource(), &mut new, current, &wording);
     let mut extras = call.cluster_hooks(dry_run).allocate(&mut new, Some(old), snapshot)?;
-    if call.admits_stored_object() {
-        call.admit_validating(Operation::Update, Some(&new), Some(old), dry_run).await?;
-    }
+    let seen = projection.unwrap_or(Projection { mutated, new: &new, old });
+    let admitted = call.admit_validating(mutated, Operation::Update, seen.new, Some(seen.old), dry_run).await?;
 
     if termination::is_finalized(resource.strategy(), &new) {
         // The new object is never stored, so its allocations are dropped.
-        return Ok(Decision::commit(Effect::Remove, new, delete::release(call, old, snapshot)?));
+        return Ok(Decision::commit(admitted, Effect::Remove, new, delete::release(call, old, snapshot)?));
     }
     changes::keep_manager_times(&mut new, old);
     let encoded = (!resource.is_custom()).then(|| stored::encode_worded(&new, &wording, &resource.stored_schema));
@@ -65,7 +86,7 @@ pub async fn decide(call: &Call<'_>, new: Incoming, current: &Current, dry_run: 
         return Ok(Decision::Unchanged);
     }
     extras.extend(call.quota().charge(&new, Some(old), snapshot)?);
-    Ok(Decision::Commit(Change { effect: Effect::Update, object: new.into(), encoded, extras }))
+    Ok(Decision::Commit(Change { effect: Effect::Update, object: new.into(), encoded, extras }, admitted))
 }
 
 /// Responds with the written object. `claimed` is the resource version of the request's object.
@@ -85,7 +106,8 @@ async fn replace(call: &Call<'_>, mut new: Incoming, options: &WriteOptions, cur
     match current {
         Some(current) => {
             preconditions::check_uid(target, &new, current.object.uid())?;
-            manager.update(Some(&*current.to_served(target.resource)), &mut new).await?;
+            let live = current.to_served(target.resource);
+            manager.update(Some(target.resource.kind().with_hidden_fields(&live).as_ref().unwrap_or(&live)), &mut new).await?;
             decide(call, new, &current, options.dry_run, &snapshot).await
         }
         None if target.resource.info().create_on_update && call.subresource().is_empty() => {

@@ -20,6 +20,7 @@ use wheelhouse_base::Revision;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::{KeyValue, Snapshot};
 
+use super::admission::Admitted;
 use super::transaction::{NO_LEASE, TxnExtras};
 use super::turns::Turn;
 use super::{Call, heartbeats, intact, wording};
@@ -59,7 +60,7 @@ where
                 continue;
             }
         }
-        let Decision::Commit(change) = decision? else { return unchanged.ok_or_else(|| target.not_found()) };
+        let Decision::Commit(change, _) = decision? else { return unchanged.ok_or_else(|| target.not_found()) };
         if let Some(written) = writer.try_commit(change, &snapshot).await? {
             return Ok(written);
         }
@@ -70,7 +71,7 @@ where
 
 /// Tries once to replace the stored value of a built-in object with what `edit` makes of it. Returns false if nothing was committed: the object is
 /// missing or needs repair, `edit` declined, or there was a conflict.
-pub async fn try_replace(call: &Call<'_>, target: ObjectRef<'_>, edit: impl FnOnce(&[u8]) -> Option<Bytes>) -> Answer<bool> {
+pub async fn try_replace(call: &Call<'_>, _: Admitted, target: ObjectRef<'_>, edit: impl FnOnce(&[u8]) -> Option<Bytes>) -> Answer<bool> {
     let writer = Writer { call, resource: target.resource, key: target.key(), dry_run: false, turn: None };
     let snapshot = call.server.storage.any()?;
     let Some(record) = snapshot.get(&writer.key) else { return Ok(false) };
@@ -125,12 +126,12 @@ impl Current {
 /// The result of a verb's phases.
 pub enum Decision {
     Unchanged,
-    Commit(Change),
+    Commit(Change, Admitted),
 }
 
 impl Decision {
-    pub fn commit(effect: Effect, object: impl Into<Arc<Value>>, extras: TxnExtras) -> Self {
-        Self::Commit(Change { effect, object: object.into(), encoded: None, extras })
+    pub fn commit(admitted: Admitted, effect: Effect, object: impl Into<Arc<Value>>, extras: TxnExtras) -> Self {
+        Self::Commit(Change { effect, object: object.into(), encoded: None, extras }, admitted)
     }
 }
 

@@ -7,6 +7,7 @@ use wheelhouse_meta::object::Object;
 
 use super::created;
 use crate::partial;
+use crate::registry::admission::Admitted;
 use crate::registry::options::{OptionsKind, WriteOptions};
 use crate::registry::own_body::{self, BodyType};
 use crate::registry::transaction::TxnExtras;
@@ -16,7 +17,7 @@ use crate::request::{Answer, media};
 use crate::respond::Reply;
 
 /// 409 if the pod has a node already, is going, or is held back by a scheduling gate.
-pub async fn bind(call: &Call<'_>) -> Answer<Reply> {
+pub async fn bind(call: &Call<'_>) -> Answer<(Reply, Admitted)> {
     let media = media::negotiate(call.headers, false)?;
     let options = WriteOptions::parse(call, OptionsKind::Create)?;
     let sent = BodyType::required(call).decode(call, options.validation, None)?;
@@ -26,7 +27,8 @@ pub async fn bind(call: &Call<'_>) -> Answer<Reply> {
         }
         validate(binding)
     };
-    let binding = &own_body::admit(call, sent, options.dry_run, check).await?;
+    let (binding, admitted) = own_body::admit(call, sent, options.dry_run, check).await?;
+    let binding = &binding;
     let pods = call.server.catalogue.stored("", "pods").ok_or_else(Status::path_not_found)?;
     let target = ObjectRef { resource: pods, namespace: call.namespace(), name: binding.name() };
     // The usual binding edits the stored bytes. Refusals, retries and resource version preconditions take the whole pod.
@@ -35,15 +37,15 @@ pub async fn bind(call: &Call<'_>) -> Answer<Reply> {
             preconditions::check_uid(target, binding, pod.uid()).and_then(|()| assign(pod, binding, call.now)).ok()
         })
     };
-    if !options.dry_run && binding.resource_version().is_empty() && try_replace(call, target, edit).await? {
-        return Ok(created(media.encoding));
+    if !options.dry_run && binding.resource_version().is_empty() && try_replace(call, admitted, target, edit).await? {
+        return Ok((created(media.encoding), admitted));
     }
     guaranteed_update(call, target, options.dry_run, |current, _| async move {
         let mut pod = current.ok_or_else(|| target.not_found())?.object;
         preconditions::check_parent(target, binding, &pod)?;
         assign(&mut pod, binding, call.now)?;
-        Ok(Decision::commit(Effect::Update, pod, TxnExtras::default()))
+        Ok(Decision::commit(admitted, Effect::Update, pod, TxnExtras::default()))
     })
     .await?;
-    Ok(created(media.encoding))
+    Ok((created(media.encoding), admitted))
 }

@@ -11,19 +11,20 @@ use wheelhouse_mvcc::{KeyRange, Snapshot};
 
 use super::created;
 use crate::encode::{Item, read};
+use crate::registry::admission::Admitted;
 use crate::registry::delete_options::DeleteOptions;
 use crate::registry::options::{OptionsKind, WriteOptions};
 use crate::registry::own_body::{self, BodyType};
 use crate::registry::transaction::TxnExtras;
 use crate::registry::write::{Current, Decision, guaranteed_update};
-use crate::registry::{Call, delete, fields};
+use crate::registry::{Call, delete, fields, preconditions};
 use crate::request::{Answer, media};
 use crate::resource::Catalogue;
 use crate::respond::Reply;
 use crate::stored;
 
 /// 429 where the budget has no disruption left.
-pub async fn evict(call: &Call<'_>) -> Answer<Reply> {
+pub async fn evict(call: &Call<'_>) -> Answer<(Reply, Admitted)> {
     let media = media::negotiate(call.headers, false)?;
     let options = WriteOptions::parse(call, OptionsKind::Create)?;
     let check = |eviction: &mut Value| {
@@ -32,12 +33,13 @@ pub async fn evict(call: &Call<'_>) -> Answer<Reply> {
         }
         Ok(())
     };
-    let eviction = own_body::admit(call, read_eviction(call, &options)?, options.dry_run, check).await?;
+    let (eviction, admitted) = own_body::admit(call, read_eviction(call, &options)?, options.dry_run, check).await?;
     let mut deletion = DeleteOptions::from_object(&eviction["deleteOptions"])?;
     deletion.dry_run |= options.dry_run;
-    let written = guaranteed_update(call, call.target(), deletion.dry_run, |current, snapshot| decide(call, &deletion, current, snapshot)).await?;
+    let attempt = |current, snapshot| std::future::ready(decide(call, admitted, &deletion, current, &snapshot));
+    let written = guaranteed_update(call, call.target(), deletion.dry_run, attempt).await?;
     delete::finish(call, call.target(), written).await?;
-    Ok(created(media.encoding))
+    Ok((created(media.encoding), admitted))
 }
 
 fn read_eviction(call: &Call<'_>, options: &WriteOptions) -> Answer<Value> {
@@ -48,11 +50,12 @@ fn read_eviction(call: &Call<'_>, options: &WriteOptions) -> Answer<Value> {
     BodyType::required(call).decode(call, options.validation, beta.then_some("policy/v1beta1"))
 }
 
-async fn decide(call: &Call<'_>, options: &DeleteOptions, current: Option<Current>, snapshot: Snapshot) -> Answer<Decision> {
+fn decide(call: &Call<'_>, admitted: Admitted, options: &DeleteOptions, current: Option<Current>, snapshot: &Snapshot) -> Answer<Decision> {
     let pod = current.ok_or_else(|| call.target().not_found())?.object;
-    let mut decision = delete::decide(call, &pod, options, &snapshot).await?;
-    if let Decision::Commit(change) = &mut decision {
-        change.extras.extend(charge_budget(&call.server.catalogue, &pod, &snapshot, call.now)?);
+    preconditions::check_delete(call.resource(), &pod, options)?;
+    let mut decision = delete::decide(call, admitted, &pod, options, snapshot)?;
+    if let Decision::Commit(change, _) = &mut decision {
+        change.extras.extend(charge_budget(&call.server.catalogue, &pod, snapshot, call.now)?);
         eviction::mark_disrupted(change.object_mut(), call.now);
     }
     Ok(decision)

@@ -73,6 +73,7 @@ async fn restored_token_secret_needs_an_account_and_follows_its_new_uid() {
     cluster.create(ACCOUNTS, named("robot")).await;
     assert_eq!(restore().await.lines(), ["Create Secret/robot-token"]);
     let token = cluster.robot_token().await;
-    assert_eq!(restore().await.lines(), ["Unchanged Secret/robot-token"]);
+    assert!(cluster.is_robot(&token).await);
+    assert_eq!(restore().await.lines(), ["Unchanged Secret/robot-token"], "the token and the day of its last use stay");
     assert!(cluster.is_robot(&token).await);
 }

@@ -11,6 +11,7 @@ mod custom_types;
 mod decoding;
 mod deletes;
 mod export;
+mod legacy_tokens;
 mod memory_budget;
 mod metadata;
 mod old_records;
