@@ -217,6 +217,22 @@ async fn documents_are_served_to_clients_that_do_not_have_them() {
 }
 
 #[tokio::test]
+async fn aggregated_discovery_is_the_same_in_protobuf() {
+    let h = Harness::start().await;
+    let schema = &wheelhouse_schema::catalog().kind("apidiscovery.k8s.io", "v2", "APIGroupDiscoveryList").unwrap().schema;
+    let [json, protobuf] =
+        ["json", "vnd.kubernetes.protobuf"].map(|to| format!("application/{to};g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList"));
+    for path in ["/api", "/apis"] {
+        let expected = h.call("GET", path, Options { accept: &json, ..Options::default() }).await.expect(200);
+        let answer = h.call("GET", path, Options { accept: &protobuf, ..Options::default() }).await;
+        assert_eq!((answer.code, answer.headers["content-type"].to_str().unwrap()), (200, protobuf.as_str()));
+        let mut found = wheelhouse_schema::protobuf::decode(wheelhouse_schema::protobuf::open(&answer.text).unwrap().raw, schema).unwrap();
+        wheelhouse_schema::normalise(&mut found, schema);
+        assert_eq!(found["items"], expected["items"]);
+    }
+}
+
+#[tokio::test]
 async fn post_start_hook_checks_pass_after_bootstrap() {
     let h = Harness::start().await;
     for path in ["readyz", "healthz", "livez"] {

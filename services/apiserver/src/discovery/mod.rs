@@ -105,7 +105,7 @@ impl Documents {
             _ => None,
         };
         if let Some(reply) = aggregated.and_then(|document| document.answer(headers)) {
-            return Ok(Some(reply));
+            return reply.map(Some);
         }
         let value = value.as_ref();
         let media = media::negotiate(headers, false)?;
@@ -171,9 +171,12 @@ pub struct Others {
 
 impl Aggregated {
     fn new(items: Vec<Value>) -> Self {
-        let value = json!({"kind": "APIGroupDiscoveryList", "apiVersion": "apidiscovery.k8s.io/v2", "metadata": {}, "items": items});
-        let v2 = Bytes::from(value.to_string());
+        let v2 = Bytes::from(Self::list(&items).to_string());
         Self { etag: digest(&v2), v2, items }
+    }
+
+    fn list(items: &[Value]) -> Value {
+        json!({"kind": "APIGroupDiscoveryList", "apiVersion": "apidiscovery.k8s.io/v2", "metadata": {}, "items": items})
     }
 
     /// The same document and more groups.
@@ -184,15 +187,20 @@ impl Aggregated {
     }
 
     /// The document, if the client's first acceptable clause asks for one.
-    fn answer(&self, headers: &HeaderMap) -> Option<Reply> {
+    fn answer(&self, headers: &HeaderMap) -> Option<Answer<Reply>> {
         for clause in media::accept(headers).split(',') {
             let mut parts = clause.split(';').map(str::trim);
             let kind = parts.next().unwrap_or("");
             let param = |name: &str| clause.split(';').map(str::trim).find_map(|p| p.strip_prefix(name)?.strip_prefix('=')).unwrap_or("");
-            let wanted = param("as") == "APIGroupDiscoveryList" && param("g") == "apidiscovery.k8s.io" && kind == JSON;
+            let wanted = param("as") == "APIGroupDiscoveryList" && param("g") == "apidiscovery.k8s.io" && (kind == JSON || kind == PROTOBUF);
             match (wanted, param("v")) {
+                (true, "v2") if kind == JSON => {
+                    return Some(Ok(self.reply("application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList", &self.v2, headers)));
+                }
+                // Encoded for each request, because client-go asks for JSON.
                 (true, "v2") => {
-                    return Some(self.reply("application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList", &self.v2, headers));
+                    let content_type = "application/vnd.kubernetes.protobuf;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
+                    return Some(encode_value(&Self::list(&self.items), Encoding::Protobuf).map(|bytes| self.reply(content_type, &bytes, headers)));
                 }
                 // A clause that can be served in the old form ends the search.
                 (false, _) if param("as").is_empty() && (kind == JSON || kind == PROTOBUF || kind == "*/*") => return None,
