@@ -91,7 +91,7 @@ fn set(conditions: &mut Vec<CustomResourceDefinitionCondition>, new: CustomResou
         Some(old) if old.status == new.status && old.reason == new.reason && old.message == new.message => {}
         Some(old) => {
             let time = if old.status == new.status { old.last_transition_time.take() } else { new.last_transition_time };
-            *old = CustomResourceDefinitionCondition { last_transition_time: time, ..new };
+            *old = CustomResourceDefinitionCondition { last_transition_time: time, observed_generation: old.observed_generation, ..new };
         }
         None => conditions.push(new),
     }
@@ -198,5 +198,14 @@ mod tests {
         assert_eq!(summary(&second, 0), ["NamesAccepted", "False", "ListKindConflict", "\"ThingList\" is already in use"]);
         assert_eq!(summary(&second, 1), ["Established", "False", "NotAccepted", "not all names are accepted"]);
         assert_eq!((&second["acceptedNames"]["plural"], &second["acceptedNames"]["kind"]), (&json!("others"), &json!("")));
+    }
+
+    #[test]
+    fn observed_generations_of_other_writers_are_kept_and_none_is_set() {
+        let stale = json!({"type": "NamesAccepted", "status": "False", "observedGeneration": 3});
+        let world = World::new().with(&definition("things", &json!({"observedGeneration": 4, "conditions": [stale]})));
+        let status = status(&world, "things").expect("a change");
+        let generations = [&status, &status["conditions"][0], &status["conditions"][1]].map(|part| part["observedGeneration"].as_i64());
+        assert_eq!(generations, [Some(4), Some(3), None]);
     }
 }
