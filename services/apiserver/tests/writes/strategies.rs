@@ -69,3 +69,49 @@ async fn the_scheduler_and_the_claim_controller_allocate_but_do_not_report_on_de
         patch(json!({"allocation": null, "reservedFor": null, "devices": null})).await.expect(200);
     }
 }
+
+#[tokio::test]
+async fn a_service_that_requires_ipv6_is_refused_and_one_that_prefers_it_gets_ipv4() {
+    let h = Harness::start().await;
+    let create = async |mut spec: Value| {
+        spec["ports"] = json!([{"port": 80}]);
+        h.post(&format!("{CORE}/services"), &json!({"metadata": {"name": "a"}, "spec": spec})).await
+    };
+    create(json!({"ipFamilyPolicy": "RequireDualStack"})).await.expect_error(422, "this cluster is not configured for dual-stack services");
+    create(json!({"ipFamilies": ["IPv6"]})).await.expect_error(422, r#"spec.ipFamilies[0]: Invalid value: "IPv6": not configured on this cluster"#);
+    create(json!({"clusterIP": "fd00::1"})).await.expect_error(422, "IPv6 is not configured on this cluster");
+    assert_eq!(create(json!({"ipFamilyPolicy": "PreferDualStack"})).await.expect(201)["spec"]["ipFamilies"], json!(["IPv4"]));
+    let require = json!({"spec": {"ipFamilyPolicy": "RequireDualStack"}});
+    h.merge(&format!("{CORE}/services/a"), &require).await.expect_error(422, "this cluster is not configured for dual-stack services");
+}
+
+#[tokio::test]
+async fn a_put_ends_the_ownership_of_an_external_names_traffic_policy_and_a_patch_does_not() {
+    let h = Harness::start().await;
+    let path = format!("{CORE}/services/a");
+    let is_owned = |service: &Value| service["metadata"]["managedFields"].to_string().contains("f:internalTrafficPolicy");
+    h.apply(&path, manifest("Service", "spec: {type: ExternalName, externalName: a.test, internalTrafficPolicy: Local}")).await.expect(201);
+    let patched = h.merge(&path, &json!({"spec": {"externalName": "b.test"}})).await.expect(200);
+    assert!(is_owned(&patched));
+    assert!(!is_owned(&h.put(&path, &patched).await.expect(200)));
+}
+
+#[tokio::test]
+async fn a_csi_nodes_volume_limit_is_mutable_and_its_node_id_is_not() {
+    let h = Harness::start().await;
+    let nodes = "/apis/storage.k8s.io/v1/csinodes";
+    let node = |id: &str, count: i32| json!({"spec": {"drivers": [{"name": "d", "nodeID": id, "allocatable": {"count": count}}]}});
+    h.post(nodes, &json!({"metadata": {"name": "n"}, "spec": node("a", 1)["spec"]})).await.expect(201);
+    h.merge(&format!("{nodes}/n"), &node("a", 2)).await.expect(200);
+    h.merge(&format!("{nodes}/n"), &node("b", 2)).await.expect_error(422, "field is immutable");
+}
+
+#[tokio::test]
+async fn a_definition_keeps_the_observed_generations_of_a_status_write() {
+    let h = Harness::with_thing().await;
+    let path = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/things.example.com";
+    let status = json!({"observedGeneration": 1, "conditions": [{"type": "StorageMigrating", "status": "True", "observedGeneration": 1}]});
+    h.merge(&format!("{path}/status"), &json!({ "status": status })).await.expect(200);
+    let status = &h.merge(path, &json!({"spec": {"names": {"shortNames": ["th"]}}})).await.expect(200)["status"];
+    assert_eq!([&status["observedGeneration"], &status["conditions"][0]["observedGeneration"]], [1, 1]);
+}

@@ -218,6 +218,7 @@ mod tests {
     fn networks_are_canonical_disjoint_and_hold_their_dns() {
         let cases = [
             ("10.244.0.0/16", "10.96.0.0/16", "10.96.0.10", vec![]),
+            ("10.244.0.0/16,fd00::/48", "fd01::/108", "10.96.0.10", vec!["spec.network.podCIDR", "spec.network.serviceCIDR"]),
             ("10.244.0.1/16", "10.96.0.0/16", "10.96.0.10", vec!["spec.network.podCIDR"]),
             ("10.0.0.0/8", "10.96.0.0/16", "10.96.0.10", vec!["spec.network.serviceCIDR"]),
             ("10.244.0.0/16", "10.96.0.0/16", "10.97.0.10", vec!["spec.network.dns"]),
