@@ -63,7 +63,8 @@ pub fn apply(sync: &mut Sync<'_>, current: i32, wanted: i32, history: &mut Histo
     // Up to the lowest of the one window, down to the highest of the other.
     let lowest = history.recommended_within(up, now).chain([wanted]).min().unwrap_or(wanted);
     let highest = history.recommended_within(down, now).chain([wanted]).max().unwrap_or(wanted);
-    let stable = current.max(lowest).min(highest);
+    // Without `behavior` the highest recommendation also applies above the current size.
+    let stable = if behavior.is_some() { current.max(lowest).min(highest) } else { highest };
     history.recommended.push((wanted, now));
     if stable == wanted {
         sync.condition("AbleToScale", "True", "ReadyForNewScale", "recommended size matches current size");

@@ -175,6 +175,7 @@ impl Sync<'_> {
         let (least, most) = (spec.min_replicas.unwrap_or(1), spec.max_replicas);
         let current = target.replicas;
         memory.history.begin(current, self.now);
+        self.status.current_metrics = None;
         let decision = if current == 0 && least != 0 {
             self.condition("ScalingActive", "False", "ScalingDisabled", "scaling is disabled since the replica count of the target is zero");
             Decision { replicas: 0, reason: String::new() }
@@ -183,9 +184,8 @@ impl Sync<'_> {
         } else if current < least {
             Decision { replicas: least, reason: "Current number of replicas below Spec.MinReplicas".into() }
         } else {
-            let (wanted, metric, statuses) = self.by_metrics(target, view, cx, plan)?;
-            self.status.current_metrics = Some(statuses);
-            let reason = if wanted > current { format!("{metric} above target") } else { "All metrics below target".to_owned() };
+            let (wanted, metric) = self.by_metrics(target, view, cx, plan)?;
+            let reason = if wanted < current { "All metrics below target".to_owned() } else { format!("{metric} above target") };
             Decision { replicas: limits::apply(self, current, wanted, &mut memory.history), reason }
         };
         if decision.replicas == current {
@@ -215,7 +215,7 @@ impl Sync<'_> {
     }
 
     /// The largest number that any metric asks for, with that metric's name. `None` if there is none to go by.
-    fn by_metrics(&mut self, target: &Target, view: &View, cx: &Context<'_>, plan: &mut Plan) -> Option<(i32, String, Vec<MetricStatus>)> {
+    fn by_metrics(&mut self, target: &Target, view: &View, cx: &Context<'_>, plan: &mut Plan) -> Option<(i32, String)> {
         let all = items(&self.autoscaler.spec.metrics);
         let (mut best, mut statuses, mut failed) = (None::<(i32, String)>, Vec::new(), Vec::new());
         for (at, metric) in all.iter().enumerate() {
@@ -230,9 +230,12 @@ impl Sync<'_> {
                 Err(failure) => {
                     plan.events.push(self.note(EventType::Warning, failure.reason, failure.message.clone()));
                     failed.push(failure);
+                    // kubectl pairs statuses with the spec's metrics by position, and shows an empty one as unknown.
+                    statuses.push(MetricStatus::default());
                 }
             }
         }
+        self.status.current_metrics = Some(statuses).filter(|statuses| !statuses.is_empty());
         // A metric that is missing must not let the others shrink the target.
         let shrinks = best.as_ref().is_none_or(|(replicas, _)| *replicas < target.replicas);
         if let Some(first) = failed.first().filter(|_| shrinks) {
@@ -245,7 +248,7 @@ impl Sync<'_> {
         let (replicas, name) = best?;
         let message = format!("the HPA was able to successfully calculate a replica count from {name}");
         self.condition("ScalingActive", "True", "ValidMetricFound", &message);
-        Some((replicas, name, statuses))
+        Some((replicas, name))
     }
 
     fn finish(mut self, latest: &HorizontalPodAutoscaler, memory: &mut Memory, plan: &mut Plan) {

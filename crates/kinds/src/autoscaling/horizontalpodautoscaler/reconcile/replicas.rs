@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::api::autoscaling::v2::{HPAScalingRules, HorizontalPodAutoscalerBehavior};
-use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::api::core::v1::{Container, Pod, ResourceRequirements};
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::quantity::Quantity;
 
@@ -62,18 +62,27 @@ pub struct Found {
 
 /// Each pod's request of a resource in thousandths.
 pub fn requests(pods: &[Arc<Pod>], resource: &str, container: Option<&str>) -> Result<BTreeMap<String, i64>, String> {
-    let mut all = BTreeMap::new();
-    for pod in pods {
-        let name = text(&pod.metadata.name);
-        let mut sum = 0;
-        let containers = pod.spec.as_ref().map(|spec| spec.containers.as_slice()).unwrap_or_default();
-        for one in containers.iter().filter(|one| container.is_none_or(|wanted| one.name == wanted)) {
-            let request = one.resources.as_ref().and_then(|resources| resources.requests.as_ref()?.get(resource)).and_then(milli);
-            sum += request.ok_or_else(|| format!("missing request for {resource} in container {} of Pod {name}", one.name))?;
-        }
-        all.insert(name.to_owned(), sum);
+    pods.iter().map(|pod| Ok((text(&pod.metadata.name).to_owned(), request(pod, resource, container)?))).collect()
+}
+
+/// Sidecars count, because their usage does. Pod-level requests replace those of the containers, unless the metric names one.
+fn request(pod: &Pod, resource: &str, container: Option<&str>) -> Result<i64, String> {
+    let name = text(&pod.metadata.name);
+    let Some(spec) = &pod.spec else { return Ok(0) };
+    let stated = |resources: &Option<ResourceRequirements>| milli(resources.as_ref()?.requests.as_ref()?.get(resource)?);
+    let required =
+        |one: &Container| stated(&one.resources).ok_or_else(|| format!("missing request for {resource} in container {} of Pod {name}", one.name));
+    let sidecars = spec.init_containers.iter().flatten().filter(|one| one.restart_policy.as_deref() == Some("Always"));
+    let mut running = spec.containers.iter().chain(sidecars);
+    if let Some(wanted) = container {
+        return required(running.find(|one| one.name == wanted).ok_or_else(|| format!("container {wanted} not found in Pod {name}"))?);
     }
-    Ok(all)
+    if spec.resources.as_ref().and_then(|resources| resources.requests.as_ref()).is_none_or(BTreeMap::is_empty) {
+        return running.map(required).sum();
+    }
+    let total = stated(&spec.resources).or_else(|| running.filter_map(|one| stated(&one.resources)).reduce(i64::saturating_add));
+    let overhead = spec.overhead.as_ref().and_then(|overhead| milli(overhead.get(resource)?)).unwrap_or(0);
+    total.map(|total| total.saturating_add(overhead)).ok_or_else(|| format!("missing pod-level request for {resource} in Pod {name}"))
 }
 
 struct Groups {

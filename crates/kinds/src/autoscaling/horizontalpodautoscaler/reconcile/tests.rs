@@ -240,3 +240,36 @@ fn autoscalers_of_other_pods_or_namespaces_do_not_conflict() {
     }
     assert_eq!(size(&run.decide(&[900, 700])), Some(4));
 }
+
+#[test]
+fn requests_include_sidecars_and_prefer_the_pod_level() {
+    let cpu = |amount: &str| json!({"requests": {"cpu": amount}});
+    let init = json!([{"name": "setup", "resources": cpu("9")}, {"name": "proxy", "restartPolicy": "Always", "resources": cpu("100m")}]);
+    let request = |whole: Value, container: Option<&str>| {
+        let spec = json!({"resources": whole, "initContainers": init, "containers": [{"name": "app", "resources": cpu("1")}]});
+        let pod = serde_json::from_value(json!({"metadata": {"name": "p"}, "spec": spec})).unwrap();
+        replicas::requests(&[Arc::new(pod)], "cpu", container).map(|requests| requests["p"])
+    };
+    assert_eq!(request(Value::Null, None), Ok(1100));
+    assert_eq!(request(cpu("12"), None), Ok(12_000));
+    assert_eq!(request(json!({"requests": {"memory": "1Gi"}}), None), Ok(1100));
+    assert_eq!(request(cpu("12"), Some("proxy")), Ok(100));
+    assert_eq!(request(Value::Null, Some("setup")), Err("container setup not found in Pod p".to_owned()));
+}
+
+#[test]
+fn a_metric_that_fails_loses_its_last_value() {
+    let mut run = Run::new(2, json!({}));
+    let plan = run.decide(&[500, 500]);
+    let [Operation::Update { object, .. }] = &plan.operations[..] else { panic!("{plan:?}") };
+    run.world.put(object.clone());
+    assert_eq!(status(&run.answer(Err("unavailable".into())))["currentMetrics"], json!([{"type": ""}]));
+}
+
+#[test]
+fn growth_continues_to_the_highest_recent_recommendation_without_a_behavior() {
+    let mut run = Run::new(1, json!({}));
+    assert_eq!(size(&run.decide(&[4000])), Some(4), "eight are recommended");
+    run.size(4);
+    assert_eq!(size(&run.decide(&[500])), Some(8));
+}
