@@ -111,7 +111,6 @@ impl Sync<'_> {
                 gone.push(text(&job.metadata.uid).to_owned());
             }
         }
-        self.jobs.retain(|job| !gone.contains(&text(&job.metadata.uid).to_owned()));
         self.status.active.get_or_insert_default().retain(|active| active.uid.as_ref().is_none_or(|uid| !gone.contains(uid)));
         operations
     }
@@ -235,7 +234,9 @@ impl Sync<'_> {
         if done || view.get::<Job>(namespace, &name).is_some() {
             return Vec::new();
         }
-        let running: Vec<Arc<Job>> = self.jobs.iter().filter(|job| finished(job).is_none()).cloned().collect();
+        // A Job from `kubectl create job --from` has this owner too, but is not active, so the policy ignores it.
+        let is_active = |job: &Job| self.status.active.iter().flatten().any(|active| active.uid == job.metadata.uid);
+        let running: Vec<Arc<Job>> = self.jobs.iter().filter(|job| is_active(job)).cloned().collect();
         let mut operations = Vec::new();
         match spec.concurrency_policy.as_deref() {
             Some("Forbid") if !running.is_empty() => {

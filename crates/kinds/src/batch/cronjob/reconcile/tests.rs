@@ -162,3 +162,26 @@ fn an_uneven_schedule_starts_one_job_after_a_long_pause() {
         assert_eq!(run.status()["lastScheduleTime"], latest);
     }
 }
+
+#[test]
+fn a_manual_job_neither_blocks_a_tick_nor_is_replaced() {
+    for policy in ["Forbid", "Replace"] {
+        let mut run = Run::new(json!({"concurrencyPolicy": policy}));
+        let cron = run.0.get(&CRON_JOBS, "a", "c");
+        let owner = json!({"apiVersion": "batch/v1", "kind": "CronJob", "name": "c", "uid": cron["metadata"]["uid"], "controller": true});
+        let metadata = json!({"name": "manual", "namespace": "a", "ownerReferences": [owner]});
+        run.0.create(json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": cron["spec"]["jobTemplate"]["spec"]}));
+        run.0.wait(300);
+        run.settle();
+        assert_eq!(run.jobs(), [format!("c-{}", NOW_MINUTES + 5), "manual".to_owned()], "{policy}");
+    }
+}
+
+#[test]
+fn the_last_success_is_recorded_without_a_history() {
+    let mut run = Run::new(json!({"successfulJobsHistoryLimit": 0}));
+    run.0.wait(300);
+    run.settle();
+    run.ends(&format!("c-{}", NOW_MINUTES + 5), "Complete");
+    assert_eq!((run.jobs().len(), &run.status()["lastSuccessfulTime"]), (0, &json!("2026-01-01T00:15:00Z")));
+}
