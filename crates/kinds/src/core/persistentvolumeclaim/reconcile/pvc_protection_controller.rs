@@ -61,9 +61,11 @@ fn uses(pod: &Pod, claim: &Record) -> bool {
     }
     let volumes = pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten());
     let made_for_pod = claim.owners().iter().any(|owner| owner.controller == Some(true) && owner.uid == text(&pod.metadata.uid));
+    // A pod in foreground deletion waits for its own claims, so they must not wait for it once its kubelet is done.
+    let is_shut_down = pod.metadata.deletion_timestamp.is_some() && pod.metadata.deletion_grace_period_seconds == Some(0);
     volumes.into_iter().any(|volume| match (&volume.persistent_volume_claim, &volume.ephemeral) {
         (Some(named), _) => *named.claim_name == *claim.key.name,
-        (None, Some(_)) => made_for_pod && format!("{}-{}", text(&pod.metadata.name), volume.name) == *claim.key.name,
+        (None, Some(_)) => made_for_pod && !is_shut_down && format!("{}-{}", text(&pod.metadata.name), volume.name) == *claim.key.name,
         (None, None) => false,
     })
 }
@@ -103,5 +105,23 @@ mod tests {
         assert_eq!(finalizers(&World::new().with(&going).with(&pod(""))), free, "an unscheduled pod uses nothing");
         assert_eq!(finalizers(&World::new().with(&claim(""))), Some(serde_json::json!(["kubernetes.io/pvc-protection"])));
         assert_eq!(finalizers(&World::new().with(&claim(r#","finalizers":["kubernetes.io/pvc-protection"]"#))), None);
+    }
+
+    #[test]
+    fn ephemeral_claim_is_released_when_its_pod_has_shut_down() {
+        let going = claim(
+            r#","deletionTimestamp":"2026-01-01T00:00:00Z","finalizers":["x","kubernetes.io/pvc-protection"],
+            "ownerReferences":[{"apiVersion":"v1","kind":"Pod","name":"p","uid":"p","controller":true}]"#,
+        );
+        let is_released = |grace: i64| {
+            let mut world = World::new().with(&going.replace(r#""name":"c""#, r#""name":"p-v""#));
+            world.put(serde_json::json!({
+                "apiVersion": "v1", "kind": "Pod", "spec": {"nodeName": "n", "containers": [], "volumes": [{"name": "v", "ephemeral": {}}]},
+                "metadata": {"name": "p", "namespace": "a", "uid": "p",
+                    "deletionTimestamp": "2026-01-01T00:00:00Z", "deletionGracePeriodSeconds": grace},
+            }));
+            !PvcProtectionController.reconcile(&Key::new("a", "p-v"), world.view(), &context(), &mut ()).is_empty()
+        };
+        assert_eq!([30, 0].map(is_released), [false, true]);
     }
 }
