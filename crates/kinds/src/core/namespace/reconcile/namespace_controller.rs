@@ -94,9 +94,16 @@ impl Reconciler for NamespaceController {
         if plan.operations.len() >= MAX_OPERATIONS - 1 {
             plan.requeue_at = Some(cx.now);
         }
-        plan.operations.extend(conditions_update(&namespace, &remaining, view, key, cx));
+        // A refused deletion ends the plan, so the report of it must come first.
+        let position = if refusal(cx).is_some() { 0 } else { plan.operations.len() };
+        plan.operations.splice(position..position, conditions_update(&namespace, &remaining, view, key, cx));
         plan
     }
+}
+
+/// Why the last plan could not delete an object, for example because a webhook denied it.
+fn refusal<'a>(cx: &Context<'a>) -> Option<&'a str> {
+    cx.failure.filter(|failure| failure.resource != NAMESPACES && failure.code != 409).map(|failure| failure.message.as_str())
 }
 
 /// The five conditions, if any of them changes.
@@ -111,11 +118,17 @@ fn conditions_update(namespace: &Namespace, remaining: &Remaining<'_>, view: &Vi
         let parts: Vec<String> = remaining.per_finalizer.iter().map(|(f, n)| format!("{f} in {n} resource instances")).collect();
         ("SomeFinalizersRemain", format!("Some content in the namespace has finalizers remaining: {}", parts.join(", ")))
     });
+    let refused = refusal(cx).map(|message| {
+        // The first message stays. Refusals arrive in any order, and each new message would trigger another attempt at once.
+        let reported = conditions.iter().find(|condition| condition.reason.as_deref() == Some("ContentDeletionFailed"));
+        let reported = reported.and_then(|condition| condition.message.clone());
+        ("ContentDeletionFailed", reported.unwrap_or_else(|| format!("Failed to delete all resource types, 1 remaining: {message}")))
+    });
     let none = || None::<(&str, String)>;
     let wanted = [
         ("NamespaceDeletionDiscoveryFailure", none(), "ResourcesDiscovered", "All resources successfully discovered"),
         ("NamespaceDeletionGroupVersionParsingFailure", none(), "ParsedGroupVersions", "All legacy kube types successfully parsed"),
-        ("NamespaceDeletionContentFailure", none(), "ContentDeleted", "All content successfully deleted, may be waiting on finalization"),
+        ("NamespaceDeletionContentFailure", refused, "ContentDeleted", "All content successfully deleted, may be waiting on finalization"),
         ("NamespaceContentRemaining", content, "ContentRemoved", "All content successfully removed"),
         ("NamespaceFinalizersRemaining", finalizers, "ContentHasNoFinalizers", "All content-preserving finalizers finished"),
     ];
@@ -204,6 +217,23 @@ mod tests {
                 "Some content in the namespace has finalizers remaining: x.io/y in 1 resource instances"
             ]
         );
+    }
+
+    #[test]
+    fn a_refused_deletion_is_reported_once_and_retried() {
+        let map = r#"{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"m","namespace":"a","uid":"m"}}"#;
+        let mut world = World::new().with(TERMINATING).with(map);
+        let after = |world: &World, message: &str| {
+            let resource = ResourceName::new("", "configmaps");
+            let failure = crate::reconciler::Failure { code: 403, reason: "Forbidden".into(), message: message.into(), resource };
+            NamespaceController.reconcile(&Key::cluster("a"), world.view(), &Context { failure: Some(&failure), ..context() }, &mut ()).operations
+        };
+        let operations = after(&world, "denied");
+        let [Operation::Update { object, .. }, Operation::Delete { .. }] = &operations[..] else { panic!("{operations:?}") };
+        let condition = &object["status"]["conditions"][2];
+        assert_eq!([&condition["status"], &condition["message"]], ["True", "Failed to delete all resource types, 1 remaining: denied"]);
+        world.put(object.clone());
+        assert!(matches!(after(&world, "denied again")[..], [Operation::Delete { .. }]));
     }
 
     #[test]
