@@ -46,7 +46,7 @@ fn due(csr: &CertificateSigningRequest) -> Option<Timestamp> {
     let over = certificate.and_then(|der| CertificateInfo::parse(&der).ok()).map(|info| info.validity.not_after);
     if has(csr, "Approved") && issued(csr).is_none() && !has(csr, "Failed") {
         // Approved and not signed: the signer may yet come.
-        return Some(created.plus(PENDING));
+        return Some(decided.unwrap_or(created).plus(PENDING));
     }
     match (after_decision, over) {
         (Some(decided), Some(over)) => Some(decided.min(over)),
@@ -70,6 +70,8 @@ mod tests {
             ("2025-12-31T00:11:00Z", json!([]), false),
             ("2025-12-31T20:00:00Z", json!([{"type": "Denied", "status": "True", "lastUpdateTime": "2025-12-31T23:09:00Z"}]), true),
             ("2025-12-31T20:00:00Z", json!([{"type": "Denied", "status": "True", "lastUpdateTime": "2025-12-31T23:11:00Z"}]), false),
+            ("2025-12-31T00:00:00Z", json!([{"type": "Approved", "status": "True", "lastUpdateTime": "2025-12-31T00:09:00Z"}]), true),
+            ("2025-12-31T00:00:00Z", json!([{"type": "Approved", "status": "True", "lastUpdateTime": "2025-12-31T00:11:00Z"}]), false),
         ];
         for (created, conditions, gone) in rows {
             let object = json!({"apiVersion": "certificates.k8s.io/v1", "kind": "CertificateSigningRequest",

@@ -74,6 +74,10 @@ impl Reconciler for NodeLifecycleController {
         SERVICE_ACCOUNT
     }
 
+    fn component(&self) -> &'static str {
+        "node-controller"
+    }
+
     fn triggers(&self) -> Vec<Trigger> {
         let leases = Trigger {
             resource: LEASES,

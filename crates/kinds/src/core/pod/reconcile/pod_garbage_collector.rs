@@ -163,7 +163,7 @@ fn is_unserved(pod: &Pod, view: &View) -> bool {
 /// Fails the pod first, since nobody else will say how it ended, then deletes it without grace.
 fn remove(pod: &Pod, key: &Key, orphan: bool, now: Timestamp, plan: &mut Plan) {
     if !matches!(state::phase(pod), "Succeeded" | "Failed") {
-        let mut status = json!({"phase": "Failed"});
+        let mut status = json!({"phase": "Failed", "observedGeneration": pod.metadata.generation});
         if orphan {
             status["conditions"] = json!([{
                 "type": "DisruptionTarget", "status": "True", "reason": "DeletionByPodGC", "message": "PodGC: node no longer exists",
@@ -233,7 +233,7 @@ mod tests {
         assert_eq!(removed(&due), ["p"]);
         let Operation::Patch { patch, .. } = &due.operations[0] else { panic!("{due:?}") };
         assert_eq!((&patch["status"]["phase"], &patch["status"]["conditions"][0]["reason"]), (&json!("Failed"), &json!("DeletionByPodGC")));
-        assert_eq!(patch["status"]["conditions"][0]["observedGeneration"], 3);
+        assert_eq!([&patch["status"]["observedGeneration"], &patch["status"]["conditions"][0]["observedGeneration"]], [3, 3]);
         let after = World::new().with(node).with(&pod("q", "here", "Running", ""));
         assert!(look(&collector, &after, 60, &mut memory).is_empty());
     }
