@@ -6,6 +6,8 @@
 //!
 //! The policy comes first, since everything else is authorized by it once others run; these writes themselves act as the server's own user.
 
+mod add_ons;
+
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -87,6 +89,7 @@ pub async fn run(server: &Arc<ApiServer>) -> Result<(), BootstrapError> {
     bootstrap.node_network().await?;
     bootstrap.cluster_info().await?;
     bootstrap.service_range().await?;
+    bootstrap.add_ons().await;
     bootstrap.kubernetes_service().await
 }
 

@@ -2,6 +2,8 @@
 
 mod common;
 
+#[path = "add_ons.rs"]
+mod add_ons;
 #[path = "aggregation.rs"]
 mod aggregation;
 #[path = "as_sent.rs"]

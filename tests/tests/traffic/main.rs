@@ -2,6 +2,7 @@
 //! change. Needs root.
 #![cfg(test)]
 
+mod add_ons;
 mod dns;
 mod heartbeat;
 mod load;
@@ -36,6 +37,7 @@ fn services_lose_no_request_on_everyday_machines() {
     machine::the_runtimes_log_is_bounded(&crowded);
     machine::check_warns_of_a_firewall(&cluster);
     drop(metrics_port);
+    add_ons::their_assumptions_hold(&cluster, &crowded);
     dns::stub_domains_and_upstreams_follow_the_config_map(&cluster, &crowded);
 
     let update = count_requests(&entry, || {

@@ -152,6 +152,12 @@ pub(crate) fn names_api_server(object: &ObjectMeta) -> bool {
     object.namespace == "default" && object.name == "kubernetes"
 }
 
+/// Whether the control plane created it for add-ons. A user's object of the same name does not have the label.
+pub(crate) fn is_for_add_ons(object: &ObjectMeta) -> bool {
+    let is_managed = || object.labels.get("app.kubernetes.io/managed-by").is_some_and(|manager| manager == "wheelhouse");
+    object.namespace == "kube-system" && matches!(object.name.as_str(), "kube-dns" | "kubeadm-config") && is_managed()
+}
+
 /// Removes fields of the map at a JSON pointer, if there is one.
 pub(crate) fn remove(object: &mut Value, pointer: &str, names: &[&str]) {
     if let Some(fields) = object.pointer_mut(pointer).and_then(Value::as_object_mut) {
