@@ -41,6 +41,7 @@ fn upstreams_kubelet_and_proxy_join() {
     vm.import(&archive);
 
     pods_and_a_service_are_reached(&kubectl, &vm);
+    a_pod_in_the_hosts_network_resolves_cluster_names(&kubectl, &vm);
     people_look_into_pods(&kubectl);
 
     let said = vm.leave(&["--timeout", "60"]).ok();
@@ -62,6 +63,14 @@ fn pods_and_a_service_are_reached(kubectl: &Kubectl, vm: &Vm) {
     }
     assert_eq!(vm.fetch(&format!("{ip}:8080"), "/whoami").expect("the API server answers a pod"), "system:serviceaccount:default:default");
     assert_eq!(kubectl.run(&["logs", &name]).ok(), format!("{name} serves\n"));
+}
+
+fn a_pod_in_the_hosts_network_resolves_cluster_names(kubectl: &Kubectl, vm: &Vm) {
+    let containers = json!([{"name": "c", "image": POD}]);
+    let spec = json!({"hostNetwork": true, "dnsPolicy": "ClusterFirstWithHostNet", "terminationGracePeriodSeconds": 1, "containers": containers});
+    kubectl.apply(&json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "on-host"}, "spec": spec}));
+    let answer = until("the name resolves", SOON, || vm.fetch("127.0.0.1:8080", "/resolve/kube-dns.kube-system.svc.cluster.local.").ok());
+    assert_eq!(answer, "10.96.0.10");
 }
 
 fn people_look_into_pods(kubectl: &Kubectl) {

@@ -27,6 +27,7 @@ use wheelhouse_runtime::{Metrics, Tasks};
 use crate::kernel::{self, Components};
 use crate::layout::{Layout, LayoutError, NodeFile};
 use crate::proxy_metrics;
+use crate::stock::host_dns;
 
 const NAMESPACE: &str = "kube-system";
 const NAME: &str = "wheelhouse-network";
@@ -130,11 +131,17 @@ impl ClusterNetwork {
         layout.save(&layout.network_file(), &text)
     }
 
+    /// The CIDRs that pods have their addresses in: the cluster's, unless another CNI plugin assigns its own.
+    pub(crate) fn pod_cidrs(&self, file: &NodeFile) -> Vec<String> {
+        file.network.pod_cidr.as_ref().map_or_else(|| self.pods.clone(), |cidrs| cidrs.split(',').map(str::to_owned).collect())
+    }
+
     pub(crate) fn dns_config(&self, file: &NodeFile) -> wheelhouse_dns::Config {
         wheelhouse_dns::Config {
             domain: self.domain.clone(),
             addresses: self.dns.clone(),
-            cluster_networks: self.pods.iter().chain(&self.services).cloned().collect(),
+            local_address: file.stock.then_some(host_dns::ADDRESS),
+            cluster_networks: self.pod_cidrs(file).iter().chain(&self.services).cloned().collect(),
             resolv_conf: file.resolv_conf.clone(),
             port: DNS_PORT,
         }
@@ -190,6 +197,11 @@ impl Parts<'_> {
         } else if let Err(error) = wheelhouse_proxy::remove().await {
             tracing::warn!(%error, "failed to remove the built-in kube-proxy's rules");
         }
+        if !self.file.stock
+            && let Err(error) = host_dns::remove().await
+        {
+            tracing::warn!(%error, "failed to remove the DNS rule of an earlier --stock node");
+        }
         self.answer_names(dns_listening);
         Ok(())
     }
@@ -227,7 +239,7 @@ impl Parts<'_> {
     fn serve_services(&self, support: KernelSupport) {
         let config = wheelhouse_proxy::Config {
             node_name: self.file.node_name.clone(),
-            cluster_cidrs: self.network.pods.clone(),
+            cluster_cidrs: self.network.pod_cidrs(self.file),
             own_addresses: self.network.dns.iter().copied().collect(),
             health_listen: Some(SocketAddr::from((Ipv4Addr::UNSPECIFIED, HEALTH_PORT))),
         };

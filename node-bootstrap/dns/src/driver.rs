@@ -43,6 +43,8 @@ pub struct Config {
     pub domain: String,
     /// The DNS service's addresses: put on an interface of their own and served at port 53.
     pub addresses: Vec<IpAddr>,
+    /// Another address to serve, which the node already has.
+    pub local_address: Option<IpAddr>,
     /// Networks of the cluster's pods and services, in CIDR notation: names of their addresses are asked of nobody else.
     pub cluster_networks: Vec<String>,
     /// The file with the node's own resolvers, usually `/etc/resolv.conf`.
@@ -80,7 +82,7 @@ pub async fn run_and_notify(
     let server = Arc::new(Server::new(origin, upstreams, metrics));
     let tasks = Tasks::new("dns");
     let serving = async {
-        for address in &config.addresses {
+        for address in config.addresses.iter().chain(&config.local_address) {
             let address = SocketAddr::new(*address, config.port);
             while !server.is_loaded() && shared_port::is_in_use(address) {
                 tokio::time::sleep(BIND_WAIT).await;

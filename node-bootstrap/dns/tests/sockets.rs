@@ -113,6 +113,7 @@ fn a_pod_resolves_names_of_the_cluster_and_of_the_outside() {
     let config = Config {
         domain: "cluster.local".into(),
         addresses: vec!["10.96.0.10".parse().unwrap()],
+        local_address: None,
         cluster_networks: vec!["10.244.0.0/16".into(), "10.96.0.0/16".into()],
         resolv_conf,
         port: 53,

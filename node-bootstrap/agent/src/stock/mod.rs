@@ -10,6 +10,7 @@
 //!
 //! Configuration files are JSON, which is YAML as well.
 
+pub mod host_dns;
 mod supervise;
 
 use std::io;
@@ -78,6 +79,9 @@ pub async fn start(layout: &Layout, file: &NodeFile, network: &ClusterNetwork, t
         let failed = |source| StockError::Cgroup { path: file.cgroup_root.clone(), source };
         wheelhouse_kubelet::pods::cgroup::create_root(&file.cgroup_root).map_err(failed)?;
     }
+    if Version::running() >= NFTABLES_MODE {
+        tasks.spawn("host DNS rule", host_dns::run(network.dns.clone(), tasks.stop_signal()));
+    }
     for program in programs(layout, file) {
         // Of an agent that was killed.
         supervise::end_others(&program).await;
@@ -126,6 +130,7 @@ pub async fn remove_rules() -> Result<(), wheelhouse_net::nft::NftError> {
     if Version::running() < NFTABLES_MODE {
         tokio::process::Command::new("kube-proxy").arg("--cleanup").output().await.map_err(wheelhouse_net::nft::NftError::Spawn)?;
     }
+    host_dns::remove().await?;
     wheelhouse_net::nft::remove_tables(&["kube-proxy"]).await
 }
 
@@ -206,7 +211,7 @@ fn proxy(layout: &Layout, file: &NodeFile, network: &ClusterNetwork, kernel: Ver
         "apiVersion": "kubeproxy.config.k8s.io/v1alpha1",
         "kind": "KubeProxyConfiguration",
         "clientConnection": {"kubeconfig": folder(layout).join("kube-proxy.kubeconfig")},
-        "clusterCIDR": network.pods.join(","),
+        "clusterCIDR": network.pod_cidrs(file).join(","),
         "healthzBindAddress": format!("0.0.0.0:{HEALTH_PORT}"),
         "hostnameOverride": file.node_name,
         "metricsBindAddress": file.network.metrics_address(),
@@ -335,6 +340,9 @@ mod tests {
         );
         assert_eq!(read("kube-proxy.yaml")["conntrack"]["maxPerCore"], 0);
         assert_eq!(proxy(&layout, &file(), &network(), Version(5, 10))["mode"], "iptables");
+        let mut foreign = file();
+        foreign.network.pod_cidr = Some("192.168.0.0/16".into());
+        assert_eq!(proxy(&layout, &foreign, &network(), NFTABLES_MODE)["clusterCIDR"], "192.168.0.0/16");
         // The kubelet wants a symbolic link, which it points elsewhere when it rotates; what it made is not undone by the next start.
         let current = at.join("pki").join(CURRENT);
         assert_eq!(read("kubelet.kubeconfig")["users"][0]["user"]["client-key"], json!(current));
