@@ -10,6 +10,7 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::Node;
 use k8s_openapi::api::storage::v1::VolumeAttachment;
 use tokio::sync::watch;
+use tonic::Code;
 use wheelhouse_client::Client;
 
 use super::records::Record;
@@ -17,8 +18,21 @@ use super::records::Record;
 /// How long one attempt waits. Long enough for a cloud to detach a disk from another machine and attach it here.
 const WAIT: Duration = Duration::from_secs(60);
 
+#[derive(Debug, thiserror::Error)]
+pub(super) enum AttachError {
+    /// The driver has no room for another volume on this node.
+    #[error("failed to attach the volume: {0}")]
+    Exhausted(String),
+    #[error("{0}")]
+    Pending(String),
+}
+
 /// Waits until the volume is attached, and returns the driver's publish context.
-pub(super) async fn wait(client: &Client, mut node: watch::Receiver<Option<Arc<Node>>>, record: &Record) -> Result<HashMap<String, String>, String> {
+pub(super) async fn wait(
+    client: &Client,
+    mut node: watch::Receiver<Option<Arc<Node>>>,
+    record: &Record,
+) -> Result<HashMap<String, String>, AttachError> {
     let Some(name) = &record.attachment else { return Ok(HashMap::new()) };
     let volume = record.unique_name();
     let listed = node.wait_for(|node| node.as_ref().is_some_and(|node| is_listed(node, &volume)));
@@ -27,17 +41,22 @@ pub(super) async fn wait(client: &Client, mut node: watch::Receiver<Option<Arc<N
         Ok(attachment) => attachment,
         // A node is forbidden to get a VolumeAttachment that does not exist.
         Err(error) if error.code() == 403 => None,
-        Err(error) => return Err(format!("failed to fetch VolumeAttachment {name}: {error}")),
+        Err(error) => return Err(AttachError::Pending(format!("failed to fetch VolumeAttachment {name}: {error}"))),
     };
-    let attachment = attachment.ok_or_else(|| format!("VolumeAttachment {name} does not exist yet; another node may still have the volume"))?;
+    let Some(attachment) = attachment else {
+        return Err(AttachError::Pending(format!("VolumeAttachment {name} does not exist yet; another node may still have the volume")));
+    };
     let status = attachment.status.unwrap_or_default();
-    match status.attach_error.and_then(|error| error.message) {
-        _ if attachment.metadata.deletion_timestamp.is_some() => Err(format!("VolumeAttachment {name} is being deleted")),
-        _ if status.attached && is_listed => Ok(status.attachment_metadata.into_iter().flatten().collect()),
-        _ if status.attached => Err("the Node's status does not list the volume as attached and in use yet".to_owned()),
-        Some(message) => Err(format!("failed to attach the volume: {message}")),
-        None => Err(format!("VolumeAttachment {name} is not attached yet; check the external-attacher of driver {}", record.driver_name)),
-    }
+    let error = status.attach_error.unwrap_or_default();
+    let cause = match error.message {
+        _ if attachment.metadata.deletion_timestamp.is_some() => format!("VolumeAttachment {name} is being deleted"),
+        _ if status.attached && is_listed => return Ok(status.attachment_metadata.into_iter().flatten().collect()),
+        _ if status.attached => "the Node's status does not list the volume as attached and in use yet".to_owned(),
+        message if error.error_code == Some(Code::ResourceExhausted.into()) => return Err(AttachError::Exhausted(message.unwrap_or_default())),
+        Some(message) => format!("failed to attach the volume: {message}"),
+        None => format!("VolumeAttachment {name} is not attached yet; check the external-attacher of driver {}", record.driver_name),
+    };
+    Err(AttachError::Pending(cause))
 }
 
 fn is_listed(node: &Node, volume: &str) -> bool {

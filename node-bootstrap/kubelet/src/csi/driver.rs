@@ -36,20 +36,21 @@ impl Driver {
         }
         let mut client = NodeClient::new(channel(&plugin.endpoint));
         let failed = |call: &str, status| format!("{call} failed at {}: {}", plugin.endpoint.display(), CallError::from(status));
-        let info = client.node_get_info(within(NodeGetInfoRequest {}, INFO_TIMEOUT)).await;
-        let info = info.map_err(|status| failed("NodeGetInfo", status))?.into_inner();
+        let info = node_info(&mut client).await.map_err(|status| failed("NodeGetInfo", status))?;
         if info.node_id.is_empty() {
             return Err(format!("driver {} reports an empty node ID", plugin.name));
         }
         let listed = client.node_get_capabilities(within(NodeGetCapabilitiesRequest {}, INFO_TIMEOUT)).await;
         let listed = listed.map_err(|status| failed("NodeGetCapabilities", status))?.into_inner().capabilities;
         let capabilities = listed.into_iter().filter_map(|capability| capability.r#type).map(|Type::Rpc(rpc)| rpc.r#type()).collect();
-        let info = DriverInfo {
-            node_id: info.node_id,
-            max_volumes: (info.max_volumes_per_node > 0).then(|| i32::try_from(info.max_volumes_per_node).unwrap_or(i32::MAX)),
-            topology: info.accessible_topology.into_iter().flat_map(|topology| topology.segments).collect(),
-        };
         Ok(Self { info, capabilities, client })
+    }
+
+    /// The same driver with the volume limit that it reports now. Its node ID and topology change only when it registers again.
+    pub(super) async fn with_current_limit(&self) -> Result<Self, CallError> {
+        let mut client = self.client();
+        let info = DriverInfo { max_volumes: node_info(&mut client).await?.max_volumes, ..self.info.clone() };
+        Ok(Self { info, capabilities: self.capabilities.clone(), client })
     }
 
     pub(super) fn client(&self) -> NodeClient<Channel> {
@@ -64,6 +65,15 @@ impl Driver {
     pub(super) fn usage_of(&self, volume: &Volume, group: Option<u32>) -> VolumeCapability {
         volume.capability(self.has(Capability::SingleNodeMultiWriter), group.filter(|_| self.has(Capability::VolumeMountGroup)))
     }
+}
+
+async fn node_info(client: &mut NodeClient<Channel>) -> Result<DriverInfo, Status> {
+    let info = client.node_get_info(within(NodeGetInfoRequest {}, INFO_TIMEOUT)).await?.into_inner();
+    Ok(DriverInfo {
+        node_id: info.node_id,
+        max_volumes: (info.max_volumes_per_node > 0).then(|| i32::try_from(info.max_volumes_per_node).unwrap_or(i32::MAX)),
+        topology: info.accessible_topology.into_iter().flat_map(|topology| topology.segments).collect(),
+    })
 }
 
 impl CallError {

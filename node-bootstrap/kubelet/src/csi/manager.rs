@@ -16,6 +16,7 @@ use wheelhouse_base::Backoff;
 use super::mounted::Mounted;
 use super::mounter::{Mounter, StepError};
 use super::records::Key;
+use super::selinux;
 use super::volume::{self, Volume};
 use crate::cri::api::ContainerConfig;
 use crate::managers::{ResourceManager, VolumeUsage};
@@ -37,14 +38,16 @@ pub(super) struct Manager {
     devices: Mutex<BTreeMap<String, BlockDevices>>,
     /// By pod uid.
     local: Mutex<BTreeMap<String, Vec<LocalVolume>>>,
+    /// By pod uid: the volumes that the runtime may relabel. Empty without SELinux.
+    relabelled: Mutex<BTreeMap<String, Vec<String>>>,
     /// Wakes `run` when a pod has CSI volumes.
     used: Notify,
 }
 
 impl Manager {
     pub(super) fn new(mounter: Mounter) -> Self {
-        let (mounted, devices, local, used) = Default::default();
-        Self { mounter: Arc::new(mounter), mounted, devices, local, used }
+        let (mounted, devices, local, relabelled, used) = Default::default();
+        Self { mounter: Arc::new(mounter), mounted, devices, local, relabelled, used }
     }
 
     /// Syncs mounted volumes, and releases those of pods that were deleted while the agent or the driver was down.
@@ -102,6 +105,7 @@ impl Manager {
     async fn release_volumes(&self, uid: &str) -> Result<(), String> {
         self.devices.lock().remove(uid);
         self.local.lock().remove(uid);
+        self.relabelled.lock().remove(uid);
         self.mounted.lock().retain(|key, _| key.pod_uid != uid);
         self.mounter.credentials.forget(uid);
         let keys: Vec<Key> = self.mounter.records.keys().into_iter().filter(|key| key.pod_uid == uid).collect();
@@ -152,6 +156,9 @@ impl ResourceManager for Manager {
             self.devices.lock().insert(uid.to_owned(), devices);
         }
         self.local.lock().insert(uid.to_owned(), LocalVolume::of(pod, claimed));
+        if self.mounter.context.facts.load().selinux {
+            self.relabelled.lock().insert(uid.to_owned(), selinux::relabelled(pod, claimed));
+        }
         Ok(())
     }
 
@@ -164,6 +171,14 @@ impl ResourceManager for Manager {
             for wanted in container.volume_mounts.iter().flatten().filter(|mount| mount.name == volume.name) {
                 let path = wanted.mount_path.trim_start_matches('/');
                 config.mounts.iter_mut().filter(|mount| mount.container_path.trim_start_matches('/') == path).for_each(|mount| mount.readonly = true);
+            }
+        }
+        let relabelled = self.relabelled.lock().get(meta(&pod.metadata.uid)).cloned().unwrap_or_default();
+        if !relabelled.is_empty() {
+            let mountinfo = std::fs::read_to_string("/proc/self/mountinfo").map_err(|error| format!("failed to read the mounts: {error}"))?;
+            // The container's own mounts come first, in the order of its spec.
+            for (wanted, mount) in container.volume_mounts.iter().flatten().zip(&mut config.mounts) {
+                mount.selinux_relabel |= relabelled.contains(&wanted.name) && selinux::stores_labels(&mountinfo, mount.host_path.as_ref());
             }
         }
         Ok(())

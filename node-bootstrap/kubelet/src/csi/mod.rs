@@ -21,6 +21,7 @@ mod mounted;
 mod mounter;
 mod records;
 mod registry;
+mod selinux;
 mod volume;
 
 /// Compiled from `proto/` by `make generate`, and checked in.

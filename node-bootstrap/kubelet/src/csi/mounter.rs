@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::storage::v1::{CSIDriver, CSIDriverSpec};
@@ -12,15 +13,18 @@ use serde_json::json;
 use tokio::sync::OwnedMutexGuard;
 use tonic::{Code, Status};
 
-use super::api::{NodePublishVolumeRequest, NodeStageVolumeRequest, NodeUnpublishVolumeRequest, NodeUnstageVolumeRequest};
+use super::api::{NodePublishVolumeRequest, NodeStageVolumeRequest, NodeUnpublishVolumeRequest, NodeUnstageVolumeRequest, VolumeCapability};
+use super::attachment::AttachError;
 use super::credentials::{Credentials, TOKENS};
 use super::driver::{CALL_TIMEOUT, CallError, Capability, Driver};
 use super::records::{Key, Progress, Record, Records};
-use super::registry::Registry;
+use super::registry::{Registry, limit_period};
 use super::volume::Volume;
-use super::{attachment, layout};
+use super::{attachment, layout, selinux};
+use crate::lifecycle::Why;
 use crate::locks::KeyedLocks;
 use crate::managers::Context;
+use crate::pods::Command;
 use crate::socket::within;
 use crate::volumes::mounts::is_mount_point;
 use crate::volumes::ownership::FsGroup;
@@ -62,6 +66,15 @@ struct Attempt<'a> {
     publish_context: HashMap<String, String>,
 }
 
+impl Attempt<'_> {
+    /// The SELinux label comes from the record, because a driver may refuse other options for a volume that it has mounted.
+    fn capability(&self, record: &Record) -> VolumeCapability {
+        let mut volume = self.volume.clone();
+        volume.mount_options.extend(record.selinux_label.as_deref().map(selinux::mount_option));
+        self.driver.usage_of(&volume, FsGroup::of(self.pod).map(|group| group.id))
+    }
+}
+
 impl Mounter {
     pub(super) fn new(context: Context, registry: Arc<Registry>) -> Self {
         let (records, credentials) = (Records::load(&context.config.root), Credentials::new(context.client.clone()));
@@ -77,9 +90,14 @@ impl Mounter {
     pub(super) async fn set_up(&self, key: &Key, pod: &Pod, volume: &Volume) -> Result<CSIDriverSpec, StepError> {
         let (driver, settings) = self.driver_for(volume).await.map_err(failed("MountVolume.SetUp", key))?;
         let node = &self.context.config.node_name;
-        let record = self.records.want(key, Record::wanted(volume, node, volume.attachment(&settings, node)));
+        let mut wanted = Record::wanted(volume, node, volume.attachment(&settings, node));
+        if self.context.facts.load().selinux {
+            wanted.selinux_label =
+                selinux::mount_label(pod, volume, &settings, &selinux::default_label()).map_err(failed("MountVolume.SetUp", key))?;
+        }
+        let record = self.records.want(key, wanted);
         self.context.status_changed.notify_one();
-        let publish_context = self.wait_for_attachment(key, &record).await?;
+        let publish_context = self.wait_for_attachment(key, &record, &settings).await?;
         let attempt = Attempt { key, pod, volume, driver: &driver, settings: &settings, publish_context };
         let (_turn, mut record) = self.lock(key).await.ok_or("the pod has ended").map_err(failed("MountVolume.SetUp", key))?;
         self.stage(&attempt, &mut record).await.map_err(failed("MountVolume.MountDevice", key))?;
@@ -92,7 +110,7 @@ impl Mounter {
     pub(super) async fn republish(&self, key: &Key, pod: &Pod, volume: &Volume) -> Result<CSIDriverSpec, StepError> {
         let (driver, settings) = self.driver_for(volume).await.map_err(failed("MountVolume.SetUp", key))?;
         let Some(record) = self.records.get(key) else { return Ok(settings) };
-        let publish_context = self.wait_for_attachment(key, &record).await?;
+        let publish_context = self.wait_for_attachment(key, &record, &settings).await?;
         let attempt = Attempt { key, pod, volume, driver: &driver, settings: &settings, publish_context };
         if let Some((_turn, mut record)) = self.lock(key).await.filter(|(_, record)| record.progress == Progress::Ready) {
             self.stage(&attempt, &mut record).await.map_err(failed("MountVolume.MountDevice", key))?;
@@ -141,7 +159,7 @@ impl Mounter {
     }
 
     /// Gives up when the pod is deleted, because a pod cannot end while it is being set up.
-    async fn wait_for_attachment(&self, key: &Key, record: &Record) -> Result<HashMap<String, String>, StepError> {
+    async fn wait_for_attachment(&self, key: &Key, record: &Record, settings: &CSIDriverSpec) -> Result<HashMap<String, String>, StepError> {
         let shared = &self.context.shared;
         let mut changes = shared.changes();
         let deleted = async {
@@ -151,16 +169,34 @@ impl Mounter {
         let attached = tokio::select! {
             attached = attachment::wait(&self.context.client, self.registry.node(), record) => attached,
             // A pod that is shutting down keeps getting fresh tokens.
-            () = deleted, if record.progress < Progress::Ready => Err("the pod is being deleted".to_owned()),
+            () = deleted, if record.progress < Progress::Ready => Err(AttachError::Pending("the pod is being deleted".to_owned())),
         };
+        if let Err(AttachError::Exhausted(cause)) = &attached
+            && limit_period(settings).is_some()
+            && record.progress < Progress::Ready
+        {
+            self.reject_over_limit(key, record, cause).await;
+        }
         attached.map_err(failed("MountVolume.WaitForAttach", key))
     }
 
+    /// Corrects the node's volume limit and fails the pod, so that its controller creates one that is scheduled elsewhere (KEP-4876).
+    async fn reject_over_limit(&self, key: &Key, record: &Record, cause: &str) {
+        self.registry.refresh_limit(&record.driver_name).await;
+        let message = format!("Pod was rejected: Node has reached its volume attachment limit; failed to attach volume {:?}: {cause}", key.volume);
+        let why = Why::Failed { reason: "VolumeAttachmentLimitExceeded".to_owned(), message };
+        // This fails only while the agent stops.
+        let _ = self.context.commands.send(Command::Evict { uid: key.pod_uid.clone(), why, grace: Some(Duration::ZERO) }).await;
+    }
+
     async fn stage(&self, attempt: &Attempt<'_>, record: &mut Record) -> Outcome {
-        let Attempt { key, pod, volume, driver, .. } = *attempt;
+        let Attempt { key, volume, driver, .. } = *attempt;
         let (staging, before) = (self.records.staging(record), record.progress);
         if !is_stageable(driver, record) {
             return Ok(());
+        }
+        if self.records.is_staged_with_other_label(record) {
+            return Err("the volume is still mounted with the SELinux label of another pod".into());
         }
         if self.staged.lock().contains(&staging) {
             return Ok(self.records.set(key, record, before.max(Progress::Staged)).await?);
@@ -169,7 +205,7 @@ impl Mounter {
             volume_id: volume.handle.clone(),
             publish_context: attempt.publish_context.clone(),
             staging_target_path: staging.display().to_string(),
-            volume_capability: Some(driver.usage_of(volume, FsGroup::of(pod).map(|group| group.id))),
+            volume_capability: Some(attempt.capability(record)),
             secrets: self.credentials.secret(volume.stage_secret.as_ref()).await?,
             volume_context: volume.attributes.clone(),
         };
@@ -202,7 +238,7 @@ impl Mounter {
             publish_context: attempt.publish_context.clone(),
             staging_target_path: self.staging_argument(driver, record),
             target_path: target.display().to_string(),
-            volume_capability: Some(driver.usage_of(volume, FsGroup::of(pod).map(|group| group.id))),
+            volume_capability: Some(attempt.capability(record)),
             readonly: volume.read_only,
             secrets: self.credentials.secret(volume.publish_secret.as_ref()).await?,
             volume_context: volume.context_for(pod, settings),

@@ -49,6 +49,9 @@ pub(super) struct Record {
     volume_lifecycle_mode: String,
     #[serde(default)]
     volume_mode: String,
+    /// The label with which the driver mounts the volume.
+    #[serde(rename = "seLinuxMountContext", skip_serializing_if = "Option::is_none")]
+    pub(super) selinux_label: Option<String>,
     #[serde(default)]
     pub(super) progress: Progress,
 }
@@ -63,6 +66,7 @@ impl Record {
             attachment,
             volume_lifecycle_mode: if volume.is_inline() { "Ephemeral" } else { "Persistent" }.to_owned(),
             volume_mode: if volume.is_block { "Block" } else { "Filesystem" }.to_owned(),
+            selinux_label: None,
             progress: Progress::Wanted,
         }
     }
@@ -124,6 +128,13 @@ impl Records {
     pub(super) fn is_staged_by_other(&self, key: &Key, record: &Record) -> bool {
         let staging = self.staging(record);
         self.all.lock().iter().any(|(other, record)| other != key && record.progress > Progress::Wanted && self.staging(record) == staging)
+    }
+
+    /// Whether the volume is staged for a pod with another SELinux label. A mount has one label until it is unstaged.
+    pub(super) fn is_staged_with_other_label(&self, record: &Record) -> bool {
+        let staging = self.staging(record);
+        let differs = |other: &Record| other.progress > Progress::Wanted && other.selinux_label != record.selinux_label;
+        self.all.lock().values().any(|other| differs(other) && self.staging(other) == staging)
     }
 
     /// Adds a record unless there is one, and returns the one that counts.
@@ -220,5 +231,17 @@ mod tests {
             r#"{"attachmentID":"csi-1","driverName":"d","nodeName":"n","specVolID":"pv","volumeHandle":"h","volumeLifecycleMode":"Persistent"}"#;
         let record: Record = serde_json::from_str(text).unwrap();
         assert_eq!((record.progress, record.is_block(), record.attachment.as_deref()), (Progress::Published, false, Some("csi-1")));
+    }
+
+    #[tokio::test]
+    async fn a_staged_volume_keeps_its_selinux_label_across_restarts() {
+        let root = tempfile::tempdir().unwrap();
+        let labelled = |label: &str| Record { selinux_label: Some(label.into()), ..wanted() };
+        let records = Records::load(root.path());
+        let mut first = records.want(&key("a"), labelled("one"));
+        assert!(!records.is_staged_with_other_label(&labelled("two")));
+        records.set(&key("a"), &mut first, Progress::Staged).await.unwrap();
+        let restarted = Records::load(root.path());
+        assert_eq!([labelled("one"), labelled("two"), wanted()].map(|record| restarted.is_staged_with_other_label(&record)), [false, true, true]);
     }
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use k8s_openapi::api::core::v1::Node;
+use k8s_openapi::api::storage::v1::{CSIDriver, CSIDriverSpec};
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use wheelhouse_client::informer::{Objects, Resource, keep};
@@ -53,7 +54,57 @@ impl Registry {
         let nodes = Resource { group: "", version: "v1", plural: "nodes" };
         let own = ListOptions { field_selector: format!("metadata.name={}", self.node_name), ..ListOptions::default() };
         let store = |nodes: &Objects<Node>| drop(self.node.send_replace(nodes.values().next().cloned()));
-        tokio::join!(keep(self.client.clone(), nodes, own, RETRY, store), self.reconcile());
+        tokio::join!(keep(self.client.clone(), nodes, own, RETRY, store), self.reconcile(), self.refresh_limits());
+    }
+
+    /// Reads a driver's volume limit again. Only a changed limit is written to the API.
+    pub(super) async fn refresh_limit(&self, name: &str) {
+        let Some(old) = self.driver(name) else { return };
+        match old.with_current_limit().await {
+            Ok(new) if new.info == old.info => {}
+            Ok(new) => {
+                // The driver may have registered again during the call.
+                if let Some(current) = self.drivers.lock().get_mut(name).filter(|current| Arc::ptr_eq(current, &old)) {
+                    *current = Arc::new(new);
+                }
+                self.outdated.lock().insert(name.to_owned());
+                self.changed.notify_one();
+            }
+            Err(error) => tracing::info!(driver = name, %error, "failed to read the volume limit of a CSI driver"),
+        }
+    }
+
+    /// Refreshes each driver's limit at the period that its CSIDriver sets (KEP-4876).
+    async fn refresh_limits(&self) {
+        let (sender, mut periods) = watch::channel(BTreeMap::new());
+        let store = |drivers: &Objects<CSIDriver>| {
+            let new: BTreeMap<String, Duration> =
+                drivers.iter().filter_map(|((_, name), driver)| Some((name.clone(), limit_period(&driver.spec)?))).collect();
+            if *sender.borrow() != new {
+                sender.send_replace(new);
+            }
+        };
+        let refresh = async {
+            loop {
+                let current = periods.borrow_and_update().clone();
+                let timers = futures::future::join_all(current.into_iter().map(|(name, period)| self.refresh_every(name, period)));
+                // `join_all` ends at once if no driver has a period.
+                let timers = futures::future::join(timers, std::future::pending::<()>());
+                tokio::select! {
+                    _ = periods.changed() => {}
+                    _ = timers => {}
+                }
+            }
+        };
+        let drivers = Resource { group: "storage.k8s.io", version: "v1", plural: "csidrivers" };
+        tokio::join!(keep(self.client.clone(), drivers, ListOptions::default(), RETRY, store), refresh);
+    }
+
+    async fn refresh_every(&self, name: String, period: Duration) {
+        loop {
+            tokio::time::sleep(period).await;
+            self.refresh_limit(&name).await;
+        }
     }
 
     async fn reconcile(&self) {
@@ -87,6 +138,11 @@ impl Registry {
         let drivers = self.drivers.lock();
         self.outdated.lock().extend(drivers.iter().filter(|(name, driver)| is_outdated(name, driver)).map(|(name, _)| name.clone()));
     }
+}
+
+/// How often a driver's volume limit is read; `None` if it is fixed.
+pub(super) fn limit_period(settings: &CSIDriverSpec) -> Option<Duration> {
+    u64::try_from(settings.node_allocatable_update_period_seconds?).ok().filter(|seconds| *seconds > 0).map(Duration::from_secs)
 }
 
 #[async_trait]
