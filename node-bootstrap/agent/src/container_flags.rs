@@ -1,9 +1,11 @@
 //! The flags of `join` for containers.
 
+use std::time::Duration;
+
 use clap::Args;
-use wheelhouse_kubelet::node::{machine, object};
+use wheelhouse_kubelet::node::{garbage, machine, object};
 use wheelhouse_kubelet::pods::{cgroup, is_systemd_running};
-use wheelhouse_kubelet::spec::settings::{CgroupDriver, ContainerSettings, Reserved, SwapBehavior};
+use wheelhouse_kubelet::spec::settings::{CgroupDriver, ContainerSettings, Reserved, SwapBehavior, parse_duration};
 use wheelhouse_kubelet::spec::sysctls;
 
 #[derive(Clone, Debug, Args)]
@@ -23,6 +25,18 @@ pub struct ContainerFlags {
     /// Resources to keep for the machine's own services, such as cpu=500m,memory=1Gi
     #[arg(long, value_name = "RESOURCES")]
     pub system_reserved: Option<Reserved>,
+    /// Period in which CPU limits are enforced, from 1ms to 1s. Defaults to 100ms.
+    #[arg(long, value_name = "DURATION", value_parser = quota_period)]
+    pub cpu_cfs_quota_period: Option<Duration>,
+    /// Longest back-off before a crashed container restarts, from 1s to 5m. Defaults to 5m.
+    #[arg(long, value_name = "DURATION", value_parser = restart_period)]
+    pub max_container_restart_period: Option<Duration>,
+    /// Remove images that were unused for this long, such as 168h. More than 2m; by default, or with 0, only disk usage removes images.
+    #[arg(long, value_name = "DURATION", value_parser = image_age)]
+    pub image_maximum_gc_age: Option<Duration>,
+    /// Serve the journal of the machine's services at /logs/?query=SERVICE to users who may read nodes/log or nodes/proxy.
+    #[arg(long)]
+    pub enable_system_log_query: bool,
 }
 
 impl ContainerFlags {
@@ -45,6 +59,10 @@ impl ContainerFlags {
             single_process_oom_kill: self.single_process_oom_kill,
             allowed_unsafe_sysctls: self.allowed_unsafe_sysctls.clone(),
             system_reserved,
+            cpu_cfs_quota_period: self.cpu_cfs_quota_period,
+            max_container_restart_period: self.max_container_restart_period,
+            image_maximum_gc_age: self.image_maximum_gc_age.filter(|age| !age.is_zero()),
+            enable_system_log_query: self.enable_system_log_query,
         })
     }
 }
@@ -55,4 +73,30 @@ fn cgroup_driver(name: &str) -> Result<CgroupDriver, String> {
 
 fn swap_behavior(name: &str) -> Result<SwapBehavior, String> {
     serde_json::from_value(name.into()).map_err(|_| "expected NoSwap or LimitedSwap".to_owned())
+}
+
+fn quota_period(text: &str) -> Result<Duration, &'static str> {
+    let allowed = Duration::from_millis(1)..=Duration::from_secs(1);
+    parse_duration(text).filter(|period| allowed.contains(period)).ok_or("expected a duration from 1ms to 1s")
+}
+
+fn restart_period(text: &str) -> Result<Duration, &'static str> {
+    let allowed = Duration::from_secs(1)..=Duration::from_secs(300);
+    parse_duration(text).filter(|period| allowed.contains(period)).ok_or("expected a duration from 1s to 5m")
+}
+
+fn image_age(text: &str) -> Result<Duration, &'static str> {
+    parse_duration(text).filter(|age| age.is_zero() || *age > garbage::LEAST_AGE).ok_or("expected 0, or a duration above 2m such as 168h")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn durations_have_the_ranges_of_the_kubelet() {
+        assert_eq!(["1ms", "1s", "999us", "1001ms", "10"].map(|text| quota_period(text).is_ok()), [true, true, false, false, false]);
+        assert_eq!(["1s", "5m", "0", "301s", "-1s"].map(|text| restart_period(text).is_ok()), [true, true, false, false, false]);
+        assert_eq!(["0", "2m1s", "2m", "7d"].map(|text| image_age(text).is_ok()), [true, true, false, false]);
+    }
 }

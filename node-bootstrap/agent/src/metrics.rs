@@ -33,7 +33,8 @@ impl MeasuredTransport {
 
 #[async_trait]
 impl Transport for MeasuredTransport {
-    async fn send(&self, request: http::Request<Bytes>) -> Result<http::Response<ResponseBody>, TransportError> {
+    async fn send(&self, mut request: http::Request<Bytes>) -> Result<http::Response<ResponseBody>, TransportError> {
+        wheelhouse_kubelet::traces::propagate(request.headers_mut());
         let (method, started) = (request.method().clone(), Instant::now());
         let response = self.transport.send(request).await;
         let labels = [("host", self.host.as_str()), ("verb", method.as_str())];

@@ -14,6 +14,9 @@ pub struct PinningFlags {
     /// `static` keeps the memory of each Guaranteed pod on as few NUMA nodes as possible.
     #[arg(long, value_name = "POLICY", default_value = "none", value_parser = policy, conflicts_with = "stock")]
     pub memory_manager_policy: Policy,
+    /// Only `none` is supported. The node aligns CPUs, memory and devices where it can, and never refuses a pod for their topology.
+    #[arg(long, value_name = "POLICY", value_parser = topology_policy)]
+    pub topology_manager_policy: Option<Policy>,
 }
 
 impl PinningFlags {
@@ -47,6 +50,13 @@ fn policy(name: &str) -> Result<Policy, &'static str> {
     }
 }
 
+fn topology_policy(name: &str) -> Result<Policy, &'static str> {
+    match name {
+        "none" => Ok(Policy::None),
+        _ => Err("topology manager policies are not supported; the static CPU and memory manager policies align pods where they can"),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -54,13 +64,29 @@ mod tests {
     #[test]
     fn static_policy_needs_some_but_not_all_online_cpus_reserved() {
         let check = |name: &str, reserved: &str| {
-            let flags =
-                PinningFlags { cpu_manager_policy: policy(name).unwrap(), reserved_cpus: reserved.parse().ok(), memory_manager_policy: Policy::None };
+            let flags = PinningFlags {
+                cpu_manager_policy: policy(name).unwrap(),
+                reserved_cpus: reserved.parse().ok(),
+                memory_manager_policy: Policy::None,
+                topology_manager_policy: None,
+            };
             flags.settings_for(|| (0..4).collect())
         };
         assert_eq!(check("none", ""), Ok(PinningSettings::default()));
         assert_eq!(check("Static", "0,2").unwrap().reserved_cpus.to_string(), "0,2");
         assert!(check("none", "0").is_err() && check("static", "").is_err() && check("static", "0-3").is_err());
         assert!(check("static", "4").unwrap_err().ends_with("which are 0-3"));
+    }
+
+    #[test]
+    fn join_refuses_every_topology_manager_policy_but_none() {
+        let join = |policy: &str| {
+            let words = format!("wheelhouse-node join h:1 --server-name c --token a.b --ca-cert-hash sha256:0 --topology-manager-policy {policy}");
+            <crate::args::Cli as clap::Parser>::try_parse_from(words.split(' ')).map_err(|error| error.to_string())
+        };
+        assert!(join("none").is_ok());
+        for policy in ["best-effort", "restricted", "single-numa-node"] {
+            assert!(join(policy).unwrap_err().contains("topology manager policies are not supported"), "{policy}");
+        }
     }
 }

@@ -88,8 +88,10 @@ impl KubeletConfig {
             "shutdownGracePeriodCriticalPods": format!("{}s", self.shutdown.critical_pods_seconds),
             "cpuManagerPolicy": self.pinning.cpu_policy, "reservedSystemCPUs": self.pinning.reserved_cpus.to_string(),
             "memoryManagerPolicy": if self.pinning.memory_policy == Policy::Static { "Static" } else { "None" },
+            "topologyManagerPolicy": "none", "cpuCFSQuotaPeriod": "100ms", "crashLoopBackOff": {"maxContainerRestartPeriod": "5m0s"},
+            "imageMaximumGCAge": "0s", "enableSystemLogQuery": false,
         });
-        add_fields(&mut config, [more, self.containers.kubelet_configuration()]);
+        add_fields(&mut config, [more, self.containers.kubelet_configuration(), crate::traces::kubelet_configuration()]);
         config
     }
 

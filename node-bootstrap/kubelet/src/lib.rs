@@ -32,6 +32,7 @@ pub mod server;
 pub mod shutdown;
 pub mod socket;
 pub mod spec;
+pub mod traces;
 pub mod volumes;
 
 mod kubelet;

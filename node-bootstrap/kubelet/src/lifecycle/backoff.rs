@@ -33,6 +33,11 @@ impl Backoff {
             Some(backoff) => Self { delay: wheelhouse_base::Backoff { first: FIRST, max: MAX }.after(backoff.delay), last: now },
         }
     }
+
+    /// Shortens the delay to the node's `maxContainerRestartPeriod`, if it has one.
+    pub fn at_most(self, max: Option<Duration>) -> Self {
+        Self { delay: self.delay.min(max.unwrap_or(MAX)), ..self }
+    }
 }
 
 #[cfg(test)]
@@ -57,5 +62,18 @@ mod tests {
         assert_eq!(waited, [0, 10, 20, 40, 80, 160, 300, 300]);
         let failed = now.plus(Duration::from_secs(601));
         assert_eq!(Backoff::remaining(backoff.as_ref(), failed, failed), None, "it ran well for long enough");
+    }
+
+    #[test]
+    fn a_configured_maximum_also_shortens_the_first_delay() {
+        let now = Timestamp::from_secs(1000);
+        for (max, expected) in [(3, [3, 3, 3]), (25, [10, 20, 25])] {
+            let mut backoff = None;
+            let delays = [(); 3].map(|()| {
+                let next = Backoff::next(backoff.as_ref(), now, now).at_most(Some(Duration::from_secs(max)));
+                backoff.insert(next).delay.as_secs()
+            });
+            assert_eq!(delays, expected);
+        }
     }
 }

@@ -12,7 +12,7 @@ use crate::cri::Image;
 const HIGH: u64 = 85;
 const LOW: u64 = 80;
 /// `--minimum-image-ttl-duration`: an image that was just pulled is about to be used.
-const LEAST_AGE: Duration = Duration::from_secs(120);
+pub const LEAST_AGE: Duration = Duration::from_secs(120);
 
 /// When images were seen and used.
 #[derive(Clone, Debug, Default)]
@@ -36,6 +36,12 @@ impl Known {
         }
     }
 
+    /// Images that have been unused for longer than `max_age`, counted from when this agent first saw them at the earliest.
+    pub fn expired(&self, images: &[Image], used: &BTreeSet<String>, max_age: Duration, now: Timestamp) -> Vec<String> {
+        let is_old = |image: &Image| self.0.get(&image.id).is_some_and(|times| now.since(times.last_used.max(times.first_seen)) > max_age);
+        images.iter().filter(|image| is_removable(image, used) && is_old(image)).map(|image| image.id.clone()).collect()
+    }
+
     /// Images to remove, least recently used first, until the disk is below the low threshold. If `pressed`, all unused images, however
     /// young: the alternative is to evict pods.
     pub fn surplus(&self, images: &[Image], used: &BTreeSet<String>, disk: Space, pressed: bool, now: Timestamp) -> Vec<String> {
@@ -46,7 +52,7 @@ impl Known {
         let mut to_free = if pressed { u64::MAX } else { taken.saturating_sub(disk.size / 100 * LOW) };
         let mut unused: Vec<(&Image, &Times)> = images
             .iter()
-            .filter(|image| !used.contains(&image.id) && !image.pinned && !is_pause(image))
+            .filter(|image| is_removable(image, used))
             .filter_map(|image| self.0.get(&image.id).map(|times| (image, times)))
             .filter(|(_, times)| pressed || now.since(times.first_seen) >= LEAST_AGE)
             .collect();
@@ -61,6 +67,10 @@ impl Known {
         }
         surplus
     }
+}
+
+fn is_removable(image: &Image, used: &BTreeSet<String>) -> bool {
+    !used.contains(&image.id) && !image.pinned && !is_pause(image)
 }
 
 /// Every sandbox needs it, and it cannot be pulled where there is no registry.
@@ -92,5 +102,18 @@ mod tests {
         assert_eq!(surplus(200, true, at), ["a", "b"], "all that nobody uses");
         assert!(surplus(100, false, Timestamp::from_secs(150)).is_empty(), "too young");
         assert_eq!(surplus(50, true, Timestamp::from_secs(150)), ["a", "b"], "age does not protect under pressure");
+    }
+
+    #[test]
+    fn an_image_expires_once_it_was_unused_for_the_maximum_age() {
+        let pinned = Image { pinned: true, ..image("pinned", "pinned:1") };
+        let images = [image("never", "a:1"), image("once", "b:1"), image("still", "c:1"), image("p", "x/pause:1"), pinned];
+        let mut known = Known::default();
+        known.note(&images, &BTreeSet::new(), Timestamp::from_secs(1000));
+        known.note(&images, &["once".to_owned()].into(), Timestamp::from_secs(1200));
+        let expired = |now| known.expired(&images, &["still".to_owned()].into(), Duration::from_secs(300), Timestamp::from_secs(now));
+        assert!(expired(1300).is_empty());
+        assert_eq!(expired(1301), ["never"]);
+        assert_eq!(expired(1501), ["never", "once"]);
     }
 }

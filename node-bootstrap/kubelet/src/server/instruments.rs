@@ -177,13 +177,14 @@ impl Service<http::Request<Body>> for MeasuredChannel {
         self.channel.poll_ready(context)
     }
 
-    fn call(&mut self, request: http::Request<Body>) -> Self::Future {
+    fn call(&mut self, mut request: http::Request<Body>) -> Self::Future {
         let labels = [("operation_type", operation(request.uri().path()))];
         let metrics = &self.instruments.metrics;
         metrics.counter("kubelet_runtime_operations_total", "Calls of the container runtime.", &labels).increment();
         let errors = metrics.counter("kubelet_runtime_operations_errors_total", "Failed calls of the container runtime.", &labels);
         let timer = self.instruments.timer("kubelet_runtime_operations_duration_seconds", "Time of a call of the container runtime.", &labels);
-        let call = self.channel.call(request);
+        let span = crate::traces::of_call(&mut request);
+        let call = tracing::Instrument::instrument(self.channel.call(request), span);
         Box::pin(async move {
             let response = call.await;
             drop(timer);

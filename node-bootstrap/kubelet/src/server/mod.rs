@@ -14,6 +14,8 @@ mod container_logs;
 mod gate;
 mod health;
 pub mod instruments;
+mod journal;
+mod log_query;
 mod node_logs;
 mod pages;
 mod query;
@@ -35,6 +37,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use serde_json::{Value, json};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
+use tracing::Instrument;
 use wheelhouse_access::authn::x509::Verified;
 use wheelhouse_base::{Clock, Timestamp};
 use wheelhouse_client::Client;
@@ -128,6 +131,11 @@ impl Server {
         stop.or(health::serve(self.0)).await;
     }
 
+    /// Whether `/healthz` succeeds.
+    pub fn is_healthy(&self) -> bool {
+        self.0.health().status().is_success()
+    }
+
     /// Replaces the CAs (PEM) whose client certificates new connections may use.
     pub fn trust(&self, authorities: &str) {
         self.0.gate.trust(authorities);
@@ -212,7 +220,10 @@ impl State {
                 .increment();
         }
         match route {
-            Ok(route) => self.serve(route, request).await,
+            Ok(route) => {
+                let span = crate::traces::of_request(&request);
+                self.serve(route, request).instrument(span).await
+            }
             Err(Lost::NotFound) => answer::text(StatusCode::NOT_FOUND, "404 page not found\n"),
             Err(Lost::MethodNotAllowed) => answer::text(StatusCode::METHOD_NOT_ALLOWED, "405: Method Not Allowed"),
             Err(Lost::Missing(what)) => answer::message(StatusCode::BAD_REQUEST, what),

@@ -1,36 +1,49 @@
-//! `/logs/`: the files of the node's log directory.
+//! `/logs/`: the files of the node's log directory, and queries for the logs of its services.
 
 use std::fs::File;
 use std::io;
 use std::path::Path;
 
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use http::header::CONTENT_TYPE;
 use http::{HeaderValue, StatusCode};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use rustix::fs::{Mode, OFlags, ResolveFlags};
-use tokio::io::AsyncReadExt;
+use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::sync::mpsc;
 
-use super::State;
 use super::answer::{self, Answer};
+use super::log_query::{self, LogQuery};
 use super::query::Query;
+use super::{State, journal};
 
 const CHUNK: usize = 64 << 10;
 /// Encoding everything else makes a file name safe both in a URL and in HTML.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
-enum Entry {
+/// Takes the chunks of a response.
+pub(super) type Sink = mpsc::Sender<io::Result<Bytes>>;
+
+pub(super) enum Entry {
     File(File),
     Listing(String),
 }
 
 pub(super) fn serve(state: &State, path: &str, query: &Query) -> Answer {
-    if query.text("query").is_some() {
-        return answer::text(StatusCode::NOT_IMPLEMENTED, "log queries are not supported; request a file below /logs/\n");
+    let is_enabled = state.config.containers.enable_system_log_query;
+    if !is_enabled && query.text("query").is_some() {
+        let message = "log queries are off; join the node with --enable-system-log-query, or request a file below /logs/\n";
+        return answer::text(StatusCode::NOT_IMPLEMENTED, message);
     }
-    match open(state.config.log_root(), &percent_decode_str(path).decode_utf8_lossy()) {
-        Ok(Entry::File(file)) => stream(state, file.into()),
+    let root = state.config.log_root();
+    let path = match if is_enabled { log_query::parse(query) } else { Ok(LogQuery::None) } {
+        Ok(LogQuery::None) => percent_decode_str(path).decode_utf8_lossy().into_owned(),
+        Ok(LogQuery::File(path)) => path,
+        Ok(LogQuery::Services(services, options)) => return stream(state, |sink| journal::send(root.to_owned(), services, options, sink)),
+        Err((status, message)) => return answer::text(status, message + "\n"),
+    };
+    match open(root, &path) {
+        Ok(Entry::File(file)) => stream(state, |sink| async move { copy(tokio::fs::File::from(file), &sink).await }),
         Ok(Entry::Listing(page)) => {
             let mut answer = answer::text(StatusCode::OK, page);
             answer.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("text/html; charset=utf-8"));
@@ -41,7 +54,7 @@ pub(super) fn serve(state: &State, path: &str, query: &Query) -> Answer {
 }
 
 /// Follows links only within `root`: pods that mount the log directory can create links in it.
-fn open(root: &Path, path: &str) -> io::Result<Entry> {
+pub(super) fn open(root: &Path, path: &str) -> io::Result<Entry> {
     let resolved = root.join(path).canonicalize()?;
     if !resolved.starts_with(root.canonicalize()?) {
         return Err(io::ErrorKind::NotFound.into());
@@ -64,18 +77,21 @@ fn open(root: &Path, path: &str) -> io::Result<Entry> {
     Ok(Entry::Listing(format!("<pre>\n{}</pre>\n", links.concat())))
 }
 
-fn stream(state: &State, mut file: tokio::fs::File) -> Answer {
-    let (sender, receiver) = mpsc::channel(1);
-    state.tasks.spawn("node log", async move {
-        loop {
-            let mut chunk = BytesMut::with_capacity(CHUNK);
-            let read = file.read_buf(&mut chunk).await;
-            if matches!(read, Ok(0)) || sender.send(read.map(|_| chunk.freeze())).await.is_err() {
-                return;
-            }
-        }
-    });
+fn stream<F: Future<Output = ()> + Send + 'static>(state: &State, send: impl FnOnce(Sink) -> F) -> Answer {
+    let (sink, receiver) = mpsc::channel(1);
+    state.tasks.spawn("node log", send(sink));
     answer::pieces(receiver)
+}
+
+/// Ends with the source, or when the client is gone.
+pub(super) async fn copy(mut source: impl AsyncRead + Unpin, sink: &Sink) {
+    loop {
+        let mut chunk = BytesMut::with_capacity(CHUNK);
+        let read = source.read_buf(&mut chunk).await;
+        if matches!(read, Ok(0)) || sink.send(read.map(|_| chunk.freeze())).await.is_err() {
+            return;
+        }
+    }
 }
 
 #[cfg(test)]

@@ -1,7 +1,10 @@
-//! Node-wide settings for containers.
+//! Node-wide settings for containers, images and logs.
+
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use wheelhouse_meta::duration::GoDuration;
 
 /// Stored in `node.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -15,6 +18,14 @@ pub struct ContainerSettings {
     /// Names, or prefixes that end in `*`.
     pub allowed_unsafe_sysctls: Vec<String>,
     pub system_reserved: Reserved,
+    /// The period in which CPU limits are enforced. Defaults to 100 ms.
+    pub cpu_cfs_quota_period: Option<Duration>,
+    /// The longest back-off before a container restarts (KEP-4603). Defaults to five minutes.
+    pub max_container_restart_period: Option<Duration>,
+    /// Removes images that were unused for this long, however empty the disk is (KEP-4210).
+    pub image_maximum_gc_age: Option<Duration>,
+    /// Serves `/logs/?query=` (KEP-2258).
+    pub enable_system_log_query: bool,
 }
 
 /// Who creates cgroups: the kubelet and the runtime themselves, or systemd on their behalf.
@@ -63,8 +74,26 @@ impl ContainerSettings {
         if self.system_reserved != Reserved::default() {
             fields["systemReserved"] = json!({"cpu": format!("{cpu_milli}m"), "memory": memory.to_string()});
         }
+        let text = |duration: Duration| GoDuration(i64::try_from(duration.as_nanos()).unwrap_or(i64::MAX)).to_string();
+        if let Some(period) = self.cpu_cfs_quota_period {
+            fields["cpuCFSQuotaPeriod"] = text(period).into();
+        }
+        if let Some(period) = self.max_container_restart_period {
+            fields["crashLoopBackOff"] = json!({"maxContainerRestartPeriod": text(period)});
+        }
+        if let Some(age) = self.image_maximum_gc_age {
+            fields["imageMaximumGCAge"] = text(age).into();
+        }
+        if self.enable_system_log_query {
+            fields["enableSystemLogQuery"] = true.into();
+        }
         fields
     }
+}
+
+/// Parses a duration of zero or more in Go's notation, such as `1h30m`.
+pub fn parse_duration(text: &str) -> Option<Duration> {
+    u64::try_from(GoDuration::parse(text).ok()?.0).ok().map(Duration::from_nanos)
 }
 
 impl std::str::FromStr for Reserved {
@@ -99,5 +128,11 @@ mod tests {
         {
             assert!(list.parse::<Reserved>().unwrap_err().contains(cause), "{list}");
         }
+    }
+
+    #[test]
+    fn settings_of_an_older_agent_load_with_the_defaults() {
+        let settings: ContainerSettings = serde_json::from_str(r#"{"cgroupDriver": "systemd", "allowedUnsafeSysctls": []}"#).unwrap();
+        assert_eq!(settings, ContainerSettings { cgroup_driver: CgroupDriver::Systemd, ..ContainerSettings::default() });
     }
 }
