@@ -53,7 +53,7 @@ pub(super) fn of(pod: &Pod, spec: &PodSpec, status: &PodStatus, runtime: &PodRun
 pub(super) fn of_resize(
     pod: &Pod,
     pending: Option<&(String, String)>,
-    resizing: &[String],
+    is_resizing: bool,
     failed: Option<&Failed>,
     now: Timestamp,
 ) -> Vec<PodCondition> {
@@ -62,7 +62,7 @@ pub(super) fn of_resize(
     if let Some((reason, message)) = pending {
         found.push(Wanted { kind: "PodResizePending", holds: true, reason: reason.clone(), message: message.clone() });
     }
-    if !resizing.is_empty() {
+    if is_resizing {
         let (reason, message) = failed.map(|failed| ("Error".to_owned(), failed.message.clone())).unwrap_or_default();
         found.push(Wanted { kind: "PodResizeInProgress", holds: true, reason, message });
     }

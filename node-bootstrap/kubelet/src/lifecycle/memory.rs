@@ -8,7 +8,7 @@ use wheelhouse_base::Timestamp;
 
 use super::backoff::Backoff;
 use super::{Action, grace_of};
-use crate::spec::resources::Applied;
+use crate::spec::resources::{Applied, PodLimits};
 
 /// After a failure that is not a pull's: upstream's `backOffPeriod`.
 const RETRY: Duration = Duration::from_secs(10);
@@ -119,6 +119,10 @@ pub struct Memory {
     pub stopped_sandboxes: BTreeSet<String>,
     /// Resources that containers were given while they run, by id.
     resized: BTreeMap<String, Applied>,
+    /// The limits that the pod's cgroup has.
+    pub pod_limits: Option<PodLimits>,
+    /// The node's `maxContainerRestartPeriod`.
+    pub max_restart_delay: Option<Duration>,
     /// Why this process stopped a container, by id.
     pub stop_reasons: BTreeMap<String, Why>,
 }
@@ -168,7 +172,7 @@ impl Memory {
             _ => now,
         };
         if let (Action::StartContainer { name, .. }, Some(failed_at)) = (action, failed_at) {
-            let next = Backoff::next(self.backoffs.get(name), failed_at, now);
+            let next = Backoff::next(self.backoffs.get(name), failed_at, now).at_most(self.max_restart_delay);
             self.backoffs.insert(name.clone(), next);
         }
         self.under_way.insert(Self::operation(action), until);
@@ -184,7 +188,8 @@ impl Memory {
                 match action {
                     Action::Prepare => (self.prepared, self.cleaned) = (true, false),
                     Action::CleanUp => (self.prepared, self.cleaned) = (false, true),
-                    Action::Resize { containers } => {
+                    Action::Resize { containers, pod } => {
+                        self.pod_limits = Some(*pod);
                         self.resized.extend(containers.iter().map(|resized| (resized.id.clone(), resized.to.clone())));
                     }
                     Action::StopSandbox { id } => drop(self.stopped_sandboxes.insert(id.clone())),

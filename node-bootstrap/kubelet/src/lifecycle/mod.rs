@@ -35,6 +35,7 @@ pub use containers::{Role, all_containers, find, is_sidecar};
 pub use memory::{Ending, Failed, Memory, Operation, Outcome, ProbeFacts, Why};
 
 use crate::observed::{Container, PodRuntime, State};
+use crate::spec::resources::{PodLimits, pod_limits};
 pub use resize::Resized;
 
 /// Upstream's default, for pods that an old API server left without one.
@@ -64,6 +65,7 @@ pub enum Action {
     /// New resources for running containers, and for the pod as a whole.
     Resize {
         containers: Vec<Resized>,
+        pod: PodLimits,
     },
     /// A container that ended and that nobody will look at again.
     RemoveContainer {
@@ -161,8 +163,12 @@ impl Step<'_> {
             self.actions.extend(survivors);
             return Stage::Alive;
         }
-        self.start_containers(&sandbox);
-        self.resize();
+        let changes = resize::changes(self.pod, self.spec, self.runtime, self.memory);
+        // A container with higher limits does not fit into the pod's cgroup until that has grown.
+        if !changes.pod || self.memory.failure(&Operation::Resize).is_some() {
+            self.start_containers(&sandbox);
+        }
+        self.resize(changes);
         Stage::Alive
     }
 
@@ -208,13 +214,13 @@ impl Step<'_> {
         }
     }
 
-    fn resize(&mut self) {
-        let resize::Changes { in_place, restarts } = resize::changes(self.spec, self.runtime, self.memory);
+    fn resize(&mut self, changes: resize::Changes) {
+        let resize::Changes { in_place, restarts, pod } = changes;
         for container in self.runtime.containers.iter().filter(|container| restarts.contains(&container.id)) {
             self.actions.push(stop(container, spec_grace(self.spec), Why::Resized));
         }
-        if !in_place.is_empty() {
-            self.retry(Action::Resize { containers: in_place }, self.memory.failure(&Operation::Resize));
+        if !in_place.is_empty() || (pod && restarts.is_empty()) {
+            self.retry(Action::Resize { containers: in_place, pod: pod_limits(self.pod) }, self.memory.failure(&Operation::Resize));
         }
     }
 

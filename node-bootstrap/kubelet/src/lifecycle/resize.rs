@@ -9,12 +9,12 @@
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::api::core::v1::{Container, PodSpec, ResourceRequirements};
+use k8s_openapi::api::core::v1::{Container, Pod, PodSpec, ResourceRequirements};
 
 use super::containers::{Role, all_containers};
-use super::memory::Memory;
+use super::memory::{Memory, Operation};
 use crate::observed::PodRuntime;
-use crate::spec::resources::Applied;
+use crate::spec::resources::{Applied, pod_limits};
 
 /// A running container whose resources are not what they should be.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,20 +29,25 @@ pub struct Resized {
 pub(super) struct Changes {
     pub(super) in_place: Vec<Resized>,
     pub(super) restarts: Vec<String>,
+    /// Whether the pod's own cgroup has other limits than it should.
+    pub(super) pod: bool,
 }
 
-pub(super) fn changes(spec: &PodSpec, runtime: &PodRuntime, memory: &Memory) -> Changes {
-    let mut changes = Changes::default();
+pub(super) fn changes(pod: &Pod, spec: &PodSpec, runtime: &PodRuntime, memory: &Memory) -> Changes {
+    // A resize that failed may have changed the cgroup, also if the spec has been reverted since.
+    let is_outdated = memory.pod_limits.is_some_and(|has| has != pod_limits(pod)) || memory.failure(&Operation::Resize).is_some();
+    let mut changes = Changes { pod: is_outdated && runtime.ready_sandbox().is_some(), ..Changes::default() };
     for (container, role) in all_containers(spec) {
         let resizable = role != Role::Ephemeral;
         let Some(running) = runtime.latest(&container.name).filter(|running| resizable && running.is_running()) else { continue };
         // One that was made before this was written on containers has what its spec says.
         let Some(has) = memory.applied(&running.id).or_else(|| running.applied.clone()) else { continue };
-        let to = Applied::of(&container);
+        let to = Applied::in_pod(Some(spec), &container);
         if has == to {
             continue;
         }
-        if needs_restart(&container, &has, &to) {
+        // Older agents did not pass the pod's limits on to containers, and an upgrade must not restart them.
+        if has != Applied::of(&container) && needs_restart(&container, &has, &to) {
             changes.restarts.push(running.id.clone());
         } else {
             changes.in_place.push(Resized { id: running.id.clone(), name: container.name.clone(), to });
@@ -63,13 +68,18 @@ fn needs_restart(container: &Container, has: &Applied, to: &Applied) -> bool {
 /// The resources of a pod's containers, by name: what the node gave them.
 pub type Allocated = BTreeMap<String, ResourceRequirements>;
 
+/// The key of `spec.resources` in [`Allocated`]. No container has this name.
+pub const POD: &str = "";
+
 pub fn allocated(spec: &PodSpec) -> Allocated {
     let containers = spec.containers.iter().chain(spec.init_containers.iter().flatten());
-    containers.map(|container| (container.name.clone(), container.resources.clone().unwrap_or_default())).collect()
+    let own = spec.resources.clone().map(|resources| (POD.to_owned(), resources));
+    containers.map(|container| (container.name.clone(), container.resources.clone().unwrap_or_default())).chain(own).collect()
 }
 
 /// Puts what the node gave into a spec that asks for something else.
 pub fn give(spec: &mut PodSpec, allocated: &Allocated) {
+    spec.resources = allocated.get(POD).cloned();
     for container in spec.containers.iter_mut().chain(spec.init_containers.iter_mut().flatten()) {
         if let Some(given) = allocated.get(&container.name) {
             container.resources = Some(given.clone());

@@ -69,7 +69,11 @@ pub fn of(pod: &Pod, runtime: &PodRuntime, memory: &Memory, around: &Surrounding
         _ => runtime.sandboxes.first().iter().flat_map(|sandbox| &sandbox.ips).map(ToString::to_string).collect(),
     };
     let host: Vec<HostIP> = around.host_ips.iter().map(|ip| HostIP { ip: ip.to_string() }).collect();
+    let changes = super::resize::changes(pod, spec, runtime, memory);
+    let is_resizing = changes != super::resize::Changes::default();
     let mut status = PodStatus {
+        resources: if changes.pod { old.resources.clone() } else { spec.resources.clone() },
+        allocated_resources: spec.resources.as_ref().map(|_| crate::node::admit::requests(spec)),
         observed_generation: pod.metadata.generation,
         qos_class: Some(wheelhouse_kinds::core::pod::qos::qos_class(spec).to_owned()),
         start_time: old.start_time.clone().or_else(|| Some(api_time(memory.first_seen))),
@@ -86,7 +90,7 @@ pub fn of(pod: &Pod, runtime: &PodRuntime, memory: &Memory, around: &Surrounding
         ..PodStatus::default()
     };
     let mut conditions = conditions::of(pod, spec, &status, runtime, around.now);
-    conditions.extend(conditions::of_resize(pod, around.resize_pending, &view.resizing(), memory.failure(&Operation::Resize), around.now));
+    conditions.extend(conditions::of_resize(pod, around.resize_pending, is_resizing, memory.failure(&Operation::Resize), around.now));
     if let Some(Ending { why: Why::NodePressure(message) | Why::NodeShutdown(message), since, .. }) = &memory.ending {
         let disruption = conditions::disruption(pod, message, *since);
         conditions.retain(|condition| condition.type_ != disruption.type_);
@@ -116,7 +120,7 @@ impl View<'_> {
 
     /// Ids of running containers that have other resources than they were given.
     fn resizing(&self) -> Vec<String> {
-        let changes = super::resize::changes(self.spec, self.runtime, self.memory);
+        let changes = super::resize::changes(self.pod, self.spec, self.runtime, self.memory);
         changes.in_place.into_iter().map(|resized| resized.id).chain(changes.restarts).collect()
     }
 

@@ -87,7 +87,7 @@ impl World {
                     image: "i".into(),
                     image_id: "sha256:1".into(),
                     hash: crate::spec::container::hash(&wanted),
-                    applied: Some(crate::spec::resources::Applied::of(&wanted)),
+                    applied: Some(crate::spec::resources::Applied::in_pod(self.pod.spec.as_ref(), &wanted)),
                 });
             }
             Action::StopContainer { id, .. } => self.exit_id(id, 137),
@@ -149,7 +149,7 @@ fn short(action: &Action) -> String {
         Action::StopContainer { id, grace, .. } => format!("stop {id} {}s", grace.as_secs()),
         Action::RemoveContainer { id } | Action::RemoveSandbox { id } => format!("remove {id}"),
         Action::StopSandbox { id } => format!("stop {id}"),
-        Action::Resize { containers } => {
+        Action::Resize { containers, .. } => {
             let each = containers.iter().map(|resized| format!("{}: {}", resized.id, resized.to.text()));
             format!("resize {}", each.collect::<Vec<_>>().join(", "))
         }
@@ -637,4 +637,43 @@ fn a_running_init_container_is_resized_in_place() {
     world.pod = with_cpu("200m");
     let actions = world.settle();
     assert!(actions.len() == 1 && actions[0].starts_with("resize init0: "), "{actions:?}");
+}
+
+/// A running pod whose cgroup has the limits of its spec.
+fn running(pod: Pod) -> World {
+    let mut world = World::new(pod);
+    world.memory.pod_limits = Some(pod_limits(&world.pod));
+    world.settle();
+    world
+}
+
+fn with_resources(shared: Value, own: Value, policy: &str) -> Pod {
+    let container = json!({"name": "a", "image": "i", "resources": own, "resizePolicy": [{"resourceName": "cpu", "restartPolicy": policy}]});
+    pod(json!({"restartPolicy": "Always", "resources": shared, "containers": [container]}))
+}
+
+#[test]
+fn a_pod_level_resize_changes_the_pod_and_the_containers_that_inherit_its_limit() {
+    let cpu = |amount: &str| json!({"limits": {"cpu": amount}});
+    for (own, expected) in [(json!({}), "resize a0: 2048 200000 0"), (cpu("500m"), "resize ")] {
+        let mut world = running(with_resources(cpu("1"), own.clone(), "NotRequired"));
+        world.pod = with_resources(cpu("2"), own, "NotRequired");
+        assert_eq!(world.settle(), [expected]);
+        assert_eq!(world.memory.pod_limits.unwrap().quota, Some(200_000));
+    }
+}
+
+#[test]
+fn the_pod_is_resized_between_the_stop_and_the_start_of_a_container_that_restarts_for_it() {
+    let cpu = |amount: &str| with_resources(Value::Null, json!({"limits": {"cpu": amount}}), "RestartContainer");
+    let mut world = running(cpu("1"));
+    world.pod = cpu("2");
+    assert_eq!(world.settle(), ["stop a0 30s", "resize ", "start a 1"]);
+}
+
+#[test]
+fn a_container_of_an_older_agent_gets_the_pods_limit_without_a_restart() {
+    let mut world = running(with_resources(json!({"limits": {"cpu": "1"}}), json!({}), "RestartContainer"));
+    world.runtime.containers[0].applied = crate::spec::resources::Applied::parse("2 0 0");
+    assert_eq!(world.settle(), ["resize a0: 1024 100000 0"]);
 }

@@ -4,6 +4,7 @@ pub mod admit;
 pub mod csi;
 pub mod derived;
 pub mod eviction;
+pub mod features;
 pub mod garbage;
 pub mod heartbeat;
 pub mod housekeeping;

@@ -129,6 +129,7 @@ pub fn status(facts: &Facts<'_>, old: Option<&NodeStatus>) -> NodeStatus {
         images: Some(images(facts.images)),
         runtime_handlers: (!runtime.handlers.is_empty()).then(|| handlers(&runtime.handlers)),
         features: Some(NodeFeatures { supplemental_groups_policy: Some(runtime.supplemental_groups_policy) }),
+        declared_features: Some(super::features::DECLARED.map(str::to_owned).into()),
         ..NodeStatus::default()
     }
 }

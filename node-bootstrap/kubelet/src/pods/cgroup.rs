@@ -9,7 +9,7 @@ use k8s_openapi::api::core::v1::Pod;
 use super::slices;
 use crate::node::admit;
 use crate::node::object::MEMORY_RESERVE;
-use crate::spec::resources::{MIN_SHARES, PodLimits, pod_limits, shares, weight};
+use crate::spec::resources::{MIN_SHARES, PodLimits, period, pod_limits, quota_per_period, shares, weight};
 use crate::spec::settings::CgroupDriver;
 use crate::spec::{NodeFacts, cgroups};
 
@@ -52,6 +52,15 @@ pub async fn create(pod: &Pod, node: &NodeFacts) -> io::Result<()> {
     limit_huge_pages(&path, pod, node)
 }
 
+/// Fails if the pod uses more memory than its limit: the kernel would kill a container to make it fit.
+pub fn check_usage(pod: &Pod, node: &NodeFacts) -> Result<(), String> {
+    let used = super::usage::read(&cgroups::pod(pod, node), node.cgroup_v2).map_or(0, |usage| usage.memory);
+    match pod_limits(pod).memory.filter(|limit| limit.unsigned_abs() < used) {
+        Some(limit) => Err(format!("attempting to set the memory limit of the pod ({limit}) below its current usage ({used})")),
+        None => Ok(()),
+    }
+}
+
 /// Lifts the limits of the pod's cgroup; [`create`] sets them again.
 pub async fn loosen(pod: &Pod, node: &NodeFacts) -> io::Result<()> {
     apply(&cgroups::pod(pod, node), PodLimits { quota: None, memory: None, ..pod_limits(pod) }, node).await
@@ -80,27 +89,39 @@ pub async fn apply_to_parents(burstable_shares: i64, node: &NodeFacts) -> io::Re
 async fn apply(path: &str, limits: PodLimits, node: &NodeFacts) -> io::Result<()> {
     if node.cgroup_driver() == CgroupDriver::Systemd {
         slices::keep_during_shutdown(&cgroups::root(node))?;
-        return slices::apply(path, limits).await;
+        return slices::apply(path, limits, node.settings.cpu_cfs_quota_period).await;
     }
+    let quota = limits.quota.map(|quota| quota_per_period(quota, node));
     let or = |limit: Option<i64>, unlimited: &str| limit.map_or_else(|| unlimited.to_owned(), |limit| limit.to_string());
     if node.cgroup_v2 {
         let folder = folder("", path);
         delegate(path, CONTROLLERS)?;
         fs::create_dir_all(&folder)?;
         fs::write(folder.join("cpu.weight"), weight(limits.shares).to_string())?;
-        write_limit(&folder.join("cpu.max"), limits.quota, &format!("{} 100000", or(limits.quota, "max")))?;
+        write_limit(&folder.join("cpu.max"), quota, &format!("{} {}", or(quota, "max"), period(node)))?;
         return fs::write(folder.join("memory.max"), or(limits.memory, "max"));
     }
     for folder in v1_folders(path) {
         fs::create_dir_all(folder)?;
     }
     fs::write(folder("cpu", path).join("cpu.shares"), limits.shares.to_string())?;
-    write_limit(&folder("cpu", path).join("cpu.cfs_quota_us"), limits.quota, &or(limits.quota, "-1"))?;
+    set_v1_period(&folder("cpu", path), period(node))?;
+    write_limit(&folder("cpu", path).join("cpu.cfs_quota_us"), quota, &or(quota, "-1"))?;
     if node.swap_capacity > 0 {
         // The closest that cgroup v1 has to NoSwap for containers without a limit. They inherit it.
         fs::write(folder("memory", path).join("memory.swappiness"), "0")?;
     }
     fs::write(folder("memory", path).join("memory.limit_in_bytes"), or(limits.memory, "-1"))
+}
+
+/// Lifts the quota before a change, because the kernel refuses a period that leaves a cgroup less CPU than its children have.
+fn set_v1_period(folder: &Path, period: i64) -> io::Result<()> {
+    let file = folder.join("cpu.cfs_period_us");
+    if fs::read_to_string(&file).is_ok_and(|current| current.trim() != period.to_string()) {
+        fs::write(folder.join("cpu.cfs_quota_us"), "-1")?;
+        fs::write(file, period.to_string())?;
+    }
+    Ok(())
 }
 
 /// A kernel without the file can still run pods without the limit.

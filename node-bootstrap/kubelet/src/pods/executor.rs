@@ -36,7 +36,7 @@ use crate::spec::user_namespace::{self, IdRange};
 use crate::spec::{NodeFacts, References, cgroups, container, labels, meta, resources, sandbox};
 use crate::volumes::claims::Claimed;
 use crate::volumes::payload::{Inputs, Tokens};
-use crate::volumes::{Volumes, image_place, mounts, remove_orphan, sub_path, tear_down};
+use crate::volumes::{Volumes, claim_record, image_place, mounts, remove_orphan, sub_path, tear_down};
 
 /// A container gets this long after SIGTERM even if its hook used the grace period up; upstream's minimum.
 const LEAST_GRACE: Duration = Duration::from_secs(2);
@@ -158,7 +158,7 @@ impl Executor {
             Action::CreateSandbox { attempt } => self.create_sandbox(pod, *attempt).await,
             Action::StartContainer { name, attempt, sandbox_id } => self.start(pod, runtime, name, *attempt, sandbox_id).await,
             Action::StopContainer { id, name, grace, why } => self.stop(pod, runtime, (id, name), *grace, why).await,
-            Action::Resize { containers } => self.resize(pod, containers).await,
+            Action::Resize { containers, .. } => self.resize(pod, containers).await,
             Action::RemoveContainer { id } => self.remove_container(pod, runtime, id).await,
             Action::StopSandbox { id } => self.runtime.stop_sandbox(id).await.map_err(|error| refusal("FailedKillPod")(text(error))),
             Action::RemoveSandbox { id } => self.runtime.remove_sandbox(id).await.map_err(|error| refusal("")(text(error))),
@@ -212,18 +212,35 @@ impl Executor {
         }
         let facts = self.facts.load_full();
         let timer = self.runtime.instruments.cgroup("create");
-        cgroup::create(pod, &facts).await.map_err(|error| {
+        let is_running = runtime.ready_sandbox().is_some();
+        // A running pod has its cgroup. Limits that it cannot take yet are those of a resize, which is retried by itself.
+        let created = if is_running && cgroup::check_usage(pod, &facts).is_err() { Ok(()) } else { cgroup::create(pod, &facts).await };
+        if let Some(error) = created.err().filter(|_| !is_running) {
             let cause = cgroup::problem().unwrap_or_else(|| error.to_string());
-            refusal("FailedCreatePodContainer")(format!("unable to ensure pod container exists: {cause}"))
-        })?;
+            return Err(refusal("FailedCreatePodContainer")(format!("unable to ensure pod container exists: {cause}")));
+        }
         drop(timer);
         let (references, tokens) = self.pod_references(pod).await.map_err(&failed)?;
         self.managers.prepare(pod).await.map_err(|refused| Refusal { reason: refused.reason, message: refused.message })?;
-        let claimed = self.references.claimed(pod).await.map_err(&failed)?;
+        let claimed = self.claimed(pod, is_running).await.map_err(&failed)?;
         self.managers.mount(pod, &claimed).await.map_err(&failed)?;
         // After a restart of the agent the pod may be running, and fsGroup must not be applied to its files again.
-        let ips = if runtime.ready_sandbox().is_some() { pod_ips(runtime, &facts, pod) } else { Vec::new() };
+        let ips = if is_running { pod_ips(runtime, &facts, pod) } else { Vec::new() };
         self.volumes(pod, &ips, &references, &tokens, &claimed).await.map(drop).map_err(failed)
+    }
+
+    /// The pod's PersistentVolumes. A running pod keeps those that it started with, whatever became of their claims.
+    async fn claimed(&self, pod: &Pod, is_running: bool) -> Result<Claimed, String> {
+        let folder = self.folder(pod);
+        if is_running && let Some(claimed) = claim_record::read(&folder) {
+            self.references.keep_claimed(pod, &claimed);
+            return Ok(claimed);
+        }
+        let claimed = self.references.claimed(pod).await?;
+        if let Err(error) = claim_record::write(&folder, &claimed) {
+            tracing::warn!(pod = crate::spec::full_name(pod), %error, "failed to record the volumes of a pod");
+        }
+        Ok(claimed)
     }
 
     async fn pod_references(&self, pod: &Pod) -> Result<(References, Tokens), String> {
@@ -479,6 +496,7 @@ impl Executor {
     async fn resize(&self, pod: &Pod, containers: &[Resized]) -> Result<(), Refusal> {
         let failed = refusal("ResizeError");
         let facts = self.facts.load_full();
+        cgroup::check_usage(pod, &facts).map_err(&failed)?;
         cgroup::loosen(pod, &facts).await.map_err(|error| failed(error.to_string()))?;
         let mut result = Ok(());
         for Resized { id, name, to } in containers {

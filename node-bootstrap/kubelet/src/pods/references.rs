@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolume, PersistentVolumeClaim, Pod, Secret};
+use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolume, PersistentVolumeClaim, Pod, Secret, ServiceAccount};
 use k8s_openapi::api::node::v1::RuntimeClass;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -16,18 +16,19 @@ use wheelhouse_client::{Client, ClientError};
 use super::remembered::{Place, Remembered};
 use crate::spec::{References, meta};
 use crate::volumes::claims::{self, Claimed};
-use crate::volumes::payload::{TokenWish, token_wishes};
+use crate::volumes::payload::{TOKEN_SECONDS, TokenWish, token_wishes};
 
 /// Upstream renews a token after a day at the latest.
 const TOKEN_KEPT: Duration = Duration::from_secs(24 * 3600);
 
-type TokenKey = (String, TokenWish);
+/// The uid of the pod, that of its service account if the token must be for no other, and the wish.
+type TokenKey = (String, Option<String>, TokenWish);
 
 /// Reads for pods.
 pub(super) struct ReferenceReader {
     client: Client,
     objects: Remembered,
-    /// By pod uid and wish: the token and when it is to be renewed.
+    /// Each token and when it is to be renewed.
     tokens: Mutex<BTreeMap<TokenKey, (String, Timestamp)>>,
     /// By pod uid: the last result of `claimed`.
     claimed: Mutex<BTreeMap<String, Claimed>>,
@@ -77,10 +78,14 @@ impl ReferenceReader {
             claims::check(pod, volume, &claim, &found)?;
             claimed.insert(volume.name.clone(), found);
         }
+        self.keep_claimed(pod, &claimed);
+        Ok(claimed)
+    }
+
+    pub(super) fn keep_claimed(&self, pod: &Pod, claimed: &Claimed) {
         if !claimed.is_empty() {
             self.claimed.lock().insert(meta(&pod.metadata.uid).to_owned(), claimed.clone());
         }
-        Ok(claimed)
     }
 
     /// The PersistentVolumes that the pod was prepared with. They stay mounted even if a restore removes their claims.
@@ -107,33 +112,46 @@ impl ReferenceReader {
 
     /// The tokens of the pod's projected volumes, new ones where they are due.
     pub(super) async fn tokens(&self, pod: &Pod, now: Timestamp) -> BTreeMap<TokenWish, Result<String, ClientError>> {
-        let uid = meta(&pod.metadata.uid);
         let mut tokens = BTreeMap::new();
         for wish in token_wishes(pod) {
-            let key = (uid.to_owned(), wish.clone());
-            let known = self.tokens.lock().get(&key).cloned();
-            let token = match known {
-                Some((token, renew)) if renew > now => Ok(token),
-                known => match (self.request(pod, &wish).await, known) {
-                    (Ok(token), _) => {
-                        let life = Duration::from_secs(u64::try_from(wish.seconds).unwrap_or(0));
-                        self.tokens.lock().insert(key, (token.clone(), now.plus((life * 4 / 5).min(TOKEN_KEPT))));
-                        Ok(token)
-                    }
-                    (Err(error), Some((token, _))) if error.is_unavailable() => Ok(token),
-                    (Err(error), _) => Err(error),
-                },
-            };
+            let token = self.token(pod, None, &wish, now).await;
             tokens.insert(wish, token);
         }
         tokens
     }
 
-    async fn request(&self, pod: &Pod, wish: &TokenWish) -> Result<String, ClientError> {
+    /// A token for an image credential provider. The API refuses it if the pod's service account no longer has this uid.
+    pub(super) async fn pull_token(&self, pod: &Pod, account_uid: &str, audience: &str, now: Timestamp) -> Result<String, ClientError> {
+        self.token(pod, Some(account_uid), &TokenWish { audience: audience.to_owned(), seconds: TOKEN_SECONDS }, now).await
+    }
+
+    async fn token(&self, pod: &Pod, account_uid: Option<&str>, wish: &TokenWish, now: Timestamp) -> Result<String, ClientError> {
+        let key = (meta(&pod.metadata.uid).to_owned(), account_uid.map(str::to_owned), wish.clone());
+        let known = self.tokens.lock().get(&key).cloned();
+        match known {
+            Some((token, renew)) if renew > now => Ok(token),
+            known => match (self.request(pod, account_uid, wish).await, known) {
+                (Ok(token), _) => {
+                    let life = Duration::from_secs(u64::try_from(wish.seconds).unwrap_or(0));
+                    self.tokens.lock().insert(key, (token.clone(), now.plus((life * 4 / 5).min(TOKEN_KEPT))));
+                    Ok(token)
+                }
+                (Err(error), Some((token, _))) if error.is_unavailable() => Ok(token),
+                (Err(error), _) => Err(error),
+            },
+        }
+    }
+
+    pub(super) async fn service_account(&self, pod: &Pod, name: &str) -> Result<Option<ServiceAccount>, ClientError> {
+        self.objects.find(meta(&pod.metadata.uid), &Place::new("", "serviceaccounts", meta(&pod.metadata.namespace), name)).await
+    }
+
+    async fn request(&self, pod: &Pod, account_uid: Option<&str>, wish: &TokenWish) -> Result<String, ClientError> {
         let account = pod.spec.as_ref().and_then(|spec| spec.service_account_name.clone()).unwrap_or_else(|| "default".to_owned());
         let audiences = if wish.audience.is_empty() { json!([]) } else { json!([wish.audience]) };
         let bound = json!({"kind": "Pod", "apiVersion": "v1", "name": pod.metadata.name, "uid": pod.metadata.uid});
-        let body = json!({"kind": "TokenRequest", "apiVersion": "authentication.k8s.io/v1",
+        let metadata = account_uid.map_or_else(|| json!({}), |uid| json!({"uid": uid}));
+        let body = json!({"kind": "TokenRequest", "apiVersion": "authentication.k8s.io/v1", "metadata": metadata,
             "spec": {"audiences": audiences, "expirationSeconds": wish.seconds, "boundObjectRef": bound}});
         let accounts = self.client.api("", "v1", "serviceaccounts", meta(&pod.metadata.namespace));
         let answer: Value = accounts.post(&account, "token", &body).await?;
@@ -149,7 +167,7 @@ impl ReferenceReader {
     pub(super) fn forget(&self, uid: &str) {
         self.objects.forget(uid);
         self.claimed.lock().remove(uid);
-        self.tokens.lock().retain(|(pod, _), _| pod != uid);
+        self.tokens.lock().retain(|(pod, ..), _| pod != uid);
     }
 }
 

@@ -16,11 +16,14 @@ const PROPERTIES: &str = "/run/systemd/system.control";
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Starts the slice at `path` with its ancestors, and sets its limits.
-pub(super) async fn apply(path: &str, limits: PodLimits) -> io::Result<()> {
+pub(super) async fn apply(path: &str, limits: PodLimits, period: Option<Duration>) -> io::Result<()> {
     let unit = unit(path);
     systemctl(&["start", "--", unit]).await?;
     let [weight, quota, memory] = properties(limits);
-    systemctl(&["set-property", "--runtime", "--", unit, &weight, &quota, &memory]).await
+    let period = period.map(|period| format!("CPUQuotaPeriodSec={}us", period.as_micros()));
+    let mut arguments = vec!["set-property", "--runtime", "--", unit, &weight, &quota, &memory];
+    arguments.extend(period.as_deref());
+    systemctl(&arguments).await
 }
 
 /// Keeps systemd from stopping the slice at `root` and its descendants when a shutdown begins, before the agent has terminated the pods.

@@ -14,6 +14,7 @@ use k8s_openapi::api::core::v1::{Container, ContainerStatus, Pod, PodCondition, 
 use serde_json::{Value, json};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::{AbortHandle, JoinSet};
+use tracing::Instrument;
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::{ClientError, PatchKind};
 use wheelhouse_kinds::plan::{DeleteOptions, EventType};
@@ -27,6 +28,8 @@ use crate::node::admit;
 use crate::observed::{PodRuntime, State};
 use crate::probes::{self, Count, Kind, ProbeError, Target};
 use crate::spec::meta;
+use crate::spec::resources::pod_limits;
+use crate::traces;
 
 /// Between looks at a runtime that does not answer, and between writes that fail.
 const RETRY: Duration = Duration::from_secs(1);
@@ -119,6 +122,7 @@ impl Worker {
         let pod = Pod::clone(&desired.pod);
         let now = executor.clock.now();
         let mut memory = Memory::new(now);
+        memory.max_restart_delay = executor.config.containers.max_container_restart_period;
         // What ended before this process began stays ended.
         if matches!(wheelhouse_kinds::core::pod::state::phase(&pod), "Succeeded" | "Failed") {
             memory.ending = Some(Ending { since: now, why: Why::Completed, grace: None });
@@ -264,7 +268,13 @@ impl Worker {
         let had = match &self.allocated {
             Some(had) => had.clone(),
             // After a restart of the kubelet: the status says what was given.
-            None => given(&self.pod, &wanted),
+            None => {
+                let had = given(&self.pod, &wanted);
+                let mut before = self.pod.clone();
+                before.spec.iter_mut().for_each(|spec| resize::give(spec, &had));
+                self.memory.pod_limits = Some(pod_limits(&before));
+                had
+            }
         };
         if had != wanted {
             let uid = &self.pod.metadata.uid;
@@ -323,10 +333,13 @@ impl Worker {
                 _ => None,
             };
             self.memory.begin(action, failed_at, now);
+            if *action == Action::Prepare && self.runtime.ready_sandbox().is_none() {
+                self.memory.pod_limits = Some(pod_limits(&self.pod));
+            }
             let (executor, pod, runtime, action) = (Arc::clone(&self.executor), self.pod.clone(), self.runtime.clone(), action.clone());
             self.operations.spawn(async move {
                 let _timer = executor.runtime.instruments.pod_action(&action);
-                let outcome = executor.carry_out(&pod, &runtime, &action).await;
+                let outcome = executor.carry_out(&pod, &runtime, &action).instrument(traces::of_action(&pod, &action)).await;
                 (action, outcome)
             });
         }
@@ -525,6 +538,9 @@ fn is_starting(status: &PodStatus) -> bool {
 fn given(pod: &Pod, wanted: &Allocated) -> Allocated {
     let status = pod.status.as_ref();
     let known = |name: &str| {
+        if name == resize::POD {
+            return status?.resources.clone();
+        }
         let all = status.iter().flat_map(|s| s.container_statuses.iter().flatten().chain(s.init_container_statuses.iter().flatten()));
         all.into_iter().find(|status| status.name == name && status.allocated_resources.is_some()).and_then(|status| status.resources.clone())
     };

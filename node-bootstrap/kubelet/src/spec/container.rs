@@ -76,7 +76,7 @@ pub fn config(parts: &Parts<'_>) -> Result<ContainerConfig, ConfigError> {
         .into(),
         annotations: [
             own(labels::CONTAINER_HASH, &hash(container)),
-            own(labels::RESOURCES, &resources::Applied::of(container).text()),
+            own(labels::RESOURCES, &resources::Applied::in_pod(pod.spec.as_ref(), container).text()),
             own(labels::RESTART_COUNT, &parts.attempt.to_string()),
             own(labels::MESSAGE_PATH, message_path),
             own(labels::MESSAGE_POLICY, container.termination_message_policy.as_deref().unwrap_or("File")),
@@ -186,7 +186,7 @@ fn volume_mount(parts: &Parts<'_>, index: usize, mount: &VolumeMount) -> Result<
         image,
         readonly,
         recursive_read_only: is_recursively_read_only(mount, parts.node.runtime.has_recursive_read_only(parts.handler))?,
-        // Only volumes of this pod alone: a new label would lock the node, or other pods, out of a shared one.
+        // A new label would lock the node out of a host path. The CSI manager decides for persistent volumes.
         selinux_relabel: parts.node.selinux && volume.is_some_and(|volume| is_payload(volume) || volume.empty_dir.is_some()),
         propagation: propagation as i32,
         ..Mount::default()

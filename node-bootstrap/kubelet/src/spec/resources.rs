@@ -36,6 +36,16 @@ pub fn quota(milli: i64) -> i64 {
     (milli.saturating_mul(PERIOD) / 1000).max(MIN_QUOTA)
 }
 
+/// The node's CFS period in microseconds.
+pub fn period(node: &NodeFacts) -> i64 {
+    node.settings.cpu_cfs_quota_period.and_then(|period| i64::try_from(period.as_micros()).ok()).unwrap_or(PERIOD)
+}
+
+/// Converts a quota per 100 ms to one per [`period`].
+pub fn quota_per_period(quota: i64, node: &NodeFacts) -> i64 {
+    i64::try_from(i128::from(quota) * i128::from(period(node)) / i128::from(PERIOD)).unwrap_or(i64::MAX).max(MIN_QUOTA)
+}
+
 /// `cpu.weight` of the unified hierarchy for the shares of the old one.
 pub fn weight(shares: i64) -> i64 {
     1 + (shares.clamp(MIN_SHARES, MAX_SHARES) - 2) * 9999 / 262_142
@@ -61,6 +71,17 @@ impl Applied {
         Self { shares, quota, memory: limit(resources, "memory").map_or(0, |quantity| quantity.value()) }
     }
 
+    /// A container without a limit has that of its pod's `spec.resources` (KEP-2837).
+    pub fn in_pod(spec: Option<&PodSpec>, container: &Container) -> Self {
+        let mut resources = container.resources.clone().unwrap_or_default();
+        for (name, shared) in spec.and_then(|spec| spec.resources.as_ref()?.limits.as_ref()).into_iter().flatten() {
+            if limit(Some(&resources), name).is_none_or(|own| own.milli_value() == 0) {
+                resources.limits.get_or_insert_default().insert(name.clone(), shared.clone());
+            }
+        }
+        Self::of(&Container { resources: Some(resources), ..Container::default() })
+    }
+
     /// As it is written on a container.
     pub fn text(&self) -> String {
         format!("{} {} {}", self.shares, self.quota, self.memory)
@@ -76,8 +97,10 @@ impl Applied {
 /// What a container's cgroup gets.
 pub fn of_container(pod: &Pod, container: &Container, node: &NodeFacts) -> LinuxContainerResources {
     let swap = memory::swap_limit(pod, container, node);
-    let applied = Applied::of(container);
+    let applied = Applied::in_pod(pod.spec.as_ref(), container);
     LinuxContainerResources {
+        cpu_period: period(node),
+        cpu_quota: if applied.quota > 0 { quota_per_period(applied.quota, node) } else { 0 },
         oom_score_adj: memory::oom_score(pod, container, node),
         hugepage_limits: memory::huge_page_limits(pod, container, node),
         unified: memory::unified(swap, node),
@@ -221,5 +244,26 @@ mod tests {
         let spec = json!({"overhead": {"memory": "100Mi"}, "containers": [{"name": "c", "resources": {"limits": {"memory": "10Mi"}}}]});
         let (containers, overhead) = of_sandbox(&serde_json::from_value(spec).unwrap());
         assert_eq!((containers.memory_limit_in_bytes, overhead.memory_limit_in_bytes), (10 << 20, 100 << 20));
+    }
+
+    #[test]
+    fn a_container_without_a_limit_has_that_of_its_pod() {
+        let spec: PodSpec = serde_json::from_value(json!({"resources": {"limits": {"cpu": "2", "memory": "64Mi"}},
+            "containers": [{"name": "a"}, {"name": "b", "resources": {"requests": {"cpu": "500m"}, "limits": {"memory": "1Mi"}}}]}))
+        .unwrap();
+        assert_eq!(Applied::in_pod(Some(&spec), &spec.containers[0]), Applied { shares: 2048, quota: 200_000, memory: 64 << 20 });
+        assert_eq!(Applied::in_pod(Some(&spec), &spec.containers[1]), Applied { shares: 512, quota: 200_000, memory: 1 << 20 });
+    }
+
+    #[test]
+    fn a_custom_period_scales_the_quota() {
+        let mut node = NodeFacts::default();
+        node.settings.cpu_cfs_quota_period = Some(std::time::Duration::from_millis(10));
+        let of = |limits: serde_json::Value| {
+            let pod = pod(json!([{"name": "a", "resources": {"limits": limits}}]));
+            let resources = of_container(&pod, &pod.spec.as_ref().unwrap().containers[0], &node);
+            (resources.cpu_quota, resources.cpu_period)
+        };
+        assert_eq!([json!({"cpu": "500m"}), json!({"cpu": "50m"}), json!({})].map(of), [(5000, 10_000), (1000, 10_000), (0, 10_000)]);
     }
 }

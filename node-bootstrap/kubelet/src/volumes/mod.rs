@@ -10,6 +10,7 @@
 
 pub mod atomic;
 pub mod block;
+pub mod claim_record;
 pub mod claims;
 mod huge_pages;
 pub mod local;

@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 /// The field of a Volume or PersistentVolume, and the driver that replaces it.
-const DRIVERS: [(&str, &str); 10] = [
+const DRIVERS: [(&str, &str); 11] = [
     ("nfs", "nfs.csi.k8s.io"),
     ("iscsi", "iscsi.csi.k8s.io"),
     ("awsElasticBlockStore", "ebs.csi.aws.com"),
@@ -12,6 +12,7 @@ const DRIVERS: [(&str, &str); 10] = [
     ("azureFile", "file.csi.azure.com"),
     ("cinder", "cinder.csi.openstack.org"),
     ("vsphereVolume", "csi.vsphere.vmware.com"),
+    ("portworxVolume", "pxd.portworx.com"),
     ("rbd", "rbd.csi.ceph.com"),
     ("cephfs", "cephfs.csi.ceph.com"),
 ];
