@@ -1,6 +1,6 @@
 //! Calls of the runtime, with the deadlines that a hung one must not exceed.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -64,6 +64,14 @@ pub struct Image {
     pub size: u64,
     pub user: crate::spec::security::ImageUser,
     pub pinned: bool,
+}
+
+/// Where the runtime stores its data.
+#[derive(Clone, Debug, Default)]
+pub struct Folders {
+    pub images: Option<PathBuf>,
+    /// Containers' writable layers. A runtime that does not report them keeps them with the images.
+    pub layers: Option<PathBuf>,
 }
 
 /// What a container uses.
@@ -289,10 +297,10 @@ impl Runtime {
         gone_is_fine(self.images.clone().remove_image(within(api::RemoveImageRequest { image: Some(image_spec(id)) }, CALL)).await.map(drop))
     }
 
-    /// Where images lie.
-    pub async fn image_folder(&self) -> Result<Option<String>, CriError> {
+    pub async fn folders(&self) -> Result<Folders, CriError> {
         let answer = self.images.clone().image_fs_info(within(api::ImageFsInfoRequest {}, LOOK)).await?.into_inner();
-        Ok(answer.image_filesystems.into_iter().find_map(|usage| usage.fs_id).map(|id| id.mountpoint))
+        let first = |all: Vec<api::FilesystemUsage>| all.into_iter().find_map(|usage| usage.fs_id).map(|id| PathBuf::from(id.mountpoint));
+        Ok(Folders { images: first(answer.image_filesystems), layers: first(answer.container_filesystems) })
     }
 }
 

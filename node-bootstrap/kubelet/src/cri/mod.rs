@@ -12,6 +12,6 @@ pub mod api {
     include!("../generated/runtime.v1.rs");
 }
 
-pub use client::{CriError, Handler, Image, Runtime, RuntimeState, Usage};
+pub use client::{CriError, Folders, Handler, Image, Runtime, RuntimeState, Usage};
 pub use convert::{PodIdentity, Relist};
 pub use profile::Profile;

@@ -22,7 +22,7 @@ const HOLD: Duration = Duration::from_secs(300);
 pub enum Resource {
     Memory,
     Disk,
-    /// The disk of images and writable layers, if it is a separate one.
+    /// The disk of images, if it is a separate one. Writable layers are usually on it too.
     ImageDisk,
     Inodes,
     ImageInodes,
@@ -67,6 +67,16 @@ pub struct Measured {
     pub disk: Space,
     /// Set if the runtime keeps its images on another disk.
     pub images: Option<Space>,
+    /// Writable layers are on the node's disk even if images are not (KEP-4191).
+    pub is_split: bool,
+}
+
+impl Measured {
+    /// Whether containers' writable layers use this resource.
+    pub fn holds_layers(&self, resource: Resource) -> bool {
+        let are_on_image_disk = self.images.is_some() && !self.is_split;
+        resource != Resource::Memory && resource.is_of_image_disk() == are_on_image_disk
+    }
 }
 
 /// Per cent of a separate image disk to keep free: Kubernetes' 15 for its 10 of the node's disk.
@@ -76,7 +86,7 @@ pub fn image_reserve(reserve: u64) -> u64 {
 
 /// What is short now; `reserve` is per cent of the disk.
 pub fn short(measured: &Measured, reserve: u64) -> Vec<Resource> {
-    let Measured { memory, disk, images } = measured;
+    let Measured { memory, disk, images, .. } = measured;
     let mut short = Vec::new();
     // Nothing measured is nothing known.
     if memory.total > 0 && memory.available < MEMORY_RESERVE {
@@ -184,6 +194,7 @@ mod tests {
             memory: Memory { total: 1 << 30, available: 50 << 20 },
             disk: Space { size: 1000, available: 500, inodes: 100, inodes_free: 3 },
             images: None,
+            is_split: false,
         };
         assert_eq!(short(&Measured { images: Some(measured.disk), ..Measured::default() }, DISK_RESERVE), [Resource::ImageInodes]);
         let tight = Space { size: 1000, available: 140, ..Space::default() };
@@ -194,5 +205,16 @@ mod tests {
         assert!(seen.note(&short(&measured, DISK_RESERVE), now).memory);
         assert!(seen.note(&[], now.plus(Duration::from_secs(299))).disk);
         assert_eq!(seen.note(&[], now.plus(HOLD)), Pressure::default());
+    }
+
+    #[test]
+    fn writable_layers_count_against_the_disk_that_holds_them() {
+        let holders = |images: Option<Space>, is_split: bool| {
+            let measured = Measured { images, is_split, ..Measured::default() };
+            Resource::ALL.into_iter().filter(|resource| measured.holds_layers(*resource)).collect::<Vec<_>>()
+        };
+        assert_eq!(holders(None, false), [Resource::Disk, Resource::Inodes]);
+        assert_eq!(holders(Some(Space::default()), false), [Resource::ImageDisk, Resource::ImageInodes]);
+        assert_eq!(holders(Some(Space::default()), true), [Resource::Disk, Resource::Inodes]);
     }
 }

@@ -23,7 +23,7 @@ use super::local_storage::{self, Used};
 use super::machine;
 use super::object::Pressure;
 use crate::config::KubeletConfig;
-use crate::cri::{Runtime, Usage};
+use crate::cri::{Folders, Runtime, Usage};
 use crate::images::Images;
 use crate::lifecycle::Why;
 use crate::logs::rotate;
@@ -115,9 +115,11 @@ impl Housekeeping {
 
     async fn measure(&self) -> Measured {
         let device = |path: &Path| path.metadata().ok().map(|metadata| metadata.dev());
-        let images = self.runtime.image_folder().await.ok().flatten().map(PathBuf::from);
-        let separate = images.filter(|folder| device(folder).is_some_and(|own| Some(own) != device(&self.config.root)));
-        Measured { memory: machine::memory(), disk: machine::space(&self.config.root), images: separate.map(|folder| machine::space(&folder)) }
+        let Folders { images, layers } = self.runtime.folders().await.unwrap_or_default();
+        let is_separate = |folder: &PathBuf| device(folder).is_some_and(|own| Some(own) != device(&self.config.root));
+        let is_split = layers.is_some_and(|folder| device(&folder).is_some() && !is_separate(&folder));
+        let images = images.filter(is_separate).map(|folder| machine::space(&folder));
+        Measured { memory: machine::memory(), disk: machine::space(&self.config.root), images, is_split }
     }
 
     /// Frees the writable layers and logs of finished pods, among them the pod that was evicted last.
@@ -148,6 +150,7 @@ impl Housekeeping {
         }
     }
 
+    #[tracing::instrument(name = "Images/GarbageCollect", level = "debug", skip_all)]
     async fn remove_images(&self, known: &mut Known, measured: &Measured, pressed: bool) {
         let listed = self.clock.now();
         let Ok(images) = self.runtime.images().await else { return };
@@ -166,8 +169,11 @@ impl Housekeeping {
         }
         let now = self.clock.now();
         known.note(&images, &used, now);
-        for id in known.surplus(&images, &used, measured.images.unwrap_or(measured.disk), pressed, now) {
-            match self.runtime.remove_image(&id).await {
+        let max_age = self.config.containers.image_maximum_gc_age.filter(|_| self.shared.is_complete());
+        let expired = max_age.map(|age| known.expired(&images, &used, age, now)).unwrap_or_default();
+        let surplus = known.surplus(&images, &used, measured.images.unwrap_or(measured.disk), pressed, now);
+        for id in expired.iter().chain(surplus.iter().filter(|id| !expired.contains(id))) {
+            match self.runtime.remove_image(id).await {
                 Ok(()) => tracing::info!(image = id, "removed an unused image"),
                 Err(error) => tracing::info!(image = id, error = &error as &dyn std::error::Error, "failed to remove an unused image"),
             }
@@ -246,8 +252,7 @@ impl Housekeeping {
 
     /// Evicts one pod and returns its uid.
     async fn evict(&self, resource: Resource, measured: &Measured) -> Option<String> {
-        let counts_layers = resource.is_of_image_disk() || (resource != Resource::Memory && measured.images.is_none());
-        let layers = if counts_layers { self.runtime.usage().await.unwrap_or_default() } else { Vec::new() };
+        let layers = if measured.holds_layers(resource) { self.runtime.usage().await.unwrap_or_default() } else { Vec::new() };
         let facts = self.facts.load_full();
         let mut candidates = Vec::new();
         for view in self.shared.pods().into_values().filter(is_active) {

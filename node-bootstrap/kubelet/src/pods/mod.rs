@@ -7,6 +7,7 @@ pub mod files;
 mod id_ranges;
 mod images;
 mod manager;
+pub mod pressure;
 mod pull;
 mod references;
 mod remembered;

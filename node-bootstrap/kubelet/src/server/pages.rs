@@ -7,6 +7,7 @@ use super::State;
 use super::stats::{self, Reading};
 use super::volume_stats::Volume;
 use crate::node::{machine, object};
+use crate::pods::pressure::{Psi, Stalls};
 use crate::pods::usage::{DiskIo, Interface};
 use crate::probes::Kind;
 use crate::spec::meta;
@@ -248,11 +249,31 @@ pub(super) fn cadvisor(reading: &Reading, cpus: u32) -> String {
             }
         }
     }
+    pressure(&mut page, reading, millis);
     page.family("machine_cpu_cores", "gauge", "Number of logical CPU cores.");
     page.sample("machine_cpu_cores", &[], cpus, None);
     page.family("machine_memory_bytes", "gauge", "Amount of memory installed on the machine.");
     page.sample("machine_memory_bytes", &[], reading.node.memory.total, None);
     page.0
+}
+
+/// The node's series have the labels of cAdvisor's root cgroup.
+fn pressure(page: &mut Page, reading: &Reading, millis: Option<i64>) {
+    let root = vec![("container", ""), ("id", "/"), ("image", ""), ("name", ""), ("namespace", ""), ("pod", "")];
+    let containers = reading.pods.iter().flat_map(|pod| pod.containers.iter().map(move |c| (container_labels(pod, c), &c.stalls)));
+    let all: Vec<_> = containers.chain([(root, &reading.node.stalls)]).collect();
+    type Of = fn(&Stalls) -> Option<Psi>;
+    let resources: [(&str, Of); 3] = [("cpu", |stalls| stalls.cpu), ("memory", |stalls| stalls.memory), ("io", |stalls| stalls.io)];
+    for (resource, of) in resources {
+        for (kind, tasks, is_full) in [("stalled", "all tasks", true), ("waiting", "some tasks", false)] {
+            let name = format!("container_pressure_{resource}_{kind}_seconds_total");
+            page.family(&name, "counter", &format!("Time in which {tasks} waited for {resource}."));
+            for (labels, psi) in all.iter().filter_map(|(labels, stalls)| Some((labels, of(stalls)?))) {
+                let micros = if is_full { psi.full.total } else { psi.some.total };
+                page.sample(&name, labels, micros as f64 / 1e6, millis);
+            }
+        }
+    }
 }
 
 fn container_labels<'a>(pod: &'a stats::PodReading, container: &'a stats::ContainerReading) -> Vec<(&'a str, &'a str)> {

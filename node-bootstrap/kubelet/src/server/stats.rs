@@ -14,9 +14,10 @@ use wheelhouse_meta::time::rfc3339;
 
 use super::State;
 use super::volume_stats::Volume;
-use crate::cri::Usage;
+use crate::cri::{Folders, Usage};
 use crate::node::machine::{self, Space};
 use crate::pods::PodView;
+use crate::pods::pressure::Stalls;
 use crate::pods::usage::{self, CgroupUsage, DiskIo, Interface};
 use crate::spec::resources::pod_cgroup;
 use crate::spec::{cgroups, meta};
@@ -43,6 +44,10 @@ pub(super) struct NodeReading {
     pub(super) network: Vec<Interface>,
     pub(super) disk: Space,
     pub(super) images: Option<Space>,
+    /// Where writable layers are, if the runtime reports that.
+    pub(super) layers: Option<Space>,
+    pub(super) stalls: Stalls,
+    pub(super) pods_stalls: Stalls,
 }
 
 pub(super) struct PodReading {
@@ -51,6 +56,7 @@ pub(super) struct PodReading {
     pub(super) network: Option<Vec<Interface>>,
     pub(super) containers: Vec<ContainerReading>,
     pub(super) volumes: Vec<Volume>,
+    pub(super) stalls: Stalls,
 }
 
 pub(super) struct ContainerReading {
@@ -61,6 +67,7 @@ pub(super) struct ContainerReading {
     pub(super) started: Option<Timestamp>,
     pub(super) image: String,
     pub(super) log_bytes: u64,
+    pub(super) stalls: Stalls,
 }
 
 /// Reads everything. A runtime that does not answer leaves the containers out.
@@ -68,7 +75,8 @@ pub(super) async fn read(state: &State) -> Reading {
     let facts = state.facts.load_full();
     let mut by_container: BTreeMap<String, Usage> =
         state.runtime.usage().await.unwrap_or_default().into_iter().map(|usage| (usage.container_id.clone(), usage)).collect();
-    let images = state.runtime.image_folder().await.ok().flatten().map(|folder| machine::space(folder.as_ref()));
+    let Folders { images, layers } = state.runtime.folders().await.unwrap_or_default();
+    let [images, layers] = [images, layers].map(|folder| folder.map(|folder| machine::space(&folder)));
     let mut pods = Vec::new();
     for view in state.shared.pods().into_values() {
         let cgroup = pod_cgroup(&view.pod, &facts);
@@ -84,7 +92,8 @@ pub(super) async fn read(state: &State) -> Reading {
                 let cgroup_path = cgroups::container(&view.pod, &facts, &container.id);
                 let cgroup = usage::read(&cgroup_path, facts.cgroup_v2).unwrap_or_default();
                 let disks = usage::disks(&cgroup_path, facts.cgroup_v2);
-                Some(ContainerReading { usage, cgroup_path, cgroup, disks, started, image: container.image.clone(), log_bytes })
+                let stalls = Stalls::of_cgroup(&cgroup_path, facts.cgroup_v2);
+                Some(ContainerReading { usage, cgroup_path, cgroup, disks, started, image: container.image.clone(), log_bytes, stalls })
             })
             .collect();
         if containers.is_empty() && view.runtime.ready_sandbox().is_none() {
@@ -96,7 +105,8 @@ pub(super) async fn read(state: &State) -> Reading {
             let others = containers.iter().map(|container| &container.cgroup_path);
             usage::network(std::iter::once(&sandbox).chain(others), facts.cgroup_v2)
         });
-        pods.push(PodReading { usage: usage::read(&cgroup, facts.cgroup_v2), network, containers, volumes: state.volumes.of(&view.pod), view });
+        let (usage, stalls) = (usage::read(&cgroup, facts.cgroup_v2), Stalls::of_cgroup(&cgroup, facts.cgroup_v2));
+        pods.push(PodReading { usage, network, containers, volumes: state.volumes.of(&view.pod), stalls, view });
     }
     let node = NodeReading {
         cpu_nanos: machine::cpu_nanos(),
@@ -106,6 +116,9 @@ pub(super) async fn read(state: &State) -> Reading {
         network: usage::node_network(),
         disk: machine::space(&state.config.root),
         images,
+        layers,
+        stalls: Stalls::of_node(),
+        pods_stalls: Stalls::of_cgroup(&cgroups::root(&facts), facts.cgroup_v2),
     };
     Reading { at: state.clock.now(), node, pods }
 }
@@ -183,7 +196,7 @@ fn summary(state: &State, reading: &Reading) -> Value {
         cpu
     };
     let pods: Vec<Value> = reading.pods.iter().map(|pod| pod_stats(pod, &time, &cpu, reading.node.disk)).collect();
-    let NodeReading { memory, paging, network, disk, images, .. } = &reading.node;
+    let NodeReading { memory, paging, network, disk, images, layers, .. } = &reading.node;
     let used = memory.total.saturating_sub(memory.available);
     let mut node = json!({
         "nodeName": state.config.node_name,
@@ -195,12 +208,14 @@ fn summary(state: &State, reading: &Reading) -> Value {
         "fs": space(*disk, &time),
         "rlimit": {"time": time, "maxpid": machine::max_pid(), "curproc": machine::processes()},
     });
+    add_stalls(&mut node, &reading.node.stalls, &time);
     if let Some(pods) = &reading.node.pods {
         node["systemContainers"] = json!([{"name": "pods", "startTime": rfc3339(state.started),
             "cpu": cpu("pods", pods.cpu_nanos), "memory": memory_stats(pods, &time)}]);
+        add_stalls(&mut node["systemContainers"][0], &reading.node.pods_stalls, &time);
     }
     if let Some(images) = images {
-        node["runtime"] = json!({"imageFs": space(*images, &time), "containerFs": space(*images, &time)});
+        node["runtime"] = json!({"imageFs": space(*images, &time), "containerFs": space(layers.unwrap_or(*images), &time)});
     }
     json!({"node": node, "pods": pods})
 }
@@ -221,6 +236,7 @@ fn pod_stats(pod: &PodReading, time: &str, cpu: &impl Fn(&str, u64) -> Value, di
             "logs": {"time": time, "usedBytes": container.log_bytes, "availableBytes": disk.available, "capacityBytes": disk.size},
         });
         stats["startTime"] = container.started.map(rfc3339).into();
+        add_stalls(&mut stats, &container.stalls, time);
         stats
     });
     out["containers"] = containers.collect();
@@ -228,6 +244,7 @@ fn pod_stats(pod: &PodReading, time: &str, cpu: &impl Fn(&str, u64) -> Value, di
         out["cpu"] = cpu(meta(&m.uid), usage.cpu_nanos);
         out["memory"] = memory_stats(usage, time);
         out["process_stats"] = json!({"process_count": usage.processes});
+        add_stalls(&mut out, &pod.stalls, time);
     }
     if let Some(network) = &pod.network {
         out["network"] = network_stats(network, time);
@@ -240,6 +257,16 @@ fn pod_stats(pod: &PodReading, time: &str, cpu: &impl Fn(&str, u64) -> Value, di
     let written: u64 = pod.containers.iter().map(|container| container.usage.disk_used + container.log_bytes).chain(empty_dirs).sum();
     out["ephemeral-storage"] = json!({"time": time, "availableBytes": disk.available, "capacityBytes": disk.size, "usedBytes": written});
     out
+}
+
+/// Adds `psi` to the `cpu`, `memory` and `io` of a node, pod or container.
+fn add_stalls(stats: &mut Value, stalls: &Stalls, time: &str) {
+    for (resource, psi) in [("cpu", stalls.cpu), ("memory", stalls.memory), ("io", stalls.io)] {
+        if let Some(psi) = psi {
+            stats[resource]["time"] = time.into();
+            stats[resource]["psi"] = json!(psi);
+        }
+    }
 }
 
 fn volume_stats(volume: &Volume, namespace: &str, time: &str) -> Value {
