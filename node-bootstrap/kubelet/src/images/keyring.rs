@@ -15,7 +15,8 @@ use crate::cri::api::AuthConfig;
 #[derive(Clone, Default)]
 pub struct Credential {
     pub auth: Option<AuthConfig>,
-    /// For a pull secret, the hash of the login and the Secret's uid: a copy or a rotated version has the same rights. Empty otherwise.
+    /// For a pull secret, the hash of the login and the Secret's uid: a copy or a rotated version has the same rights. For a login
+    /// that a provider derived from a token, the service account. Empty otherwise.
     pub proofs: Vec<String>,
 }
 
@@ -29,6 +30,12 @@ pub(super) struct Login {
     auth: Option<String>,
     identitytoken: Option<String>,
     registrytoken: Option<String>,
+}
+
+impl Login {
+    pub(super) fn has_password(&self, password: &str) -> bool {
+        auth_config(self.clone()).is_some_and(|auth| auth.password == password)
+    }
 }
 
 /// Logins by image pattern.

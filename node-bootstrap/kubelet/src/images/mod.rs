@@ -4,7 +4,10 @@
 //! pod's pull secrets -> node's config.json -> credential providers -> anonymous      the first that the registry accepts
 //!        '-> the image is restricted to pods with that secret         '-> every pod on the node may use the image
 //! ```
+//!
+//! A provider with `tokenAttributes` acts for the pod's service account, and its images are restricted to that account.
 
+mod accounts;
 mod keyring;
 mod providers;
 mod records;
@@ -17,6 +20,7 @@ use tokio::sync::{OwnedMutexGuard, Semaphore};
 
 use crate::locks::KeyedLocks;
 
+pub use accounts::Puller;
 pub use keyring::{Credential, from_secret};
 pub use providers::{ProviderConfigError, Providers};
 pub use records::Records;
@@ -73,8 +77,14 @@ impl Images {
         self.locks.lock(image).await
     }
 
-    /// The node's own credentials for an image. Sources that fail are added to `problems`.
-    pub async fn node_credentials(&self, image: &str, problems: &mut Vec<String>) -> Vec<Credential> {
+    /// What the pod's service account proves about a cached image, without running a provider.
+    pub async fn account_proofs(&self, image: &str, puller: &dyn Puller) -> Credential {
+        let Ok(providers) = &self.providers else { return Credential::default() };
+        Credential { auth: None, proofs: providers.proofs(image, puller).await }
+    }
+
+    /// The credentials of the node's file and providers for an image. Sources that fail are added to `problems`.
+    pub async fn node_credentials(&self, image: &str, puller: &dyn Puller, problems: &mut Vec<String>) -> Vec<Credential> {
         let from_file = match std::fs::read(&self.docker_config) {
             Ok(bytes) => keyring::from_docker_config(&bytes, image),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Vec::new()),
@@ -82,7 +92,7 @@ impl Images {
         };
         let mut results = vec![from_file.map_err(|error| format!("failed to read {}: {error}", self.docker_config.display()))];
         match &self.providers {
-            Ok(providers) => results.extend(providers.credentials(image).await),
+            Ok(providers) => results.extend(providers.credentials(image, puller).await),
             Err(error) => problems.push(error.to_string()),
         }
         results.into_iter().filter_map(|result| result.map_err(|problem| problems.push(problem)).ok()).flatten().collect()

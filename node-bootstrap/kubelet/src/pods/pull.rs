@@ -1,14 +1,37 @@
 //! Gets an image for a pod: from the node's cache if the pull policy and the pod's credentials allow it, otherwise from the registry.
 
-use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::api::core::v1::{Pod, ServiceAccount};
 use tokio::time::Instant;
 use wheelhouse_kinds::plan::EventType;
 
 use super::executor::{Executor, Refusal, refusal};
 use super::images::{self, Wanted};
 use crate::cri::Image;
-use crate::images::{Credential, from_secret};
+use crate::images::{Credential, Puller, from_secret};
 use crate::spec::{meta, sandbox};
+
+struct PullingPod<'a> {
+    executor: &'a Executor,
+    pod: &'a Pod,
+}
+
+#[async_trait::async_trait]
+impl Puller for PullingPod<'_> {
+    async fn account(&self) -> Result<Option<ServiceAccount>, String> {
+        let name = self.pod.spec.as_ref().map_or("", |spec| meta(&spec.service_account_name));
+        if name.is_empty() {
+            return Ok(None);
+        }
+        let found = self.executor.references.service_account(self.pod, name).await;
+        let found = found.map_err(|error| format!("failed to fetch service account {name}: {error}"))?;
+        found.map(Some).ok_or_else(|| format!("serviceaccount {name:?} not found"))
+    }
+
+    async fn token(&self, account_uid: &str, audience: &str) -> Result<String, String> {
+        let token = self.executor.references.pull_token(self.pod, account_uid, audience, self.executor.clock.now()).await;
+        token.map_err(|error| format!("failed to fetch a token for the audience {audience:?}: {error}"))
+    }
+}
 
 impl Executor {
     pub(super) async fn image(&self, pod: &Pod, name: &str, policy: &str) -> Result<Image, Refusal> {
@@ -42,7 +65,11 @@ impl Executor {
         let present = self.runtime.image(name).await.map_err(|error| refusal("ImageInspectError")(error.to_string()))?;
         let records = &self.images.records;
         let is_usable = match &present {
-            Some(image) if policy != "Always" => records.allow(image, &[]) || records.allow(image, &self.pod_credentials(pod, name).await),
+            Some(image) if policy != "Always" => {
+                records.allow(image, &[])
+                    || records.allow(image, &self.pod_credentials(pod, name).await)
+                    || records.allow(image, &[self.images.account_proofs(name, &PullingPod { executor: self, pod }).await])
+            }
             _ => false,
         };
         match images::wanted(policy, is_usable) {
@@ -80,7 +107,7 @@ impl Executor {
         self.note(pod, EventType::Normal, "Pulling", format!("Pulling image \"{name}\""));
         let mut problems = Vec::new();
         let mut credentials = self.pod_credentials(pod, name).await;
-        credentials.extend(self.images.node_credentials(name, &mut problems).await);
+        credentials.extend(self.images.node_credentials(name, &PullingPod { executor: self, pod }, &mut problems).await);
         credentials.push(Credential::default());
         let _slot = self.images.slots.acquire().await;
         let started = Instant::now();
