@@ -151,6 +151,7 @@ async fn start(layout: &Layout, facts: &Facts) -> Result<(), ContainerdError> {
     let (log, errors) = crate::program_log::open(&layout.containerd_log()).map_err(ContainerdError::Start)?;
     tracing::info!(socket = %layout.containerd_socket().display(), "starting containerd");
     let child = Command::new("containerd")
+        .env_remove(crate::watchdog::SOCKET_VARIABLE)
         .arg("--config")
         .arg(layout.containerd_config())
         .stdin(Stdio::null())

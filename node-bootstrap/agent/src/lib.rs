@@ -47,3 +47,4 @@ pub mod transport;
 pub mod trust;
 pub mod unit;
 pub mod warnings;
+pub mod watchdog;

@@ -8,6 +8,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Client, Target};
 use wheelhouse_kubelet::cri::Runtime;
+use wheelhouse_kubelet::server::Server;
 use wheelhouse_runtime::metrics::Counter;
 use wheelhouse_runtime::{Metrics, Stop, Tasks, shutdown};
 
@@ -26,6 +27,7 @@ use crate::serving;
 use crate::stand_in;
 use crate::stock::{self, StockError};
 use crate::transport::{IdentityError, NodeTransport};
+use crate::watchdog::{Watchdog, WatchdogError};
 
 /// Between attempts at a renewal that failed; there are months left.
 pub(crate) const RENEWAL_RETRY: Duration = Duration::from_secs(600);
@@ -48,6 +50,8 @@ pub enum RunError {
     Part(#[from] PartError),
     #[error(transparent)]
     Stock(#[from] StockError),
+    #[error(transparent)]
+    Watchdog(#[from] WatchdogError),
     #[error("failed to install signal handlers")]
     Signals(#[source] std::io::Error),
 }
@@ -59,6 +63,13 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         return Err(RunError::Running(other));
     }
     let file = layout.read()?;
+    let tasks = Tasks::new("node");
+    let watched = Arc::new(OnceLock::new());
+    if let Some(watchdog) = Watchdog::from_environment()? {
+        // Until the kubelet runs, the agent may wait for the runtime or the API, and a restart would not help.
+        let kubelet = Arc::clone(&watched);
+        tasks.spawn("watchdog", watchdog.run(move || kubelet.get().is_none_or(Server::is_healthy), tasks.stop_signal()));
+    }
     stand_in::keep(&layout)?;
     layout.save(&layout.pid(), &std::process::id().to_string())?;
     if let Err(error) = kubelet_dir::share(&layout).await {
@@ -77,7 +88,6 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
     let metrics = Metrics::default();
     let measured = MeasuredTransport::new(Arc::clone(&transport), &file.endpoint, metrics.clone());
     let client = Client::new(Arc::new(measured)).user_agent("wheelhouse-node");
-    let tasks = Tasks::new("node");
     let logs = stock::logs(&layout, &file).into_iter().chain([layout.containerd_log()]).collect();
     tasks.spawn("program logs", program_log::limit(logs, tasks.stop_signal()));
     let (failures, mut failed) = mpsc::channel(1);
@@ -92,6 +102,7 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         } else {
             let config = layout.kubelet(&file, &network, authority);
             let kubelet = wheelhouse_kubelet::start(config, client.clone(), &file.endpoint, clock, &tasks)?;
+            watched.get_or_init(|| kubelet.server.clone());
             graceful.get_or_init(|| Arc::clone(&kubelet.shutdown));
             kubelet.server.include(metrics::page(layout.clone(), metrics.clone()));
             let (name, server, errors) = (file.node_name.clone(), kubelet.server.clone(), metrics::renewal_errors(&metrics, &Purpose::Serving(&[])));
