@@ -3,6 +3,7 @@
 
 mod driver;
 mod faults;
+mod limits;
 mod postgres;
 mod site;
 mod stateful;
@@ -51,5 +52,14 @@ fn other_drivers_and_volumes_work() {
     variants::a_local_device_is_passed_on(&site);
     variants::a_node_disk_claim_has_statistics(&site);
     variants::an_in_tree_volume_names_its_driver(&site);
+    site.assert_clean();
+}
+
+#[test]
+#[ignore = "slow; make soak runs it"]
+fn volume_limits_follow_the_driver() {
+    let Some(site) = Site::start() else { return };
+    limits::the_limit_is_read_periodically(&site);
+    limits::an_exhausted_node_fails_the_pod_and_corrects_its_limit(&site);
     site.assert_clean();
 }

@@ -9,8 +9,11 @@ mod pods;
 mod private_images;
 mod registry;
 mod registry_faults;
+mod resize;
+mod settings;
 mod shutdown;
 mod storage;
+mod supervision;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

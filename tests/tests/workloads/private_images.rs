@@ -37,6 +37,35 @@ fn private_images_run_only_with_a_valid_login() {
     for (name, expected) in [("pod/no-login", "ErrImageNeverPull"), ("pod/wrong-login", "401 Unauthorized")] {
         cluster.wait(name, expected, |pod| pod["status"]["containerStatuses"][0]["state"]["waiting"].to_string().contains(expected));
     }
+    an_image_stays_with_the_service_account_that_pulled_it(&cluster, &node);
+}
+
+fn an_image_stays_with_the_service_account_that_pulled_it(cluster: &Cluster, node: &Vm) {
+    let rule = json!({"verbs": ["request-serviceaccounts-token-audience"], "apiGroups": [""], "resources": ["registry"]});
+    cluster.create(&json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "ClusterRole", "metadata": {"name": "tokens"}, "rules": [rule]}));
+    cluster.run("create clusterrolebinding tokens --clusterrole=tokens --group=system:nodes");
+    for name in ["reader", "other"] {
+        cluster.create(&json!({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": name, "annotations": {"role": name}}}));
+    }
+    let create = |name: &str, account: &str, policy: &str| {
+        let mut pod = pulling(name, "by-account", policy, &[]);
+        pod["spec"]["serviceAccountName"] = account.into();
+        cluster.create(&pod);
+    };
+    create("first", "reader", "IfNotPresent");
+    cluster.ready("pod/first");
+    let request: Value = serde_json::from_slice(&std::fs::read(node.at("request.json")).unwrap()).unwrap();
+    assert_eq!(request["serviceAccountAnnotations"], json!({"role": "reader"}));
+    let review = json!({"apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview",
+        "spec": {"token": request["serviceAccountToken"], "audiences": ["registry"]}});
+    let user = cluster.kubectl.feed(&["create", "--validate=false", "-f", "-", "-o", "jsonpath={.status.user.username}"], &review.to_string()).ok();
+    assert_eq!(user, "system:serviceaccount:default:reader");
+
+    create("same-account", "reader", "Never");
+    create("other-account", "other", "IfNotPresent");
+    cluster.ready("pod/same-account");
+    let is_refused = |pod: &Value| pod["status"]["containerStatuses"][0]["state"]["waiting"].to_string().contains("401 Unauthorized");
+    cluster.wait("pod/other-account", "is refused by the registry", is_refused);
 }
 
 fn configure_logins(node: &Vm) {
@@ -48,7 +77,13 @@ fn configure_logins(node: &Vm) {
         "auth": {ADDRESS: {"username": "bob", "password": "secret"}}});
     let provider = json!({"name": "echo", "args": [response.to_string()], "apiVersion": version,
         "matchImages": [format!("{ADDRESS}/by-provider")], "defaultCacheDuration": "12h"});
-    let config = json!({"apiVersion": "kubelet.config.k8s.io/v1", "kind": "CredentialProviderConfig", "providers": [provider]});
+    // Only the role `reader` gets the right password.
+    let script = format!(r#"cat > $0; grep -q '"role":"reader"' $0 && echo '{response}' || echo '{response}' | sed s/secret/wrong/"#);
+    let attributes = json!({"serviceAccountTokenAudience": "registry", "cacheType": "ServiceAccount", "requireServiceAccount": true,
+        "requiredServiceAccountAnnotationKeys": ["role"]});
+    let by_account = json!({"name": "sh", "args": ["-c", script, node.at("request.json")], "apiVersion": version,
+        "matchImages": [format!("{ADDRESS}/by-account")], "defaultCacheDuration": "12h", "tokenAttributes": attributes});
+    let config = json!({"apiVersion": "kubelet.config.k8s.io/v1", "kind": "CredentialProviderConfig", "providers": [provider, by_account]});
     std::fs::write(node.at("providers.json"), config.to_string()).unwrap();
 }
 

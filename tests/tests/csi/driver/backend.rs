@@ -32,6 +32,8 @@ pub enum Outcome {
 
 pub struct Backend {
     pub options: Options,
+    /// What `NodeGetInfo` reports. Starts as in `options`.
+    pub max_volumes: Mutex<i64>,
     ledger: Mutex<Ledger>,
     faults: watch::Sender<BTreeMap<Step, Fault>>,
     /// The loop device of each block volume that was published.
@@ -51,7 +53,8 @@ impl Drop for InFlight<'_> {
 impl Backend {
     pub fn new(options: Options) -> Self {
         let root = tempfile::Builder::new().prefix("whcsi").tempdir().unwrap();
-        Self { options, ledger: Mutex::default(), faults: watch::Sender::default(), devices: Mutex::default(), root }
+        let max_volumes = Mutex::new(options.max_volumes);
+        Self { options, max_volumes, ledger: Mutex::default(), faults: watch::Sender::default(), devices: Mutex::default(), root }
     }
 
     pub fn ledger(&self) -> MutexGuard<'_, Ledger> {

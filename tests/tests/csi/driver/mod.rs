@@ -94,6 +94,10 @@ impl Driver {
         self.plugins.lock().remove(&machine.name);
     }
 
+    pub fn set_max_volumes(&self, count: i64) {
+        *self.backend.max_volumes.lock() = count;
+    }
+
     pub fn inject(&self, step: Step, fault: Fault) {
         self.backend.set_fault(step, Some(fault));
     }

@@ -40,7 +40,7 @@ impl node_server::Node for NodeService {
     async fn node_get_info(&self, _: Request<api::NodeGetInfoRequest>) -> Answer<api::NodeGetInfoResponse> {
         let info = api::NodeGetInfoResponse {
             node_id: node_id(&self.node),
-            max_volumes_per_node: self.backend.options.max_volumes,
+            max_volumes_per_node: *self.backend.max_volumes.lock(),
             accessible_topology: Some(api::Topology { segments: [(TOPOLOGY_KEY.to_owned(), "shared".to_owned())].into() }),
         };
         self.execute(Step::NodeInfo, "", json!({}), info).await

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde_json::{Map, Value, json};
 use tokio::sync::watch;
+use tonic::Status;
 use wheelhouse_client::informer::{self, Objects, Resource};
 use wheelhouse_client::{Client, ListOptions, PatchKind, kubeconfig};
 use wheelhouse_kinds::plan::DeleteOptions;
@@ -117,7 +118,7 @@ impl Sidecars {
         let result = if is_done { Ok(()) } else { self.execute(call).await };
         let status = match result {
             Ok(()) => json!({"attached": true, "attachmentMetadata": {"attachment": context}, "attachError": null}),
-            Err(message) => json!({"attachError": {"message": message}}),
+            Err(error) => json!({"attachError": {"message": error.message(), "errorCode": i32::from(error.code())}}),
         };
         self.patch(ATTACHMENTS, &attachment, "status", json!({"status": status})).await
     }
@@ -128,7 +129,7 @@ impl Sidecars {
         let result = if is_done { Ok(()) } else { self.execute(call).await };
         match result {
             Ok(()) => self.patch(ATTACHMENTS, &attachment, "", json!({"metadata": {"finalizers": null}})).await,
-            Err(message) => self.patch(ATTACHMENTS, &attachment, "status", json!({"status": {"detachError": {"message": message}}})).await,
+            Err(error) => self.patch(ATTACHMENTS, &attachment, "status", json!({"status": {"detachError": {"message": error.message()}}})).await,
         }
     }
 
@@ -161,11 +162,10 @@ impl Sidecars {
         Some(Call::new(step, text(&attachment["spec"]["nodeName"]), handle, json!({"multi_node": multi_node})))
     }
 
-    async fn execute(&self, call: Call) -> Result<(), String> {
-        match self.backend.execute(call).await {
-            Ok(Outcome::Answer) => Ok(()),
-            Ok(Outcome::Die) => Err("connection closed".to_owned()),
-            Err(status) => Err(status.message().to_owned()),
+    async fn execute(&self, call: Call) -> Result<(), Status> {
+        match self.backend.execute(call).await? {
+            Outcome::Answer => Ok(()),
+            Outcome::Die => Err(Status::unavailable("connection closed")),
         }
     }
 
