@@ -32,7 +32,7 @@ def main() -> int:
         if not options.in_namespace:
             sandbox.enter(sys.argv[1:])
         if options.admission:
-            with servers.running(programs, admission.STOCK_FLAGS) as (stock, ours):
+            with servers.running(programs, admission.STOCK_FLAGS, our_flags=admission.OUR_FLAGS) as (stock, ours):
                 return admission.compare(stock, ours, bases)
         if options.controllers:
             count = controllers.BATCH if options.cases is None and options.seconds is None else options.cases
@@ -61,7 +61,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--replay", type=Path, metavar="FILE", help="play only the cases of an earlier JSON report")
     mode = parser.add_mutually_exclusive_group()
     mode.add_argument("--controllers", action="store_true", help="compare controllers instead; a case is the sequence of one seed, from --seed on")
-    mode.add_argument("--admission", action="store_true", help="compare requests under admission policies instead")
+    mode.add_argument("--admission", action="store_true", help="compare requests under admission policies and webhooks instead")
     parser.add_argument("--in-namespace", action="store_true", help=argparse.SUPPRESS)
     return parser
 

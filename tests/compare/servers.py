@@ -48,7 +48,9 @@ class Programs:
 
 
 @contextmanager
-def running(programs: Programs, stock_flags: Iterable[str] = (), controllers: str = "") -> Iterator[tuple[Client, Client]]:
+def running(
+    programs: Programs, stock_flags: Iterable[str] = (), controllers: str = "", our_flags: Iterable[str] = ()
+) -> Iterator[tuple[Client, Client]]:
     """Yields clients for the stock server and for ours. Both authenticate with the same certificate, and run the comma-separated `controllers`."""
     with sandbox.prepared(), tempfile.TemporaryDirectory(prefix="wheelhouse-compare-") as name, ExitStack() as stack:
         folder = Path(name)
@@ -57,7 +59,7 @@ def running(programs: Programs, stock_flags: Iterable[str] = (), controllers: st
 
         kubeconfig = folder / "kubeconfig"
         flags = ["--listen", f"127.0.0.1:{OUR_PORT}", "--kubeconfig", str(kubeconfig), "--controllers", controllers]
-        processes.start("wheelhouse", [programs.ours, *flags])
+        processes.start("wheelhouse", [programs.ours, *flags, *our_flags])
         processes.wait("Wheelhouse to start", lambda: kubeconfig.exists() and "current-context" in kubeconfig.read_text())
         for key, data in re.findall(r"([a-z-]+)-data: (\S+)", kubeconfig.read_text()):
             (folder / key).write_bytes(base64.b64decode(data))

@@ -1,7 +1,7 @@
 //! One API server over a store in memory, on a TLS port, with a generated CA and an administrator's kubeconfig.
 //!
 //! ```text
-//! cargo run --example local -- --listen 127.0.0.1:16443 --kubeconfig /tmp/local.kubeconfig [--controllers a,b,-c]
+//! cargo run --example local -- --listen 127.0.0.1:16443 --kubeconfig /tmp/local.kubeconfig [--controllers a,b,-c] [--pod-port PORT]
 //! ```
 //!
 //! It is for playing recorded answers and for trying `kubectl` by hand; the product's process is the host.
@@ -12,9 +12,11 @@ use std::time::Duration;
 
 use anyhow::Context;
 use serde_json::{Value, json};
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::TlsAcceptor;
 use wheelhouse_access::token::{Issuer, SigningKey};
+use wheelhouse_apiserver::nodes::tunnels::DialError;
+use wheelhouse_apiserver::nodes::{NodeAccess, Peers, Stream};
 use wheelhouse_apiserver::{ApiServer, Catalogue, Config, ConnectionInfo, Credentials, InProcess, Security, Shared, bootstrap, serve_connection};
 use wheelhouse_base::{Clock, ClusterId, SystemClock};
 use wheelhouse_client::{Client, Identity, PatchKind};
@@ -24,7 +26,8 @@ use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_meta::time::rfc3339_micro;
 use wheelhouse_mvcc::{Command, Fence};
 use wheelhouse_pki::{AltName, ClusterBundle, Credential, Kubeconfig, RsaKey, Subject, certificates_from_pem};
-use wheelhouse_runtime::tls::{CertificateSlot, api_server_config};
+use wheelhouse_runtime::Tasks;
+use wheelhouse_runtime::tls::{CertificateSlot, api_server_config, client_config};
 use wheelhouse_store::{MemoryStore, Store};
 
 /// What the recordings' server ran.
@@ -83,7 +86,18 @@ async fn main() -> anyhow::Result<()> {
     let addresses = [AltName::Ip(listen.ip()), AltName::Dns("localhost".into())];
     let (certificate, key) =
         bundle.issue_serving("wheelhouse.internal", IpAddr::V4(Ipv4Addr::new(10, 96, 0, 1)), &addresses, wheelhouse_pki::SERVING_LIFE, now)?;
-    let tls = api_server_config(CertificateSlot::from_pem(&certificate, &key)?, &[b"h2", b"http/1.1"])?;
+    let slot = CertificateSlot::from_pem(&certificate, &key)?;
+    let tls = api_server_config(slot.clone(), &[b"h2", b"http/1.1"])?;
+    let pod_port = flag("--pod-port", "");
+    if !pod_port.is_empty() {
+        server.nodes().set_up(NodeAccess {
+            kubelet: client_config(&bundle.ca_certificate, None, &[b"http/1.1"])?,
+            front_proxy: slot,
+            api: tls.clone(),
+            tasks: Tasks::new("node"),
+            peers: Some(Arc::new(SimulatedNode { pod_port: pod_port.parse().context("--pod-port")? })),
+        });
+    }
     let administrator = Subject::new("admin", &["system:masters"]);
     let (certificate, key) = bundle.issue_client(administrator, Duration::from_secs(86_400), now)?;
     let file = Kubeconfig {
@@ -115,6 +129,20 @@ async fn main() -> anyhow::Result<()> {
     controllers.abort();
     leading.abort();
     Ok(())
+}
+
+/// Stands in for the tunnel of a node whose only pod listens on loopback, so that a webhook can be reached through its Service.
+struct SimulatedNode {
+    pod_port: u16,
+}
+
+#[async_trait::async_trait]
+impl Peers for SimulatedNode {
+    async fn dial(&self, _: &str, _: &str) -> Option<Result<Box<dyn Stream>, DialError>> {
+        let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, self.pod_port)).await.ok()?;
+        stream.set_nodelay(true).ok()?;
+        Some(Ok(Box::new(stream)))
+    }
 }
 
 /// Renews a lease once in each pause of the clients' writes. Recorded bookmarks show that kube-apiserver's own lease advanced the revision

@@ -1,17 +1,18 @@
-"""Compares requests under admission policies: what a policy sees on every write route, and what mutations make of an object."""
+"""Compares requests under admission: what policies and webhooks see on every write route, and what mutations make of an object."""
 
 import json
 
 from .. import catalog
 from ..client import Client
 from ..tree import Json
-from . import mutations, routes
+from . import mutations, routes, webhooks
 
 # On by default in 1.36.
 STOCK_FLAGS = (
     "--feature-gates=MutatingAdmissionPolicy=true,PodTopologyLabelsAdmission=true,ClearingNominatedNodeNameAfterBinding=true",
     "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
 )
+OUR_FLAGS = ("--pod-port", str(webhooks.PORT))
 
 
 def compare(stock: Client, ours: Client, bases: list[Json]) -> int:
@@ -19,7 +20,13 @@ def compare(stock: Client, ours: Client, bases: list[Json]) -> int:
     for client in (stock, ours):
         catalog.install(client, bases)
     subjects = {subject.resource.collection: subject for base in reversed(bases) if (subject := catalog.subject(stock, base))}
-    expected, found = (dict(mutations.play(client)) | dict(routes.play(client, subjects.values())) for client in (stock, ours))
+    expected, found = (dict(mutations.play(client)) for client in (stock, ours))
+    with webhooks.running() as authority:
+        webhooks.install(stock, authority, webhooks.by_url)
+        webhooks.add_service(ours)
+        webhooks.install(ours, authority, webhooks.by_service)
+        expected.update(routes.play(stock, subjects.values()))
+        found.update(routes.play(ours, subjects.values()))
     differing = [case for case in expected | found if expected.get(case) != found.get(case)]
     for case in differing:
         print(case)

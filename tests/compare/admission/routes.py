@@ -1,8 +1,9 @@
-"""Sends a request to every write route of the base kinds, under a policy for `*/*` that reports what it sees as warnings.
+"""Sends a request to every write route of the base kinds, under a policy and webhooks for `*/*` that report what they see as warnings.
 
 The routes come from each server's discovery, so a new subresource is compared without a change here, or fails for lack of a body.
 """
 
+import re
 from collections.abc import Iterable, Iterator
 
 from ..client import Client, Request, wait_for
@@ -19,6 +20,7 @@ REPORTS = (
     "'old ' + (oldObject == null ? 'none' : oldObject.apiVersion + ' ' + oldObject.kind)",
     "request.kind.kind == 'TokenRequest' ? 'audience ' + object.spec.audiences[0] : 'no token'",
 )
+REPORTERS = {"policy", "mutating", "validating"}
 # The fields of the bodies that are posted to subresources, by kind.
 POSTED: dict[str, dict[str, Json]] = {
     "Binding": {"apiVersion": "v1", "target": {"name": "node"}},
@@ -28,16 +30,22 @@ POSTED: dict[str, dict[str, Json]] = {
 
 
 def play(client: Client, subjects: Iterable[Subject]) -> Iterator[tuple[str, Json]]:
-    """Yields each request with the policy's reports."""
+    """Yields each request with the reports of the policy, and of the webhooks, which must be installed."""
     validations = [{"expression": "false", "messageExpression": f"string({report})"} for report in REPORTS]
     spec = {"matchConstraints": policies.matching("*/*", "*"), "validations": validations}
     policies.install(client, "validating", "report", spec, {"validationActions": ["Warn"]})
     probe = Request("POST", "/api/v1/namespaces?dryRun=All", {"metadata": {"name": "probe"}})
-    wait_for(f"{client.name} to apply the policy", lambda: bool(client.send(probe).warnings))
+    wait_for(f"{client.name} to apply the policy and the webhooks", lambda: {report.split()[0] for report in _reports(client, probe)} == REPORTERS)
     for subject in subjects:
         for request in _requests(client, subject):
-            reports = {warning.partition("binding 'report': ")[2] for warning in client.send(request).warnings}
-            yield f"{request.method} {request.path}", sorted(reports - {""})
+            yield f"{request.method} {request.path}", _reports(client, request)
+
+
+def _reports(client: Client, request: Request) -> list[str]:
+    """Each report begins with one of `REPORTERS`."""
+    texts = (warning.partition('"')[2].removesuffix('"') for warning in client.send(request).warnings)
+    reports = (re.sub(".*binding 'report':", "policy", text) for text in texts)
+    return sorted({report for report in reports if report.split()[0] in REPORTERS})
 
 
 def _requests(client: Client, subject: Subject) -> Iterator[Request]:
