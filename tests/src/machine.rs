@@ -61,7 +61,8 @@ impl Machine {
         service.host_tool(&arguments);
     }
 
-    fn enrolled(service: &Service, name: &str) -> Self {
+    /// Joins a running service, and does not start the host yet.
+    pub fn enrolled(service: &Service, name: &str) -> Self {
         Self::enrol(service, name);
         Self {
             name: name.to_owned(),

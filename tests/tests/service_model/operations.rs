@@ -3,13 +3,15 @@
 //! An operation is requested while the failure lasts. That request may be refused, or have an unknown outcome. After the healing it is repeated
 //! until it has its effect, as a user would.
 
+use std::process::Stdio;
+
 use serde_json::Value;
 use wheelhouse_base::{Clock, Moment, SystemClock};
 use wheelhouse_tests::process::HOSTS;
-use wheelhouse_tests::{Options, Process, Service, holds, until};
+use wheelhouse_tests::{Machine, Options, Process, Service, holds, until};
 
 use super::history::Bounds;
-use super::plan::{Operation, Step};
+use super::plan::{Failure, Operation, Step};
 use super::world::{LIMIT, World, run};
 
 /// Further clusters are deleted once they have been checked.
@@ -88,24 +90,33 @@ impl World {
                 ["rotate", "retire"].iter().for_each(|verb| self.operator_until_done(&["operator-key", verb, "--wait=1m"]));
             }
             Operation::AddHost => {
-                self.ensure_machines(self.machines.len() + 1);
-                self.during(step, None, |_| {});
+                let mut added = self.free_machine().map(|name| (name, Machine::enrolled(&self.service, name)));
+                self.during(step, None, |_| added.iter_mut().for_each(|(_, machine)| machine.run()));
+                self.machines.extend(added);
             }
             Operation::Evacuate | Operation::Retire => self.evacuate(step),
             Operation::Rebalance => {
                 self.ensure_machines(4);
-                self.during(step, None, |_| {});
+                self.until_settled();
+                // The command waits for each move, and may be interrupted at any time.
+                self.during(step, None, |world| {
+                    let mut rebalance = world.operator_command(&["host", "rebalance"]).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+                    world.hold();
+                    rebalance.kill().unwrap();
+                    rebalance.wait().unwrap();
+                });
                 self.operator_until_done(&["host", "rebalance"]);
             }
             Operation::RestartEndpoint => self.during(step, None, |world| {
                 let terminate = || Process::of_endpoint(&world.service.data())?.signal("TERM").ok();
                 until("SIGTERM is sent to the endpoint", LIMIT, terminate);
             }),
-            Operation::Recover | Operation::Rehearse => {
+            Operation::Recover => {
                 self.during(step, None, |_| {});
                 self.check(step.pick);
-                if step.operation == Operation::Recover { self.recover(step) } else { self.rehearse() }
+                self.recover(step);
             }
+            Operation::Rehearse => self.rehearse(step),
         }
         self.check(step.pick);
         while self.clusters.len() > MAX_CLUSTERS {
@@ -188,24 +199,44 @@ impl World {
         self.machines.remove(host).unwrap().erase();
     }
 
-    /// Every host loses its disk after the archive has caught up, so no write may be lost.
+    /// Every host loses its disk after the archive has caught up, so no write may be lost. A new host dies while the clusters load.
     fn recover(&mut self, step: Step) {
         let old = self.machine_name(step.pick);
         self.machine(old).kill();
         self.machines.extract_if(.., |name, _| *name != old).for_each(|(_, machine)| machine.erase());
         self.service.stop();
         HOSTS.iter().for_each(|host| std::fs::remove_dir_all(self.path(host)).unwrap());
+        let refuses = step.failure == Failure::BucketRefuses;
+        if refuses {
+            self.cause(step);
+        }
         self.service.up_with(&["--recover"]);
+        if step.failure != Failure::None {
+            self.service.kill_host(HOSTS[step.pick % HOSTS.len()]);
+        }
+        if refuses {
+            self.heal(step);
+        }
+        self.until_hosts_answer();
         self.start_once_more(old);
         self.add_first_machines();
     }
 
+    /// A machine joins through the first host.
+    fn until_hosts_answer(&self) {
+        until("the first hosts run", LIMIT, || {
+            HOSTS.iter().all(|host| self.service.metrics(host).contains("wheelhouse_host_replicas")).then_some(())
+        });
+    }
+
     /// The check that follows shows whether the rehearsal has changed the real service.
-    fn rehearse(&self) {
+    fn rehearse(&mut self, step: Step) {
+        self.check(step.pick);
         let mut rehearsal = Service::stopped(Options::default());
         let copy = rehearsal.data().join("copy").display().to_string();
         self.with_frozen_hosts(|| run("cp", &["-a", &self.path("archive"), &copy]));
-        rehearsal.up_with(&["--recover", "--rehearse", "--archive", &copy, "--recovery-key", &self.path("recovery.key")]);
+        let key = self.path("recovery.key");
+        self.during(step, None, |_| rehearsal.up_with(&["--recover", "--rehearse", "--archive", &copy, "--recovery-key", &key]));
         until("the rehearsal's clusters are ready", LIMIT, || {
             let list = rehearsal.operator().object(&["clusters", "-A"]);
             let clusters = list["items"].as_array()?;

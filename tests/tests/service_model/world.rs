@@ -79,10 +79,13 @@ impl World {
     }
 
     pub fn ensure_machines(&mut self, count: usize) {
-        let free: Vec<_> = MACHINES.into_iter().filter(|name| !self.machines.contains_key(name)).collect();
-        for name in free.into_iter().take(count.saturating_sub(self.machines.len())) {
+        while let Some(name) = self.free_machine().filter(|_| self.machines.len() < count) {
             self.machines.insert(name, Machine::join_without_flags(&self.service, name));
         }
+    }
+
+    pub fn free_machine(&self) -> Option<&'static str> {
+        MACHINES.into_iter().find(|name| !self.machines.contains_key(name))
     }
 
     pub fn machine_name(&self, pick: usize) -> &'static str {
@@ -155,8 +158,13 @@ impl World {
     }
 
     pub fn operator(&self, args: &[&str]) -> Ran {
+        Ran::of_output(self.operator_command(args).output().unwrap())
+    }
+
+    pub fn operator_command(&self, args: &[&str]) -> Command {
         let mut command = Command::new(binary("wheelhouse"));
-        Ran::of_output(command.args(args).env("WHEELHOUSE_SYSTEM_KUBECONFIG", self.service.operator().path()).output().unwrap())
+        command.args(args).env("WHEELHOUSE_SYSTEM_KUBECONFIG", self.service.operator().path());
+        command
     }
 
     pub fn operator_until_done(&self, args: &[&str]) {
