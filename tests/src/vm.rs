@@ -34,6 +34,19 @@ const END_LIMIT: Duration = Duration::from_secs(20);
 const CONNECT_LIMIT: Duration = Duration::from_secs(1);
 const ANSWER_LIMIT: Duration = Duration::from_secs(5);
 
+/// The first process of a machine with [namespaces of its own](Vm::join_in_own_namespaces). Its arguments are the host name, the folder for
+/// `/var/lib`, and the agent's command. It does not `exec` the agent, because it must reap orphans.
+const INIT: &str = r#"
+printf %s "$1" >/proc/sys/kernel/hostname
+mkdir -p "$2"
+mount --bind "$2" /var/lib
+mount -t tmpfs tmpfs /run
+mount --make-rshared /
+shift 2
+"$@"
+exit
+"#;
+
 /// A link that machines and this one share.
 pub struct Lan {
     link: Link,
@@ -141,6 +154,15 @@ impl Vm {
         self.start_agent(&words);
     }
 
+    /// Joins with a host name, processes, mounts and a `/var/lib/kubelet` of its own, as pods that enter the host expect.
+    /// The machine ends with its agent, and cannot [`leave`](Self::leave).
+    pub fn join_in_own_namespaces(&mut self, command: &str) {
+        let mut init = Command::new("unshare");
+        init.args(["--uts", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", INIT, "init", &self.name]);
+        init.arg(self.at("var-lib")).arg(binary("wheelhouse-node"));
+        self.spawn_agent(init, &self.join_words(command, &["--kubelet-dir", "/var/lib/kubelet"]));
+    }
+
     /// The same join again, while the agent runs; what it said.
     pub fn join_again(&self, command: &str) -> String {
         self.run("wheelhouse-node", &self.join_words(command, &[])).ok()
@@ -172,9 +194,12 @@ impl Vm {
     }
 
     fn start_agent(&mut self, words: &[String]) {
+        self.spawn_agent(Command::new(binary("wheelhouse-node")), words);
+    }
+
+    fn spawn_agent(&mut self, mut command: Command, words: &[String]) {
         let log = OpenOptions::new().create(true).append(true).open(self.at("agent.log")).expect("a log file");
         let errors = log.try_clone().expect("a log file");
-        let mut command = Command::new(binary("wheelhouse-node"));
         command.args(words).env("PATH", self.path()).stdin(Stdio::null()).stdout(log).stderr(errors);
         self.agent = Some(self.namespace.enter(|| command.spawn()).expect("wheelhouse-node starts"));
     }

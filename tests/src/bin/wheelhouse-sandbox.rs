@@ -30,6 +30,9 @@ struct Args {
     /// A folder of image archives (*.tar) that every machine gets, for where no registry is in reach.
     #[arg(long, value_name = "DIR")]
     images: Option<PathBuf>,
+    /// Gives each machine its own host name, processes, mounts and /var/lib/kubelet.
+    #[arg(long)]
+    own_namespaces: bool,
     /// What to run, with KUBECONFIG set. Its exit code is this program's.
     #[arg(last = true, required = true, value_name = "COMMAND")]
     command: Vec<String>,
@@ -57,7 +60,7 @@ fn run(args: &Args) -> Result<u8> {
     let join = token["joinCommand"].as_str().context("a node token comes with the command that joins a machine")?;
     let mut machines: Vec<Vm> = (1..=args.machines).map(|number| Vm::new(&lan, &format!("vm-{number}"))).collect();
     for machine in &mut machines {
-        machine.join(join, &[]);
+        if args.own_namespaces { machine.join_in_own_namespaces(join) } else { machine.join(join, &[]) }
     }
     until("the machines are ready", JOIN_LIMIT, || {
         let nodes = kubectl.object(&["nodes"]);
