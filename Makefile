@@ -30,6 +30,7 @@ help:
 	@echo "make soak [ARGS=PART]  1,000 simulated seeds, power cuts, the model test, kill -9 and churn: four hours; tools/soak lists the parts"
 	@echo "make fuzz [ARGS=TARGET]  fuzz each parser of untrusted input for a minute; ARGS=--list names the targets"
 	@echo "make conformance  Kubernetes' conformance suite, from the e2e.test that E2E_TEST names"
+	@echo "make e2e  Kubernetes' other end-to-end tests, from E2E_TEST and the images in E2E_IMAGES; ARGS=--help lists the options"
 	@echo "make upgrade-test BASE=VERSION|COMMIT|FOLDER  rolling upgrade from an older build, and rollback, under load"
 	@echo "make compare  differences from kube-apiserver 1.34, or from the one that WHEELHOUSE_KUBE_APISERVER names"
 	@echo "make lint   both of the following"
@@ -110,6 +111,10 @@ compare:
 
 conformance: build
 	@tools/conformance $(ARGS)
+
+.PHONY: e2e
+e2e: build
+	@set -e; . tools/environment.sh; PYTHONPATH=tests python3 -m e2e $(ARGS)
 
 .PHONY: upgrade-test
 upgrade-test: setup

@@ -67,6 +67,11 @@ fn the_comparison_passes_its_unit_tests() {
 }
 
 #[test]
+fn the_e2e_runner_passes_its_unit_tests() {
+    unittest(&["e2e.test_e2e"]);
+}
+
+#[test]
 fn the_aws_model_passes_its_unit_tests() {
     unittest(&["discover", "--start-directory", "tests/aws_model", "--top-level-directory", "tests"]);
 }
