@@ -36,10 +36,11 @@ pub fn restart_under_watchdog_and_collector(cluster: &Cluster, node: &mut Vm) ->
     command.stderr(File::options().append(true).open(node.at("agent.log")).unwrap());
     let agent = Agent(node.namespace.enter(|| command.spawn()).unwrap());
 
-    let api = cluster.kubectl.https();
+    let mut api = cluster.kubectl.https();
     let page = until("the kubelet serves", TIMEOUT, || Some(api.get(format!("{PROXY}/configz"))).filter(|page| page.status == 200)).json();
     assert_eq!(page["kubeletconfig"]["tracing"]["endpoint"], endpoint);
-    assert_eq!(api.with_header(TRACEPARENT).get(format!("{PROXY}/metrics/resource")).status, 200);
+    api.headers.push(TRACEPARENT.to_owned());
+    assert_eq!(api.get(format!("{PROXY}/metrics/resource")).status, 200);
     wait_for_export(&collector, &["wheelhouse-trace", "runtime.v1.RuntimeService/ListContainerStats"]);
 
     for _ in 0..2 {
