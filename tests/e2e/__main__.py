@@ -8,8 +8,10 @@ import argparse
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
+import tempfile
 import time
 import uuid
 from pathlib import Path
@@ -20,6 +22,8 @@ from .selection import RULES, Selection, is_conformance, is_serial
 from .suite import Suite
 
 NODES = 3
+# Nodes remove unused images once less than 15 % of their disk is available. A run needs a few per cent more.
+MIN_AVAILABLE = 0.2
 REPORT = Path(os.environ.get("REPORT_DIR", "e2e-report")).absolute()
 RESULTS = REPORT / "results.jsonl"
 
@@ -76,6 +80,9 @@ def start_cluster(names: list[str]) -> None:
     images = required("E2E_IMAGES", "a folder with archives of the suite's images")
     if os.geteuid() != 0:
         sys.exit("make e2e needs root")
+    disk = shutil.disk_usage(tempfile.gettempdir())
+    if disk.free < MIN_AVAILABLE * disk.total:
+        print(f"warning: only {disk.free / disk.total:.0%} of {tempfile.gettempdir()} is available; below 15%, nodes lose images", file=sys.stderr)
     (REPORT / "logs").mkdir(parents=True, exist_ok=True)
     chosen = REPORT / f"{uuid.uuid4().hex[:8]}.chosen"
     chosen.write_text(json.dumps(names))
