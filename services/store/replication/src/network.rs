@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::{Stream, StreamExt};
+use futures::{Stream, StreamExt, stream};
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
@@ -118,8 +118,10 @@ impl RaftNetworkV2<TypeConfig> for Link {
                 Ok((answer.into_stream_result(prev, last), partial))
             }
         });
+        // The first request goes alone. Until Raft has seen a success, it sleeps out its backoff before each one, and the follower would lag that long.
+        let answers = stream::once(answers.into_future()).flat_map(|(first, rest)| stream::iter(first).buffered(1).chain(rest.buffered(PIPELINE)));
         // The first answer that is not a plain success ends the stream; what was sent behind it is answered with conflicts that nobody needs.
-        let answers = answers.buffered(PIPELINE).scan(false, |ended, answer| {
+        let answers = answers.scan(false, |ended, answer| {
             if *ended {
                 return std::future::ready(None);
             }
