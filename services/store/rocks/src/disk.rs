@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -18,6 +19,9 @@ use crate::writer::{DiskError, Done, Driver, Job, Writer};
 
 /// How often the free space is looked at. A host that writes 500 MB/s cannot use up the reserve of 1 GiB in between.
 const SPACE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Held state is written whatever space is left, so it may take this fraction of the reserve. Compactions take five eighths.
+const HELD_FRACTION: u64 = 4;
 
 /// Whether a group may be new to this disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +55,25 @@ pub struct HostDisk {
     open: Mutex<HashSet<GroupId>>,
     thread: Mutex<Option<JoinHandle<()>>>,
     on_thread: bool,
+    held_bytes: Arc<AtomicUsize>,
+}
+
+/// Counts as state that a group holds back, until it is dropped.
+pub(crate) struct HeldShare {
+    bytes: usize,
+    total: Arc<AtomicUsize>,
+}
+
+impl HeldShare {
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+}
+
+impl Drop for HeldShare {
+    fn drop(&mut self) {
+        self.total.fetch_sub(self.bytes, Ordering::Relaxed);
+    }
 }
 
 impl HostDisk {
@@ -88,7 +111,7 @@ impl HostDisk {
                 None
             }
         };
-        Arc::new(Self { engine, writer, open: Mutex::default(), thread: Mutex::new(thread), on_thread })
+        Arc::new(Self { engine, writer, open: Mutex::default(), thread: Mutex::new(thread), on_thread, held_bytes: Arc::default() })
     }
 
     /// Opens a group's part of the disk. A group is open at most once.
@@ -209,6 +232,15 @@ impl HostDisk {
 
     pub(crate) fn defer(&self, op: Op) {
         self.writer.defer(op);
+    }
+
+    pub(crate) fn hold(&self, bytes: usize) -> HeldShare {
+        self.held_bytes.fetch_add(bytes, Ordering::Relaxed);
+        HeldShare { bytes, total: self.held_bytes.clone() }
+    }
+
+    pub(crate) fn holds_too_much(&self) -> bool {
+        self.held_bytes.load(Ordering::Relaxed) as u64 > self.writer.reserve() / HELD_FRACTION
     }
 
     pub(crate) fn closed(&self, id: &GroupId) {

@@ -16,6 +16,7 @@
 //!
 //! User keys appear on disk only as keyed hashes: state is read as a whole when a group starts, so nothing needs their order.
 
+mod held;
 mod reseal;
 
 use std::ops::{ControlFlow, RangeInclusive};
@@ -23,11 +24,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use bytes::Bytes;
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use wheelhouse_base::Revision;
 use wheelhouse_mvcc::codec::{self, Header, StoredBatch};
 use wheelhouse_mvcc::{Batch, KeyValue, RestoreError, State};
 
+pub use self::held::BULK_BYTES;
+use self::held::Held;
 use crate::disk::{Expect, HostDisk, OpenGroupError};
 use crate::engine::{Durability, Engine, Family, Op};
 use crate::group::GroupId;
@@ -51,6 +54,8 @@ pub struct GroupDisk {
     newest: AtomicU32,
     /// Held while a write is queued, so that none is queued after `close` returns.
     closed: RwLock<bool>,
+    /// Locked before `closed`.
+    held: Mutex<Held>,
 }
 
 /// What the disk knows of a group when it is opened.
@@ -86,7 +91,7 @@ pub struct StateWrite {
 pub(crate) fn open(disk: Arc<HostDisk>, id: GroupId, key: DataKey, expect: Expect) -> Result<GroupDisk, OpenGroupError> {
     let sealer = Arc::new(Sealer::new(key));
     let prefix = id.prefix();
-    let group = GroupDisk { disk, id, prefix, sealer, newest: AtomicU32::new(0), closed: RwLock::new(false) };
+    let group = GroupDisk { disk, id, prefix, sealer, newest: AtomicU32::new(0), closed: RwLock::new(false), held: Mutex::default() };
     group.check_born(expect)?;
     let boot = group.boot()?;
     group.newest.store(boot.generation, Ordering::Relaxed);
@@ -146,8 +151,9 @@ impl GroupDisk {
         self.submit(vec![self.drop_log(from..=u64::MAX - 1)], Durability::Synced, Some(done));
     }
 
-    /// Removes everything up to `upto`. The caller has already queued a state write that covers it.
+    /// Removes everything up to `upto`. The caller has already queued a state write that covers it, which is released if it is held.
     pub fn purge(&self, upto: u64, record: &[u8], done: Done) {
+        self.release_through(upto);
         let mut value = upto.to_be_bytes().to_vec();
         value.extend_from_slice(record);
         let ops = vec![Op::Put { family: Family::Meta, key: self.meta_key(b'p'), value }, self.drop_log(0..=upto)];
@@ -185,9 +191,8 @@ impl GroupDisk {
 
     /// Queues the changes of the state; `done` is called when the engine has them, synced or not.
     pub fn write_state(&self, generation: Generation, write: &StateWrite, done: Option<Done>) {
-        let mut ops = self.state_ops(generation, write);
-        ops.push(self.applied_op(generation, &write.applied));
-        self.submit(ops, Durability::Unsynced, done);
+        self.release_through(u64::MAX);
+        self.submit_state(generation, write, done);
     }
 
     /// Starts a copy of the state beside the live one, for a snapshot that arrives.
@@ -202,6 +207,7 @@ impl GroupDisk {
 
     /// Makes `generation` the state, in one write, and drops the former one.
     pub fn switch_generation(&self, former: Generation, generation: Generation, applied: &[u8], done: Done) {
+        self.discard_held();
         let mut ops = vec![self.applied_op(generation, applied)];
         ops.extend(self.drop_generation(former));
         self.submit(ops, Durability::Synced, Some(done));
@@ -231,11 +237,18 @@ impl GroupDisk {
         State::restore(&header, records, history.into_iter().rev()).map_err(|e: RestoreError| lost(&e.to_string()))
     }
 
-    /// Refuses later writes and lets the group be opened again, whoever still holds this. What is queued is still written.
+    /// Refuses later writes and lets the group be opened again, whoever still holds this. What is queued is still written; what is held is not.
     pub fn close(&self) {
         if !std::mem::replace(&mut *self.closed.write(), true) {
             self.disk.closed(&self.id);
         }
+        self.discard_held();
+    }
+
+    fn submit_state(&self, generation: Generation, write: &StateWrite, done: Option<Done>) {
+        let mut ops = self.state_ops(generation, write);
+        ops.push(self.applied_op(generation, &write.applied));
+        self.submit(ops, Durability::Unsynced, done);
     }
 
     fn submit(&self, ops: Vec<Op>, durability: Durability, done: Option<Done>) {

@@ -32,7 +32,7 @@ pub use disk::{Expect, HostDisk, OpenGroupError};
 pub use engine::{DiskPressure, Durability, Engine, EngineError, Family, Op, Pair, Progress, Space, Visit};
 pub use folder::create_dir_durably;
 pub use group::GroupId;
-pub use group_disk::{Boot, Generation, GroupDisk, StateWrite};
+pub use group_disk::{BULK_BYTES, Boot, Generation, GroupDisk, StateWrite};
 pub use memory::{MemoryDisk, MemoryEngine};
 pub use rocksdb_engine::RocksEngine;
 pub use seal::{DataKey, OpenError, Sealer};

@@ -156,6 +156,12 @@ impl Writer {
         check.pressure
     }
 
+    /// The bytes that stay free. Zero if the disk's size is needed and unreadable.
+    pub fn reserve(&self) -> u64 {
+        let given = self.space.lock().reserve;
+        given.or_else(|| self.engine.space().ok().map(|space| default_reserve(space.total))).unwrap_or(0)
+    }
+
     /// Looks at the free space anew, whenever it was looked at last.
     pub fn refresh_space(&self) {
         self.space.lock().looked = None;

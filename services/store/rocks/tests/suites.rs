@@ -2,5 +2,7 @@
 
 #[path = "disk.rs"]
 mod disk;
+#[path = "held.rs"]
+mod held;
 #[path = "reseal.rs"]
 mod reseal;
