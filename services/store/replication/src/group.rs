@@ -22,6 +22,7 @@ use crate::election;
 use crate::encode;
 use crate::format::FormatLevel;
 use crate::forward::{self, Forwarder};
+use crate::lateness::Lateness;
 use crate::log::Log;
 use crate::machine::{Machine, SnapshotData};
 use crate::outcome::{self, ProposeError};
@@ -70,6 +71,9 @@ pub struct Group {
     pub changing: Mutex<()>,
     /// A compaction for size is in flight.
     pub trimming: AtomicBool,
+    /// A task writes the state that the disk holds back.
+    pub writing_behind: AtomicBool,
+    pub lateness: parking_lot::Mutex<Lateness>,
     /// The last term in which this replica began a leadership transfer. Raft cannot cancel one: it serves nothing more in that term.
     pub transferred: parking_lot::Mutex<Option<Term>>,
     incoming: Mutex<Receiving>,
@@ -124,6 +128,8 @@ impl Group {
             voting: Mutex::default(),
             changing: Mutex::default(),
             trimming: AtomicBool::new(false),
+            writing_behind: AtomicBool::new(false),
+            lateness: parking_lot::Mutex::default(),
             transferred: parking_lot::Mutex::default(),
             incoming: Mutex::default(),
         });
@@ -292,6 +298,9 @@ impl Service for Group {
                 // Heartbeats pass, so the replica stays a follower. The leader sends the entries again.
                 if !request.entries.is_empty() && self.has_disk_backlog() {
                     return Err(Refused::Overloaded);
+                }
+                if let Some(first) = request.entries.first() {
+                    self.lateness.lock().arrived(first.log_id.index, request.leader_commit.map(|id| id.index), tokio::time::Instant::now());
                 }
                 let response = self.raft.append_entries(request).await.map_err(stopped)?;
                 if !matches!(response, AppendResponse::HigherVote(_)) {

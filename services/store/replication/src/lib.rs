@@ -24,6 +24,7 @@ mod format;
 mod forward;
 mod group;
 mod hand_over;
+mod lateness;
 mod liveness;
 mod log;
 mod machine;
@@ -53,6 +54,7 @@ mod stream_transport;
 mod timing;
 mod transport;
 mod trim;
+mod write_behind;
 
 pub use format::FormatLevel;
 pub use maintain::LogLimits;

@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 use wheelhouse_rocks::codec::{DecodeError, Reader, Writer};
 use wheelhouse_rocks::{Boot, DiskError, Done, GroupDisk, OpenGroupError, Undecodable};
 
-use crate::blocking::blocking;
+use crate::blocking::{blocking, blocking_if_large};
 use crate::encode;
 use crate::raft_types::{Entry, LogId, Membership, TypeConfig, Vote, log_id};
 use crate::trim::LogSize;
@@ -340,7 +340,7 @@ impl RaftLogStorage<TypeConfig> for Log {
                 inner.drop_front();
             }
         }
-        Self::wait(|done| self.disk.purge(upto.index(), &w.0, done)).await
+        Self::wait(|done| blocking_if_large(self.disk.held_bytes(), || self.disk.purge(upto.index(), &w.0, done))).await
     }
 }
 

@@ -3,7 +3,7 @@
 //! ```text
 //! entries --> State::apply --> publish (hub) --> answer the clients
 //!                  |
-//!                  +--> dirty records --(many entries later)--> GroupDisk::write_state, together with "applied up to"
+//!                  +--> dirty records --(many entries later)--> GroupDisk::queue_state, together with "applied up to"
 //! ```
 //!
 //! Answers leave after the state is published, so that whoever was answered finds its write in the next snapshot. The disk gets the state
@@ -39,7 +39,7 @@ use crate::snapshot::Staged;
 
 /// Changed records that wait for the disk at most. Replaying as many after a crash takes milliseconds.
 const DIRTY_RECORDS: usize = 512;
-const DIRTY_BYTES: usize = 4 << 20;
+const DIRTY_BYTES: usize = wheelhouse_rocks::BULK_BYTES;
 
 /// About what a replica spends on an entry's messages and its sync. It shows a follower's host that the cluster works.
 const ENTRY_COST: Duration = Duration::from_micros(100);
@@ -163,9 +163,9 @@ impl Machine {
         &self.0.disk
     }
 
-    /// Queues what the disk has not been told; `done` is called when the engine has it.
+    /// Queues what the disk has not been told. That may release held state, which takes time to seal.
     pub fn flush(&self) {
-        self.0.inner.lock().flush(&self.0.disk);
+        blocking_if_large(self.0.disk.held_bytes(), || self.0.inner.lock().flush(&self.0.disk));
     }
 
     /// Runs the state's own invariants. For tests.
@@ -216,7 +216,7 @@ impl Inner {
             }
         }
         write.header = Some(self.state.root().header());
-        disk.write_state(self.generation, &write, None);
+        disk.queue_state(self.generation, write, self.applied.as_ref().map_or(0, LogId::index));
     }
 
     fn applied_bytes(&self) -> Bytes {

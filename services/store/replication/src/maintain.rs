@@ -94,10 +94,12 @@ pub async fn look(group: &Arc<Group>, limits: LogLimits, now: Timestamp) {
 }
 
 async fn look_awake(group: &Group, limits: LogLimits) {
-    group.machine.flush();
+    group.flush_state();
     group.log.look();
-    shorten_log(group, limits).await;
-    group.trim_log().await;
+    if !group.is_far_ahead_of_disk() {
+        shorten_log(group, limits).await;
+        group.trim_log().await;
+    }
     let silent = quorum_is_silent(group) || leader_is_silent(group);
     group.lapsed.send_if_modified(|lapsed| std::mem::replace(lapsed, silent) != *lapsed);
 }

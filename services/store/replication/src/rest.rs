@@ -208,7 +208,7 @@ impl Group {
         // Whoever parks has just agreed with the others; nobody looks any more.
         self.lapsed.send_if_modified(std::mem::take);
         self.raft.runtime_config().tick(false);
-        self.machine.flush();
+        self.flush_state();
         self.log.forget_cache();
         self.agenda.at(&self.id, maintain::next_deadline(self));
     }

@@ -86,7 +86,7 @@ impl ReplicatedStore {
     pub fn last_interruption(&self) -> Option<Instant> {
         match self.group.leader() {
             Leader::Here => None,
-            Leader::At { host, .. } => self.group.peers.last_interruption(&host),
+            Leader::At { host, .. } => self.group.peers.last_interruption(&host).max(self.group.lateness.lock().last_late()),
             Leader::Nobody => Some(Instant::now()),
         }
     }

@@ -45,13 +45,13 @@ impl Machine {
             inner.flush(&self.0.disk);
             inner.applied
         };
-        let disk = self.0.disk.disk();
+        let (disk, was_queued) = (self.0.disk.disk(), self.0.disk.is_all_queued());
         disk.drain().await;
 
         let mut inner = self.0.inner.lock();
         let root = inner.state.root();
         let is_small = root.memory().live + root.memory().history <= MAX_BYTES && root.len() + root.history_len() <= MAX_ITEMS;
-        let is_on_disk = inner.applied == flushed && !disk.has_failed();
+        let is_on_disk = inner.applied == flushed && was_queued && !disk.has_failed();
         let is_published = *self.0.position.borrow() == position(inner.applied.as_ref(), root.revision());
         if !(matches!(inner.residence, Residence::Loaded) && is_small && is_on_disk && is_published) || self.0.hub.is_stopped() {
             return false;

@@ -237,3 +237,56 @@ async fn group_starts_although_its_founder_died_after_the_others_voted() {
     let founder = managers[0].start(world.spec(0, Start::ResumeFounder { voters })).await.unwrap();
     assert_eq!(founder.barrier().await.unwrap().len(), 1);
 }
+
+/// The leader backs off while a follower is away. The times that a follower notes for backups are wrong if it lags after a barrier.
+#[tokio::test(start_paused = true)]
+async fn follower_that_has_caught_up_after_a_restart_gets_each_write_at_once() {
+    let world = World::new(3);
+    let (managers, stores) = three(&world).await;
+    let first = leader(&stores).await;
+    let (store, away) = (stores[first].clone(), (first + 1) % 3);
+    stores[away].barrier().await.unwrap();
+    managers[away].stop(&world.id(away)).await;
+    tokio::spawn(async move {
+        loop {
+            store.commit(put("/a", "1")).await.unwrap();
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    });
+    tokio::time::sleep(Duration::from_secs(3)).await;
+
+    let back = managers[away].start(world.spec(away, Start::Resume)).await.unwrap();
+    back.wait_for(stores[away].snapshot().revision() + 1, Duration::from_secs(5)).await.unwrap();
+    for _ in 0..20 {
+        tokio::time::sleep(Duration::from_millis(100)).await;
+        assert!(back.snapshot().revision() + 1 >= stores[first].snapshot().revision());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn follower_notes_an_interruption_if_only_its_entries_were_held_up() {
+    let world = World::new(3);
+    let (managers, stores) = three(&world).await;
+    let first = leader(&stores).await;
+    let (store, slow) = (&stores[first], (first + 1) % 3);
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    let began = Some(tokio::time::Instant::now());
+    for _ in 0..3 {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        store.commit(put("/a", "1")).await.unwrap();
+    }
+    stores[slow].barrier().await.unwrap();
+    assert!(stores[slow].last_interruption() < began);
+
+    let disk = managers[slow].disk();
+    let neighbour = disk.group(&GroupId::new(ClusterId::from_random(10), ReplicaId(0)), DataKey::random(), Expect::MayBeNew).unwrap();
+    world.disks[slow].set_sync_delay(Duration::from_secs(1));
+    for _ in 0..300 {
+        neighbour.append([(1, vec![0; 1 << 20])], Box::new(drop));
+    }
+    store.commit(put("/a", "2")).await.unwrap();
+    world.disks[slow].set_sync_delay(Duration::from_millis(100));
+    disk.drain().await;
+    stores[slow].barrier().await.unwrap();
+    assert!(stores[slow].last_interruption() > began);
+}
