@@ -85,6 +85,8 @@ impl Reconciler for DeploymentController {
         let rollout = Rollout::sort_out(&deployment, owned);
         if deployment.metadata.deletion_timestamp.is_none() {
             self.step(&rollout, view, cx, &mut plan);
+        } else if let Some(new) = &rollout.new {
+            sets::refresh_annotations(&rollout, new, &mut plan);
         }
         // A write of the Deployment itself makes the status that was read old: its turn comes with the event of that write.
         let rewritten = |o: &Operation| matches!(o, Operation::Update { resource, .. } if *resource == DEPLOYMENTS);
@@ -98,7 +100,8 @@ impl Reconciler for DeploymentController {
 impl DeploymentController {
     fn step(&self, rollout: &Rollout<'_>, view: &View, cx: &Context<'_>, plan: &mut Plan) {
         let paused = rollout.deployment.spec.as_ref().and_then(|spec| spec.paused).unwrap_or(false);
-        if paused {
+        // A change of `replicas` alone is spread over the sets that are there, also in the midst of a rollout.
+        if paused || rolling::is_scaling(rollout) {
             if let Some(new) = &rollout.new {
                 sets::refresh_annotations(rollout, new, plan);
             }
@@ -106,9 +109,6 @@ impl DeploymentController {
             if !plan.operations.is_empty() {
                 return;
             }
-        }
-        // A change of `replicas` alone is spread over the sets that are there, also in the midst of a rollout.
-        if paused || rolling::is_scaling(rollout) {
             rolling::scale_in_proportion(rollout, plan);
             if paused && plan.operations.is_empty() {
                 sets::clean_up(rollout, plan);

@@ -166,13 +166,13 @@ pub fn refresh_annotations(rollout: &Rollout<'_>, new: &Arc<ReplicaSet>, plan: &
 /// Forgets the oldest empty sets beyond `revisionHistoryLimit`.
 pub fn clean_up(rollout: &Rollout<'_>, plan: &mut Plan) {
     let limit = rollout.deployment.spec.as_ref().and_then(|spec| spec.revision_history_limit).unwrap_or(10);
-    let surplus = rollout.old.len().saturating_sub(usize::try_from(limit).unwrap_or(0));
-    let mut by_revision: Vec<&Arc<ReplicaSet>> = rollout.old.iter().collect();
+    let mut by_revision: Vec<&Arc<ReplicaSet>> = rollout.old.iter().filter(|set| set.metadata.deletion_timestamp.is_none()).collect();
+    let surplus = by_revision.len().saturating_sub(usize::try_from(limit).unwrap_or(0));
     by_revision.sort_by_key(|set| revision(set));
     let status = |set: &ReplicaSet| set.status.clone().unwrap_or_default();
     let settled = |set: &ReplicaSet| {
         let observed = status(set).observed_generation.unwrap_or(0) >= set.metadata.generation.unwrap_or(0);
-        status(set).replicas == 0 && wanted(set) == 0 && observed && set.metadata.deletion_timestamp.is_none()
+        status(set).replicas == 0 && wanted(set) == 0 && observed
     };
     for set in by_revision.into_iter().take(surplus).filter(|set| settled(set)) {
         let key = Key::new(rollout.namespace(), set.metadata.name.as_deref().unwrap_or_default());

@@ -269,3 +269,28 @@ fn a_paused_deployment_updates_its_set_and_trims_its_history() {
     assert_eq!(play.sizes(), [2]);
     assert_eq!(play.sets.values().next().unwrap()["spec"]["minReadySeconds"], 5);
 }
+
+#[test]
+fn a_deployment_that_is_being_deleted_still_updates_its_set() {
+    let mut play = Play::new(2, rolling("25%", "25%"));
+    play.settle();
+    let edit = json!({"metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z", "annotations": {"note": "a"}}, "spec": {"replicas": 3}});
+    wheelhouse_meta::patch::merge_value(&mut play.deployment, edit);
+    play.settle();
+    assert_eq!(play.sizes(), [2]);
+    assert_eq!(play.sets.values().next().unwrap()["metadata"]["annotations"]["note"], "a");
+}
+
+#[test]
+fn a_set_that_is_being_deleted_does_not_count_as_history() {
+    let mut play = Play::new(2, rolling("25%", "25%"));
+    for image in ["one", "two", "three"] {
+        play.image(image);
+        play.settle();
+    }
+    let second = play.sets.values_mut().find(|set| set["metadata"]["annotations"][sets::REVISION] == "2").unwrap();
+    second["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
+    play.deployment["spec"]["revisionHistoryLimit"] = json!(1);
+    play.settle();
+    assert_eq!(play.sizes(), [0, 0, 2]);
+}
