@@ -69,6 +69,13 @@ pub fn is_stale(sync: &Sync<'_>, claim: &PersistentVolumeClaim) -> bool {
     claim.metadata.deletion_timestamp.is_some() || items(&claim.metadata.owner_references).iter().any(of_gone_pod)
 }
 
+/// The name of a claim of this pod that is being deleted.
+pub fn being_deleted(sync: &Sync<'_>, pod: &str) -> Option<String> {
+    let claim = |name: &str| sync.view.get::<PersistentVolumeClaim>(text(&sync.set.metadata.namespace), name);
+    let mut names = templates(sync).into_iter().map(|template| name(&template, pod));
+    names.find(|name| claim(name).is_some_and(|claim| claim.metadata.deletion_timestamp.is_some()))
+}
+
 /// Makes the owners of a pod's claims what the policy says.
 pub fn fix_owners(sync: &Sync<'_>, pod: &Pod, ordinal: i32, plan: &mut Plan) {
     let (when_deleted, when_scaled) = policy(sync);

@@ -165,6 +165,11 @@ impl Sync<'_> {
     fn create(&self, ordinal: i32, plan: &mut Plan) {
         let name = identity::pod_name(self.set, ordinal);
         if !self.create_claims(ordinal, plan) {
+            if let Some(claim) = claims::being_deleted(self, &name) {
+                let set = text(&self.set.metadata.name);
+                let message = format!("Create Pod {name} in StatefulSet {set} failed error: pvc {claim} is being deleted");
+                plan.events.push(note(self.set, EventType::Warning, "FailedCreate", message));
+            }
             return;
         }
         let object = identity::pod(self, ordinal);

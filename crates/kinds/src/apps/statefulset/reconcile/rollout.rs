@@ -71,15 +71,21 @@ fn fill(sync: &Sync<'_>, replicas: &BTreeMap<i32, Arc<Pod>>, is_available: &impl
             }
             continue;
         }
-        if matches!(state::phase(pod), "Pending" | "") && pod.metadata.deletion_timestamp.is_none() {
-            sync.create_claims(ordinal, plan);
+        let is_pending = matches!(state::phase(pod), "Pending" | "");
+        if is_pending {
+            if pod.metadata.deletion_timestamp.is_none() {
+                sync.create_claims(ordinal, plan);
+            }
+            claims::fix_owners(sync, pod, ordinal, plan);
         }
         if ordered && !is_available(ordinal) {
             return true;
         }
         let planned = plan.operations.len();
         sync.fix_identity(pod, ordinal, plan);
-        claims::fix_owners(sync, pod, ordinal, plan);
+        if !is_pending {
+            claims::fix_owners(sync, pod, ordinal, plan);
+        }
         if plan.operations.len() > planned {
             let message = format!("Update Pod {} in StatefulSet {} successful", text(&pod.metadata.name), text(&sync.set.metadata.name));
             plan.events.push(note(sync.set, EventType::Normal, "SuccessfulUpdate", message));

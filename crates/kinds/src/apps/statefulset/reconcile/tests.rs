@@ -291,3 +291,30 @@ fn a_new_retention_policy_is_recorded_as_an_update_of_the_pod() {
     run.settle();
     assert_eq!(run.0.events.last().unwrap(), "SuccessfulUpdate: Update Pod web-0 in StatefulSet web successful");
 }
+
+#[test]
+fn the_claim_of_a_pending_pod_follows_a_new_retention_policy_without_an_event() {
+    let claim = json!({"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}});
+    for policy in ["OrderedReady", "Parallel"] {
+        let mut run = Run::new(json!({"replicas": 1, "podManagementPolicy": policy, "volumeClaimTemplates": [claim]}));
+        run.settle();
+        let events = run.0.events.clone();
+        run.edit(|spec| spec["persistentVolumeClaimRetentionPolicy"]["whenDeleted"] = json!("Delete"));
+        run.settle();
+        assert_eq!(run.0.get(&CLAIMS, "a", "data-web-0")["metadata"]["ownerReferences"][0]["kind"], "StatefulSet");
+        assert_eq!(run.0.events, events);
+    }
+}
+
+#[test]
+fn an_event_names_the_deleted_claim_that_a_pod_waits_for() {
+    let claim = json!({"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}});
+    let mut run = Run::new(json!({"replicas": 1, "volumeClaimTemplates": [claim]}));
+    run.settle();
+    run.0.edit(&CLAIMS, "a", "data-web-0", |claim| claim["metadata"]["finalizers"] = json!(["kubernetes.io/pvc-protection"]));
+    run.0.delete(&CLAIMS, "a", "data-web-0");
+    run.0.delete(&PODS, "a", "web-0");
+    assert!(run.settle().is_empty());
+    let expected = "FailedCreate: Create Pod web-0 in StatefulSet web failed error: pvc data-web-0 is being deleted";
+    assert_eq!(run.0.events.last().unwrap(), expected);
+}
