@@ -77,11 +77,18 @@ impl Reconciler for EndpointSliceController {
         let pods = backends::pods(view, &key.namespace, selector);
         let cx = Sync { service: &service, spec, labels: labels(&service, spec), time: memory.observe(key, &service, &pods), view };
         let (ours, others) = cx.existing();
+        let families = families(spec);
+        // The placeholder of an earlier service of this name serves until there are endpoints.
+        if let ([], [slice]) = (&ours[..], &others[..])
+            && cx.is_placeholder(slice)
+            && families.iter().all(|family| *family == slice.address_type && cx.groups(family, &pods).is_empty())
+        {
+            return plan;
+        }
         // Left over from an earlier service of this name, unless the deletion of this one has just orphaned them.
         if service.metadata.deletion_timestamp.is_none() {
             plan.operations = others.iter().map(|slice| deletion(slice)).collect();
         }
-        let families = families(spec);
         let mut names: BTreeSet<String> = BTreeSet::new();
         let mut creations = Vec::new();
         for family in ["IPv4", "IPv6"] {
@@ -272,8 +279,11 @@ impl Sync<'_> {
 
     fn update(&self, slice: &EndpointSlice, endpoints: &[Endpoint], ports: Option<&[EndpointPort]>) -> Operation {
         let mut object = serde_json::to_value(slice).expect("a slice is plain data");
-        object["endpoints"] = json!(endpoints);
-        if let Some(ports) = ports {
+        // Writing the lists of a placeholder that stays one would make the controller their owner.
+        if endpoints != items(&slice.endpoints) {
+            object["endpoints"] = json!(endpoints);
+        }
+        if let Some(ports) = ports.filter(|ports| *ports != items(&slice.ports)) {
             object["ports"] = json!(ports);
         }
         object["metadata"]["labels"] = json!(self.labels);

@@ -266,3 +266,24 @@ fn a_slice_that_the_deletion_of_its_service_orphans_stays() {
     world.put(slice);
     assert!(plan(&world).operations.is_empty());
 }
+
+#[test]
+fn an_orphaned_placeholder_stays_until_there_are_endpoints() {
+    let mut world = World::new().with(NODE).with(&service(""));
+    let mut slice = written(&plan(&world)).clone();
+    slice["metadata"]["uid"] = json!("slice");
+    slice["metadata"]["ownerReferences"] = json!([]);
+    world.put(slice);
+    assert!(plan(&world).operations.is_empty());
+    let operations = plan(&world.with(&pod("p1", "10.0.0.1", true, ""))).operations;
+    assert!(matches!(operations[..], [Operation::Create { .. }, Operation::Delete { .. }]), "{operations:?}");
+}
+
+#[test]
+fn a_relabelled_placeholder_gets_no_empty_lists() {
+    let world = World::new().with(&service(""));
+    let first = plan(&world);
+    let relabelled = plan(&carried_out(world, &first).with(&service("").replace(r#""team":"x""#, r#""team":"y""#)));
+    let slice = written(&relabelled);
+    assert_eq!((&slice["metadata"]["labels"]["team"], slice.get("endpoints"), slice.get("ports")), (&json!("y"), None, None));
+}
