@@ -26,6 +26,8 @@ class Finding:
     ours: str
     # Whether both sides have an object whose owner is gone.
     dangling: bool
+    # Whether the workload is being deleted in the foreground on both sides.
+    deleting: bool = False
 
     @property
     def signature(self) -> str:
@@ -58,11 +60,13 @@ class Rule:
     before: int | None = None
     # The rule applies only while an object's owner is gone.
     dangling: bool = False
+    # The rule applies only during a workload's foreground deletion.
+    deleting: bool = False
     # A pattern and its replacement for the names of stock objects. The rule then explains nothing else.
     rename: list[str] | None = None
 
     def matches(self, one: Finding) -> bool:
-        if self.rename or (self.dangling and not one.dangling):
+        if self.rename or (self.dangling and not one.dangling) or (self.deleting and not one.deleting):
             return False
         pairs = ((self.kind, one.kind), (self.name, one.name), (self.field, one.field), (self.stock, one.stock), (self.ours, one.ours))
         return all(re.fullmatch(pattern, text, re.DOTALL) for pattern, text in pairs)
@@ -86,13 +90,14 @@ class Trial:
     def compare(self, stock: Snapshot, ours: Snapshot) -> list[Finding]:
         """Returns all differences after the current step."""
         expected = {(kind, self._renamed(kind, name)): value for (kind, name), value in stock.objects.items()}
+        circumstances = (stock.dangling and ours.dangling, stock.deleting and ours.deleting)
         found = []
         for kind, name in sorted(expected.keys() | ours.objects.keys()):
             if kind == "Event" and name.split()[0] in stock.throttled | ours.throttled:
                 continue
             for path, *sides in changes(expected.get((kind, name), ABSENT), ours.objects.get((kind, name), ABSENT)):
                 theirs, mine = (ABSENT if side == ABSENT else json.dumps(side, sort_keys=True) if path else "exists" for side in sides)
-                found.append(Finding(self.played + 1, self.seed, kind, name, dotted(path), theirs, mine, stock.dangling and ours.dangling))
+                found.append(Finding(self.played + 1, self.seed, kind, name, dotted(path), theirs, mine, *circumstances))
         return found
 
     def record(self, found: list[Finding]) -> None:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from ..normalize import normalize
 from ..tree import ABSENT, Json, get
 from . import kubelet
+from .sequences import WORKLOADS
 
 # client-go drops the events of an object after this many, and merges similar ones under this prefix.
 EVENT_BURST = 25
@@ -31,6 +32,8 @@ class Snapshot:
     throttled: set[str] = field(default_factory=set)
     # Whether an object refers to an owner that is gone.
     dangling: bool = False
+    # Whether a workload waits for the deletion of its dependents.
+    deleting: bool = False
 
 
 def hashes(objects: list[Json]) -> dict[str, str]:
@@ -53,7 +56,8 @@ def take(objects: list[Json], known_hashes: dict[str, str]) -> Snapshot:
     for pattern, replacement in (*((rf"\b{suffix}\b", name) for suffix, name in known_hashes.items()), *_MASKS):
         text = re.sub(pattern, replacement, text)
     masked = json.loads(json.dumps(normalize(json.loads(text))), object_hook=_without_order)
-    snapshot = Snapshot(dangling=bool(deleted))
+    deleting = any("foregroundDeletion" in one["metadata"].get("finalizers", []) for one in objects if one["kind"] in WORKLOADS)
+    snapshot = Snapshot(dangling=bool(deleted), deleting=deleting)
     names: Counter[tuple[str, str]] = Counter()
     events: Counter[str] = Counter()
     for one, original in sorted(zip(masked, objects, strict=True), key=lambda pair: _rank(pair[0])):
