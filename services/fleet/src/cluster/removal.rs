@@ -9,7 +9,7 @@ use wheelhouse_kinds::fleet::cluster::FINALIZER;
 use wheelhouse_kinds::plan::{DeleteOptions, Operation, Plan};
 use wheelhouse_kinds::view::{Key, ResourceName};
 
-use super::{Subject, archiving, custody, replicas, restores};
+use super::{Subject, archiving, custody, replicas, restores, status};
 use crate::names::{ROLE_BINDINGS, ROLES, SECRETS, bundle_name};
 
 /// Whether a silent host has been given up meanwhile is looked at this often.
@@ -17,6 +17,10 @@ const LOOK_AGAIN: Duration = Duration::from_secs(30);
 
 pub(super) fn take_down(subject: &Subject<'_>) -> Plan {
     let mut plan = Plan::default();
+    // Alone, because the next step writes the same conditions.
+    if let Some(operation) = status::announce_deletion(subject) {
+        return Plan { operations: vec![operation], ..plan };
+    }
     if archiving::awaits_last_upload(subject) {
         return Plan { operations: archiving::prepare_deletion(subject), requeue_at: Some(subject.now.plus(LOOK_AGAIN)), ..plan };
     }

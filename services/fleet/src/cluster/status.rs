@@ -79,9 +79,17 @@ fn with_nulls(status: &ClusterStatus) -> Value {
 
 /// Reports an origin that names another tenant's cluster, or one that still exists.
 pub(super) fn refuse_origin(subject: &Subject<'_>) -> Option<Operation> {
+    not_ready(subject, reason::RESTORE_FAILED, "the source belongs to another cluster; delete this one")
+}
+
+/// Ends the readiness of a deleted cluster, which may wait long for its last upload.
+pub(super) fn announce_deletion(subject: &Subject<'_>) -> Option<Operation> {
+    subject.cluster.is_ready().then(|| not_ready(subject, reason::DELETING, "the cluster is being deleted"))?
+}
+
+fn not_ready(subject: &Subject<'_>, reason: &'static str, message: &str) -> Option<Operation> {
     let mut conditions = subject.cluster.status.clone().unwrap_or_default().conditions;
-    let message = "the source belongs to another cluster; delete this one".to_owned();
-    let reading = Reading { kind: READY, status: Some(false), reason: reason::RESTORE_FAILED, message };
+    let reading = Reading { kind: READY, status: Some(false), reason, message: message.to_owned() };
     let changed = conditions::set(&mut conditions, reading, subject.cluster.generation(), subject.now);
     changed.then(|| subject.patch_cluster("status", json!({"metadata": {"uid": subject.cluster.uid()}, "status": {"conditions": conditions}})))
 }

@@ -299,6 +299,7 @@ fn deletion_takes_replicas_then_keys_then_the_cluster() {
     world.settle();
     assert!(world.replicas().iter().all(|r| r.is_deleting()) && world.replicas().len() == 3);
     assert!(world.view.get::<Secret>(SYSTEM_NAMESPACE, &bundle_name(&id)).is_some(), "keys stay while replicas do");
+    assert_eq!(world.condition(READY), ("False".into(), reason::DELETING.into()));
     world.destroy_deleted();
     world.settle();
     assert!(world.view.get::<Secret>(SYSTEM_NAMESPACE, &bundle_name(&id)).is_none());
