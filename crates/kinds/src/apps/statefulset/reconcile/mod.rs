@@ -101,10 +101,11 @@ impl Reconciler for StatefulSetController {
         let recorded = set.status.as_ref();
         let update = match history.settled::<StatefulSet>(view, &spec.template, HASH_LABEL, collisions, collided) {
             Ok(revision) => revision,
-            Err(_) if deleting => {
-                let Some(name) = recorded.and_then(|status| status.update_revision.clone()) else { return plan };
-                collected(name)
-            }
+            Err(first) if deleting => match *first {
+                Operation::Create { object, .. } => collected(object["metadata"]["name"].as_str().unwrap_or_default().to_owned()),
+                Operation::Patch { key, .. } => collected(key.name.to_string()),
+                _ => return plan,
+            },
             Err(first) => {
                 plan.operations.push(*first);
                 return plan;
@@ -219,7 +220,7 @@ impl Sync<'_> {
     }
 }
 
-/// Stands for a revision that the garbage collector deleted before its set. The status needs only the name.
+/// Stands for a revision that is not written, because its set is being deleted. The status needs only the name.
 fn collected(name: String) -> Arc<ControllerRevision> {
     let mut revision = ControllerRevision::default();
     revision.metadata.name = Some(name);

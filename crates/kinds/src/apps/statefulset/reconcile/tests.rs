@@ -269,6 +269,11 @@ fn the_status_follows_the_pods_during_foreground_deletion() {
     run.0.delete(&PODS, "a", "web-1");
     run.run_on();
     assert_eq!((&run.status()["replicas"], &run.status()["updateRevision"]), (&json!(1), &json!(revision)));
+
+    run.image("two");
+    run.run_on();
+    assert_ne!(run.status()["updateRevision"], revision);
+    assert!(run.0.names(&REVISIONS, "a").is_empty());
 }
 
 #[test]
