@@ -113,7 +113,7 @@ fn progressing_condition(
 ) {
     let spec = rollout.deployment.spec.as_ref();
     let deadline = spec.and_then(|spec| spec.progress_deadline_seconds).unwrap_or(NO_DEADLINE);
-    if deadline == NO_DEADLINE {
+    if deadline == NO_DEADLINE || rollout.deployment.metadata.deletion_timestamp.is_some() {
         return;
     }
     let name = rollout.new.as_ref().and_then(|new| new.metadata.name.clone());

@@ -294,3 +294,13 @@ fn a_set_that_is_being_deleted_does_not_count_as_history() {
     play.settle();
     assert_eq!(play.sizes(), [0, 0, 2]);
 }
+
+#[test]
+fn a_deployment_that_is_being_deleted_reports_no_progress() {
+    let mut play = Play::new(2, rolling("25%", "25%"));
+    play.step();
+    play.deployment["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z");
+    play.settle();
+    assert_eq!(play.deployment["status"]["availableReplicas"], 2);
+    assert_eq!(play.condition("Progressing").1, "NewReplicaSetCreated");
+}
