@@ -19,7 +19,7 @@ use k8s_openapi::api::apps::v1::{Deployment, ReplicaSet};
 use k8s_openapi::api::core::v1::Pod;
 use serde_json::json;
 
-use crate::owned::{Claim, claim, selector};
+use crate::owned::{Claim, claim, matches, selector};
 use crate::plan::{EventNote, EventType, MAX_OPERATIONS, Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
 use crate::view::{Key, ObjectChange, ResourceName, View};
@@ -147,7 +147,10 @@ fn stop_old(rollout: &Rollout<'_>, view: &View, plan: &mut Plan) -> bool {
         rolling::scale(rollout, set, 0, plan);
         waiting = true;
     }
-    let runs = |pod: &Arc<Pod>| !matches!(crate::core::pod::state::phase(pod), "Succeeded" | "Failed");
+    // A terminating pod keeps its owner when its labels change, but no longer counts.
+    let wanted = selector(rollout.deployment.spec.as_ref().map(|spec| &spec.selector));
+    let runs =
+        |pod: &Arc<Pod>| matches(&wanted, pod.metadata.labels.as_ref()) && !matches!(crate::core::pod::state::phase(pod), "Succeeded" | "Failed");
     let pods_left = rollout.old.iter().any(|set| view.owned_by::<Pod>(set.metadata.uid.as_deref().unwrap_or_default()).any(|pod| runs(&pod)));
     !waiting && !pods_left
 }

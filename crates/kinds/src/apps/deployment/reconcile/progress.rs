@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use k8s_openapi::api::apps::v1::{DeploymentCondition, DeploymentStatus, ReplicaSetStatus};
+use k8s_openapi::api::apps::v1::{DeploymentCondition, DeploymentStatus, ReplicaSet, ReplicaSetStatus};
 use wheelhouse_base::Timestamp;
 
 use super::sets::wanted;
@@ -138,6 +138,13 @@ fn progressing_condition(
     if rollout.new.is_none() && !rollout.is_recreate() {
         return;
     }
+    // A change of size is not progress.
+    if rolling::is_scaling(rollout) {
+        if let Some(new) = rollout.new.as_ref().filter(|_| present.is_none()) {
+            found(conditions, new, now);
+        }
+        return;
+    }
     let was_complete = present.as_ref().is_some_and(|present| present.reason.as_deref() == Some(NEW_AVAILABLE));
     if is_complete(rollout) {
         set(conditions, PROGRESSING, "True", NEW_AVAILABLE, &format!("{subject} has successfully progressed."), now);
@@ -158,8 +165,7 @@ fn progressing_condition(
     let began = present.as_ref().is_none_or(|present| was_complete || present.reason.as_deref() == Some(CREATE_ERROR));
     if progressed || began {
         if let Some(new) = rollout.new.as_ref().filter(|_| present.is_none() && !progressed) {
-            let message = format!("Found new replica set {:?}", new.metadata.name.as_deref().unwrap_or_default());
-            set(conditions, PROGRESSING, "True", "FoundNewReplicaSet", &message, now);
+            found(conditions, new, now);
         } else {
             touch(conditions, "ReplicaSetUpdated", &format!("{subject} is progressing."), now);
         }
@@ -174,6 +180,11 @@ fn progressing_condition(
     } else {
         plan.requeue_no_later_than(due.plus(Duration::from_secs(1)));
     }
+}
+
+fn found(conditions: &mut Vec<DeploymentCondition>, new: &ReplicaSet, now: Timestamp) {
+    let message = format!("Found new replica set {:?}", new.metadata.name.as_deref().unwrap_or_default());
+    set(conditions, PROGRESSING, "True", "FoundNewReplicaSet", &message, now);
 }
 
 /// The name of the ReplicaSet that the plan creates. If that fails, the plan ends before it writes the status.

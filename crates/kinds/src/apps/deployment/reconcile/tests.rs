@@ -8,6 +8,7 @@ use serde_json::Value;
 struct Play {
     deployment: Value,
     sets: BTreeMap<String, Value>,
+    pods: Vec<Value>,
     events: Vec<String>,
 }
 
@@ -22,7 +23,7 @@ impl Play {
                 "template": {"metadata": {"labels": {"app": "web"}}, "spec": {"containers": [{"name": "c", "image": "one"}]}},
             },
         });
-        Self { deployment, sets: BTreeMap::new(), events: Vec::new() }
+        Self { deployment, sets: BTreeMap::new(), pods: Vec::new(), events: Vec::new() }
     }
 
     fn image(&mut self, image: &str) {
@@ -34,8 +35,8 @@ impl Play {
     fn step(&mut self) -> bool {
         let mut world = World::new();
         world.put(self.deployment.clone());
-        for set in self.sets.values() {
-            world.put(set.clone());
+        for object in self.sets.values().chain(&self.pods) {
+            world.put(object.clone());
         }
         let plan = DeploymentController.reconcile(&Key::new("a", "web"), world.view(), &context(), &mut ());
         self.events.extend(plan.events.iter().map(|event| event.message.clone()));
@@ -230,6 +231,32 @@ fn recreate_creates_and_names_the_new_set_after_the_old_pods_are_gone() {
     assert_eq!(play.sizes(), [0, 3]);
     let (name, _) = play.sets.iter().find(|(_, set)| set["spec"]["replicas"] == 3).unwrap();
     assert_eq!(play.deployment["status"]["conditions"][1]["message"], format!("Created new replica set {name:?}"));
+}
+
+#[test]
+fn recreate_does_not_wait_for_a_pod_that_the_deployment_no_longer_selects() {
+    let mut play = Play::new(1, json!({"type": "Recreate"}));
+    play.settle();
+    let set = &play.sets.values().next().unwrap()["metadata"];
+    let owner = json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": set["name"], "uid": set["uid"], "controller": true});
+    let metadata = json!({"name": "p", "namespace": "a", "uid": "p", "labels": {"app": "web"}, "ownerReferences": [owner]});
+    play.pods.push(json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata}));
+    play.image("two");
+    play.settle();
+    assert_eq!(play.sizes(), [0]);
+    play.pods[0]["metadata"]["labels"]["app"] = json!("other");
+    play.settle();
+    assert_eq!(play.sizes(), [0, 1]);
+}
+
+#[test]
+fn an_adopted_set_of_another_size_is_found_and_has_not_progressed() {
+    let mut play = Play::new(4, rolling("0%", "25%"));
+    play.settle();
+    play.deployment["status"] = json!({});
+    play.deployment["spec"]["replicas"] = json!(3);
+    play.step();
+    assert_eq!((play.sizes(), play.condition("Progressing").1.as_str()), (vec![3], "FoundNewReplicaSet"));
 }
 
 #[test]
