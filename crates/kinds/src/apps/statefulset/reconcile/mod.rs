@@ -175,9 +175,12 @@ impl Sync<'_> {
         }
         let object = identity::pod(self, ordinal);
         // A claim that an earlier pod left follows the retention policy even if this pod never becomes ready.
-        let mut pod = Pod::default();
-        pod.metadata.name = Some(name.clone());
-        claims::fix_owners(self, &pod, ordinal, plan);
+        // While another owner's pod has the name, the creation fails and the claim is still that pod's.
+        if self.view.get::<Pod>(text(&self.set.metadata.namespace), &name).is_none() {
+            let mut pod = Pod::default();
+            pod.metadata.name = Some(name.clone());
+            claims::fix_owners(self, &pod, ordinal, plan);
+        }
         plan.operations.push(Operation::Create { resource: PODS, namespace: text(&self.set.metadata.namespace).to_owned(), object });
         let message = format!("Create Pod {name} in StatefulSet {} successful", text(&self.set.metadata.name));
         plan.events.push(note(self.set, EventType::Normal, "SuccessfulCreate", message));

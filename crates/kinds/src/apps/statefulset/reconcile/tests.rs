@@ -288,6 +288,21 @@ fn an_existing_claim_gets_its_owner_when_the_pod_is_created() {
 }
 
 #[test]
+fn a_claim_gets_no_owner_while_a_foreign_pod_has_the_name() {
+    let claim = json!({"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}});
+    let mut run = Run::new(json!({"replicas": 1, "volumeClaimTemplates": [claim]}));
+    run.settle();
+    run.0.edit(&PODS, "a", "web-0", |pod| {
+        pod["metadata"]["ownerReferences"] = json!([]);
+        pod["metadata"]["labels"] = json!({});
+    });
+    run.edit(|spec| spec["persistentVolumeClaimRetentionPolicy"]["whenDeleted"] = json!("Delete"));
+    let plan = StatefulSetController.reconcile(&Key::new("a", "web"), run.0.view(), &crate::reconciler::testing::context(), &mut ());
+    assert!(plan.operations.iter().any(|operation| matches!(operation, Operation::Create { resource, .. } if *resource == PODS)));
+    assert!(!plan.operations.iter().any(|operation| matches!(operation, Operation::Update { resource, .. } if *resource == CLAIMS)));
+}
+
+#[test]
 fn a_new_retention_policy_is_recorded_as_an_update_of_the_pod() {
     let claim = json!({"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}});
     let mut run = Run::new(json!({"replicas": 1, "volumeClaimTemplates": [claim]}));
