@@ -206,8 +206,10 @@ impl<'a> Sync<'a> {
         let mut changes = pods::Changes::default();
         if self.finish.is_some() {
             changes.delete = self.active.clone();
-        } else if self.job.metadata.deletion_timestamp.is_none() {
-            changes = pods::decide(&self, backoff, plan);
+        } else {
+            if self.job.metadata.deletion_timestamp.is_none() {
+                changes = pods::decide(&self, backoff, plan);
+            }
             self.conclude(&changes, plan);
         }
         if let Some(failure) = cx.failure.filter(|failure| failure.resource == PODS && !matches!(failure.code, 404 | 409)) {
@@ -354,6 +356,9 @@ impl<'a> Sync<'a> {
         if complete {
             let message = "Reached expected number of succeeded pods";
             self.finish = Some(Finish { success: true, reason: "CompletionsReached".into(), message: message.into() });
+            return;
+        }
+        if self.job.metadata.deletion_timestamp.is_some() {
             return;
         }
         if self.is_suspended() {

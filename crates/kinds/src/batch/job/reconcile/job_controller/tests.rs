@@ -342,3 +342,13 @@ fn lowering_parallelism_keeps_the_oldest_pod() {
     }
     assert_eq!(run.active(), oldest);
 }
+
+#[test]
+fn a_job_that_is_being_deleted_still_completes() {
+    let mut run = Run::new(json!({}));
+    run.settle();
+    run.cluster.edit(&JOBS, "a", "j", |job| job["metadata"]["finalizers"] = json!(["example.com/hold"]));
+    run.cluster.delete(&JOBS, "a", "j");
+    run.all("Succeeded", 0);
+    assert_eq!(run.conditions(), ["SuccessCriteriaMet=CompletionsReached", "Complete=CompletionsReached"]);
+}
