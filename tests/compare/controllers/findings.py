@@ -24,7 +24,7 @@ class Finding:
     field: str
     stock: str
     ours: str
-    # Whether both sides have an object whose owner is gone.
+    # Whether both sides have an object whose owner is gone, or had one before this step.
     dangling: bool
     # Whether the workload is being deleted in the foreground on both sides.
     deleting: bool = False
@@ -58,7 +58,7 @@ class Rule:
     ours: str = ".*"
     # The rule applies only to a stock server older than this minor version.
     before: int | None = None
-    # The rule applies only while an object's owner is gone.
+    # The rule applies only while an object's owner is gone, and in the step that ends this.
     dangling: bool = False
     # The rule applies only during a workload's foreground deletion.
     deleting: bool = False
@@ -81,6 +81,8 @@ class Trial:
     rules: list[Rule]
     played: int = 0
     diverged: bool = False
+    # The steps after which both sides had an object whose owner is gone.
+    dangling: set[int] = field(default_factory=set)
     found: list[Finding] = field(default_factory=list)
 
     @property
@@ -90,7 +92,9 @@ class Trial:
     def compare(self, stock: Snapshot, ours: Snapshot) -> list[Finding]:
         """Returns all differences after the current step."""
         expected = {(kind, self._renamed(kind, name)): value for (kind, name), value in stock.objects.items()}
-        circumstances = (stock.dangling and ours.dangling, stock.deleting and ours.deleting)
+        if stock.dangling and ours.dangling:
+            self.dangling.add(self.played + 1)
+        circumstances = (bool(self.dangling & {self.played, self.played + 1}), stock.deleting and ours.deleting)
         found = []
         for kind, name in sorted(expected.keys() | ours.objects.keys()):
             if kind == "Event" and name.split()[0] in stock.throttled | ours.throttled:
