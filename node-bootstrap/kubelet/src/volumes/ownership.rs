@@ -36,7 +36,8 @@ fn give(root: &Path, group: u32, only_if_new: bool) -> io::Result<()> {
     if only_if_new && metadata.gid() == group && metadata.mode() & DIRECTORY == DIRECTORY {
         return Ok(());
     }
-    walk(root, group)
+    // The path of a local volume may be a link. Links inside the volume are not followed.
+    walk(&fs::canonicalize(root)?, group)
 }
 
 /// The root comes last, so that one that is the group's tells of a walk that was finished.
@@ -86,5 +87,11 @@ mod tests {
         assert_eq!(modes(), [0o2770, 0o700, 0o604], "the root is the group's already");
         give(folder.path(), group, false).unwrap();
         assert_eq!(modes(), [0o2770, 0o2770, 0o664]);
+        close();
+        let elsewhere = tempfile::tempdir().unwrap();
+        let link = elsewhere.path().join("volume");
+        std::os::unix::fs::symlink(folder.path(), &link).unwrap();
+        give(&link, group, false).unwrap();
+        assert_eq!(modes(), [0o2770, 0o2770, 0o664], "the volume's own path is followed");
     }
 }
