@@ -5,7 +5,8 @@
 WHEELHOUSE_CACHE=${WHEELHOUSE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/wheelhouse}
 CARGO_TARGET_DIR=${CARGO_TARGET_DIR:-$WHEELHOUSE_CACHE/target}
 ROCKSDB_LIB_DIR=$(tools/rocksdb-archive)
-PATH=$(tools/provision):$PATH
+# Debian keeps programs that work on files too, such as blkid, off the PATH of other users than root.
+PATH=$(tools/provision):$PATH:/usr/sbin
 export WHEELHOUSE_CACHE CARGO_TARGET_DIR ROCKSDB_LIB_DIR ROCKSDB_STATIC=1 PATH
 # Property tests that name no seed would otherwise take a random one.
 export PROPTEST_RNG_SEED=${PROPTEST_RNG_SEED:-1}

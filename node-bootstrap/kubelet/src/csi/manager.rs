@@ -155,7 +155,7 @@ impl ResourceManager for Manager {
         if let Some(devices) = BlockDevices::of(pod, claimed, published) {
             self.devices.lock().insert(uid.to_owned(), devices);
         }
-        self.local.lock().insert(uid.to_owned(), LocalVolume::of(pod, claimed));
+        self.local.lock().insert(uid.to_owned(), LocalVolume::of(pod, claimed, &self.mounter.context.config.pod_folder(uid)));
         if self.mounter.context.facts.load().selinux {
             self.relabelled.lock().insert(uid.to_owned(), selinux::relabelled(pod, claimed));
         }

@@ -1,10 +1,11 @@
 //! The usage of `local` PersistentVolumes, which include those of the class `node-disk`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use k8s_openapi::api::core::v1::Pod;
 
 use super::claims::{self, Claimed};
+use super::local_device::LocalDevice;
 use crate::managers::VolumeUsage;
 use crate::node::machine;
 
@@ -16,10 +17,12 @@ pub struct LocalVolume {
 }
 
 impl LocalVolume {
-    pub fn of(pod: &Pod, claimed: &Claimed) -> Vec<Self> {
+    pub fn of(pod: &Pod, claimed: &Claimed, pod_folder: &Path) -> Vec<Self> {
         let volumes = pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten()).filter_map(|volume| {
-            let local = claimed.get(&volume.name).filter(|bound| !claims::is_block(bound))?.spec.as_ref()?.local.as_ref()?;
-            Some(Self { name_in_pod: volume.name.clone(), claim: claims::name(pod, volume), path: local.path.clone().into() })
+            let bound = claimed.get(&volume.name).filter(|bound| !claims::is_block(bound))?;
+            let local = bound.spec.as_ref()?.local.as_ref()?;
+            let path = LocalDevice::of(bound, pod_folder).map_or_else(|| local.path.clone().into(), |device| device.place);
+            Some(Self { name_in_pod: volume.name.clone(), claim: claims::name(pod, volume), path })
         });
         volumes.collect()
     }

@@ -14,6 +14,7 @@ pub mod claim_record;
 pub mod claims;
 mod huge_pages;
 pub mod local;
+mod local_device;
 pub mod mounts;
 pub mod ownership;
 pub mod payload;

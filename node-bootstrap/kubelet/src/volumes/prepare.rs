@@ -10,6 +10,7 @@ use k8s_openapi::api::core::v1::{EmptyDirVolumeSource, HostPathVolumeSource, Per
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::Quantity;
 
+use super::local_device::LocalDevice;
 use super::ownership::FsGroup;
 use super::payload::{self, Inputs};
 use super::{atomic, claims, huge_pages, mounts, unsupported};
@@ -119,7 +120,14 @@ impl Volumes<'_> {
             if persistent.spec.as_ref().is_some_and(|spec| spec.csi.is_some()) {
                 return layout::published(&self.folder, meta(&persistent.metadata.name)).map_err(unusable);
             }
-            let path = local_path(persistent).ok_or_else(|| unusable(unsupported::message(&persistent.spec)))?;
+            let mut path = local_path(persistent).ok_or_else(|| unusable(unsupported::message(&persistent.spec)))?;
+            if let Some(device) = LocalDevice::of(persistent, &self.folder) {
+                path.clone_from(&device.place);
+                // Two volumes of the pod may name one claim.
+                if !mounts::is_mount_point(&path) {
+                    device.mount(claims::is_read_only(volume)).await.map_err(disk)?;
+                }
+            }
             check_local(&path, claims::is_block(persistent)).map_err(unusable)?;
             let is_local = persistent.spec.as_ref().is_some_and(|spec| spec.local.is_some());
             let has_writable_files = !claims::is_read_only(volume) && !claims::is_block(persistent);
@@ -211,7 +219,7 @@ fn check_local(path: &Path, is_block: bool) -> Result<(), String> {
     let Ok(metadata) = fs::metadata(path) else { return Err(format!("path {path:?} does not exist")) };
     match is_block {
         true if !metadata.file_type().is_block_device() => Err(format!("path {path:?} is not a block device")),
-        false if !metadata.is_dir() => Err(format!("path {path:?} is not a directory; mount a device first, or use volumeMode Block")),
+        false if !metadata.is_dir() => Err(format!("path {path:?} is not a directory")),
         _ => Ok(()),
     }
 }
