@@ -137,9 +137,11 @@ impl Records {
         self.all.lock().values().any(|other| differs(other) && self.staging(other) == staging)
     }
 
-    /// Adds a record unless there is one, and returns the one that counts.
+    /// Adds a record unless the driver may have acted on an earlier one, and returns the one that counts.
     pub(super) fn want(&self, key: &Key, record: Record) -> Record {
-        self.all.lock().entry(key.clone()).or_insert(record).clone()
+        let mut all = self.all.lock();
+        let kept = all.remove(key).filter(|earlier| earlier.progress > Progress::Wanted);
+        all.entry(key.clone()).or_insert(kept.unwrap_or(record)).clone()
     }
 
     /// Durably records the progress.
@@ -208,6 +210,17 @@ mod tests {
     fn wanted() -> Record {
         let volume = Volume { name: "pv".into(), claim: Some("c".into()), driver: "d".into(), handle: "h".into(), ..Volume::default() };
         Record::wanted(&volume, "node", Some("csi-1".into()))
+    }
+
+    #[tokio::test]
+    async fn a_new_setting_of_the_driver_counts_until_the_volume_is_staged() {
+        let root = tempfile::tempdir().unwrap();
+        let records = Records::load(root.path());
+        records.want(&key("a"), wanted());
+        let mut record = records.want(&key("a"), Record { attachment: None, ..wanted() });
+        assert_eq!((&record.attachment, records.in_use().len()), (&None, 0));
+        records.set(&key("a"), &mut record, Progress::Staged).await.unwrap();
+        assert_eq!(records.want(&key("a"), wanted()), record);
     }
 
     #[tokio::test]
