@@ -120,6 +120,8 @@ fn finished(claim: &PersistentVolumeClaim, size: &Quantity) -> Value {
 /// A merge patch of the claim's status. An infeasible expansion is not retried until the user requests another size.
 fn refused(claim: &PersistentVolumeClaim, error: &CallError, now: Timestamp) -> Value {
     let since = conditions(claim).find(|condition| condition.type_ == ERROR).and_then(|condition| condition.last_transition_time.clone());
+    // The resizer takes up a lowered request only after the larger one is infeasible.
+    let is_given_up = since.is_some() && is_lowered(claim);
     let failure = PersistentVolumeClaimCondition {
         type_: ERROR.to_owned(),
         status: "True".to_owned(),
@@ -128,10 +130,17 @@ fn refused(claim: &PersistentVolumeClaim, error: &CallError, now: Timestamp) -> 
         ..Default::default()
     };
     let mut patch = json!({"conditions": conditions(claim).filter(|condition| condition.type_ != ERROR).chain([&failure]).collect::<Vec<_>>()});
-    if matches!(error.code(), Code::InvalidArgument | Code::OutOfRange | Code::NotFound) {
+    if is_given_up || matches!(error.code(), Code::InvalidArgument | Code::OutOfRange | Code::NotFound) {
         patch["allocatedResourceStatuses"] = json!({STORAGE: "NodeResizeInfeasible"});
     }
     patch
+}
+
+/// Whether the claim now requests less than the expansion that is under way.
+fn is_lowered(claim: &PersistentVolumeClaim) -> bool {
+    let requested = claim.spec.as_ref().and_then(|spec| spec.resources.as_ref()?.requests.as_ref()?.get(STORAGE));
+    let allocated = claim.status.as_ref().and_then(|status| status.allocated_resources.as_ref()?.get(STORAGE));
+    requested.zip(allocated).is_some_and(|(requested, allocated)| bytes(requested) < bytes(allocated))
 }
 
 fn conditions(claim: &PersistentVolumeClaim) -> impl Iterator<Item = &PersistentVolumeClaimCondition> {
@@ -183,5 +192,17 @@ mod tests {
         assert_eq!(after(Status::out_of_range("too large"))["allocatedResourceStatuses"][STORAGE], "NodeResizeInfeasible");
         let retried = after(Status::internal("busy"));
         assert_eq!((&retried["conditions"][2]["type"], &retried["allocatedResourceStatuses"]), (&json!(ERROR), &Value::Null));
+    }
+
+    #[test]
+    fn an_expansion_that_keeps_failing_is_infeasible_once_the_request_is_lowered() {
+        let after = |requested: &str, conditions: Value| {
+            let mut claim = claim(json!({"allocatedResources": {STORAGE: "9Gi"}, "conditions": conditions}));
+            claim.spec = serde_json::from_value(json!({"resources": {"requests": {STORAGE: requested}}})).unwrap();
+            refused(&claim, &Status::permission_denied("no").into(), Timestamp::from_secs(1))["allocatedResourceStatuses"][STORAGE].clone()
+        };
+        let failed = json!([{"type": ERROR, "status": "True", "lastTransitionTime": "2026-01-01T00:00:00Z"}]);
+        assert_eq!([after("9Gi", failed.clone()), after("5Gi", json!([]))], [Value::Null, Value::Null]);
+        assert_eq!(after("5Gi", failed), "NodeResizeInfeasible");
     }
 }
