@@ -11,3 +11,4 @@ pub mod housekeeping;
 pub mod local_storage;
 pub mod machine;
 pub mod object;
+pub mod resize_queue;

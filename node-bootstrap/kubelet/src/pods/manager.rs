@@ -22,9 +22,10 @@ use crate::cri::{PodIdentity, Relist};
 use crate::lifecycle::Why;
 use crate::node::admit;
 use crate::node::object::Pressure;
+use crate::node::resize_queue::ResizeQueue;
 use crate::observed::PodRuntime;
 use crate::probes::Kind;
-use crate::spec::{labels, meta};
+use crate::spec::{NodeFacts, labels, meta};
 
 /// Upstream's period of the pod life-cycle event generator.
 const RELIST: Duration = Duration::from_secs(1);
@@ -60,6 +61,7 @@ pub struct Shared {
     /// When the manager last went round, in microseconds.
     round: AtomicI64,
     probes: Mutex<BTreeMap<Probed, ProbeCounts>>,
+    resizes: Mutex<ResizeQueue>,
     /// Every pod of the API has its worker.
     complete: AtomicBool,
 }
@@ -86,7 +88,22 @@ impl Shared {
         self.changed.send_replace(());
     }
 
+    /// Decides about one resize at a time, and counts an admitted one at once, so that two pods never get the same room.
+    pub(super) fn admit_resize(&self, pod: &Pod, node: &NodeFacts, now: Timestamp) -> Result<(), (String, String)> {
+        let mut resizes = self.resizes.lock();
+        resizes.admit(pod, self.pods().into_iter().map(|(uid, view)| (uid, view.pod)).collect(), node, now)?;
+        if let Some(view) = self.pods.write().get_mut(meta(&pod.metadata.uid)) {
+            Arc::make_mut(&mut view.pod).spec.clone_from(&pod.spec);
+        }
+        Ok(())
+    }
+
+    pub(super) fn withdraw_resize(&self, uid: &str) {
+        self.resizes.lock().withdraw(uid);
+    }
+
     pub(super) fn forget(&self, uid: &str) {
+        self.withdraw_resize(uid);
         self.pods.write().remove(uid);
         self.latest.write().remove(uid);
         self.probes.lock().retain(|probed, _| probed.uid != uid);

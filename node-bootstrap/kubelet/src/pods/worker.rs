@@ -276,11 +276,11 @@ impl Worker {
                 had
             }
         };
-        if had != wanted {
-            let uid = &self.pod.metadata.uid;
-            let others: Vec<Arc<Pod>> = self.shared.pods().into_values().map(|view| view.pod).filter(|other| other.metadata.uid != *uid).collect();
+        if had == wanted {
+            self.shared.withdraw_resize(&self.uid);
+        } else {
             let pinned = self.executor.managers.admit_resize(&self.pod).map_err(|message| ("Infeasible".to_owned(), message));
-            if let Err(why) = pinned.and_then(|()| admit::resize(&self.pod, &others, &self.executor.facts.load())) {
+            if let Err(why) = pinned.and_then(|()| self.shared.admit_resize(&self.pod, &self.executor.facts.load(), now)) {
                 self.refused = Some((why, now.plus(RESIZE_RETRY)));
                 if let Some(spec) = &mut self.pod.spec {
                     resize::give(spec, &had);
