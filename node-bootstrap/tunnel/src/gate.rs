@@ -22,6 +22,9 @@ const LOOK_AGAIN: Duration = Duration::from_millis(300);
 /// A destination on this machine answers a SYN in microseconds; a pod that is starting may not answer at all.
 const CONNECT_TIME: Duration = Duration::from_secs(10);
 
+/// Where the API's proxy goes for a pod that declares no port.
+const DEFAULT_PORT: u16 = 80;
+
 #[derive(Debug, thiserror::Error)]
 pub enum GateError {
     #[error("invalid destination {0:?}")]
@@ -146,8 +149,11 @@ impl Pods {
                 all.own.extend(addresses);
                 continue;
             }
-            let ports: Vec<u16> =
+            let mut ports: Vec<u16> =
                 spec.containers.iter().flat_map(|c| c.ports.iter().flatten()).filter_map(|p| p.container_port.try_into().ok()).collect();
+            if ports.is_empty() {
+                ports.push(DEFAULT_PORT);
+            }
             all.shared.extend(addresses.flat_map(|address| ports.iter().map(move |port| SocketAddr::new(address, *port))));
         }
         all
@@ -187,6 +193,7 @@ mod tests {
         assert_eq!(reached("[fd00::2]:80").as_deref(), Some("[fd00::2]:80"));
         assert_eq!(reached("192.0.2.1:9100").as_deref(), Some("192.0.2.1:9100"));
         assert_eq!(reached("node:9100").as_deref(), Some("192.0.2.1:9100"));
+        assert_eq!(reached("192.0.2.1:80").as_deref(), Some("192.0.2.1:80"), "one pod declares no port");
         for foreign in ["10.244.1.3:80", "10.244.2.2:80", "192.0.2.1:22", "node:22", "127.0.0.1:9100", "169.254.169.254:80"] {
             assert_eq!(reached(foreign), None, "{foreign}");
         }
