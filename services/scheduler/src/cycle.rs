@@ -47,10 +47,16 @@ pub fn decide(pod: &PodInfo, snapshot: &mut Snapshot, cursor: &mut Cursor, seed:
     let (soft, require_all) = pod_topology_spread::soft_constraints(pod, snapshot);
     prepare(pod, &soft, snapshot);
     let filters = Filters::new(pod, snapshot, &order);
-    let fitting = match find(pod, &filters, snapshot, &order, cursor, &mut diagnosis) {
-        fitting if fitting.is_empty() => return Decision::Unschedulable(diagnosis),
-        fitting => fitting,
-    };
+    let fitting = find(pod, &filters, snapshot, &order, cursor, &mut diagnosis);
+    if let Some(why) = snapshot.devices.refusal() {
+        // Another node would hide the fault in the claim.
+        diagnosis = Diagnosis { nodes: order.len(), prefilter: Some(why.into()), ..Diagnosis::default() };
+        diagnosis.rejected_by.insert(Plugin::DynamicResources);
+        return Decision::Unschedulable(diagnosis);
+    }
+    if fitting.is_empty() {
+        return Decision::Unschedulable(diagnosis);
+    }
     let best = match fitting.as_slice() {
         [only] => *only,
         several => {

@@ -170,6 +170,11 @@ impl Devices {
         Ok(())
     }
 
+    /// What the filter found wrong with a claim or a class on any node, such as a selector's runtime error.
+    pub fn refusal(&self) -> Option<String> {
+        self.attempt.as_ref()?.progress.lock().first_refusal.clone()
+    }
+
     pub fn end(&mut self) {
         self.attempt = None;
     }

@@ -172,7 +172,18 @@ fn selectors_read_attributes_versions_and_capacity() {
         assert_eq!(Cluster::with_devices(devices.clone()).names(one(json!({"selectors": [cel(expression)]}))), "new", "{expression}");
     }
     let message = Cluster::with_devices(devices).names(one(json!({"selectors": [cel("device.attributes['other.io'].numa == 1")]})));
-    assert!(message.contains("1 claim default/c4: selector #0: CEL runtime error: no such key: numa"), "{message}");
+    assert!(message.starts_with("claim default/c4: selector #0: CEL runtime error: no such key: numa"), "{message}");
+}
+
+#[test]
+fn a_runtime_error_on_one_node_keeps_the_pod_off_all() {
+    let mut cluster = Cluster::with_devices(json!([{"name": "d", "attributes": {"ok": {"bool": true}}}]));
+    let wanted = || one(json!({"selectors": [cel("device.attributes['gpu.example.com'].ok")]}));
+    cluster.slice("t", json!({"nodeName": "b", "devices": [{"name": "e"}]}));
+    let message = cluster.names(wanted());
+    assert!(message.contains("CEL runtime error: no such key: ok"), "{message}");
+    cluster.slice("t", json!({"nodeName": "b", "devices": [{"name": "e", "attributes": {"ok": {"bool": false}}}]}));
+    assert_eq!(cluster.names(wanted()), "d");
 }
 
 #[test]
