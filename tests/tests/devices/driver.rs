@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use futures::stream::{self, BoxStream, StreamExt};
 use parking_lot::Mutex;
 use serde_json::json;
 use tempfile::NamedTempFile;
 use tonic::service::Routes;
 use tonic::{Request, Response, Status};
-use wheelhouse_kubelet::devices::api::dra::{v1, v1beta1};
+use wheelhouse_kubelet::devices::api::dra::{health, v1, v1beta1};
 use wheelhouse_tests::Vm;
 
 use crate::devices::server::Server;
@@ -40,6 +41,7 @@ impl Driver {
 
     pub fn start_v1(&self, node: &Vm) -> Server {
         let routes = Routes::new(v1::dra_plugin_server::DraPluginServer::new(self.clone()));
+        let routes = routes.add_service(health::dra_resource_health_server::DraResourceHealthServer::new(self.clone()));
         Server::in_registry(node, routes, ("DRAPlugin", DRIVER, "v1.DRAPlugin"))
     }
 
@@ -69,6 +71,23 @@ impl Driver {
     fn unprepare(&self, request: v1::NodeUnprepareResourcesRequest) -> v1::NodeUnprepareResourcesResponse {
         self.calls.lock().push("unprepare");
         v1::NodeUnprepareResourcesResponse { claims: request.claims.into_iter().map(|claim| (claim.uid, Default::default())).collect() }
+    }
+}
+
+/// Reports that `left` is too hot, and nothing about `right`.
+#[async_trait]
+impl health::dra_resource_health_server::DraResourceHealth for Driver {
+    type NodeWatchResourcesStream = BoxStream<'static, Result<health::NodeWatchResourcesResponse, Status>>;
+
+    async fn node_watch_resources(&self, _: Request<health::NodeWatchResourcesRequest>) -> Result<Response<Self::NodeWatchResourcesStream>, Status> {
+        let left = health::DeviceHealth {
+            device: Some(health::DeviceIdentifier { pool_name: "cards".into(), device_name: "left".into() }),
+            health: health::HealthStatus::Unhealthy.into(),
+            health_check_timeout_seconds: 3600,
+            message: "too hot".into(),
+            ..Default::default()
+        };
+        Ok(Response::new(stream::iter([Ok(health::NodeWatchResourcesResponse { devices: vec![left] })]).chain(stream::pending()).boxed()))
     }
 }
 

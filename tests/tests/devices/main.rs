@@ -38,6 +38,7 @@ fn pods_get_devices_claims_and_cpus_and_keep_them_across_a_restart() {
     assert_eq!(exec(&cluster, "left", "echo /dev/card-*"), "/dev/card-left");
     assert_eq!(driver.take_calls(), ["prepare"]);
     assert_eq!(cpus(&cluster, "both"), online_cpus().to_string());
+    claimed_devices_show_their_health(&cluster);
 
     // The main container reuses the init container's device, and the plugin's preference chooses the other.
     cluster.create(&guaranteed_with_devices());
@@ -71,6 +72,17 @@ fn pods_get_devices_claims_and_cpus_and_keep_them_across_a_restart() {
     assert_eq!(driver.take_calls(), ["unprepare"]);
     drop(plugin_server);
     wait_for_devices(&cluster, 3, 0);
+}
+
+fn claimed_devices_show_their_health(cluster: &Cluster) {
+    let (hot, unknown) = (json!(["Unhealthy", "too hot"]), json!(["Unknown", null]));
+    for (pod, name, expected) in [("both", "claim:own", vec![hot.clone(), unknown]), ("left", "claim:own/left", vec![hot])] {
+        cluster.wait(&format!("pod/{pod}"), "shows the health of its devices", |pod| {
+            let shown = &pod["status"]["containerStatuses"][0]["allocatedResourcesStatus"][0];
+            let devices = shown["resources"].as_array().into_iter().flatten().map(|device| json!([device["health"], device["message"]]));
+            shown["name"] == name && devices.collect::<Vec<_>>() == expected
+        });
+    }
 }
 
 fn bad_registrations_are_refused(server: &Server, node: &Vm) {

@@ -10,6 +10,10 @@ pub mod pod_resources {
 }
 
 pub mod dra {
+    pub mod health {
+        include!("../generated/v1alpha1.rs");
+    }
+
     pub mod v1 {
         include!("../generated/k8s.io.kubelet.pkg.apis.dra.v1.rs");
     }

@@ -110,6 +110,9 @@ impl ResourceManager for Devices {
 
     fn report_pod(&self, pod: &Pod, status: &mut PodStatus) {
         self.plugins.report_pod(meta(&pod.metadata.uid), status);
+        if pod.spec.as_ref().is_some_and(|spec| spec.resource_claims.is_some()) {
+            self.claims.report_pod(self.latest(pod).as_deref().unwrap_or(pod), status);
+        }
     }
 }
 

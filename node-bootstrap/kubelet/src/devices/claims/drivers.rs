@@ -20,6 +20,7 @@ use wheelhouse_client::ClientError;
 use wheelhouse_meta::validation::dns1123_subdomain;
 use wheelhouse_runtime::shutdown::{StopHandle, stop_pair};
 
+use super::health::Health;
 use crate::devices::api::dra::{v1, v1beta1};
 use crate::devices::checkpoint::Checkpoint;
 use crate::devices::spawn;
@@ -41,6 +42,7 @@ pub struct Drivers {
     drivers: Mutex<BTreeMap<String, Driver>>,
     /// The drivers that may have slices. With this list a node that never had a driver sends no request at its start.
     known: Checkpoint<BTreeSet<String>>,
+    pub health: Health,
 }
 
 #[derive(Default)]
@@ -66,7 +68,8 @@ enum Service {
 impl Drivers {
     pub fn start(context: &Context) -> Arc<Self> {
         let known = Checkpoint::open(&context.config.root, "dra-drivers");
-        let drivers = Arc::new_cyclic(|this| Self { this: Weak::clone(this), context: context.clone(), drivers: Mutex::default(), known });
+        let (drivers, health) = Default::default();
+        let drivers = Arc::new_cyclic(|this| Self { this: Weak::clone(this), context: context.clone(), drivers, known, health });
         let names = drivers.known.lock().clone();
         for name in names {
             drivers.change(&name, |_| {});
@@ -202,12 +205,13 @@ impl PluginHandler for Drivers {
         });
         let plugin = plugin.clone();
         spawn(&self.context.tasks, "monitor DRA driver", async move {
-            removed.or(this.monitor(&plugin)).await;
+            removed.or(async { tokio::join!(this.monitor(&plugin), this.health.watch(&this.context, &plugin)) }).await;
         });
         Ok(())
     }
 
     async fn deregister(&self, plugin: &Plugin) {
         self.change(&plugin.name, |endpoint| *endpoint = None);
+        self.health.forget(&self.context, &plugin.name).await;
     }
 }

@@ -4,12 +4,13 @@
 //! the claim is therefore unprepared eventually. Both calls are idempotent.
 
 mod drivers;
+mod health;
 mod usage;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use k8s_openapi::api::core::v1::{Container, Pod};
+use k8s_openapi::api::core::v1::{Container, Pod, PodStatus, ResourceStatus};
 use k8s_openapi::api::resource::v1::ResourceClaim;
 use serde::{Deserialize, Serialize};
 
@@ -84,6 +85,12 @@ impl Claims {
         drivers.iter().try_for_each(|driver| self.drivers.require(driver))?;
         let claim = v1::Claim { namespace: namespace.to_owned(), name: reference.name.to_owned(), uid: meta(&object.metadata.uid).to_owned() };
 
+        // Drivers may key what they prepare by the claim's name.
+        let is_namesake = |(uid, record): &(&String, &Record)| **uid != claim.uid && record.namespace == claim.namespace && record.name == claim.name;
+        if let Some((old, _)) = self.records.lock().iter().find(is_namesake) {
+            return Err(format!("old ResourceClaim with same name {} and different UID {old} still exists; it is not unprepared yet", claim.name));
+        }
+
         let _turn = self.locks.lock(&claim.uid).await;
         let fresh = self.change(&claim, |record| {
             record.pods.insert(meta(&pod.metadata.uid).to_owned());
@@ -115,6 +122,22 @@ impl Claims {
             claims.insert(name.to_owned(), devices);
         }
         Ok(claims)
+    }
+
+    /// Adds the health of each container's claimed devices to its `allocatedResourcesStatus`.
+    pub fn report_pod(&self, pod: &Pod, status: &mut PodStatus) {
+        for shown in status.init_container_statuses.iter_mut().chain(&mut status.container_statuses).flatten() {
+            for (name, claim, request) in usage::by_status_name(pod, &shown.name) {
+                let devices = self.prepared(meta(&pod.metadata.uid), claim).into_iter().flatten();
+                let used = devices.filter(|device| request.is_none_or(|request| device.serves(request)));
+                let by_id: BTreeMap<_, _> =
+                    used.map(|device| self.drivers.health.of(&device)).map(|health| (health.resource_id.clone(), health)).collect();
+                if !by_id.is_empty() {
+                    let resources = Some(by_id.into_values().collect());
+                    shown.allocated_resources_status.get_or_insert_default().push(ResourceStatus { name, resources });
+                }
+            }
+        }
     }
 
     /// Tries all claims of the pod, and returns the first failure.

@@ -42,6 +42,20 @@ pub fn of_container<'a>(pod: &'a Pod, container: &'a Container) -> Result<Vec<(&
     Ok(used)
 }
 
+/// For each entry of the container's `resources.claims`: its name in `allocatedResourcesStatus`, the ResourceClaim and the request.
+pub fn by_status_name<'a>(pod: &'a Pod, container: &str) -> Vec<(String, &'a str, Option<&'a str>)> {
+    let mut containers = pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten().chain(&spec.containers));
+    let container = containers.find(|found| found.name == container);
+    let claims = container.and_then(|container| container.resources.as_ref()?.claims.as_ref()).into_iter().flatten();
+    let used = claims.filter_map(|claim| {
+        let reference = resolve(pod, entries(pod).find(|entry| entry.name == claim.name)?).ok()??;
+        let request = claim.request.as_deref().filter(|request| !request.is_empty());
+        let name = request.map_or_else(|| format!("claim:{}", claim.name), |request| format!("claim:{}/{request}", claim.name));
+        Some((name, reference.name, request))
+    });
+    used.collect()
+}
+
 /// The drivers that must prepare the claim, if the pod may use it.
 pub fn drivers(pod: &Pod, reference: &Reference<'_>, claim: &ResourceClaim) -> Result<BTreeSet<String>, String> {
     let uid = meta(&pod.metadata.uid);
@@ -96,6 +110,7 @@ mod tests {
         assert_eq!(of_pod(&pod).unwrap().iter().map(|reference| reference.name).collect::<Vec<_>>(), ["gpu", "nic-1", "extended"]);
         let used = of_container(&pod, &pod.spec.as_ref().unwrap().containers[0]).unwrap();
         assert_eq!(used, [("gpu", None), ("nic-1", Some("fast")), ("extended", Some("main"))]);
+        assert_eq!(by_status_name(&pod, "main"), [("claim:shared".into(), "gpu", None), ("claim:own/fast".into(), "nic-1", Some("fast"))]);
     }
 
     #[test]
