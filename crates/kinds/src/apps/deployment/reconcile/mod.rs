@@ -202,7 +202,9 @@ fn note(deployment: &Deployment, kind_of_event: EventType, reason: &str, message
 fn patch_set(set: &ReplicaSet, mut patch: serde_json::Value) -> Operation {
     let meta = &set.metadata;
     patch["metadata"]["uid"] = json!(meta.uid);
-    patch["metadata"]["resourceVersion"] = json!(meta.resource_version);
+    if let Some(version) = &meta.resource_version {
+        patch["metadata"]["resourceVersion"] = json!(version);
+    }
     let key = Key::new(meta.namespace.as_deref().unwrap_or_default(), meta.name.as_deref().unwrap_or_default());
     Operation::Patch { resource: REPLICA_SETS, key, subresource: "", strategy: crate::plan::PatchStrategy::Merge, patch }
 }

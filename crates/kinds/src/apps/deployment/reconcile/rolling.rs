@@ -73,24 +73,30 @@ fn shrink_old(rollout: &Rollout<'_>, new: &Arc<ReplicaSet>, plan: &mut Plan) {
     if allowed <= 0 {
         return;
     }
-    let mut sizes: Vec<(&Arc<ReplicaSet>, i32)> = rollout.old.iter().map(|set| (set, wanted(set))).filter(|(_, size)| *size > 0).collect();
+    let mut old: Vec<Arc<ReplicaSet>> = rollout.old.iter().filter(|set| wanted(set) > 0).cloned().collect();
     // Pods that serve nobody go first: they cost no availability, and a broken old set must not block the way.
-    for (set, size) in &mut sizes {
-        let unhealthy = (*size - available(set)).clamp(0, allowed);
-        *size -= unhealthy;
+    for set in &mut old {
+        let unhealthy = (wanted(set) - available(set)).clamp(0, allowed);
+        shrink(rollout, set, unhealthy, plan);
         allowed -= unhealthy;
     }
     let all_available: i32 = rollout.all().map(|set| available(set)).sum();
     let mut spare = all_available - min_available;
-    for (set, size) in &mut sizes {
-        let fewer = (*size).min(spare.max(0)).min(available(set));
-        *size -= fewer;
+    for set in &mut old {
+        let fewer = wanted(set).min(spare.max(0)).min(available(set));
+        shrink(rollout, set, fewer, plan);
         spare -= fewer;
     }
-    for (set, size) in sizes {
-        if size != wanted(set) {
-            scale(rollout, set, size, plan);
-        }
+}
+
+/// Leaves `set` as it will be after the write, without a version: a second write in the plan follows the first one's precondition.
+fn shrink(rollout: &Rollout<'_>, set: &mut Arc<ReplicaSet>, by: i32, plan: &mut Plan) {
+    if by > 0 {
+        let size = wanted(set) - by;
+        scale(rollout, set, size, plan);
+        let set = Arc::make_mut(set);
+        set.spec.get_or_insert_default().replicas = Some(size);
+        set.metadata.resource_version = None;
     }
 }
 

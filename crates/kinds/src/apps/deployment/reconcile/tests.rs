@@ -260,6 +260,19 @@ fn an_adopted_set_of_another_size_is_found_and_has_not_progressed() {
 }
 
 #[test]
+fn unavailable_and_spare_old_pods_go_in_two_writes() {
+    let mut play = Play::new(3, rolling("0%", "70%"));
+    play.settle();
+    let (name, set) = play.sets.iter_mut().next().unwrap();
+    set["status"]["availableReplicas"] = json!(2);
+    let expected = [(3, 2), (2, 1)].map(|(from, to)| format!("Scaled down replica set {name} from {from} to {to}"));
+    play.image("two");
+    while play.step() {}
+    play.events.retain(|event| event.starts_with("Scaled down"));
+    assert_eq!(play.events, expected);
+}
+
+#[test]
 fn progress_replaces_a_message_that_names_an_earlier_set() {
     let mut play = Play::new(2, rolling("25%", "25%"));
     play.step();
