@@ -116,8 +116,9 @@ impl Reconciler for StatefulSetController {
         let sync = Sync { set: &set, spec, view, pods, history, current, update };
         status::write(&sync, cx.now, &mut plan);
         if !deleting {
-            rollout::step(&sync, cx.now, &mut plan);
+            // First, because a pod that cannot be created ends the plan.
             sync.clean_up(&mut plan);
+            rollout::step(&sync, cx.now, &mut plan);
         }
         plan.events.extend(cx.failure.and_then(|failure| failure::event(&set, failure, &plan.operations)));
         plan.operations.truncate(MAX_OPERATIONS);

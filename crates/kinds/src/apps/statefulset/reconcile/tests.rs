@@ -303,6 +303,20 @@ fn a_claim_gets_no_owner_while_a_foreign_pod_has_the_name() {
 }
 
 #[test]
+fn old_revisions_go_while_pods_are_refused() {
+    let mut run = Run::new(json!({"replicas": 1, "revisionHistoryLimit": 0}));
+    run.0.refuse = Some((PODS, "exceeded quota".into()));
+    for image in ["a", "b", "c", "d"] {
+        run.edit(|spec| spec["template"]["spec"]["containers"][0]["image"] = json!(image));
+        for _ in 0..4 {
+            run.0.run(&StatefulSetController, &Key::new("a", "web"), &mut ());
+        }
+    }
+    assert!(run.names().is_empty());
+    assert_eq!(run.0.names(&REVISIONS, "a").len(), 2, "the current revision and the update revision");
+}
+
+#[test]
 fn a_new_retention_policy_is_recorded_as_an_update_of_the_pod() {
     let claim = json!({"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}});
     let mut run = Run::new(json!({"replicas": 1, "volumeClaimTemplates": [claim]}));
