@@ -66,6 +66,16 @@ class FindingTest(unittest.TestCase):
         self.assertEqual(played([stock, left], [ours, left]).found, [])
         self.assertEqual([one.field for one in played([stock], [ours]).found], ["status.expectedPods"])
 
+    def test_an_explained_difference_stays_explained_until_it_changes(self) -> None:
+        def budget(count: int) -> Json:
+            return {"kind": "PodDisruptionBudget", "metadata": {"name": "web"}, "status": {"expectedPods": count}}
+
+        left = pod("p", ownerReferences=[{"uid": "gone"}])
+        trial = played([budget(1), left], [budget(2), left])
+        for count in (2, 2, 2, 3):
+            trial.record(trial.compare(snapshot.take([budget(1)], {}), snapshot.take([budget(count)], {})))
+        self.assertEqual([(one.step, one.ours) for one in trial.found], [(5, "3")])
+
     def test_events_are_a_set_until_they_are_throttled(self) -> None:
         self.assertEqual(played([event("a", 3)], [event("a")]).found, [])
         self.assertEqual(len(played([event("a")], [event("a"), event("b")]).found), 1)

@@ -37,6 +37,10 @@ class Finding:
         return " ".join(filter(None, [generate(self.seed)[0].kind + ":", self.kind, event, re.sub(r"\[\d+\]", "", self.field), side]))
 
     @property
+    def values(self) -> tuple[str, ...]:
+        return (self.kind, self.name, self.field, self.stock, self.ours)
+
+    @property
     def diverges(self) -> bool:
         """Whether later steps could select different pods on the two sides."""
         return self.kind == "Pod" and (not self.field or self.field.startswith(("status.phase", "metadata.deletion", "metadata.labels")))
@@ -84,6 +88,8 @@ class Trial:
     # The steps after which both sides had an object whose owner is gone.
     dangling: set[int] = field(default_factory=set)
     found: list[Finding] = field(default_factory=list)
+    # The explained differences after the last step. One that stays as it is outlives the circumstances of its rule.
+    explained: set[tuple[str, ...]] = field(default_factory=set)
 
     @property
     def finished(self) -> bool:
@@ -109,7 +115,8 @@ class Trial:
         causes = [one for one in found if one.diverges]
         self.played += 1
         self.diverged = bool(causes)
-        self.found += [one for one in causes or found if not any(rule.matches(one) for rule in self.rules)]
+        self.explained = {one.values for one in found if one.values in self.explained or any(rule.matches(one) for rule in self.rules)}
+        self.found += [one for one in causes or found if one.values not in self.explained]
 
     def _renamed(self, kind: str, name: str) -> str:
         for rule in self.rules:
