@@ -11,6 +11,9 @@ const MIN_ENTRIES: u64 = 131_072;
 const MAX_ENTRIES: u64 = 1_048_576;
 const ENTRIES_PER_BUCKET: u64 = 4;
 
+/// The kernel's minute would drop the NAT of a half-closed connection whose other side still has something to send.
+const CLOSE_WAIT_SECONDS: u64 = 3600;
+
 /// Older kernels call a TCP packet outside the window invalid and forward it without NAT, and its receiver resets the connection.
 const TOLERATES_LATE_PACKETS: Version = Version(6, 1);
 
@@ -28,6 +31,7 @@ pub async fn tune_conntrack() {
 }
 
 fn tune(sysctls: &Path, cores: u64, kernel: Version) -> io::Result<()> {
+    raise(&sysctls.join("netfilter/nf_conntrack_tcp_timeout_close_wait"), CLOSE_WAIT_SECONDS)?;
     if kernel < TOLERATES_LATE_PACKETS {
         raise(&sysctls.join("netfilter/nf_conntrack_tcp_be_liberal"), 1)?;
     }
@@ -60,10 +64,13 @@ mod tests {
         let files = ["max", "buckets", "tcp_be_liberal"].map(|name| root.path().join(format!("netfilter/nf_conntrack_{name}")));
         fs::create_dir(root.path().join("netfilter")).unwrap();
         files.iter().zip([max, "65536", "0"]).for_each(|(file, value)| fs::write(file, value).unwrap());
+        let close_wait = root.path().join("netfilter/nf_conntrack_tcp_timeout_close_wait");
+        fs::write(&close_wait, "60").unwrap();
         if is_initial_namespace {
             fs::create_dir_all(root.path().join("core/netdev_max_backlog")).unwrap();
         }
         tune(root.path(), cores, kernel).unwrap();
+        assert_eq!(fs::read_to_string(close_wait).unwrap(), "3600");
         files.map(|file| fs::read_to_string(file).unwrap())
     }
 
