@@ -22,9 +22,12 @@ const RETRY: Duration = Duration::from_secs(5);
 /// The API's limit on a message.
 const MAX_MESSAGE_BYTES: usize = 1024;
 
-/// By driver, then by pool and device.
+/// By driver.
 #[derive(Default)]
-pub struct Health(Mutex<BTreeMap<String, BTreeMap<(String, String), Report>>>);
+pub struct Health(Mutex<BTreeMap<String, Reports>>);
+
+/// By pool and device.
+type Reports = BTreeMap<(String, String), Report>;
 
 struct Report {
     health: HealthStatus,
