@@ -5,12 +5,13 @@
 //!                 |
 //!                 +--> bucket "/registry/apps/deployments/"  --wakes--> watches of deployments
 //!                 +--> bucket "/registry/core/pods/"         --wakes--> watches of pods
+//!                 +--> bucket "/registry/core/pods/default/" --wakes--> watches of one namespace; likewise of a key or a node
 //!                 +--> bucket ""  (ranges that span resources) --wakes--> all others
 //! ```
 //!
 //! A watch is a position, not a queue: it costs the same however slow it is, and a slow one delays nobody. Woken, it takes the
-//! batches after its position from its bucket's short list, or from the history of the newest root if it is further behind. Only a
-//! change under its own resource wakes it, and one wake-up serves every watch of the bucket. The bucket's newest revision is a level,
+//! batches after its position from its bucket's list; if it began before that, from its resource's list or the history of the newest root. Only a
+//! change of its own [topic] wakes it, and one wake-up serves every watch of the bucket. The bucket's newest revision is a level,
 //! not an edge, so a wake-up that is lost or late changes nothing.
 //!
 //! A bucket exists while a watch uses it. The applier makes no allocation per watch, and leaves waking a crowd of them to the
@@ -18,7 +19,7 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -30,11 +31,11 @@ use wheelhouse_mvcc::{Batch, Event, KeyRange, MemoryUse, Outline, Snapshot};
 
 use crate::pacing::Pace;
 use crate::root::{Reload, Root};
+use crate::topic::{self, Interest, Member, Mention};
 use crate::{Changes, ReadError, Watch, WatchError};
 
-/// Batches that a bucket keeps at hand. A watch further behind reads the root's history instead, which costs it a look at every
-/// resource's changes; 256 cover a burst between two turns of a busy runtime.
-const RECENT_BATCHES: usize = 256;
+/// Batches that a watch takes from a bucket at once; 256 cover a burst between two turns of a busy runtime.
+const READY_BATCHES: usize = 256;
 
 /// How many batches a watch that reads the history looks at before it lets other tasks run.
 const SCAN_BATCHES: usize = 1024;
@@ -82,6 +83,8 @@ impl Drop for Wakeup {
 #[derive(Debug)]
 struct Bucket {
     prefix: Box<[u8]>,
+    /// In a resource's bucket: the member whose values are topics.
+    member: OnceLock<&'static Member>,
     /// The bucket's watches look at the hub again whenever this is sent.
     changed: watch::Sender<()>,
     crowd: Arc<Crowd>,
@@ -106,12 +109,13 @@ impl Recent {
         Some(self.batches.range(first..end.max(first)))
     }
 
-    /// Lets go of what is too much and of what is older than `compacted`.
+    /// Lets go of what is older than `compacted`. The history holds the rest anyway.
     fn shorten(&mut self, compacted: Revision) {
-        while self.batches.len() > RECENT_BATCHES || self.batches.front().is_some_and(|first| first.revision < compacted) {
-            if let Some(dropped) = self.batches.pop_front() {
-                self.floor = dropped.revision;
-            }
+        while let Some(dropped) = self.batches.pop_front_if(|first| first.revision < compacted) {
+            self.floor = dropped.revision;
+        }
+        if self.batches.len() < self.batches.capacity() / 4 {
+            self.batches.shrink_to(2 * self.batches.len());
         }
     }
 }
@@ -257,19 +261,29 @@ impl WatchHub {
 
     /// A watch of `range` from after `after` on. `after` may lie in the future: then nothing up to it is told.
     pub fn subscribe(self: &Arc<Self>, range: KeyRange, after: Revision) -> Result<HubWatch, WatchError> {
+        self.subscribe_to(range, None, after)
+    }
+
+    /// Like [`subscribe`](Self::subscribe), for the changes that have a `mention`.
+    pub fn subscribe_to(self: &Arc<Self>, range: KeyRange, mention: Option<Mention>, after: Revision) -> Result<HubWatch, WatchError> {
         if self.is_stopped() {
             return Err(WatchError::Stopped);
         }
-        let bucket = self.bucket(bucket_of_range(&range));
+        let resource = self.bucket(topic::resource_of_range(&range));
+        let is_routed = |mention: &&Mention| range.end.is_some() && std::ptr::eq(*resource.member.get_or_init(|| mention.member), mention.member);
+        let narrow = match mention.as_ref().filter(is_routed) {
+            _ if resource.prefix.is_empty() => None,
+            Some(mention) => Some(self.bucket(&topic::of_value(&resource.prefix, mention.value.as_bytes()))),
+            None => topic::narrow_of_range(&range).map(|topic| self.bucket(topic)),
+        };
+        let buckets: Vec<_> = narrow.into_iter().chain([resource]).collect();
+        let (changed, interest) = (buckets[0].changed.subscribe(), Interest { range, mention });
+        let watch = HubWatch { hub: self.clone(), buckets, changed, interest, position: after, ready: VecDeque::new(), looked: after };
         let root = self.root.load();
         if after.saturating_add(1) < root.history_start() {
-            drop(root);
-            let refused = WatchError::Compacted { requested: after + 1, compacted: self.root.load().compacted() };
-            self.release(bucket);
-            return Err(refused);
+            return Err(WatchError::Compacted { requested: after + 1, compacted: root.compacted() });
         }
-        let changed = bucket.changed.subscribe();
-        Ok(HubWatch { hub: self.clone(), bucket: Some(bucket), changed, range, position: after, ready: VecDeque::new(), looked: after })
+        Ok(watch)
     }
 
     /// How many watches are open. For metrics and tests.
@@ -290,7 +304,7 @@ impl WatchHub {
         let new = || {
             let floor = self.root.outline().revision();
             let recent = Mutex::new(Recent { floor, batches: VecDeque::new() });
-            Arc::new(Bucket { prefix: prefix.into(), changed: watch::Sender::new(()), crowd: Arc::default(), recent })
+            Arc::new(Bucket { prefix: prefix.into(), member: OnceLock::new(), changed: watch::Sender::new(()), crowd: Arc::default(), recent })
         };
         buckets.entry(prefix.into()).or_insert_with(new).clone()
     }
@@ -307,19 +321,26 @@ impl WatchHub {
     }
 }
 
-/// Adds `batch` to the buckets that its keys fall into, and those to `touched`.
+/// Adds `batch` to the buckets of its events' topics, and those buckets to `touched`.
 fn add_to_buckets<'b>(buckets: &'b HashMap<Box<[u8]>, Arc<Bucket>>, batch: &Arc<Batch>, touched: &mut Vec<&'b Bucket>) {
-    let mut last: Option<&[u8]> = None;
-    for event in &batch.events {
-        let prefix = bucket_of_key(&event.kv.key);
-        // A batch's events mostly share a bucket.
-        if prefix.is_empty() || last == Some(prefix) {
-            continue;
+    let mut add = |topic: &[u8]| {
+        let bucket = buckets.get(topic)?;
+        if bucket.push(batch) {
+            touched.push(bucket);
         }
-        last = Some(prefix);
-        touched.extend(buckets.get(prefix).filter(|bucket| bucket.push(batch)).map(|bucket| &**bucket));
+        Some(bucket)
+    };
+    add(b"");
+    for event in &batch.events {
+        let key = &event.kv.key[..];
+        // A watch of a narrow topic holds its resource's bucket too.
+        let Some(resource) = add(topic::resource_of(key)) else { continue };
+        add(topic::namespace_of(key));
+        add(key);
+        for value in resource.member.get().into_iter().flat_map(|member| member.values_in(event)) {
+            add(&topic::of_value(&resource.prefix, value));
+        }
     }
-    touched.extend(buckets.get(&b""[..]).filter(|bucket| bucket.push(batch)).map(|bucket| &**bucket));
 }
 
 impl Bucket {
@@ -330,28 +351,7 @@ impl Bucket {
             return false;
         }
         recent.batches.push_back(batch.clone());
-        recent.shorten(0);
         true
-    }
-}
-
-/// The first three segments of a key, `/registry/<group>/<resource>/`; empty if it has fewer.
-fn bucket_of_key(key: &[u8]) -> &[u8] {
-    if key.first() != Some(&b'/') {
-        return b"";
-    }
-    let mut slashes = key.iter().enumerate().filter(|(_, byte)| **byte == b'/').map(|(at, _)| at);
-    slashes.nth(3).map_or(b"", |third| &key[..=third])
-}
-
-/// The bucket that holds every key of `range`; the empty one if none does.
-fn bucket_of_range(range: &KeyRange) -> &[u8] {
-    let bucket = bucket_of_key(&range.start);
-    match &range.end {
-        None => bucket,
-        // Keys of the bucket sort before the bucket's own end.
-        Some(end) if !bucket.is_empty() && end[..] != b"\0"[..] && end[..] <= wheelhouse_mvcc::prefix_end(bucket)[..] => bucket,
-        Some(_) => b"",
     }
 }
 
@@ -359,10 +359,10 @@ fn bucket_of_range(range: &KeyRange) -> &[u8] {
 #[derive(Debug)]
 pub struct HubWatch {
     hub: Arc<WatchHub>,
-    /// `None` only while dropping.
-    bucket: Option<Arc<Bucket>>,
+    /// The bucket that wakes it and, if that is narrower than a resource, the resource's, which usually reaches further back.
+    buckets: Vec<Arc<Bucket>>,
     changed: watch::Receiver<()>,
-    range: KeyRange,
+    interest: Interest,
     /// Everything up to here has been returned or did not concern the range.
     position: Revision,
     /// Batches to look at, all those after `position` that may concern the range up to `looked`.
@@ -382,8 +382,14 @@ enum Look {
 }
 
 impl HubWatch {
-    fn bucket(&self) -> &Bucket {
-        self.bucket.as_ref().expect("taken only by drop")
+    /// The next batches that may concern the watch, and up to which revision they are all. `None` if no bucket reaches back to its position.
+    fn recent(&self, upto: Revision) -> Option<(VecDeque<Weak<Batch>>, Revision)> {
+        self.buckets.iter().find_map(|bucket| {
+            let recent = bucket.recent.lock();
+            let mut batches = recent.between(self.position, upto)?;
+            let ready = batches.by_ref().take(READY_BATCHES).map(Arc::downgrade).collect();
+            Some((ready, batches.next().map_or(upto, |next| next.revision - 1)))
+        })
     }
 
     fn look(&mut self) -> Result<Look, WatchError> {
@@ -406,9 +412,8 @@ impl HubWatch {
         if root.revision() <= self.position {
             return Ok(Look::Done);
         }
-        let recent = self.bucket().recent.lock().between(self.position, root.revision()).map(|batches| batches.map(Arc::downgrade).collect());
-        match recent {
-            Some(batches) => (self.ready, self.looked) = (batches, root.revision()),
+        match self.recent(root.revision()) {
+            Some(recent) => (self.ready, self.looked) = recent,
             None => self.scan(&root)?,
         }
         Ok(Look::Again)
@@ -424,7 +429,7 @@ impl HubWatch {
                 self.looked = batch.revision - 1;
                 break;
             }
-            if batch.events.iter().any(|event| self.range.contains(&event.kv.key)) {
+            if self.concerns(batch) {
                 ready.push_back(Arc::downgrade(batch));
             }
         }
@@ -433,11 +438,11 @@ impl HubWatch {
     }
 
     fn concerns(&self, batch: &Batch) -> bool {
-        batch.events.iter().any(|event| self.range.contains(&event.kv.key))
+        batch.events.iter().any(|event| self.interest.covers(event))
     }
 
     fn events_of<'b>(&self, batch: &'b Batch) -> impl Iterator<Item = &'b Event> {
-        batch.events.iter().filter(|event| self.range.contains(&event.kv.key))
+        batch.events.iter().filter(|event| self.interest.covers(event))
     }
 }
 
@@ -473,9 +478,9 @@ impl Watch for HubWatch {
         if root.revision() <= self.position {
             return self.position;
         }
-        let recent = self.bucket().recent.lock().between(self.position, root.revision()).map(|mut batches| batches.any(|batch| self.concerns(batch)));
-        let pending = match recent {
-            Some(pending) => pending,
+        // Outside the bucket's lock, for which the applier would wait.
+        let pending = match self.recent(root.revision()) {
+            Some((batches, upto)) => upto < root.revision() || batches.iter().any(|batch| batch.upgrade().is_none_or(|batch| self.concerns(&batch))),
             None => root.history_since(self.position).map_or(true, |mut history| history.any(|batch| self.concerns(batch))),
         };
         if pending { self.position } else { root.revision() }
@@ -484,7 +489,7 @@ impl Watch for HubWatch {
 
 impl Drop for HubWatch {
     fn drop(&mut self) {
-        if let Some(bucket) = self.bucket.take() {
+        for bucket in self.buckets.drain(..) {
             self.hub.release(bucket);
         }
     }

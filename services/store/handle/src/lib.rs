@@ -17,6 +17,7 @@ mod retention;
 mod root;
 mod size;
 pub mod suite;
+mod topic;
 
 pub use error::{CommitError, ReadError, WatchError};
 pub use hub::{HubWatch, WatchHub};
@@ -24,6 +25,7 @@ pub use memory::MemoryStore;
 pub use retention::Retention;
 pub use root::Reload;
 pub use size::check_size;
+pub use topic::{Member, Mention};
 
 use std::time::Duration;
 
@@ -67,6 +69,11 @@ pub trait Store: Send + Sync + 'static {
 
     /// Events on keys in `range` after `after`, in order and without gaps.
     fn watch(&self, range: KeyRange, after: Revision) -> Result<Box<dyn Watch>, WatchError>;
+
+    /// Like [`watch`](Self::watch), but it may leave out the events that lack `mention`, and is not woken by them.
+    fn watch_mentions(&self, range: KeyRange, _mention: Mention, after: Revision) -> Result<Box<dyn Watch>, WatchError> {
+        self.watch(range, after)
+    }
 
     /// Changes whenever this replica's view of the leadership does.
     fn leadership(&self) -> watch::Receiver<Leadership>;

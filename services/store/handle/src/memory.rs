@@ -82,6 +82,10 @@ impl Store for MemoryStore {
         Ok(Box::new(self.hub.subscribe(range, after)?))
     }
 
+    fn watch_mentions(&self, range: KeyRange, mention: crate::Mention, after: Revision) -> Result<Box<dyn Watch>, WatchError> {
+        Ok(Box::new(self.hub.subscribe_to(range, Some(mention), after)?))
+    }
+
     fn leadership(&self) -> watch::Receiver<Leadership> {
         self.leadership.subscribe()
     }

@@ -117,6 +117,36 @@ async fn only_a_change_under_its_resource_wakes_a_watch() {
 }
 
 #[tokio::test]
+async fn only_a_change_of_its_key_namespace_or_node_wakes_a_narrow_watch() {
+    static NODE: std::sync::LazyLock<wheelhouse_store::Member> = std::sync::LazyLock::new(|| wheelhouse_store::Member::new("nodeName"));
+    let on = |key: &'static str, node: &str| Command::Txn { txn: Txn::default().put(key, format!(r#""nodeName":"{node}""#)), fence: None };
+    let mention = wheelhouse_store::Mention { member: &NODE, value: "n1".into() };
+    let narrow = [
+        (KeyRange::key("/registry/core/pods/a/x"), None),
+        (KeyRange::prefix("/registry/core/pods/a/"), None),
+        (KeyRange::prefix("/registry/core/pods/"), Some(mention)),
+    ];
+    for (range, mention) in narrow {
+        let mut applier = Applier::new();
+        let mut watch = applier.hub.subscribe_to(range.clone(), mention.clone(), 1).expect("nothing was compacted");
+        let mut next = tokio_test_task(&mut watch);
+        assert!(next.poll_pending());
+        (0..600).for_each(|_| applier.apply(&on("/registry/core/pods/b/x", "n11")));
+        assert_eq!(next.wakes(), 0);
+        applier.apply(&on("/registry/core/pods/a/x", "n1"));
+        assert_eq!(next.wakes(), 1);
+        drop(next);
+        applier.apply(&on("/registry/core/pods/a/x", "n2"));
+        drop(watch);
+        // A later watch finds the same changes, also the one that removed the mention.
+        let mut late = applier.hub.subscribe_to(range, mention, 1).expect("nothing was compacted");
+        for revision in [602, 603] {
+            assert_eq!(late.next().await.expect("it is in the history").revision, revision);
+        }
+    }
+}
+
+#[tokio::test]
 async fn the_relay_wakes_a_crowd_and_loses_no_wakeup_when_it_ends() {
     let mut applier = Applier::new();
     let hub = Arc::clone(&applier.hub);

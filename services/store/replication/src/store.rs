@@ -259,6 +259,10 @@ impl Store for ReplicatedStore {
         Ok(Box::new(self.group.machine.hub().subscribe(range, after)?))
     }
 
+    fn watch_mentions(&self, range: KeyRange, mention: wheelhouse_store::Mention, after: Revision) -> Result<Box<dyn Watch>, WatchError> {
+        Ok(Box::new(self.group.machine.hub().subscribe_to(range, Some(mention), after)?))
+    }
+
     fn leadership(&self) -> watch::Receiver<Leadership> {
         self.group.leadership.subscribe()
     }
