@@ -64,7 +64,7 @@ pub struct Storage {
 /// The records of a range at one revision.
 pub enum Records {
     Snapshot(Snapshot),
-    /// Converted by a webhook, in key order.
+    /// Converted by a webhook or taken from an index, in key order.
     History {
         revision: Revision,
         records: Vec<Arc<KeyValue>>,

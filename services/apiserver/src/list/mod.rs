@@ -159,10 +159,13 @@ async fn page(
 ) -> Answer<Page> {
     let revision = records.revision();
     let records = records.without_history();
+    let of_node = of_node(server, &records, &KeyRange { start: start.clone(), end: Some(end.clone()) }, &selection);
     let is_converted = conversion::is_needed(&scope.form.resource);
     let footprint = records.footprint().filter(|_| !is_converted);
     let picked = if is_converted {
         pick_converted(server, scope, &records, &start, &end, limit, &selection).await?
+    } else if let Some(pods) = &of_node {
+        pods.iter().filter(|kv| selection.matches_record(kv)).take(if limit == 0 { usize::MAX } else { limit }).cloned().collect()
     } else if limit == 0 {
         return Ok(Page { revision, selected: Selected::Range { records, start, end, selection }, tail: ListTail::default(), footprint });
     } else {
@@ -171,7 +174,8 @@ async fn page(
     let mut tail = ListTail::default();
     if let Some(last) = picked.last().filter(|_| picked.len() == limit) {
         let next = next_key(&last.key);
-        let remaining = records.range(&next, &end).count();
+        let counted = if selection.is_everything() { usize::MAX } else { 1 };
+        let remaining = records.range(&next, &end).take(counted).count();
         if remaining > 0 {
             let start = String::from_utf8_lossy(&next[prefix.len()..]).into_owned();
             tail.continue_token = Continue { revision: Some(revision), start }.encode();
@@ -182,6 +186,12 @@ async fn page(
         }
     }
     Ok(Page { revision, selected: Selected::Picked(picked), tail, footprint })
+}
+
+/// The records in `range` that may match a selection of one node's pods. `None` for other selections.
+pub(crate) fn of_node(server: &ApiServer, records: &Records, range: &KeyRange, selection: &Selection) -> Option<Vec<Arc<KeyValue>>> {
+    let Records::Snapshot(state) = records else { return None };
+    server.security.nodes.candidates(&**server.store(), state, range, selection.node()?)
 }
 
 /// Records that a webhook converts are selected by what they are afterwards, so they are converted first, some at a time. A limit of 0 is none.

@@ -175,6 +175,12 @@ impl Selection {
         self.name.as_deref()
     }
 
+    /// The one node whose objects can match, if an index can find them.
+    pub(crate) fn node(&self) -> Option<&str> {
+        let is_indexed = |node: &&str| self.name.is_none() && !self.resource.is_custom() && wheelhouse_store::Member::can_find(node);
+        self.fields.requires_exact_match("spec.nodeName").filter(is_indexed)
+    }
+
     pub fn matches_record(&self, kv: &KeyValue) -> bool {
         self.matches(&kv.key, &kv.value)
     }

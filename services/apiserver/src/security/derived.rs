@@ -1,4 +1,4 @@
-//! What is derived from stored objects, as new as the newest applied write: the RBAC policy, the graph of nodes and their pods' needs, and the
+//! What is derived from stored objects, as new as the newest applied write: the RBAC policy, the pods of each node, and the
 //! cluster's own kinds.
 //!
 //! ```text
@@ -19,7 +19,6 @@ use bytes::Bytes;
 use futures::FutureExt;
 use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use serde_json::Value;
-use wheelhouse_access::authorizer::node::NodeGraph;
 use wheelhouse_access::rbac::{Policy, PolicyKind};
 use wheelhouse_base::Revision;
 use wheelhouse_mvcc::{EventKind, KeyRange, KeyValue, Snapshot};
@@ -76,24 +75,6 @@ fn policy_key(key: &str) -> Option<(PolicyKind, &str, &str)> {
         PolicyKind::Role | PolicyKind::RoleBinding => {
             let (namespace, name) = rest.split_once('/')?;
             Some((kind, namespace, name))
-        }
-    }
-}
-
-impl Derived for NodeGraph {
-    const PREFIX: &'static str = "/registry/core/pods/";
-
-    fn put(&mut self, key: &str, object: Option<Value>) {
-        let Some((namespace, name)) = key.split_once('/') else { return };
-        match object {
-            Some(pod) => self.upsert(namespace, name, &pod),
-            None => self.remove(namespace, name),
-        }
-    }
-
-    fn delete(&mut self, key: &str) {
-        if let Some((namespace, name)) = key.split_once('/') {
-            self.remove(namespace, name);
         }
     }
 }
@@ -184,7 +165,8 @@ impl<D: Derived> State<D> {
     fn drain(&mut self) -> Option<Revision> {
         loop {
             let watch = self.watch.get_mut().as_mut()?;
-            match watch.next().now_or_never() {
+            // A task that has used up its turn would get no events, and then compare everything.
+            match tokio::task::coop::unconstrained(watch.next()).now_or_never() {
                 None => return Some(watch.position()),
                 Some(Ok(changes)) => {
                     for event in &changes.events {

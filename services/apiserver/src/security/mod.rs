@@ -18,6 +18,7 @@ mod connection;
 mod credentials;
 pub(crate) mod derived;
 mod lookups;
+mod node_access;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,7 +29,7 @@ use wheelhouse_access::admission::Notes;
 use wheelhouse_access::authn::legacy_use::LegacyUse;
 use wheelhouse_access::authn::service_account::Accepted;
 use wheelhouse_access::authn::{self, InvalidToken};
-use wheelhouse_access::authorizer::node::{self, NodeGraph, Nodes};
+use wheelhouse_access::authorizer::node;
 use wheelhouse_access::impersonation::{self, Impersonated};
 use wheelhouse_access::rbac::{Policy, escalation, forbidden::forbidden};
 use wheelhouse_access::review::{self, AccessReview};
@@ -58,7 +59,7 @@ pub struct Security {
     clock: Arc<dyn Clock>,
     credentials: CredentialStore,
     policy: View<Policy>,
-    nodes: View<NodeGraph>,
+    pub(crate) nodes: View<crate::pods_by_node::PodsByNode>,
     audit: Option<AuditSink>,
     /// Whether nodes are held to their own objects.
     node_restriction: bool,
@@ -179,8 +180,7 @@ impl Security {
         if !node::is_node(attributes.user) {
             return authorizer::authorize(policy, None, attributes);
         }
-        let (graph, lookups) = (self.nodes.current(&*self.store), self.lookups());
-        authorizer::authorize(policy, Some(Nodes { graph: &graph, lookups: &lookups }), attributes)
+        node_access::decide(policy, &self.nodes, &*self.store, attributes)
     }
 
     /// As [`Security::authorize`], with a refusal made into the 403 that the client gets.

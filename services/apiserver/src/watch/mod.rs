@@ -129,12 +129,20 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
         first_row: true,
         finished: false,
     };
-    match storage.store().watch(range.clone(), start.after) {
+    let cursor = match state.selection.node() {
+        Some(node) => storage.store().watch_mentions(range.clone(), crate::pods_by_node::mention(node), start.after),
+        None => storage.store().watch(range.clone(), start.after),
+    };
+    match cursor {
         Ok(cursor) => state.cursor = Some(cursor),
         Err(error) => state.fail(&error),
     }
     if let Some(snapshot) = start.initial {
         let records = conversion::snapshot(cx.server, &state.form.resource, snapshot, &range).await?;
+        let records = match crate::list::of_node(cx.server, &records, &range, &state.selection) {
+            Some(pods) => Records::History { revision: records.revision(), records: pods },
+            None => records,
+        };
         let (footprint, charge) = (records.footprint(), transit::charge_records(records.own_bytes(), &state.account));
         let initial = Initial { records: records.without_history(), range, shared: events.initial_frames.open(storage_index), _charge: charge };
         state.initial = Some(storage.pin(initial, footprint, &state.account));
