@@ -153,11 +153,20 @@ impl Operator {
 
     /// Lets every tenant have as many clusters as a part makes.
     pub async fn lift_quotas(&self) -> Result<()> {
+        self.set_quotas(json!({"clusters": QUOTA})).await
+    }
+
+    /// Lets the limits of every tenant's clusters grow with up to this many nodes.
+    pub async fn allow_nodes(&self, nodes: u32) -> Result<()> {
+        self.set_quotas(json!({"nodes": nodes})).await
+    }
+
+    async fn set_quotas(&self, quota: Value) -> Result<()> {
         let tenants = self.client.api(FLEET.0, FLEET.1, "tenants", "");
         let list: Value = tenants.list(&ListOptions::default()).await?;
         for tenant in list["items"].as_array().into_iter().flatten() {
             let name = tenant["metadata"]["name"].as_str().unwrap_or_default();
-            tenants.patch::<Value>(name, "", PatchKind::Merge, "", &json!({"spec": {"quota": {"clusters": QUOTA}}})).await?;
+            tenants.patch::<Value>(name, "", PatchKind::Merge, "", &json!({"spec": {"quota": quota}})).await?;
         }
         Ok(())
     }

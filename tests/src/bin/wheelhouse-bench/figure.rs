@@ -10,7 +10,7 @@ use crate::peers::Missing;
 pub struct Figure {
     name: String,
     value: f64,
-    unit: &'static str,
+    unit: String,
     target: Option<&'static str>,
     peer: Option<(String, f64)>,
     /// Whether less is better.
@@ -19,8 +19,8 @@ pub struct Figure {
 }
 
 impl Figure {
-    pub fn new(name: impl Into<String>, value: f64, unit: &'static str) -> Self {
-        Self { name: name.into(), value, unit, target: None, peer: None, is_cost: false, note: None }
+    pub fn new(name: impl Into<String>, value: f64, unit: &str) -> Self {
+        Self { name: name.into(), value, unit: unit.to_owned(), target: None, peer: None, is_cost: false, note: None }
     }
 
     /// In milliseconds.

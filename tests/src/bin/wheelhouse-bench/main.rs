@@ -4,6 +4,7 @@
 //! ```text
 //!   clusters   a service of its own: making clusters, memory and processor time while they idle
 //!   api        a service of its own: one cluster beside Kubernetes, row by row; then its leader's host killed and stopped
+//!   life       a service for each run: nodes join, pods start, roll and are deleted, up to 5,000 nodes and 150,000 pods
 //!   elections  a service of its own, twice: leader changes and a neighbour's writes while tenants apply large definitions
 //!   endpoint   three machines behind keepalived and HAProxy: the gap in writes when one restarts, is cut off or dies
 //!   neighbours a service for each load: one cluster's latency while another gets the most expensive requests
@@ -30,8 +31,10 @@ mod elections;
 mod endpoint;
 mod faults;
 mod figure;
+mod go_load;
 mod hollow;
 mod inside;
+mod life;
 mod load;
 mod neighbours;
 mod nodes;
@@ -50,9 +53,10 @@ use tokio::runtime::Runtime;
 
 type Part = fn(&Runtime) -> Result<()>;
 
-const PARTS: [(&str, Part); 12] = [
+const PARTS: [(&str, Part); 13] = [
     ("clusters", clusters::run),
     ("api", api::run),
+    ("life", life::run),
     ("elections", elections::run),
     ("endpoint", endpoint::run),
     ("neighbours", neighbours::run),
@@ -65,8 +69,8 @@ const PARTS: [(&str, Part); 12] = [
     ("terraform", terraform::run),
 ];
 
-/// Its five minutes would take a plain `make bench` past half an hour.
-const ONLY_BY_NAME: &str = "backup";
+/// Each would take a plain `make bench` past half an hour.
+const ONLY_BY_NAME: [&str; 2] = ["backup", "life"];
 
 fn main() -> ExitCode {
     raise_handle_limit();
@@ -76,7 +80,7 @@ fn main() -> ExitCode {
         eprintln!("unknown part {unknown:?}\nusage: wheelhouse-bench [--require-peers] [{}]...", PARTS.map(|(name, _)| name).join("|"));
         return ExitCode::from(2);
     }
-    let is_wanted = |name: &str| if chosen.is_empty() { name != ONLY_BY_NAME } else { chosen.iter().any(|wanted| wanted == name) };
+    let is_wanted = |name: &str| if chosen.is_empty() { !ONLY_BY_NAME.contains(&name) } else { chosen.iter().any(|wanted| wanted == name) };
     let parts: Vec<_> = PARTS.into_iter().filter(|(name, _)| is_wanted(name)).collect();
     for (name, _) in parts.iter().filter(|_| requires_peers) {
         if let Err(error) = peers::require(name) {

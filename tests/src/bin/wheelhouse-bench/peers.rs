@@ -60,7 +60,7 @@ impl Kubernetes {
 /// Implements `--require-peers`: fails unless the part has all its peers.
 pub fn require(part: &str) -> Result<()> {
     let variable = match part {
-        "api" => return require_kubernetes(),
+        "api" | "life" => return require_kubernetes(),
         "store" => ETCD,
         "nodes" => STOCK_NODE,
         _ => return Ok(()),

@@ -16,7 +16,8 @@ use crate::peers::Kubernetes;
 use crate::servers::Servers;
 
 const MEMBERS: usize = 3;
-const KUBECONFIG: &str = "scheduler.kubeconfig";
+/// Takes the rate limit of a component's client out of reach.
+const UNLIMITED: [&str; 4] = ["--leader-elect=false", "--secure-port=0", "--kube-api-qps=100000", "--kube-api-burst=100000"];
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// A new API server makes its bootstrap objects first, beside two others that do the same.
 const START_LIMIT: Duration = Duration::from_secs(120);
@@ -26,10 +27,12 @@ const LOOK: Duration = Duration::from_millis(200);
 pub struct Upstream {
     // Dropped first: API servers that lose their store wait for it.
     scheduler: Option<Servers>,
+    controllers: Option<Servers>,
     servers: Servers,
     etcd: Servers,
-    pub connections: Vec<Connection>,
+    connections: Vec<Connection>,
     scheduler_program: Option<PathBuf>,
+    controllers_program: PathBuf,
     files: TempDir,
 }
 
@@ -44,6 +47,7 @@ impl Upstream {
         let tokens = RsaKey::generate()?;
         for (name, text) in [
             ("ca.crt", authority.certificate_pem()),
+            ("ca.key", authority.key_pem()),
             ("tls.crt", serving),
             ("tls.key", serving_key),
             ("tokens.key", tokens.to_pem()),
@@ -90,9 +94,12 @@ impl Upstream {
             config.render()
         };
         let kubeconfigs: Vec<_> = servers.addresses().iter().map(kubeconfig).collect();
-        std::fs::write(file(KUBECONFIG), &kubeconfigs[0])?;
+        for (member, kubeconfig) in kubeconfigs.iter().enumerate() {
+            std::fs::write(file(&format!("{member}.kubeconfig")), kubeconfig)?;
+        }
         let connections = kubeconfigs.iter().map(|config| Connection::parse(config)).collect::<Result<Vec<_>, _>>()?;
-        let upstream = Self { scheduler: None, servers, etcd, connections, scheduler_program: programs.scheduler.clone(), files };
+        let (scheduler_program, controllers_program) = (programs.scheduler.clone(), programs.apiserver.with_file_name("kube-controller-manager"));
+        let upstream = Self { scheduler: None, controllers: None, servers, etcd, connections, scheduler_program, controllers_program, files };
         upstream.until_ready().await?;
         Ok(upstream)
     }
@@ -117,13 +124,36 @@ impl Upstream {
     /// Starts one kube-scheduler, without leader election and with its client's rate limit out of reach.
     pub fn start_scheduler(&mut self) -> Result<()> {
         let program = self.scheduler_program.clone().context("kube-scheduler not found")?;
-        let kubeconfig = format!("--kubeconfig={}", self.files.path().join(KUBECONFIG).display());
-        let flags = [kubeconfig.as_str(), "--leader-elect=false", "--secure-port=0", "--kube-api-qps=100000", "--kube-api-burst=100000"];
-        self.scheduler = Some(Servers::start(program, 1, |_, _| flags.map(str::to_owned).to_vec())?);
+        self.scheduler = Some(self.start_component(program, &[])?);
         Ok(())
     }
 
+    /// Starts the kube-controller-manager next to kube-apiserver in the same way. It signs certificates and allocates pod ranges.
+    pub fn start_controllers(&mut self) -> Result<()> {
+        let file = |flag: &str, name: &str| format!("--{flag}={}", self.files.path().join(name).display());
+        let flags = [
+            file("cluster-signing-cert-file", "ca.crt"),
+            file("cluster-signing-key-file", "ca.key"),
+            file("root-ca-file", "ca.crt"),
+            file("service-account-private-key-file", "tokens.key"),
+            "--allocate-node-cidrs".to_owned(),
+            "--cluster-cidr=10.244.0.0/16".to_owned(),
+        ];
+        self.controllers = Some(self.start_component(self.controllers_program.clone(), &flags)?);
+        Ok(())
+    }
+
+    fn start_component(&self, program: PathBuf, flags: &[String]) -> Result<Servers> {
+        let kubeconfig = format!("--kubeconfig={}", self.kubeconfigs()[0].display());
+        Servers::start(program, 1, |_, _| [flags, &UNLIMITED.map(str::to_owned), std::slice::from_ref(&kubeconfig)].concat())
+    }
+
+    /// An administrator's, one for each API server.
+    pub fn kubeconfigs(&self) -> Vec<PathBuf> {
+        (0..MEMBERS).map(|member| self.files.path().join(format!("{member}.kubeconfig"))).collect()
+    }
+
     pub fn processes(&self) -> Vec<Process> {
-        [&self.servers, &self.etcd].into_iter().chain(&self.scheduler).flat_map(Servers::processes).collect()
+        [&self.servers, &self.etcd].into_iter().chain(&self.scheduler).chain(&self.controllers).flat_map(Servers::processes).collect()
     }
 }

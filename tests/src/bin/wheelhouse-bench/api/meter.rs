@@ -5,32 +5,16 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use wheelhouse_tests::Process;
 
+use crate::go_load::Step;
+
 /// Servers are idle when they use at most `IDLE` in one `WINDOW`. Idle kube-apiservers and etcd members need about half of that.
 const WINDOW: Duration = Duration::from_millis(400);
 const IDLE: Duration = Duration::from_millis(100);
 /// Servers that are still busy after this long are measured as they are.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// What a load did.
-#[derive(Default)]
-pub struct Work {
-    pub operations: u64,
-    pub elapsed: Duration,
-    pub latencies: Vec<Duration>,
-    /// If set, throughput is reported in MB/s.
-    pub bytes: Option<u64>,
-    /// Further figures of the row.
-    pub extras: Vec<Extra>,
-}
-
-pub struct Extra {
-    pub name: String,
-    pub value: f64,
-    pub unit: &'static str,
-}
-
 pub struct Reading {
-    pub work: Work,
+    pub work: Step,
     /// User and system time of all servers. The kernel reports it in steps of 10 ms, so a load must take seconds.
     pub cpu: Duration,
 }
@@ -43,22 +27,22 @@ pub struct Meter {
 
 impl Meter {
     /// Runs `load` between two idle periods. The messages on standard error tell a profiler when to record, and which processes.
-    pub async fn measure(&self, load: impl Future<Output = Result<Work>>) -> Result<Reading> {
-        let before = self.settle().await?;
+    pub fn measure(&self, load: impl FnOnce() -> Result<Step>) -> Result<Reading> {
+        let before = self.settle()?;
         let ids: Vec<_> = self.processes.iter().map(|process| process.id().to_string()).collect();
         eprintln!("{}: started; processes {}", self.label, ids.join(","));
-        let work = load.await?;
-        let cpu = self.settle().await?.saturating_sub(before);
+        let work = load()?;
+        let cpu = self.settle()?.saturating_sub(before);
         eprintln!("{}: finished", self.label);
         Ok(Reading { work, cpu })
     }
 
     /// Waits until the servers are idle, and returns their CPU time.
-    pub async fn settle(&self) -> Result<Duration> {
+    fn settle(&self) -> Result<Duration> {
         let started = Instant::now();
         let mut before = self.cpu()?;
         loop {
-            tokio::time::sleep(WINDOW).await;
+            std::thread::sleep(WINDOW);
             let now = self.cpu()?;
             if now.saturating_sub(before) <= IDLE {
                 return Ok(now);

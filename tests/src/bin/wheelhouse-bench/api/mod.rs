@@ -8,33 +8,23 @@
 //! Both sides run throughout, and the side that goes first alternates. A row creates its objects, waits until the servers are idle, runs its load,
 //! and waits again, so the CPU time includes deferred work. A failed request or a lost event makes the row invalid and the part fail.
 
-mod burst;
-mod client;
-mod fixtures;
-mod lists;
 mod meter;
-mod objects;
-mod pods;
-mod protobuf;
 mod report;
-mod requests;
 mod rows;
 mod settings;
 mod side;
-mod stream;
-mod watches;
 
 use anyhow::{Context, Result, ensure};
-use tokio::runtime::{Builder, Runtime};
+use tokio::runtime::Runtime;
 use wheelhouse_tests::Service;
 
-use self::client::Client;
 use self::report::{Outcome, Report};
 use self::rows::{Load, Row};
 use self::settings::Settings;
 use self::side::Side;
 use crate::account::{Account, Operator};
 use crate::faults;
+use crate::go_load::GoLoad;
 use crate::peers::{self, Kubernetes};
 use crate::upstream::Upstream;
 
@@ -44,51 +34,47 @@ const POD_CIDR: &str = "10.64.0.0/12";
 
 pub fn run(runtime: &Runtime) -> Result<()> {
     let settings = Settings::from_environment()?;
-    let compared = if settings.rows.is_empty() { Ok(()) } else { compare(&settings) };
+    let compared = if settings.rows.is_empty() { Ok(()) } else { compare(runtime, &settings) };
     if settings.failover {
         failover(runtime, &settings)?;
     }
     compared
 }
 
-fn compare(settings: &Settings) -> Result<()> {
+fn compare(runtime: &Runtime, settings: &Settings) -> Result<()> {
     let programs = Kubernetes::find()?;
     let service = Service::start();
     let account = Account::sign_up(&service, "bench")?;
-    // The load gets half of the cores: more threads would take time from the servers and spend it on waking each other.
-    let threads = (std::thread::available_parallelism()?.get() / 2).max(1);
-    Builder::new_multi_thread().worker_threads(threads).enable_all().build()?.block_on(async {
-        account.create_for_nodes(CLUSTER, POD_CIDR).await?;
-        let mut ours = Side::wheelhouse(&service, account.connection(CLUSTER).await?);
-        let mut report = Report::new(&programs);
-        let mut peer = match &programs {
-            Ok(programs) => Some(Side::kubernetes(Upstream::start(programs).await.context("failed to start Kubernetes")?)),
-            Err(_) => None,
-        };
-        let has_scheduler = programs.as_ref().is_ok_and(|programs| programs.scheduler.is_some());
-        for (index, row) in settings.rows.iter().enumerate() {
-            let lacks_scheduler = matches!(row.load, Load::Pods) && peer.is_some() && !has_scheduler;
-            let peer = peer.as_mut().filter(|_| !lacks_scheduler);
-            // The peer goes first in the last row: after `pods`, our node controller would take CPU time from it.
-            let is_peer_first = (settings.rows.len() - index) % 2 == 1;
-            let (own, other) = both(row, settings, &mut ours, peer, is_peer_first).await;
-            report.row(row, &own, other.as_ref(), lacks_scheduler.then_some(peers::KUBE_SCHEDULER));
-        }
-        report.memory(ours.memory_after_load(), peer.as_ref().map(Side::memory_after_load));
-        let invalid = report.finish();
-        ensure!(invalid.is_empty(), "invalid rows: {}", invalid.join(", "));
-        Ok(())
-    })
+    runtime.block_on(account.create_for_nodes(CLUSTER, POD_CIDR))?;
+    let mut ours = Side::wheelhouse(&service, account.kubectl(CLUSTER).path().to_owned(), settings)?;
+    let mut report = Report::new(&programs);
+    let mut peer = match &programs {
+        Ok(programs) => Some(Side::kubernetes(runtime.block_on(Upstream::start(programs)).context("failed to start Kubernetes")?, settings)?),
+        Err(_) => None,
+    };
+    let has_scheduler = programs.as_ref().is_ok_and(|programs| programs.scheduler.is_some());
+    for (index, row) in settings.rows.iter().enumerate() {
+        let lacks_scheduler = matches!(row.load, Load::Pods) && peer.is_some() && !has_scheduler;
+        let peer = peer.as_mut().filter(|_| !lacks_scheduler);
+        // The peer goes first in the last row: after `pods`, our node controller would take CPU time from it.
+        let is_peer_first = (settings.rows.len() - index) % 2 == 1;
+        let (own, other) = both(row, &mut ours, peer, is_peer_first);
+        report.row(row, &own, other.as_ref(), lacks_scheduler.then_some(peers::KUBE_SCHEDULER));
+    }
+    report.memory(ours.memory_after_load(), peer.as_ref().map(Side::memory_after_load));
+    let invalid = report.finish();
+    ensure!(invalid.is_empty(), "invalid rows: {}", invalid.join(", "));
+    Ok(())
 }
 
 /// Runs a row on both sides, and returns our outcome and the peer's.
-async fn both(row: &Row, settings: &Settings, ours: &mut Side, peer: Option<&mut Side>, is_peer_first: bool) -> (Outcome, Option<Outcome>) {
-    let Some(peer) = peer else { return (ours.run(row, settings).await, None) };
+fn both(row: &Row, ours: &mut Side, peer: Option<&mut Side>, is_peer_first: bool) -> (Outcome, Option<Outcome>) {
+    let Some(peer) = peer else { return (ours.run(row), None) };
     if is_peer_first {
-        let other = peer.run(row, settings).await;
-        (ours.run(row, settings).await, Some(other))
+        let other = peer.run(row);
+        (ours.run(row), Some(other))
     } else {
-        (ours.run(row, settings).await, Some(peer.run(row, settings).await))
+        (ours.run(row), Some(peer.run(row)))
     }
 }
 
@@ -97,11 +83,9 @@ fn failover(runtime: &Runtime, settings: &Settings) -> Result<()> {
     let service = Service::start();
     let account = Account::sign_up(&service, "bench")?;
     let operator = Operator::of(&service)?;
+    runtime.block_on(account.create(CLUSTER))?;
+    GoLoad::start(&[account.kubectl(CLUSTER).path().to_owned()], &settings.flags())?.flawless_step("prepare list")?;
     runtime.block_on(async {
-        account.create(CLUSTER).await?;
-        let client = Client::connect(&[account.connection(CLUSTER).await?], settings.connections).await?;
-        fixtures::LISTED_MAPS.create(&client).await?;
-        drop(client);
         let cluster = account.cluster(CLUSTER).await?;
         let id = cluster["id"].as_str().context("the cluster has no id")?;
         faults::run(&service, &operator, id, account.connection(CLUSTER).await?).await

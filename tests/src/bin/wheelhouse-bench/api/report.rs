@@ -6,7 +6,7 @@ use wheelhouse_tests::process::Memory;
 
 use super::meter::Reading;
 use super::rows::{Load, Row};
-use crate::figure::{Figure, percentile};
+use crate::figure::Figure;
 use crate::peers::{Kubernetes, Missing};
 
 const MIB: f64 = 1024.0 * 1024.0;
@@ -39,24 +39,24 @@ impl<'a> Report<'a> {
         let peer = peer.and_then(|outcome| outcome.as_ref().ok());
         let compare = |figure: Figure, of: &dyn Fn(&Reading) -> f64| self.print(figure, peer.map(of), missing);
 
-        let rate = Figure::new(row.rate, throughput(ours), if ours.work.bytes.is_some() { "MB/s" } else { "1/s" });
+        let rate = Figure::new(row.rate, throughput(ours), if ours.work.bytes > 0 { "MB/s" } else { "1/s" });
         let rate = match row.load {
-            Load::Create | Load::Patch | Load::List(..) => rate.target(">= 5x upstream"),
-            Load::Watch { .. } => rate.target(">= 10x upstream"),
+            Load::Create | Load::Patch | Load::List => rate.target(">= 5x upstream"),
+            Load::Watch => rate.target(">= 10x upstream"),
             Load::Get | Load::WatchStart | Load::Pods => rate,
         };
         let rate = compare(rate, &throughput);
         let cost = Figure::new(format!("cpu_per_{}", row.name), cpu(ours), row.load.cpu_unit()).target("<= 0.1x upstream").cost();
         let cost = compare(cost, &cpu);
         let [p50, p99] = [50, 99].map(|percent| {
-            let latency = |reading: &Reading| percentile(&reading.work.latencies, percent).as_secs_f64() * 1e3;
+            let latency = |reading: &Reading| if percent == 50 { reading.work.p50 } else { reading.work.p99 };
             compare(Figure::new(format!("{}_p{percent}", row.name), latency(ours), "ms").cost(), &latency)
         });
         for (index, extra) in ours.work.extras.iter().enumerate() {
-            compare(Figure::new(extra.name.clone(), extra.value, extra.unit), &|reading| reading.work.extras[index].value);
+            compare(Figure::new(extra.name.clone(), extra.value, &extra.unit), &|reading| reading.work.extras[index].value);
         }
         let saved = peer.map_or_else(String::new, |peer| format!("{:.1}x", cpu(peer) / cpu(ours)));
-        let unit = if ours.work.bytes.is_some() { " MB" } else { "" };
+        let unit = if ours.work.bytes > 0 { " MB" } else { "" };
         self.table.push(format!("| {} | {rate}{unit} | {p50} | {p99} | {cost} | {saved} |", row.name));
     }
 
@@ -100,7 +100,8 @@ impl<'a> Report<'a> {
 /// Operations or megabytes per second.
 fn throughput(reading: &Reading) -> f64 {
     let work = &reading.work;
-    work.bytes.map_or(work.operations as f64, |bytes| bytes as f64 / 1e6) / work.elapsed.as_secs_f64()
+    let amount = if work.bytes > 0 { work.bytes as f64 / 1e6 } else { work.operations as f64 };
+    amount / work.seconds
 }
 
 /// Microseconds per operation.

@@ -1,7 +1,6 @@
 //! The environment variables that select rows and size the load.
 
 use std::num::NonZeroU16;
-use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
@@ -15,9 +14,9 @@ pub struct Settings {
     /// Whether `WHEELHOUSE_API_ROWS` is unset or names `failover`.
     pub failover: bool,
     /// `WHEELHOUSE_API_SECONDS`: the length of each timed load.
-    pub time: Duration,
-    /// `WHEELHOUSE_API_CONNECTIONS`: the HTTP/2 connections that workers and watchers share.
-    pub connections: usize,
+    seconds: u16,
+    /// `WHEELHOUSE_API_CONNECTIONS`: the HTTP/2 connections that workers and watchers share. If it is unset, each has its own.
+    connections: u16,
 }
 
 impl Settings {
@@ -31,9 +30,14 @@ impl Settings {
         Ok(Self {
             rows: ROWS.iter().filter(|row| chosen.contains(&row.name)).collect(),
             failover: chosen.contains(&FAILOVER),
-            time: Duration::from_secs(number("WHEELHOUSE_API_SECONDS", 5)?.into()),
-            connections: number("WHEELHOUSE_API_CONNECTIONS", 8)?.into(),
+            seconds: number("WHEELHOUSE_API_SECONDS", 5)?,
+            connections: number("WHEELHOUSE_API_CONNECTIONS", 0)?,
         })
+    }
+
+    /// For the Go client.
+    pub fn flags(&self) -> [String; 2] {
+        [format!("-time={}s", self.seconds), format!("-connections={}", self.connections)]
     }
 }
 

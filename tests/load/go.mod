@@ -1,0 +1,3 @@
+module wheelhouse.dev/load
+
+go 1.26

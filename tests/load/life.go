@@ -1,0 +1,294 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	probe      = "/api/v1/namespaces/default/configmaps/probe"
+	probeEvery = 100 * time.Millisecond
+	// Step `paced` creates this many pods a second, for this many seconds.
+	pacedRate, pacedSeconds = 50, 20
+	restFor                 = 20 * time.Second
+)
+
+type shape struct {
+	nodes, pods, replicas, namespaces int
+	timeout                           time.Duration
+}
+
+// life is a cluster's day: nodes join, Deployments with Services start, a tenth of them roll, and the first namespace is deleted.
+type life struct {
+	shape
+	servers []server
+	admins  []*client
+	prober  *client
+	// Pods that the nodes have reported ready, and whose end they have confirmed.
+	started, stopped atomic.Int64
+	// The first nodes decode their EndpointSlices. A step ends when they know every ready pod, so a lost event fails it.
+	witnesses           [3]tally
+	usable, deployments tally
+	// awaited has a channel for each pod whose binding is timed, by name.
+	awaited sync.Map
+	lone    atomic.Int64
+}
+
+func newLife(servers []server, shape shape) *life {
+	l := &life{shape: shape, servers: servers, prober: servers[0].connect()}
+	l.pods = l.apps() * l.replicas
+	for index := range 6 {
+		l.admins = append(l.admins, servers[index%len(servers)].connect())
+	}
+	for index := range l.witnesses {
+		l.witnesses[index].of = readyEndpoints
+	}
+	l.usable.of, l.deployments.of = usableNode, finishedGeneration
+	return l
+}
+
+func (l *life) steps() map[string]step {
+	return map[string]step{
+		"prepare": l.prepare, "nodes": l.probed(l.joinAll), "start": l.probed(l.start), "rest": l.probed(l.rest), "roll": l.probed(l.roll),
+		"delete": l.probed(l.delete), "paced": l.paced, "list": l.list, "write": l.write, "bind": l.bind, "usable": l.stayedUsable,
+	}
+}
+
+func (l *life) admin(index int) *client { return l.admins[index%len(l.admins)] }
+
+func (l *life) apps() int { return l.pods / l.replicas }
+
+func (l *life) namespace(app int) string { return fmt.Sprintf("life-%d", app%l.namespaces) }
+
+// every counts the apps whose index is a multiple of `stride`.
+func (l *life) every(stride int) int { return (l.apps() + stride - 1) / stride }
+
+// probed times a small write ten times a second while a step runs.
+func (l *life) probed(inner step) step {
+	return func(outcome *result) error {
+		var timed latencies
+		var probing sync.WaitGroup
+		var isDone atomic.Bool
+		probing.Go(func() {
+			for ; !isDone.Load(); time.Sleep(probeEvery) {
+				sent := time.Now()
+				if err := l.prober.patch(probe, merge, `{"data":{"at":"%d"}}`, sent.UnixNano()); err != nil {
+					failures.add(err)
+				}
+				timed.add(time.Since(sent))
+			}
+		})
+		err := inner(outcome)
+		isDone.Store(true)
+		probing.Wait()
+		timed.report(outcome)
+		return err
+	}
+}
+
+func (l *life) prepare(*result) error {
+	admin := l.admin(0)
+	// Kubernetes' nodes may not read what kube-proxy and a network plugin watch.
+	const rbac = "/apis/rbac.authorization.k8s.io/v1/"
+	rules := `[{"apiGroups":["","discovery.k8s.io","networking.k8s.io"],"verbs":["list","watch"],` +
+		`"resources":["nodes","namespaces","services","endpointslices","networkpolicies","configmaps"]}]`
+	binding := `"roleRef":{"kind":"ClusterRole","name":"life"},"subjects":[{"kind":"Group","name":"system:nodes"}]`
+	objects := [][2]string{
+		{rbac + "clusterroles", `{"metadata":{"name":"life"},"rules":` + rules + `}`},
+		{rbac + "clusterrolebindings", `{"metadata":{"name":"life"},` + binding + `}`},
+		{"/api/v1/namespaces/default/configmaps", `{"metadata":{"name":"probe"}}`},
+	}
+	for index := range l.namespaces {
+		objects = append(objects, [2]string{"/api/v1/namespaces", fmt.Sprintf(`{"metadata":{"name":%q}}`, l.namespace(index))})
+	}
+	go admin.follow(watch{Path: "/api/v1/nodes"}, l.usable.handle)
+	go l.admin(1).follow(watch{Path: "/apis/apps/v1/deployments"}, l.deployments.handle)
+	return each(len(objects), 1, func(index int) error { return admin.create(objects[index][0], "%s", objects[index][1]) })
+}
+
+func (l *life) joinAll(outcome *result) error {
+	outcome.Operations = l.nodes
+	if err := each(l.nodes, 32, l.join); err != nil {
+		return err
+	}
+	return until(l.timeout, func() string { return l.usable.lacks(l.nodes, "nodes are Ready and have a pod range") })
+}
+
+// settle waits for the counts of pods that started and stopped, for the Deployments' statuses, and for the witnesses.
+func (l *life) settle(started, stopped, generations int) error {
+	return until(l.timeout, func() string {
+		missing := lacks(int(l.started.Load()), started, "pods started") + lacks(int(l.stopped.Load()), stopped, "pods stopped")
+		missing += l.deployments.lacks(generations, "generations rolled out")
+		for index := range min(len(l.witnesses), l.nodes) {
+			missing += l.witnesses[index].lacks(started-stopped-int(l.lone.Load()), "endpoints reached a node")
+		}
+		return missing
+	})
+}
+
+const container = `{"name":"main","image":"app:1","env":[{"name":"A","value":"1"}],"ports":[{"containerPort":80}],` +
+	`"resources":{"requests":{"cpu":"100m","memory":"64Mi"}}}`
+
+// Apps take these in turn: no rule, a spread over zones, and a preference for different nodes.
+var placements = []string{
+	`"nodeSelector":{},%.0s`,
+	`"topologySpreadConstraints":[{"maxSkew":1,"topologyKey":"topology.kubernetes.io/zone","whenUnsatisfiable":"DoNotSchedule",` +
+		`"labelSelector":{"matchLabels":%s}}],`,
+	`"affinity":{"podAntiAffinity":{"preferredDuringSchedulingIgnoredDuringExecution":[{"weight":100,"podAffinityTerm":` +
+		`{"topologyKey":"kubernetes.io/hostname","labelSelector":{"matchLabels":%s}}}]}},`,
+}
+
+func (l *life) start(outcome *result) error {
+	outcome.Operations = l.pods
+	err := each(l.apps(), 8, func(app int) error {
+		name, admin, in := fmt.Sprintf("app-%05d", app), l.admin(app), "/namespaces/"+l.namespace(app)
+		labels := fmt.Sprintf(`{"app":%q}`, name)
+		if err := admin.create("/api/v1"+in+"/services", `{"metadata":{"name":%q},"spec":{"selector":%s,"ports":[{"port":80}]}}`, name, labels); err != nil {
+			return err
+		}
+		template := fmt.Sprintf(`{"metadata":{"labels":%s},"spec":{%s"containers":[%s]}}`, labels, fmt.Sprintf(placements[app%len(placements)], labels), container)
+		return admin.create("/apis/apps/v1"+in+"/deployments",
+			`{"metadata":{"name":%q},"spec":{"replicas":%d,"selector":{"matchLabels":%s},"template":%s}}`, name, l.replicas, labels, template)
+	})
+	if err != nil {
+		return err
+	}
+	return l.settle(int(l.lone.Load())+l.pods, 0, l.apps())
+}
+
+func (l *life) rest(outcome *result) error {
+	outcome.Operations = l.nodes
+	time.Sleep(restFor)
+	return nil
+}
+
+func (l *life) roll(outcome *result) error {
+	const stride = 10
+	rolled := l.every(stride)
+	outcome.Operations = rolled * l.replicas
+	started, stopped := int(l.started.Load())+outcome.Operations, int(l.stopped.Load())+outcome.Operations
+	err := each(rolled, 8, func(index int) error {
+		path := fmt.Sprintf("/apis/apps/v1/namespaces/%s/deployments/app-%05d", l.namespace(index*stride), index*stride)
+		return l.admin(index).patch(path, strategic, `{"spec":{"template":{"spec":{"containers":[{"name":"main","image":"app:2"}]}}}}`)
+	})
+	if err != nil {
+		return err
+	}
+	return l.settle(started, stopped, l.apps()+rolled)
+}
+
+// delete follows `roll`. With 1 or 10 namespaces, the first has all the Deployments that rolled.
+func (l *life) delete(outcome *result) error {
+	deleted := l.every(l.namespaces)
+	outcome.Operations = deleted * l.replicas
+	path, stopped := "/api/v1/namespaces/"+l.namespace(0), int(l.stopped.Load())+outcome.Operations
+	if err := l.admin(0).delete(path); err != nil {
+		return err
+	}
+	err := until(l.timeout, func() string {
+		time.Sleep(200 * time.Millisecond)
+		if _, err := l.admin(0).send(request{method: "GET", path: path}); codeOf(err) != http.StatusNotFound {
+			return "the namespace still exists"
+		}
+		return ""
+	})
+	if err != nil {
+		return err
+	}
+	// A ReplicaSet may have replaced some pods before it was deleted itself.
+	return until(l.timeout, func() string {
+		missing := lacks(min(int(l.stopped.Load()), stopped), stopped, "pods stopped") + l.deployments.lacks(l.apps()-deleted, "Deployments remain")
+		return missing + l.witnesses[0].lacks(l.pods-outcome.Operations, "endpoints remain on a node")
+	})
+}
+
+// bound is called by the node that first sees a pod.
+func (l *life) bound(pod string) {
+	if seen, isAwaited := l.awaited.LoadAndDelete(pod); isAwaited {
+		close(seen.(chan struct{}))
+	}
+}
+
+// bindOne creates a pod without an owner, and waits until its node sees it.
+func (l *life) bindOne() error {
+	number := int(l.lone.Add(1))
+	name, seen := fmt.Sprintf("lone-%d", number), make(chan struct{})
+	l.awaited.Store(name, seen)
+	err := l.admin(number).create("/api/v1/namespaces/default/pods", `{"metadata":{"name":%q},"spec":{"containers":[%s]}}`, name, container)
+	// A repeated request may find its own pod.
+	if err != nil && codeOf(err) != http.StatusConflict {
+		return err
+	}
+	select {
+	case <-seen:
+		return nil
+	case <-time.After(l.timeout):
+		return fmt.Errorf("pod %s was not bound within %v", name, l.timeout)
+	}
+}
+
+func (l *life) paced(outcome *result) error {
+	outcome.Operations = pacedRate * pacedSeconds
+	var timed latencies
+	began, started := time.Now(), int(l.started.Load())+outcome.Operations
+	err := each(outcome.Operations, outcome.Operations, func(index int) error {
+		due := began.Add(time.Duration(index) * time.Second / pacedRate)
+		time.Sleep(time.Until(due))
+		defer func() { timed.add(time.Since(due)) }()
+		return l.bindOne()
+	})
+	timed.report(outcome)
+	if err != nil {
+		return err
+	}
+	return until(l.timeout, func() string { return lacks(int(l.started.Load()), started, "pods started") })
+}
+
+// list reads all pods in one response, three times.
+func (l *life) list(outcome *result) error {
+	outcome.Operations = 3
+	var timed latencies
+	defer timed.report(outcome)
+	return each(outcome.Operations, 1, func(index int) error {
+		sent := time.Now()
+		response, err := l.admin(index).open(context.Background(), request{method: "GET", path: "/api/v1/pods", accept: protobuf})
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		read, err := io.Copy(io.Discard, response.Body)
+		outcome.Bytes += read
+		timed.add(time.Since(sent))
+		return err
+	})
+}
+
+// write ends with the first acknowledged write. It follows the loss of a host, so it expects failures.
+func (l *life) write(*result) error {
+	return until(l.timeout, func() string {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		body := fmt.Sprintf(`{"data":{"at":"%d"}}`, time.Now().UnixNano())
+		if _, err := l.prober.once(ctx, request{method: "PATCH", path: probe, contentType: merge, body: body}); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+}
+
+// stayedUsable fails if a node was ever seen as not Ready.
+func (l *life) stayedUsable(*result) error {
+	if count := unready.Load(); count > 0 {
+		return fmt.Errorf("nodes were not Ready %d times", count)
+	}
+	return until(l.timeout, func() string { return l.usable.lacks(l.nodes, "nodes are Ready") })
+}
+
+func (l *life) bind(*result) error {
+	return l.bindOne()
+}

@@ -1,0 +1,89 @@
+//! Drives the Go client in `tests/load`, which runs one step at a time.
+
+use std::io::{BufRead, BufReader, Write};
+use std::path::PathBuf;
+use std::process::{Child, ChildStdout, Command, Stdio};
+
+use anyhow::{Context, Result, bail, ensure};
+use serde::Deserialize;
+
+use crate::peers;
+
+/// The built program. `tools/bench` sets it.
+const PROGRAM: &str = "WHEELHOUSE_LOAD";
+
+/// The running client. Its connections and simulated nodes last until it is dropped.
+pub struct GoLoad {
+    child: Child,
+    output: BufReader<ChildStdout>,
+}
+
+/// What a step did.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Step {
+    pub operations: u64,
+    pub seconds: f64,
+    /// In milliseconds.
+    pub p50: f64,
+    pub p99: f64,
+    /// Of lists; otherwise 0.
+    pub bytes: u64,
+    #[serde(default)]
+    pub extras: Vec<Extra>,
+    failures: u64,
+    first_failure: Option<String>,
+    error: Option<String>,
+}
+
+/// A further figure of a step.
+#[derive(Deserialize)]
+pub struct Extra {
+    pub name: String,
+    pub value: f64,
+    pub unit: String,
+}
+
+impl GoLoad {
+    /// Its clients take the kubeconfigs in turn.
+    pub fn start(kubeconfigs: &[PathBuf], flags: &[String]) -> Result<Self> {
+        let program = peers::path(PROGRAM).with_context(|| format!("{PROGRAM} is not set; run this through make bench"))?;
+        let mut command = Command::new(&program);
+        command.args(flags).args(kubeconfigs).stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut child = command.spawn().with_context(|| format!("failed to start {}", program.display()))?;
+        let output = BufReader::new(child.stdout.take().expect("it is piped"));
+        Ok(Self { child, output })
+    }
+
+    /// Fails if the step does not reach its end. Requests may have failed on the way.
+    pub fn step(&mut self, name: &str) -> Result<Step> {
+        writeln!(self.child.stdin.as_mut().expect("it is piped"), "{name}").context("the load has exited")?;
+        let mut line = String::new();
+        ensure!(self.output.read_line(&mut line)? > 0, "the load exited in step {name}");
+        let step: Step = serde_json::from_str(&line).with_context(|| format!("unexpected output of the load: {line}"))?;
+        if let Some(error) = &step.error {
+            bail!("step {name} failed: {error}{}", step.flaw().map(|flaw| format!("; {flaw}")).unwrap_or_default());
+        }
+        Ok(step)
+    }
+
+    /// Also fails if a request failed.
+    pub fn flawless_step(&mut self, name: &str) -> Result<Step> {
+        let step = self.step(name)?;
+        step.flaw().map_or(Ok(step), |flaw| bail!("{flaw}"))
+    }
+}
+
+impl Step {
+    /// Describes the failed requests and broken watches, if there were any.
+    pub fn flaw(&self) -> Option<String> {
+        self.first_failure.as_ref().map(|first| format!("{} failures; the first: {first}", self.failures))
+    }
+}
+
+impl Drop for GoLoad {
+    fn drop(&mut self) {
+        let _already_dead = self.child.kill();
+        let _ = self.child.wait();
+    }
+}

@@ -1,0 +1,68 @@
+//! What a full cluster still does in time: binding pods, listing them, and losing its leader.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use tokio::runtime::Runtime;
+use wheelhouse_tests::Service;
+use wheelhouse_tests::process::HOSTS;
+
+use crate::account::Operator;
+use crate::figure::Figure;
+use crate::go_load::GoLoad;
+
+const POLL: Duration = Duration::from_millis(500);
+const CATCH_UP_LIMIT: Duration = Duration::from_secs(600);
+
+pub struct Trials<'a> {
+    pub runtime: &'a Runtime,
+    pub service: &'a Service,
+    pub cluster_id: &'a str,
+    /// Starts the figures' names.
+    pub prefix: String,
+}
+
+impl Trials<'_> {
+    /// Returns the flaws of the steps in which no request may fail.
+    pub fn run(&self, load: &mut GoLoad) -> Result<Vec<String>> {
+        let mut flaws = Vec::new();
+        for (step, name, target) in [("paced", "creation_to_binding_p99", "<= 1000"), ("list", "list_of_all_pods_max", "<= 30000")] {
+            let done = load.step(step)?;
+            Figure::new(format!("{}_{name}", self.prefix), done.p99, "ms").target(target).note(done.flaw()).print();
+            flaws.extend(done.flaw());
+        }
+        self.kill_leader(load)?;
+        // Requests were cut with the host. A node that went NotReady shows here too.
+        let after = load.step("rest")?;
+        Figure::new(format!("{}_after_kill_write_p99", self.prefix), after.p99, "ms").note(after.flaw()).print();
+        load.step("usable")?;
+        Ok(flaws)
+    }
+
+    fn kill_leader(&self, load: &mut GoLoad) -> Result<()> {
+        let (leader, _) = self.runtime.block_on(Operator::of(self.service)?.leadership(self.cluster_id)).context("the cluster has no leader")?;
+        let other = HOSTS.into_iter().find(|host| *host != leader).expect("there are three hosts");
+        self.service.host(&leader).signal("KILL")?;
+        let killed = Instant::now();
+        let report = |name: &str, target| Figure::time(format!("{}_{name}", self.prefix), killed.elapsed()).target(target).print();
+        load.step("write")?;
+        report("kill_to_next_write", "<= 1000");
+        load.step("bind")?;
+        report("kill_to_next_binding", "<= 10000");
+        // `wheelhouse up` starts the host again. It has caught up when it has what another host had a moment ago.
+        loop {
+            let wanted = self.revision(other);
+            std::thread::sleep(POLL);
+            if wanted.is_some() && self.revision(&leader) >= wanted {
+                report("kill_to_caught_up", "<= 60000");
+                return Ok(());
+            }
+            ensure!(killed.elapsed() < CATCH_UP_LIMIT, "{leader} did not catch up within {CATCH_UP_LIMIT:?}");
+        }
+    }
+
+    fn revision(&self, host: &str) -> Option<u64> {
+        let series = format!("etcd_debugging_mvcc_current_revision{{cluster=\"{}\"}} ", self.cluster_id);
+        self.service.metrics(host).lines().find_map(|line| line.strip_prefix(&series)?.parse().ok())
+    }
+}
