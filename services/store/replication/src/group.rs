@@ -345,7 +345,7 @@ impl Service for Group {
             Operation::Park => w.bool(self.answer_park(from, body).map_err(malformed)?),
             Operation::Wake => w.bool(self.answer_wake(body).await.map_err(malformed)?),
             Operation::HasRoom => w.bool(!self.machine.disk().disk().is_low_on_space()),
-            Operation::ReadIndex => return Ok(read_index::encode_answer(read_index::index_for_follower(self).await)),
+            Operation::ReadIndex => return Ok(read_index::encode_answer(read_index::index_for_follower(self, from, body).await)),
         }
         Ok(w.finish())
     }
