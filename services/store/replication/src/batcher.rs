@@ -22,8 +22,8 @@ use futures::{FutureExt, StreamExt};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 
-/// How long a batch lingers for each request that it expects: about the time between two requests of a busy API server.
-const LINGER_PER_REQUEST: Duration = Duration::from_micros(200);
+/// How long a batch lingers for each request that it expects: about the time between two writes of busy controllers.
+const LINGER_PER_REQUEST: Duration = Duration::from_millis(1);
 
 /// After a pause this long, earlier batches say nothing about the number of active clients.
 const FORGET_AFTER: Duration = Duration::from_millis(20);

@@ -28,7 +28,7 @@ use crate::transport::MAX_FRAME_BYTES;
 
 /// Lingers for less time than the leader does, so that a batch is in time for the next entry. Batches in flight are not limited: those that a
 /// failed leader never answers must not hold back the commands for its successor.
-const POLICY: Policy = Policy { in_flight: usize::MAX, linger: Duration::from_millis(2), ..propose::POLICY };
+const POLICY: Policy = Policy { in_flight: usize::MAX, linger: Duration::from_millis(6), ..propose::POLICY };
 
 /// Records in a response at most. One is enough for a compare-and-swap, which then need not wait until the follower has applied it.
 const RESPONSE_RECORDS: usize = 1;

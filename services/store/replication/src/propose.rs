@@ -32,8 +32,9 @@ const ENTRIES_UNDER_WAY: usize = 2;
 const ENTRY_COMMANDS: usize = 512;
 const ENTRY_BYTES: usize = 1 << 20;
 
-/// The longest that an entry waits for the commands of other active clients.
-const LINGER: Duration = Duration::from_millis(4);
+/// The longest that an entry waits for the commands of other active clients. An entry costs three replicas about 1 ms of CPU time, so a steady
+/// stream of writes then spends a tenth of a core on its entries.
+const LINGER: Duration = Duration::from_millis(10);
 
 pub const POLICY: Policy =
     Policy { capacity: WAITING_COMMANDS, batch_requests: ENTRY_COMMANDS, batch_bytes: ENTRY_BYTES, in_flight: ENTRIES_UNDER_WAY, linger: LINGER };
