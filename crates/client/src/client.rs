@@ -17,12 +17,15 @@ use wheelhouse_kinds::typed;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::uri::escape;
 
+use crate::informer::Informers;
 use crate::patient::Patient;
 use crate::watch::Watcher;
 use crate::{ClientError, Identity, ResponseBody, Transport, TransportError};
 
 /// How much of an answer that is not a `Status` is quoted in an error: enough to recognise a proxy's page.
 const QUOTED_TEXT: usize = 200;
+
+const ACCEPT_FEED: &str = "application/vnd.wheelhouse.feed, application/json";
 
 /// A client with an identity of its own. Cloning is cheap.
 #[derive(Clone)]
@@ -32,6 +35,7 @@ pub struct Client {
     extensions: http::Extensions,
     /// Sent with every request: credentials, impersonation.
     headers: HeaderMap,
+    pub(crate) informers: Option<Arc<Informers>>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,7 +77,15 @@ struct Page {
 
 impl Client {
     pub fn new(transport: Arc<dyn Transport>) -> Self {
-        Self { transport, user_agent: HeaderValue::from_static("wheelhouse"), extensions: http::Extensions::new(), headers: HeaderMap::new() }
+        let user_agent = HeaderValue::from_static("wheelhouse");
+        Self { transport, user_agent, extensions: http::Extensions::new(), headers: HeaderMap::new(), informers: None }
+    }
+
+    /// Makes the [informers](crate::informer) of this client and its clones share one watch for each resource and selector.
+    ///
+    /// Those without selectors use a [feed](crate::feed) where the resource has one, so **their objects have only the fields that a node reads**.
+    pub fn with_node_informers(self) -> Self {
+        Self { informers: Some(Arc::default()), ..self }
     }
 
     pub fn user_agent(mut self, name: &'static str) -> Self {
@@ -296,13 +308,17 @@ impl Api<'_> {
     /// Starts a watch after `options.resource_version`.
     pub async fn watch(&self, options: &ListOptions) -> Result<Watcher, ClientError> {
         let path = format!("{}{}", self.path, options.query(&[("watch", "true"), ("allowWatchBookmarks", "true")]));
-        let response = self.client.send(Method::GET, &path, None, Bytes::new()).await?;
-        let code = response.status();
-        if !code.is_success() {
-            let bytes = response.into_body().collect().await.map_err(ClientError::Body)?.to_bytes();
-            return Err(refusal(Method::GET, &path, code.as_u16(), &bytes));
-        }
-        Ok(Watcher::new(path, response.into_body()))
+        Watcher::open(self.client, path).await
+    }
+
+    /// Starts a [feed](crate::feed) after `resource_version`, or with the initial events. The server may answer with a plain watch.
+    pub(crate) async fn feed(&self, resource_version: Option<&str>) -> Result<Watcher, ClientError> {
+        let start = match resource_version {
+            Some(version) => format!("resourceVersion={}", escape(version)),
+            None => "sendInitialEvents=true&resourceVersionMatch=NotOlderThan".to_owned(),
+        };
+        let client = self.client.clone().header(ACCEPT, HeaderValue::from_static(ACCEPT_FEED));
+        Watcher::open(&client, format!("{}?watch=true&allowWatchBookmarks=true&{start}", self.path)).await
     }
 }
 

@@ -8,6 +8,14 @@
 //! Changes go into a bounded channel, so a slow receiver slows the watch down instead of growing a queue. The informer keeps no objects: the
 //! receiver keeps what it needs of them. Edges may be lost only together with the watch, and then a new list repeats the whole. [`forward`] brings
 //! several resources into one channel, and [`keep`] holds the objects for those who want all of them each time.
+//!
+//! With [`Client::with_node_informers`], all that follow the same resource share one watch and its objects, and a slow one skips intermediate states.
+
+mod from_feed;
+mod retry;
+mod shared;
+#[cfg(test)]
+mod shared_tests;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,10 +25,12 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use tokio::sync::mpsc;
-use wheelhouse_base::Backoff;
 use wheelhouse_kinds::typed;
 
 use crate::{Client, ClientError, ListOptions, WatchEvent};
+use retry::Retry;
+pub(crate) use shared::Informers;
+use shared::{Entry, Key, Subscription, Update};
 
 /// Objects per page of a list: what upstream's clients ask for.
 const PAGE: u32 = 500;
@@ -73,15 +83,19 @@ struct Keyed<T>((String, String), Option<T>);
 impl<'de, T: DeserializeOwned> Deserialize<'de> for Keyed<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let mut value = Value::deserialize(deserializer)?;
-        // Who owns which field is the API server's affair, and takes more memory than all the rest.
-        if let Some(metadata) = value.get_mut("metadata").and_then(Value::as_object_mut) {
-            metadata.remove("managedFields");
-        }
-        let text = |field: &str| value["metadata"][field].as_str().unwrap_or_default().to_owned();
-        let key = (text("namespace"), text("name"));
+        let key = strip(&mut value);
         let object = typed::from_value(&value).inspect_err(|error| tracing::warn!(name = key.1, %error, "skipped an object that failed to decode"));
         Ok(Self(key, object.ok()))
     }
+}
+
+/// Removes an object's `managedFields`, which take more memory than all the rest, and returns its key.
+fn strip(object: &mut Value) -> Key {
+    if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
+        metadata.remove("managedFields");
+    }
+    let text = |field: &str| object["metadata"][field].as_str().unwrap_or_default().to_owned();
+    (text("namespace"), text("name"))
 }
 
 /// Why following a resource was interrupted.
@@ -101,9 +115,16 @@ impl From<ClientError> for Interruption {
 pub async fn follow<T: DeserializeOwned>(client: Client, resource: Resource, narrow: ListOptions, changes: mpsc::Sender<Change<T>>) {
     // Whatever is under way, a request that nobody answers too, ends with the receiver.
     let receiver = changes.clone();
+    let following = async {
+        let Some(informers) = &client.informers else {
+            return follow_on(&client, resource, &narrow, Retry::new(resource, MAX_WAIT), &changes).await;
+        };
+        let subscription = informers.subscribe(&client, resource, &narrow);
+        subscription.drive(async { drop(follow_shared(&subscription, resource, &changes).await) }).await;
+    };
     tokio::select! {
         () = receiver.closed() => {}
-        () = follow_on(&client, resource, &narrow, MAX_WAIT, &changes) => {}
+        () = following => {}
     }
 }
 
@@ -127,7 +148,8 @@ pub async fn forward<T: DeserializeOwned, E>(
 }
 
 /// Holds what there is of `resource`: `changed` gets all objects after each complete list and each change. It is not called before the API has answered
-/// once, as an unknown state is not an empty one. An API that is away is asked again after `max_wait` at the latest. Runs until it is dropped.
+/// once, as an unknown state is not an empty one. An API that is away is asked again after `max_wait` at the latest, unless the informer
+/// is shared. Runs until it is dropped.
 pub async fn keep<T: DeserializeOwned>(
     client: Client,
     resource: Resource,
@@ -135,6 +157,10 @@ pub async fn keep<T: DeserializeOwned>(
     max_wait: Duration,
     mut changed: impl FnMut(&Objects<T>),
 ) {
+    if let Some(informers) = &client.informers {
+        let subscription = informers.subscribe(&client, resource, &narrow);
+        return subscription.drive(keep_shared(&subscription, resource, changed)).await;
+    }
     let (changes, mut received) = mpsc::channel::<Change<Keyed<T>>>(1);
     let keeping = async move {
         let mut objects = Objects::new();
@@ -151,31 +177,77 @@ pub async fn keep<T: DeserializeOwned>(
             changed(&objects);
         }
     };
-    tokio::join!(follow_on(&client, resource, &narrow, max_wait, &changes), keeping);
+    tokio::join!(follow_on(&client, resource, &narrow, Retry::new(resource, max_wait), &changes), keeping);
+}
+
+/// [`follow`] for a shared informer.
+async fn follow_shared<T: DeserializeOwned>(
+    subscription: &Subscription,
+    resource: Resource,
+    changes: &mpsc::Sender<Change<T>>,
+) -> Result<(), Interruption> {
+    loop {
+        match subscription.next().await {
+            Update::Listed(all) => {
+                let mut objects = Vec::with_capacity(all.len());
+                for (key, json) in all {
+                    objects.extend(decode_shared(resource, &key, &json));
+                    tokio::task::consume_budget().await;
+                }
+                send(changes, Change::Listed(objects)).await?;
+            }
+            Update::Changed(changed) => {
+                for (key, entry) in changed {
+                    if let Some(object) = decode_shared(resource, &key, &entry.json) {
+                        send(changes, if entry.exists { Change::Stored(object) } else { Change::Deleted(object) }).await?;
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// [`keep`] for a shared informer: `changed` is called once for each batch.
+async fn keep_shared<T: DeserializeOwned>(subscription: &Subscription, resource: Resource, mut changed: impl FnMut(&Objects<T>)) {
+    let mut objects = Objects::new();
+    loop {
+        let entries = match subscription.next().await {
+            Update::Changed(entries) => entries,
+            Update::Listed(all) => {
+                objects.retain(|key, _| all.contains_key(key));
+                all.into_iter().map(|(key, json)| (key, Entry { json, exists: true })).collect()
+            }
+        };
+        for (key, entry) in entries {
+            if !entry.exists {
+                objects.remove(&key);
+            } else if let Some(object) = decode_shared(resource, &key, &entry.json) {
+                objects.insert(key, Arc::new(object));
+            }
+            tokio::task::consume_budget().await;
+        }
+        changed(&objects);
+    }
+}
+
+fn decode_shared<T: DeserializeOwned>(resource: Resource, (_, name): &Key, json: &[u8]) -> Option<T> {
+    typed::from_slice(json)
+        .inspect_err(|error| tracing::warn!(resource = resource.plural, name, %error, "skipped an object that failed to decode"))
+        .ok()
 }
 
 async fn follow_on<T: DeserializeOwned>(
     client: &Client,
     resource: Resource,
     narrow: &ListOptions,
-    max_wait: Duration,
+    mut retry: Retry,
     changes: &mpsc::Sender<Change<T>>,
 ) {
-    let (mut wait, mut told) = (MIN_WAIT, String::new());
     loop {
-        match list_and_watch(client, resource, narrow, changes, &mut wait).await {
+        match list_and_watch(client, resource, narrow, changes, &mut retry).await {
             Err(Interruption::Unwanted) => return,
             Err(Interruption::Failed(error)) if error.is_gone() => {}
-            Err(Interruption::Failed(error)) => {
-                // An API may be away for long; one line for each reason says so.
-                let reason = error.to_string();
-                if reason != told || wait == MIN_WAIT {
-                    tracing::info!(resource = resource.plural, error = reason, "failed to list and watch; retrying");
-                    told = reason;
-                }
-                tokio::time::sleep(wait).await;
-                wait = Backoff { first: MIN_WAIT, max: max_wait }.after(wait);
-            }
+            Err(Interruption::Failed(error)) => retry.failed(&error).await,
             Ok(()) => {}
         }
     }
@@ -186,7 +258,7 @@ async fn list_and_watch<T: DeserializeOwned>(
     resource: Resource,
     narrow: &ListOptions,
     changes: &mpsc::Sender<Change<T>>,
-    wait: &mut Duration,
+    retry: &mut Retry,
 ) -> Result<(), Interruption> {
     let api = client.api(resource.group, resource.version, resource.plural, "");
     let mut options = ListOptions { limit: PAGE, resource_version: String::new(), continue_token: String::new(), ..narrow.clone() };
@@ -200,7 +272,7 @@ async fn list_and_watch<T: DeserializeOwned>(
         options.continue_token = page.metadata.continue_token;
     };
     send(changes, Change::Listed(items)).await?;
-    *wait = MIN_WAIT;
+    retry.succeeded();
     let mut options = ListOptions { resource_version: version, limit: 0, continue_token: String::new(), ..narrow.clone() };
     loop {
         let began = tokio::time::Instant::now();

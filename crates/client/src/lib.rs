@@ -15,6 +15,7 @@ mod dial;
 mod error;
 pub mod events;
 pub mod executor;
+pub mod feed;
 mod https;
 pub mod informer;
 pub mod kubeconfig;

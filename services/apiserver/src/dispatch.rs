@@ -84,6 +84,9 @@ async fn start_watch(call: &Call<'_>) -> Answer<Reply> {
     let form = call.form_in(media::negotiate_stream(call.headers, call.resource().protobuf)?)?;
     let name = if call.info.watch_prefix { call.name() } else { "" };
     let options = ListOptions::parse(call.query, call.resource(), true, name)?;
+    if let Some(feed) = crate::feed::serve(call.server, call.resource(), call.headers, call.namespace(), &options).await? {
+        return Ok(feed);
+    }
     let entry = &call.resource().entry;
     let sent = call.server.metrics.watch_events(entry.group, entry.version, call.resource().info().plural);
     let info = call.resource().info();

@@ -16,6 +16,8 @@ mod controllers;
 mod conversion;
 #[path = "custom_resources.rs"]
 mod custom_resources;
+#[path = "feeds.rs"]
+mod feeds;
 #[path = "malformed.rs"]
 mod malformed;
 #[path = "node_quota.rs"]

@@ -1,0 +1,119 @@
+//! The task that follows the store and cuts a feed's batches.
+//!
+//! A cursor only wakes it. It reads the changes from the history of one snapshot, so it knows exactly which revision a batch reaches.
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
+use tokio::time::Instant;
+use wheelhouse_base::Revision;
+use wheelhouse_store::{Store, WatchError};
+
+use super::encoder::Encoder;
+use super::log::Log;
+use crate::frozen::Freezes;
+
+/// The least interval between two batches, for each subscriber. A delivery costs far less, so a busy feed takes a small, constant share of a core.
+const PACE: Duration = Duration::from_millis(1);
+
+/// A NetworkPolicy races with the pods that are created after it, and policies change rarely.
+const POLICY_PACE: Duration = Duration::from_micros(200);
+
+/// Well below the 15 s for which the CNI plugin waits for a pod's rules.
+const MAX_INTERVAL: Duration = Duration::from_secs(5);
+
+/// How often an idle feed sends a bookmark, as a watch does.
+const BOOKMARK_PERIOD: Duration = Duration::from_secs(60);
+
+pub struct Cutter {
+    pub encoder: Encoder,
+    pub store: Weak<dyn Store>,
+    pub freezes: Arc<Freezes>,
+    pub log: Arc<Mutex<Log>>,
+    pub batches: watch::Sender<()>,
+    pub position: watch::Sender<Revision>,
+    pub advance: Arc<Notify>,
+}
+
+enum End {
+    Stopped,
+    /// The history is gone, or a restore replaced the objects.
+    Expired,
+}
+
+impl Cutter {
+    /// Runs until the last subscriber has left.
+    pub async fn run(self) {
+        tokio::select! {
+            () = self.batches.closed() => {}
+            ended = self.follow() => self.log.lock().is_expired = matches!(ended, Err(End::Expired)),
+        }
+    }
+
+    async fn follow(&self) -> Result<(), End> {
+        let mut next_bookmark = Instant::now() + BOOKMARK_PERIOD;
+        loop {
+            let unchanged = self.wait(next_bookmark).await?;
+            let is_bookmark_due = Instant::now() >= next_bookmark;
+            let has_sent = self.cut(unchanged, is_bookmark_due).await?;
+            if has_sent || is_bookmark_due {
+                next_bookmark = Instant::now() + BOOKMARK_PERIOD;
+            }
+            if has_sent {
+                tokio::time::sleep(self.interval()).await;
+            }
+        }
+    }
+
+    /// Waits for a change, a new subscriber or `deadline`. Returns a revision up to which nothing has changed.
+    async fn wait(&self, deadline: Instant) -> Result<Revision, End> {
+        let position = *self.position.borrow();
+        let cursor = self.store.upgrade().ok_or(End::Stopped)?.watch(self.encoder.range(), position);
+        let woken = match cursor {
+            Ok(mut cursor) => tokio::select! {
+                changes = cursor.next() => changes.map(|changes| changes.revision - 1),
+                () = self.advance.notified() => Ok(cursor.position()),
+                () = tokio::time::sleep_until(deadline) => Ok(cursor.position()),
+            },
+            Err(error) => Err(error),
+        };
+        match woken {
+            Ok(unchanged) => Ok(unchanged.max(position)),
+            Err(WatchError::Lagged) => Ok(position),
+            Err(WatchError::Compacted { .. }) => Err(End::Expired),
+            Err(WatchError::Stopped) => Err(End::Stopped),
+        }
+    }
+
+    /// Advances to the store's revision. Returns whether that made a batch.
+    async fn cut(&self, unchanged: Revision, is_bookmark_due: bool) -> Result<bool, End> {
+        let state = self.store.upgrade().ok_or(End::Stopped)?.snapshot();
+        let (after, through) = (self.log.lock().end(), state.revision());
+        if self.freezes.since(after, through, || self.store.upgrade()) {
+            return Err(End::Expired);
+        }
+        let events = self.encoder.events(&state, unchanged.min(through), through).map_err(|_| End::Expired)?;
+        drop(state);
+        let mut has_sent = false;
+        if through > after && (is_bookmark_due || !events.is_empty()) {
+            let frames = self.encoder.changes(events).await.map_err(|_| End::Expired)?;
+            has_sent = is_bookmark_due || frames.has_events();
+            if has_sent {
+                let batch = frames.finish(after, through).map_err(|_| End::Expired)?;
+                self.log.lock().append(Arc::new(batch));
+                self.batches.send_replace(());
+            }
+        }
+        self.position.send_replace(through);
+        Ok(has_sent)
+    }
+
+    fn interval(&self) -> Duration {
+        let pace = if self.encoder.resource.is("networking.k8s.io", "networkpolicies") { POLICY_PACE } else { PACE };
+        // The feed itself holds one receiver.
+        let subscribers = u32::try_from(self.batches.receiver_count().saturating_sub(1)).unwrap_or(u32::MAX);
+        pace.saturating_mul(subscribers).min(MAX_INTERVAL)
+    }
+}
