@@ -57,7 +57,7 @@ pub(super) fn create(folder: &Path) -> io::Result<()> {
 }
 
 /// Removes a file, a link or an empty directory, if it exists. The kernel refuses a mount point.
-pub(super) fn remove(path: &Path) -> io::Result<()> {
+pub fn remove(path: &Path) -> io::Result<()> {
     let removed = fs::remove_dir(path).or_else(|error| if error.kind() == ErrorKind::NotADirectory { fs::remove_file(path) } else { Err(error) });
     match removed {
         Err(error) if error.kind() != ErrorKind::NotFound => {

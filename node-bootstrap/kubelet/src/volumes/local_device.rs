@@ -13,6 +13,9 @@ use k8s_openapi::api::core::v1::PersistentVolume;
 use super::claims;
 use crate::spec::meta;
 
+/// Below a pod's folder.
+pub const MOUNT_POINTS: &str = "volumes/kubernetes.io~local-volume";
+
 const DEFAULT_TYPE: &str = "ext4";
 const BLKID_FOUND_NOTHING: i32 = 2;
 const FSCK_LEFT_ERRORS: i32 = 4;
@@ -34,7 +37,7 @@ impl LocalDevice {
             path: local.path.clone().into(),
             fs_type: local.fs_type.clone().filter(|name| !name.is_empty()).unwrap_or_else(|| DEFAULT_TYPE.to_owned()),
             options: spec.mount_options.clone().unwrap_or_default(),
-            place: pod_folder.join("volumes/kubernetes.io~local-volume").join(meta(&volume.metadata.name)),
+            place: pod_folder.join(MOUNT_POINTS).join(meta(&volume.metadata.name)),
         })
     }
 

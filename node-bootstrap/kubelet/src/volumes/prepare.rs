@@ -10,7 +10,7 @@ use k8s_openapi::api::core::v1::{EmptyDirVolumeSource, HostPathVolumeSource, Per
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::Quantity;
 
-use super::local_device::LocalDevice;
+use super::local_device::{self, LocalDevice};
 use super::ownership::FsGroup;
 use super::payload::{self, Inputs};
 use super::{atomic, claims, huge_pages, mounts, unsupported};
@@ -255,13 +255,13 @@ fn host_path(source: &HostPathVolumeSource) -> Result<PathBuf, String> {
 pub async fn tear_down(folder: &Path) -> io::Result<()> {
     layout::remove_unpublished(folder)?;
     unmount_below(folder).await?;
-    for part in ["volumes", "volumeDevices", PARTS] {
-        match fs::remove_dir_all(folder.join(part)) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            _ => {}
-        }
+    let (volumes, devices) = (folder.join("volumes"), folder.join(local_device::MOUNT_POINTS));
+    remove_all_but(&volumes, &devices)?;
+    for part in ["volumeDevices", PARTS] {
+        remove_tree(&folder.join(part))?;
     }
-    Ok(())
+    // A device's mount cannot be cancelled and may complete at any moment, so nothing here is removed recursively.
+    entries(&devices).chain([devices.clone(), volumes]).try_for_each(|path| layout::remove(&path))
 }
 
 /// Unmounts the subPaths of a pod whose containers have ended.
@@ -283,7 +283,28 @@ async fn unmount_below(folder: &Path) -> io::Result<()> {
 /// Removes what a pod that nobody knows left.
 pub async fn remove_orphan(folder: &Path) -> io::Result<()> {
     tear_down(folder).await?;
-    fs::remove_dir_all(folder)
+    remove_all_but(folder, &folder.join("volumes"))?;
+    fs::remove_dir(folder)
+}
+
+/// Removes what `folder` holds, except `kept`.
+fn remove_all_but(folder: &Path, kept: &Path) -> io::Result<()> {
+    for path in entries(folder).filter(|path| path != kept) {
+        remove_tree(&path)?;
+    }
+    Ok(())
+}
+
+fn remove_tree(path: &Path) -> io::Result<()> {
+    match fs::remove_dir_all(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotADirectory => fs::remove_file(path),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        _ => Ok(()),
+    }
+}
+
+fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path())
 }
 
 /// Below a pod's folder: the parts of volumes that its containers mount.
@@ -302,6 +323,21 @@ mod tests {
 
     use super::*;
     use crate::spec::{NodeFacts, References};
+
+    #[tokio::test]
+    async fn files_at_the_mount_point_of_a_local_device_survive_a_tear_down() {
+        let folder = tempfile::tempdir().unwrap();
+        let (device, scratch) = (folder.path().join(local_device::MOUNT_POINTS).join("pv"), folder.path().join("volumes/kubernetes.io~empty-dir/v"));
+        for volume in [&device, &scratch] {
+            fs::create_dir_all(volume).unwrap();
+            fs::write(volume.join("rows"), "").unwrap();
+        }
+        remove_orphan(folder.path()).await.unwrap_err();
+        assert!(device.join("rows").exists() && !scratch.exists());
+        fs::remove_file(device.join("rows")).unwrap();
+        tear_down(folder.path()).await.unwrap();
+        assert!(!folder.path().join("volumes").exists());
+    }
 
     #[test]
     fn an_empty_directory_is_made_once() {
