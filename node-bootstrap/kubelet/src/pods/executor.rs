@@ -20,6 +20,7 @@ use super::cgroup;
 use super::id_ranges::IdRanges;
 use super::images;
 use super::references::ReferenceReader;
+use super::remembered::Freshness;
 use super::sandbox_queue;
 use super::services::Services;
 use super::usage;
@@ -61,6 +62,8 @@ pub struct Executor {
     pub services: Arc<Services>,
     pub managers: Managers,
     pub(super) references: ReferenceReader,
+    /// All pods refresh their volumes at whole periods after this, so that they can share reads.
+    pub(super) started: tokio::time::Instant,
     pub images: Arc<Images>,
     /// Uids of the pods whose pulls are cancelled.
     pub(super) terminating: watch::Sender<BTreeSet<String>>,
@@ -133,6 +136,7 @@ impl Executor {
             services,
             managers,
             references,
+            started: tokio::time::Instant::now(),
             images,
             terminating,
             starts,
@@ -220,7 +224,7 @@ impl Executor {
             return Err(refusal("FailedCreatePodContainer")(format!("unable to ensure pod container exists: {cause}")));
         }
         drop(timer);
-        let (references, tokens) = self.pod_references(pod).await.map_err(&failed)?;
+        let (references, tokens) = self.pod_references(pod, Freshness::Current).await.map_err(&failed)?;
         self.managers.prepare(pod).await.map_err(|refused| Refusal { reason: refused.reason, message: refused.message })?;
         let claimed = self.claimed(pod, is_running).await.map_err(&failed)?;
         self.managers.mount(pod, &claimed).await.map_err(&failed)?;
@@ -243,8 +247,8 @@ impl Executor {
         Ok(claimed)
     }
 
-    async fn pod_references(&self, pod: &Pod) -> Result<(References, Tokens), String> {
-        let references = self.references.read(pod).await.map_err(text)?;
+    async fn pod_references(&self, pod: &Pod, freshness: Freshness) -> Result<(References, Tokens), String> {
+        let references = self.references.read(pod, freshness).await.map_err(text)?;
         let tokens = self.references.tokens(pod, self.clock.now()).await;
         Ok((references, tokens.into_iter().map(|(wish, token)| (wish, token.map_err(text))).collect()))
     }
@@ -266,12 +270,12 @@ impl Executor {
     }
 
     /// Writes changed ConfigMaps, Secrets, labels and tokens into the files of a running pod.
-    pub async fn refresh(&self, pod: &Pod, ips: &[IpAddr]) -> Result<(), String> {
+    pub(super) async fn refresh(&self, pod: &Pod, ips: &[IpAddr], freshness: Freshness) -> Result<(), String> {
         let has_files = pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten()).any(crate::volumes::payload::is_payload);
         if !has_files {
             return Ok(());
         }
-        let (references, tokens) = self.pod_references(pod).await?;
+        let (references, tokens) = self.pod_references(pod, freshness).await?;
         let facts = self.facts.load_full();
         let ips: Vec<String> = ips.iter().map(ToString::to_string).collect();
         let inputs = Inputs { pod, node: &facts, ips: &ips, references: &references, tokens: &tokens };
@@ -403,7 +407,7 @@ impl Executor {
         let facts = self.facts.load_full();
         let services = self.services.variables(pod).await;
         let services = services.ok_or_else(|| failed("services have not yet been read at least once, cannot construct envvars".into()))?;
-        let (references, tokens) = self.pod_references(pod).await.map_err(&failed)?;
+        let (references, tokens) = self.pod_references(pod, Freshness::Current).await.map_err(&failed)?;
         let ips = pod_ips(runtime, &facts, pod);
         let claimed = self.references.last_claimed(pod).await.map_err(&failed)?;
         let volumes = self.volumes(pod, &ips, &references, &tokens, &claimed).await.map_err(&failed)?;

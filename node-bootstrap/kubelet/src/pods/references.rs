@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Client, ClientError};
 
-use super::remembered::{Place, Remembered};
+use super::remembered::{Freshness, Place, Remembered};
 use crate::spec::{References, meta};
 use crate::volumes::claims::{self, Claimed};
 use crate::volumes::payload::{TOKEN_SECONDS, TokenWish, token_wishes};
@@ -47,17 +47,17 @@ impl ReferenceReader {
     }
 
     /// Everything that the pod refers to; what does not exist is left out.
-    pub(super) async fn read(&self, pod: &Pod) -> Result<References, ClientError> {
+    pub(super) async fn read(&self, pod: &Pod, freshness: Freshness) -> Result<References, ClientError> {
         let (uid, namespace) = (meta(&pod.metadata.uid), meta(&pod.metadata.namespace));
         let names = names(pod);
         let mut references = References::default();
         for name in names.config_maps {
-            if let Some(map) = self.objects.find::<ConfigMap>(uid, &Place::new("", "configmaps", namespace, &name)).await? {
+            if let Some(map) = self.objects.find_with::<ConfigMap>(uid, &Place::new("", "configmaps", namespace, &name), freshness).await? {
                 references.config_maps.insert(name, map);
             }
         }
         for name in names.secrets {
-            if let Some(secret) = self.objects.find::<Secret>(uid, &Place::new("", "secrets", namespace, &name)).await? {
+            if let Some(secret) = self.objects.find_with::<Secret>(uid, &Place::new("", "secrets", namespace, &name), freshness).await? {
                 references.secrets.insert(name, secret);
             }
         }

@@ -2,8 +2,11 @@
 //!
 //! The API is asked each time, so that a start sees what was changed a moment ago. Only where it does not answer counts what it said before, which is
 //! kept as long as a pod of this node has use for it.
+//!
+//! The exception is the periodic refresh of volumes. All pods of the node refresh at the same moment, and share one read of each object.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -16,6 +19,17 @@ use wheelhouse_client::{Client, ClientError};
 const PATIENCE: Duration = Duration::from_secs(2);
 /// An API that did not answer is not asked again for so long, where an older answer is known: a pod may need many objects.
 const AWAY: Duration = Duration::from_secs(10);
+
+/// How old a read may be that periodic refreshes share. It covers one round of all pods.
+const SHARED_FOR: Duration = Duration::from_secs(10);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Freshness {
+    /// Asks the API.
+    Current,
+    /// Accepts what was read for another pod a moment ago.
+    Shared,
+}
 
 /// Where an object lies.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,7 +58,11 @@ struct Known {
     text: Option<Box<RawValue>>,
     /// Uids of pods that asked for it.
     pods: BTreeSet<String>,
+    /// When the last shared read began. Locked during such a read, so that the other pods wait for it.
+    shared: Arc<tokio::sync::Mutex<Option<Instant>>>,
 }
+
+type Text = Option<Box<RawValue>>;
 
 impl Remembered {
     pub(super) fn new(client: Client) -> Self {
@@ -53,20 +71,44 @@ impl Remembered {
 
     /// The object for a pod, `None` if it does not exist.
     pub(super) async fn find<T: DeserializeOwned>(&self, pod: &str, place: &Place) -> Result<Option<T>, ClientError> {
-        let text = match self.ask(place).await {
+        self.find_with(pod, place, Freshness::Current).await
+    }
+
+    pub(super) async fn find_with<T: DeserializeOwned>(&self, pod: &str, place: &Place, freshness: Freshness) -> Result<Option<T>, ClientError> {
+        let shared = self.known.lock().get(place).filter(|_| freshness == Freshness::Shared).map(|known| Arc::clone(&known.shared));
+        let text = match shared {
+            None => self.read(pod, place).await?,
+            Some(shared) => self.read_shared(pod, place, &mut *shared.lock().await).await?,
+        };
+        let decode = |text: Box<RawValue>| wheelhouse_kinds::typed::from_slice(text.get().as_bytes());
+        let path = || format!("{}/{} {}", place.namespace, place.name, place.plural);
+        text.map(decode).transpose().map_err(|source| ClientError::Decode { method: http::Method::GET, path: path(), source })
+    }
+
+    /// Takes the newest answer if a shared read began recently, and reads otherwise.
+    async fn read_shared(&self, pod: &str, place: &Place, began: &mut Option<Instant>) -> Result<Text, ClientError> {
+        if began.is_some_and(|began| began.elapsed() < SHARED_FOR)
+            && let Some(known) = self.known.lock().get_mut(place)
+        {
+            known.pods.insert(pod.to_owned());
+            return Ok(known.text.clone());
+        }
+        let now = Instant::now();
+        self.read(pod, place).await.inspect(|_| *began = Some(now))
+    }
+
+    async fn read(&self, pod: &str, place: &Place) -> Result<Text, ClientError> {
+        Ok(match self.ask(place).await {
             Ok(text) => {
                 let mut known = self.known.lock();
-                let entry = known.entry(place.clone()).or_insert_with(|| Known { text: None, pods: BTreeSet::new() });
+                let entry = known.entry(place.clone()).or_insert_with(|| Known { text: None, pods: BTreeSet::new(), shared: Arc::default() });
                 entry.text.clone_from(&text);
                 entry.pods.insert(pod.to_owned());
                 text
             }
             Err(Some(error)) => return Err(error),
             Err(None) => self.known.lock().get(place).and_then(|known| known.text.clone()),
-        };
-        let decode = |text: Box<RawValue>| wheelhouse_kinds::typed::from_slice(text.get().as_bytes());
-        let path = || format!("{}/{} {}", place.namespace, place.name, place.plural);
-        text.map(decode).transpose().map_err(|source| ClientError::Decode { method: http::Method::GET, path: path(), source })
+        })
     }
 
     /// What the API says, or `None` as the error where it says nothing and an older answer is known.
@@ -94,7 +136,6 @@ impl Remembered {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
     use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
     use bytes::Bytes;
@@ -126,6 +167,23 @@ mod tests {
             };
             Ok(Response::builder().status(if is_there { 200 } else { 404 }).body(full_body(text)).unwrap())
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn refreshes_share_one_read_and_a_start_makes_its_own() {
+        let api = Arc::new(Api::default());
+        let remembered = Remembered::new(Client::new(Arc::clone(&api) as Arc<dyn Transport>));
+        let place = Place::new("", "configmaps", "default", "there");
+        let reads_after = async |freshness| {
+            let found = ["a", "b", "c"].map(|pod| remembered.find_with::<ConfigMap>(pod, &place, freshness));
+            assert!(futures::future::join_all(found).await.iter().all(|map| matches!(map, Ok(Some(_)))));
+            api.asked.load(Ordering::Relaxed)
+        };
+        assert_eq!(reads_after(Freshness::Current).await, 3);
+        assert_eq!(reads_after(Freshness::Shared).await, 4);
+        assert_eq!(reads_after(Freshness::Current).await, 7);
+        tokio::time::advance(SHARED_FOR).await;
+        assert_eq!(reads_after(Freshness::Shared).await, 8);
     }
 
     #[tokio::test(start_paused = true)]

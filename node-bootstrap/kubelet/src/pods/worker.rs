@@ -22,6 +22,7 @@ use wheelhouse_kinds::plan::{DeleteOptions, EventType};
 use super::back_off;
 use super::executor::{Executor, pod_ip};
 use super::manager::Shared;
+use super::remembered::Freshness;
 use crate::lifecycle::resize::{self, Allocated};
 use crate::lifecycle::{self, Action, Decision, Ending, Memory, Outcome, ProbeFacts, Stage, Why, conditions, status};
 use crate::node::admit;
@@ -152,8 +153,8 @@ impl Worker {
     }
 
     pub(super) async fn run(mut self, mut signals: Signals) {
-        let mut refresh = tokio::time::interval(REFRESH);
-        refresh.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut refresh = tokio::time::interval_at(self.executor.started, REFRESH);
+        refresh.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
         refresh.tick().await;
         self.adopt();
         loop {
@@ -205,10 +206,10 @@ impl Worker {
                 }
                 Some(written) = self.writes.join_next() => self.note_write(written.ok()),
                 Some(verdict) = self.verdicts.1.recv() => self.judge(&verdict),
-                _ = refresh.tick() => self.refresh(),
+                _ = refresh.tick() => self.refresh(Freshness::Shared),
                 Some(_) = self.refreshing.join_next() => {
                     if std::mem::take(&mut self.refresh_again) {
-                        self.refresh();
+                        self.refresh(Freshness::Current);
                     }
                 }
                 () = timer => {}
@@ -249,7 +250,7 @@ impl Worker {
         let retold = told(&pod) != told(&self.pod);
         self.pod = pod;
         if retold {
-            self.refresh();
+            self.refresh(Freshness::Current);
         }
         self.allocate();
         if let Some((why, grace)) = self.desired.end.clone() {
@@ -445,7 +446,7 @@ impl Worker {
     }
 
     /// Writes changed ConfigMaps, Secrets, labels and tokens into the pod's files.
-    fn refresh(&mut self) {
+    fn refresh(&mut self, freshness: Freshness) {
         // After an agent restart, a running pod needs new tokens even while one of its claims fails `Prepare`.
         let has_volumes = self.memory.prepared || self.runtime.ready_sandbox().is_some();
         if self.memory.ending.is_some() || !has_volumes {
@@ -458,7 +459,7 @@ impl Worker {
         let (executor, pod) = (Arc::clone(&self.executor), self.pod.clone());
         let ips = self.runtime.sandboxes.first().map(|sandbox| sandbox.ips.clone()).unwrap_or_default();
         self.refreshing.spawn(async move {
-            if let Err(message) = executor.refresh(&pod, &ips).await {
+            if let Err(message) = executor.refresh(&pod, &ips, freshness).await {
                 executor.note(&pod, EventType::Warning, "FailedMount", message);
             }
         });
