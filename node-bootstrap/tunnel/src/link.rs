@@ -27,6 +27,11 @@ use crate::gate::Gate;
 const MIN_WAIT: Duration = Duration::from_millis(50);
 const MAX_WAIT: Duration = Duration::from_millis(800);
 
+/// After this many failures in a row, which take about 15 s, the wait doubles on to [`LATE_MAX_WAIT`]: the replica is down for long, or thousands of
+/// nodes keep it from finishing their handshakes.
+const BRIEF_FAILURES: u32 = 25;
+const LATE_MAX_WAIT: Duration = Duration::from_secs(8);
+
 /// A tunnel that lasted so long did not fail: the next attempt comes at once.
 const LASTED: Duration = Duration::from_secs(5);
 
@@ -79,15 +84,18 @@ struct Served {
 
 async fn keep(replica: ReplicaId, served: Served, mut stop: Stop) {
     let name = replica_server_name(replica, &served.config.server_name);
-    let mut wait = MIN_WAIT;
+    let mut failures = 0_u32;
     loop {
         let began = tokio::time::Instant::now();
         match once(&name, &served, &mut stop).await {
             Ok(()) => tracing::debug!(%replica, "tunnel closed"),
             Err(error) => tracing::debug!(%replica, error = %error, "failed to connect the tunnel; retrying"),
         }
-        served.up.store(false, Ordering::Relaxed);
-        wait = if began.elapsed() > LASTED { MIN_WAIT } else { Backoff { first: MIN_WAIT, max: MAX_WAIT }.after(wait) };
+        let was_up = served.up.swap(false, Ordering::Relaxed);
+        // An attempt that timed out has lasted too, but is a failure.
+        failures = if was_up && began.elapsed() > LASTED { 0 } else { failures.saturating_add(1) };
+        let max = Backoff { first: MAX_WAIT, max: LATE_MAX_WAIT }.delay(failures.saturating_sub(BRIEF_FAILURES));
+        let wait = Backoff { first: MIN_WAIT, max }.delay(failures);
         // Hundreds of nodes lose the same replica at the same moment.
         let pause = wait.mul_f64(rand::random_range(0.5..1.0));
         if stop.or(tokio::time::sleep(pause)).await.is_none() {
