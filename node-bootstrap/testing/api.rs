@@ -10,15 +10,15 @@ use http_body_util::{BodyExt, StreamBody};
 use hyper::body::Frame;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use wheelhouse_client::{Client, ResponseBody, Transport, TransportError, full_body};
 
-/// What a watch sends: the collection, the object's name, and the event's line.
+/// What a watch sends: the collection, the object, and the event's line.
 #[derive(Clone)]
 struct Event {
     revision: u64,
     collection: String,
-    name: String,
+    object: Value,
     line: Bytes,
 }
 
@@ -29,6 +29,10 @@ struct State {
     objects: BTreeMap<(String, String, String), Value>,
     events: Vec<Event>,
     watchers: Vec<mpsc::UnboundedSender<Event>>,
+    /// Paths whose lists are not answered while there is no field selector.
+    withheld: watch::Sender<Vec<String>>,
+    /// Paths that were listed without a field selector.
+    listed: Vec<String>,
 }
 
 #[derive(Clone, Default)]
@@ -50,6 +54,11 @@ fn collection(object: &Value) -> String {
     if version.contains('/') { format!("/apis/{version}/{plural}") } else { format!("/api/{version}/{plural}") }
 }
 
+/// Whether the object passes a field selector of one requirement, or an empty one.
+fn is_selected(object: &Value, selector: &str) -> bool {
+    selector.split_once('=').is_none_or(|(field, value)| field.split('.').fold(object, |part, name| &part[name]) == value)
+}
+
 impl Api {
     pub fn start() -> Self {
         let memory = Memory::default();
@@ -68,6 +77,18 @@ impl Api {
         state.objects.insert(key, object);
     }
 
+    /// Delays the cluster-wide lists of these collections until the next call.
+    #[allow(dead_code, reason = "each test uses its part")]
+    pub fn withhold(&self, collections: &[&str]) {
+        self.memory.0.lock().withheld.send_replace(collections.iter().map(|path| (*path).to_owned()).collect());
+    }
+
+    /// How often all of a collection was asked for.
+    #[allow(dead_code, reason = "each test uses its part")]
+    pub fn lists_of(&self, collection: &str) -> usize {
+        self.memory.0.lock().listed.iter().filter(|path| *path == collection).count()
+    }
+
     /// `collection` is the resource's path, as in `/api/v1/services`.
     #[allow(dead_code, reason = "each test uses its part")]
     pub fn delete(&self, collection: &str, namespace: &str, name: &str) {
@@ -82,7 +103,7 @@ impl Api {
 impl State {
     fn publish(&mut self, kind: &str, object: &Value) {
         let line = Bytes::from(format!("{}\n", json!({"type": kind, "object": object})));
-        let event = Event { revision: self.revision, collection: collection(object), name: text(&object["metadata"]["name"]), line };
+        let event = Event { revision: self.revision, collection: collection(object), object: object.clone(), line };
         self.events.push(event.clone());
         self.watchers.retain(|watcher| watcher.send(event.clone()).is_ok());
     }
@@ -94,11 +115,20 @@ impl Transport for Memory {
         let path = request.uri().path().to_owned();
         let query = request.uri().query().unwrap_or_default().replace("%3D", "=");
         let parameter = |name: &str| query.split('&').find_map(|part| part.strip_prefix(name)?.strip_prefix('=').map(str::to_owned));
-        let only = parameter("fieldSelector").and_then(|selector| selector.strip_prefix("metadata.name=").map(str::to_owned));
+        let only = parameter("fieldSelector").unwrap_or_default();
+        if only.is_empty() && parameter("watch").is_none() {
+            self.0.lock().listed.push(path.clone());
+            let mut withheld = self.0.lock().withheld.subscribe();
+            let _ = withheld.wait_for(|paths| !paths.contains(&path)).await;
+        }
         let mut state = self.0.lock();
+        if let ["", "api", "v1", "namespaces", namespace, plural, name] = path.split('/').collect::<Vec<_>>()[..] {
+            let object = state.objects.get(&(format!("/api/v1/{plural}"), namespace.to_owned(), name.to_owned()));
+            let (code, body) = object.map_or((404, String::new()), |object| (200, object.to_string()));
+            return Ok(Response::builder().status(code).body(full_body(body)).unwrap());
+        }
         if parameter("watch").is_none() {
-            let wanted =
-                state.objects.iter().filter(|((collection, _, name), _)| *collection == path && only.as_ref().is_none_or(|only| only == name));
+            let wanted = state.objects.iter().filter(|((collection, ..), object)| *collection == path && is_selected(object, &only));
             let items: Vec<&Value> = wanted.map(|(_, object)| object).collect();
             let list = json!({"metadata": {"resourceVersion": state.revision.to_string()}, "items": items});
             return Ok(Response::new(full_body(list.to_string())));
@@ -112,7 +142,7 @@ impl Transport for Memory {
         let lines = stream::unfold((receiver, path, only), |(mut receiver, path, only)| async move {
             loop {
                 let event: Event = receiver.recv().await?;
-                if event.collection == path && only.as_ref().is_none_or(|only| *only == event.name) {
+                if event.collection == path && is_selected(&event.object, &only) {
                     return Some((Ok::<_, Box<dyn std::error::Error + Send + Sync>>(Frame::data(event.line)), (receiver, path, only)));
                 }
             }

@@ -32,6 +32,7 @@ pub mod network_flags;
 pub mod node_disk;
 pub mod pause;
 pub mod pinning_flags;
+pub mod pod_ranges;
 pub mod ports;
 pub mod processes;
 pub mod program;
@@ -41,6 +42,8 @@ pub mod resolver;
 pub mod run;
 pub mod serving;
 pub mod shutdown_flags;
+#[cfg(test)]
+mod slim_tests;
 pub mod stand_in;
 pub mod stock;
 pub mod transport;

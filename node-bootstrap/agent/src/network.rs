@@ -8,8 +8,8 @@
 //! containerd --CNI--> <state>/cni/bin/wheelhouse-cni: a link to this very program
 //! ```
 //!
-//! Ranges and the DNS address are fixed when a cluster is made, and nowhere among the API's objects: upstream's parts get them as flags, kubeadm's nodes from
-//! ConfigMaps of its own. Here the control plane publishes them in one ConfigMap that nodes may read.
+//! Ranges and the DNS address are nowhere among the API's objects: upstream's parts get them as flags, kubeadm's nodes from ConfigMaps of its own. Here
+//! the control plane publishes them in one ConfigMap that nodes may read. Only the pod ranges change: see [`crate::pod_ranges`].
 
 use std::net::IpAddr;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde::{Deserialize, Serialize};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use wheelhouse_client::{Client, ClientError};
 use wheelhouse_cni::daemon::{NetworkError, Routing};
 use wheelhouse_net::{Cidr, CidrError, KernelSupport};
@@ -26,8 +26,8 @@ use wheelhouse_runtime::{Metrics, Tasks};
 
 use crate::kernel::{self, Components};
 use crate::layout::{Layout, LayoutError, NodeFile};
-use crate::proxy_metrics;
-use crate::stock::host_dns;
+use crate::stock::{self, host_dns};
+use crate::{pod_ranges, proxy_metrics};
 
 const NAMESPACE: &str = "kube-system";
 const NAME: &str = "wheelhouse-network";
@@ -43,8 +43,12 @@ const PLUGINS: [&str; 2] = [wheelhouse_cni::PLUGIN, "loopback"];
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ClusterNetwork {
+    /// The pod ranges in use.
     #[serde(rename = "podCIDRs")]
     pub pods: Vec<String>,
+    /// Pod ranges that are listed, but that no Node has been seen in.
+    #[serde(rename = "sparePodCIDRs", default, skip_serializing_if = "Vec::is_empty")]
+    pub spare_pods: Vec<String>,
     #[serde(rename = "serviceCIDRs")]
     pub services: Vec<String>,
     #[serde(rename = "clusterDNS")]
@@ -83,10 +87,10 @@ impl ClusterNetwork {
     pub async fn of_cluster(client: &Client, layout: &Layout) -> Self {
         loop {
             match Self::ask(client).await {
-                Ok(network) => {
-                    if let Err(error) = network.keep(layout) {
-                        tracing::warn!(error = &error as &dyn std::error::Error, "failed to cache the cluster's network configuration");
-                    }
+                Ok(mut network) => {
+                    let used = Self::kept(layout).unwrap_or_default().pods;
+                    network.pods.extend(network.spare_pods.extract_if(.., |range| used.contains(range)));
+                    network.cache(layout);
                     return network;
                 }
                 Err(error) => {
@@ -101,7 +105,7 @@ impl ClusterNetwork {
         }
     }
 
-    async fn ask(client: &Client) -> Result<Self, NetworkFactsError> {
+    pub(crate) async fn ask(client: &Client) -> Result<Self, NetworkFactsError> {
         let map: ConfigMap = client.api("", "v1", "configmaps", NAMESPACE).get(NAME).await?;
         Self::parse(&map)
     }
@@ -115,8 +119,11 @@ impl ClusterNetwork {
             if is_good { Ok(ranges) } else { Err(NetworkFactsError::Malformed(text(key).to_owned(), key)) }
         };
         let dns: Result<Vec<IpAddr>, _> = list("clusterDNS").iter().map(|address| address.parse()).collect();
+        let pods = ranges("podCIDRs")?;
+        let listed = if text("allPodCIDRs").is_empty() { Vec::new() } else { ranges("allPodCIDRs")? };
         Ok(Self {
-            pods: ranges("podCIDRs")?,
+            spare_pods: listed.into_iter().filter(|range| !pods.contains(range)).collect(),
+            pods,
             services: ranges("serviceCIDRs")?,
             dns: dns.ok().filter(|dns| !dns.is_empty()).ok_or_else(|| NetworkFactsError::Malformed(text("clusterDNS").to_owned(), "clusterDNS"))?,
             domain: match text("clusterDomain") {
@@ -124,6 +131,12 @@ impl ClusterNetwork {
                 domain => domain.to_owned(),
             },
         })
+    }
+
+    pub(crate) fn cache(&self, layout: &Layout) {
+        if let Err(error) = self.keep(layout) {
+            tracing::warn!(error = &error as &dyn std::error::Error, "failed to cache the cluster's network configuration");
+        }
     }
 
     fn keep(&self, layout: &Layout) -> Result<(), LayoutError> {
@@ -189,11 +202,12 @@ impl Parts<'_> {
         let components = Components { proxy: !self.file.stock && !self.file.network.no_kube_proxy, cni: self.layout.attaches_pods(self.file) };
         let support = self.probe_kernel(components).await;
         kernel::tune_conntrack().await;
+        let ranges = self.follow_pod_ranges();
         if components.cni {
-            self.attach_pods(support.clone())?;
+            self.attach_pods(support.clone(), ranges.clone())?;
         }
         if components.proxy {
-            self.serve_services(support);
+            self.serve_services(support, ranges.clone());
         } else if let Err(error) = wheelhouse_proxy::remove().await {
             tracing::warn!(%error, "failed to remove the built-in kube-proxy's rules");
         }
@@ -202,8 +216,28 @@ impl Parts<'_> {
         {
             tracing::warn!(%error, "failed to remove the DNS rule of an earlier --stock node");
         }
-        self.answer_names(dns_listening);
+        self.answer_names(ranges, dns_listening);
         Ok(())
+    }
+
+    /// The pod ranges in use. They never change if another CNI plugin assigns its own.
+    fn follow_pod_ranges(&self) -> watch::Receiver<Vec<Cidr>> {
+        let (sender, ranges) = watch::channel(pod_ranges::parse(&self.network.pods));
+        if self.file.network.pod_cidr.is_some() {
+            return ranges;
+        }
+        let (layout, file, tasks, mut stop) = (self.layout.clone(), self.file.clone(), self.tasks.clone(), self.tasks.stop_signal());
+        let changed = move |network: &ClusterNetwork| {
+            sender.send_replace(pod_ranges::parse(&network.pods));
+            if file.stock {
+                tasks.spawn("kube-proxy's configuration", stock::reconfigure_proxy(layout.clone(), file.clone(), network.clone()));
+            }
+        };
+        let following = pod_ranges::follow(self.client.clone(), self.layout.clone(), self.network.clone(), changed);
+        self.tasks.spawn("pod ranges", async move {
+            stop.or(following).await;
+        });
+        ranges
     }
 
     /// Probes the kernel and reports the missing features of the IP families that the cluster uses.
@@ -221,7 +255,7 @@ impl Parts<'_> {
         support
     }
 
-    fn attach_pods(&self, support: KernelSupport) -> Result<(), PartError> {
+    fn attach_pods(&self, support: KernelSupport, ranges: watch::Receiver<Vec<Cidr>>) -> Result<(), PartError> {
         let Self { layout, file, network, .. } = self;
         let config = wheelhouse_cni::daemon::Config {
             node_name: file.node_name.clone(),
@@ -232,11 +266,11 @@ impl Parts<'_> {
             data_directory: layout.cni_data(),
             dns: network.dns.clone(),
         };
-        self.tasks.spawn("network", wheelhouse_cni::daemon::run_on(support, self.client.clone(), config, self.tasks.stop_signal()));
+        self.tasks.spawn("network", wheelhouse_cni::daemon::run_with_ranges(support, self.client.clone(), config, ranges, self.tasks.stop_signal()));
         Ok(())
     }
 
-    fn serve_services(&self, support: KernelSupport) {
+    fn serve_services(&self, support: KernelSupport, ranges: watch::Receiver<Vec<Cidr>>) {
         let config = wheelhouse_proxy::Config {
             node_name: self.file.node_name.clone(),
             cluster_cidrs: self.network.pod_cidrs(self.file),
@@ -246,17 +280,17 @@ impl Parts<'_> {
         let (client, metrics, failed, stop) = (self.client.clone(), self.metrics.clone(), self.failures.clone(), self.tasks.stop_signal());
         self.tasks.spawn("metrics", proxy_metrics::serve(self.file.network.metrics_address(), metrics.clone(), self.tasks.clone()));
         self.tasks.spawn("kube-proxy", async move {
-            if let Err(error) = wheelhouse_proxy::run_on(support, client, config, &metrics, stop).await {
+            if let Err(error) = wheelhouse_proxy::run_with_ranges(support, client, config, ranges, &metrics, stop).await {
                 let _ = failed.send(error.into()).await;
             }
         });
     }
 
-    fn answer_names(&self, listening: oneshot::Sender<()>) {
+    fn answer_names(&self, ranges: watch::Receiver<Vec<Cidr>>, listening: oneshot::Sender<()>) {
         let config = self.network.dns_config(self.file);
         let (client, metrics, failed, stop) = (self.client.clone(), self.metrics.clone(), self.failures.clone(), self.tasks.stop_signal());
         self.tasks.spawn("dns", async move {
-            if let Err(error) = wheelhouse_dns::run_and_notify(client, config, &metrics, listening, stop).await {
+            if let Err(error) = wheelhouse_dns::run_with_ranges(client, config, ranges, &metrics, listening, stop).await {
                 let _ = failed.send(error.into()).await;
             }
         });

@@ -87,7 +87,7 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
     let transport = NodeTransport::new(target, authority.clone(), &layout.text(&layout.client())?)?;
     let metrics = Metrics::default();
     let measured = MeasuredTransport::new(Arc::clone(&transport), &file.endpoint, metrics.clone());
-    let client = Client::new(Arc::new(measured)).user_agent("wheelhouse-node");
+    let client = Client::new(Arc::new(measured)).user_agent("wheelhouse-node").with_node_informers();
     let logs = stock::logs(&layout, &file).into_iter().chain([layout.containerd_log()]).collect();
     tasks.spawn("program logs", program_log::limit(logs, tasks.stop_signal()));
     let (failures, mut failed) = mpsc::channel(1);

@@ -70,7 +70,7 @@ pub async fn run(place: &Place) -> anyhow::Result<()> {
     let network = ClusterNetwork::kept(&layout).context("the cluster's network configuration is not cached")?;
     let target = Target { address: file.endpoint.clone(), server_name: file.server_name.clone() };
     let transport = NodeTransport::new(target, layout.text(&layout.ca())?, &layout.text(&layout.client())?)?;
-    let client = Client::new(transport as Arc<dyn Transport>).user_agent("wheelhouse-node");
+    let client = Client::new(transport as Arc<dyn Transport>).user_agent("wheelhouse-node").with_node_informers();
 
     let tasks = Tasks::new("stand-in");
     let (api_listening, api) = oneshot::channel();

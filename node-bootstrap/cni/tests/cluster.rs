@@ -308,6 +308,42 @@ fn policies_hold() {
 }
 
 #[test]
+fn other_nodes_pods_are_listed_only_for_a_selector_and_denied_until_then() {
+    if !can_run() {
+        return;
+    }
+    let mut cluster = Cluster::new();
+    let [server, friend, stranger] = ["server", "friend", "stranger"].map(Namespace::new);
+    let addresses =
+        [("server", &cluster.a, &server), ("friend", &cluster.b, &friend), ("stranger", &cluster.b, &stranger)].map(|(name, node, pod)| {
+            let address = node.attach(pod);
+            cluster.pod("default", name, &format!("app: {name}"), node.name, &address);
+            address
+        });
+    let target = format!("{}:80", addresses[0]);
+    server.serve("server", &target);
+    let seen = || [&friend, &stranger].map(|from| from.call(&target, SILENCE).is_ok());
+    wait_for(seen, |seen| *seen == [true, true]);
+    assert_eq!(cluster.api.lists_of("/api/v1/pods"), 0);
+
+    cluster.api.withhold(&["/api/v1/pods"]);
+    cluster.api.put(
+        "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: default, name: friends},
+          spec: {podSelector: {matchLabels: {app: server}}, ingress: [{from: [{podSelector: {matchLabels: {app: friend}}}]}]}}",
+    );
+    wait_for(seen, |seen| *seen == [false, false]);
+    cluster.api.withhold(&[]);
+    wait_for(seen, |seen| *seen == [true, false]);
+    assert_eq!(cluster.api.lists_of("/api/v1/pods"), 1, "only the server's node needs them");
+
+    cluster.a.stop();
+    cluster.api.withhold(&["/api/v1/pods"]);
+    cluster.a.start(&cluster.api, KernelSupport::default());
+    wait_for(|| cluster.api.lists_of("/api/v1/pods"), |lists| *lists == 2);
+    assert_eq!([seen(), seen()], [[true, false]; 2], "a restarted daemon keeps the rules until it has the peers");
+}
+
+#[test]
 fn without_policy_support_only_isolated_pods_are_cut_off() {
     if !can_run() {
         return;

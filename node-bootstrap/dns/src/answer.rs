@@ -6,6 +6,7 @@ use hickory_proto::op::{Edns, Message, MessageType, Metadata, OpCode, Query, Res
 use hickory_proto::rr::rdata::{A, AAAA, CNAME, NS, PTR, SOA, SRV, TXT};
 use hickory_proto::rr::{DNSClass, Name, RData, Record, RecordType};
 
+use parking_lot::RwLock;
 use wheelhouse_net::Cidr;
 
 use crate::zone::{Meaning, SrvTarget, Zone};
@@ -32,7 +33,7 @@ pub struct Origin {
     labels: Vec<String>,
     addresses: Vec<IpAddr>,
     /// Networks whose addresses belong to the cluster: nobody else knows names of theirs.
-    networks: Vec<Cidr>,
+    networks: RwLock<Vec<Cidr>>,
 }
 
 #[derive(Debug)]
@@ -55,7 +56,15 @@ impl Origin {
     pub fn new(zone: &str, addresses: Vec<IpAddr>, networks: &[String]) -> Result<Self, OriginError> {
         let name = Name::from_ascii(format!("{}.", zone.trim_end_matches('.'))).map_err(|_| OriginError(zone.to_owned()))?.to_lowercase();
         let labels = labels_of(&name);
-        Ok(Self { name, labels, addresses, networks: networks.iter().filter_map(|text| text.parse().ok()).collect() })
+        Ok(Self { name, labels, addresses, networks: RwLock::new(networks.iter().filter_map(|text| text.parse().ok()).collect()) })
+    }
+
+    /// Adds those of `more` that are new to the cluster's networks.
+    pub(crate) fn add_networks(&self, more: &[Cidr]) {
+        let mut networks = self.networks.write();
+        networks.extend(more);
+        networks.sort_unstable();
+        networks.dedup();
     }
 
     pub(crate) fn name(&self) -> &Name {
@@ -245,7 +254,7 @@ fn reverse_address(labels: &[String]) -> Option<IpAddr> {
 }
 
 fn reverse(question: &Query, address: IpAddr, zone: Option<&Zone>, origin: &Origin, mut reply: Message) -> Decision {
-    let is_ours = origin.networks.iter().any(|network| network.contains(&address));
+    let is_ours = origin.networks.read().iter().any(|network| network.contains(&address));
     let names: Vec<Name> = zone.into_iter().flat_map(|zone| zone.names_of(&address)).filter_map(|labels| origin.absolute(labels)).collect();
     if names.is_empty() && !is_ours {
         return Decision::Forward { question: question.clone(), reply: Box::new(reply) };

@@ -52,7 +52,8 @@ impl<'a> Follower<'a> {
                     delay = RETRY.after(delay);
                 }
             }
-            tokio::time::sleep(delay).await;
+            // All nodes lose their watch at the same moment.
+            tokio::time::sleep(delay.mul_f64(rand::random_range(0.5..1.0))).await;
         }
     }
 

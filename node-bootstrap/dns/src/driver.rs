@@ -1,5 +1,6 @@
 //! Binds the addresses, keeps the zone, serves.
 
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
@@ -9,9 +10,10 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::{Namespace, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use tokio::net::{TcpListener, UdpSocket};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use wheelhouse_client::informer::{Change, Resource, follow};
 use wheelhouse_client::{Client, ListOptions};
+use wheelhouse_net::Cidr;
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
 
 use crate::answer::{Origin, OriginError};
@@ -21,7 +23,7 @@ use crate::interface::{self, InterfaceError};
 use crate::server::Server;
 use crate::shared_port;
 use crate::transport::{serve_datagrams, serve_streams};
-use crate::zone::{Endpoint, ServiceRecord};
+use crate::zone::{Endpoint, ServiceName, ServiceRecord};
 
 /// Changes that wait; more hold the watches up.
 const CHANGES: usize = 64;
@@ -69,9 +71,15 @@ pub async fn run(client: Client, config: Config, metrics: &Metrics, stop: Stop) 
 }
 
 /// Like [`run`], and reports when it listens. While another process serves the port, it loads the zone first.
-pub async fn run_and_notify(
+pub async fn run_and_notify(client: Client, config: Config, metrics: &Metrics, listening: oneshot::Sender<()>, stop: Stop) -> Result<(), DnsError> {
+    run_with_ranges(client, config, watch::channel(Vec::new()).1, metrics, listening, stop).await
+}
+
+/// Like [`run_and_notify`], in a cluster whose pod ranges grow: each change of `pod_ranges` adds to [`Config::cluster_networks`].
+pub async fn run_with_ranges(
     client: Client,
     config: Config,
+    mut pod_ranges: watch::Receiver<Vec<Cidr>>,
     metrics: &Metrics,
     listening: oneshot::Sender<()>,
     mut stop: Stop,
@@ -105,11 +113,13 @@ pub async fn run_and_notify(
         )
     };
     let learning = async {
+        let mut slice_owners = SliceOwners::new();
         loop {
             tokio::select! {
                 Some(change) = service_changes.recv() => learn_service(&server, change),
-                Some(change) = slice_changes.recv() => learn_slice(&server, change),
+                Some(change) = slice_changes.recv() => learn_slice(&server, &mut slice_owners, change),
                 Some(change) = namespace_changes.recv() => learn_namespace(&server, change),
+                Ok(()) = pod_ranges.changed() => server.origin.add_networks(&pod_ranges.borrow_and_update()),
                 else => return,
             }
         }
@@ -168,7 +178,10 @@ fn learn_service(server: &Server, change: Change<Service>) {
     }
 }
 
-fn learn_slice(server: &Server, change: Change<EndpointSlice>) {
+/// The Service of each slice, by namespace and name. One event can take a slice from one Service to another.
+type SliceOwners = BTreeMap<(String, String), ServiceName>;
+
+fn learn_slice(server: &Server, owners: &mut SliceOwners, change: Change<EndpointSlice>) {
     let name = |slice: &EndpointSlice| slice.metadata.name.clone().unwrap_or_default();
     let mut state = server.zone.write();
     match change {
@@ -176,19 +189,21 @@ fn learn_slice(server: &Server, change: Change<EndpointSlice>) {
             let known: Vec<_> =
                 slices.iter().filter_map(|slice| Endpoint::of(slice).map(|(service, endpoints)| (service, name(slice), endpoints))).collect();
             state.zone.retain_slices(&known.iter().map(|(service, name, _)| (service.clone(), name.clone())).collect());
+            owners.clear();
             for (service, name, endpoints) in known {
+                owners.insert((service.namespace.clone(), name.clone()), service.clone());
                 state.zone.set_slice(service, &name, Some(endpoints));
             }
             state.has_slices = true;
         }
-        Change::Stored(slice) => {
-            if let Some((service, endpoints)) = Endpoint::of(&slice) {
-                state.zone.set_slice(service, &name(&slice), Some(endpoints));
+        Change::Stored(ref slice) | Change::Deleted(ref slice) => {
+            let key = (slice.metadata.namespace.clone().unwrap_or_default(), name(slice));
+            if let Some(previous) = owners.remove(&key) {
+                state.zone.set_slice(previous, &key.1, None);
             }
-        }
-        Change::Deleted(slice) => {
-            if let Some((service, _)) = Endpoint::of(&slice) {
-                state.zone.set_slice(service, &name(&slice), None);
+            if let (Change::Stored(_), Some((service, endpoints))) = (&change, Endpoint::of(slice)) {
+                state.zone.set_slice(service.clone(), &key.1, Some(endpoints));
+                owners.insert(key, service);
             }
         }
     }

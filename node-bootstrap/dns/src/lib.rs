@@ -24,6 +24,6 @@ mod shared_port;
 mod transport;
 mod zone;
 
-pub use driver::{Config, DnsError, run, run_and_notify};
+pub use driver::{Config, DnsError, run, run_and_notify, run_with_ranges};
 pub use interface::{InterfaceError, remove as remove_interface};
 pub use zone::{Endpoint, Meaning, ServiceName, ServiceRecord, Zone};

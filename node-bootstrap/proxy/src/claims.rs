@@ -12,7 +12,7 @@ use crate::rules::{Element, Fragment};
 pub struct Claims {
     family: Family,
     pub features: Features,
-    frame: Ruleset,
+    pub frame: Ruleset,
     /// Claimants in the order of their names: the first one's value counts, whoever came first, so that restarts change nothing.
     elements: BTreeMap<(&'static str, String), Vec<(ServiceName, String)>>,
     chains: BTreeMap<SharedChain, usize>,

@@ -1,6 +1,6 @@
 //! Watches, plans, applies.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::time::{Duration, Instant};
 
@@ -14,7 +14,7 @@ use wheelhouse_net::nft::{self, NftError};
 use wheelhouse_net::{Cidr, Family, Feature, KernelSupport, Patch, Ruleset};
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
 
-use crate::facts::{NodeFacts, ServiceFacts, SliceFacts};
+use crate::facts::{NodeFacts, ServiceFacts, ServiceName, SliceFacts};
 use crate::health::{self, HealthServers, ProxyHealth, Rules};
 use crate::metrics::ProxyMetrics;
 use crate::planner::Planner;
@@ -66,6 +66,7 @@ enum Event {
     Service(Change<Service>),
     Slice(Change<EndpointSlice>),
     Node(Change<Node>),
+    PodRanges(Vec<String>),
 }
 
 /// Runs until it is told to stop. The rules stay in the kernel: connections go on while the node's program is replaced.
@@ -76,7 +77,19 @@ pub async fn run(client: Client, config: Config, metrics: &Metrics, stop: Stop) 
 }
 
 /// Like [`run`], but leaves out the rules that the kernel does not support.
-pub async fn run_on(kernel: KernelSupport, client: Client, config: Config, metrics: &Metrics, mut stop: Stop) -> Result<(), ProxyError> {
+pub async fn run_on(kernel: KernelSupport, client: Client, config: Config, metrics: &Metrics, stop: Stop) -> Result<(), ProxyError> {
+    run_with_ranges(kernel, client, config, watch::channel(Vec::new()).1, metrics, stop).await
+}
+
+/// Like [`run_on`], in a cluster whose pod ranges grow: each change of `pod_ranges` replaces [`Config::cluster_cidrs`].
+pub async fn run_with_ranges(
+    kernel: KernelSupport,
+    client: Client,
+    config: Config,
+    pod_ranges: watch::Receiver<Vec<Cidr>>,
+    metrics: &Metrics,
+    mut stop: Stop,
+) -> Result<(), ProxyError> {
     let tasks = Tasks::new("kube-proxy");
     let (status, observed) = watch::channel(ProxyHealth { rules: Rules::NeverSynced, last_updated: Timestamp::default(), is_node_eligible: true });
     if let Some(address) = config.health_listen {
@@ -93,7 +106,7 @@ pub async fn run_on(kernel: KernelSupport, client: Client, config: Config, metri
     if let Err(error @ NftError::Spawn(_)) = nft::exists(&format!("ip {TABLE}")).await {
         return Err(error.into());
     }
-    let mut events = watch_all(&tasks, &client, &config.node_name);
+    let mut events = watch_all(&tasks, &client, &config.node_name, pod_ranges);
     let node = NodeFacts { name: config.node_name, zone: None };
     let (announced, addresses) = watch::channel(BTreeSet::new());
     tasks.spawn("announce", announce::run(addresses, tasks.stop_signal()));
@@ -108,6 +121,7 @@ pub async fn run_on(kernel: KernelSupport, client: Client, config: Config, metri
         families: families(&kernel, &config.cluster_cidrs),
         planner: Planner::for_kernel(&kernel, node, &config.cluster_cidrs, config.own_addresses),
         listed: Listed::default(),
+        slice_owners: BTreeMap::new(),
         is_loaded: false,
         health: HealthServers::new(observed),
         metrics: metrics.clone(),
@@ -125,12 +139,19 @@ fn families(kernel: &KernelSupport, cluster_cidrs: &[String]) -> Vec<Family> {
     if is_useful { supported } else { Family::BOTH.to_vec() }
 }
 
-fn watch_all(tasks: &Tasks, client: &Client, node_name: &str) -> mpsc::Receiver<Event> {
+fn watch_all(tasks: &Tasks, client: &Client, node_name: &str, mut pod_ranges: watch::Receiver<Vec<Cidr>>) -> mpsc::Receiver<Event> {
     let (sender, receiver) = mpsc::channel(CHANGES);
     let this_node = ListOptions { field_selector: format!("metadata.name={node_name}"), ..ListOptions::default() };
     spawn(tasks, client, SERVICES, ListOptions::default(), sender.clone(), Event::Service);
     spawn(tasks, client, SLICES, ListOptions::default(), sender.clone(), Event::Slice);
-    spawn(tasks, client, NODES, this_node, sender, Event::Node);
+    spawn(tasks, client, NODES, this_node, sender.clone(), Event::Node);
+    let mut stop = tasks.stop_signal();
+    tasks.spawn("pod ranges", async move {
+        while let Some(Ok(())) = stop.or(pod_ranges.changed()).await {
+            let ranges = pod_ranges.borrow_and_update().iter().map(Cidr::to_string).collect();
+            stop.or(sender.send(Event::PodRanges(ranges))).await;
+        }
+    });
     receiver
 }
 
@@ -161,6 +182,8 @@ struct Proxy {
     families: Vec<Family>,
     planner: Planner,
     listed: Listed,
+    /// The Service of each slice, by namespace and name. One event can take a slice from one Service to another.
+    slice_owners: BTreeMap<(String, String), ServiceName>,
     /// Whether the kernel holds what the planner committed last.
     is_loaded: bool,
     health: HealthServers,
@@ -234,6 +257,7 @@ impl Proxy {
             Event::Slice(Change::Listed(slices)) => {
                 let named = |slice: &EndpointSlice| Some((SliceFacts::service_of(slice)?, slice.metadata.name.clone()?));
                 self.planner.retain_slices(&slices.iter().filter_map(named).collect());
+                self.slice_owners.clear();
                 for slice in &slices {
                     self.learn_slice(slice, true);
                 }
@@ -246,6 +270,10 @@ impl Proxy {
                     self.learn_node(node);
                 }
                 self.listed.node = true;
+            }
+            Event::PodRanges(ranges) => {
+                self.planner.set_pod_ranges(&ranges);
+                self.is_loaded = false;
             }
             Event::Node(Change::Stored(node)) => self.learn_node(&node),
             // The node's own object went: its name and zone have not changed, and its pods are still here.
@@ -261,8 +289,14 @@ impl Proxy {
     }
 
     fn learn_slice(&mut self, slice: &EndpointSlice, exists: bool) {
-        if let (Some(service), Some(name)) = (SliceFacts::service_of(slice), &slice.metadata.name) {
-            self.planner.set_slice(service, name.clone(), exists.then(|| SliceFacts::of(slice)));
+        let key = (slice.metadata.namespace.clone().unwrap_or_default(), slice.metadata.name.clone().unwrap_or_default());
+        let owner = SliceFacts::service_of(slice).filter(|_| exists);
+        if let Some(previous) = self.slice_owners.remove(&key).filter(|previous| Some(previous) != owner.as_ref()) {
+            self.planner.set_slice(previous, key.1.clone(), None);
+        }
+        if let Some(service) = owner {
+            self.planner.set_slice(service.clone(), key.1.clone(), Some(SliceFacts::of(slice)));
+            self.slice_owners.insert(key, service);
         }
     }
 

@@ -64,11 +64,17 @@ impl Planner {
     /// Like [`Planner::new`], but leaves out the rules that the kernel does not support.
     pub fn for_kernel(kernel: &KernelSupport, node: NodeFacts, pods: &[String], own: BTreeSet<IpAddr>) -> Self {
         let claims = Family::BOTH.map(|family| {
-            let pods: Vec<String> = pods.iter().filter(|cidr| cidr.contains(':') == (family == Family::V6)).cloned().collect();
             let features = kernel.features(family);
-            Claims::new(family, features, rules::frame(family, features, &pods))
+            Claims::new(family, features, rules::frame(family, features, &of_family(pods, family)))
         });
         Self { node, own, services: BTreeMap::new(), ids: BTreeSet::new(), dirty: BTreeSet::new(), claims }
+    }
+
+    /// Replaces the networks of all pods. No patch carries this change: load the whole [`Planner::rulesets`] after it.
+    pub fn set_pod_ranges(&mut self, pods: &[String]) {
+        for (family, claims) in Family::BOTH.into_iter().zip(&mut self.claims) {
+            claims.frame = rules::frame(family, claims.features, &of_family(pods, family));
+        }
     }
 
     /// A changed zone changes what topology hints mean for every service.
@@ -197,6 +203,10 @@ impl Planner {
         });
         served.flatten().copied().collect()
     }
+}
+
+fn of_family(cidrs: &[String], family: Family) -> Vec<String> {
+    cidrs.iter().filter(|cidr| cidr.contains(':') == (family == Family::V6)).cloned().collect()
 }
 
 impl Known {

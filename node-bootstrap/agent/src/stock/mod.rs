@@ -97,6 +97,21 @@ pub async fn restart(layout: &Layout, file: &NodeFile) {
     }
 }
 
+/// Restarts kube-proxy if its configuration is different for `network`.
+pub async fn reconfigure_proxy(layout: Layout, file: NodeFile, network: ClusterNetwork) {
+    let (path, wanted) = (folder(&layout).join("kube-proxy.yaml"), format!("{:#}\n", proxy(&layout, &file, &network, Version::running())));
+    if layout.text(&path).is_ok_and(|present| present == wanted) {
+        return;
+    }
+    let [_, program] = programs(&layout, &file);
+    match layout.save(&path, &wanted) {
+        Ok(()) => supervise::end_others(&program).await,
+        Err(error) => {
+            tracing::error!(error = &error as &dyn std::error::Error, "failed to configure kube-proxy for a new pod range; restart the agent")
+        }
+    }
+}
+
 /// The files that both programs log to.
 pub fn logs(layout: &Layout, file: &NodeFile) -> [PathBuf; 2] {
     programs(layout, file).map(|program| program.log)
@@ -207,18 +222,26 @@ fn kubelet(layout: &Layout, file: &NodeFile, network: &ClusterNetwork) -> Value 
 
 /// `KubeProxyConfiguration` of `kubeproxy.config.k8s.io/v1alpha1`.
 fn proxy(layout: &Layout, file: &NodeFile, network: &ClusterNetwork, kernel: Version) -> Value {
-    json!({
+    let mut config = json!({
         "apiVersion": "kubeproxy.config.k8s.io/v1alpha1",
         "kind": "KubeProxyConfiguration",
         "clientConnection": {"kubeconfig": folder(layout).join("kube-proxy.kubeconfig")},
-        "clusterCIDR": network.pod_cidrs(file).join(","),
         "healthzBindAddress": format!("0.0.0.0:{HEALTH_PORT}"),
         "hostnameOverride": file.node_name,
         "metricsBindAddress": file.network.metrics_address(),
         "mode": if kernel < NFTABLES_MODE { "iptables" } else { "nftables" },
         // The agent sizes the table. kube-proxy would exit where it may not, as in a container.
         "conntrack": {"maxPerCore": 0},
-    })
+    });
+    // `clusterCIDR` takes one range of each family. A Service is translated on its client's node, so the node's own CIDR identifies pods as well.
+    let ranges = network.pod_cidrs(file);
+    let ipv6 = ranges.iter().filter(|range| range.contains(':')).count();
+    if ipv6 > 1 || ranges.len() - ipv6 > 1 {
+        config["detectLocalMode"] = json!("NodeCIDR");
+    } else {
+        config["clusterCIDR"] = json!(ranges.join(","));
+    }
+    config
 }
 
 /// The node's way to the API server, as whoever the file with certificate and key says.
@@ -303,6 +326,7 @@ mod tests {
     fn network() -> ClusterNetwork {
         ClusterNetwork {
             pods: vec!["10.244.0.0/16".into()],
+            spare_pods: vec!["10.245.0.0/16".into()],
             services: vec!["10.96.0.0/16".into()],
             dns: vec!["10.96.0.10".parse().unwrap()],
             domain: "cluster.local".into(),
@@ -340,6 +364,8 @@ mod tests {
         );
         assert_eq!(read("kube-proxy.yaml")["conntrack"]["maxPerCore"], 0);
         assert_eq!(proxy(&layout, &file(), &network(), Version(5, 10))["mode"], "iptables");
+        let grown = proxy(&layout, &file(), &ClusterNetwork { pods: [network().pods, network().spare_pods].concat(), ..network() }, NFTABLES_MODE);
+        assert_eq!((grown["detectLocalMode"].as_str(), grown.get("clusterCIDR")), (Some("NodeCIDR"), None));
         let mut foreign = file();
         foreign.network.pod_cidr = Some("192.168.0.0/16".into());
         assert_eq!(proxy(&layout, &foreign, &network(), NFTABLES_MODE)["clusterCIDR"], "192.168.0.0/16");

@@ -9,6 +9,7 @@
 use std::time::Duration;
 
 use serde_json::Value;
+use tokio::sync::watch;
 use wheelhouse_net::{Cidr, Family};
 use wheelhouse_runtime::Stop;
 
@@ -65,17 +66,19 @@ fn chains() -> Result<Vec<Value>, ProgramError> {
 }
 
 /// Keeps the rules for the cluster's pod CIDRs in place until it is stopped.
-pub(super) async fn keep_open(pod_cidrs: Vec<Cidr>, mut stop: Stop) {
+pub(super) async fn keep_open(mut pod_cidrs: watch::Receiver<Vec<Cidr>>, mut stop: Stop) {
     let mut is_failing = false;
     loop {
-        let cidrs = pod_cidrs.clone();
+        let cidrs = pod_cidrs.borrow_and_update().clone();
         let result = tokio::task::spawn_blocking(move || open(&cidrs)).await.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()));
         if let (Err(error), false) = (&result, is_failing) {
             tracing::warn!(error = error as &dyn std::error::Error, "failed to accept pod traffic in iptables' FORWARD chain; retrying");
         }
         is_failing = result.is_err();
-        if stop.or(tokio::time::sleep(RESYNC)).await.is_none() {
-            return;
+        tokio::select! {
+            () = stop.stopped() => return,
+            Ok(()) = pod_cidrs.changed() => {}
+            () = tokio::time::sleep(RESYNC) => {}
         }
     }
 }

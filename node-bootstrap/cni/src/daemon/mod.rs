@@ -5,6 +5,8 @@
 //! Pods, Namespaces, NetworkPolicies -> one table of rules for each family
 //! ```
 //!
+//! The pods of other nodes are followed only while a policy needs them. Until they are listed, a new policy allows none of them.
+//!
 //! The runtime's configuration is written last: with it containerd calls the network ready, and the kubelet starts pods.
 
 mod conflist;
@@ -13,6 +15,7 @@ pub mod firewall;
 mod kernel;
 mod mtu;
 mod owners;
+mod peers;
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -21,7 +24,7 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::{Namespace, Node, Pod};
 use k8s_openapi::api::networking::v1::NetworkPolicy;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use wheelhouse_client::informer::{Change, Resource, forward};
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_net::nft::{LoadedTable, NftError};
@@ -32,6 +35,7 @@ pub use fabric::{Fabric, NodeNetwork, Routing, plan as plan_fabric};
 pub(crate) use kernel::masquerade;
 pub use kernel::{FILE as CONFIG_FILE, remove};
 use owners::Owners;
+use peers::{Peer, Peers};
 
 use crate::gate::{self, Request};
 use crate::plugin::address_owners;
@@ -90,7 +94,10 @@ pub enum NetworkError {
 #[expect(clippy::large_enum_variant, reason = "one is alive per wake-up, and the few that wait are bounded by CHANGES")]
 enum Event {
     Node(Change<Node>),
+    /// A pod of this node.
     Pod(Change<Pod>),
+    Peer(Change<Peer>),
+    PodRanges(Vec<Cidr>),
     Namespace(Change<Namespace>),
     Policy(Change<NetworkPolicy>),
     Starting(Request),
@@ -102,20 +109,38 @@ pub async fn run(client: Client, config: Config, stop: Stop) {
 }
 
 /// Like [`run`], but leaves out the rules that the kernel does not support.
-pub async fn run_on(support: KernelSupport, client: Client, config: Config, mut stop: Stop) {
+pub async fn run_on(support: KernelSupport, client: Client, config: Config, stop: Stop) {
+    let (_, pod_ranges) = watch::channel(config.cluster_cidrs.clone());
+    run_with_ranges(support, client, config, pod_ranges, stop).await;
+}
+
+/// Like [`run_on`], in a cluster whose pod ranges grow: each value of `pod_ranges` replaces [`Config::cluster_cidrs`].
+pub async fn run_with_ranges(support: KernelSupport, client: Client, config: Config, mut pod_ranges: watch::Receiver<Vec<Cidr>>, mut stop: Stop) {
     let tasks = Tasks::new("network");
-    tasks.spawn("firewall", firewall::keep_open(config.cluster_cidrs.clone(), tasks.stop_signal()));
+    tasks.spawn("firewall", firewall::keep_open(pod_ranges.clone(), tasks.stop_signal()));
     let (sender, mut events) = mpsc::channel(CHANGES);
+    let (peers, following_peers) = Peers::new(client.clone(), sender.clone());
+    let (changes, mut stopped) = (sender.clone(), tasks.stop_signal());
+    tasks.spawn("peers and pod ranges", async move {
+        let following_ranges = async {
+            while pod_ranges.changed().await.is_ok() {
+                let ranges = pod_ranges.borrow_and_update().clone();
+                let _ = changes.send(Event::PodRanges(ranges)).await;
+            }
+        };
+        stopped.or(async { tokio::join!(following_peers, following_ranges) }).await;
+    });
     let serving = gate::serve(config.data_directory.clone(), sender.clone(), Event::Starting);
     let mut stopped = tasks.stop_signal();
     tasks.spawn("starting pods", async move {
         stopped.or(serving).await;
     });
-    spawn(&tasks, &client, NODES, sender.clone(), Event::Node);
-    spawn(&tasks, &client, PODS, sender.clone(), Event::Pod);
-    spawn(&tasks, &client, NAMESPACES, sender.clone(), Event::Namespace);
-    spawn(&tasks, &client, POLICIES, sender, Event::Policy);
-    stop.or(Network::new(config, support).drive(&mut events)).await;
+    let on_this_node = ListOptions { field_selector: format!("spec.nodeName={}", config.node_name), ..ListOptions::default() };
+    spawn(&tasks, &client, NODES, ListOptions::default(), sender.clone(), Event::Node);
+    spawn(&tasks, &client, PODS, on_this_node, sender.clone(), Event::Pod);
+    spawn(&tasks, &client, NAMESPACES, ListOptions::default(), sender.clone(), Event::Namespace);
+    spawn(&tasks, &client, POLICIES, ListOptions::default(), sender, Event::Policy);
+    stop.or(Network::new(config, support, peers).drive(&mut events)).await;
     tasks.stop(STOP_GRACE).await;
 }
 
@@ -124,12 +149,13 @@ fn spawn<T: serde::de::DeserializeOwned + Send + 'static>(
     tasks: &Tasks,
     client: &Client,
     resource: Resource,
+    narrow: ListOptions,
     events: mpsc::Sender<Event>,
     wrap: fn(Change<T>) -> Event,
 ) {
     let (client, mut stop) = (client.clone(), tasks.stop_signal());
     tasks.spawn(resource.plural, async move {
-        stop.or(forward(client, resource, ListOptions::default(), events, wrap)).await;
+        stop.or(forward(client, resource, narrow, events, wrap)).await;
     });
 }
 
@@ -140,7 +166,11 @@ struct Network {
     config: Config,
     support: KernelSupport,
     nodes: Option<Known<NodeNetwork>>,
+    /// The pods of this node.
     pods: Option<Known<PodFacts>>,
+    peers: Peers,
+    /// This process has not planned rules yet, so the kernel has those of the one before it.
+    has_inherited_rules: bool,
     namespaces: Option<BTreeMap<String, Option<BTreeMap<String, String>>>>,
     policies: Option<Known<NetworkPolicy>>,
     owners: Owners,
@@ -153,13 +183,15 @@ struct Network {
 }
 
 impl Network {
-    fn new(config: Config, support: KernelSupport) -> Self {
+    fn new(config: Config, support: KernelSupport, peers: Peers) -> Self {
         let unknown = || [LoadedTable::unknown(), LoadedTable::unknown()];
         Self {
             config,
             support,
             nodes: None,
             pods: None,
+            peers,
+            has_inherited_rules: true,
             namespaces: None,
             policies: None,
             owners: Owners::default(),
@@ -207,6 +239,7 @@ impl Network {
     }
 
     async fn sync(&mut self) {
+        self.peers.stop_if_unused();
         if self.fabric_is_stale {
             match self.join_nodes().await {
                 Ok(()) => self.fabric_is_stale = false,
@@ -235,9 +268,10 @@ impl Network {
 
     /// Whether the informers have delivered all that the rules of a starting pod depend on.
     fn can_plan(&self, request: &Request) -> bool {
-        let (Some(pods), Some(_), Some(_)) = (&self.pods, &self.namespaces, &self.policies) else { return false };
+        let Some(pods) = self.pods.as_ref().filter(|_| !self.has_inherited_rules) else { return false };
         let key = request.key();
-        !self.pod_cidrs().is_empty() && (!self.has_policies(&key.0) || pods.get(&key).is_some_and(|pod| pod.id() == request.pod))
+        let is_known = !self.peers.is_awaited() && pods.get(&key).is_some_and(|pod| pod.id() == request.pod);
+        !self.pod_cidrs().is_empty() && (is_known || !self.has_policies(&key.0))
     }
 
     fn pod_cidrs(&self) -> &[Cidr] {
@@ -269,11 +303,17 @@ impl Network {
 
     async fn enforce(&mut self) -> Result<(), NetworkError> {
         let (Some(pods), Some(namespaces), Some(policies)) = (&self.pods, &self.namespaces, &self.policies) else { return Ok(()) };
+        self.peers.set_needed(pods.values().any(|pod| policies.values().any(|policy| policy::needs_peers(policy, pod))));
+        // Rules without their peers would cut off traffic that the inherited ones rightly allow.
+        if self.has_inherited_rules && self.peers.is_awaited() {
+            return Ok(());
+        }
+        self.has_inherited_rules = false;
         self.owners = Owners(address_owners(&self.config.data_directory.join(crate::NETWORK)).map_err(NetworkError::Records)?);
         let pods: Vec<_> = pods.values().map(|pod| self.owners.correct(pod, &self.config.node_name)).collect();
         let world = World {
             policies: policies.values().collect(),
-            pods: pods.iter().map(|pod| &**pod).collect(),
+            pods: pods.iter().map(|pod| &**pod).chain(self.peers.pods()).collect(),
             namespaces,
             node: &self.config.node_name,
             dns: &self.config.dns,
@@ -291,10 +331,11 @@ impl Network {
     fn learn(&mut self, event: Event) {
         match event {
             Event::Node(change) => self.fabric_is_stale |= learn(&mut self.nodes, change, |node| (key(&node.metadata), Some(NodeNetwork::of(&node)))),
-            Event::Pod(change) => {
-                let node = &self.config.node_name;
-                let matters = |pod: &PodFacts| !pod.addresses.is_empty() || pod.node == *node;
-                self.rules_are_stale |= learn(&mut self.pods, change, |pod| (key(&pod.metadata), PodFacts::of(&pod).filter(matters)));
+            Event::Pod(change) => self.rules_are_stale |= learn(&mut self.pods, change, |pod| (key(&pod.metadata), PodFacts::of(&pod))),
+            Event::Peer(change) => self.rules_are_stale |= self.peers.learn(change, &self.config.node_name),
+            Event::PodRanges(ranges) => {
+                self.config.cluster_cidrs = ranges;
+                self.fabric_is_stale = true;
             }
             Event::Starting(request) => {
                 self.starting.push(request);

@@ -18,6 +18,7 @@ mod plan;
 
 pub use facts::{PodFacts, PortFacts};
 pub(crate) use fallback::for_kernel;
+pub(crate) use plan::needs_peers;
 pub use plan::{World, plan};
 
 /// The table's name, in both families.

@@ -65,7 +65,18 @@ struct Rule<'a> {
 
 /// The tables for IPv4 and IPv6.
 pub fn plan(world: &World<'_>) -> [Ruleset; 2] {
-    Family::BOTH.map(|family| Planner { world, family, ruleset: frame(family, world.dns) }.plan())
+    Family::BOTH.map(|family| Planner { world, family, ruleset: frame(family, world.dns), peers: BTreeMap::new() }.plan())
+}
+
+/// Whether the rules that `policy` gives `pod` depend on other pods. They only ever allow, so a pod that is missing from the world is denied.
+pub fn needs_peers(policy: &NetworkPolicy, pod: &PodFacts) -> bool {
+    let Some((namespace, spec)) = selected_by(policy, pod) else { return false };
+    [Direction::Ingress, Direction::Egress].into_iter().filter(|direction| applies(spec, *direction)).any(|direction| {
+        rules_of(namespace, spec, direction).iter().any(|rule| match rule.peers {
+            [] => direction == Direction::Egress && rule.ports.iter().any(|port| matches!(port.port, Some(IntOrString::String(_)))),
+            peers => peers.iter().any(|peer| peer.ip_block.is_none()),
+        })
+    })
 }
 
 fn frame(family: Family, dns: &[IpAddr]) -> Ruleset {
@@ -93,6 +104,8 @@ struct Planner<'a> {
     world: &'a World<'a>,
     family: Family,
     ruleset: Ruleset,
+    /// The pods of each peer set, by its name. Many local pods share a set, and finding its pods visits the whole cluster.
+    peers: BTreeMap<String, Vec<&'a PodFacts>>,
 }
 
 impl<'a> Planner<'a> {
@@ -183,9 +196,8 @@ impl<'a> Planner<'a> {
             }
             return Some((text, Some(Vec::new())));
         }
-        let pods: Vec<&'a PodFacts> = self.world.pods.iter().copied().filter(|pod| self.is_peer(pod, peer, namespace)).collect();
-        let set = self.peer_set(&pods, peer, namespace);
-        Some((format!("{ip} {side} @{set} "), Some(pods)))
+        let set = self.peer_set(peer, namespace);
+        Some((format!("{ip} {side} @{set} "), self.peers.get(&set).cloned()))
     }
 
     fn is_peer(&self, pod: &PodFacts, peer: &NetworkPolicyPeer, namespace: &str) -> bool {
@@ -197,13 +209,18 @@ impl<'a> Planner<'a> {
     }
 
     /// A set named after the selectors, so that it keeps its name while its elements change.
-    fn peer_set(&mut self, pods: &[&'a PodFacts], peer: &NetworkPolicyPeer, namespace: &str) -> String {
+    fn peer_set(&mut self, peer: &NetworkPolicyPeer, namespace: &str) -> String {
         let scope = if peer.namespace_selector.is_some() { "" } else { namespace };
         let selectors = (scope, selector_text(&peer.namespace_selector), selector_text(&peer.pod_selector));
         let name = format!("peers-{:016x}", fnv1a(&format!("{selectors:?}")));
+        if self.peers.contains_key(&name) {
+            return name;
+        }
+        let pods: Vec<&'a PodFacts> = self.world.pods.iter().copied().filter(|pod| self.is_peer(pod, peer, namespace)).collect();
         let mut set = Set::plain(format!("type {};", self.family.address_type()));
         set.elements = pods.iter().flat_map(|pod| self.addresses_of(pod)).map(|address| (address.to_string(), String::new())).collect();
         self.ruleset.sets.insert(name.clone(), set);
+        self.peers.insert(name.clone(), pods);
         name
     }
 
