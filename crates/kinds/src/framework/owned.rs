@@ -14,7 +14,7 @@ pub use wheelhouse_meta::object::safe_encode;
 use wheelhouse_meta::selector::LabelSelector;
 
 use crate::plan::{Operation, PatchStrategy};
-use crate::view::{Key, ResourceName, View};
+use crate::view::{Key, Record, ResourceName, View};
 
 /// The reference to the controller of an object.
 pub fn controller_of(meta: &ObjectMeta) -> Option<&OwnerReference> {
@@ -68,17 +68,36 @@ pub fn claim_with_finalizer<T>(
 where
     T: k8s_openapi::Resource + Metadata<Ty = ObjectMeta> + DeserializeOwned + Send + Sync + 'static,
 {
-    let resource = ResourceName::of::<T>();
+    let Claim { owned, operations } = claim_records(view, ResourceName::of::<T>(), owner, (api_version, kind), selector, finalizer);
+    Claim { owned: owned.iter().filter_map(|record| record.typed()).collect(), operations }
+}
+
+/// [`claim_with_finalizer`], without decoding what is owned.
+pub(crate) fn claim_records(
+    view: &View,
+    resource: ResourceName,
+    owner: &ObjectMeta,
+    (api_version, kind): (&str, &str),
+    selector: &LabelSelector,
+    finalizer: Option<&str>,
+) -> Claim<Record> {
     let namespace = owner.namespace.as_deref().unwrap_or_default();
     let uid = owner.uid.as_deref().unwrap_or_default();
     let settled = owner.deletion_timestamp.is_none();
     let mut claim = Claim { owned: Vec::new(), operations: Vec::new() };
-    for record in view.records(&resource, Some(namespace)) {
+    let mut records = view.orphans(&resource, namespace, selector);
+    let is_candidate = |record: &Record| record.resource == resource && *record.key.namespace == *namespace && controller_of(&record.meta).is_some();
+    let has_orphans = !records.is_empty();
+    records.extend(view.dependents(uid).filter(|record| is_candidate(record)));
+    if has_orphans {
+        records.sort_by(|a, b| a.key.cmp(&b.key));
+    }
+    for record in records {
         let selected = matches(selector, record.meta.labels.as_ref());
         match controller_of(&record.meta) {
             Some(reference) if reference.uid == uid => {
                 if selected {
-                    claim.owned.extend(record.typed::<T>());
+                    claim.owned.push(record.clone());
                 } else if settled {
                     let mut release = owners_patch(&resource, &record.key, &record.meta, |owners| owners.retain(|o| o["uid"] != uid));
                     if let Some(finalizer) = finalizer {

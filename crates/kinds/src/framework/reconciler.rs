@@ -106,6 +106,11 @@ pub trait Reconciler: Send + Sync + 'static {
         self.name()
     }
 
+    /// Whether a busy cluster may delay a key after a write, so that one write covers many changes of pods.
+    fn coalesces(&self) -> bool {
+        false
+    }
+
     fn triggers(&self) -> Vec<Trigger>;
 
     /// Pure and synchronous: no I/O, clock or randomness. A missing object is a key like any other: there may be something to clean up.
@@ -122,6 +127,9 @@ pub trait AnyReconciler: Send + Sync + 'static {
     fn is_part_of_the_server(&self) -> bool;
     fn field_manager(&self) -> Option<&'static str>;
     fn component(&self) -> &'static str;
+    fn coalesces(&self) -> bool {
+        false
+    }
     fn triggers(&self) -> Vec<Trigger>;
     fn new_memory(&self) -> Box<dyn Any + Send>;
     fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, memory: &mut (dyn Any + Send)) -> Plan;
@@ -150,6 +158,10 @@ impl<R: Reconciler> AnyReconciler for R {
 
     fn component(&self) -> &'static str {
         Reconciler::component(self)
+    }
+
+    fn coalesces(&self) -> bool {
+        Reconciler::coalesces(self)
     }
 
     fn triggers(&self) -> Vec<Trigger> {

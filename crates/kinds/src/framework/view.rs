@@ -1,24 +1,36 @@
 //! The cluster as a controller sees it: every object at one revision, with the indexes that reconcilers look things up by.
 //!
 //! A view is fed by the store's events in revision order and is a value: cloning it costs a few reference counts, so a reconciler
-//! or a scheduling cycle holds one while newer ones are built. Only metadata is parsed when an object arrives; the typed struct is decoded on
-//! first use and shared by everybody who holds the record.
+//! or a scheduling cycle holds one while newer ones are built. Only metadata and indexed fields are parsed when an object arrives. The typed
+//! struct is decoded on first use, and shared by everybody who holds the record until a [`Sweeper`] finds it unused.
+
+mod index;
+mod managed_fields;
+mod sweep;
 
 use std::any::Any;
 use std::borrow::Cow;
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
-use std::sync::{Arc, OnceLock};
+use std::ops::Range;
+use std::sync::{Arc, LazyLock, Mutex, OnceLock, PoisonError};
 
 use bytes::Bytes;
 use imbl::{OrdMap, OrdSet};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector as ApiSelector, ObjectMeta, OwnerReference};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use wheelhouse_base::Revision;
+use wheelhouse_meta::selector::LabelSelector;
 
-use crate::typed;
+use super::pod_facts::PodFacts;
+use super::selector_tree::hash;
+use crate::{owned, typed};
+use index::Postings;
+pub use index::Term;
+pub(crate) use index::{BIND_COMPLETED, SERVICE_NAME, TOPOLOGY_MODES};
+pub use sweep::Sweeper;
 
 /// A resource's name: `deployments` of the group `apps`. The core group is empty.
 #[derive(Clone, Debug, Eq)]
@@ -119,8 +131,32 @@ pub struct Record {
     pub revision: Revision,
     /// The object as JSON without its type header and resourceVersion: what follows `"metadata":{`.
     body: Bytes,
-    typed: OnceLock<Result<Arc<dyn Any + Send + Sync>, String>>,
+    /// The bytes of `body` that readers do not see.
+    hidden: Range<usize>,
+    typed: Mutex<Decoded>,
     partial: OnceLock<Option<Arc<dyn Any + Send + Sync>>>,
+}
+
+#[derive(Default)]
+enum Decoded {
+    #[default]
+    NotYet,
+    Failed,
+    Object {
+        object: Arc<dyn Any + Send + Sync>,
+        /// Since the last sweep.
+        was_used: bool,
+    },
+}
+
+#[derive(Deserialize)]
+struct WithSelector<T> {
+    spec: Option<SelectorField<T>>,
+}
+
+#[derive(Deserialize)]
+struct SelectorField<T> {
+    selector: Option<T>,
 }
 
 /// What makes a [`Record`] impossible.
@@ -134,6 +170,12 @@ pub struct RecordError {
     source: serde_json::Error,
 }
 
+impl fmt::Debug for Record {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {} at revision {}", self.resource, self.key, self.revision)
+    }
+}
+
 impl Record {
     /// Reads a stored body: JSON that begins right after `"metadata":{`.
     pub fn parse(
@@ -144,38 +186,115 @@ impl Record {
         revision: Revision,
         body: Bytes,
     ) -> Result<Self, RecordError> {
+        Self::parse_around(ObjectRef { resource, key }, api_version.into(), kind.into(), revision, body, 0..0)
+    }
+
+    /// As [`Record::parse`], but hides `metadata.managedFields`. The record shares `body` with the store.
+    pub fn without_managed_fields(
+        reference: ObjectRef,
+        api_version: impl Into<Cow<'static, str>>,
+        kind: impl Into<Cow<'static, str>>,
+        revision: Revision,
+        body: Bytes,
+    ) -> Result<Self, RecordError> {
+        let hidden = managed_fields::find(&body).unwrap_or_default();
+        Self::parse_around(reference, api_version.into(), kind.into(), revision, body, hidden)
+    }
+
+    fn parse_around(
+        ObjectRef { resource, key }: ObjectRef,
+        api_version: Cow<'static, str>,
+        kind: Cow<'static, str>,
+        revision: Revision,
+        body: Bytes,
+        hidden: Range<usize>,
+    ) -> Result<Self, RecordError> {
+        let text = [b"{", &body[..hidden.start], &body[hidden.end..]].concat();
         // Stops at the end of the metadata.
-        match ObjectMeta::deserialize(&mut serde_json::Deserializer::from_slice(&[b"{", &body[..]].concat())) {
-            Ok(mut metadata) => {
-                metadata.resource_version = Some(revision.to_string());
-                let (api_version, kind) = (api_version.into(), kind.into());
-                Ok(Self { resource, key, api_version, kind, meta: metadata, revision, body, typed: OnceLock::new(), partial: OnceLock::new() })
+        match ObjectMeta::deserialize(&mut serde_json::Deserializer::from_slice(&text)) {
+            Ok(mut meta) => {
+                meta.resource_version = Some(revision.to_string());
+                meta.owner_references.iter_mut().for_each(Vec::shrink_to_fit);
+                Ok(Self { resource, key, api_version, kind, meta, revision, body, hidden, typed: Mutex::default(), partial: OnceLock::new() })
             }
             Err(source) => Err(RecordError { resource, key, revision, source }),
         }
     }
 
-    /// The typed struct, decoded once. `None` when the object does not decode as `T`; whoever stored it was not this API server.
+    /// The typed struct, decoded on first use. `None` when the object does not decode as `T`; whoever stored it was not this API server.
     pub fn typed<T: DeserializeOwned + k8s_openapi::Metadata<Ty = ObjectMeta> + Send + Sync + 'static>(&self) -> Option<Arc<T>> {
-        let typed = self.typed.get_or_init(|| {
-            // k8s-openapi checks the type header of its top-level structs.
-            let text = with_header(&self.api_version, &self.kind, &self.body);
-            let mut object: T = typed::from_slice(&text).map_err(|e| e.to_string())?;
-            object.metadata_mut().resource_version = Some(self.revision.to_string());
-            Ok(Arc::new(object))
-        });
-        typed.as_ref().ok().cloned()?.downcast::<T>().ok()
+        let mut decoded = self.typed.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Decoded::NotYet = *decoded {
+            *decoded = typed::from_slice::<T>(&self.text()).map_or(Decoded::Failed, |mut object| {
+                object.metadata_mut().resource_version = Some(self.revision.to_string());
+                Decoded::Object { object: Arc::new(object), was_used: true }
+            });
+        }
+        let Decoded::Object { object, was_used } = &mut *decoded else { return None };
+        *was_used = true;
+        object.clone().downcast().ok()
+    }
+
+    fn release_if_unused(&self) {
+        if let Ok(mut decoded) = self.typed.try_lock()
+            && let Decoded::Object { was_used, .. } = &mut *decoded
+            && !std::mem::take(was_used)
+        {
+            *decoded = Decoded::NotYet;
+        }
+    }
+
+    /// Decodes the fields that `T` has, and does not keep them.
+    pub fn fields<T: DeserializeOwned>(&self) -> Option<T> {
+        serde_json::from_slice(&self.text()).ok()
     }
 
     /// Some fields of a large object, decoded once. All callers must use the same `T` for a resource.
     pub(crate) fn partial<T: DeserializeOwned + Send + Sync + 'static>(&self) -> Option<Arc<T>> {
-        let partial = self.partial.get_or_init(|| Some(Arc::new(serde_json::from_slice::<T>(&joined(&self.body)).ok()?)));
-        partial.clone()?.downcast().ok()
+        self.partial.get_or_init(|| Some(Arc::new(self.fields::<T>()?))).clone()?.downcast().ok()
+    }
+
+    fn derived<T: Send + Sync + 'static>(&self, derive: impl FnOnce() -> Option<T>) -> Option<&T> {
+        self.partial.get_or_init(|| Some(Arc::new(derive()?))).as_deref()?.downcast_ref()
+    }
+
+    /// The facts of a pod. They are empty for another kind, and for a pod that does not decode.
+    pub fn pod(&self) -> &PodFacts {
+        static NONE: LazyLock<PodFacts> = LazyLock::new(PodFacts::default);
+        let facts = (self.resource == PODS).then(|| self.derived(|| Some(PodFacts::new(&self.key.name, self.fields()?))));
+        facts.flatten().unwrap_or_else(|| &NONE)
+    }
+
+    /// Whether a pod has not ended and is not being deleted.
+    pub fn is_active_pod(&self) -> bool {
+        !self.pod().has_ended && !self.deleting()
+    }
+
+    /// The `spec.selector` of a Service, a disruption budget or a direct owner of pods. For another kind it matches nothing.
+    pub fn selector(&self) -> &LabelSelector {
+        static NOTHING: LazyLock<LabelSelector> = LazyLock::new(LabelSelector::nothing);
+        let selector = match (&*self.resource.plural, &*self.resource.group) {
+            ("services" | "replicationcontrollers", "") => self.derived(|| {
+                let labels = self.fields::<WithSelector<serde_json::Map<String, serde_json::Value>>>()?.spec?.selector?;
+                (!labels.is_empty()).then(|| LabelSelector::from_map(&labels))
+            }),
+            ("replicasets" | "daemonsets" | "statefulsets", "apps") | ("jobs", "batch") | ("poddisruptionbudgets", "policy") => {
+                self.derived(|| Some(owned::selector(self.fields::<WithSelector<ApiSelector>>()?.spec?.selector.as_ref())))
+            }
+            _ => None,
+        };
+        selector.unwrap_or_else(|| &NOTHING)
+    }
+
+    /// The object's JSON with its type header, which k8s-openapi checks.
+    fn text(&self) -> Vec<u8> {
+        let (before, after) = (&self.body[..self.hidden.start], &self.body[self.hidden.end..]);
+        [br#"{"kind":""#, self.kind.as_bytes(), br#"","apiVersion":""#, self.api_version.as_bytes(), br#"","metadata":{"#, before, after].concat()
     }
 
     /// The whole object as JSON, with type header and resourceVersion.
     pub fn value(&self) -> serde_json::Value {
-        let mut value: serde_json::Value = serde_json::from_slice(&with_header(&self.api_version, &self.kind, &self.body)).unwrap_or_default();
+        let mut value: serde_json::Value = self.fields().unwrap_or_default();
         if let Some(meta) = value.get_mut("metadata").and_then(|m| m.as_object_mut()) {
             meta.insert("resourceVersion".into(), self.revision.to_string().into());
         }
@@ -207,22 +326,22 @@ impl Record {
     }
 }
 
-fn joined(body: &[u8]) -> Vec<u8> {
-    [b"{\"metadata\":{".as_slice(), body].concat()
-}
-
-fn with_header(api_version: &str, kind: &str, body: &[u8]) -> Vec<u8> {
-    [br#"{"kind":""#, kind.as_bytes(), br#"","apiVersion":""#, api_version.as_bytes(), br#"","metadata":{"#, body].concat()
-}
-
 /// Every object of a cluster at one revision.
 #[derive(Clone, Default)]
 pub struct View {
     revision: Revision,
-    tables: OrdMap<ResourceName, OrdMap<Key, Arc<Record>>>,
-    by_uid: OrdMap<Arc<str>, ObjectRef>,
-    by_owner: OrdMap<Arc<str>, OrdSet<ObjectRef>>,
+    tables: OrdMap<ResourceName, Table>,
+    /// By the hash of the uid.
+    by_uid: OrdMap<u64, Arc<ObjectRef>>,
+    by_owner: Postings<Arc<ObjectRef>>,
     pods_on_node: OrdMap<Arc<str>, OrdSet<Key>>,
+}
+
+/// The objects of one resource.
+#[derive(Clone, Default)]
+struct Table {
+    records: OrdMap<Key, Arc<Record>>,
+    index: Postings<Key>,
 }
 
 /// A change of one object; `new == None` is a deletion.
@@ -235,13 +354,8 @@ pub struct ObjectChange {
 
 const PODS: ResourceName = ResourceName::new("", "pods");
 
-/// The one field that is indexed beside metadata: schedulers and node controllers ask for a node's pods all the time.
-fn node_of(record: &Record) -> Option<Arc<str>> {
-    if record.resource != PODS {
-        return None;
-    }
-    let pod = record.typed::<k8s_openapi::api::core::v1::Pod>()?;
-    pod.spec.as_ref()?.node_name.as_deref().filter(|n| !n.is_empty()).map(Arc::from)
+fn node_of(record: &Record) -> Option<&str> {
+    Some(record.pod().node.as_str()).filter(|node| !node.is_empty())
 }
 
 impl View {
@@ -258,49 +372,46 @@ impl View {
     pub fn apply(&mut self, reference: ObjectRef, new: Option<Arc<Record>>) -> ObjectChange {
         let table = self.tables.entry(reference.resource.clone()).or_default();
         let old = match &new {
-            Some(record) => table.insert(reference.key.clone(), record.clone()),
-            None => table.remove(&reference.key),
+            Some(record) => table.records.insert(reference.key.clone(), record.clone()),
+            None => table.records.remove(&reference.key),
         };
+        let terms = |record: &Option<Arc<Record>>| record.as_deref().map(index::terms).unwrap_or_default();
+        table.index.update(&reference.key, terms(&old), terms(&new));
         // Writing to an index copies the nodes that it shares with older views, so an update leaves alone the entries that stay.
         let same_identity = old.as_ref().zip(new.as_ref()).is_some_and(|(old, new)| old.uid() == new.uid() && old.owners() == new.owners());
         if !same_identity {
-            if let Some(old) = &old {
-                self.unindex(&reference, old);
-            }
-            if let Some(new) = &new {
-                self.index(&reference, new);
-            }
+            self.reindex(Arc::new(reference.clone()), old.as_deref(), new.as_deref());
         }
         let (old_node, new_node) = (old.as_deref().and_then(node_of), new.as_deref().and_then(node_of));
         if old_node != new_node {
             if let Some(node) = old_node {
-                take(&mut self.pods_on_node, &node, &reference.key);
+                take(&mut self.pods_on_node, node, &reference.key);
             }
             if let Some(node) = new_node {
-                self.pods_on_node.entry(node).or_default().insert(reference.key.clone());
+                self.pods_on_node.entry(Arc::from(node)).or_default().insert(reference.key.clone());
             }
         }
         ObjectChange { reference, old, new }
     }
 
-    fn index(&mut self, reference: &ObjectRef, record: &Record) {
-        self.by_uid.insert(Arc::from(record.uid()), reference.clone());
-        for owner in record.owners() {
-            self.by_owner.entry(Arc::from(owner.uid.as_str())).or_default().insert(reference.clone());
+    fn reindex(&mut self, reference: Arc<ObjectRef>, old: Option<&Record>, new: Option<&Record>) {
+        if let Some(uid) = old.map(|old| hash(old.uid())).filter(|uid| self.by_uid.get(uid) == Some(&reference)) {
+            self.by_uid.remove(&uid);
+        }
+        let owners = |record: Option<&Record>| record.into_iter().flat_map(Record::owners).map(|owner| hash(owner.uid.as_str())).collect();
+        self.by_owner.update(&reference, owners(old), owners(new));
+        if let Some(new) = new {
+            self.by_uid.insert(hash(new.uid()), reference);
         }
     }
 
-    fn unindex(&mut self, reference: &ObjectRef, record: &Record) {
-        if self.by_uid.get(record.uid()) == Some(reference) {
-            self.by_uid.remove(record.uid());
-        }
-        for owner in record.owners() {
-            take(&mut self.by_owner, &owner.uid, reference);
-        }
+    /// How many objects a resource has.
+    pub fn count(&self, resource: &ResourceName) -> usize {
+        self.tables.get(resource).map_or(0, |table| table.records.len())
     }
 
     pub fn record(&self, resource: &ResourceName, key: &Key) -> Option<&Arc<Record>> {
-        self.tables.get(resource)?.get(key)
+        self.tables.get(resource)?.records.get(key)
     }
 
     pub fn find(&self, reference: &ObjectRef) -> Option<&Arc<Record>> {
@@ -309,12 +420,12 @@ impl View {
 
     /// The object that has this uid.
     pub fn by_uid(&self, uid: &str) -> Option<&Arc<Record>> {
-        self.find(self.by_uid.get(uid)?)
+        self.find(self.by_uid.get(&hash(uid))?).filter(|record| record.uid() == uid)
     }
 
     /// All objects of a resource, ordered by namespace and name; of one namespace if given.
     pub fn records<'a>(&'a self, resource: &ResourceName, namespace: Option<&str>) -> Box<dyn Iterator<Item = &'a Arc<Record>> + 'a> {
-        let Some(table) = self.tables.get(resource) else { return Box::new(std::iter::empty()) };
+        let Some(Table { records: table, .. }) = self.tables.get(resource) else { return Box::new(std::iter::empty()) };
         match namespace {
             None => Box::new(table.values()),
             Some(namespace) => {
@@ -354,7 +465,8 @@ impl View {
 
     /// Everything that names `uid` among its owners, of any resource.
     pub fn dependents(&self, uid: &str) -> impl Iterator<Item = &Arc<Record>> {
-        self.by_owner.get(uid).into_iter().flatten().filter_map(|reference| self.find(reference))
+        let found = self.by_owner.get(hash(uid)).filter_map(|reference| self.find(reference));
+        found.filter(move |record| record.owners().iter().any(|owner| owner.uid == uid))
     }
 
     /// The `T`s that name `uid` among their owners.
@@ -368,7 +480,17 @@ impl View {
 
     /// Pods whose `spec.nodeName` is this node, in any phase.
     pub fn pods_on_node(&self, node: &str) -> impl Iterator<Item = Arc<k8s_openapi::api::core::v1::Pod>> {
-        self.pods_on_node.get(node).into_iter().flatten().filter_map(|key| self.record(&PODS, key)?.typed())
+        self.pod_records_on_node(node).filter_map(|record| record.typed())
+    }
+
+    /// As [`View::pods_on_node`], without decoding them.
+    pub fn pod_records_on_node(&self, node: &str) -> impl Iterator<Item = &Arc<Record>> {
+        self.pods_on_node.get(node).into_iter().flatten().filter_map(|key| self.record(&PODS, key))
+    }
+
+    /// The names of the nodes that pods are bound to, whether or not the nodes exist.
+    pub fn nodes_with_pods(&self) -> impl Iterator<Item = &str> {
+        self.pods_on_node.keys().map(|node| &**node)
     }
 }
 

@@ -22,7 +22,7 @@ use wheelhouse_base::Timestamp;
 
 use crate::apps::controllerrevision::history::{History, REVISION_LABEL, REVISIONS, hash_of, pods_and_revisions, revision_of};
 use crate::core::pod::state;
-use crate::owned::{controller_of, matches, selector};
+use crate::owned::selector;
 use crate::plan::{EventNote, EventType, MAX_OPERATIONS, Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
 use crate::validation::text;
@@ -42,7 +42,10 @@ struct Sync<'a> {
     spec: &'a DaemonSetSpec,
     view: &'a View,
     now: Timestamp,
+    /// Ordered by name.
     nodes: Vec<(Arc<Node>, placement::Placement)>,
+    /// How many nodes should run a pod.
+    desired: usize,
     pods: BTreeMap<String, Vec<Arc<Pod>>>,
     /// The hash of the present template.
     hash: String,
@@ -67,6 +70,10 @@ impl Reconciler for DaemonSetController {
         "daemon-set-controller"
     }
 
+    fn coalesces(&self) -> bool {
+        true
+    }
+
     fn triggers(&self) -> Vec<Trigger> {
         let nodes = Trigger {
             resource: NODES,
@@ -74,18 +81,10 @@ impl Reconciler for DaemonSetController {
                 if matters(change.old.as_deref()) == matters(change.new.as_deref()) {
                     return Vec::new();
                 }
-                view.list::<DaemonSet>(None).map(|set| Key::new(text(&set.metadata.namespace), text(&set.metadata.name))).collect()
+                view.records(&SETS, None).map(|set| set.key.clone()).collect()
             },
         };
-        let orphans = Trigger {
-            resource: PODS,
-            keys: |view, change: &ObjectChange| {
-                let Some(pod) = change.new.as_ref().filter(|pod| controller_of(&pod.meta).is_none()) else { return Vec::new() };
-                let sets = view.list::<DaemonSet>(Some(&pod.key.namespace));
-                let selecting = sets.filter(|set| matches(&selector(set.spec.as_ref().map(|spec| &spec.selector)), pod.meta.labels.as_ref()));
-                selecting.map(|set| Key::new(pod.key.namespace.clone(), text(&set.metadata.name))).collect()
-            },
-        };
+        let orphans = Trigger { resource: PODS, keys: |view, change| view.adopters(&SETS, change.new.as_deref()) };
         vec![Trigger::itself(SETS), Trigger::controller_of::<DaemonSet>(PODS), Trigger::controller_of::<DaemonSet>(REVISIONS), nodes, orphans]
     }
 
@@ -157,7 +156,8 @@ fn matters(record: Option<&Record>) -> Option<(String, String)> {
 impl<'a> Sync<'a> {
     fn sort_out(set: &'a DaemonSet, spec: &'a DaemonSetSpec, view: &'a View, owned: Vec<Arc<Pod>>, hash: String, now: Timestamp) -> Self {
         let rule = placement::Rule::of(spec);
-        let nodes = view.list::<Node>(None).map(|node| (node.clone(), rule.placement(&node))).collect();
+        let nodes: Vec<_> = view.list::<Node>(None).map(|node| (node.clone(), rule.placement(&node))).collect();
+        let desired = nodes.iter().filter(|(_, placement)| *placement == placement::Placement::Run).count();
         let mut pods: BTreeMap<String, Vec<Arc<Pod>>> = BTreeMap::new();
         for pod in owned {
             if let Some(node) = placement::target(&pod) {
@@ -171,7 +171,13 @@ impl<'a> Sync<'a> {
                 (state::node(pod).is_empty(), created, pod.metadata.name.clone())
             });
         }
-        Self { set, spec, view, now, nodes, pods, hash }
+        Self { set, spec, view, now, nodes, desired, pods, hash }
+    }
+
+    /// `None` for a node that does not exist.
+    fn placement(&self, node: &str) -> Option<placement::Placement> {
+        let at = self.nodes.binary_search_by(|(known, _)| text(&known.metadata.name).cmp(node)).ok()?;
+        Some(self.nodes[at].1)
     }
 
     fn on(&self, node: &str) -> &[Arc<Pod>] {

@@ -45,8 +45,9 @@ impl Rule {
 
     pub fn placement(&self, node: &Node) -> Placement {
         let name = text(&node.metadata.name);
-        let labels = node.metadata.labels.clone().unwrap_or_default();
-        if (!self.node_name.is_empty() && self.node_name != name) || !self.required.matches(name, &labels) {
+        let none = std::collections::BTreeMap::new();
+        let labels = node.metadata.labels.as_ref().unwrap_or(&none);
+        if (!self.node_name.is_empty() && self.node_name != name) || !self.required.matches(name, labels) {
             return Placement::Go;
         }
         let borne = |taint: &Taint| self.tolerations.iter().any(|toleration| taints::tolerates(toleration, taint));

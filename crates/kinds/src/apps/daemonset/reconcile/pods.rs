@@ -42,7 +42,7 @@ pub fn manage(sync: &Sync<'_>, failures: &mut Failures, plan: &mut Plan) -> Chan
     }
     // A pod that no node has yet, for a node that is gone.
     for (node, pods) in &sync.pods {
-        if !sync.nodes.iter().any(|(known, _)| text(&known.metadata.name) == node) {
+        if sync.placement(node).is_none() {
             let waiting = pods.iter().filter(|pod| state::node(pod).is_empty() && pod.metadata.deletion_timestamp.is_none());
             changes.delete.extend(waiting.cloned());
         }
@@ -54,17 +54,22 @@ pub fn manage(sync: &Sync<'_>, failures: &mut Failures, plan: &mut Plan) -> Chan
 fn keep_one(sync: &Sync<'_>, node: &str, pods: &[Arc<Pod>], failures: &mut Failures, changes: &mut Changes, plan: &mut Plan) {
     let mut running: Vec<&Arc<Pod>> = Vec::new();
     for pod in pods.iter().filter(|pod| pod.metadata.deletion_timestamp.is_none()) {
-        let who = format!("daemon pod {}/{} on node {node}", text(&pod.metadata.namespace), text(&pod.metadata.name));
+        let who = || format!("daemon pod {}/{} on node {node}", text(&pod.metadata.namespace), text(&pod.metadata.name));
         match state::phase(pod) {
             "Failed" => match failures.may_remove(node, sync.now) {
                 Ok(()) => {
-                    plan.events.push(note(sync.set, EventType::Warning, "FailedDaemonPod", format!("Found failed {who}, will try to kill it")));
+                    plan.events.push(note(sync.set, EventType::Warning, "FailedDaemonPod", format!("Found failed {}, will try to kill it", who())));
                     changes.delete.push(pod.clone());
                 }
                 Err(at) => plan.requeue_no_later_than(at),
             },
             "Succeeded" => {
-                plan.events.push(note(sync.set, EventType::Normal, "SucceededDaemonPod", format!("Found succeeded {who}, will try to delete it")));
+                plan.events.push(note(
+                    sync.set,
+                    EventType::Normal,
+                    "SucceededDaemonPod",
+                    format!("Found succeeded {}, will try to delete it", who()),
+                ));
                 changes.delete.push(pod.clone());
             }
             _ => running.push(pod),

@@ -8,14 +8,13 @@ use super::placement::Placement;
 use super::{Changes, Sync};
 use crate::apps::workload::resolve;
 use crate::plan::Plan;
-use crate::validation::text;
 
 fn bounds(sync: &Sync<'_>) -> Option<(usize, usize)> {
     let strategy = sync.spec.update_strategy.as_ref()?;
     if strategy.type_.as_deref() != Some("RollingUpdate") {
         return None;
     }
-    let wanted = i32::try_from(sync.nodes.iter().filter(|(_, placement)| *placement == Placement::Run).count()).unwrap_or(i32::MAX);
+    let wanted = i32::try_from(sync.desired).unwrap_or(i32::MAX);
     let rolling = strategy.rolling_update.clone().unwrap_or_default();
     let number = |n: i32| usize::try_from(n).unwrap_or(0);
     let surge = number(resolve(rolling.max_surge.as_ref(), wanted, true));
@@ -72,7 +71,7 @@ fn surge_step(sync: &Sync<'_>, most: usize, plan: &mut Plan) -> Changes {
     let mut changes = Changes::default();
     let (mut surging, mut costly) = (0, Vec::new());
     for (node, pods) in &sync.pods {
-        let placement = sync.nodes.iter().find(|(known, _)| text(&known.metadata.name) == node).map(|(_, placement)| *placement);
+        let placement = sync.placement(node);
         match pair(sync, pods) {
             None => surging += 1,
             Some((_, None)) => {}

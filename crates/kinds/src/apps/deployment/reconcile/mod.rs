@@ -47,6 +47,10 @@ impl Reconciler for DeploymentController {
         "deployment-controller"
     }
 
+    fn coalesces(&self) -> bool {
+        true
+    }
+
     fn triggers(&self) -> Vec<Trigger> {
         let pods = Trigger {
             resource: PODS,

@@ -13,14 +13,15 @@ use serde_json::json;
 use wheelhouse_base::Timestamp;
 
 use crate::core::pod::state;
-use crate::owned::{Claim, claim, generated_name, matches, pod_from_template, selector};
+use crate::owned::{Claim, claim_records, generated_name, pod_from_template, selector};
 use crate::plan::{DeleteOptions, EventNote, EventType, MAX_OPERATIONS, Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
 use crate::time::api_time;
-use crate::view::{Key, ObjectChange, ResourceName, View};
+use crate::view::{Key, Record, ResourceName, View};
 
 const REPLICA_SETS: ResourceName = ResourceName::new("apps", "replicasets");
 const PODS: ResourceName = ResourceName::new("", "pods");
+const NAMESPACES: ResourceName = ResourceName::new("", "namespaces");
 /// Two places of a plan are kept for status and for adoptions to make progress.
 const MAX_CHANGES: usize = MAX_OPERATIONS - 2;
 
@@ -33,19 +34,12 @@ impl Reconciler for ReplicaSetController {
         "replicaset-controller"
     }
 
+    fn coalesces(&self) -> bool {
+        true
+    }
+
     fn triggers(&self) -> Vec<Trigger> {
-        let orphans = Trigger {
-            resource: PODS,
-            keys: |view, change: &ObjectChange| {
-                let Some(pod) = change.new.as_ref().filter(|pod| crate::owned::controller_of(&pod.meta).is_none()) else { return Vec::new() };
-                let sets = view.list::<ReplicaSet>(Some(&pod.key.namespace));
-                let selecting = sets.filter(|set| {
-                    let wanted = selector(set.spec.as_ref().map(|spec| &spec.selector));
-                    matches(&wanted, pod.meta.labels.as_ref())
-                });
-                selecting.map(|set| Key::new(pod.key.namespace.clone(), set.metadata.name.as_deref().unwrap_or_default())).collect()
-            },
-        };
+        let orphans = Trigger { resource: PODS, keys: |view, change| view.adopters(&REPLICA_SETS, change.new.as_deref()) };
         vec![Trigger::itself(REPLICA_SETS), Trigger::controller_of::<ReplicaSet>(PODS), orphans]
     }
 
@@ -67,24 +61,28 @@ pub fn sync<K: k8s_openapi::Resource>(
 ) -> Plan {
     let mut plan = Plan::default();
     let Some(spec) = &set.spec else { return plan };
-    let Claim { owned, operations } = claim::<Pod>(view, &set.metadata, K::API_VERSION, K::KIND, &selector(Some(&spec.selector)));
+    let Claim { owned, operations } = claim_records(view, PODS, &set.metadata, (K::API_VERSION, K::KIND), &selector(Some(&spec.selector)), None);
     plan.operations = operations;
     // Only active pods are adopted or released.
     plan.operations.retain(|operation| match operation {
-        Operation::Patch { key, .. } => view.get::<Pod>(&key.namespace, &key.name).is_some_and(|pod| state::is_active(&pod)),
+        Operation::Patch { key, .. } => view.record(&PODS, key).is_some_and(|pod| pod.is_active_pod()),
         _ => true,
     });
     plan.operations.truncate(MAX_CHANGES);
-    let active: Vec<Arc<Pod>> = owned.iter().filter(|pod| state::is_active(pod)).cloned().collect();
+    let active: Vec<&Arc<Record>> = owned.iter().filter(|pod| pod.is_active_pod()).collect();
     let wanted = usize::try_from(spec.replicas.unwrap_or(1)).unwrap_or(0);
+    // A namespace that is being deleted refuses every pod. Kubernetes does not report those refusals either.
+    let namespace = view.record(&NAMESPACES, &Key::cluster(set.metadata.namespace.as_deref().unwrap_or_default()));
+    let lacks_pods = active.len() < wanted && namespace.is_none_or(|namespace| !namespace.deleting());
     // A refusal counts only as long as there is something to create.
-    let refused = cx.failure.filter(|failure| failure.resource == PODS && active.len() < wanted);
+    let refused = cx.failure.filter(|failure| failure.resource == PODS && lacks_pods);
     if set.metadata.deletion_timestamp.is_none() && plan.operations.is_empty() {
-        if active.len() < wanted {
+        if lacks_pods {
             let most = if refused.is_some() { 1 } else { MAX_CHANGES };
             create::<K>(&mut plan, set, view, (wanted - active.len()).min(most));
         } else if active.len() > wanted {
-            delete::<K>(&mut plan, set, view, &active, active.len() - wanted, cx.now);
+            let pods: Vec<Arc<Pod>> = active.iter().filter_map(|pod| pod.typed()).collect();
+            delete::<K>(&mut plan, set, view, &pods, active.len() - wanted, cx.now);
         }
     }
     if let Some(failure) = refused {
@@ -141,28 +139,28 @@ fn related_pods(set: &ReplicaSet, view: &View) -> Vec<Arc<Pod>> {
 }
 
 /// The status, and when the next pod becomes available by waiting alone.
-fn status(set: &ReplicaSet, owned: &[Arc<Pod>], refused: Option<&str>, now: Timestamp) -> (ReplicaSetStatus, Option<Timestamp>) {
+fn status(set: &ReplicaSet, owned: &[Arc<Record>], refused: Option<&str>, now: Timestamp) -> (ReplicaSetStatus, Option<Timestamp>) {
     let spec = set.spec.as_ref();
     let min_ready = spec.and_then(|spec| spec.min_ready_seconds).unwrap_or(0);
     let template_labels = spec.and_then(|spec| spec.template.as_ref()?.metadata.as_ref()?.labels.clone()).unwrap_or_default();
     let (mut labelled, mut ready, mut available, mut terminating, mut replicas) = (0, 0, 0, 0, 0);
     let mut next = None::<Timestamp>;
     for pod in owned {
-        if pod.metadata.deletion_timestamp.is_some() && !matches!(state::phase(pod), "Succeeded" | "Failed") {
+        if pod.deleting() && !pod.pod().has_ended {
             terminating += 1;
         }
-        if !state::is_active(pod) {
+        if !pod.is_active_pod() {
             continue;
         }
         replicas += 1;
-        let labels = pod.metadata.labels.as_ref();
+        let labels = pod.meta.labels.as_ref();
         if template_labels.iter().all(|(key, value)| labels.and_then(|labels| labels.get(key)) == Some(value)) {
             labelled += 1;
         }
-        if state::is_ready(pod) {
+        if pod.pod().is_ready {
             ready += 1;
         }
-        match state::availability(pod, min_ready, now) {
+        match pod.pod().availability(min_ready, now) {
             Ok(()) => available += 1,
             Err(Some(at)) => next = Some(next.map_or(at, |earlier| earlier.min(at))),
             Err(None) => {}

@@ -34,6 +34,13 @@ fn count(plan: &Plan) -> (usize, usize, usize) {
 }
 
 #[test]
+fn no_pod_is_created_in_a_namespace_that_is_being_deleted() {
+    let namespace = r#"{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"a","uid":"n","deletionTimestamp":"2026-01-01T00:00:00Z"}}"#;
+    let plan = plan(&World::new().with(namespace).with(&set(3)));
+    assert_eq!((count(&plan), plan.events.len()), ((0, 0, 0), 0));
+}
+
+#[test]
 fn missing_pods_are_created_with_names_that_repeat() {
     let world = World::new().with(&set(3));
     let first = plan(&world);

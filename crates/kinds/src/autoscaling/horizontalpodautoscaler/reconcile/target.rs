@@ -8,7 +8,6 @@ use serde_json::{Value, json};
 use wheelhouse_meta::selector::LabelSelector;
 
 use super::selector::SelectorError;
-use crate::owned::matches;
 use crate::plan::{Effect, EffectKind};
 use crate::reconciler::group_of;
 use crate::validation::text;
@@ -65,6 +64,6 @@ impl Target {
 
     pub fn pods(&self, view: &View) -> Vec<Arc<Pod>> {
         let Ok(selector) = &self.selector else { return Vec::new() };
-        view.list::<Pod>(Some(&self.namespace)).filter(|pod| matches(selector, pod.metadata.labels.as_ref())).collect()
+        view.selected(&ResourceName::of::<Pod>(), &self.namespace, selector).into_iter().filter_map(|pod| pod.typed()).collect()
     }
 }

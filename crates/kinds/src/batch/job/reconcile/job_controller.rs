@@ -22,12 +22,12 @@ use super::indexes::Indexes;
 use super::policies::{self, Verdict};
 use super::{JOBS, PODS, condition, finished, pods, tracking};
 use crate::core::pod::state;
-use crate::owned::{Claim, claim_with_finalizer, controller_of, matches, selector, without_finalizer};
+use crate::owned::{Claim, claim_with_finalizer, controller_of, selector, without_finalizer};
 use crate::plan::{EventNote, EventType, MAX_OPERATIONS, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger, group_of};
 use crate::time::{api_time, timestamp};
 use crate::validation::{items, text};
-use crate::view::{Key, ObjectChange, View};
+use crate::view::{Key, ObjectChange, Term, View};
 
 /// Holds a pod until its end is in the job's counts.
 pub const TRACKING: &str = "batch.kubernetes.io/job-tracking";
@@ -81,14 +81,16 @@ impl Reconciler for JobController {
         "job-controller"
     }
 
+    fn coalesces(&self) -> bool {
+        true
+    }
+
     fn triggers(&self) -> Vec<Trigger> {
         let orphans = Trigger {
             resource: PODS,
             keys: |view, change: &ObjectChange| {
                 let Some(pod) = change.new.as_ref().filter(|pod| controller_of(&pod.meta).is_none()) else { return Vec::new() };
-                let jobs = view.list::<Job>(Some(&pod.key.namespace));
-                let selecting = jobs.filter(|job| matches(&selector(job.spec.as_ref().and_then(|s| s.selector.as_ref())), pod.meta.labels.as_ref()));
-                let mut keys: Vec<Key> = selecting.map(|job| Key::new(pod.key.namespace.clone(), text(&job.metadata.name))).collect();
+                let mut keys = view.adopters(&JOBS, Some(pod));
                 // Nobody may own it any more; whatever key of its namespace is looked at lets it go.
                 if pod.finalizers().iter().any(|finalizer| finalizer == TRACKING) {
                     keys.push(Key::new(pod.key.namespace.clone(), pod.label(JOB_NAME).unwrap_or_default()));
@@ -105,7 +107,7 @@ impl Reconciler for JobController {
         let live = job.as_ref().filter(|job| !is_foreign(job) && finished(job).is_none());
         let Some(job) = live else {
             memory.remove(key);
-            release_orphans(view, &key.namespace, false, &mut plan);
+            release_orphans(view, key, &mut plan);
             return plan;
         };
         let Some(spec) = &job.spec else { return plan };
@@ -119,7 +121,7 @@ impl Reconciler for JobController {
         }
         Sync::sort_out(job, spec, owned, cx.now).run(view, cx, memory.entry(key.clone()).or_default(), &mut plan);
         // Last, since nothing that becomes of them brings this key back.
-        release_orphans(view, &key.namespace, true, &mut plan);
+        release_orphans(view, key, &mut plan);
         plan
     }
 }
@@ -129,9 +131,11 @@ fn is_foreign(job: &Job) -> bool {
     job.spec.as_ref().and_then(|spec| spec.managed_by.as_deref()).is_some_and(|manager| manager != MANAGER)
 }
 
-/// Takes the finalizer off pods that no job will count any more: they have no controller, or, unless `uncontrolled`, their job is finished or gone.
-fn release_orphans(view: &View, namespace: &str, uncontrolled: bool, plan: &mut Plan) {
-    for record in view.records(&PODS, Some(namespace)) {
+/// Takes the finalizer off pods that no job will count any more: they have no controller, or their job of this name is finished or gone.
+fn release_orphans(view: &View, job: &Key, plan: &mut Plan) {
+    let tracked = |controller| view.indexed(&PODS, Term::Finalizer { namespace: &job.namespace, finalizer: TRACKING, controller });
+    let controllers = std::iter::once("").chain(Some(&*job.name).filter(|name| !name.is_empty()));
+    for record in controllers.flat_map(tracked) {
         if plan.operations.len() >= MAX_OPERATIONS {
             return;
         }
@@ -139,7 +143,7 @@ fn release_orphans(view: &View, namespace: &str, uncontrolled: bool, plan: &mut 
             continue;
         }
         if let Some(owner) = controller_of(&record.meta) {
-            if uncontrolled || owner.kind != "Job" || group_of(&owner.api_version) != "batch" {
+            if owner.kind != "Job" || group_of(&owner.api_version) != "batch" {
                 continue;
             }
             let job = view.by_uid(&owner.uid).and_then(|record| record.typed::<Job>());

@@ -4,6 +4,7 @@
 //! told in the five conditions that upstream keeps.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Namespace, NamespaceCondition};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -22,39 +23,42 @@ pub struct NamespaceController;
 
 /// What is left in a namespace.
 #[derive(Default)]
-struct Remaining<'a> {
-    records: Vec<&'a Record>,
+struct Remaining {
     per_resource: BTreeMap<String, usize>,
     per_finalizer: BTreeMap<String, usize>,
 }
 
-impl<'a> Remaining<'a> {
-    fn of(namespace: &str, view: &'a View) -> Self {
+impl Remaining {
+    fn of(namespace: &str, view: &View) -> Self {
         let mut remaining = Self::default();
         for resource in view.resources() {
+            let mut count = 0;
             for record in view.records(resource, Some(namespace)) {
-                *remaining.per_resource.entry(format!("{}.{}", resource.plural, resource.group)).or_default() += 1;
                 for finalizer in record.finalizers() {
                     *remaining.per_finalizer.entry(finalizer.clone()).or_default() += 1;
                 }
-                remaining.records.push(record);
+                count += 1;
+            }
+            if count > 0 {
+                remaining.per_resource.insert(format!("{}.{}", resource.plural, resource.group), count);
             }
         }
         remaining
     }
+}
 
-    /// The next objects to delete: pods while there are any, then the rest.
-    fn deletions(&self) -> Vec<Operation> {
-        let pods = self.records.iter().any(|record| record.resource == PODS);
-        let next = self.records.iter().filter(|record| !record.deleting() && (!pods || record.resource == PODS));
-        let delete = |record: &&Record| Operation::Delete {
-            resource: record.resource.clone(),
-            key: record.key.clone(),
-            options: DeleteOptions { uid: record.meta.uid.clone(), propagation: Some(Propagation::Background), ..DeleteOptions::default() },
-        };
-        // One place is kept for the status.
-        next.take(MAX_OPERATIONS - 1).map(delete).collect()
-    }
+/// The next objects to delete: pods while there are any, then the rest.
+fn deletions(namespace: &str, view: &View) -> Vec<Operation> {
+    let pods = view.records(&PODS, Some(namespace)).next().is_some();
+    let resources = view.resources().filter(|resource| !pods || **resource == PODS);
+    let next = resources.flat_map(|resource| view.records(resource, Some(namespace))).filter(|record| !record.deleting());
+    let delete = |record: &Arc<Record>| Operation::Delete {
+        resource: record.resource.clone(),
+        key: record.key.clone(),
+        options: DeleteOptions { uid: record.meta.uid.clone(), propagation: Some(Propagation::Background), ..DeleteOptions::default() },
+    };
+    // One place is kept for the status.
+    next.take(MAX_OPERATIONS - 1).map(delete).collect()
 }
 
 impl Reconciler for NamespaceController {
@@ -83,16 +87,20 @@ impl Reconciler for NamespaceController {
         if namespace.metadata.deletion_timestamp.is_none() || !finalizers.iter().any(|f| f == FINALIZER) {
             return plan;
         }
+        plan.operations = deletions(&key.name, view);
+        if plan.operations.len() >= MAX_OPERATIONS - 1 {
+            plan.requeue_at = Some(cx.now);
+            // Counting what remains visits all of it, so that waits for the last batch or a refusal.
+            if refusal(cx).is_none() {
+                return plan;
+            }
+        }
         let remaining = Remaining::of(&key.name, view);
-        if remaining.records.is_empty() {
+        if remaining.per_resource.is_empty() {
             let mut object = view.record(&NAMESPACES, key).map(|record| record.value()).unwrap_or_default();
             object["spec"]["finalizers"] = json!(finalizers.iter().filter(|f| *f != FINALIZER).collect::<Vec<_>>());
             plan.operations.push(Operation::Update { resource: NAMESPACES, subresource: "finalize", object });
             return plan;
-        }
-        plan.operations = remaining.deletions();
-        if plan.operations.len() >= MAX_OPERATIONS - 1 {
-            plan.requeue_at = Some(cx.now);
         }
         // A refused deletion ends the plan, so the report of it must come first.
         let position = if refusal(cx).is_some() { 0 } else { plan.operations.len() };
@@ -107,7 +115,7 @@ fn refusal<'a>(cx: &Context<'a>) -> Option<&'a str> {
 }
 
 /// The five conditions, if any of them changes.
-fn conditions_update(namespace: &Namespace, remaining: &Remaining<'_>, view: &View, key: &Key, cx: &Context<'_>) -> Option<Operation> {
+fn conditions_update(namespace: &Namespace, remaining: &Remaining, view: &View, key: &Key, cx: &Context<'_>) -> Option<Operation> {
     let mut conditions = namespace.status.as_ref().and_then(|status| status.conditions.clone()).unwrap_or_default();
     let before = conditions.clone();
     let content = (!remaining.per_resource.is_empty()).then(|| {
@@ -188,6 +196,16 @@ mod tests {
         let plan = plan(&world);
         let [Operation::Update { subresource: "finalize", object, .. }] = &plan.operations[..] else { panic!("{plan:?}") };
         assert_eq!(object["spec"]["finalizers"], json!([]));
+    }
+
+    #[test]
+    fn a_full_batch_of_deletions_continues_without_a_status() {
+        let mut world = World::new().with(TERMINATING);
+        for name in 0..MAX_OPERATIONS {
+            world.put(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name.to_string(), "namespace": "a"}}));
+        }
+        let plan = plan(&world);
+        assert_eq!((deleted(&plan).len(), plan.operations.len(), plan.requeue_at), (MAX_OPERATIONS - 1, MAX_OPERATIONS - 1, Some(context().now)));
     }
 
     #[test]

@@ -50,6 +50,7 @@ impl Default for NodeLifecycleController {
 #[derive(Default)]
 pub struct Memory {
     nodes: BTreeMap<String, Health>,
+    zones: Zones,
     limits: Limits,
     all_down: bool,
     /// No node counts as silent from before this.
@@ -90,8 +91,8 @@ impl Reconciler for NodeLifecycleController {
         let pods = Trigger {
             resource: PODS,
             keys: |view, change: &ObjectChange| {
-                let pod = change.new.as_ref().and_then(|record| record.typed::<Pod>()).filter(|pod| state::is_ready(pod));
-                let node = pod.and_then(|pod| view.get::<Node>("", state::node(&pod)));
+                let pod = change.new.as_ref().map(|record| record.pod()).filter(|pod| pod.is_ready);
+                let node = pod.and_then(|pod| view.get::<Node>("", &pod.node));
                 let unheard = node.filter(|node| status_of(node, "Ready") == Some("Unknown"));
                 unheard.map(|node| Key::cluster(text(&node.metadata.name))).into_iter().collect()
             },
@@ -129,10 +130,11 @@ impl Reconciler for NodeLifecycleController {
             // The deadline itself is still in time.
             plan.requeue_no_later_than(deadline.plus(Duration::from_micros(1)));
         }
-        let no_execute = memory.no_execute(&node, view, cx.now, &mut plan);
+        let no_execute = memory.no_execute(&node, cx.now, &mut plan);
         plan.operations.extend(metadata_patch(&node, no_execute, cx.now));
         if ready == Some("Unknown") {
-            for pod in view.pods_on_node(&key.name).filter(|pod| state::is_ready(pod)).take(MAX_OPERATIONS - 1) {
+            let ready = view.pod_records_on_node(&key.name).filter(|record| record.pod().is_ready);
+            for pod in ready.filter_map(|record| record.typed::<Pod>()).take(MAX_OPERATIONS - 1) {
                 mark_not_ready(&pod, cx.now, &mut plan);
             }
         }
@@ -147,7 +149,8 @@ impl Memory {
         if well && !self.all_down {
             return;
         }
-        let down = Zones::of(view.list::<Node>(None)).all_down();
+        self.zones.update(view);
+        let down = self.zones.all_down();
         if self.all_down && !down {
             self.grace_from = Some(now);
         }
@@ -167,7 +170,7 @@ impl Memory {
     }
 
     /// The NoExecute taint that the node is to have now. A node without a Ready condition is too new for a change.
-    fn no_execute(&mut self, node: &Node, view: &View, now: Timestamp, plan: &mut Plan) -> Option<&'static str> {
+    fn no_execute(&mut self, node: &Node, now: Timestamp, plan: &mut Plan) -> Option<&'static str> {
         let health = self.nodes.entry(text(&node.metadata.name).to_owned()).or_default();
         let (wanted, other) = match status_of(node, "Ready") {
             None => return [taints::NOT_READY, taints::UNREACHABLE].into_iter().find(|key| taints::has(node, key, taints::NO_EXECUTE)),
@@ -197,7 +200,8 @@ impl Memory {
             return None;
         }
         let zone = zone_of(node);
-        let interval = Zones::of(view.list::<Node>(None)).interval(&zone)?;
+        // `watch_cluster` has updated the zones, since this node is not ready.
+        let interval = self.zones.interval(&zone)?;
         health.granted = self.limits.take(zone, interval, now).is_ok();
         health.granted.then_some(wanted)
     }

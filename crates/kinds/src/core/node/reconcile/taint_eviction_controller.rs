@@ -50,16 +50,16 @@ impl Reconciler for TaintEvictionController {
                 if no_execute_of(change.old.as_deref()) == no_execute_of(change.new.as_deref()) {
                     return Vec::new();
                 }
-                let pods = view.pods_on_node(&change.reference.key.name);
-                pods.map(|pod| Key::new(text(&pod.metadata.namespace), text(&pod.metadata.name))).collect()
+                view.pod_records_on_node(&change.reference.key.name).map(|pod| pod.key.clone()).collect()
             },
         };
         // A pod on an untainted node is neither evicted nor remembered. A deletion always counts, so that the memory forgets the pod.
         let pods = Trigger {
             resource: PODS,
             keys: |view, change: &ObjectChange| {
-                let pod = change.new.as_ref().and_then(|record| record.typed::<Pod>());
-                let is_safe = pod.is_some_and(|pod| no_execute_of(view.record(&NODES, &Key::cluster(state::node(&pod))).map(|node| &**node)).is_empty());
+                let pod = change.new.as_ref().map(|record| record.pod());
+                let is_safe =
+                    pod.is_some_and(|pod| no_execute_of(view.record(&NODES, &Key::cluster(pod.node.as_str())).map(|node| &**node)).is_empty());
                 if is_safe { Vec::new() } else { vec![change.reference.key.clone()] }
             },
         };

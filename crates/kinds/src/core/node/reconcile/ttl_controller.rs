@@ -31,7 +31,7 @@ impl Reconciler for TtlController {
 
     fn reconcile(&self, key: &Key, view: &View, _: &Context<'_>, step: &mut usize) -> Plan {
         let mut plan = Plan::default();
-        let nodes = view.records(&NODES, None).count();
+        let nodes = view.count(&NODES);
         while nodes > STEPS[*step].0 {
             *step += 1;
         }

@@ -6,7 +6,9 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::Node;
 use wheelhouse_base::Timestamp;
 
-use super::status_of;
+use super::{NODES, status_of};
+use crate::framework::follower::Follower;
+use crate::view::View;
 
 /// `--node-eviction-rate`, 0.1 a second.
 const NORMAL_INTERVAL: Duration = Duration::from_secs(10);
@@ -39,9 +41,12 @@ struct Count {
     not_ready: usize,
 }
 
-/// Every zone at one moment.
+/// Every zone at the last [`Zones::update`].
 #[derive(Default)]
-pub struct Zones(BTreeMap<Zone, Count>);
+pub struct Zones {
+    counts: BTreeMap<Zone, Count>,
+    nodes: Follower,
+}
 
 pub fn zone_of(node: &Node) -> Zone {
     let labels = node.metadata.labels.as_ref();
@@ -53,30 +58,32 @@ pub fn zone_of(node: &Node) -> Zone {
 }
 
 impl Zones {
-    pub fn of<T: std::ops::Deref<Target = Node>>(nodes: impl Iterator<Item = T>) -> Self {
-        let mut zones = Self::default();
-        for node in nodes {
-            if node.metadata.labels.as_ref().is_some_and(|labels| labels.contains_key(EXCLUDED)) {
-                continue;
-            }
-            let count = zones.0.entry(zone_of(&node)).or_default();
-            if status_of(&node, "Ready") == Some("True") {
-                count.ready += 1;
-            } else {
-                count.not_ready += 1;
-            }
+    /// Counts the nodes that changed since the last call.
+    pub fn update(&mut self, view: &View) {
+        let difference = self.nodes.advance(view.records(&NODES, None));
+        for (records, step) in [(difference.added, 1), (difference.removed, -1)] {
+            records.iter().filter_map(|record| record.typed()).for_each(|node| self.count(&node, step));
         }
-        zones
+        self.counts.retain(|_, count| count.ready + count.not_ready > 0);
+    }
+
+    fn count(&mut self, node: &Node, step: isize) {
+        if node.metadata.labels.as_ref().is_some_and(|labels| labels.contains_key(EXCLUDED)) {
+            return;
+        }
+        let count = self.counts.entry(zone_of(node)).or_default();
+        let nodes = if status_of(node, "Ready") == Some("True") { &mut count.ready } else { &mut count.not_ready };
+        *nodes = nodes.saturating_add_signed(step);
     }
 
     /// Whether no node anywhere is ready. Then the control plane itself is likely to be cut off, and nothing is evicted.
     pub fn all_down(&self) -> bool {
-        !self.0.is_empty() && self.0.values().all(|count| state(*count) == State::Full)
+        !self.counts.is_empty() && self.counts.values().all(|count| state(*count) == State::Full)
     }
 
     /// The least time between two taints in the zone; None for no taints at all.
     pub fn interval(&self, zone: &Zone) -> Option<Duration> {
-        let count = self.0.get(zone).copied().unwrap_or_default();
+        let count = self.counts.get(zone).copied().unwrap_or_default();
         match state(count) {
             State::Normal | State::Full => Some(NORMAL_INTERVAL),
             State::Partial if count.ready + count.not_ready > LARGE_ZONE => Some(REDUCED_INTERVAL),

@@ -19,13 +19,13 @@ use super::super::matching::{self, Search, class_of, refers_to};
 use crate::plan::{EventNote, EventType, Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
 use crate::validation::text;
-use crate::view::{Key, ObjectChange, ResourceName, View};
+use crate::view::{Key, ObjectChange, ResourceName, Term, View};
 
 const VOLUMES: ResourceName = ResourceName::new("", "persistentvolumes");
 const CLAIMS: ResourceName = ResourceName::new("", "persistentvolumeclaims");
 const CLASSES: ResourceName = ResourceName::new("storage.k8s.io", "storageclasses");
 /// On a claim: its binding is complete, and what it is bound to is not chosen again.
-const COMPLETED: &str = "pv.kubernetes.io/bind-completed";
+const COMPLETED: &str = crate::view::BIND_COMPLETED;
 /// On either: this controller chose, so it may take the choice back.
 const BY_CONTROLLER: &str = "pv.kubernetes.io/bound-by-controller";
 /// On a claim: where the scheduler wants it.
@@ -84,11 +84,7 @@ fn of_claim(view: &View, change: &ObjectChange) -> Vec<Key> {
     let named = sides.filter_map(|record| record.typed::<PersistentVolumeClaim>()?.spec.as_ref()?.volume_name.clone());
     let mut keys: BTreeSet<Key> = named.filter(|name| !name.is_empty()).map(Key::cluster).collect();
     if change.new.is_none() || change.old.is_none() {
-        let ours = view.list::<PersistentVolume>(None).filter(|volume| {
-            let reference = volume.spec.as_ref().and_then(|spec| spec.claim_ref.as_ref());
-            reference.is_some_and(|r| text(&r.namespace) == &*key.namespace && text(&r.name) == &*key.name)
-        });
-        keys.extend(ours.map(|volume| Key::cluster(text(&volume.metadata.name))));
+        keys.extend(view.indexed(&VOLUMES, Term::Claim { namespace: &key.namespace, name: &key.name }).map(|volume| volume.key.clone()));
     }
     keys.insert(key);
     keys.into_iter().collect()
@@ -109,17 +105,13 @@ fn of_volume(view: &View, change: &ObjectChange) -> Vec<Key> {
         keys.extend(open_claims(view, |claim| matching::misfit(&volume, claim).is_none()));
     }
     // Claims that name it, whether it came or went.
-    keys.extend(claims(view, |claim| claim.spec.as_ref().is_some_and(|spec| text(&spec.volume_name) == &*key.name)));
+    keys.extend(view.indexed(&CLAIMS, Term::Volume(&key.name)).map(|claim| claim.key.clone()));
     keys.into_iter().collect()
 }
 
-fn claims(view: &View, wanted: impl Fn(&PersistentVolumeClaim) -> bool) -> Vec<Key> {
-    let of = |claim: &PersistentVolumeClaim| Key::new(text(&claim.metadata.namespace), text(&claim.metadata.name));
-    view.list::<PersistentVolumeClaim>(None).filter(|claim| wanted(claim)).map(|claim| of(&claim)).collect()
-}
-
 fn open_claims(view: &View, wanted: impl Fn(&PersistentVolumeClaim) -> bool) -> Vec<Key> {
-    claims(view, |claim| !annotated(&claim.metadata.annotations, COMPLETED) && wanted(claim))
+    let open = view.indexed(&CLAIMS, Term::Unbound).filter(|record| record.typed().is_some_and(|claim| wanted(&claim)));
+    open.map(|claim| claim.key.clone()).collect()
 }
 
 fn annotated(annotations: &Option<std::collections::BTreeMap<String, String>>, name: &str) -> bool {
@@ -133,7 +125,9 @@ fn settle(claim: &PersistentVolumeClaim, view: &View, plan: &mut Plan) {
         let class = view.get::<StorageClass>("", class_of(claim));
         let is_delayed = class.as_ref().is_some_and(|class| text(&class.volume_binding_mode) == "WaitForFirstConsumer");
         let waits = is_delayed && !annotated(&claim.metadata.annotations, SELECTED_NODE);
-        let all: Vec<Arc<PersistentVolume>> = view.list::<PersistentVolume>(None).collect();
+        let reserved = view.indexed(&VOLUMES, Term::Claim { namespace: text(&claim.metadata.namespace), name: text(&claim.metadata.name) });
+        let free = view.indexed(&VOLUMES, Term::Unbound).take_while(|_| !is_delayed);
+        let all: Vec<Arc<PersistentVolume>> = reserved.chain(free).filter_map(|volume| volume.typed()).collect();
         // Also after a node is selected: a free volume may be out of that node's reach.
         let search = if is_delayed { Search::Reserved } else { Search::Binder };
         return match matching::best(claim, all.iter().map(|volume| &**volume), search, &BTreeSet::new()) {

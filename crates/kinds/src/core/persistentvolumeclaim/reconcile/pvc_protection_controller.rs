@@ -6,7 +6,7 @@ use crate::plan::Plan;
 use crate::protection;
 use crate::reconciler::{Context, Reconciler, Trigger};
 use crate::validation::text;
-use crate::view::{Key, Record, ResourceName, View};
+use crate::view::{Key, Record, ResourceName, Term, View};
 
 const CLAIMS: ResourceName = ResourceName::new("", "persistentvolumeclaims");
 const PODS: ResourceName = ResourceName::new("", "pods");
@@ -31,8 +31,8 @@ impl Reconciler for PvcProtectionController {
         let pods = Trigger {
             resource: PODS,
             keys: |_, change| {
-                let Some(pod) = change.old.as_ref().and_then(|old| old.typed::<Pod>()) else { return Vec::new() };
-                claims_of(&pod).map(|name| Key::new(change.reference.key.namespace.clone(), name)).collect()
+                let claims = change.old.iter().flat_map(|old| &old.pod().claims);
+                claims.map(|name| Key::new(change.reference.key.namespace.clone(), name.as_str())).collect()
             },
         };
         vec![Trigger::itself(CLAIMS), pods]
@@ -40,17 +40,9 @@ impl Reconciler for PvcProtectionController {
 
     fn reconcile(&self, key: &Key, view: &View, _: &Context<'_>, _: &mut ()) -> Plan {
         let Some(claim) = view.record(&CLAIMS, key) else { return Plan::default() };
-        protection::plan(claim, FINALIZER, || view.list::<Pod>(Some(&key.namespace)).any(|pod| uses(&pod, claim)))
+        let pods = || view.indexed(&PODS, Term::Claim { namespace: &key.namespace, name: &key.name }).filter_map(|pod| pod.typed::<Pod>());
+        protection::plan(claim, FINALIZER, || pods().any(|pod| uses(&pod, claim)))
     }
-}
-
-/// The claims that a pod names, those of its ephemeral volumes included.
-fn claims_of(pod: &Pod) -> impl Iterator<Item = String> + '_ {
-    pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten()).filter_map(|volume| match (&volume.persistent_volume_claim, &volume.ephemeral) {
-        (Some(claim), _) => Some(claim.claim_name.clone()),
-        (None, Some(_)) => Some(format!("{}-{}", text(&pod.metadata.name), volume.name)),
-        (None, None) => None,
-    })
 }
 
 /// A pod without a node uses nothing: no kubelet starts a pod whose claim is being deleted.

@@ -30,7 +30,8 @@ impl Reconciler for EphemeralVolumeController {
             resource: PODS,
             keys: |_, change: &ObjectChange| {
                 // Volumes never change, so that a pod's coming is enough.
-                let pod = change.new.as_ref().filter(|_| change.old.is_none()).and_then(|record| record.typed::<Pod>());
+                let pod =
+                    change.new.as_ref().filter(|pod| change.old.is_none() && !pod.pod().claims.is_empty()).and_then(|record| record.typed::<Pod>());
                 pod.filter(|pod| templates(pod).next().is_some()).map(|_| change.reference.key.clone()).into_iter().collect()
             },
         };

@@ -1,6 +1,6 @@
 //! `pod-garbage-collector-controller`: removes pods that nobody else will: no kubelet is there to do it, or they have long ended.
 //!
-//! It has one key and looks at all pods, at most once in [`PERIOD`]; in between, a change only makes sure that there is a next look.
+//! It has one key and looks at the pods that are ending or whose node is missing, at most once in [`PERIOD`]; in between, a change only makes sure that there is a next look.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,8 +14,8 @@ use crate::core::pod::state;
 use crate::plan::{DeleteOptions, MAX_OPERATIONS, Operation, PatchStrategy, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
 use crate::time::{api_time, timestamp};
-use crate::validation::{items, text};
-use crate::view::{Key, ResourceName, View};
+use crate::validation::items;
+use crate::view::{Key, Record, ResourceName, Term, View};
 
 const PODS: ResourceName = ResourceName::new("", "pods");
 const NODES: ResourceName = ResourceName::new("", "nodes");
@@ -61,8 +61,7 @@ impl Reconciler for PodGarbageCollector {
         let pods = Trigger {
             resource: PODS,
             keys: |view, change| {
-                let pod = change.new.as_ref().and_then(|record| record.typed::<Pod>());
-                if pod.is_some_and(|pod| may_be_collected(&pod, view)) { vec![Key::cluster("pods")] } else { Vec::new() }
+                if change.new.as_ref().is_some_and(|pod| may_be_collected(pod, view)) { vec![Key::cluster("pods")] } else { Vec::new() }
             },
         };
         vec![pods, Trigger { resource: NODES, keys: |_, _| vec![Key::cluster("pods")] }]
@@ -75,24 +74,23 @@ impl Reconciler for PodGarbageCollector {
             return plan;
         }
         memory.next_look = Some(cx.now.plus(PERIOD));
-        let pods: Vec<Arc<Pod>> = view.list::<Pod>(None).collect();
-        let orphaned = memory.orphaned(&pods, view, cx.now);
+        let ending = || view.indexed(&PODS, Term::Ending);
+        let orphaned = memory.orphaned(view, cx.now);
         let mut going: BTreeSet<Key> = BTreeSet::new();
-        let unserved = pods.iter().filter(|pod| is_unserved(pod, view)).map(|pod| (pod, false));
-        let orphans = pods.iter().filter(|pod| orphaned.contains(state::node(pod))).map(|pod| (pod, true));
-        let surplus = self.surplus(&pods);
-        for (pod, orphan) in surplus.iter().map(|pod| (pod, false)).chain(unserved).chain(orphans) {
-            let key = Key::new(text(&pod.metadata.namespace), text(&pod.metadata.name));
-            if going.contains(&key) {
-                continue;
-            }
+        let unserved = ending().filter(|pod| is_unserved(pod, view)).map(|pod| (pod, false));
+        let mut orphans: Vec<&Arc<Record>> = orphaned.iter().flat_map(|node| view.pod_records_on_node(node)).collect();
+        orphans.sort_by(|a, b| a.key.cmp(&b.key));
+        let surplus = self.surplus(ending()).into_iter().map(|pod| (pod, false));
+        for (record, orphan) in surplus.chain(unserved).chain(orphans.into_iter().map(|pod| (pod, true))) {
+            let key = record.key.clone();
+            let Some(pod) = record.typed::<Pod>().filter(|_| !going.contains(&key)) else { continue };
             // Two operations a pod.
             if plan.operations.len() + 2 > MAX_OPERATIONS {
                 memory.next_look = None;
                 plan.requeue_no_later_than(cx.now);
                 break;
             }
-            remove(pod, &key, orphan, cx.now, &mut plan);
+            remove(&pod, &key, orphan, cx.now, &mut plan);
             going.insert(key);
         }
         if !memory.missing.is_empty() {
@@ -104,9 +102,8 @@ impl Reconciler for PodGarbageCollector {
 
 impl Memory {
     /// The nodes that pods name and that are missing for long enough.
-    fn orphaned(&mut self, pods: &[Arc<Pod>], view: &View, now: Timestamp) -> BTreeSet<String> {
-        let named: BTreeSet<&str> = pods.iter().map(|pod| state::node(pod)).filter(|node| !node.is_empty()).collect();
-        let missing: BTreeSet<&str> = named.into_iter().filter(|node| view.record(&NODES, &Key::cluster(*node)).is_none()).collect();
+    fn orphaned(&mut self, view: &View, now: Timestamp) -> BTreeSet<String> {
+        let missing: BTreeSet<&str> = view.nodes_with_pods().filter(|node| view.record(&NODES, &Key::cluster(*node)).is_none()).collect();
         self.missing.retain(|node, _| missing.contains(node.as_str()));
         for node in missing {
             self.missing.entry(node.to_owned()).or_insert(now);
@@ -118,13 +115,13 @@ impl Memory {
 
 impl PodGarbageCollector {
     /// Ended pods over the threshold: evicted ones first, then the oldest.
-    fn surplus(&self, pods: &[Arc<Pod>]) -> Vec<Arc<Pod>> {
-        let mut ended: Vec<Arc<Pod>> = pods.iter().filter(|pod| matches!(state::phase(pod), "Succeeded" | "Failed")).cloned().collect();
+    fn surplus<'a>(&self, pods: impl Iterator<Item = &'a Arc<Record>>) -> Vec<&'a Arc<Record>> {
+        let mut ended: Vec<&Arc<Record>> = pods.filter(|pod| pod.pod().has_ended).collect();
         let count = ended.len().saturating_sub(self.terminated_threshold);
         if count > 0 {
-            ended.sort_by_key(|pod| {
-                let created = pod.metadata.creation_timestamp.as_ref().map(timestamp);
-                (!is_evicted(pod), created, pod.metadata.name.clone())
+            ended.sort_by_cached_key(|pod| {
+                let created = pod.meta.creation_timestamp.as_ref().map(timestamp);
+                (!pod.pod().is_evicted, created, pod.key.name.clone())
             });
         }
         ended.truncate(count);
@@ -133,23 +130,17 @@ impl PodGarbageCollector {
 }
 
 /// Whether the pod is terminating, has ended, or names a missing node. No other pod is ever collected.
-fn may_be_collected(pod: &Pod, view: &View) -> bool {
-    let node = state::node(pod);
-    pod.metadata.deletion_timestamp.is_some()
-        || matches!(state::phase(pod), "Succeeded" | "Failed")
-        || (!node.is_empty() && view.record(&NODES, &Key::cluster(node)).is_none())
-}
-
-fn is_evicted(pod: &Pod) -> bool {
-    state::phase(pod) == "Failed" && pod.status.as_ref().and_then(|status| status.reason.as_deref()) == Some("Evicted")
+fn may_be_collected(pod: &Record, view: &View) -> bool {
+    let node = pod.pod().node.as_str();
+    !pod.is_active_pod() || (!node.is_empty() && view.record(&NODES, &Key::cluster(node)).is_none())
 }
 
 /// Being deleted with no kubelet to finish it: never bound, or on a node that is out of service.
-fn is_unserved(pod: &Pod, view: &View) -> bool {
-    if pod.metadata.deletion_timestamp.is_none() {
+fn is_unserved(pod: &Record, view: &View) -> bool {
+    if !pod.deleting() {
         return false;
     }
-    let name = state::node(pod);
+    let name = &pod.pod().node;
     if name.is_empty() {
         return true;
     }

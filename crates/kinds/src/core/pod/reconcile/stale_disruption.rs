@@ -37,7 +37,7 @@ impl Reconciler for StaleDisruptionController {
         let announced = Trigger {
             resource: PODS,
             keys: |_, change: &ObjectChange| {
-                let pod = change.new.as_ref().and_then(|record| record.typed::<Pod>()).filter(|pod| is_announced(pod));
+                let pod = change.new.as_ref().filter(|record| record.is_active_pod() && record.pod().is_disruption_target);
                 pod.map(|_| change.reference.key.clone()).into_iter().collect()
             },
         };

@@ -5,11 +5,9 @@ use k8s_openapi::api::core::v1::{ReplicationController, ReplicationControllerCon
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 
 use crate::apps::replicaset::reconcile::sync;
-use crate::owned::controller_of;
 use crate::plan::{Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
-use crate::validation::text;
-use crate::view::{Key, ObjectChange, ResourceName, View};
+use crate::view::{Key, ResourceName, View};
 
 const CONTROLLERS: ResourceName = ResourceName::new("", "replicationcontrollers");
 const PODS: ResourceName = ResourceName::new("", "pods");
@@ -31,19 +29,12 @@ impl Reconciler for ReplicationControllerController {
         "replication-controller"
     }
 
+    fn coalesces(&self) -> bool {
+        true
+    }
+
     fn triggers(&self) -> Vec<Trigger> {
-        let orphans = Trigger {
-            resource: PODS,
-            keys: |view, change: &ObjectChange| {
-                let Some(pod) = change.new.as_ref().filter(|pod| controller_of(&pod.meta).is_none()) else { return Vec::new() };
-                let controllers = view.list::<ReplicationController>(Some(&pod.key.namespace));
-                let selecting = controllers.filter(|controller| {
-                    let selector = controller.spec.as_ref().and_then(|spec| spec.selector.clone()).unwrap_or_default();
-                    !selector.is_empty() && selector.iter().all(|(key, value)| pod.label(key) == Some(value))
-                });
-                selecting.map(|controller| Key::new(pod.key.namespace.clone(), text(&controller.metadata.name))).collect()
-            },
-        };
+        let orphans = Trigger { resource: PODS, keys: |view, change| view.adopters(&CONTROLLERS, change.new.as_deref()) };
         vec![Trigger::itself(CONTROLLERS), Trigger::controller_of::<ReplicationController>(PODS), orphans]
     }
 

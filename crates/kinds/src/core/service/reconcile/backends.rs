@@ -1,17 +1,14 @@
 //! The pods behind a service, and what both endpoint controllers ask about them.
 
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 use std::sync::Arc;
 
-use k8s_openapi::api::core::v1::{Container, Namespace, ObjectReference, Pod, Service, ServicePort, ServiceSpec};
+use k8s_openapi::api::core::v1::{Namespace, ObjectReference, Service, ServicePort, ServiceSpec};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::super::HEADLESS;
-use crate::core::pod::state;
 use crate::reconciler::Trigger;
-use crate::validation::has_labels;
-use crate::view::{Key, ObjectChange, ResourceName, View};
+use crate::view::{Key, ObjectChange, Record, ResourceName, View};
 
 pub const SERVICES: ResourceName = ResourceName::new("", "services");
 pub const PODS: ResourceName = ResourceName::new("", "pods");
@@ -28,64 +25,48 @@ pub fn selector(spec: &ServiceSpec) -> Option<&Labels> {
     spec.selector.as_ref().filter(|selector| !selector.is_empty())
 }
 
-/// Every pod that the selector picks, in name order.
-pub fn pods(view: &View, namespace: &str, selector: &Labels) -> Vec<Arc<Pod>> {
-    let picked = view.records(&PODS, Some(namespace)).filter(|record| has_labels(selector, record.meta.labels.as_ref()));
-    picked.filter_map(|record| record.typed::<Pod>()).collect()
+/// Every pod that the service selects, in name order.
+pub fn pods<'a>(view: &'a View, service: &Key) -> Vec<&'a Arc<Record>> {
+    view.record(&SERVICES, service).map(|record| view.selected(&PODS, &service.namespace, record.selector())).unwrap_or_default()
 }
 
-/// The services that pick objects with these labels.
-pub fn services_of(view: &View, namespace: &str, labels: Option<&Labels>) -> Vec<Key> {
-    let services = view.list::<Service>(Some(namespace));
-    let picking = services.filter(|service| service.spec.as_ref().and_then(selector).is_some_and(|selector| has_labels(selector, labels)));
-    picking.map(|service| Key::new(namespace, service.metadata.name.as_deref().unwrap_or_default())).collect()
+/// The services that select any of the pods.
+pub fn services_of<'a>(view: &View, pods: impl Iterator<Item = &'a Arc<Record>>) -> Vec<Key> {
+    let mut keys: Vec<Key> = pods.flat_map(|pod| view.selecting(&SERVICES, pod)).map(|service| service.key.clone()).collect();
+    keys.sort();
+    keys.dedup();
+    keys
 }
 
-/// A pod's change concerns the services that picked it before or pick it now.
+/// A pod's change concerns the services that published it before or publish it now, unless their endpoints stay the same.
 pub fn pod_trigger() -> Trigger {
     Trigger {
         resource: PODS,
         keys: |view, change: &ObjectChange| {
-            let sides = [&change.old, &change.new].into_iter().flatten();
-            let mut keys: Vec<Key> = sides.flat_map(|pod| services_of(view, &pod.key.namespace, pod.meta.labels.as_ref())).collect();
-            keys.sort();
-            keys.dedup();
-            keys
+            if let (Some(old), Some(new)) = (&change.old, &change.new)
+                && (old.uid(), old.deleting(), old.pod(), &old.meta.labels) == (new.uid(), new.deleting(), new.pod(), &new.meta.labels)
+            {
+                return Vec::new();
+            }
+            services_of(view, change.old.iter().chain(&change.new).filter(|pod| is_published(pod, true)))
         },
     }
 }
 
 /// Whether the pod is published at all: it has an address and has not ended. Pods being deleted are where `terminating_too`.
-pub fn is_published(pod: &Pod, terminating_too: bool) -> bool {
-    let status = pod.status.as_ref();
-    let has_address = status.is_some_and(|status| {
-        status.pod_ip.as_deref().is_some_and(|ip| !ip.is_empty()) || status.pod_ips.as_ref().is_some_and(|ips| !ips.is_empty())
-    });
-    let ended = matches!(state::phase(pod), "Succeeded" | "Failed");
-    has_address && !ended && (terminating_too || pod.metadata.deletion_timestamp.is_none())
-}
-
-/// The pod's addresses that parse, in its own order.
-pub fn addresses(pod: &Pod) -> Vec<IpAddr> {
-    let ips = pod.status.iter().flat_map(|status| status.pod_ips.iter().flatten());
-    ips.filter_map(|ip| ip.ip.parse().ok()).collect()
+pub fn is_published(pod: &Record, terminating_too: bool) -> bool {
+    pod.pod().has_address && !pod.pod().has_ended && (terminating_too || !pod.deleting())
 }
 
 /// The number of the container port that a service port leads to. None when the pod has no port of that name and protocol.
-pub fn target_port(pod: &Pod, port: &ServicePort) -> Option<i32> {
+pub fn target_port(pod: &Record, port: &ServicePort) -> Option<i32> {
     let name = match &port.target_port {
         None => return Some(port.port),
         Some(IntOrString::Int(number)) => return Some(*number),
         Some(IntOrString::String(name)) => name,
     };
-    let spec = pod.spec.as_ref()?;
-    let sidecars = spec.init_containers.iter().flatten().filter(|container| container.restart_policy.as_deref() == Some("Always"));
-    let find = |container: &Container| {
-        let ports = container.ports.iter().flatten();
-        let mut named = ports.filter(|candidate| candidate.name.as_ref() == Some(name) && protocol(&candidate.protocol) == protocol(&port.protocol));
-        named.next().map(|found| found.container_port)
-    };
-    spec.containers.iter().chain(sidecars).find_map(find)
+    let found = pod.pod().ports.iter().find(|candidate| candidate.name == *name && protocol(&candidate.protocol) == protocol(&port.protocol));
+    found.map(|found| found.number)
 }
 
 fn protocol(given: &Option<String>) -> &str {
@@ -93,23 +74,22 @@ fn protocol(given: &Option<String>) -> &str {
 }
 
 /// The pod's own DNS name under a headless service: only where the pod names the service as its subdomain.
-pub fn hostname(pod: &Pod, service: &Service) -> Option<String> {
-    let spec = pod.spec.as_ref()?;
-    let hostname = spec.hostname.as_ref().filter(|hostname| !hostname.is_empty())?;
-    let subdomain = spec.subdomain.as_deref() == service.metadata.name.as_deref();
-    (subdomain && pod.metadata.namespace == service.metadata.namespace).then(|| hostname.clone())
+pub fn hostname(pod: &Record, service: &Service) -> Option<String> {
+    let facts = pod.pod();
+    let subdomain = Some(&facts.subdomain) == service.metadata.name.as_ref();
+    (subdomain && !facts.hostname.is_empty() && pod.meta.namespace == service.metadata.namespace).then(|| facts.hostname.clone())
 }
 
-pub fn node_name(pod: &Pod) -> Option<String> {
-    Some(state::node(pod)).filter(|node| !node.is_empty()).map(str::to_owned)
+pub fn node_name(pod: &Record) -> Option<String> {
+    Some(&pod.pod().node).filter(|node| !node.is_empty()).cloned()
 }
 
-pub fn pod_reference(pod: &Pod) -> ObjectReference {
+pub fn pod_reference(pod: &Record) -> ObjectReference {
     ObjectReference {
         kind: Some("Pod".to_owned()),
-        namespace: pod.metadata.namespace.clone(),
-        name: pod.metadata.name.clone(),
-        uid: pod.metadata.uid.clone(),
+        namespace: pod.meta.namespace.clone(),
+        name: pod.meta.name.clone(),
+        uid: pod.meta.uid.clone(),
         ..ObjectReference::default()
     }
 }

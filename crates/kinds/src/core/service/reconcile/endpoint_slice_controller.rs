@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use k8s_openapi::api::core::v1::{Node, Pod, Service, ServiceSpec};
+use k8s_openapi::api::core::v1::{Service, ServiceSpec};
 use k8s_openapi::api::discovery::v1::{Endpoint, EndpointConditions, EndpointHints, EndpointPort, EndpointSlice, ForNode, ForZone};
 use serde_json::{Value, json};
 
@@ -15,18 +15,15 @@ use super::slice_packing::{Identity, Packing, identity, pack};
 use super::slices::{self, MANAGED_BY, PortsKey, SERVICE_NAME, SLICES, deletion, family_of, ports_key};
 use super::topology;
 use super::trigger_time::{self, TriggerTimes};
-use crate::core::pod::state;
 use crate::owned::controller_reference;
 use crate::plan::{Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
 use crate::validation::{items, text};
-use crate::view::{Key, ObjectChange, ResourceName, View};
+use crate::view::{Key, ObjectChange, Record, ResourceName, View};
 
 pub(super) const NODES: ResourceName = ResourceName::new("", "nodes");
 const MANAGER: &str = "endpointslice-controller.k8s.io";
 pub(super) const ZONE: &str = "topology.kubernetes.io/zone";
-/// Either annotation hands the hints to the topology-aware rules; the first is the older and counts for more.
-pub(super) const TOPOLOGY_MODES: [&str; 2] = ["service.kubernetes.io/topology-aware-hints", "service.kubernetes.io/topology-mode"];
 
 pub struct EndpointSliceController;
 
@@ -43,22 +40,21 @@ impl Reconciler for EndpointSliceController {
         "endpointslice-controller"
     }
 
+    fn coalesces(&self) -> bool {
+        true
+    }
+
     fn triggers(&self) -> Vec<Trigger> {
         let managed = Trigger { resource: SLICES, keys: |_, change: &ObjectChange| slices::services_named(change, MANAGER) };
         // Endpoints carry their node's zone, and pods of a node that is not there are left out.
         let nodes = Trigger {
             resource: NODES,
             keys: |view, change: &ObjectChange| {
-                let zone = |side: &Option<Arc<crate::view::Record>>| side.as_ref().map(|node| node.label(ZONE).unwrap_or_default().to_owned());
+                let zone = |side: &Option<Arc<Record>>| side.as_ref().map(|node| node.label(ZONE).unwrap_or_default().to_owned());
                 if zone(&change.old) == zone(&change.new) {
                     return Vec::new();
                 }
-                let pods = view.pods_on_node(&change.reference.key.name);
-                let services = pods.flat_map(|pod| {
-                    let namespace = pod.metadata.namespace.as_deref().unwrap_or_default();
-                    backends::services_of(view, namespace, pod.metadata.labels.as_ref())
-                });
-                services.collect::<BTreeSet<_>>().into_iter().collect()
+                backends::services_of(view, view.pod_records_on_node(&change.reference.key.name))
             },
         };
         let capacity = Trigger { resource: NODES, keys: topology::affected_services };
@@ -73,8 +69,10 @@ impl Reconciler for EndpointSliceController {
             return plan;
         };
         let Some(spec) = &service.spec else { return plan };
-        let Some(selector) = backends::selector(spec) else { return plan };
-        let pods = backends::pods(view, &key.namespace, selector);
+        if backends::selector(spec).is_none() {
+            return plan;
+        }
+        let pods = backends::pods(view, key);
         let cx = Sync { service: &service, spec, labels: labels(&service, spec), time: memory.observe(key, &service, &pods), view };
         let (ours, others) = cx.existing();
         let families = families(spec);
@@ -131,7 +129,7 @@ impl Sync<'_> {
         &self,
         family: &str,
         existing: &[Arc<EndpointSlice>],
-        pods: &[Arc<Pod>],
+        pods: &[&Arc<Record>],
         names: &mut BTreeSet<String>,
         creations: &mut Vec<Operation>,
         plan: &mut Plan,
@@ -184,16 +182,16 @@ impl Sync<'_> {
         plan.operations.extend(surplus.map(|slice| deletion(&slice)));
     }
 
-    fn groups(&self, family: &str, pods: &[Arc<Pod>]) -> BTreeMap<PortsKey, Group> {
+    fn groups(&self, family: &str, pods: &[&Arc<Record>]) -> BTreeMap<PortsKey, Group> {
         let mut groups: BTreeMap<PortsKey, Group> = BTreeMap::new();
         for pod in pods.iter().filter(|pod| backends::is_published(pod, true)) {
-            let node = Some(state::node(pod)).filter(|node| !node.is_empty());
-            let known = node.and_then(|node| self.view.get::<Node>("", node));
+            let node = Some(pod.pod().node.as_str()).filter(|node| !node.is_empty());
+            let known = node.and_then(|node| self.view.record(&NODES, &Key::cluster(node)));
             let unreserved = self.spec.publish_not_ready_addresses == Some(true);
             if node.is_some() && known.is_none() && !unreserved {
                 continue;
             }
-            let Some(endpoint) = self.endpoint(family, pod, known.as_deref()) else { continue };
+            let Some(endpoint) = self.endpoint(family, pod, known.map(|node| &**node)) else { continue };
             let ports = self.ports(pod);
             let group = groups.entry(ports_key(&ports)).or_insert_with(|| Group { ports, endpoints: BTreeMap::new() });
             group.endpoints.insert(identity(&endpoint), endpoint);
@@ -201,7 +199,7 @@ impl Sync<'_> {
         groups
     }
 
-    fn ports(&self, pod: &Pod) -> Vec<EndpointPort> {
+    fn ports(&self, pod: &Record) -> Vec<EndpointPort> {
         let resolved = items(&self.spec.ports).iter().filter_map(|port| {
             Some(EndpointPort {
                 name: Some(text(&port.name).to_owned()),
@@ -213,16 +211,16 @@ impl Sync<'_> {
         resolved.collect()
     }
 
-    fn endpoint(&self, family: &str, pod: &Pod, node: Option<&Node>) -> Option<Endpoint> {
-        let of_family = backends::addresses(pod).into_iter().filter(|ip| family_of(ip) == family);
+    fn endpoint(&self, family: &str, pod: &Record, node: Option<&Record>) -> Option<Endpoint> {
+        let of_family = pod.pod().addresses.iter().filter(|ip| family_of(ip) == family);
         let addresses: Vec<String> = of_family.map(|ip| ip.to_string()).collect();
         if addresses.is_empty() {
             return None;
         }
-        let serving = state::is_ready(pod);
-        let terminating = pod.metadata.deletion_timestamp.is_some();
+        let serving = pod.pod().is_ready;
+        let terminating = pod.deleting();
         let ready = self.spec.publish_not_ready_addresses == Some(true) || (serving && !terminating);
-        let zone = node.and_then(|node| node.metadata.labels.as_ref()?.get(ZONE).filter(|zone| !zone.is_empty()).cloned());
+        let zone = node.and_then(|node| node.label(ZONE)).filter(|zone| !zone.is_empty()).map(str::to_owned);
         let node_name = backends::node_name(pod);
         Some(Endpoint {
             addresses,

@@ -107,13 +107,16 @@ impl Reconciler for EndpointSliceMirroringController {
 
 /// The Endpoints if they are to be mirrored.
 fn mirrored(key: &Key, view: &View) -> Option<Arc<Endpoints>> {
-    let endpoints = view.get::<Endpoints>(&key.namespace, &key.name)?;
     let service = view.get::<Service>(&key.namespace, &key.name)?;
     let has_selector = service.spec.as_ref()?.selector.as_ref().is_some_and(|selector| !selector.is_empty());
+    if has_selector {
+        return None;
+    }
+    let endpoints = view.get::<Endpoints>(&key.namespace, &key.name)?;
     let meta = &endpoints.metadata;
     let skip = meta.labels.as_ref().is_some_and(|labels| labels.get(SKIP).is_some_and(|value| value == "true"));
     let election = meta.annotations.as_ref().is_some_and(|annotations| annotations.contains_key(LEADER));
-    (!has_selector && !skip && !election).then_some(endpoints)
+    (!skip && !election).then_some(endpoints)
 }
 
 impl Wanted {

@@ -5,13 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::api::core::v1::{EndpointAddress, EndpointPort, EndpointSubset, Endpoints, Pod, Service, ServiceSpec};
+use k8s_openapi::api::core::v1::{EndpointAddress, EndpointPort, EndpointSubset, Endpoints, Service, ServiceSpec};
 use serde_json::{Value, json};
 
 use super::backends::{self, HEADLESS_LABEL, SERVICES};
 use super::repack::{repack, truncate};
 use super::trigger_time::{self, TriggerTimes};
-use crate::core::pod::state;
 use crate::plan::{DeleteOptions, EventNote, EventType, Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
 use crate::validation::items;
@@ -37,6 +36,10 @@ impl Reconciler for EndpointsController {
 
     fn service_account(&self) -> &'static str {
         MANAGER
+    }
+
+    fn coalesces(&self) -> bool {
+        true
     }
 
     fn triggers(&self) -> Vec<Trigger> {
@@ -67,8 +70,10 @@ impl Reconciler for EndpointsController {
             return plan;
         };
         let Some(spec) = &service.spec else { return plan };
-        let Some(selector) = backends::selector(spec) else { return plan };
-        let pods = backends::pods(view, &key.namespace, selector);
+        if backends::selector(spec).is_none() {
+            return plan;
+        }
+        let pods = backends::pods(view, key);
         let time = memory.observe(key, &service, &pods);
         let mut subsets = repack(&pods.iter().flat_map(|pod| subsets_of(pod, &service, spec)).collect::<Vec<_>>());
         let cut = truncate(&mut subsets, MAX_ADDRESSES);
@@ -115,13 +120,13 @@ fn is_right(record: &Record, subsets: &[EndpointSubset], labels: &BTreeMap<Strin
 }
 
 /// The pod's address under each port that it has.
-fn subsets_of(pod: &Pod, service: &Service, spec: &ServiceSpec) -> Vec<EndpointSubset> {
+fn subsets_of(pod: &Record, service: &Service, spec: &ServiceSpec) -> Vec<EndpointSubset> {
     let unready_too = spec.publish_not_ready_addresses == Some(true);
     if !backends::is_published(pod, unready_too) {
         return Vec::new();
     }
     let Some(address) = address(pod, service, spec) else { return Vec::new() };
-    let ready = unready_too || state::is_ready(pod);
+    let ready = unready_too || pod.pod().is_ready;
     let under = |ports: Option<Vec<EndpointPort>>| EndpointSubset {
         addresses: ready.then(|| vec![address.clone()]),
         not_ready_addresses: (!ready).then(|| vec![address.clone()]),
@@ -143,12 +148,12 @@ fn subsets_of(pod: &Pod, service: &Service, spec: &ServiceSpec) -> Vec<EndpointS
 }
 
 /// Endpoints are of one family only: the service's first.
-fn address(pod: &Pod, service: &Service, spec: &ServiceSpec) -> Option<EndpointAddress> {
+fn address(pod: &Record, service: &Service, spec: &ServiceSpec) -> Option<EndpointAddress> {
     let wanted = match items(&spec.ip_families).first() {
         Some(family) => Some(family == "IPv6"),
         None => spec.cluster_ip.as_deref().and_then(|ip| ip.parse::<std::net::IpAddr>().ok()).map(|ip| ip.is_ipv6()),
     };
-    let ip = backends::addresses(pod).into_iter().find(|ip| wanted.is_none_or(|v6| ip.is_ipv6() == v6))?;
+    let ip = pod.pod().addresses.iter().find(|ip| wanted.is_none_or(|v6| ip.is_ipv6() == v6))?;
     Some(EndpointAddress {
         hostname: backends::hostname(pod, service),
         ip: ip.to_string(),

@@ -9,10 +9,10 @@ use k8s_openapi::api::discovery::v1::{EndpointPort, EndpointSlice};
 use crate::owned::generated_name;
 use crate::plan::{DeleteOptions, Operation};
 use crate::validation::text;
-use crate::view::{Key, ObjectChange, ResourceName, View};
+pub(super) use crate::view::SERVICE_NAME;
+use crate::view::{Key, ObjectChange, ResourceName, Term, View};
 
 pub const SLICES: ResourceName = ResourceName::new("discovery.k8s.io", "endpointslices");
-pub const SERVICE_NAME: &str = "kubernetes.io/service-name";
 pub const MANAGED_BY: &str = "endpointslice.kubernetes.io/managed-by";
 
 /// Name, protocol, number and application protocol of each port, sorted: endpoints with the same ports share slices.
@@ -31,7 +31,7 @@ pub fn family_of(ip: &IpAddr) -> &'static str {
 
 /// The service's slices that `manager` looks after and that are not on their way out.
 pub fn managed<'a>(view: &'a View, namespace: &str, service: &'a str, manager: &'a str) -> impl Iterator<Item = Arc<EndpointSlice>> + use<'a> {
-    let records = view.records(&SLICES, Some(namespace));
+    let records = view.indexed(&SLICES, Term::Label { namespace, key: SERVICE_NAME, value: service });
     let ours =
         records.filter(move |slice| !slice.deleting() && slice.label(MANAGED_BY) == Some(manager) && slice.label(SERVICE_NAME) == Some(service));
     ours.filter_map(|record| record.typed::<EndpointSlice>())

@@ -12,10 +12,10 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use wheelhouse_meta::quantity::Quantity;
 
 use super::backends::SERVICES;
-use super::endpoint_slice_controller::{NODES, TOPOLOGY_MODES, ZONE};
+use super::endpoint_slice_controller::{NODES, ZONE};
 use crate::plan::{EventNote, EventType};
 use crate::validation::{items, text};
-use crate::view::{Key, ObjectChange, Record, View};
+use crate::view::{Key, ObjectChange, Record, TOPOLOGY_MODES, Term, View};
 
 /// The highest expected load of an endpoint, relative to an even spread. The value is Kubernetes'.
 const MAX_LOAD_PERCENT: u128 = 120;
@@ -33,7 +33,7 @@ pub fn affected_services(view: &View, node: &ObjectChange) -> Vec<Key> {
     if node.old.as_deref().and_then(capacity) == node.new.as_deref().and_then(capacity) {
         return Vec::new();
     }
-    view.records(&SERVICES, None).filter(|service| is_auto(&service.meta)).map(|service| service.key.clone()).collect()
+    view.indexed(&SERVICES, Term::TopologyMode).filter(|service| is_auto(&service.meta)).map(|service| service.key.clone()).collect()
 }
 
 /// Sets the hints of one address family. Returns an event if that is not possible, or if the `existing` slices had no hints.

@@ -11,7 +11,7 @@ use wheelhouse_base::Timestamp;
 use crate::plan::{DeleteOptions, Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
 use crate::validation::{items, text};
-use crate::view::{Key, ObjectChange, ResourceName, View};
+use crate::view::{Key, ObjectChange, ResourceName, Term, View};
 
 const ADDRESSES: ResourceName = ResourceName::new("networking.k8s.io", "ipaddresses");
 const SERVICES: ResourceName = ResourceName::new("", "services");
@@ -47,7 +47,8 @@ impl Reconciler for AddressRepair {
         let mut plan = Plan::default();
         let Some(record) = view.record(&ADDRESSES, key) else {
             // Nobody has it, or whoever has it lost the record.
-            if let Some(service) = view.list::<Service>(None).find(|service| addresses(service).iter().any(|address| **address == *key.name)) {
+            let mut holders = view.indexed(&SERVICES, Term::ClusterIp(&key.name)).filter_map(|record| record.typed::<Service>());
+            if let Some(service) = holders.find(|service| addresses(service).iter().any(|address| **address == *key.name)) {
                 plan.operations.push(create(&key.name, &service));
             }
             return plan;

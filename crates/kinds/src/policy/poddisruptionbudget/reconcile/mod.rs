@@ -18,7 +18,7 @@ use wheelhouse_base::Timestamp;
 use crate::admissionregistration::params::go_text;
 use crate::apps::workload::resolve;
 use crate::core::pod::state;
-use crate::owned::{controller_of, matches, selector};
+use crate::owned::{controller_of, selector};
 use crate::plan::{EventNote, EventType, Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
 use crate::time::{api_time, timestamp};
@@ -80,13 +80,8 @@ impl Reconciler for BudgetController {
         let pods = Trigger {
             resource: PODS,
             keys: |view, change: &ObjectChange| {
-                let sides = || [&change.old, &change.new].into_iter().flatten();
-                let budgets = view.list::<PodDisruptionBudget>(Some(&change.reference.key.namespace));
-                let selecting = budgets.filter(|budget| {
-                    let wanted = selector(budget.spec.as_ref().and_then(|spec| spec.selector.as_ref()));
-                    sides().any(|pod| matches(&wanted, pod.meta.labels.as_ref()))
-                });
-                selecting.map(|budget| Key::new(change.reference.key.namespace.clone(), text(&budget.metadata.name))).collect()
+                let budgets = change.old.iter().chain(&change.new).flat_map(|pod| view.selecting(&BUDGETS, pod));
+                budgets.map(|budget| &budget.key).collect::<BTreeSet<_>>().into_iter().cloned().collect()
             },
         };
         vec![Trigger::itself(BUDGETS), pods]
@@ -99,7 +94,7 @@ impl Reconciler for BudgetController {
             return plan;
         };
         let wanted = selector(budget.spec.as_ref().and_then(|spec| spec.selector.as_ref()));
-        let pods: Vec<Arc<Pod>> = view.list::<Pod>(Some(&key.namespace)).filter(|pod| matches(&wanted, pod.metadata.labels.as_ref())).collect();
+        let pods: Vec<Arc<Pod>> = view.selected(&PODS, &key.namespace, &wanted).into_iter().filter_map(|pod| pod.typed()).collect();
         let old = budget.status.clone().unwrap_or_default();
         let mut events = Vec::new();
         if pods.is_empty() {
