@@ -1,6 +1,7 @@
 //! Records `Event` objects: equal ones become a series, and a storm about one object is cut off.
 //!
-//! The limits are upstream's (`client-go` event correlator): 25 events per object at once and one more every five minutes.
+//! The limits are upstream's (`client-go` event correlator): 25 events per object at once and one more every five minutes. From the tenth
+//! message with one reason on, one combined event stands for all. As in Kubernetes, that does not apply to events with a [`Reporter`].
 //!
 //! Whoever must go on whether or not the API answers uses a queue ([`EventRecorder::queue`]), which tells afterwards what happened meanwhile.
 
@@ -22,6 +23,11 @@ use crate::{Client, ClientError, PatchKind};
 const BURST: f64 = 25.0;
 /// One more event per object after this long.
 const REFILL: Duration = Duration::from_secs(300);
+/// Distinct messages with one object and reason that get events of their own.
+const DISTINCT: usize = 9;
+/// They are forgotten after this long without another.
+const SIMILAR_WITHIN: Duration = Duration::from_secs(600);
+const COMBINED: &str = "(combined from similar events): ";
 /// Objects and events remembered per recorder; the oldest half is forgotten beyond it.
 const REMEMBERED: usize = 4096;
 /// Events that wait for the API in a queue; upstream's limit.
@@ -68,6 +74,8 @@ struct Memory {
     known: HashMap<String, Known>,
     /// Tokens left per object.
     buckets: HashMap<String, (f64, Timestamp)>,
+    /// Hashes of the messages per object, type and reason. `None` if events are never combined.
+    similar: Option<HashMap<String, (Vec<u64>, Timestamp)>>,
 }
 
 #[derive(Clone)]
@@ -75,16 +83,18 @@ struct Known {
     name: String,
     count: u32,
     last: Timestamp,
+    is_combined: bool,
 }
 
 impl EventRecorder {
     pub fn new(client: Client, component: &'static str, clock: Arc<dyn Clock>) -> Self {
-        Self { client, component, clock, state: Mutex::default(), reporter: None }
+        let state = Mutex::new(Memory { similar: Some(HashMap::new()), ..Memory::default() });
+        Self { client, component, clock, state, reporter: None }
     }
 
     /// Also writes `eventTime`, `action`, `reportingInstance` and `series`. The API then limits a message to 1,024 bytes.
     pub fn reporting_as(self, reporter: Reporter) -> Self {
-        Self { reporter: Some(reporter), ..self }
+        Self { reporter: Some(reporter), state: Mutex::default(), ..self }
     }
 
     /// Records one event. Losing one to an error is upstream's behaviour too: events inform, nothing depends on them.
@@ -119,6 +129,9 @@ impl EventRecorder {
         let api = self.client.api("", "v1", "events", namespace);
         if known.count > 1 {
             let mut patch = json!({"count": known.count, "lastTimestamp": api_time(now)});
+            if known.is_combined {
+                patch["message"] = json!(known.message(note));
+            }
             self.add_series(&mut patch, known, now);
             match api.patch::<IgnoredAny>(&known.name, "", PatchKind::Merge, "", &patch).await {
                 Err(error) if error.is_not_found() => {} // its hour is over: begin a new one
@@ -137,7 +150,7 @@ impl EventRecorder {
             "kind": "Event", "apiVersion": "v1",
             "metadata": {"name": known.name, "namespace": namespace},
             "involvedObject": involved,
-            "reason": note.reason, "message": note.message, "type": note.kind_of_event.as_str(),
+            "reason": note.reason, "message": known.message(note), "type": note.kind_of_event.as_str(),
             "source": {"component": self.component},
             "reportingComponent": self.component, "reportingInstance": "",
             "firstTimestamp": api_time(now), "lastTimestamp": api_time(now), "count": known.count,
@@ -159,6 +172,12 @@ impl EventRecorder {
     }
 }
 
+impl Known {
+    fn message(&self, note: &EventNote) -> String {
+        if self.is_combined { format!("{COMBINED}{}", note.message) } else { note.message.clone() }
+    }
+}
+
 impl Memory {
     /// The event's place in its series, or `None` when its object has used up its share.
     fn admit(&mut self, note: &EventNote, now: Timestamp) -> Option<Known> {
@@ -170,8 +189,10 @@ impl Memory {
             return None;
         }
         *tokens -= 1.0;
-        let same = format!("{object}\0{}\0{}\0{}", note.kind_of_event.as_str(), note.reason, note.message);
-        let known = self.known.entry(same).or_insert_with(|| Known { name: event_name(&note.key.name, now), count: 0, last: now });
+        let similar = format!("{object}\0{}\0{}", note.kind_of_event.as_str(), note.reason);
+        let is_combined = self.has_too_many_messages(&similar, &note.message, now);
+        let same = if is_combined { similar } else { format!("{similar}\0{}", note.message) };
+        let known = self.known.entry(same).or_insert_with(|| Known { name: event_name(&note.key.name, now), count: 0, last: now, is_combined });
         known.count += 1;
         known.last = now;
         let known = known.clone();
@@ -179,7 +200,24 @@ impl Memory {
         Some(known)
     }
 
+    fn has_too_many_messages(&mut self, similar: &str, message: &str, now: Timestamp) -> bool {
+        let Some(all) = &mut self.similar else { return false };
+        let (messages, last) = all.entry(similar.to_owned()).or_default();
+        if now.since(std::mem::replace(last, now)) > SIMILAR_WITHIN {
+            messages.clear();
+        }
+        let message = wheelhouse_base::fnv::hash64(message.bytes());
+        if messages.len() < DISTINCT && !messages.contains(&message) {
+            messages.push(message);
+        }
+        !messages.contains(&message)
+    }
+
     fn shrink(&mut self) {
+        if let Some(all) = self.similar.as_mut().filter(|all| all.len() > REMEMBERED) {
+            let median = middle(all.values().map(|similar| similar.1));
+            all.retain(|_, similar| similar.1 > median);
+        }
         if self.known.len() > REMEMBERED {
             let median = middle(self.known.values().map(|known| known.last));
             self.known.retain(|_, known| known.last > median);
@@ -231,6 +269,20 @@ mod tests {
         let admitted = (0..100).filter(|i| memory.admit(&note(&i.to_string()), now).is_some()).count();
         assert_eq!(admitted, 23, "25 per object, two are gone");
         assert!(memory.admit(&note("later"), now.plus(REFILL + Duration::from_secs(1))).is_some());
+    }
+
+    #[test]
+    fn the_tenth_message_and_later_ones_share_one_event() {
+        let mut memory = Memory { similar: Some(HashMap::new()), ..Memory::default() };
+        let mut admit = |message: &str, seconds| {
+            let known = memory.admit(&note(message), Timestamp::from_secs(seconds)).unwrap();
+            (known.message(&note(message)), known.count)
+        };
+        (1..10).for_each(|i| assert_eq!(admit(&i.to_string(), i), (i.to_string(), 1)));
+        assert_eq!(admit("10", 10), (format!("{COMBINED}10"), 1));
+        assert_eq!(admit("11", 11), (format!("{COMBINED}11"), 2));
+        assert_eq!(admit("1", 12), ("1".to_owned(), 2));
+        assert_eq!(admit("later", 613), ("later".to_owned(), 1));
     }
 
     #[test]

@@ -1,10 +1,12 @@
 //! Carries plans out. It makes no choices: operations in order, the first failure ends the plan.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt, stream};
 use serde::de::IgnoredAny;
+use tokio::sync::Semaphore;
 use wheelhouse_kinds::plan::{Operation, PatchStrategy};
 use wheelhouse_kinds::reconciler::Failure;
 use wheelhouse_kinds::view::{Key, ResourceName};
@@ -12,8 +14,11 @@ use wheelhouse_kinds::view::{Key, ResourceName};
 use crate::resources::Resources;
 use crate::{Api, Client, ClientError, PatchKind};
 
-/// Neighbouring creations or deletions in flight at once: enough to fill a Raft batch, few enough to leave the queue to others.
-const MAX_IN_FLIGHT: usize = 32;
+/// Operations in flight at once over all plans of an executor: enough to share Raft entries, and few enough that other clients' writes do not
+/// wait long behind them.
+const MAX_IN_FLIGHT: usize = 16;
+/// An operation stops counting towards that limit after this long. It then waits for a webhook, which must not block other plans.
+const MAX_TURN: Duration = Duration::from_secs(1);
 
 /// Executes operations through one client, as that client's identity.
 #[derive(Clone)]
@@ -22,17 +27,18 @@ pub struct Executor {
     resources: Arc<Resources>,
     /// Field manager of applies.
     manager: &'static str,
+    turns: Arc<Semaphore>,
 }
 
 impl Executor {
     pub fn new(client: Client, resources: Arc<Resources>, manager: &'static str) -> Self {
-        Self { client, resources, manager }
+        Self { client, resources, manager, turns: Arc::new(Semaphore::new(MAX_IN_FLIGHT)) }
     }
 
     /// Runs all operations, or up to and including the first run of neighbours in which one fails.
     pub async fn run(&self, operations: &[Operation]) -> Result<(), Failure> {
         for run in operations.chunk_by(independent) {
-            let started: Vec<BoxFuture<'_, Result<(), Failure>>> = run.iter().map(|operation| self.apply(operation).boxed()).collect();
+            let started: Vec<BoxFuture<'_, Result<(), Failure>>> = run.iter().map(|operation| self.apply_in_turn(operation).boxed()).collect();
             let mut results = stream::iter(started).buffer_unordered(MAX_IN_FLIGHT);
             let mut first = None;
             // Every started request is seen through: a dropped one would leave its outcome unknown.
@@ -46,6 +52,16 @@ impl Executor {
             }
         }
         Ok(())
+    }
+
+    async fn apply_in_turn(&self, operation: &Operation) -> Result<(), Failure> {
+        let turn = self.turns.acquire().await.expect("the semaphore is never closed");
+        let mut applying = self.apply(operation).boxed();
+        if let Ok(result) = tokio::time::timeout(MAX_TURN, &mut applying).await {
+            return result;
+        }
+        drop(turn);
+        applying.await
     }
 
     async fn apply(&self, operation: &Operation) -> Result<(), Failure> {
@@ -150,6 +166,26 @@ mod tests {
         let failure = executor.run(&[update("x"), update("y"), update("z")]).await.unwrap_err();
         assert_eq!((failure.code, failure.reason.as_str(), failure.message.as_str()), (404, "NotFound", "gone"));
         assert_eq!(*script.asked.lock().unwrap(), ["PUT /api/v1/namespaces/a/configmaps/x", "PUT /api/v1/namespaces/a/configmaps/y"]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn plans_share_the_limit_and_stalled_operations_leave_it() {
+        struct Stalled(Mutex<usize>);
+        #[async_trait]
+        impl Transport for Stalled {
+            async fn send(&self, _: http::Request<Bytes>) -> Result<http::Response<ResponseBody>, TransportError> {
+                *self.0.lock().unwrap() += 1;
+                std::future::pending().await
+            }
+        }
+        let server = Arc::new(Stalled(Mutex::default()));
+        let executor = Executor::new(Client::new(server.clone()), Resources::new(Arc::new(Registry::new(Profile::Tenant))), "test");
+        let plan = [update("x")];
+        let mut plans = futures::future::join_all((0..3 * MAX_IN_FLIGHT).map(|_| executor.run(&plan)));
+        for (wait, started) in [(MAX_TURN / 2, MAX_IN_FLIGHT), (MAX_TURN, 2 * MAX_IN_FLIGHT)] {
+            assert!(tokio::time::timeout(wait, &mut plans).await.is_err());
+            assert_eq!(*server.0.lock().unwrap(), started);
+        }
     }
 
     #[tokio::test]
