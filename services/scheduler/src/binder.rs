@@ -1,5 +1,6 @@
 //! Requests about one pod: its binding, its status when it cannot be scheduled, the eviction of its victims.
 
+use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Client, ClientError, PatchKind};
@@ -20,7 +21,7 @@ pub async fn bind(client: &Client, pod: &PodInfo, node: &str) -> Result<(), Clie
         "metadata": {"name": &*pod.key.name, "namespace": pod.namespace(), "uid": pod.uid},
         "target": {"kind": "Node", "name": node},
     });
-    client.api("", "v1", "pods", pod.namespace()).post::<Value>(&pod.key.name, "binding", &binding).await.map(drop)
+    client.api("", "v1", "pods", pod.namespace()).post::<IgnoredAny>(&pod.key.name, "binding", &binding).await.map(drop)
 }
 
 /// Sets or clears the nominated node of a pod that waits for its volumes or devices (KEP-5278). Autoscalers and the next leader read it.
@@ -61,7 +62,7 @@ pub fn status_patch(pod: &PodInfo, report: &Report, now: Timestamp) -> Option<Va
 async fn patch_status(client: &Client, pod: &PodInfo, status: Value) -> Result<(), ClientError> {
     let patch = json!({"metadata": {"uid": pod.uid}, "status": status});
     let api = client.api("", "v1", "pods", pod.namespace());
-    api.patch::<Value>(&pod.key.name, "status", PatchKind::Strategic, "", &patch).await.map(drop)
+    api.patch::<IgnoredAny>(&pod.key.name, "status", PatchKind::Strategic, "", &patch).await.map(drop)
 }
 
 /// Marks a victim as disrupted and deletes it. One that is gone already is fine.
@@ -81,7 +82,7 @@ fn preempted_condition(victim: &PodInfo, now: Timestamp) -> Value {
     json!({
         "type": "DisruptionTarget", "status": "True", "reason": "PreemptionByScheduler",
         "message": format!("{DEFAULT_SCHEDULER}: preempting to accommodate a higher priority pod"),
-        "lastProbeTime": null, "lastTransitionTime": api_time(now), "observedGeneration": victim.pod.metadata.generation,
+        "lastProbeTime": null, "lastTransitionTime": api_time(now), "observedGeneration": victim.meta().generation,
     })
 }
 

@@ -48,11 +48,8 @@ pub fn decide(pod: &PodInfo, snapshot: &mut Snapshot, cursor: &mut Cursor, seed:
     prepare(pod, &soft, snapshot);
     let filters = Filters::new(pod, snapshot, &order);
     let fitting = find(pod, &filters, snapshot, &order, cursor, &mut diagnosis);
-    if let Some(why) = snapshot.devices.refusal() {
-        // Another node would hide the fault in the claim.
-        diagnosis = Diagnosis { nodes: order.len(), prefilter: Some(why.into()), ..Diagnosis::default() };
-        diagnosis.rejected_by.insert(Plugin::DynamicResources);
-        return Decision::Unschedulable(diagnosis);
+    if let Some(refused) = refusal(snapshot, order.len()) {
+        return refused;
     }
     if fitting.is_empty() {
         return Decision::Unschedulable(diagnosis);
@@ -78,10 +75,21 @@ pub fn first_fit(pod: &PodInfo, snapshot: &mut Snapshot, nodes: &[NodeId]) -> De
     let order = snapshot.order();
     prepare(pod, &[], snapshot);
     let filters = Filters::new(pod, snapshot, &order);
-    match filter(pod, &filters, snapshot, &order, nodes, 1, &mut diagnosis).0.first() {
+    let (fitting, _) = filter(pod, &filters, snapshot, &order, nodes, 1, &mut diagnosis);
+    if let Some(refused) = refusal(snapshot, nodes.len()) {
+        return refused;
+    }
+    match fitting.first() {
         Some(id) => fits(&filters, snapshot, *id),
         None => Decision::Unschedulable(diagnosis),
     }
+}
+
+/// A fault in a claim or class that showed on one node rules out all nodes, since another node would hide it.
+fn refusal(snapshot: &Snapshot, nodes: usize) -> Option<Decision> {
+    let mut diagnosis = Diagnosis { nodes, prefilter: Some(snapshot.devices.refusal()?.into()), ..Diagnosis::default() };
+    diagnosis.rejected_by.insert(Plugin::DynamicResources);
+    Some(Decision::Unschedulable(diagnosis))
 }
 
 /// Whether the pod's claims allow it on any node; if not, the diagnosis says why.
@@ -140,7 +148,7 @@ fn find(pod: &PodInfo, filters: &Filters, snapshot: &mut Snapshot, order: &[Node
         return filter(pod, filters, snapshot, order, &named, named.len(), diagnosis).0;
     }
     let start = cursor.0 % order.len();
-    let turned: Vec<NodeId> = order[start..].iter().chain(&order[..start]).copied().collect();
+    let turned = [&order[start..], &order[..start]].concat();
     let (fitting, looked_at) = filter(pod, filters, snapshot, order, &turned, nodes_to_find(order.len()), diagnosis);
     cursor.0 = (start + looked_at) % order.len();
     fitting
@@ -176,7 +184,7 @@ pub fn prepare(pod: &PodInfo, soft: &[Spread], snapshot: &mut Snapshot) {
     let matchers = spread().map(|spread| &spread.matcher);
     let matchers = matchers.chain(&pod.affinity_matcher).chain(&pod.anti_affinity_matchers).chain(preferred().map(|(_, _, matcher)| matcher));
     let terms = spread().map(|spread| &spread.term).chain(&pod.affinity).chain(&pod.anti_affinity).chain(preferred().map(|(_, term, _)| term));
-    snapshot.prepare(matchers, terms.map(|term| term.topology_key.as_str()));
+    snapshot.prepare(pod, matchers, terms.map(|term| term.topology_key.as_str()));
 }
 
 /// The filters of one pod, with what they count over all nodes. True of the snapshot that they were made from.

@@ -2,16 +2,15 @@
 
 use std::sync::Arc;
 
-use k8s_openapi::api::apps::v1::{ReplicaSet, StatefulSet};
-use k8s_openapi::api::core::v1::{Node, Pod, ReplicationController, Service};
+use k8s_openapi::api::core::v1::{Node, Pod};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector as ApiSelector;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::core::pod::state;
 use wheelhouse_kinds::owned;
 use wheelhouse_kinds::view::{Key, ObjectChange, Record};
 use wheelhouse_meta::selector::LabelSelector;
 
+use crate::bound_pod;
 use crate::change::Change;
 use crate::claims::Written;
 use crate::cycle::{Cursor, Decision, decide};
@@ -29,6 +28,8 @@ pub struct Engine {
     pub(crate) queue: Queue,
     cursor: Cursor,
     random: u64,
+    /// Whether pods that have a node are read only in part. A simulation moves them, so it needs all of them.
+    is_sparing: bool,
 }
 
 /// What to do about one pod.
@@ -59,7 +60,7 @@ pub struct Report {
 impl Engine {
     /// `seed` decides between equally good nodes.
     pub fn new(seed: u64) -> Self {
-        Self { random: seed | 1, ..Self::default() }
+        Self { random: seed | 1, is_sparing: true, ..Self::default() }
     }
 
     /// Takes in a change of any object; those that do not matter are ignored.
@@ -67,7 +68,7 @@ impl Engine {
         let key = &change.reference.key;
         let new = change.new.as_deref();
         match (&*change.reference.resource.group, &*change.reference.resource.plural) {
-            ("", "pods") => self.pod_changed(key, new, now),
+            ("", "pods") => self.pod_changed(key, change.new.as_ref(), now),
             ("", "nodes") => self.node_changed(key, new, now),
             ("", "namespaces") => {
                 let labels = new.map(|record| record.meta.labels.clone().unwrap_or_default());
@@ -75,24 +76,10 @@ impl Engine {
                     self.queue.cluster_changed(&Change::NamespaceLabels, now);
                 }
             }
-            ("", "services") => {
-                let service = new.and_then(Record::typed::<Service>);
-                self.snapshot.set_service(key, service.and_then(|service| service.spec.as_ref()?.selector.clone()));
-            }
-            ("", "replicationcontrollers") => {
-                let owner = new.and_then(Record::typed::<ReplicationController>);
-                let labels = owner.and_then(|owner| owner.spec.as_ref()?.selector.clone());
-                let selector = labels.map(|labels| ApiSelector { match_labels: Some(labels), ..ApiSelector::default() });
-                self.set_owner("ReplicationController", key, selector.as_ref());
-            }
-            ("apps", "replicasets") => {
-                let owner = new.and_then(Record::typed::<ReplicaSet>);
-                self.set_owner("ReplicaSet", key, owner.as_ref().and_then(|owner| Some(&owner.spec.as_ref()?.selector)));
-            }
-            ("apps", "statefulsets") => {
-                let owner = new.and_then(Record::typed::<StatefulSet>);
-                self.set_owner("StatefulSet", key, owner.as_ref().and_then(|owner| Some(&owner.spec.as_ref()?.selector)));
-            }
+            ("", "services") => self.snapshot.set_service(key, selector_of(new)),
+            ("", "replicationcontrollers") => self.snapshot.set_owner("ReplicationController", key, selector_of(new)),
+            ("apps", "replicasets") => self.snapshot.set_owner("ReplicaSet", key, selector_of(new)),
+            ("apps", "statefulsets") => self.snapshot.set_owner("StatefulSet", key, selector_of(new)),
             ("", "persistentvolumeclaims") => {
                 self.snapshot.storage.set_claim(key, new.and_then(Record::typed));
                 self.queue.cluster_changed(&Change::Storage, now);
@@ -154,10 +141,6 @@ impl Engine {
         }
     }
 
-    fn set_owner(&mut self, kind: &'static str, key: &Key, selector: Option<&ApiSelector>) {
-        self.snapshot.set_owner(kind, key, selector.map(|selector| owned::selector(Some(selector))));
-    }
-
     fn node_changed(&mut self, key: &Key, new: Option<&Record>, now: Timestamp) {
         let new = new.and_then(Record::typed::<Node>).map(|node| Arc::new(NodeFacts::parse(&key.name, &node)));
         let old = self.snapshot.set_node(&key.name, new.clone());
@@ -166,10 +149,18 @@ impl Engine {
         }
     }
 
-    fn pod_changed(&mut self, key: &Key, new: Option<&Record>, now: Timestamp) {
-        let parsed = new.and_then(|record| Some((record.revision, record.typed::<Pod>()?)));
-        let new = parsed.map(|(revision, pod)| Arc::new(PodInfo::parse(key.clone(), revision, pod)));
-        let new = new.filter(|pod| !pod.ended());
+    fn read_pod(&self, record: &Arc<Record>) -> Option<PodInfo> {
+        if record.pod().has_ended {
+            None
+        } else if self.is_sparing && !record.pod().node.is_empty() {
+            bound_pod::parse(record)
+        } else {
+            Some(PodInfo::parse(record.key.clone(), record.revision, record.typed::<Pod>()?))
+        }
+    }
+
+    fn pod_changed(&mut self, key: &Key, new: Option<&Arc<Record>>, now: Timestamp) {
+        let new = new.and_then(|record| self.read_pod(record)).map(Arc::new);
         let old = self.snapshot.placed(key).cloned();
         if let Some(old) = &old
             && new.as_ref().is_none_or(|new| new.uid != old.uid)
@@ -187,7 +178,10 @@ impl Engine {
             // Its arrival was not told when it was only assumed.
             let old = old.filter(|_| !self.snapshot.is_assumed(key));
             self.snapshot.place(new.clone(), new.node());
-            self.queue.cluster_changed(&Change::Pod { old, new: Some(new) }, now);
+            // Most updates are of the status, and cannot help a waiting pod.
+            if old.as_ref().is_none_or(|old| (&old.requests, old.labels(), old.deleting()) != (&new.requests, new.labels(), new.deleting())) {
+                self.queue.cluster_changed(&Change::Pod { old, new: Some(new) }, now);
+            }
         } else if !new.is_ours() {
             self.queue.remove(key);
         } else {
@@ -321,6 +315,10 @@ impl Engine {
         self.random ^= self.random << 17;
         self.random
     }
+}
+
+fn selector_of(record: Option<&Record>) -> Option<LabelSelector> {
+    record.map(Record::selector).filter(|selector| !selector.is_nothing()).cloned()
 }
 
 /// Whether the pod's condition already reads so.

@@ -6,33 +6,40 @@
 //! Topologies: label of nodes      -> each node's domain as a small number
 //! ```
 //!
-//! A selector's tally is counted once over all pods and then follows every pod that comes or goes, so pods of one owner share it. Upstream looks at every pod
+//! A selector's tally is counted once over the pods with one of its labels and then follows every pod that comes or goes, so pods of one owner share it. Upstream looks at every pod
 //! of every node for each pod that it schedules.
 
 use std::collections::HashMap;
+use std::hash::Hash;
 use std::sync::Arc;
 
+use crate::by_label::BySelector;
 use crate::node::NodeInfo;
 use crate::pod::PodInfo;
 use crate::snapshot::NodeId;
 use crate::terms::{Namespaces, PodMatcher, PodTerm};
 
-/// Selectors counted at once. Each costs four bytes per node and a match per pod that comes or goes; the one not asked for longest makes room.
-const MAX_TALLIES: usize = 512;
+/// Selectors counted at once. Beyond it, the half that was not asked for longest is dropped. Counting one again visits only its own pods.
+const MAX_TALLIES: usize = 4096;
 
 /// Existing pods' required affinity counts this much when nodes are scored: upstream's `hardPodAffinityWeight`.
 const HARD_AFFINITY_WEIGHT: i64 = 1;
 
+/// Pods by node, without the nodes that have none.
+pub type NodeCounts = HashMap<NodeId, u32>;
+
 #[derive(Debug)]
 struct Tally {
     matcher: Arc<PodMatcher>,
-    counts: Vec<u32>,
+    counts: NodeCounts,
     used: u64,
 }
 
 #[derive(Debug, Default)]
 pub struct Tallies {
     by_key: HashMap<Arc<str>, Tally>,
+    by_selector: BySelector<Arc<str>>,
+    none: NodeCounts,
     tick: u64,
 }
 
@@ -42,48 +49,61 @@ impl Tallies {
         self.tick += 1;
     }
 
-    /// Counts the pods that match, unless that is known.
-    pub fn prepare(&mut self, matcher: &Arc<PodMatcher>, nodes: &[NodeInfo], namespaces: &Namespaces) {
+    /// Calls `count` for the pods that match, unless they are known.
+    pub fn prepare(&mut self, matcher: &Arc<PodMatcher>, count: impl FnOnce() -> NodeCounts) {
         if let Some(tally) = self.by_key.get_mut(&matcher.key) {
             tally.used = self.tick;
             return;
         }
-        if self.by_key.len() >= MAX_TALLIES
-            && let Some(oldest) = self.by_key.values().min_by_key(|tally| tally.used).filter(|tally| tally.used < self.tick)
-        {
-            let key = oldest.matcher.key.clone();
-            self.by_key.remove(&key);
+        if self.by_key.len() >= MAX_TALLIES {
+            let mut ticks: Vec<u64> = self.by_key.values().map(|tally| tally.used).collect();
+            let (median, now) = (*ticks.select_nth_unstable(MAX_TALLIES / 2).1, self.tick);
+            self.forget(|tally| tally.used <= median && tally.used < now);
         }
-        let count = |node: &NodeInfo| node.pods.iter().filter(|pod| matcher.matches(pod, namespaces)).count();
-        let counts = nodes.iter().map(|node| u32::try_from(count(node)).unwrap_or(u32::MAX)).collect();
-        self.by_key.insert(matcher.key.clone(), Tally { matcher: matcher.clone(), counts, used: self.tick });
-    }
-
-    /// Matching pods per node; the slice may be shorter than the nodes, which then have none.
-    pub fn counts(&self, matcher: &PodMatcher) -> &[u32] {
-        self.by_key.get(&matcher.key).map_or(&[], |tally| &tally.counts)
-    }
-
-    pub fn add(&mut self, pod: &PodInfo, node: NodeId, namespaces: &Namespaces) {
-        for tally in self.by_key.values_mut().filter(|tally| tally.matcher.matches(pod, namespaces)) {
-            if tally.counts.len() <= node {
-                tally.counts.resize(node + 1, 0);
-            }
-            tally.counts[node] += 1;
+        if let Some(term) = matcher.first_term() {
+            self.by_selector.insert_term(term, &matcher.key);
         }
+        self.by_key.insert(matcher.key.clone(), Tally { matcher: matcher.clone(), counts: count(), used: self.tick });
     }
 
-    pub fn remove(&mut self, pod: &PodInfo, node: NodeId, namespaces: &Namespaces) {
-        for tally in self.by_key.values_mut().filter(|tally| tally.matcher.matches(pod, namespaces)) {
-            if let Some(count) = tally.counts.get_mut(node) {
-                *count = count.saturating_sub(1);
+    pub fn counts(&self, matcher: &PodMatcher) -> &NodeCounts {
+        self.by_key.get(&matcher.key).map_or(&self.none, |tally| &tally.counts)
+    }
+
+    /// Adds `step`, which is 1 or -1, to the tallies that match the pod.
+    pub fn count(&mut self, pod: &PodInfo, node: NodeId, step: i32, namespaces: &Namespaces) {
+        for key in self.by_selector.candidates(pod) {
+            if let Some(tally) = self.by_key.get_mut(key).filter(|tally| tally.matcher.matches(pod, namespaces)) {
+                adjust(&mut tally.counts, node, step);
             }
         }
     }
 
     /// A namespace's labels are about to change: what reads them is counted anew when it is asked for again.
     pub fn forget_namespace_selectors(&mut self) {
-        self.by_key.retain(|_, tally| !tally.matcher.reads_namespace_labels());
+        self.forget(|tally| tally.matcher.reads_namespace_labels());
+    }
+
+    fn forget(&mut self, is_stale: impl Fn(&Tally) -> bool) {
+        for (key, tally) in self.by_key.extract_if(|_, tally| is_stale(tally)) {
+            if let Some(term) = tally.matcher.first_term() {
+                self.by_selector.remove_term(term, &key);
+            }
+        }
+    }
+
+    #[cfg(test)]
+    pub fn all(&self) -> impl Iterator<Item = (&PodMatcher, &NodeCounts)> {
+        self.by_key.values().map(|tally| (&*tally.matcher, &tally.counts))
+    }
+}
+
+/// Adds `step` to a count, and removes the count if it becomes zero.
+pub(crate) fn adjust<K: Copy + Eq + Hash>(counts: &mut HashMap<K, u32>, key: K, step: i32) {
+    let count = counts.entry(key).or_default();
+    *count = count.saturating_add_signed(step);
+    if *count == 0 {
+        counts.remove(&key);
     }
 }
 
@@ -93,53 +113,56 @@ pub struct Demand {
     pub term: Arc<PodTerm>,
     /// Its weight when nodes are scored; negative for an anti-affinity.
     pub weight: i64,
-    /// Pods that hold it, by node.
-    pub nodes: HashMap<NodeId, u32>,
+    /// Pods that hold it.
+    pub nodes: NodeCounts,
 }
 
 #[derive(Debug, Default)]
 pub struct Demands {
     /// Required anti-affinity.
-    pub forbidding: HashMap<Arc<str>, Demand>,
+    pub forbidding: DemandSet,
     /// Required affinity and both kinds of preference.
-    pub scoring: HashMap<(Arc<str>, i64), Demand>,
+    pub scoring: DemandSet,
 }
 
 impl Demands {
-    pub fn add(&mut self, pod: &PodInfo, node: NodeId) {
-        self.each(pod, |demand| *demand.nodes.entry(node).or_default() += 1);
+    /// Adds `step`, which is 1 or -1, to the holders of the pod's terms.
+    pub fn count(&mut self, pod: &PodInfo, node: NodeId, step: i32) {
+        pod.anti_affinity.iter().for_each(|term| self.forbidding.count(term, 0, node, step));
+        scored_terms(pod).for_each(|(term, weight)| self.scoring.count(term, weight, node, step));
+    }
+}
+
+/// Demands by term and weight.
+#[derive(Debug, Default)]
+pub struct DemandSet {
+    by_key: HashMap<(Arc<str>, i64), Demand>,
+    by_selector: BySelector<(Arc<str>, i64)>,
+}
+
+impl DemandSet {
+    /// The demands whose terms match the pod.
+    pub fn on<'a>(&'a self, pod: &PodInfo, namespaces: &Namespaces) -> impl Iterator<Item = &'a Demand> {
+        let candidates = self.by_selector.candidates(pod).into_iter().filter_map(|key| self.by_key.get(key));
+        candidates.filter(move |demand| demand.term.matches(pod, namespaces))
     }
 
-    pub fn remove(&mut self, pod: &PodInfo, node: NodeId) {
-        self.each(pod, |demand| {
-            if let Some(count) = demand.nodes.get_mut(&node) {
-                *count -= 1;
-                if *count == 0 {
-                    demand.nodes.remove(&node);
-                }
-            }
+    fn count(&mut self, term: &Arc<PodTerm>, weight: i64, node: NodeId, step: i32) {
+        let key = (term.key.clone(), weight);
+        let demand = self.by_key.entry(key.clone()).or_insert_with(|| {
+            self.by_selector.insert_term(term, &key);
+            Demand { term: term.clone(), weight, nodes: NodeCounts::new() }
         });
-        for term in &pod.anti_affinity {
-            if self.forbidding.get(&term.key).is_some_and(|demand| demand.nodes.is_empty()) {
-                self.forbidding.remove(&term.key);
-            }
-        }
-        for (term, weight) in scored_terms(pod) {
-            let key = (term.key.clone(), weight);
-            if self.scoring.get(&key).is_some_and(|demand| demand.nodes.is_empty()) {
-                self.scoring.remove(&key);
-            }
+        adjust(&mut demand.nodes, node, step);
+        if demand.nodes.is_empty() {
+            self.by_selector.remove_term(&demand.term, &key);
+            self.by_key.remove(&key);
         }
     }
 
-    fn each(&mut self, pod: &PodInfo, change: impl Fn(&mut Demand)) {
-        let new = |term: &Arc<PodTerm>, weight| Demand { term: term.clone(), weight, nodes: HashMap::new() };
-        for term in &pod.anti_affinity {
-            change(self.forbidding.entry(term.key.clone()).or_insert_with(|| new(term, 0)));
-        }
-        for (term, weight) in scored_terms(pod) {
-            change(self.scoring.entry((term.key.clone(), weight)).or_insert_with(|| new(term, weight)));
-        }
+    #[cfg(test)]
+    pub fn all(&self) -> impl Iterator<Item = &Demand> {
+        self.by_key.values()
     }
 }
 
@@ -178,11 +201,27 @@ impl Topology {
     }
 
     /// Adds up a number per node into one per domain.
-    pub fn sum(&self, counts: &[u32]) -> Vec<i64> {
+    pub fn sum(&self, counts: &NodeCounts) -> Vec<i64> {
         let mut sums = vec![0; self.len];
-        for (count, domain) in counts.iter().zip(&self.domains).filter(|(count, domain)| **count > 0 && **domain != Self::NONE) {
-            sums[*domain as usize] += i64::from(*count);
-        }
+        self.add(counts, 1, &mut sums);
         sums
     }
+
+    /// Adds `weight` for each pod to the sum of its domain.
+    pub fn add(&self, counts: &NodeCounts, weight: i64, sums: &mut [i64]) {
+        for (node, count) in counts {
+            if let Some(domain) = self.domain(*node) {
+                sums[domain] += weight * i64::from(*count);
+            }
+        }
+    }
+}
+
+/// The nodes whose pods a spread constraint counts.
+#[derive(Debug)]
+pub struct Eligible {
+    /// By node. Nodes beyond its end are not eligible.
+    pub nodes: Vec<bool>,
+    /// How many domains have such a node.
+    pub domains: usize,
 }

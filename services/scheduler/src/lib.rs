@@ -10,6 +10,8 @@
 //! Not here: features that nodes declare, and pods that are placed as a group. A pod that uses them is placed by its other requirements.
 
 pub mod binder;
+mod bound_pod;
+mod by_label;
 pub mod change;
 pub mod claims;
 pub mod cycle;

@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Pod, PodSpec, Toleration, TopologySpreadConstraint};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use wheelhouse_base::{Revision, Timestamp};
 use wheelhouse_kinds::core::node::declared_features;
 use wheelhouse_kinds::core::pod::state;
 use wheelhouse_kinds::owned;
 use wheelhouse_kinds::time::timestamp;
-use wheelhouse_kinds::view::Key;
+use wheelhouse_kinds::view::{Key, Record};
 use wheelhouse_meta::selector::{LabelSelector, Operator, Requirement};
 
 use crate::plugins::dynamic_resources;
@@ -63,7 +64,11 @@ pub struct PodInfo {
     pub key: Key,
     pub uid: String,
     pub revision: Revision,
+    /// Empty if there is a `record`.
     pub pod: Arc<Pod>,
+    /// Stands in for `pod` once the pod has a node.
+    pub(crate) record: Option<Arc<Record>>,
+    pub(crate) started: Option<Timestamp>,
     pub priority: i32,
     pub requests: Resources,
     /// CPU in thousandths and memory in bytes with defaults for containers that ask for nothing; nodes are scored by it.
@@ -100,6 +105,8 @@ impl PodInfo {
         Self {
             uid: pod.metadata.uid.clone().unwrap_or_default(),
             revision,
+            record: None,
+            started: pod.status.as_ref().and_then(|status| status.start_time.as_ref()).map(timestamp),
             priority: spec.priority.unwrap_or(0),
             requests: pod_requests(&pod, false),
             scored_requests: (scored.milli_cpu, scored.memory),
@@ -127,22 +134,26 @@ impl PodInfo {
         &self.key.namespace
     }
 
+    pub fn meta(&self) -> &ObjectMeta {
+        self.record.as_ref().map_or(&self.pod.metadata, |record| &record.meta)
+    }
+
     pub fn labels(&self) -> Option<&BTreeMap<String, String>> {
-        self.pod.metadata.labels.as_ref()
+        self.meta().labels.as_ref()
     }
 
     pub fn deleting(&self) -> bool {
-        self.pod.metadata.deletion_timestamp.is_some()
+        self.meta().deletion_timestamp.is_some()
     }
 
     /// Succeeded or Failed: it needs nothing any more.
     pub fn ended(&self) -> bool {
-        matches!(state::phase(&self.pod), "Succeeded" | "Failed")
+        self.record.as_ref().map_or_else(|| matches!(state::phase(&self.pod), "Succeeded" | "Failed"), |record| record.pod().has_ended)
     }
 
     /// Its node; empty while it has none.
     pub fn node(&self) -> &str {
-        state::node(&self.pod)
+        self.record.as_ref().map_or_else(|| state::node(&self.pod), |record| &record.pod().node)
     }
 
     pub fn nominated_node(&self) -> &str {
@@ -171,8 +182,7 @@ impl PodInfo {
 
     /// When its kubelet started it; the end of time while it has not.
     pub fn started(&self) -> Timestamp {
-        let start = self.pod.status.as_ref().and_then(|status| status.start_time.as_ref());
-        start.map_or(Timestamp::from_micros(i64::MAX), timestamp)
+        self.started.unwrap_or(Timestamp::from_micros(i64::MAX))
     }
 
     pub fn spec(&self) -> Option<&PodSpec> {

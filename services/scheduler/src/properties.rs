@@ -70,6 +70,12 @@ fn random_pod(dice: &mut Dice, name: &str) -> Arc<PodInfo> {
         let mut term = json!({"topologyKey": dice.pick(&["zone", "host"]), "labelSelector": {"matchLabels": {"app": dice.pick(&APPS)}}});
         if dice.one_in(3) {
             term["namespaces"] = json!(["one", "two"]);
+        } else if dice.one_in(5) {
+            term["namespaceSelector"] = json!({});
+        }
+        if dice.one_in(4) {
+            let values = [dice.pick(&APPS), dice.pick(&APPS)];
+            term["labelSelector"] = json!({"matchExpressions": [{"key": "app", "operator": dice.pick(&["In", "NotIn"]), "values": values}]});
         }
         term
     };

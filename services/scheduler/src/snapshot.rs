@@ -5,11 +5,13 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use wheelhouse_kinds::owned;
 use wheelhouse_kinds::view::Key;
-use wheelhouse_meta::selector::{LabelSelector, Operator, Requirement};
+use wheelhouse_meta::selector::{LabelSelector, Requirement};
 
-use crate::index::{Demands, Tallies, Topology};
+use crate::by_label::{BySelector, PodsByLabel};
+use crate::index::{Demands, Eligible, NodeCounts, Tallies, Topology, adjust};
 use crate::node::{NodeFacts, NodeInfo};
 use crate::plugins::dynamic_resources::Devices;
 use crate::plugins::volume_binding::Storage;
@@ -19,7 +21,8 @@ use crate::terms::{Namespaces, PodMatcher};
 /// A node's place in [`Snapshot`]; reused after the node is gone.
 pub type NodeId = usize;
 
-type Labels = BTreeMap<String, String>;
+/// Sets of eligible nodes kept at once, at a byte for each node. Pods with the same topology keys and node constraints share one.
+const MAX_ELIGIBLE: usize = 256;
 
 /// A PodDisruptionBudget as preemption reads it.
 #[derive(Debug)]
@@ -48,20 +51,27 @@ pub struct Snapshot {
     ids: HashMap<Arc<str>, NodeId>,
     order: Option<Arc<[NodeId]>>,
     placed: HashMap<Key, Placed>,
+    by_label: PodsByLabel,
+    /// How many placed pods have each priority.
+    priorities: HashMap<i32, u32>,
     /// How many placed pods have a claim.
     claim_users: HashMap<Key, usize>,
     nominated: HashMap<String, BTreeMap<Key, Arc<PodInfo>>>,
+    /// The node of each pod in `nominated`.
+    nominees: HashMap<Key, String>,
     namespaces: Namespaces,
-    /// Selectors of services, by namespace and name.
-    services: HashMap<Arc<str>, BTreeMap<Arc<str>, Labels>>,
+    services: HashMap<Key, LabelSelector>,
+    services_by_selector: BySelector<Key>,
     /// Selectors of workloads that own pods, by kind and key.
     owners: HashMap<(&'static str, Key), LabelSelector>,
-    budgets: BTreeMap<Key, Budget>,
+    budgets: HashMap<Key, Budget>,
+    budgets_by_selector: BySelector<Key>,
     /// On how many nodes an image is.
     image_nodes: HashMap<String, usize>,
     tallies: Tallies,
     demands: Demands,
     topologies: HashMap<String, Arc<Topology>>,
+    eligible: Mutex<HashMap<String, Arc<Eligible>>>,
 }
 
 impl Snapshot {
@@ -85,8 +95,15 @@ impl Snapshot {
         &self.demands
     }
 
-    pub fn budgets(&self) -> impl Iterator<Item = (&Key, &Budget)> {
-        self.budgets.iter()
+    /// The budgets whose selectors match the pod.
+    pub fn budgets<'a>(&'a self, pod: &PodInfo) -> impl Iterator<Item = (&'a Key, &'a Budget)> {
+        let candidates = self.budgets_by_selector.candidates(pod).into_iter().filter_map(|key| self.budgets.get_key_value(key));
+        candidates.filter(move |(_, budget)| owned::matches(&budget.selector, pod.labels()))
+    }
+
+    /// Whether any placed pod has a lower priority.
+    pub fn has_pods_below(&self, priority: i32) -> bool {
+        self.priorities.keys().any(|other| *other < priority)
     }
 
     pub fn image_nodes(&self, image: &str) -> usize {
@@ -126,10 +143,12 @@ impl Snapshot {
             self.arrived += 1;
             self.arrivals[id] = self.arrived;
         }
-        let labels = |facts: &Option<Arc<NodeFacts>>| facts.as_ref().map(|facts| facts.labels.clone());
-        if labels(&old) != labels(&facts) {
+        if old.as_ref().map(|old| &old.labels) != facts.as_ref().map(|new| &new.labels) {
             self.order = None;
             self.topologies.clear();
+            self.eligible.get_mut().clear();
+        } else if old.as_ref().map(|old| &old.taints) != facts.as_ref().map(|new| &new.taints) {
+            self.eligible.get_mut().clear();
         }
         for image in old.iter().flat_map(|facts| facts.images.keys()) {
             if let Some(count) = self.image_nodes.get_mut(image) {
@@ -186,8 +205,8 @@ impl Snapshot {
     fn put(&mut self, pod: Arc<PodInfo>, node: &str, assumed: bool) {
         self.remove(&pod.key);
         let id = self.slot(node);
-        self.tallies.add(&pod, id, &self.namespaces);
-        self.demands.add(&pod, id);
+        self.count(&pod, id, 1);
+        self.by_label.insert(&pod);
         for claim in &pod.claims {
             *self.claim_users.entry(claim.key(&pod)).or_default() += 1;
         }
@@ -195,12 +214,18 @@ impl Snapshot {
         self.placed.insert(pod.key.clone(), Placed { node: id, pod, assumed });
     }
 
+    fn count(&mut self, pod: &PodInfo, node: NodeId, step: i32) {
+        self.tallies.count(pod, node, step, &self.namespaces);
+        self.demands.count(pod, node, step);
+        adjust(&mut self.priorities, pod.priority, step);
+    }
+
     /// Takes a pod off its node; answers it with the node's name.
     pub fn remove(&mut self, key: &Key) -> Option<(Arc<PodInfo>, Arc<str>)> {
         let placed = self.placed.remove(key)?;
         let name = self.nodes[placed.node].name.clone();
-        self.tallies.remove(&placed.pod, placed.node, &self.namespaces);
-        self.demands.remove(&placed.pod, placed.node);
+        self.count(&placed.pod, placed.node, -1);
+        self.by_label.remove(&placed.pod);
         for claim in &placed.pod.claims {
             let claim = claim.key(&placed.pod);
             if let Some(users) = self.claim_users.get_mut(&claim) {
@@ -230,20 +255,26 @@ impl Snapshot {
 
     /// Notes that a pod without a node is promised room on one, which its victims are making.
     pub fn nominate(&mut self, pod: Arc<PodInfo>, node: &str) {
+        self.withdraw_nomination(&pod.key);
+        self.nominees.insert(pod.key.clone(), node.to_owned());
         self.nominated.entry(node.to_owned()).or_default().insert(pod.key.clone(), pod);
     }
 
     pub fn withdraw_nomination(&mut self, key: &Key) {
-        self.nominated.retain(|_, pods| {
+        if let Some(node) = self.nominees.remove(key)
+            && let Some(pods) = self.nominated.get_mut(&node)
+        {
             pods.remove(key);
-            !pods.is_empty()
-        });
+            if pods.is_empty() {
+                self.nominated.remove(&node);
+            }
+        }
     }
 
     /// The node that a pod was nominated for here, unless the pod's status already said so.
     pub fn unconfirmed_nomination(&self, key: &Key) -> Option<String> {
-        let mut nominations = self.nominated.iter();
-        nominations.find_map(|(node, pods)| pods.get(key).filter(|pod| pod.nominated_node().is_empty()).map(|_| node.clone()))
+        let node = self.nominees.get(key)?;
+        self.nominated.get(node)?.get(key)?.nominated_node().is_empty().then(|| node.clone())
     }
 
     /// Pods promised room on a node that come no later than one of `priority`; `except` is left out.
@@ -268,14 +299,13 @@ impl Snapshot {
         true
     }
 
-    pub fn set_service(&mut self, key: &Key, selector: Option<BTreeMap<String, String>>) {
-        let services = self.services.entry(key.namespace.clone()).or_default();
-        match selector.filter(|selector| !selector.is_empty()) {
-            Some(selector) => services.insert(key.name.clone(), selector),
-            None => services.remove(&key.name),
-        };
-        if services.is_empty() {
-            self.services.remove(&key.namespace);
+    pub fn set_service(&mut self, key: &Key, selector: Option<LabelSelector>) {
+        if let Some(old) = self.services.remove(key) {
+            self.services_by_selector.remove(&key.namespace, &old, key);
+        }
+        if let Some(selector) = selector {
+            self.services_by_selector.insert(&key.namespace, &selector, key);
+            self.services.insert(key.clone(), selector);
         }
     }
 
@@ -288,24 +318,22 @@ impl Snapshot {
     }
 
     pub fn set_budget(&mut self, key: &Key, budget: Option<Budget>) {
-        match budget {
-            Some(budget) => self.budgets.insert(key.clone(), budget),
-            None => self.budgets.remove(key),
-        };
+        if let Some(old) = self.budgets.remove(key) {
+            self.budgets_by_selector.remove(&key.namespace, &old.selector, key);
+        }
+        if let Some(budget) = budget {
+            self.budgets_by_selector.insert(&key.namespace, &budget.selector, key);
+            self.budgets.insert(key.clone(), budget);
+        }
     }
 
     /// What a pod's services and its owner select, merged: the pods that it is spread among by default. `None` when nothing selects it.
     pub fn default_selector(&self, pod: &PodInfo) -> Option<LabelSelector> {
-        let labels = pod.labels();
-        let mut merged: BTreeMap<&str, &str> = BTreeMap::new();
-        for selector in self.services.get(&pod.key.namespace).into_iter().flat_map(BTreeMap::values) {
-            if selector.iter().all(|(key, value)| labels.and_then(|labels| labels.get(key)) == Some(value)) {
-                merged.extend(selector.iter().map(|(key, value)| (key.as_str(), value.as_str())));
-            }
-        }
-        let equal = |(key, value): (&str, &str)| Requirement::new(key, Operator::Equals, vec![value.to_owned()]).ok();
-        let mut requirements: Vec<Requirement> = merged.into_iter().filter_map(equal).collect();
-        if let Some(owner) = owned::controller_of(&pod.pod.metadata)
+        let services = self.services_by_selector.candidates(pod).into_iter().filter_map(|key| self.services.get(key));
+        let matching = services.filter(|selector| owned::matches(selector, pod.labels())).flat_map(LabelSelector::requirements);
+        let merged: BTreeMap<&str, &Requirement> = matching.map(|requirement| (requirement.key(), requirement)).collect();
+        let mut requirements: Vec<Requirement> = merged.into_values().cloned().collect();
+        if let Some(owner) = owned::controller_of(pod.meta())
             && let Some(kind) = ["ReplicaSet", "StatefulSet", "ReplicationController"].into_iter().find(|kind| *kind == owner.kind)
             && let Some(selector) = self.owners.get(&(kind, Key::new(pod.key.namespace.clone(), owner.name.as_str())))
         {
@@ -316,13 +344,25 @@ impl Snapshot {
     }
 
     /// Makes the counts and domains ready that a cycle is going to read. What an earlier call made may be dropped.
-    pub fn prepare<'a>(&mut self, matchers: impl IntoIterator<Item = &'a Arc<PodMatcher>>, labels: impl IntoIterator<Item = &'a str>) {
+    pub fn prepare<'a>(&mut self, pod: &PodInfo, matchers: impl IntoIterator<Item = &'a Arc<PodMatcher>>, labels: impl IntoIterator<Item = &'a str>) {
         self.tallies.begin();
         for matcher in matchers {
-            self.tallies.prepare(matcher, &self.nodes, &self.namespaces);
+            self.tallies.prepare(matcher, || {
+                let mut counts = NodeCounts::new();
+                let count = |placed: &Placed| {
+                    if matcher.matches(&placed.pod, &self.namespaces) {
+                        adjust(&mut counts, placed.node, 1);
+                    }
+                };
+                match matcher.first_term().and_then(|term| self.by_label.candidates(term)) {
+                    Some(keys) => keys.into_iter().filter_map(|key| self.placed.get(key)).for_each(count),
+                    None => self.placed.values().for_each(count),
+                }
+                counts
+            });
         }
         let demanded: Vec<String> = {
-            let demands = self.demands.forbidding.values().chain(self.demands.scoring.values());
+            let demands = self.demands.forbidding.on(pod, &self.namespaces).chain(self.demands.scoring.on(pod, &self.namespaces));
             demands.map(|demand| &demand.term.topology_key).filter(|label| !self.topologies.contains_key(*label)).cloned().collect()
         };
         for label in labels.into_iter().map(str::to_owned).chain(demanded) {
@@ -334,13 +374,22 @@ impl Snapshot {
     }
 
     /// Matching pods per node; see [`Snapshot::prepare`].
-    pub fn counts(&self, matcher: &PodMatcher) -> &[u32] {
+    pub fn counts(&self, matcher: &PodMatcher) -> &NodeCounts {
         self.tallies.counts(matcher)
     }
 
     /// The domains of a label; see [`Snapshot::prepare`].
     pub fn topology(&self, label: &str) -> Arc<Topology> {
         self.topologies.get(label).cloned().unwrap_or_default()
+    }
+
+    /// The result of `find`, which is kept under `key` until nodes or their labels or taints change.
+    pub fn eligible(&self, key: String, find: impl FnOnce() -> Eligible) -> Arc<Eligible> {
+        let mut known = self.eligible.lock();
+        if known.len() >= MAX_ELIGIBLE && !known.contains_key(&key) {
+            known.clear();
+        }
+        known.entry(key).or_insert_with(|| Arc::new(find())).clone()
     }
 
     /// Checks the counts against what the pods say. For tests.
@@ -361,7 +410,17 @@ impl Snapshot {
         let users: usize = self.placed.values().map(|placed| placed.pod.claims.len()).sum();
         assert_eq!(users, self.claim_users.values().sum::<usize>(), "users of claims");
         let anti: usize = self.placed.values().map(|placed| placed.pod.anti_affinity.len()).sum();
-        let held: u32 = self.demands.forbidding.values().flat_map(|demand| demand.nodes.values()).sum();
+        let held: u32 = self.demands.forbidding.all().flat_map(|demand| demand.nodes.values()).sum();
         assert_eq!(anti, held as usize, "demands of pods");
+        for (matcher, counts) in self.tallies.all() {
+            let mut plain = NodeCounts::new();
+            let matching = self.placed.values().filter(|placed| matcher.matches(&placed.pod, &self.namespaces));
+            matching.for_each(|placed| adjust(&mut plain, placed.node, 1));
+            assert_eq!(*counts, plain, "tally of {}", matcher.key);
+        }
+        for Placed { pod, .. } in self.placed.values() {
+            let plain = self.demands.scoring.all().filter(|demand| demand.term.matches(pod, &self.namespaces));
+            assert_eq!(self.demands.scoring.on(pod, &self.namespaces).count(), plain.count(), "demands on {}", pod.key);
+        }
     }
 }

@@ -67,6 +67,11 @@ impl PodMatcher {
         (self.terminating || !pod.deleting()) && self.terms.iter().all(|term| term.matches(pod, namespaces))
     }
 
+    /// A term that every matching pod matches.
+    pub fn first_term(&self) -> Option<&PodTerm> {
+        self.terms.first().map(|term| &**term)
+    }
+
     pub fn reads_namespace_labels(&self) -> bool {
         self.terms.iter().any(|term| !term.namespace_selector.is_nothing())
     }

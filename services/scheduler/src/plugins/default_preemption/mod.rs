@@ -8,16 +8,16 @@
 //! Pure: pods are taken off and put back in the snapshot that is passed in, which is as before when the call returns.
 
 use std::cmp::Reverse;
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use wheelhouse_base::Timestamp;
-use wheelhouse_kinds::owned;
 
 use crate::cycle::{self, Filters};
 use crate::diagnosis::Diagnosis;
 use crate::plugins::Rejection;
 use crate::pod::PodInfo;
-use crate::snapshot::{Budget, NodeId, Snapshot};
+use crate::snapshot::{NodeId, Snapshot};
 
 /// The dry run stops after this many candidates, or a tenth of the nodes if that is more.
 const LEAST_CANDIDATES: usize = 100;
@@ -90,7 +90,8 @@ fn candidates(pod: &PodInfo, snapshot: &mut Snapshot, failed: &Diagnosis, seed: 
 /// The fewest, least important pods of a node whose eviction lets `pod` in.
 fn victims_on(pod: &PodInfo, snapshot: &mut Snapshot, id: NodeId) -> Result<Candidate, Vec<std::borrow::Cow<'static, str>>> {
     let node = snapshot.node(id).name.clone();
-    let mut lower: Vec<Arc<PodInfo>> = snapshot.node(id).pods.iter().filter(|other| other.priority < pod.priority).cloned().collect();
+    let pods = if snapshot.has_pods_below(pod.priority) { snapshot.node(id).pods.as_slice() } else { &[] };
+    let mut lower: Vec<Arc<PodInfo>> = pods.iter().filter(|other| other.priority < pod.priority).cloned().collect();
     if lower.is_empty() {
         return Err(vec!["No preemption victims found for incoming pod".into()]);
     }
@@ -140,17 +141,16 @@ fn importance(pod: &PodInfo) -> (Reverse<i32>, Timestamp, &str) {
 
 /// For each pod in turn, whether evicting it after those before it goes beyond a budget.
 fn breaks_budget(pods: &[Arc<PodInfo>], snapshot: &Snapshot) -> Vec<bool> {
-    let budgets: Vec<(&str, &Budget)> = snapshot.budgets().map(|(key, budget)| (&*key.namespace, budget)).collect();
-    let mut left: Vec<i32> = budgets.iter().map(|(_, budget)| budget.allowed).collect();
+    let mut left = HashMap::new();
     let one = |pod: &Arc<PodInfo>| {
         let mut broken = false;
-        for (at, (namespace, budget)) in budgets.iter().enumerate() {
-            let covers = *namespace == pod.namespace() && !budget.selector.is_everything() && owned::matches(&budget.selector, pod.labels());
-            if !covers || pod.labels().is_none_or(|labels| labels.is_empty()) || budget.disrupted.contains(&pod.key.name.to_string()) {
+        for (key, budget) in snapshot.budgets(pod).filter(|(_, budget)| !budget.selector.is_everything()) {
+            if pod.labels().is_none_or(|labels| labels.is_empty()) || budget.disrupted.contains(&pod.key.name.to_string()) {
                 continue;
             }
-            left[at] -= 1;
-            broken |= left[at] < 0;
+            let left = left.entry(key).or_insert(budget.allowed);
+            *left -= 1;
+            broken |= *left < 0;
         }
         broken
     };
@@ -171,6 +171,7 @@ fn rank(candidate: &Candidate) -> (usize, i64, i64, usize, Reverse<Timestamp>) {
 mod tests {
     use super::*;
     use crate::cycle::{Cursor, Decision, decide};
+    use crate::snapshot::Budget;
     use crate::testing::{World, pod, sized};
     use serde_json::json;
     use wheelhouse_kinds::view::Key;

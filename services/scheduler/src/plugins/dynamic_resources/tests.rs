@@ -187,6 +187,24 @@ fn a_runtime_error_on_one_node_keeps_the_pod_off_all() {
 }
 
 #[test]
+fn a_runtime_error_keeps_a_simulated_pod_off_later_nodes() {
+    let mut simulation = Simulation::default();
+    let wanted = one(json!({"selectors": [cel("device.attributes['gpu.example.com'].ok")]}));
+    let objects = [
+        ("Node", node("a")),
+        ("Node", node("b")),
+        ("DeviceClass", class()),
+        ("ResourceSlice", slice("s", json!({"devices": plain(1)}))),
+        ("ResourceSlice", slice("t", json!({"nodeName": "b", "devices": [{"name": "e", "attributes": {"ok": {"bool": true}}}]}))),
+        ("ResourceClaim", claim("c", wanted)),
+        ("Pod", pod("p", &["c"])),
+    ];
+    objects.iter().for_each(|(kind, object)| simulation.load(input(kind), object));
+    let pod = simulation.pending().remove(0);
+    assert!(simulation.check(&pod, &["a", "b"]).unwrap_err().message.contains("no such key: ok"));
+}
+
+#[test]
 fn a_changed_slice_is_evaluated_again() {
     let healthy = |value: bool| json!([{"name": "d", "attributes": {"healthy": {"bool": value}}}]);
     let wanted = one(json!({"selectors": [cel("device.attributes['gpu.example.com'].healthy")]}));

@@ -41,7 +41,7 @@ impl Counts {
 /// `None` when nothing is to be filtered. The snapshot must be prepared for the pod.
 pub fn state(pod: &PodInfo, snapshot: &Snapshot) -> Option<State> {
     let namespaces = snapshot.namespaces();
-    let demands = snapshot.demands().forbidding.values().filter(|demand| demand.term.matches(pod, namespaces));
+    let demands = snapshot.demands().forbidding.on(pod, namespaces);
     let forbidden: Vec<Counts> = demands.map(|demand| held(demand, snapshot)).collect();
     if forbidden.is_empty() && pod.affinity.is_empty() && pod.anti_affinity.is_empty() {
         return None;
@@ -63,13 +63,7 @@ pub fn state(pod: &PodInfo, snapshot: &Snapshot) -> Option<State> {
 
 fn held(demand: &Demand, snapshot: &Snapshot) -> Counts {
     let topology = snapshot.topology(&demand.term.topology_key);
-    let mut pods = vec![0; topology.len];
-    for (node, count) in &demand.nodes {
-        if let Some(domain) = topology.domain(*node) {
-            pods[domain] += i64::from(*count);
-        }
-    }
-    Counts { topology, pods }
+    Counts { pods: topology.sum(&demand.nodes), topology }
 }
 
 pub fn filter(state: &State, id: NodeId) -> Result<(), Rejection> {
@@ -90,24 +84,18 @@ pub fn filter(state: &State, id: NodeId) -> Result<(), Rejection> {
 /// The weights of the preferences that would hold, of the new pod and of those that run. The snapshot must be prepared for the pod.
 pub fn score(pod: &PodInfo, snapshot: &Snapshot, nodes: &[NodeId]) -> Option<Vec<i64>> {
     let mut sums: BTreeMap<&str, (Arc<Topology>, Vec<i64>)> = BTreeMap::new();
-    let mut add = |label, weight: i64, counts: Counts| {
-        let (_, sum) = sums.entry(label).or_insert_with(|| (counts.topology.clone(), vec![0; counts.topology.len]));
-        for (sum, pods) in sum.iter_mut().zip(&counts.pods) {
-            *sum += weight * pods;
-        }
-    };
-    for (weight, term, matcher) in &pod.preferred_pods {
+    let own = pod.preferred_pods.iter().map(|(weight, term, matcher)| (term, *weight, snapshot.counts(matcher)));
+    let demanded = snapshot.demands().scoring.on(pod, snapshot.namespaces()).map(|demand| (&demand.term, demand.weight, &demand.nodes));
+    for (term, weight, counts) in own.chain(demanded).filter(|(_, _, counts)| !counts.is_empty()) {
         let topology = snapshot.topology(&term.topology_key);
-        let pods = topology.sum(snapshot.counts(matcher));
-        add(term.topology_key.as_str(), *weight, Counts { topology, pods });
+        let (_, sum) = sums.entry(&term.topology_key).or_insert_with(|| (topology.clone(), vec![0; topology.len]));
+        topology.add(counts, weight, sum);
     }
-    for demand in snapshot.demands().scoring.values().filter(|demand| demand.term.matches(pod, snapshot.namespaces())) {
-        add(demand.term.topology_key.as_str(), demand.weight, held(demand, snapshot));
-    }
-    if sums.values().all(|(_, sums)| sums.iter().all(|sum| *sum == 0)) {
+    let sums: Vec<_> = sums.into_values().collect();
+    if sums.iter().all(|(_, sums)| sums.iter().all(|sum| *sum == 0)) {
         return None;
     }
-    let one = |id: &NodeId| sums.values().filter_map(|(topology, sums)| Some(sums[topology.domain(*id)?])).sum::<i64>();
+    let one = |id: &NodeId| sums.iter().filter_map(|(topology, sums)| Some(sums[topology.domain(*id)?])).sum::<i64>();
     let scores: Vec<i64> = nodes.iter().map(one).collect();
     let (least, most) = (scores.iter().copied().min().unwrap_or(0), scores.iter().copied().max().unwrap_or(0));
     let scaled = |score: &i64| if most == least { 0 } else { (MAX_SCORE as f64 * ((score - least) as f64 / (most - least) as f64)) as i64 };

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use crate::change::Change;
-use crate::index::Topology;
+use crate::index::{Eligible, Topology};
 use crate::node::NodeFacts;
 use crate::plugins::{MAX_SCORE, Plugin, Rejection};
 use crate::pod::{PodInfo, Spread};
@@ -49,29 +49,47 @@ pub fn state(pod: &PodInfo, snapshot: &Snapshot, order: &[NodeId]) -> Option<Sta
     if pod.hard_spread.is_empty() {
         return None;
     }
-    let topologies: Vec<Arc<Topology>> = pod.hard_spread.iter().map(|spread| snapshot.topology(&spread.term.topology_key)).collect();
-    let tallies: Vec<&[u32]> = pod.hard_spread.iter().map(|spread| snapshot.counts(&spread.matcher)).collect();
-    let mut counts: Vec<Vec<Option<i64>>> = topologies.iter().map(|topology| vec![None; topology.len]).collect();
-    for id in order {
-        if topologies.iter().any(|topology| topology.domain(*id).is_none()) {
-            continue;
-        }
-        let facts = snapshot.facts(*id);
-        for (at, spread) in pod.hard_spread.iter().enumerate() {
-            if let Some(domain) = topologies[at].domain(*id)
-                && includes(spread, pod, facts)
-            {
-                *counts[at][domain].get_or_insert(0) += tallies[at].get(*id).map_or(0, |count| i64::from(*count));
-            }
-        }
-    }
-    let constraints = pod.hard_spread.iter().zip(topologies).zip(counts).map(|((spread, topology), counts)| {
-        let eligible = counts.iter().flatten();
-        let least = if eligible.clone().count() < spread.min_domains { 0 } else { eligible.copied().min().unwrap_or(0) };
+    let constraints = pod.hard_spread.iter().map(|spread| {
+        let topology = snapshot.topology(&spread.term.topology_key);
+        let eligible = eligible(spread, &pod.hard_spread, pod, snapshot, order);
+        let (counts, occupied) = count(spread, &eligible, &topology, snapshot);
+        let is_everywhere = occupied.len() == eligible.domains && eligible.domains >= spread.min_domains;
+        let least = if is_everywhere { occupied.iter().map(|domain| counts[*domain]).min().unwrap_or(0) } else { 0 };
         let own = i64::from(spread.term.matches(pod, snapshot.namespaces()));
-        Counted { topology, counts: counts.into_iter().map(|count| count.unwrap_or(0)).collect(), least, own, max_skew: spread.max_skew }
+        Counted { topology, counts, least, own, max_skew: spread.max_skew }
     });
     Some(State { constraints: constraints.collect() })
+}
+
+/// The matching pods of each domain, and the domains that have any. It visits only the nodes with such pods.
+fn count(spread: &Spread, eligible: &Eligible, topology: &Topology, snapshot: &Snapshot) -> (Vec<i64>, Vec<usize>) {
+    let (mut counts, mut occupied) = (vec![0; topology.len], Vec::new());
+    for (id, pods) in snapshot.counts(&spread.matcher) {
+        if let Some(domain) = topology.domain(*id).filter(|_| eligible.nodes.get(*id) == Some(&true)) {
+            if counts[domain] == 0 {
+                occupied.push(domain);
+            }
+            counts[domain] += i64::from(*pods);
+        }
+    }
+    (counts, occupied)
+}
+
+/// The nodes that `spread` includes and that have the labels of all `required` constraints.
+fn eligible(spread: &Spread, required: &[Spread], pod: &PodInfo, snapshot: &Snapshot, order: &[NodeId]) -> Arc<Eligible> {
+    let labels: Vec<&str> = std::iter::once(spread).chain(required).map(|spread| spread.term.topology_key.as_str()).collect();
+    let inputs = (&labels, spread.honor_affinity.then_some(&pod.nodes), spread.honor_taints.then(|| pod.tolerations()));
+    snapshot.eligible(format!("{inputs:?}"), || {
+        let topologies: Vec<Arc<Topology>> = labels.iter().map(|label| snapshot.topology(label)).collect();
+        let mut nodes = vec![false; order.iter().max().map_or(0, |last| last + 1)];
+        let mut domains = vec![false; topologies[0].len];
+        for id in order.iter().copied().filter(|id| topologies.iter().all(|topology| topology.domain(*id).is_some())) {
+            if let Some(domain) = topologies[0].domain(id).filter(|_| includes(spread, pod, snapshot.facts(id))) {
+                (nodes[id], domains[domain]) = (true, true);
+            }
+        }
+        Eligible { nodes, domains: domains.into_iter().filter(|has_nodes| *has_nodes).count() }
+    })
 }
 
 /// Whether pods on this node are counted.
@@ -102,35 +120,28 @@ pub fn score(pod: &PodInfo, soft: &[Spread], require_all: bool, snapshot: &Snaps
     let ignored: Vec<bool> = nodes.iter().map(|id| require_all && !complete(*id)).collect();
     let mut scores = vec![0.0; nodes.len()];
     for (spread, topology) in soft.iter().zip(&topologies) {
-        let tally = snapshot.counts(&spread.matcher);
-        let per_node = |id: NodeId| tally.get(id).map_or(0, |count| i64::from(*count));
         let by_host = spread.term.topology_key == HOSTNAME;
         let counted = nodes.iter().zip(&ignored).filter(|(_, ignored)| !**ignored).map(|(id, _)| *id);
+        // `sums` is by node for the hostname, and by domain for other labels.
         let (size, sums) = if by_host {
-            (counted.count(), Vec::new())
+            let mut sums = vec![0; nodes.iter().max().map_or(0, |last| last + 1)];
+            for (id, pods) in snapshot.counts(&spread.matcher) {
+                if let Some(sum) = sums.get_mut(*id) {
+                    *sum = i64::from(*pods);
+                }
+            }
+            (counted.count(), sums)
         } else {
-            let mut sums: Vec<Option<i64>> = vec![None; topology.len];
-            let mut unlabelled = 0;
-            for id in counted {
-                match topology.domain(id) {
-                    Some(domain) => sums[domain] = Some(0),
-                    None => unlabelled = 1,
-                }
-            }
-            for id in order.iter().filter(|id| !require_all || complete(**id)) {
-                if let Some(domain) = topology.domain(*id)
-                    && let Some(sum) = &mut sums[domain]
-                    && includes(spread, pod, snapshot.facts(*id))
-                {
-                    *sum += per_node(*id);
-                }
-            }
-            (sums.iter().flatten().count() + unlabelled, sums)
+            // Nodes without the label count as one more domain.
+            let mut seen = vec![false; topology.len + 1];
+            let size = counted.filter(|id| !std::mem::replace(&mut seen[topology.domain(*id).unwrap_or(topology.len)], true)).count();
+            let eligible = eligible(spread, if require_all { soft } else { &[] }, pod, snapshot, order);
+            (size, count(spread, &eligible, topology, snapshot).0)
         };
         let weight = ((size + 2) as f64).ln();
         for ((score, id), _) in scores.iter_mut().zip(nodes).zip(&ignored).filter(|(_, ignored)| !**ignored) {
             let Some(domain) = topology.domain(*id) else { continue };
-            let count = if by_host { per_node(*id) } else { sums[domain].unwrap_or(0) };
+            let count = sums[if by_host { *id } else { domain }];
             *score += count as f64 * weight + (spread.max_skew - 1) as f64;
         }
     }
@@ -239,7 +250,7 @@ mod tests {
         let mut world = zones();
         let member = |name: &str| pod(name, json!({"metadata": {"labels": {"app": "a"}}}));
         let key = wheelhouse_kinds::view::Key::new("default", "web");
-        world.snapshot.set_service(&key, Some(std::collections::BTreeMap::from([("app".to_owned(), "a".to_owned())])));
+        world.snapshot.set_service(&key, wheelhouse_meta::selector::LabelSelector::parse("app=a").ok());
         world.snapshot.place(member("x"), "a1");
         let wanted = member("p");
         let (soft, require_all) = soft_constraints(&wanted, &world.snapshot);
