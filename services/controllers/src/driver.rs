@@ -6,8 +6,10 @@
 //!                     +---------------- back-off on failure, requeue_at, effect outcomes ---------------+
 //! ```
 
+mod pace;
+
 use std::any::Any;
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,6 +17,7 @@ use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 use tracing::{debug, warn};
 use wheelhouse_base::{Clock, Revision};
 use wheelhouse_client::events::EventRecorder;
@@ -29,6 +32,7 @@ use wheelhouse_store::Store;
 
 use crate::effects::EffectHandler;
 use crate::feed::{Consumer, DEFINITIONS};
+pub(crate) use pace::Pace;
 
 /// Keys of one controller in flight at once: upstream's five workers, and some more since ours do not block on reads.
 const MAX_IN_FLIGHT: usize = 16;
@@ -45,6 +49,7 @@ pub struct Driver {
     clock: Arc<dyn Clock>,
     queue: Mutex<WorkQueue<Key>>,
     wake: Notify,
+    pace: Arc<Pace>,
     /// The revision that this controller had reconciled when it stopped for lack of work, or 0.
     stopped_at: Revision,
     /// Queued keys that nothing has triggered since `stopped_at`. Their events have been recorded.
@@ -66,6 +71,8 @@ struct Running {
     seen: HashMap<Key, Revision>,
     failures: HashMap<Key, Failure>,
     outcomes: HashMap<Key, EffectOutcomes>,
+    /// Keys that the queue treats as being worked on until their rest ends.
+    resting: BTreeSet<(Instant, Key)>,
 }
 
 /// What became of one plan.
@@ -75,6 +82,7 @@ struct Done {
     result: Result<(), Failure>,
     outcomes: EffectOutcomes,
     requeue_at: Option<wheelhouse_base::Timestamp>,
+    rest: Duration,
 }
 
 impl Consumer for Driver {
@@ -98,17 +106,21 @@ impl Consumer for Driver {
         drop(queue);
         self.wake.notify_one();
     }
+
+    fn may_lag(&self) -> bool {
+        true
+    }
 }
 
 impl Driver {
     pub fn new(reconciler: Arc<dyn AnyReconciler>, clock: Arc<dyn Clock>) -> Arc<Self> {
-        Self::resumed(reconciler, clock, 0)
+        Self::resumed(reconciler, clock, 0, Arc::default())
     }
 
     /// Continues after a driver that had reconciled everything up to `stopped_at`, and does not repeat its events.
-    pub(crate) fn resumed(reconciler: Arc<dyn AnyReconciler>, clock: Arc<dyn Clock>, stopped_at: Revision) -> Arc<Self> {
+    pub(crate) fn resumed(reconciler: Arc<dyn AnyReconciler>, clock: Arc<dyn Clock>, stopped_at: Revision, pace: Arc<Pace>) -> Arc<Self> {
         let triggers = reconciler.triggers();
-        Arc::new(Self { reconciler, triggers, clock, queue: Mutex::default(), wake: Notify::new(), stopped_at, unchanged: Mutex::default() })
+        Arc::new(Self { reconciler, triggers, clock, queue: Mutex::default(), wake: Notify::new(), pace, stopped_at, unchanged: Mutex::default() })
     }
 
     fn note_unchanged(&self, view: &View, keys: &[Key]) {
@@ -142,10 +154,10 @@ impl Driver {
         if views.wait_for(|view| view.revision() > 0).await.is_err() {
             return;
         }
-        let memory = self.reconciler.new_memory();
-        let mut running = Running { memory, seen: HashMap::new(), failures: HashMap::new(), outcomes: HashMap::new() };
+        let mut running = Running::new(&*self.reconciler);
         let mut plans: JoinSet<Done> = JoinSet::new();
         loop {
+            self.end_rests(&mut running, Instant::now());
             let mut reconciled = 0;
             while plans.len() < MAX_IN_FLIGHT {
                 if reconciled == MAX_TURN {
@@ -164,26 +176,29 @@ impl Driver {
                 if let Some(cpu) = cpu.as_ref().filter(|_| view.record(&DEFINITIONS, &key).is_some()).cloned() {
                     let plan = cpu.compute("controller", || self.decide(&key, &view, &mut running)).await;
                     let writes = !plan.operations.is_empty();
-                    let work = Box::pin(execute(hands.clone(), key, plan));
+                    let work = Box::pin(execute(hands.clone(), key, plan, Duration::ZERO));
                     plans.spawn(inherit(async move { if writes { cpu.run("controller", work).await } else { work.await } }));
                     continue;
                 }
+                let began = Instant::now();
                 let plan = self.decide(&key, &view, &mut running);
+                let rest = self.rest_after(&plan, began);
                 if plan.operations.is_empty() && plan.events.is_empty() && plan.effects.is_empty() {
                     // Most plans have nothing to execute, and need no task.
-                    let done = Done { key, revision: 0, result: Ok(()), outcomes: EffectOutcomes::new(), requeue_at: plan.requeue_at };
+                    let done = Done { key, revision: 0, result: Ok(()), outcomes: EffectOutcomes::new(), requeue_at: plan.requeue_at, rest };
                     self.finish(done, &mut running);
                 } else {
-                    plans.spawn(inherit(execute(hands.clone(), key, plan)));
+                    plans.spawn(inherit(execute(hands.clone(), key, plan, rest)));
                 }
             }
             // Keys of deleted objects never come back, so entries are dropped as soon as the view has caught up with them.
             let current = views.borrow().revision();
             running.seen.retain(|_, revision| *revision > current);
-            let due = self.queue.lock().next_due();
+            let due = self.queue.lock().next_due().map(|at| at.since(self.clock.now()));
+            let rested = running.resting.first().map(|(until, _)| until.duration_since(Instant::now()));
             let timer = async {
-                match due {
-                    Some(at) => tokio::time::sleep(at.since(self.clock.now()).max(Duration::from_millis(1))).await,
+                match due.into_iter().chain(rested).min() {
+                    Some(wait) => tokio::time::sleep(wait.max(Duration::from_millis(1))).await,
                     None => std::future::pending().await,
                 }
             };
@@ -196,6 +211,23 @@ impl Driver {
                 () = self.wake.notified() => {}
                 () = timer, if plans.len() < MAX_IN_FLIGHT => {}
             }
+        }
+    }
+
+    fn rest_after(&self, plan: &Plan, began: Instant) -> Duration {
+        let now = Instant::now();
+        let for_writing = self.pace.after_writing(&plan.operations, now);
+        let for_writing = if self.reconciler.coalesces() { for_writing } else { Duration::ZERO };
+        // A plan that asks to continue at once has a backlog, and gains nothing from waiting.
+        let continues = plan.requeue_at.is_some_and(|at| at <= self.clock.now());
+        if continues { Duration::ZERO } else { for_writing.max(pace::after_computing(now - began)) }
+    }
+
+    fn end_rests(&self, running: &mut Running, now: Instant) {
+        while running.resting.first().is_some_and(|(until, _)| *until <= now)
+            && let Some((_, key)) = running.resting.pop_first()
+        {
+            self.queue.lock().done(&key);
         }
     }
 
@@ -215,7 +247,7 @@ impl Driver {
     }
 
     fn finish(&self, done: Done, running: &mut Running) {
-        let Done { key, revision, result, outcomes, requeue_at } = done;
+        let Done { key, revision, result, outcomes, requeue_at, rest } = done;
         let answered = !outcomes.is_empty();
         if answered {
             running.outcomes.insert(key.clone(), outcomes);
@@ -224,7 +256,11 @@ impl Driver {
         }
         let now = self.clock.now();
         let mut queue = self.queue.lock();
-        queue.done(&key);
+        if rest.is_zero() {
+            queue.done(&key);
+        } else {
+            running.resting.insert((Instant::now() + rest, key.clone()));
+        }
         if revision > 0 {
             running.seen.insert(key.clone(), revision);
         }
@@ -252,7 +288,14 @@ impl Driver {
     }
 }
 
-async fn execute(hands: Arc<Hands>, key: Key, plan: Plan) -> Done {
+impl Running {
+    fn new(reconciler: &dyn AnyReconciler) -> Self {
+        let memory = reconciler.new_memory();
+        Self { memory, seen: HashMap::new(), failures: HashMap::new(), outcomes: HashMap::new(), resting: BTreeSet::new() }
+    }
+}
+
+async fn execute(hands: Arc<Hands>, key: Key, plan: Plan, rest: Duration) -> Done {
     let wrote = !plan.operations.is_empty();
     let result = hands.executor.run(&plan.operations).await;
     // A plan that ended early did not do all that its events tell of; its warnings are about what was before.
@@ -271,7 +314,7 @@ async fn execute(hands: Arc<Hands>, key: Key, plan: Plan) -> Done {
     }
     // The leader answers a write after applying it here, so this replica's snapshot holds all that the plan wrote.
     let revision = if wrote { hands.store.snapshot().revision() } else { 0 };
-    Done { key, revision, result, outcomes, requeue_at: plan.requeue_at }
+    Done { key, revision, result, outcomes, requeue_at: plan.requeue_at, rest }
 }
 
 #[cfg(test)]

@@ -7,15 +7,21 @@
 //!
 //! A consumer is told of every change, so it needs no resync; a feed that loses its place (a compacted watch) loads the snapshot again and
 //! tells of the difference.
+//!
+//! Events outnumber all other objects, and few controllers read them. The view has them only where a namespace is being deleted or a quota
+//! counts them.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use bytes::Bytes;
+use k8s_openapi::api::core::v1::ResourceQuota;
 use tokio::sync::watch;
 use tracing::{error, warn};
 use wheelhouse_base::Revision;
 use wheelhouse_client::resources::Resources;
-use wheelhouse_kinds::view::{Key, ObjectChange, ObjectRef, Record, ResourceName, View};
+use wheelhouse_kinds::view::{Key, ObjectChange, ObjectRef, Record, ResourceName, Sweeper, View};
+use wheelhouse_mvcc::command::prefix_end;
 use wheelhouse_mvcc::{EventKind, KeyRange, KeyValue, Snapshot};
 use wheelhouse_runtime::cpu::{CpuShare, HEAVY_BYTES};
 use wheelhouse_store::{Changes, Store, WatchError};
@@ -25,13 +31,25 @@ pub const REGISTRY_PREFIX: &str = "/registry/";
 
 pub(crate) const DEFINITIONS: ResourceName = ResourceName::new("apiextensions.k8s.io", "customresourcedefinitions");
 const DEFINITIONS_PREFIX: &str = "/registry/apiextensions.k8s.io/customresourcedefinitions/";
+const EVENTS: ResourceName = ResourceName::new("", "events");
+const EVENTS_PREFIX: &str = "/registry/core/events/";
+const NAMESPACES: ResourceName = ResourceName::new("", "namespaces");
+const QUOTAS: ResourceName = ResourceName::new("", "resourcequotas");
 
 /// More than an empty cluster holds, so that its controllers start without waiting for a CPU slot.
 const HEAVY_SNAPSHOT_BYTES: usize = 512 * 1024;
 
+/// Objects of the first list that a lagging consumer receives at once. It bounds how long their triggers hold the thread.
+const PART: usize = 1024;
+
 /// Told of every change after the view that holds it is published. Must not block: it notes keys and returns.
 pub trait Consumer: Send + Sync + 'static {
     fn changed(&self, view: &View, changes: &[ObjectChange]);
+
+    /// Whether it may receive a large first list in parts, between later changes. A new leader then schedules pods sooner.
+    fn may_lag(&self) -> bool {
+        false
+    }
 }
 
 /// Reads the store of one replica while it leads.
@@ -41,6 +59,13 @@ pub struct Feed {
     consumers: Vec<Arc<dyn Consumer>>,
     published: watch::Sender<Arc<View>>,
     view: View,
+    sweeper: Sweeper,
+    /// The namespaces whose Events are in the view.
+    with_events: BTreeSet<Arc<str>>,
+    /// What lagging consumers have not received of the first list.
+    owed: std::vec::IntoIter<ObjectChange>,
+    /// `None` if no consumer is allowed to lag.
+    is_lagging: Option<Arc<AtomicBool>>,
     cpu: Option<CpuShare>,
     /// The revision of the first list, if not the newest.
     start: Option<Revision>,
@@ -49,7 +74,19 @@ pub struct Feed {
 impl Feed {
     pub fn new(store: Arc<dyn Store>, resources: Arc<Resources>, consumers: Vec<Arc<dyn Consumer>>) -> Self {
         let published = watch::Sender::new(Arc::new(View::default()));
-        Self { store, resources, consumers, published, view: View::default(), cpu: None, start: None }
+        Self {
+            store,
+            resources,
+            consumers,
+            published,
+            view: View::default(),
+            sweeper: Sweeper::default(),
+            with_events: BTreeSet::new(),
+            owed: Vec::new().into_iter(),
+            is_lagging: None,
+            cpu: None,
+            start: None,
+        }
     }
 
     /// Decodes large snapshots and batches in the cluster's CPU slots.
@@ -60,6 +97,11 @@ impl Feed {
     /// Lists at `revision` if the history still has it, so that consumers receive everything later as changes, deletions included.
     pub(crate) fn starting_at(self, revision: Option<Revision>) -> Self {
         Self { start: revision, ..self }
+    }
+
+    /// Lets consumers [lag](Consumer::may_lag). `is_lagging` is true while they do.
+    pub(crate) fn with_lag(self, is_lagging: Option<Arc<AtomicBool>>) -> Self {
+        Self { is_lagging, ..self }
     }
 
     /// The newest view. Its revision is 0 until the first load.
@@ -99,20 +141,61 @@ impl Feed {
         gone.retain(|reference| snapshot.get(store_key(reference).as_bytes()).is_none());
         changes.extend(gone.into_iter().map(|reference| self.view.apply(reference, None)));
         // Definitions first: without them their objects' keys name nothing.
-        let end = wheelhouse_mvcc::command::prefix_end(DEFINITIONS_PREFIX.as_bytes());
-        for kv in snapshot.range(DEFINITIONS_PREFIX.as_bytes(), Some(&end)) {
-            self.record(kv);
+        self.list(snapshot, DEFINITIONS_PREFIX.as_bytes(), &prefix_end(DEFINITIONS_PREFIX.as_bytes()), &mut changes);
+        self.list(snapshot, REGISTRY_PREFIX.as_bytes(), EVENTS_PREFIX.as_bytes(), &mut changes);
+        self.list(snapshot, &prefix_end(EVENTS_PREFIX.as_bytes()), &prefix_end(REGISTRY_PREFIX.as_bytes()), &mut changes);
+        let mut namespaces = std::mem::take(&mut self.with_events);
+        namespaces.extend(changes.iter().filter_map(decides_on_events));
+        namespaces.into_iter().for_each(|namespace| self.follow_events(namespace, snapshot, &mut changes));
+        let is_first = self.view.revision() == 0;
+        self.view.advance(snapshot.revision());
+        let Some(is_lagging) = self.is_lagging.as_ref().filter(|_| is_first && changes.len() > PART) else { return self.publish(&changes) };
+        is_lagging.store(true, Ordering::Release);
+        self.published.send_replace(Arc::new(self.view.clone()));
+        self.consumers.iter().filter(|consumer| !consumer.may_lag()).for_each(|consumer| consumer.changed(&self.view, &changes));
+        self.owed = changes.into_iter();
+    }
+
+    /// Gives lagging consumers the next part of the first list. Returns whether there was one.
+    fn catch_up(&mut self) -> bool {
+        let part: Vec<ObjectChange> = self.owed.by_ref().take(PART).collect();
+        if part.is_empty() {
+            return false;
         }
-        let end = wheelhouse_mvcc::command::prefix_end(REGISTRY_PREFIX.as_bytes());
-        for kv in snapshot.range(REGISTRY_PREFIX.as_bytes(), Some(&end)) {
-            let Some(record) = self.record(kv) else { continue };
-            let known = self.view.find(&record.reference()).is_some_and(|old| old.revision == record.revision);
-            if !known {
-                changes.push(self.view.apply(record.reference(), Some(record)));
+        self.consumers.iter().filter(|consumer| consumer.may_lag()).for_each(|consumer| consumer.changed(&self.view, &part));
+        if self.owed.len() == 0 {
+            self.owed = Vec::new().into_iter();
+            self.is_lagging.iter().for_each(|is_lagging| is_lagging.store(false, Ordering::Release));
+        }
+        true
+    }
+
+    /// Puts in the objects from `start` to `end` that the view lacks or has at another revision.
+    fn list(&mut self, snapshot: &Snapshot, start: &[u8], end: &[u8], changes: &mut Vec<ObjectChange>) {
+        for kv in snapshot.range(start, Some(end)) {
+            let Some((resource, key)) = parse_key(&self.resources, &kv.key) else { continue };
+            let reference = ObjectRef { resource, key };
+            if self.view.find(&reference).is_none_or(|old| old.revision != kv.mod_revision)
+                && let Some(record) = self.record(reference.clone(), kv)
+            {
+                changes.push(self.view.apply(reference, Some(record)));
             }
         }
-        self.view.advance(snapshot.revision());
-        self.publish(&changes);
+    }
+
+    /// Starts or stops keeping the Events of a namespace, as its controllers need.
+    fn follow_events(&mut self, namespace: Arc<str>, snapshot: &Snapshot, changes: &mut Vec<ObjectChange>) {
+        let is_deleting = self.view.record(&NAMESPACES, &Key::cluster(namespace.clone())).is_some_and(|record| record.deleting());
+        let counts_events = |quota: Arc<ResourceQuota>| quota.spec.iter().flat_map(|spec| &spec.hard).any(|hard| hard.contains_key("count/events"));
+        if !is_deleting && !self.view.list(Some(&namespace)).any(counts_events) {
+            self.with_events.remove(&namespace);
+            let kept: Vec<ObjectRef> = self.view.records(&EVENTS, Some(&namespace)).map(|event| event.reference()).collect();
+            // They still exist, so consumers receive no deletion.
+            kept.into_iter().for_each(|event| drop(self.view.apply(event, None)));
+        } else if self.with_events.insert(namespace.clone()) {
+            let prefix = format!("{EVENTS_PREFIX}{namespace}/");
+            self.list(snapshot, prefix.as_bytes(), &prefix_end(prefix.as_bytes()), changes);
+        }
     }
 
     async fn follow(&mut self, after: u64) -> WatchError {
@@ -121,7 +204,19 @@ impl Feed {
             Err(error) => return error,
         };
         loop {
-            let batch = match watch.next().await {
+            let mut next = watch.next();
+            let next = loop {
+                if !self.catch_up() {
+                    break next.await;
+                }
+                tokio::task::yield_now().await;
+                tokio::select! {
+                    biased;
+                    next = &mut next => break next,
+                    () = std::future::ready(()) => {}
+                }
+            };
+            let batch = match next {
                 Ok(batch) => batch,
                 Err(error) => return error,
             };
@@ -147,6 +242,9 @@ impl Feed {
         let mut changes = Vec::with_capacity(batch.events.len());
         for event in &batch.events {
             let Some((resource, key)) = parse_key(&self.resources, &event.kv.key) else { continue };
+            if resource == EVENTS && !self.with_events.contains(&key.namespace) {
+                continue;
+            }
             let record = match event.kind {
                 EventKind::Delete => {
                     if resource == DEFINITIONS {
@@ -154,15 +252,20 @@ impl Feed {
                     }
                     None
                 }
-                EventKind::Put => match self.record(&event.kv) {
+                EventKind::Put => match self.record(ObjectRef { resource: resource.clone(), key: key.clone() }, &event.kv) {
                     Some(record) => Some(record),
                     None => continue,
                 },
             };
             changes.push(self.view.apply(ObjectRef { resource, key }, record));
         }
+        for namespace in changes.iter().filter_map(decides_on_events).collect::<BTreeSet<_>>() {
+            // The snapshot may be ahead of the batch. The watch then repeats some changes of these Events, which ends in the same state.
+            self.follow_events(namespace, &self.store.snapshot(), &mut changes);
+        }
         self.view.advance(batch.revision);
         self.publish(&changes);
+        self.sweeper.advance(&self.view, changes.len());
     }
 
     fn publish(&self, changes: &[ObjectChange]) {
@@ -173,14 +276,17 @@ impl Feed {
     }
 
     /// An object that does not decode is left out: one damaged object must not stop every controller of the cluster.
-    fn record(&self, kv: &KeyValue) -> Option<Arc<Record>> {
-        let (resource, key) = parse_key(&self.resources, &kv.key)?;
-        let place = self.resources.find(&resource)?;
+    fn record(&self, reference: ObjectRef, kv: &KeyValue) -> Option<Arc<Record>> {
+        let resource = &reference.resource;
+        let place = self.resources.find(resource)?;
         let api_version = if resource.group.is_empty() { place.stored_version } else { format!("{}/{}", resource.group, place.stored_version) };
-        let is_definition = resource == DEFINITIONS;
-        // A definition's managed fields are short, and leaving them out would copy its schemas.
-        let body = if is_definition { kv.value.clone() } else { without_managed_fields(&kv.value) };
-        match Record::parse(resource, key, api_version, place.kind, kv.mod_revision, body) {
+        let is_definition = *resource == DEFINITIONS;
+        let record = if is_definition {
+            Record::parse(reference.resource, reference.key, api_version, place.kind, kv.mod_revision, kv.value.clone())
+        } else {
+            Record::without_managed_fields(reference, api_version, place.kind, kv.mod_revision, kv.value.clone())
+        };
+        match record {
             Ok(record) => {
                 if is_definition {
                     self.resources.define(&record.value());
@@ -195,37 +301,10 @@ impl Feed {
     }
 }
 
-/// Who owns which field is no controller's affair, and decoded it is larger than all the rest of most objects. An update without it leaves it as it is.
-/// `body` is what follows `"metadata":{`.
-fn without_managed_fields(body: &Bytes) -> Bytes {
-    const MEMBER: &[u8] = b"\"managedFields\":";
-    let mut at = 0;
-    // Only the members of the metadata themselves: their values are skipped whole.
-    while !body[at..].starts_with(MEMBER) {
-        let Some(next) = end_of_member(body, at).filter(|end| body.get(*end) == Some(&b',')) else { return body.clone() };
-        at = next + 1;
-    }
-    let Some(end) = end_of_member(body, at) else { return body.clone() };
-    let (start, end) = if body.get(end) == Some(&b',') { (at, end + 1) } else { (at.saturating_sub(1), end) };
-    [&body[..start], &body[end..]].concat().into()
-}
-
-/// Where the comma or bracket behind a member of compact JSON stands.
-fn end_of_member(text: &[u8], start: usize) -> Option<usize> {
-    let (mut depth, mut quoted, mut escaped) = (0, false, false);
-    for (at, byte) in text.iter().enumerate().skip(start) {
-        match byte {
-            _ if escaped => escaped = false,
-            b'\\' => escaped = true,
-            b'"' => quoted = !quoted,
-            _ if quoted => {}
-            b'{' | b'[' => depth += 1,
-            b'}' | b']' | b',' if depth == 0 => return Some(at),
-            b'}' | b']' => depth -= 1,
-            _ => {}
-        }
-    }
-    None
+/// The namespace for which this change may decide whether the view needs its Events.
+fn decides_on_events(change: &ObjectChange) -> Option<Arc<str>> {
+    let ObjectRef { resource, key } = &change.reference;
+    (*resource == NAMESPACES).then(|| key.name.clone()).or_else(|| (*resource == QUOTAS).then(|| key.namespace.clone()))
 }
 
 /// `/registry/<group or core>/<resource>/[<namespace>/]<name>`, for resources that the cluster stores.
@@ -292,15 +371,71 @@ mod tests {
         assert_eq!(deletions.recv().await, Some(Key::new("a", "b")));
     }
 
-    #[test]
-    fn managed_fields_are_left_out_wherever_they_stand() {
-        let managed = r#""managedFields":[{"manager":"a,}\"]","fieldsV1":{"f:metadata":{"f:name":{}}}}]"#;
-        let stripped = |body: &str| String::from_utf8(without_managed_fields(&Bytes::copy_from_slice(body.as_bytes())).to_vec()).unwrap();
-        let rest = r#"},"spec":{"managedFields":[1]}}"#;
-        assert_eq!(stripped(&format!(r#""name":"x",{managed},"uid":"u"{rest}"#)), format!(r#""name":"x","uid":"u"{rest}"#));
-        assert_eq!(stripped(&format!(r#""name":"x",{managed}{rest}"#)), format!(r#""name":"x"{rest}"#));
-        assert_eq!(stripped(&format!(r#"{managed},"name":"x"{rest}"#)), format!(r#""name":"x"{rest}"#));
-        let without = format!(r#""name":"x","annotations":{{"managedFields":"y"}}{rest}"#);
-        assert_eq!(stripped(&without), without);
+    #[tokio::test]
+    async fn a_lagging_consumer_receives_a_later_change_before_the_end_of_the_first_list() {
+        struct Batches(bool, tokio::sync::mpsc::Sender<usize>);
+        impl Consumer for Batches {
+            fn changed(&self, _: &View, changes: &[ObjectChange]) {
+                self.1.try_send(changes.len()).unwrap();
+            }
+
+            fn may_lag(&self) -> bool {
+                self.0
+            }
+        }
+        let store = Arc::new(wheelhouse_store::MemoryStore::default());
+        let put = |name: usize| {
+            let txn = wheelhouse_mvcc::Txn::default().put(format!("/registry/core/configmaps/a/{name}"), r#""name":"x"}}"#);
+            store.commit(wheelhouse_mvcc::Command::Txn { txn, fence: None })
+        };
+        for name in 0..PART + 2 {
+            put(name).await.unwrap();
+        }
+        let ((to_prompt, mut prompt), (to_lagging, mut lagging)) = (tokio::sync::mpsc::channel(8), tokio::sync::mpsc::channel(8));
+        let consumers: Vec<Arc<dyn Consumer>> = vec![Arc::new(Batches(false, to_prompt)), Arc::new(Batches(true, to_lagging))];
+        let is_lagging = Arc::new(AtomicBool::default());
+        let resources = Resources::new(Arc::new(Registry::new(Profile::Tenant)));
+        let (mut feed, listed) = (Feed::new(store.clone(), resources, consumers).with_lag(Some(is_lagging.clone())), store.snapshot());
+        feed.load(&listed);
+        assert_eq!((prompt.try_recv(), lagging.is_empty(), is_lagging.load(Ordering::Acquire)), (Ok(PART + 2), true, true));
+        put(0).await.unwrap();
+        tokio::spawn(async move { feed.follow(listed.revision()).await });
+        assert_eq!([lagging.recv().await, lagging.recv().await, lagging.recv().await], [PART, 1, 2].map(Some));
+        assert!(!is_lagging.load(Ordering::Acquire));
+    }
+
+    #[tokio::test]
+    async fn events_are_kept_only_for_a_quota_or_a_deletion() {
+        let store = Arc::new(wheelhouse_store::MemoryStore::default());
+        let new_feed = || Feed::new(store.clone(), Resources::new(Arc::new(Registry::new(Profile::Tenant))), Vec::new());
+        let mut following = new_feed();
+        let mut relisting = new_feed();
+        let plain = r#""name":"x"}}"#;
+        let steps = [
+            ("namespaces/a", Some(plain), 0),
+            ("events/a/first", Some(plain), 0),
+            ("events/ab/other", Some(plain), 0),
+            ("resourcequotas/a/q", Some(r#""name":"q"},"spec":{"hard":{"count/events":"5"}}}"#), 1),
+            ("events/a/second", Some(plain), 2),
+            ("resourcequotas/a/q", None, 0),
+            ("namespaces/a", Some(r#""name":"a","deletionTimestamp":"2026-01-01T00:00:00Z"}}"#), 2),
+            ("events/a/first", None, 1),
+            ("events/a/third", Some(plain), 2),
+            ("namespaces/a", None, 0),
+        ];
+        let mut watch = store.watch(KeyRange::prefix(REGISTRY_PREFIX.as_bytes()), store.snapshot().revision()).unwrap();
+        for (key, body, events) in steps {
+            let (key, txn) = (format!("/registry/core/{key}"), wheelhouse_mvcc::Txn::default());
+            let txn = match body {
+                Some(body) => txn.put(key.clone(), body),
+                None => txn.delete(key.clone()),
+            };
+            store.commit(wheelhouse_mvcc::Command::Txn { txn, fence: None }).await.unwrap();
+            following.apply(&watch.next().await.unwrap());
+            relisting.load(&store.snapshot());
+            let mut starting = new_feed();
+            starting.load(&store.snapshot());
+            assert_eq!([&following, &relisting, &starting].map(|feed| feed.view.count(&EVENTS)), [events; 3], "{key}");
+        }
     }
 }

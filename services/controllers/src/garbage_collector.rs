@@ -41,7 +41,7 @@ impl Reconciler for GarbageCollector {
                 let mut keys = Vec::new();
                 match (&change.old, &change.new) {
                     (_, Some(new)) => {
-                        if !new.owners().is_empty() || new.deleting() {
+                        if new.deleting() || !new.owners().iter().all(|owner| owners::is_present(owner, new, view)) {
                             keys.push(key(new));
                         }
                         // A dependent that begins to wait for its owner no more may be what the owner waited for.

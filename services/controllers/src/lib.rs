@@ -39,7 +39,7 @@ use wheelhouse_store::Store;
 pub use backlog::Backlog;
 pub use catalog::{Selection, SelectionError};
 
-use crate::driver::{Driver, Hands};
+use crate::driver::{Driver, Hands, Pace};
 use crate::effects::{ApiEffects, EffectHandler};
 use crate::feed::{Consumer, Feed};
 
@@ -82,6 +82,7 @@ impl Controllers {
     ) -> (tokio::sync::watch::Receiver<Arc<View>>, Arc<Backlog>, impl Future<Output = ()> + Send) {
         let mut drivers = Vec::new();
         let resources = Resources::new(self.registry);
+        let pace = Arc::new(Pace::default());
         for reconciler in self.reconcilers {
             let (identity, agent) = if reconciler.is_part_of_the_server() {
                 (Identity::loopback(), API_SERVER)
@@ -98,13 +99,15 @@ impl Controllers {
                 recorder: EventRecorder::new(client.clone(), reconciler.component(), self.clock.clone()),
                 effects: Arc::new(ApiEffects { client, others: self.effects.clone() }),
             };
-            drivers.push((Driver::resumed(reconciler, self.clock.clone(), stopped_at.unwrap_or(0)), Arc::new(hands)));
+            drivers.push((Driver::resumed(reconciler, self.clock.clone(), stopped_at.unwrap_or(0), pace.clone()), Arc::new(hands)));
         }
         let mut consumers = self.consumers;
         consumers.extend(drivers.iter().map(|(driver, _)| driver.clone() as Arc<dyn Consumer>));
         let backlog = Arc::new(Backlog::new(drivers.iter().map(|(driver, _)| driver.clone()).collect()));
         consumers.push(backlog.clone());
-        let feed = Feed::new(self.store, resources, consumers).with_cpu(cpu.clone()).starting_at(stopped_at);
+        // A resumed driver recognises unchanged objects by the view's revision, so it must not lag.
+        let is_lagging = stopped_at.is_none().then(|| backlog.is_lagging.clone());
+        let feed = Feed::new(self.store, resources, consumers).with_cpu(cpu.clone()).starting_at(stopped_at).with_lag(is_lagging);
         let views = feed.subscribe();
         let subscription = views.clone();
         let running = async move {

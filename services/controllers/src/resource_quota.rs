@@ -1,31 +1,46 @@
 //! `resourcequota-controller`: publishes what a namespace's objects use of each quota.
 //!
 //! It only tells: whether an object still fits is decided in its own transaction. So it may take its time, and it counts at most once a second
-//! for each quota, however much happens in the namespace. After a change of leadership every quota is counted once.
+//! for each quota, however much happens in the namespace. A count decodes only the objects that changed since the last.
+//! After a change of leadership every quota is counted once.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 use wheelhouse_access::admission::quota;
 use wheelhouse_access::{Lookups, admission::resources};
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::framework::follower::Follower;
 use wheelhouse_kinds::plan::{Operation, Plan};
 use wheelhouse_kinds::reconciler::{ANY, Context, Reconciler, Trigger};
-use wheelhouse_kinds::view::{Key, ResourceName, View};
+use wheelhouse_kinds::view::{Key, Record, ResourceName, View};
 
 const QUOTAS: ResourceName = ResourceName::new("", "resourcequotas");
 const DEVICE_CLASSES: ResourceName = ResourceName::new("resource.k8s.io", "deviceclasses");
+const CLAIMS: ResourceName = ResourceName::new("resource.k8s.io", "resourceclaims");
 
-/// Counting a namespace of thousands of pods takes tens of milliseconds.
+/// Objects that are decoded at once.
+const CHUNK: usize = 64;
+/// Each count walks the counted objects of the namespace, and may write the status.
 const NO_OFTENER_THAN: Duration = Duration::from_secs(1);
 
 /// Keyed by the quota.
 pub struct ResourceQuotaController;
 
+/// The last count of a quota.
+#[derive(Default)]
+pub struct Count {
+    at: Timestamp,
+    /// The quota's spec. The rest is valid only for this one.
+    spec: Value,
+    objects: BTreeMap<(String, String), Follower>,
+    used: resources::Resources,
+}
+
 impl Reconciler for ResourceQuotaController {
-    /// When each quota was counted last.
-    type Memory = BTreeMap<Key, Timestamp>;
+    type Memory = BTreeMap<Key, Count>;
 
     fn name(&self) -> &'static str {
         "resourcequota-controller"
@@ -53,13 +68,14 @@ impl Reconciler for ResourceQuotaController {
             counted.remove(key);
             return plan;
         };
-        if let Some(next) = counted.get(key).map(|at| at.plus(NO_OFTENER_THAN)).filter(|next| *next > cx.now) {
+        if let Some(next) = counted.get(key).map(|count| count.at.plus(NO_OFTENER_THAN)).filter(|next| *next > cx.now) {
             plan.requeue_at = Some(next);
             return plan;
         }
-        counted.insert(key.clone(), cx.now);
         let mut object = record.value();
-        let used = quota::count(&object, &key.namespace, &Objects(view));
+        let count = counted.entry(key.clone()).or_default();
+        let used = count.update(&object, &key.namespace, view);
+        count.at = cx.now;
         let status = json!({"hard": resources::read(&object["spec"]["hard"]), "used": used});
         let same = ["hard", "used"].iter().all(|part| resources::read(&object["status"][part]) == resources::read(&status[part]));
         if !same {
@@ -67,6 +83,45 @@ impl Reconciler for ResourceQuotaController {
             plan.operations.push(Operation::Update { resource: QUOTAS, subresource: "status", object });
         }
         plan
+    }
+}
+
+impl Count {
+    fn update(&mut self, quota: &Value, namespace: &str, view: &View) -> resources::Resources {
+        // What a ResourceClaim uses also depends on its class and its pod.
+        if view.records(&CLAIMS, Some(namespace)).next().is_some() {
+            *self = Self::default();
+            return quota::count(quota, namespace, &Objects(view));
+        }
+        if self.spec != quota["spec"] {
+            *self = Self { spec: quota["spec"].clone(), used: quota::count(quota, namespace, &Only(&[])), ..Self::default() };
+        }
+        for (group, plural) in quota::counted_resources(self.used.keys().map(String::as_str)) {
+            let records = view.records(&ResourceName { group: group.clone().into(), plural: plural.clone().into() }, Some(namespace));
+            let difference = self.objects.entry((group, plural)).or_default().advance(records);
+            for removed in difference.removed.chunks(CHUNK) {
+                let mut released = quota::count(quota, namespace, &Only(removed));
+                released.values_mut().for_each(|amount| amount.neg());
+                resources::add(&mut self.used, &released);
+            }
+            for added in difference.added.chunks(CHUNK) {
+                resources::add(&mut self.used, &quota::count(quota, namespace, &Only(added)));
+            }
+        }
+        self.used.clone()
+    }
+}
+
+/// A namespace that has only these objects.
+struct Only<'a>(&'a [Arc<Record>]);
+
+impl Lookups for Only<'_> {
+    fn get(&self, _: &str, _: &str, _: &str, _: &str) -> Option<Value> {
+        None
+    }
+
+    fn list(&self, group: &str, resource: &str, _: &str) -> Vec<Value> {
+        self.0.iter().filter(|record| record.resource.group == group && record.resource.plural == resource).map(|record| record.value()).collect()
     }
 }
 
@@ -89,6 +144,25 @@ impl Lookups for Objects<'_> {
 mod tests {
     use super::*;
     use wheelhouse_kinds::reconciler::testing::{World, context};
+
+    #[test]
+    fn counting_changes_agrees_with_counting_everything() {
+        let (mut world, mut count) = (World::new(), Count::default());
+        for step in 0..200_u64 {
+            let dice = wheelhouse_base::fnv::hash64(step.to_le_bytes()) >> 8;
+            let name = (dice % 7).to_string();
+            let requests = json!({"cpu": format!("{}m", dice % 1_500), "memory": format!("{}Mi", dice % 99)});
+            let status = json!({"phase": if dice % 5 == 0 { "Failed" } else { "Running" }});
+            world.put(json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "a", "name": name}, "status": status,
+                "spec": {"containers": [{"name": "c", "resources": {"requests": requests}}]}}));
+            if dice % 3 == 0 {
+                world.remove(&wheelhouse_kinds::view::ObjectRef { resource: ResourceName::new("", "pods"), key: Key::new("a", name) });
+            }
+            let limited = if step < 100 { "cpu" } else { "requests.memory" };
+            let quota = json!({"spec": {"hard": {"pods": "9", "count/pods": "9", limited: "9"}}});
+            assert_eq!(json!(count.update(&quota, "a", world.view())), json!(quota::count(&quota, "a", &Objects(world.view()))), "step {step}");
+        }
+    }
 
     #[test]
     fn usage_is_counted_and_told_when_it_differs() {

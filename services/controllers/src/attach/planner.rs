@@ -12,7 +12,7 @@ use wheelhouse_kinds::plan::{EventNote, EventType, Operation, PatchStrategy, Pla
 use wheelhouse_kinds::reconciler::Context;
 use wheelhouse_kinds::time::timestamp;
 use wheelhouse_kinds::validation::text;
-use wheelhouse_kinds::view::{Key, View};
+use wheelhouse_kinds::view::{Key, Term, View};
 
 use super::node::NodeState;
 use super::volume::{self, Demand, VolumeId};
@@ -90,7 +90,7 @@ impl<'a> Planner<'a> {
 
     /// The VolumeAttachments of this controller on this node.
     fn attachments(&self) -> BTreeMap<VolumeId, Arc<VolumeAttachment>> {
-        let here = self.view.list::<VolumeAttachment>(None).filter(|attachment| attachment.spec.node_name == self.name);
+        let here = self.view.indexed(&ATTACHMENTS, Term::Node(self.name)).filter_map(|record| record.typed::<VolumeAttachment>());
         let identify = |attachment: &VolumeAttachment| {
             // The Node's status still names a volume whose PersistentVolume was removed by force.
             let reported = self.next.state.iter().flat_map(|state| &state.attached).filter_map(|volume| VolumeId::parse(&volume.name));

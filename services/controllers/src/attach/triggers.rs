@@ -5,7 +5,7 @@ use k8s_openapi::api::storage::v1::{CSIDriver, VolumeAttachment};
 use wheelhouse_kinds::core::pod::state;
 use wheelhouse_kinds::reconciler::Trigger;
 use wheelhouse_kinds::validation::text;
-use wheelhouse_kinds::view::{Key, ObjectChange, Record, ResourceName, View};
+use wheelhouse_kinds::view::{Key, ObjectChange, Record, ResourceName, Term, View};
 
 use super::node::NodeState;
 use super::volume::{self, VolumeId};
@@ -31,7 +31,7 @@ fn differences<T: PartialEq>(change: &ObjectChange, read: impl Fn(&Record) -> Op
 
 fn of_pod(_: &View, change: &ObjectChange) -> Vec<Key> {
     let placement = |record: &Record| {
-        let pod = record.typed::<Pod>().filter(|pod| volume::needs_claims(pod))?;
+        let pod = Some(record).filter(|record| !record.pod().claims.is_empty())?.typed::<Pod>().filter(|pod| volume::needs_claims(pod))?;
         Some((Key::cluster(state::node(&pod)), record.uid().to_owned()))
     };
     differences(change, placement).into_iter().map(|(node, _)| node).collect()
@@ -66,6 +66,7 @@ fn of_attachment(view: &View, change: &ObjectChange) -> Vec<Key> {
 }
 
 fn nodes_using(view: &View, namespace: &str, claim: &str) -> Vec<Key> {
-    let users = view.list::<Pod>(Some(namespace)).filter(|pod| volume::needs_claims(pod) && volume::uses_claim(pod, claim));
+    let pods = view.indexed(&ResourceName::of::<Pod>(), Term::Claim { namespace, name: claim }).filter_map(|record| record.typed::<Pod>());
+    let users = pods.filter(|pod| volume::needs_claims(pod) && volume::uses_claim(pod, claim));
     users.map(|pod| Key::cluster(state::node(&pod))).collect()
 }

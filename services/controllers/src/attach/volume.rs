@@ -73,7 +73,8 @@ impl Demand {
 /// The volumes that must be attached to a node.
 pub fn demands(view: &View, node: &str) -> BTreeMap<VolumeId, Demand> {
     let mut demands = BTreeMap::new();
-    for pod in view.pods_on_node(node).filter(|pod| needs_claims(pod)) {
+    let with_claims = view.pod_records_on_node(node).filter(|record| !record.pod().claims.is_empty());
+    for pod in with_claims.filter_map(|record| record.typed::<Pod>()).filter(|pod| needs_claims(pod)) {
         for volume in volumes(&pod).iter().filter_map(|source| bound_volume(view, &pod, source)) {
             if let Some(id) = VolumeId::of(&volume).filter(|id| requires_attach(view, &id.driver)) {
                 demands.entry(id).or_insert(Demand { volume, pods: Vec::new() }).pods.push(pod.clone());

@@ -18,8 +18,8 @@ struct Harness {
 
 impl Harness {
     fn new(reconciler: Arc<dyn AnyReconciler>, stopped_at: Revision) -> Self {
-        let running = Running { memory: reconciler.new_memory(), seen: HashMap::new(), failures: HashMap::new(), outcomes: HashMap::new() };
-        let driver = Driver::resumed(reconciler, Arc::new(ManualClock::at(Timestamp::from_secs(1000))), stopped_at);
+        let running = Running::new(&*reconciler);
+        let driver = Driver::resumed(reconciler, Arc::new(ManualClock::at(Timestamp::from_secs(1000))), stopped_at, Arc::default());
         Self { driver, running, view: View::default() }
     }
 
@@ -38,9 +38,13 @@ impl Harness {
 
     /// Reconciles the queued key as if its plan succeeded.
     fn reconcile(&mut self) -> Plan {
+        self.reconcile_and_rest(Duration::ZERO)
+    }
+
+    fn reconcile_and_rest(&mut self, rest: Duration) -> Plan {
         let key = self.driver.queue.lock().pop(self.driver.clock.now()).expect("a queued key");
         let plan = self.driver.decide(&key, &self.view, &mut self.running);
-        let done = Done { key, revision: 0, result: Ok(()), outcomes: EffectOutcomes::new(), requeue_at: plan.requeue_at };
+        let done = Done { key, revision: 0, result: Ok(()), outcomes: EffectOutcomes::new(), requeue_at: plan.requeue_at, rest };
         self.driver.finish(done, &mut self.running);
         plan
     }
@@ -69,4 +73,19 @@ fn resumed_driver_records_events_only_for_what_has_changed_since() {
         (0..changes).for_each(|_| harness.change(CLAIMS, pending));
         assert_eq!(harness.reconcile().events.len(), events, "stopped at {stopped_at}, {changes} changes");
     }
+}
+
+#[test]
+fn changes_during_a_rest_are_reconciled_once_after_it() {
+    let pending = Some(("v1", "PersistentVolumeClaim", r#""spec":{}"#));
+    let rest = Duration::from_secs(3600);
+    let mut harness = Harness::new(Arc::new(PvBinderController), 0);
+    harness.change(CLAIMS, pending);
+    harness.reconcile_and_rest(rest);
+    (0..3).for_each(|_| harness.change(CLAIMS, pending));
+    harness.driver.end_rests(&mut harness.running, Instant::now());
+    assert!(harness.driver.queue.lock().is_empty() && !harness.driver.is_idle());
+    harness.driver.end_rests(&mut harness.running, Instant::now() + rest);
+    harness.reconcile();
+    assert!(harness.driver.is_idle());
 }

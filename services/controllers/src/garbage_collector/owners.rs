@@ -134,6 +134,11 @@ pub fn tombstones(deleted: &Record, view: &View) -> Vec<Key> {
     keys
 }
 
+/// Whether the owner is in the view and is not being deleted. Its deletion triggers the dependent.
+pub fn is_present(owner: &OwnerReference, dependent: &Record, view: &View) -> bool {
+    view.by_uid(&owner.uid).is_some_and(|found| refers_to(owner, dependent, found) && !found.deleting())
+}
+
 /// Everything that the result of a lookup depends on.
 fn coordinates(owner: &OwnerReference, dependent: &Record) -> Value {
     json!({"apiVersion": owner.api_version, "kind": owner.kind, "namespace": &*dependent.key.namespace, "name": owner.name, "uid": owner.uid})

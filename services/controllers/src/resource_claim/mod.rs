@@ -20,7 +20,7 @@ use wheelhouse_kinds::owned;
 use wheelhouse_kinds::plan::Plan;
 use wheelhouse_kinds::reconciler::{Context, Reconciler, Trigger};
 use wheelhouse_kinds::validation::text;
-use wheelhouse_kinds::view::{Key, ObjectChange, Record, ResourceName, View};
+use wheelhouse_kinds::view::{Key, ObjectChange, Record, ResourceName, Term, View};
 
 pub use taints::DeviceTaintEvictionController;
 
@@ -72,6 +72,9 @@ fn claim_key(namespace: &str, name: &str) -> Key {
 /// A pod that may still run triggers itself. One that is done or gone triggers its claims.
 fn pod_changed(view: &View, change: &ObjectChange) -> Vec<Key> {
     let key = &change.reference.key;
+    if !change.old.iter().chain(&change.new).any(|pod| pod.pod().has_resource_claims || view.dependents(pod.uid()).next().is_some()) {
+        return Vec::new();
+    }
     let new = change.new.as_deref().and_then(Record::typed::<Pod>);
     let running = new.as_deref().filter(|pod| !references::is_done(pod));
     let mut keys = Vec::new();
@@ -114,7 +117,7 @@ fn template_changed(view: &View, change: &ObjectChange) -> Vec<Key> {
 }
 
 fn pods_with(view: &View, namespace: &str, is_wanted: impl Fn(&Pod) -> bool) -> Vec<Key> {
-    let pods = view.records(&PODS, Some(namespace));
+    let pods = view.indexed(&PODS, Term::ResourceClaims { namespace });
     pods.filter(|record| record.typed::<Pod>().is_some_and(|pod| is_wanted(&pod))).map(|record| record.key.clone()).collect()
 }
 

@@ -83,8 +83,9 @@ fn claims_in_tainted_pool(view: &View, change: &ObjectChange) -> Vec<Key> {
 
 /// A pod is reserved before it is bound, so the binding needs a trigger of its own.
 fn claims_of_bound_pod(_: &View, change: &ObjectChange) -> Vec<Key> {
-    let bound = |record: Option<&Record>| record.and_then(Record::typed::<Pod>).filter(|pod| !state::node(pod).is_empty());
-    let Some(pod) = bound(change.new.as_deref()).filter(|_| bound(change.old.as_deref()).is_none()) else { return Vec::new() };
+    let was_bound = change.old.as_ref().is_some_and(|pod| !pod.pod().node.is_empty());
+    let bound = change.new.as_deref().filter(|pod| !was_bound && !pod.pod().node.is_empty() && pod.pod().has_resource_claims);
+    let Some(pod) = bound.and_then(Record::typed::<Pod>) else { return Vec::new() };
     let extended = pod.status.as_ref().and_then(|status| status.extended_resource_claim_status.as_ref());
     let names = references::names(&pod).chain(extended.map(|status| status.resource_claim_name.as_str()));
     names.map(|name| Key::new(change.reference.key.namespace.clone(), name)).collect()
