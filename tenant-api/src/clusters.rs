@@ -40,6 +40,8 @@ pub struct Create {
     pub version: Option<String>,
     #[serde(default)]
     pub network: Option<Value>,
+    #[serde(default, rename = "additionalPodCIDRs")]
+    pub additional_pod_cidrs: Option<Vec<String>>,
 }
 
 #[derive(Default, Deserialize)]
@@ -57,12 +59,14 @@ struct CreateBody {
     replicas: Option<i64>,
     version: Option<String>,
     network: Option<Value>,
+    #[serde(rename = "additionalPodCIDRs")]
+    additional_pod_cidrs: Option<Vec<String>>,
     from: Option<clone::Source>,
     deletion_protection: Option<bool>,
 }
 
 /// The body of a PATCH. It serializes to a merge patch of the spec.
-#[derive(Deserialize, Serialize)]
+#[derive(Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 struct PatchBody {
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -71,6 +75,8 @@ struct PatchBody {
     suspended: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
     deletion_protection: Option<bool>,
+    #[serde(rename = "additionalPodCIDRs", skip_serializing_if = "Option::is_none")]
+    additional_pod_cidrs: Option<Vec<String>>,
 }
 
 /// What a tenant is shown of a cluster. Which hosts carry the replicas is the operator's business.
@@ -84,6 +90,8 @@ pub struct PublicCluster {
     pub ready_replicas: usize,
     pub version: String,
     pub network: Network,
+    #[serde(rename = "additionalPodCIDRs")]
+    pub additional_pod_cidrs: Vec<String>,
     pub suspended: bool,
     /// Nothing acts outside the cluster until it is released.
     pub held: bool,
@@ -121,6 +129,9 @@ async fn make_empty(caller: &Caller, request: Create, protected: bool, idempoten
     for (name, value) in given.into_iter().filter_map(|(name, value)| Some((name, value?))) {
         spec[name] = value;
     }
+    if let Some(ranges) = request.additional_pod_cidrs {
+        spec["additionalPodCIDRs"] = ranges.into();
+    }
     check_types("network", &spec["network"], &cluster_spec()["network"])?;
     submit(caller, &request.name, spec, idempotency).await
 }
@@ -138,8 +149,8 @@ pub(crate) async fn submit(caller: &Caller, name: &str, spec: Value, idempotency
 }
 
 pub async fn create(State(app): State<App>, caller: Caller, headers: HeaderMap, bytes: Bytes) -> Result<(StatusCode, Json<PublicCluster>), Problem> {
-    let CreateBody { name, replicas, version, network, from, deletion_protection } = body(&bytes)?;
-    let request = Create { name, replicas, version, network };
+    let CreateBody { name, replicas, version, network, additional_pod_cidrs, from, deletion_protection } = body(&bytes)?;
+    let request = Create { name, replicas, version, network, additional_pod_cidrs };
     let protected = deletion_protection.unwrap_or_default();
     let idempotency = Idempotency::of_request(&headers, &bytes)?;
     let cluster = match from {
@@ -184,13 +195,22 @@ pub async fn find(caller: &Caller, name: &str) -> Result<Cluster, Problem> {
 }
 
 pub async fn change(caller: &Caller, name: &str, request: Patch) -> Result<Cluster, Problem> {
-    patch_spec(caller, name, json!(PatchBody { replicas: request.replicas, suspended: request.suspended, deletion_protection: None })).await
+    patch_spec(caller, name, json!(PatchBody { replicas: request.replicas, suspended: request.suspended, ..PatchBody::default() })).await
+}
+
+/// Appends a pod range, unless the cluster has it. Of two concurrent calls, validation refuses the one that would drop the other's range.
+pub(crate) async fn add_pod_cidr(caller: &Caller, name: &str, range: &str) -> Result<Cluster, Problem> {
+    let mut ranges = find(caller, name).await?.additional_pod_cidrs();
+    if !ranges.iter().any(|known| known == range) {
+        ranges.push(range.to_owned());
+    }
+    patch_spec(caller, name, json!({"additionalPodCIDRs": ranges})).await
 }
 
 /// Merges `spec` into the cluster's spec.
 pub(crate) async fn patch_spec(caller: &Caller, name: &str, spec: Value) -> Result<Cluster, Problem> {
     if spec == json!({}) {
-        return Err(Problem::bad_request("the patch is empty; set `replicas` or `suspended`, or `deletionProtection`"));
+        return Err(Problem::bad_request("the patch is empty; set `replicas` or `suspended`, or `deletionProtection`, or `additionalPodCIDRs`"));
     }
     let patched = caller.clusters().patch::<Cluster>(name, "", PatchKind::Merge, "", &json!({"spec": spec})).await;
     patched.map_err(|error| Problem::from_client("cluster", name, &error))
@@ -246,6 +266,7 @@ pub fn public(app: &App, cluster: &Cluster) -> PublicCluster {
         ready_replicas: ready_replicas(cluster),
         version: cluster.spec.version.clone(),
         network: cluster.spec.network.clone(),
+        additional_pod_cidrs: cluster.additional_pod_cidrs(),
         suspended: cluster.spec.suspended,
         held: cluster.spec.held,
         deletion_protection: cluster.spec.deletion_protection,

@@ -52,6 +52,8 @@ struct Create {
     name: String,
     replicas: Option<i64>,
     network: Option<Network>,
+    #[serde(rename = "additionalPodCIDRs", skip_serializing_if = "Option::is_none")]
+    additional_pod_cidrs: Option<Vec<String>>,
     issuer: Option<String>,
     keys: Option<ImportedKeys>,
 }
@@ -79,6 +81,9 @@ pub async fn create(State(app): State<App>, caller: Caller, bytes: Bytes) -> Res
             "issuer": request.issuer.unwrap_or_default(), "origin": {"kind": OriginKind::Import},
         },
     });
+    if let Some(ranges) = request.additional_pod_cidrs {
+        object["spec"]["additionalPodCIDRs"] = ranges.into();
+    }
     if let Some(keys) = &request.keys {
         object["metadata"]["annotations"][IMPORTED_KEYS_ANNOTATION] = seal(&app, &caller, &request.name, keys).await?.into();
     }

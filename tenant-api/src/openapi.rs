@@ -63,7 +63,7 @@ pub const OPERATIONS: &[Operation] = &[
     operation("post", "/v1/clusters", "createCluster", "Create or clone a cluster", "ClusterRequest", (202, "Cluster")),
     operation("get", "/v1/clusters", "listClusters", "List clusters", "", (200, "ClusterList")),
     operation("get", CLUSTER, "getCluster", "Get a cluster, or wait for its next change", "", (200, "Cluster")),
-    operation("patch", CLUSTER, "updateCluster", "Change replicas or deletion protection, suspend or resume", "ClusterPatch", (200, "Cluster")),
+    operation("patch", CLUSTER, "updateCluster", "Scale, protect, suspend or resume, or add pod ranges", "ClusterPatch", (200, "Cluster")),
     operation("delete", CLUSTER, "deleteCluster", "Delete a cluster and everything in it", "", (202, "")),
     operation("get", "/v1/clusters/{name}/usage", "getClusterUsage", "Get CPU, memory and requests for the last day", "", (200, "Usage")),
     operation("get", "/v1/clusters/{name}/backup", "getBackup", "Get the periods that can be restored", "", (200, "Backup")),

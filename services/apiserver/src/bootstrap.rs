@@ -7,6 +7,7 @@
 //! The policy comes first, since everything else is authorized by it once others run; these writes themselves act as the server's own user.
 
 mod add_ons;
+mod pod_ranges;
 
 use std::sync::Arc;
 
@@ -22,6 +23,7 @@ use wheelhouse_meta::time::rfc3339;
 use wheelhouse_mvcc::{Snapshot, Txn};
 use wheelhouse_pki::cluster_info;
 
+pub use self::pod_ranges::publish_pod_ranges;
 use crate::config::Config;
 use crate::connection::InProcess;
 use crate::discovery::digest;
@@ -36,6 +38,8 @@ const LAST_WITHOUT_SLICES: &[u8] = b"/registry/core/services/default/kubernetes"
 
 /// Where the store notes which version of the policy the cluster has. It is no object.
 const POLICY_VERSION: &[u8] = b"/registry/bootstrap/policy";
+
+const NODE_NETWORK: &str = "wheelhouse-network";
 
 const RBAC: &str = "rbac.authorization.k8s.io";
 
@@ -250,12 +254,12 @@ impl Bootstrap<'_> {
         }
     }
 
-    /// `kube-system/wheelhouse-network`: what nodes set their network parts up with. The cluster's networks never change, so it is made once.
+    /// `kube-system/wheelhouse-network`: what nodes set their network parts up with. It is made once; [`publish_pod_ranges`] adds to it.
     async fn node_network(&self) -> Result<(), BootstrapError> {
         let config = &self.server.config;
         let Some(network) = &config.node_network else { return Ok(()) };
         let object = json!({
-            "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "wheelhouse-network", "namespace": "kube-system"},
+            "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": NODE_NETWORK, "namespace": "kube-system"},
             "data": {
                 "podCIDRs": network.pod_cidr,
                 "serviceCIDRs": format!("{}/{}", config.services.base, config.services.prefix),

@@ -166,6 +166,9 @@ pub enum Cluster {
         /// Clone this cluster as it is now, or as it was at TIME. The clone is held until `cluster release`.
         #[arg(long, value_name = "CLUSTER[@TIME]", value_parser = backup::args::Source::parse, conflicts_with = "version")]
         from: Option<backup::args::Source>,
+        /// IPv4 ranges for pods, in the order of use. Each node gets a /24. The defaults hold 5,376 nodes.
+        #[arg(long, value_name = "CIDR[,CIDR]", value_delimiter = ',', conflicts_with = "from")]
+        pod_cidr: Vec<String>,
         /// Refuse to delete the cluster until `cluster unprotect`.
         #[arg(long)]
         deletion_protection: bool,
@@ -211,6 +214,14 @@ pub enum Cluster {
         replicas: u8,
         #[command(flatten)]
         wait: Wait,
+    },
+    /// Add a range for pods, which nodes use once the others are full. It cannot be removed.
+    AddPodCidr {
+        /// Name of the cluster.
+        #[arg(value_name = "CLUSTER")]
+        name: String,
+        /// An IPv4 range from /8 to /23 that the nodes' networks do not use. Each node gets a /24.
+        cidr: String,
     },
     /// Stop a cluster's control plane and keep its data; its nodes keep running.
     Suspend {

@@ -61,7 +61,12 @@ fn spec(source: &Cluster, at: Moment, request: &Create) -> Result<ClusterSpec, P
     if request.network.as_ref().is_some_and(|asked| !repeats(asked)) {
         return Err(Problem::invalid("network", "a clone has the network of its source; omit this field"));
     }
+    let inherited = source.additional_pod_cidrs();
+    if request.additional_pod_cidrs.as_ref().is_some_and(|asked| !asked.starts_with(&inherited)) {
+        return Err(Problem::invalid("additionalPodCIDRs", format!("must start with the ranges of the source: {}", inherited.join(", "))));
+    }
     Ok(ClusterSpec {
+        additional_pod_cidrs: request.additional_pod_cidrs.clone().or((!inherited.is_empty()).then_some(inherited)),
         replicas: request.replicas.unwrap_or_default(),
         origin: Some(Origin::clone_of(source.cluster_id(), at)),
         held: true,
@@ -103,6 +108,17 @@ mod tests {
             "held": true, "origin": Origin::clone_of(source().cluster_id(), Moment::Revision(7)),
         });
         assert_eq!(spec(&source(), Moment::Revision(7), &Create::default()).map(|spec| json!(spec)), Ok(expected));
+    }
+
+    #[test]
+    fn clone_has_the_pod_ranges_of_its_source_and_may_add_some() {
+        let mut source = source();
+        source.spec.additional_pod_cidrs = Some(vec!["10.1.0.0/16".into()]);
+        let ranges = |asked: Value| {
+            let request = Create { additional_pod_cidrs: serde_json::from_value(asked).unwrap(), ..Create::default() };
+            spec(&source, Moment::Latest, &request).ok().and_then(|spec| spec.additional_pod_cidrs).map(|ranges| ranges.len())
+        };
+        assert_eq!([Value::Null, json!(["10.1.0.0/16", "10.2.0.0/16"]), json!(["10.2.0.0/16"])].map(ranges), [Some(1), Some(2), None]);
     }
 
     #[test]

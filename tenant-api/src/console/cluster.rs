@@ -80,6 +80,11 @@ fn explanation(condition: &Condition) -> &str {
     }
 }
 
+/// All pod ranges, in the order of their use.
+pub fn pod_cidrs(cluster: &PublicCluster) -> Markup {
+    html! { code { (cluster.network.pod_cidr) } @for range in &cluster.additional_pod_cidrs { ", " code { (range) } } }
+}
+
 fn facts(cluster: &PublicCluster) -> Markup {
     html! {
         dl.facts {
@@ -88,7 +93,7 @@ fn facts(cluster: &PublicCluster) -> Markup {
             dt { "ID" } dd { code { (cluster.id) } }
             dt { "Version" } dd { (cluster.version) }
             dt { "Replicas" } dd { (cluster.ready_replicas) " of " (cluster.replicas) " ready" }
-            dt { "Pod CIDR" } dd { code { (cluster.network.pod_cidr) } }
+            dt { "Pod CIDR" } dd { (pod_cidrs(cluster)) }
             dt { "Service CIDR" } dd { code { (cluster.network.service_cidr) } }
             dt { "DNS" } dd { code { (cluster.network.dns) } }
             dt { "Created" } dd { (time(cluster.created_at.as_deref().unwrap_or_default())) }

@@ -66,6 +66,7 @@ pub fn router() -> Router<App> {
         .route("/clusters/{name}/logs", get(logs::page))
         .route("/clusters/{name}/settings", get(settings::page))
         .route("/clusters/{name}/scale", post(settings::scale))
+        .route("/clusters/{name}/pod-cidrs", post(settings::add_pod_cidr))
         .route("/clusters/{name}/suspend", post(settings::suspend))
         .route("/clusters/{name}/delete", get(delete_cluster::page).post(delete_cluster::submit))
         .route("/clusters/{name}/protect", post(settings::protect))

@@ -58,7 +58,7 @@ fn view(token: &str, fields: &NewCluster, problem: Option<&Problem>) -> Markup {
             (choice("version", "Kubernetes version", &versions, &fields.version, problem))
             details.more open[network_wrong] {
                 summary { "Network" }
-                p.hint { "You cannot change these later. Leave them empty to use the defaults." }
+                p.hint { "You cannot change these later, but you can add pod ranges. Leave them empty to use the defaults." }
                 (field(&network("network.podCIDR", "Pod CIDR", &fields.pod_cidr, DEFAULT_POD_CIDR), problem))
                 (field(&network("network.serviceCIDR", "Service CIDR", &fields.service_cidr, DEFAULT_SERVICE_CIDR), problem))
                 (field(&network("network.dns", "Cluster DNS IP", &fields.dns, DEFAULT_DNS), problem))
@@ -80,6 +80,7 @@ impl NewCluster {
             replicas: given(&self.replicas).map(|text| text.parse().unwrap_or(-1)),
             version: given(&self.version),
             network: (!network.is_empty()).then(|| network.into()),
+            additional_pod_cidrs: None,
         }
     }
 }

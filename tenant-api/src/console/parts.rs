@@ -79,6 +79,7 @@ pub fn done(code: Option<&str>) -> Markup {
         Some("scaled") => "The number of replicas was changed. Five replicas need five hosts; with fewer, the cluster runs with three.",
         Some("suspended") => "The cluster was suspended. Its data is kept.",
         Some("resumed") => "The cluster was resumed.",
+        Some("range-added") => "The pod range was added.",
         Some("released") => "The cluster was released.",
         Some("protected") => "Deletion protection is on.",
         Some("unprotected") => "Deletion protection is off.",

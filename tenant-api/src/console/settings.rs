@@ -1,4 +1,4 @@
-//! Changing a cluster: replicas, suspension, and the way to its deletion.
+//! Changing a cluster: replicas, pod ranges, suspension, and the way to its deletion.
 
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
@@ -8,11 +8,11 @@ use serde::Deserialize;
 use serde_json::json;
 
 use super::backups::deleted::prospect;
-use super::cluster::shell;
+use super::cluster::{pod_cidrs, shell};
 use super::cluster_list::Done;
 use super::form::{Submitted, token};
 use super::layout::{Account, cluster_head, page_with};
-use super::parts::{done, hidden, replicas, trouble};
+use super::parts::{Field, done, field, hidden, replicas, trouble};
 use super::session::Session;
 use crate::clusters::{self, Patch, PublicCluster, find, public};
 use crate::problem::Problem;
@@ -22,6 +22,12 @@ use crate::state::App;
 pub struct Scale {
     #[serde(default)]
     replicas: String,
+}
+
+#[derive(Deserialize)]
+pub struct PodRange {
+    #[serde(default)]
+    cidr: String,
 }
 
 #[derive(Deserialize)]
@@ -38,6 +44,8 @@ pub struct Protect {
 
 fn view(token: &str, cluster: &PublicCluster, code: Option<&str>, problem: Option<&Problem>) -> Markup {
     let base = format!("/clusters/{}", cluster.name);
+    let hint = "An IPv4 range from /8 to /23 that your nodes' networks do not use. You cannot remove it later.";
+    let range = Field { name: "cidr", label: "New range", hint, required: true, placeholder: Some("10.32.0.0/14"), ..Field::default() };
     html! {
         (cluster_head(cluster, "/settings"))
         (done(code))
@@ -49,6 +57,15 @@ fn view(token: &str, cluster: &PublicCluster, code: Option<&str>, problem: Optio
                 (hidden(token))
                 (replicas(cluster.replicas, problem))
                 button.primary type="submit" { "Change replicas" }
+            }
+        }
+        section.card.form aria-labelledby="ranges-title" {
+            h2 id="ranges-title" { "Pod ranges" }
+            p { "Each node gets a /24 from the first of these that has room: " (pod_cidrs(cluster)) "." }
+            form method="post" action={ (base) "/pod-cidrs" } {
+                (hidden(token))
+                (field(&range, problem))
+                button type="submit" { "Add range" }
             }
         }
         section.card.form aria-labelledby="suspend-title" {
@@ -107,6 +124,13 @@ async fn changed(app: &App, session: &Session, name: &str, patch: Patch, done: &
 pub async fn scale(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Scale>) -> Result<Response, Problem> {
     let patch = Patch { replicas: Some(form.fields.replicas.parse().unwrap_or(-1)), suspended: None };
     changed(&app, &form.holder, &name, patch, "scaled").await
+}
+
+pub async fn add_pod_cidr(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, PodRange>) -> Result<Response, Problem> {
+    match clusters::add_pod_cidr(&form.holder.caller, &name, form.fields.cidr.trim()).await {
+        Ok(cluster) => Ok(Redirect::to(&format!("/clusters/{}/settings?done=range-added", cluster.name())).into_response()),
+        Err(problem) => shown(&app, &form.holder, &name, None, Some(&problem)).await,
+    }
 }
 
 pub async fn suspend(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Suspend>) -> Result<Response, Problem> {

@@ -17,6 +17,7 @@ pub fn schemas() -> Value {
         "name": string("Name of the new cluster."),
         "replicas": spec["replicas"],
         "network": spec["network"],
+        "additionalPodCIDRs": spec["additionalPodCIDRs"],
         "issuer": string("The `iss` of service-account tokens."),
         "keys": request("All PEM. Without them, the cluster gets new keys.", &["caCertificate", "caKey", "serviceAccountKey"], keys),
     });

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use wheelhouse_fleet::scaling::{DEFAULT_DELAY_SECONDS, DELAY_SECONDS};
+use wheelhouse_kinds::fleet::cluster::pod_ranges::{DEFAULT_ADDITIONAL_POD_CIDRS, MAX_ADDITIONAL_POD_CIDRS};
 use wheelhouse_kinds::fleet::cluster::{DEFAULT_DNS, DEFAULT_POD_CIDR, DEFAULT_SERVICE_CIDR, VERSIONS};
 use wheelhouse_kinds::fleet::node_group::{DEFAULT_DISK_GIB, DEFAULT_JOIN_DEADLINE_SECONDS, MAX_LOCAL_SIZE, MAX_SIZE, Provider};
 
@@ -87,7 +88,10 @@ fn clusters() -> Value {
     });
     let cluster = [cluster_status(), summary, backups::cluster_fields(), versioning()].into_iter().fold(spec.clone(), with);
     json!({
-        "ClusterPatch": patch(json!({"replicas": spec["replicas"], "suspended": suspended(), "deletionProtection": spec["deletionProtection"]})),
+        "ClusterPatch": patch(json!({
+            "replicas": spec["replicas"], "suspended": suspended(), "deletionProtection": spec["deletionProtection"],
+            "additionalPodCIDRs": spec["additionalPodCIDRs"],
+        })),
         "ClusterRequest": request("A cluster to create.", &["name"], creation),
         "Cluster": object("A hosted Kubernetes control plane.", &["name", "id", "state"], cluster),
         "ClusterList": page("Cluster"),
@@ -101,7 +105,13 @@ pub fn cluster_spec() -> Value {
         "serviceCIDR": string(&format!("IPv4 CIDR for Services, /12 to /28, outside `podCIDR`. Defaults to `{DEFAULT_SERVICE_CIDR}`.")),
         "dns": string(&format!("IP of the cluster DNS, inside `serviceCIDR`. Defaults to `{DEFAULT_DNS}`.")),
     });
+    let additional = format!(
+        "IPv4 CIDRs for pods, /8 to /23, used in order once `network.podCIDR` is full. A change may only append. A new cluster without \
+         `network.podCIDR` defaults to `{}`.",
+        DEFAULT_ADDITIONAL_POD_CIDRS.join("` and `")
+    );
     json!({
+        "additionalPodCIDRs": with(array(&additional, json!({"type": "string"})), json!({"maxItems": MAX_ADDITIONAL_POD_CIDRS})),
         "replicas": with(integer("Number of control plane replicas. A new cluster defaults to 3."), json!({"enum": [3, 5]})),
         "version": one_of("Kubernetes version. Defaults to the newest.", VERSIONS),
         "network": object("Address ranges. Immutable.", &[], network),

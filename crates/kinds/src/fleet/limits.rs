@@ -1,6 +1,7 @@
 //! What one cluster may use on each host that runs one of its replicas.
 //!
 //! An operator overrides defaults in `Cluster.spec.limits`, the fleet copies that map to the replicas, and their hosts report [`Usage`] back.
+//! Most defaults grow with the cluster's nodes, up to the number in the entry [`NODES`]: a tenant can create Node objects for free.
 //! Limits are stored by name, so a build keeps those that it does not know.
 
 use std::collections::BTreeMap;
@@ -14,6 +15,13 @@ use super::schema as shapes;
 
 const MIB: u64 = 1 << 20;
 const TIB: u64 = 1 << 40;
+
+/// The key in `spec.limits` for the number of nodes up to which the other limits grow. Defaults to the tenant's `spec.quota.nodes`.
+pub const NODES: &str = "nodes";
+const MAX_NODES: u64 = 100_000;
+
+/// Nodes are counted in steps of this size, because every new limit is reported. No limit grows in the first step.
+pub const NODE_STEP: u64 = 100;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Limit {
@@ -69,6 +77,23 @@ impl Limit {
         }
     }
 
+    /// The default for a cluster of this many nodes.
+    pub fn for_nodes(self, nodes: u64) -> u64 {
+        let grown = match self {
+            // A node's lease takes about 6 KiB a minute. At 5,000 nodes, this also holds over a minute of 1,000 pod writes a second.
+            Self::History => nodes * (96 << 10),
+            Self::Definitions => 0,
+            Self::Transit => nodes * (256 << 10),
+            // A node's ten watches and its pods' own, even if all of them are on one replica.
+            Self::Streams => nodes * 16,
+            // A tunnel, the agent's connection, and those of daemons and pods.
+            Self::Connections => nodes * 8,
+            Self::Handshakes => nodes / 4,
+            Self::Cpu => nodes,
+        };
+        grown.max(self.default_value())
+    }
+
     /// The lowest values still let `kubectl` and a node work.
     fn range(self) -> RangeInclusive<u64> {
         match self {
@@ -97,17 +122,40 @@ impl Limits {
         self.0.is_empty()
     }
 
-    /// The value in effect.
+    /// The value in effect for a cluster without nodes.
     pub fn get(&self, limit: Limit) -> u64 {
-        self.0.get(limit.name()).and_then(|value| u64::try_from(*value).ok()).unwrap_or(limit.default_value())
+        self.explicit(limit).unwrap_or(limit.default_value())
+    }
+
+    /// The value that an operator has set.
+    pub fn explicit(&self, limit: Limit) -> Option<u64> {
+        self.0.get(limit.name()).and_then(|value| u64::try_from(*value).ok())
+    }
+
+    /// The number of nodes up to which limits grow.
+    pub fn max_nodes(&self) -> u64 {
+        self.0.get(NODES).and_then(|value| u64::try_from(*value).ok()).unwrap_or(0).min(MAX_NODES)
+    }
+
+    /// The size that limits follow in a cluster with this many Node objects.
+    pub fn counted_nodes(&self, objects: u64) -> u64 {
+        objects.next_multiple_of(NODE_STEP).min(self.max_nodes())
+    }
+
+    /// Fills in [`NODES`] from the tenant's quota, if that lets any limit grow.
+    pub fn with_node_quota(mut self, nodes: i64) -> Self {
+        if u64::try_from(nodes).is_ok_and(|nodes| nodes > NODE_STEP) {
+            self.0.entry(NODES.to_owned()).or_insert(nodes);
+        }
+        self
     }
 
     /// Checks the entries that differ from `old`. The others may come from a newer build.
     pub(super) fn validate(&self, old: &Self, path: &Path<'_>) -> Vec<FieldError> {
         let changed = self.0.iter().filter(|(name, value)| old.0.get(*name) != Some(value));
         let check = |(name, value): (&String, &i64)| {
-            let Some(range) = Limit::named(name).map(Limit::range) else {
-                return Some(FieldError::not_supported(path, name, &Limit::ALL.map(Limit::name)));
+            let Some(range) = Limit::named(name).map(Limit::range).or((name == NODES).then_some(0..=MAX_NODES)) else {
+                return Some(FieldError::not_supported(path, name, &[&Limit::ALL.map(Limit::name)[..], &[NODES]].concat()));
             };
             let detail = format!("must be between {} and {}", range.start(), range.end());
             (!u64::try_from(*value).is_ok_and(|value| range.contains(&value))).then(|| FieldError::invalid(&path.key(name), *value, detail))
@@ -156,6 +204,19 @@ mod tests {
         let set = limits(&[("streams", 50)]);
         assert_eq!((set.get(Limit::Streams), set.get(Limit::Transit)), (50, 512 << 20));
         assert!(Limit::ALL.iter().all(|limit| limit.range().contains(&limit.default_value())));
+    }
+
+    #[test]
+    fn limits_follow_the_nodes_up_to_the_operators_bound() {
+        assert!(Limit::ALL.iter().all(|limit| limit.for_nodes(NODE_STEP) == limit.default_value()));
+        assert_eq!(Limits::default().with_node_quota(20), Limits::default());
+        assert_eq!(Limits::default().counted_nodes(9000), 0);
+        let allowed = Limits::default().with_node_quota(4950);
+        assert_eq!([0, 101, 9000].map(|objects| allowed.counted_nodes(objects)), [0, 200, 4950]);
+        assert_eq!(limits(&[(NODES, 0)]).with_node_quota(5000).counted_nodes(5000), 0);
+        assert_eq!((Limit::Streams.for_nodes(5000), Limit::Connections.for_nodes(5000)), (80_000, 40_000));
+        let errors = |nodes| limits(&[(NODES, nodes)]).validate(&Limits::default(), &Path::new("limits")).len();
+        assert_eq!([-1, 5000, 100_001].map(errors), [1, 0, 1]);
     }
 
     #[test]

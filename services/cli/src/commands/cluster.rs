@@ -29,13 +29,20 @@ const WIDE: [output::Column; 2] = [("ENDPOINT", |c| text(c, "endpoint")), ("SERV
 pub async fn run(connection: &Connection, output: Output, command: Cluster) -> Result<(), CliError> {
     let api = api::connect(connection)?;
     match command {
-        Cluster::Create { name, replicas, version, from, deletion_protection, wait } => {
+        Cluster::Create { name, replicas, version, from, pod_cidr, deletion_protection, wait } => {
             let mut body = json!({"name": name, "replicas": replicas});
             if let Some(version) = version {
                 body["version"] = json!(version);
             }
             if let Some(from) = from {
                 body["from"] = json!({"cluster": from.cluster, "at": from.at});
+            }
+            if let Some((first, additional)) = pod_cidr.split_first() {
+                body["network"] = json!({"podCIDR": first});
+                // An older service refuses the field.
+                if !additional.is_empty() {
+                    body["additionalPodCIDRs"] = json!(additional);
+                }
             }
             if deletion_protection {
                 body["deletionProtection"] = json!(true);
@@ -64,6 +71,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             show(output, &cluster);
             if output.is_table() {
                 output::print_text(&format!("\nEndpoint: {} (TLS server name {})\n", text(&cluster, "endpoint"), text(&cluster, "serverName")));
+                output::print_text(&format!("Pod ranges: {}\n", pod_cidrs(&cluster)));
                 output::print_text(&backup::summary(&cluster));
                 conditions(&cluster);
             }
@@ -92,6 +100,15 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
                 cluster = wait_for(&api, &name, limit, has_all_replicas).await?;
             }
             show(output, &cluster);
+        }
+        Cluster::AddPodCidr { name, cidr } => {
+            let path = format!("/v1/clusters/{name}");
+            let mut ranges = api.get(&path).await?["additionalPodCIDRs"].as_array().cloned().unwrap_or_default();
+            if !ranges.iter().any(|range| *range == cidr) {
+                ranges.push(cidr.into());
+            }
+            let cluster = api.patch(&path, &json!({"additionalPodCIDRs": ranges})).await?;
+            output::result(output, &cluster, &format!("Cluster {name} has the pod ranges {}.", pod_cidrs(&cluster)));
         }
         Cluster::Suspend { name } => show(output, &api.patch(&format!("/v1/clusters/{name}"), &json!({"suspended": true})).await?),
         Cluster::Resume { name, wait } => {
@@ -129,6 +146,12 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
         }
     }
     Ok(())
+}
+
+/// All pod ranges, in the order of their use.
+pub fn pod_cidrs(cluster: &Value) -> String {
+    let additional = cluster["additionalPodCIDRs"].as_array().into_iter().flatten();
+    std::iter::once(&cluster["network"]["podCIDR"]).chain(additional).filter_map(Value::as_str).collect::<Vec<_>>().join(", ")
 }
 
 pub async fn issue(api: &Api, name: &str, ttl: Option<Duration>) -> Result<Value, CliError> {

@@ -280,8 +280,11 @@ impl Subject<'_> {
 
     /// Suspended itself, or its tenant is.
     fn is_suspended(&self) -> bool {
-        let tenant = tenant_of_namespace(self.cluster.namespace()).and_then(|t| self.view.get::<Tenant>("", t));
-        self.cluster.spec.suspended || tenant.is_some_and(|t| t.spec.suspended)
+        self.cluster.spec.suspended || self.tenant().is_some_and(|t| t.spec.suspended)
+    }
+
+    fn tenant(&self) -> Option<Arc<Tenant>> {
+        tenant_of_namespace(self.cluster.namespace()).and_then(|t| self.view.get::<Tenant>("", t))
     }
 }
 

@@ -195,6 +195,17 @@ fn running() -> World {
 }
 
 #[test]
+fn added_pod_ranges_and_a_raised_node_quota_reach_running_replicas() {
+    let mut world = running();
+    let mut cluster = json!(*world.cluster());
+    cluster["spec"]["additionalPodCIDRs"] = json!(["10.1.0.0/16"]);
+    world.put(CLUSTERS, cluster);
+    world.put(TENANTS, json!({"apiVersion": wheelhouse_kinds::fleet::API_VERSION, "kind": "Tenant", "metadata": {"name": "t"}, "spec": {"quota": {"nodes": 5000}}}));
+    world.settle();
+    assert!(world.replicas().iter().all(|r| r.spec.additional_pod_cidrs == ["10.1.0.0/16"] && r.spec.limits.max_nodes() == 5000));
+}
+
+#[test]
 fn a_cluster_gets_keys_replicas_and_a_proof() {
     let mut world = World::new(&["a", "b", "c"]);
     let first = world.step();

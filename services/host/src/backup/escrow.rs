@@ -42,6 +42,7 @@ impl Escrowed {
             replicas: DEFAULT_REPLICAS,
             version: replica.version.clone(),
             network: replica.network.clone(),
+            additional_pod_cidrs: Some(replica.additional_pod_cidrs.clone()).filter(|ranges| !ranges.is_empty()),
             issuer: replica.issuer.clone(),
             storage_quota_bytes: replica.storage_quota_bytes,
             limits: replica.limits.clone(),

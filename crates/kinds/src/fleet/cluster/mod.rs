@@ -9,6 +9,7 @@
 //! `wheelhouse-system`; its id is `system`.
 
 pub mod backup;
+pub mod pod_ranges;
 mod quota;
 mod validate;
 
@@ -67,6 +68,9 @@ pub struct ClusterSpec {
     pub last_replica_id: u64,
     #[serde(default)]
     pub network: Network,
+    /// Pod ranges after `network.podCIDR`. Append only. Read it with [`Cluster::additional_pod_cidrs`].
+    #[serde(default, rename = "additionalPodCIDRs", skip_serializing_if = "Option::is_none")]
+    pub additional_pod_cidrs: Option<Vec<String>>,
     /// The `iss` of service-account tokens.
     #[serde(default)]
     pub issuer: String,
@@ -221,6 +225,7 @@ impl TypedKind for ClusterKind {
             spec.replicas = DEFAULT_REPLICAS;
         }
         fill(&mut spec.version, VERSIONS[VERSIONS.len() - 1]);
+        pod_ranges::default(spec);
         fill(&mut spec.network.pod_cidr, DEFAULT_POD_CIDR);
         fill(&mut spec.network.service_cidr, DEFAULT_SERVICE_CIDR);
         fill(&mut spec.network.dns, DEFAULT_DNS);
@@ -229,11 +234,15 @@ impl TypedKind for ClusterKind {
 
     fn prepare_create(object: &mut Cluster, _: &RequestContext<'_>) -> Verdict {
         object.clear_status();
+        pod_ranges::keep(object, None);
         validate::create(object)
     }
 
     fn prepare_update(new: &mut Cluster, old: &Cluster, cx: &RequestContext<'_>) -> Verdict {
         new.restore(old, cx);
+        if cx.subresource.is_empty() {
+            pod_ranges::keep(new, Some(old));
+        }
         validate::update(new, old)
     }
 
@@ -300,6 +309,7 @@ pub fn schema() -> Schema {
         ("members", member_schema()),
         ("lastReplicaID", shapes::int()),
         ("network", network_schema()),
+        ("additionalPodCIDRs", shapes::atomic_list(shapes::string())),
         ("issuer", shapes::string()),
         ("suspended", shapes::boolean()),
         ("limits", shapes::int_map()),

@@ -13,7 +13,7 @@ use crate::kind::Verdict;
 const MAX_MEMBERS: usize = 10;
 
 /// A node takes a /24 of the pod range, so at least one must fit; above /8 the range would hold other networks.
-const POD_PREFIX: std::ops::RangeInclusive<u8> = 8..=23;
+pub(super) const POD_PREFIX: std::ops::RangeInclusive<u8> = 8..=23;
 
 /// Upstream allocates at most 2^20 service addresses; a /28 holds DNS at .10.
 const SERVICE_PREFIX: std::ops::RangeInclusive<u8> = 12..=28;
@@ -22,6 +22,7 @@ pub(super) fn create(cluster: &Cluster) -> Verdict {
     let mut verdict = common(cluster);
     limits(cluster, &Limits::default(), &mut verdict);
     super::backup::validate(cluster, None, &mut verdict);
+    super::pod_ranges::validate(cluster, None, &mut verdict);
     verdict
 }
 
@@ -29,6 +30,7 @@ pub(super) fn update(new: &Cluster, old: &Cluster) -> Verdict {
     let mut verdict = common(new);
     limits(new, &old.spec.limits, &mut verdict);
     super::backup::validate(new, Some(old), &mut verdict);
+    super::pod_ranges::validate(new, Some(old), &mut verdict);
     let spec = Path::new("spec");
     if new.spec.network != old.spec.network {
         verdict.errors.push(FieldError::forbidden(&spec.child("network"), "the network cannot be changed after creation"));
@@ -144,13 +146,13 @@ fn network(network: &Network, path: &Path<'_>, verdict: &mut Verdict) {
 }
 
 #[derive(Clone, Copy)]
-struct Cidr {
+pub(super) struct Cidr {
     first: u32,
     last: u32,
 }
 
 impl Cidr {
-    fn overlaps(self, other: Cidr) -> bool {
+    pub(super) fn overlaps(self, other: Cidr) -> bool {
         self.first <= other.last && other.first <= self.last
     }
 
@@ -161,7 +163,7 @@ impl Cidr {
     }
 }
 
-fn cidr(text: &str, path: &Path<'_>, prefixes: std::ops::RangeInclusive<u8>, verdict: &mut Verdict) -> Option<Cidr> {
+pub(super) fn cidr(text: &str, path: &Path<'_>, prefixes: std::ops::RangeInclusive<u8>, verdict: &mut Verdict) -> Option<Cidr> {
     let parsed = text.split_once('/').and_then(|(address, prefix)| Some((address.parse::<Ipv4Addr>().ok()?, prefix.parse::<u8>().ok()?)));
     let Some((address, prefix)) = parsed else {
         verdict.errors.push(FieldError::invalid(path, text, "must be an IPv4 range such as 10.96.0.0/16"));

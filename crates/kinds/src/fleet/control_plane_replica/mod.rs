@@ -50,6 +50,9 @@ pub struct ReplicaSpec {
     pub version: String,
     #[serde(default)]
     pub network: Network,
+    /// The Cluster's `spec.additionalPodCIDRs`.
+    #[serde(default, rename = "additionalPodCIDRs", skip_serializing_if = "Vec::is_empty")]
+    pub additional_pod_cidrs: Vec<String>,
     #[serde(default)]
     pub issuer: String,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -87,6 +90,7 @@ impl Default for ReplicaSpec {
             members: Vec::new(),
             version: String::new(),
             network: Network::default(),
+            additional_pod_cidrs: Vec::new(),
             issuer: String::new(),
             suspended: false,
             moving: false,
@@ -279,6 +283,7 @@ pub fn schema() -> Schema {
         ("members", member_schema()),
         ("version", shapes::string()),
         ("network", network_schema()),
+        ("additionalPodCIDRs", shapes::atomic_list(shapes::string())),
         ("issuer", shapes::string()),
         ("suspended", shapes::boolean()),
         ("moving", shapes::boolean()),

@@ -15,7 +15,7 @@ use crate::error::CliError;
 
 /// What an import would report. Fails if the service would refuse the cluster's settings.
 pub fn run(name: &str, replicas: u8, settings: &Settings, source: &Source) -> Result<Report, CliError> {
-    let spec = json!({"replicas": replicas, "network": settings.network, "issuer": settings.issuer});
+    let spec = settings.with_pod_ranges(json!({"replicas": replicas, "network": settings.network, "issuer": settings.issuer}));
     check_cluster(json!({"apiVersion": API_VERSION, "kind": "Cluster", "metadata": {"name": name}, "spec": spec}))?;
     let range = &settings.network.service_cidr;
     let services = service_network(range).ok_or_else(|| CliError::Failed(format!("{range} is not an IPv4 range")))?;

@@ -71,13 +71,14 @@ pub async fn run(api: &Api, output: Output, import: Import) -> Result<(), CliErr
         let report = dry_run::run(&name, replicas, &settings, &source)?;
         check_objects(&report, skip_invalid)?;
         let import = json!({"imported": report.imported, "skipped": report.skipped, "invalid": report.invalid, "issuer": settings.issuer});
-        let result = json!({"name": name, "dryRun": true, "network": settings.network, "import": import});
+        let result = settings.with_pod_ranges(json!({"name": name, "dryRun": true, "network": settings.network, "import": import}));
         let summary = format!("Cluster {name} would have {} imported objects.\n{}\nNothing was created.", report.imported, details(&result, &report));
         output::result(output, &result, &summary);
         return Ok(());
     }
 
-    let request = json!({"name": name, "replicas": replicas, "network": settings.network, "issuer": settings.issuer, "keys": keys});
+    let request =
+        settings.with_pod_ranges(json!({"name": name, "replicas": replicas, "network": settings.network, "issuer": settings.issuer, "keys": keys}));
     let created = api.post("/v1/imports", &request).await?;
     let upload = Upload::start(api, &name, source.revision).await.map_err(|error| unfinished(&name, error))?;
     let report = upload.send(&source).await.map_err(|error| unfinished(&name, error))?;
@@ -120,7 +121,8 @@ fn invalid_objects(report: &Report) -> String {
 
 /// The settings that were used, and the records that were left out.
 fn details(cluster: &Value, report: &Report) -> String {
-    let [services, pods, dns] = ["serviceCIDR", "podCIDR", "dns"].map(|field| text(&cluster["network"], field));
+    let [services, dns] = ["serviceCIDR", "dns"].map(|field| text(&cluster["network"], field));
+    let pods = cluster::pod_cidrs(cluster);
     let mut details = format!("Services {services}, pods {pods}, DNS {dns}, issuer {}\n\nSkipped:\n", text(&cluster["import"], "issuer"));
     for (reason, count) in &report.skipped {
         let _ = writeln!(details, "{count:>7}  {}", source::printable(reason));

@@ -33,6 +33,8 @@ pub struct Overrides {
 
 pub struct Settings {
     pub network: Network,
+    /// Only a snapshot of a Wheelhouse cluster has any.
+    pub additional_pod_cidrs: Vec<String>,
     pub issuer: String,
 }
 
@@ -62,6 +64,8 @@ impl Overrides {
         let node_ranges = source.objects("minions/").filter_map(|node| first::<Cidr>(&node["spec"]["podCIDR"]));
         let pods = self.pod_cidr.or_else(|| first(&wheelhouse["podCIDRs"])).or_else(|| first(&networking["podSubnet"]));
         let pods = pods.or_else(|| Cidr::around(node_ranges.map(|range| range.base)));
+        let listed = wheelhouse["allPodCIDRs"].as_str().filter(|_| self.pod_cidr.is_none()).unwrap_or_default();
+        let additional_pod_cidrs = listed.split(',').skip(1).map(str::to_owned).collect();
         let dns = self.dns.or_else(|| first(&wheelhouse["clusterDNS"]));
         let dns = dns.or_else(|| first(&source.object("services/specs/kube-system/kube-dns")["spec"]["clusterIP"]));
         let network = Network {
@@ -71,7 +75,17 @@ impl Overrides {
         };
         let issuer = self.issuer.or_else(|| api_server_flag(source, "--service-account-issuer=").as_str().map(str::to_owned));
         let domain = networking["dnsDomain"].as_str().unwrap_or("cluster.local");
-        Ok(Settings { network, issuer: issuer.unwrap_or_else(|| format!("https://kubernetes.default.svc.{domain}")) })
+        Ok(Settings { network, additional_pod_cidrs, issuer: issuer.unwrap_or_else(|| format!("https://kubernetes.default.svc.{domain}")) })
+    }
+}
+
+impl Settings {
+    /// Adds `additionalPodCIDRs` to a request or a spec if there are any. An older service refuses the field.
+    pub fn with_pod_ranges(&self, mut object: Value) -> Value {
+        if !self.additional_pod_cidrs.is_empty() {
+            object["additionalPodCIDRs"] = self.additional_pod_cidrs.clone().into();
+        }
+        object
     }
 }
 
@@ -135,7 +149,7 @@ mod tests {
 
     fn complete(overrides: Overrides, objects: &[(&str, Value)]) -> Result<String, String> {
         let records = objects.iter().map(|(path, object)| (format!("/registry/{path}"), object.to_string().into())).collect();
-        let Settings { network, issuer } =
+        let Settings { network, issuer, .. } =
             overrides.complete(&Source { revision: 1, records, foreign_keys: 0 }).map_err(|error| error.to_string())?;
         Ok(format!("{} {} {} {issuer}", network.service_cidr, network.pod_cidr, network.dns))
     }
@@ -148,6 +162,15 @@ mod tests {
             ("pods/kube-system/kube-apiserver-a", json!({"spec": {"containers": [{"command": ["--service-account-issuer=https://a.example"]}]}})),
         ];
         assert_eq!(complete(Overrides::default(), &objects).as_deref(), Ok("10.96.0.0/12 192.168.0.0/17 10.96.0.10 https://a.example"));
+    }
+
+    #[test]
+    fn a_wheelhouse_snapshot_keeps_all_its_pod_ranges() {
+        let map = json!({"data": {"podCIDRs": "10.244.0.0/16", "allPodCIDRs": "10.244.0.0/16,10.1.0.0/16"}});
+        let records = std::iter::once(("/registry/configmaps/kube-system/wheelhouse-network".to_owned(), map.to_string().into())).collect();
+        let overrides = Overrides { service_cidr: "10.96.0.0/16".parse().ok(), ..Overrides::default() };
+        let settings = overrides.complete(&Source { revision: 1, records, foreign_keys: 0 }).unwrap();
+        assert_eq!(settings.with_pod_ranges(json!({})), json!({"additionalPodCIDRs": ["10.1.0.0/16"]}));
     }
 
     #[test]

@@ -145,11 +145,16 @@ pub async fn update(cx: &Context, prior: Cluster, wanted: Cluster) -> Result<Clu
     let clock = Clock::start(wanted.timeout(|timeouts| &timeouts.update));
     let mut cluster = Cluster { id: prior.id.clone(), ..wanted.clone() };
     let failed = |error, left: Cluster| Failure::from(explain(cx, &summary, error)).leaving(left);
+    if cluster.additional_pod_cidrs != prior.additional_pod_cidrs {
+        let (path, body) = (format!("/v1/clusters/{}", cluster.name), json!({"additionalPodCIDRs": cluster.additional_pod_cidrs}));
+        patiently(cx, LONG, || cx.api.patch(&path, &body)).await.map_err(|error| failed(error, prior.clone()))?;
+    }
     if cluster.replicas != prior.replicas {
         // What was asked for and has not come about yet is not lost: the service goes on with it, and reading shows it.
         scale(cx, &cluster.name, cluster.replicas).await.map_err(|error| failed(error, prior.clone()))?;
         let answer = ready(cx, &cluster.name, clock).await.map_err(|error| failed(error, Cluster { replicas: cluster.replicas, ..prior.clone() }))?;
-        cluster = cluster.seen(&answer);
+        // The list stays as it was planned, which is null for an older state that was not refreshed.
+        cluster = Cluster { additional_pod_cidrs: wanted.additional_pod_cidrs.clone(), ..cluster.seen(&answer) };
     }
     if cluster.credential.kubeconfig.is_none() {
         let issued = issue(cx, &cluster, &Uuid::new_v4().to_string()).await;

@@ -1,8 +1,8 @@
 //! `wheelhouse_cluster`: a hosted control plane, with a credential for it.
 //!
 //! The name is the identity towards the API, the id towards Terraform: a cluster of the same name with another id is somebody's new one, and is
-//! neither taken over nor deleted. Replicas, deletion protection and the hold change in place, everything else that is configured asks for a new
-//! cluster.
+//! neither taken over nor deleted. Replicas, additional pod ranges, deletion protection and the hold change in place, everything else that is
+//! configured asks for a new cluster.
 //!
 //! The credential is a kubeconfig of its own, renewed by reading when two thirds of its life are over: renewing in a plan would leave the providers
 //! that are configured from it without a credential in that very plan. One that was revoked is not renewed but planned anew, for a person to see.

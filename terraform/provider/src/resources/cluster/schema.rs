@@ -24,6 +24,9 @@ const CREDENTIAL_LIFE: (Duration, Duration) = (Duration::from_secs(60), Duration
 /// For every attribute that names a cluster: the name becomes part of request paths.
 pub const CLUSTER_NAME: Check = Check::Rule(Rule { name: "name", problem: name_problem });
 
+const ADDITIONAL_POD_CIDRS: &str = "CIDRs for pod IPs, used in order once `network.pod_cidr` is full. You can only append, which updates the cluster in \
+    place. A new cluster without `network.pod_cidr` defaults to `10.248.0.0/14` and `10.112.0.0/12`.";
+
 pub fn schema() -> Schema {
     Schema::new(
         "Manages a hosted Kubernetes control plane and an admin kubeconfig for it.",
@@ -35,6 +38,7 @@ pub fn schema() -> Schema {
                 .replaces()
                 .check(Check::Rule(Rule { name: "version", problem: version_problem })),
             Attribute::new("network", Kind::Object(network()), "Pod and Service networks.").optional_computed().replaces(),
+            Attribute::new("additional_pod_cidrs", Kind::Texts, ADDITIONAL_POD_CIDRS).optional_computed(),
             Attribute::text("kubeconfig_ttl", "Lifetime of the kubeconfig, from `1m` to `365d`. A refresh renews it when a third is left.")
                 .default("30d")
                 .check(Check::Duration(CREDENTIAL_LIFE.0, CREDENTIAL_LIFE.1)),
@@ -110,13 +114,16 @@ pub fn validate(config: &Value) -> Vec<Diagnostic> {
     }
     let given = fields.iter().filter_map(|(attribute, field)| Some(((*field).to_owned(), network.get(attribute).text()?.into())));
     let given: serde_json::Map<String, serde_json::Value> = given.collect();
-    let object =
-        json!({"apiVersion": fleet::API_VERSION, "kind": "Cluster", "metadata": {"name": "any", "namespace": "any"}, "spec": {"network": given}});
+    let additional = Some(config.get("additional_pod_cidrs")).filter(|ranges| ranges.is_known()).map(Value::to_json);
+    let spec = json!({"network": given, "additionalPodCIDRs": additional});
+    let object = json!({"apiVersion": fleet::API_VERSION, "kind": "Cluster", "metadata": {"name": "any", "namespace": "any"}, "spec": spec});
     let Ok(mut cluster) = serde_json::from_value::<Cluster>(object) else { return Vec::new() };
     ClusterKind::default(&mut cluster);
     let verdict = ClusterKind::prepare_create(&mut cluster, &RequestContext::default());
     let errors = verdict.errors.iter().map(|error| (error.field.trim_start_matches("spec.").to_owned(), error));
-    let ours = errors.filter(|(field, _)| field.starts_with("network"));
+    let ours = errors.filter(|(field, _)| field.starts_with("network") || field.starts_with("additionalPodCIDRs"));
+    // A clone or an imported cluster need not have the default network.
+    let ours = ours.filter(|(_, error)| !(network.is_null() && error.detail.starts_with("must not overlap")));
     ours.map(|(field, error)| {
         let path = Path::of_field(&field);
         Diagnostic { detail: format!("{path}: {}.", error.detail), ..invalid(path, "") }
@@ -151,6 +158,26 @@ mod tests {
     fn network_problems(pods: Value, services: Value, dns: Value) -> Vec<String> {
         let network = Value::map([("pod_cidr", pods), ("service_cidr", services), ("dns", dns)]);
         validate(&Value::map([("network", network)])).iter().map(|found| found.path.to_string()).collect()
+    }
+
+    #[test]
+    fn additional_pod_ranges_are_checked_against_the_network() {
+        let network = Value::map([("pod_cidr", "10.0.0.0/16".into())]);
+        let config = Value::map([("network", network), ("additional_pod_cidrs", Value::from_json(&json!(["10.1.0.0/16", "10.0.0.0/20"])))]);
+        assert_eq!(validate(&config).iter().map(|found| found.path.to_string()).collect::<Vec<_>>(), ["additional_pod_cidrs[1]"]);
+    }
+
+    #[test]
+    fn pod_ranges_never_replace_a_cluster_and_an_older_state_plans_no_change() {
+        let state = |ranges| {
+            schema().complete(Value::from_json(&json!({"name": "a", "replicas": 3, "kubeconfig_ttl": "30d", "additional_pod_cidrs": ranges})))
+        };
+        let config = |ranges| Value::from_json(&json!({"name": "a", "additional_pod_cidrs": ranges}));
+        let plan = |prior, proposed, config| crate::framework::plan::change(&schema(), prior, proposed, config);
+        let unchanged = plan(state(json!(null)), state(json!(null)), config(json!(null)));
+        assert_eq!(unchanged.planned, unchanged.prior);
+        let appended = plan(state(json!([])), state(json!(["10.1.0.0/16"])), config(json!(["10.1.0.0/16"])));
+        assert!(appended.changes("additional_pod_cidrs") && appended.replace.is_empty());
     }
 
     #[test]

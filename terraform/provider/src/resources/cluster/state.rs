@@ -16,6 +16,7 @@ pub struct Cluster {
     pub replicas: Option<i64>,
     pub version: Option<String>,
     pub network: Option<Network>,
+    pub additional_pod_cidrs: Option<Vec<String>>,
     pub from: Option<Source>,
     pub held: Option<bool>,
     pub deletion_protection: Option<bool>,
@@ -71,6 +72,7 @@ impl Cluster {
             replicas: answer["replicas"].as_i64().or(self.replicas),
             version: text(&answer["version"]),
             network: Some(Network { pod_cidr: text(&network["podCIDR"]), service_cidr: text(&network["serviceCIDR"]), dns: text(&network["dns"]) }),
+            additional_pod_cidrs: Some(answer["additionalPodCIDRs"].as_array().into_iter().flatten().filter_map(text).collect()),
             held: Some(answer["held"] == true),
             deletion_protection: Some(answer["deletionProtection"] == true),
             id: text(&answer["id"]),
@@ -94,6 +96,9 @@ impl Cluster {
             let fields = [("podCIDR", &network.pod_cidr), ("serviceCIDR", &network.service_cidr), ("dns", &network.dns)];
             let given = fields.into_iter().filter_map(|(name, value)| Some((name.to_owned(), json!(value.as_ref()?))));
             body["network"] = Json::Object(given.collect());
+        }
+        if let Some(ranges) = &self.additional_pod_cidrs {
+            body["additionalPodCIDRs"] = json!(ranges);
         }
         if let Some(from) = &self.from {
             body["from"] = json!({"cluster": from.cluster, "at": from.at.as_deref().unwrap_or("latest")});

@@ -1,16 +1,21 @@
-//! `node-ipam-controller`: gives each node a part of the cluster's pod range.
+//! `node-ipam-controller`: gives each node a /24 of the cluster's pod ranges.
+//!
+//! The /24s of all ranges are numbered in order, and a node gets the lowest free one, so a range is used only when those before it are full.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Node;
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::{NODES, SERVICE_ACCOUNT, note};
+use super::{NODES, SERVICE_ACCOUNT, condition, note};
 use crate::fleet::cluster::DEFAULT_POD_CIDR;
 use crate::plan::{Operation, PatchStrategy, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
+use crate::time::api_time;
 use crate::validation::{items, text};
 use crate::view::{Key, View};
 
@@ -19,10 +24,31 @@ const NODE_PREFIX: u8 = 24;
 /// When to look again for a node that got nothing: ranges come free when nodes go.
 const RETRY: Duration = Duration::from_secs(30);
 
+/// Only a node that waits for a range has this condition. `NetworkUnavailable` would taint nodes whose network plugin does not need one.
+const CONDITION: &str = "PodCIDRUnavailable";
+const REASON: &str = "CIDRNotAvailable";
+
 pub struct NodeIpamController {
+    pools: Vec<Pool>,
+}
+
+/// One pod range.
+struct Pool {
     base: u32,
-    /// How many nodes fit.
-    count: u32,
+    /// The numbers of its parts.
+    parts: Range<u32>,
+}
+
+/// Which parts are taken. Built from the view when the first node needs a part, and then updated node by node. A former leader's pending writes
+/// are fenced off, so nothing is lost with its memory.
+#[derive(Default)]
+pub struct Allocations {
+    /// By part: how many nodes hold it. Users may set overlapping ranges. Empty until it is built.
+    holders: Vec<u32>,
+    /// Includes parts given to nodes that do not show them yet.
+    by_node: BTreeMap<Arc<str>, Vec<Range<u32>>>,
+    /// All parts below this one are taken.
+    search_from: u32,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -37,24 +63,107 @@ impl Default for NodeIpamController {
 }
 
 impl NodeIpamController {
-    /// `range` is the cluster's pod range in CIDR notation, e.g. `10.244.0.0/16`.
+    /// `range` is the cluster's first pod range in CIDR notation, e.g. `10.244.0.0/16`.
     pub fn new(range: &str) -> Result<Self, PodRangeError> {
+        let mut controller = Self { pools: Vec::new() };
+        controller.add(range)?;
+        Ok(controller)
+    }
+
+    /// Adds a range, which must not overlap the others.
+    pub fn add(&mut self, range: &str) -> Result<(), PodRangeError> {
         let (ip, prefix) = parse(range).filter(|(_, prefix)| *prefix <= NODE_PREFIX).ok_or_else(|| PodRangeError(range.to_owned()))?;
-        let count = 1u32 << (NODE_PREFIX - prefix);
-        Ok(Self { base: ip & !(count * (1 << (32 - NODE_PREFIX)) - 1), count })
+        let first = self.count();
+        self.pools.push(Pool { base: ip & (u32::MAX << (32 - prefix)), parts: first..first + (1 << (NODE_PREFIX - prefix)) });
+        Ok(())
     }
 
-    fn range(&self, index: u32) -> String {
-        format!("{}/{NODE_PREFIX}", Ipv4Addr::from(self.base + (index << (32 - NODE_PREFIX))))
+    /// How many nodes fit.
+    fn count(&self) -> u32 {
+        self.pools.last().map_or(0, |pool| pool.parts.end)
     }
 
+    fn range(&self, part: u32) -> Option<String> {
+        let pool = self.pools.iter().find(|pool| pool.parts.contains(&part))?;
+        Some(format!("{}/{NODE_PREFIX}", Ipv4Addr::from(pool.base + ((part - pool.parts.start) << (32 - NODE_PREFIX)))))
+    }
+
+    fn parts_of(&self, node: &Node) -> Vec<Range<u32>> {
+        let touched = ranges(node).filter_map(|range| parse(range)).flat_map(|range| self.pools.iter().map(move |pool| pool.touched(range)));
+        let mut parts: Vec<_> = touched.filter(|parts| !parts.is_empty()).collect();
+        parts.dedup();
+        parts
+    }
+
+    /// The range for a node that has none. A retry gets the same one, unless another node has taken it.
+    fn allocate(&self, name: &Arc<str>, view: &View, memory: &mut Allocations) -> Option<String> {
+        if memory.holders.is_empty() {
+            memory.holders = vec![0; self.count() as usize];
+            for node in view.list::<Node>(None) {
+                memory.set(&text(&node.metadata.name).into(), self.parts_of(&node));
+            }
+        }
+        let given = memory.by_node.get(name).and_then(|parts| parts.first()).map(|parts| parts.start);
+        memory.set(name, Vec::new());
+        let part = given.filter(|part| memory.is_free(*part)).or_else(|| memory.lowest_free())?;
+        memory.set(name, std::iter::once(part..part + 1).collect());
+        self.range(part)
+    }
+
+    fn report_exhaustion(&self, key: &Key, node: &Node, cx: &Context<'_>, plan: &mut Plan) {
+        let cause = format!(
+            "the cluster's pod ranges hold {} nodes and are full; add one with `wheelhouse cluster add-pod-cidr`, or delete a node",
+            self.count()
+        );
+        if condition(node, CONDITION).is_none_or(|shown| text(&shown.message) != cause) {
+            let now = api_time(cx.now);
+            let wanted =
+                json!({"type": CONDITION, "status": "True", "reason": REASON, "message": cause, "lastHeartbeatTime": now, "lastTransitionTime": now});
+            plan.operations.push(patch_condition(key, node, wanted));
+        }
+        plan.events.push(note(&key.name, text(&node.metadata.uid), REASON, format!("Node {} status is now: {REASON}: {cause}", key.name)));
+        plan.requeue_no_later_than(cx.now.plus(RETRY));
+    }
+}
+
+impl Pool {
     /// The parts that a range touches; it need not be one of ours, since users may set it.
-    fn touched(&self, range: &str) -> std::ops::Range<u32> {
-        let Some((ip, prefix)) = parse(range) else { return 0..0 };
+    fn touched(&self, (ip, prefix): (u32, u8)) -> Range<u32> {
         let (start, size) = (u64::from(ip), 1u64 << (32 - u32::from(prefix)));
         let (base, part) = (u64::from(self.base), 1u64 << (32 - NODE_PREFIX));
-        let index = |address: u64| u32::try_from(address.saturating_sub(base) / part).unwrap_or(u32::MAX).min(self.count);
-        index(start)..index((start + size).max(base) + part - 1)
+        let offset = |address: u64| u32::try_from(address.saturating_sub(base) / part).unwrap_or(u32::MAX);
+        let number = |address: u64| self.parts.start.saturating_add(offset(address)).min(self.parts.end);
+        number(start)..number((start + size).max(base) + part - 1)
+    }
+}
+
+impl Allocations {
+    /// Replaces what a node holds.
+    fn set(&mut self, name: &Arc<str>, parts: Vec<Range<u32>>) {
+        if self.holders.is_empty() || self.by_node.get(name) == Some(&parts) {
+            return;
+        }
+        for part in self.by_node.remove(name).into_iter().flatten().flatten() {
+            self.holders[part as usize] -= 1;
+            self.search_from = self.search_from.min(part);
+        }
+        for part in parts.iter().cloned().flatten() {
+            self.holders[part as usize] += 1;
+        }
+        if !parts.is_empty() {
+            self.by_node.insert(Arc::clone(name), parts);
+        }
+    }
+
+    fn is_free(&self, part: u32) -> bool {
+        self.holders.get(part as usize) == Some(&0)
+    }
+
+    fn lowest_free(&mut self) -> Option<u32> {
+        while *self.holders.get(self.search_from as usize)? > 0 {
+            self.search_from += 1;
+        }
+        Some(self.search_from)
     }
 }
 
@@ -65,8 +174,7 @@ fn parse(range: &str) -> Option<(u32, u8)> {
 }
 
 impl Reconciler for NodeIpamController {
-    /// Parts given to nodes that do not show them yet. A former leader's pending writes are fenced off, so nothing is lost with it.
-    type Memory = BTreeMap<String, u32>;
+    type Memory = Allocations;
 
     fn name(&self) -> &'static str {
         "node-ipam-controller"
@@ -82,32 +190,32 @@ impl Reconciler for NodeIpamController {
 
     fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, memory: &mut Self::Memory) -> Plan {
         let mut plan = Plan::default();
-        let node = view.get::<Node>("", &key.name).filter(|node| ranges(node).is_empty());
-        let Some(node) = node else {
-            memory.remove(&*key.name);
+        let Some(node) = view.get::<Node>("", &key.name) else {
+            memory.set(&key.name, Vec::new());
             return plan;
         };
-        let mut taken: BTreeSet<u32> = view.list::<Node>(None).flat_map(|other| ranges(&other)).flat_map(|range| self.touched(&range)).collect();
-        taken.extend(memory.iter().filter(|(name, _)| ***name != *key.name).map(|(_, index)| *index));
-        let kept = memory.get(&*key.name).copied().filter(|index| !taken.contains(index));
-        let Some(index) = kept.or_else(|| (0..self.count).find(|index| !taken.contains(index))) else {
-            let message = format!("Node {} status is now: CIDRNotAvailable", key.name);
-            plan.events.push(note(&key.name, text(&node.metadata.uid), "CIDRNotAvailable", message));
-            plan.requeue_no_later_than(cx.now.plus(RETRY));
-            return plan;
-        };
-        memory.insert(key.name.to_string(), index);
-        let range = self.range(index);
-        let patch = json!({"metadata": {"uid": node.metadata.uid}, "spec": {"podCIDR": range, "podCIDRs": [range]}});
-        plan.operations.push(Operation::Patch { resource: NODES, key: key.clone(), subresource: "", strategy: PatchStrategy::Merge, patch });
+        if ranges(&node).next().is_some() {
+            memory.set(&key.name, self.parts_of(&node));
+            if condition(&node, CONDITION).is_some() {
+                plan.operations.push(patch_condition(key, &node, json!({"type": CONDITION, "$patch": "delete"})));
+            }
+        } else if let Some(range) = self.allocate(&key.name, view, memory) {
+            let patch = json!({"metadata": {"uid": node.metadata.uid}, "spec": {"podCIDR": range, "podCIDRs": [range]}});
+            plan.operations.push(Operation::Patch { resource: NODES, key: key.clone(), subresource: "", strategy: PatchStrategy::Merge, patch });
+        } else {
+            self.report_exhaustion(key, &node, cx, &mut plan);
+        }
         plan
     }
 }
 
-fn ranges(node: &Node) -> Vec<String> {
-    let Some(spec) = &node.spec else { return Vec::new() };
-    let single = spec.pod_cidr.iter().filter(|range| !range.is_empty());
-    single.chain(items(&spec.pod_cidrs)).cloned().collect()
+fn patch_condition(key: &Key, node: &Node, condition: Value) -> Operation {
+    let patch = json!({"metadata": {"uid": node.metadata.uid}, "status": {"conditions": [condition]}});
+    Operation::Patch { resource: NODES, key: key.clone(), subresource: "status", strategy: PatchStrategy::Strategic, patch }
+}
+
+fn ranges(node: &Node) -> impl Iterator<Item = &String> {
+    node.spec.iter().flat_map(|spec| spec.pod_cidr.iter().filter(|range| !range.is_empty()).chain(items(&spec.pod_cidrs)))
 }
 
 #[cfg(test)]
@@ -129,7 +237,7 @@ mod tests {
     #[test]
     fn each_node_gets_a_part_that_nobody_has() {
         let ipam = NodeIpamController::new("10.244.0.0/22").unwrap();
-        let mut memory = BTreeMap::new();
+        let mut memory = Allocations::default();
         let mut world = World::new().with(&node("a", "10.244.0.0/24")).with(&node("b", "")).with(&node("c", "")).with(&node("d", "10.244.3.0/25"));
         let mut ask = |world: &World, name: &str| ipam.reconcile(&Key::cluster(name), world.view(), &context(), &mut memory);
         assert!(ask(&world, "a").is_empty());
@@ -143,10 +251,52 @@ mod tests {
     }
 
     #[test]
+    fn a_node_without_a_range_says_why_until_one_is_added() {
+        let mut ipam = NodeIpamController::new("10.244.0.0/24").unwrap();
+        let ask = |ipam: &NodeIpamController, b: &Value| {
+            let world = World::new().with(&node("a", "10.244.0.0/24")).with(&b.to_string());
+            ipam.reconcile(&Key::cluster("b"), world.view(), &context(), &mut Allocations::default())
+        };
+        let status = |plan: &Plan| match &plan.operations[..] {
+            [Operation::Patch { subresource: "status", patch, .. }] => patch["status"].clone(),
+            other => panic!("{other:?}"),
+        };
+        let mut b: Value = serde_json::from_str(&node("b", "")).unwrap();
+        b["status"] = status(&ask(&ipam, &b));
+        assert_eq!(b["status"]["conditions"][0]["reason"], REASON);
+        let again = ask(&ipam, &b);
+        assert!(again.operations.is_empty() && again.events[0].message.contains("add-pod-cidr"));
+        ipam.add("10.8.0.0/16").unwrap();
+        b["spec"]["podCIDR"] = given(&ask(&ipam, &b)).into();
+        assert_eq!(b["spec"]["podCIDR"], "10.8.0.0/24");
+        assert_eq!(status(&ask(&ipam, &b)), json!({"conditions": [{"type": CONDITION, "$patch": "delete"}]}));
+    }
+
+    #[test]
+    fn remembered_allocations_match_a_scan_of_all_nodes() {
+        let mut ipam = NodeIpamController::new("10.9.0.0/22").unwrap();
+        ipam.add("10.8.0.0/21").unwrap();
+        let (mut nodes, mut memory) = (BTreeMap::<String, String>::new(), Allocations::default());
+        for step in 0..500_u64 {
+            let draw = wheelhouse_base::fnv::hash64(step.to_string().bytes().chain(*b"seed")) >> 16;
+            let name = format!("n{}", draw % 24);
+            if nodes.remove(&name).is_none() {
+                let by_user = ["10.8.2.0/23", "10.9.1.128/25", "192.168.0.0/24"].get((draw >> 8) as usize % 16);
+                nodes.insert(name.clone(), by_user.copied().unwrap_or_default().to_owned());
+            }
+            let world = nodes.iter().fold(World::new(), |world, (name, range)| world.with(&node(name, range)));
+            let ask = |memory: &mut Allocations| given(&ipam.reconcile(&Key::cluster(name.as_str()), world.view(), &context(), memory));
+            let range = ask(&mut memory);
+            assert_eq!(range, ask(&mut Allocations::default()), "step {step}");
+            nodes.extend(range.map(|range| (name.clone(), range)));
+        }
+    }
+
+    #[test]
     fn ranges_that_hold_no_node_are_refused() {
         for range in ["10.244.0.0/25", "10.244.0.0", "fd00::/48", "10.244.0.0/33"] {
             assert!(NodeIpamController::new(range).is_err(), "{range}");
         }
-        assert_eq!(NodeIpamController::new("10.244.0.0/24").unwrap().count, 1);
+        assert_eq!(NodeIpamController::new("10.244.0.0/24").unwrap().count(), 1);
     }
 }
