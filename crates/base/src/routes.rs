@@ -3,6 +3,7 @@
 //! The stream runs on the peers port under the protocol name [`ALPN`]: JSON lines, each the whole truth of one host, pushed on every change; an empty
 //! line at least every [`BEAT`] says that the host is alive.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -20,6 +21,16 @@ pub const SILENCE: Duration = Duration::from_secs(5);
 
 /// The longest line: some 50,000 replicas.
 pub const MAX_LINE: usize = 8 * 1024 * 1024;
+
+/// One line of the stream. To a build that knows only [`HostRoutes`], it is that.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoutesLine {
+    #[serde(flatten)]
+    pub routes: HostRoutes,
+    /// The number of nodes that each cluster's limits follow. Small clusters are left out.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub nodes: BTreeMap<ClusterId, u64>,
+}
 
 /// One host's replicas, and the hosts that it knows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -57,6 +57,8 @@ struct Ledger {
     used: AtomicU64,
     /// What it has used on the shared runtime, where it counts as the busy clusters' neighbour.
     as_neighbour: RecentWork,
+    /// False for a cluster's second budget, which must not hold back the lane of its first.
+    is_neighbour: bool,
     place: AtomicUsize,
     /// Polls that run or pause in a lane. They are not charged yet, so the debt alone would let the cluster leave in the middle of its load.
     polls_in_lane: AtomicUsize,
@@ -66,9 +68,19 @@ struct Ledger {
 
 impl CpuBudget {
     pub fn new(lanes: Arc<Lanes>, millicores: u64) -> Self {
+        Self::with_role(lanes, millicores, true)
+    }
+
+    /// A second budget of the same cluster, for work that must not wait behind the first one's. It gets a lane of its own when it is exceeded.
+    #[must_use]
+    pub fn second(&self) -> Self {
+        Self::with_role(Arc::clone(&self.0.lanes), self.millicores(), false)
+    }
+
+    fn with_role(lanes: Arc<Lanes>, millicores: u64, is_neighbour: bool) -> Self {
         let (paid_at, used, as_neighbour, polls_in_lane, visited) = Default::default();
         let (millicores, place) = (AtomicU64::new(millicores), AtomicUsize::new(SHARED));
-        Self(Arc::new(Ledger { lanes, millicores, paid_at, used, as_neighbour, place, polls_in_lane, visited }))
+        Self(Arc::new(Ledger { lanes, millicores, paid_at, used, as_neighbour, is_neighbour, place, polls_in_lane, visited }))
     }
 
     pub fn set_millicores(&self, millicores: u64) {
@@ -135,7 +147,10 @@ impl CpuBudget {
         let later = |before: u64| before.max(now).saturating_add(price).min(now + MAX_DEBT).max(before);
         let (Ok(before) | Err(before)) = paid_at.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |before| Some(later(before)));
         if place == SHARED {
-            return lanes.headroom.record_neighbour(as_neighbour, now, time);
+            if self.0.is_neighbour {
+                lanes.headroom.record_neighbour(as_neighbour, now, time);
+            }
+            return;
         }
         lanes.occupy(place, later(before));
         lanes.charge(place, now, time, millicores);

@@ -18,6 +18,7 @@ pub mod handover;
 mod headroom;
 pub mod lanes;
 pub mod metrics;
+pub mod open_files;
 mod overrun;
 pub mod problems;
 pub mod proxies;

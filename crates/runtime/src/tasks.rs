@@ -66,10 +66,15 @@ impl Tasks {
 
     /// Starts a task. It should end soon after [`Tasks::stop_signal`] resolves.
     pub fn spawn(&self, name: &str, work: impl Future<Output = ()> + Send + 'static) {
+        self.spawn_charged_to(self.budget().filter(|_| self.1.is_none()), name, work);
+    }
+
+    /// Like [`Tasks::spawn`], with another budget than the group's.
+    pub fn spawn_charged_to(&self, budget: Option<CpuBudget>, name: &str, work: impl Future<Output = ()> + Send + 'static) {
         let span = tracing::info_span!(parent: None, "task", owner = %self.0.owner, name);
         let running = Counted::new(Arc::clone(&self.0.running));
         let _entered = self.1.as_ref().map(Handle::enter);
-        let work = meter_with(self.budget().filter(|_| self.1.is_none()), work.instrument(span));
+        let work = meter_with(budget, work.instrument(span));
         let task = tokio::spawn(async move {
             let _running = running;
             work.await;

@@ -7,7 +7,6 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::net::TcpStream;
 use wheelhouse_pki::{cluster_at, loopback_address};
 use wheelhouse_runtime::Tasks;
@@ -39,7 +38,6 @@ pub fn serve(accepting: &Tasks, connections: &Tasks, endpoint: Arc<Endpoint>, ma
     if main.ip().is_unspecified() {
         return;
     }
-    raise_file_limit();
     let mut stop = accepting.stop_signal();
     let mut listeners = Listeners { endpoint, connections: connections.clone(), main, handover, open: BTreeMap::new() };
     accepting.spawn("cluster-addresses", async move {
@@ -77,13 +75,5 @@ impl Listeners {
             accepting.stop(STOP_GRACE).await;
         }
         self.handover.retain(|address| address == self.main || matches!(address.ip(), IpAddr::V4(ip) if self.open.contains_key(&ip)));
-    }
-}
-
-/// With the usual soft limit of 1024 files, the listeners of many clusters would leave no room for connections.
-fn raise_file_limit() {
-    let maximum = getrlimit(Resource::Nofile).maximum;
-    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
-        tracing::warn!(%error, "failed to raise the limit of open files");
     }
 }

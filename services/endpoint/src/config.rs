@@ -36,14 +36,14 @@ pub struct Config {
     /// Addresses or CIDRs of load balancers. Their connections must start with a PROXY protocol v2 header, which names the client.
     #[arg(long, value_name = "CIDR", value_delimiter = ',')]
     pub proxy_protocol_from: Vec<ProxyNetwork>,
-    /// Maximum number of open connections per cluster.
+    /// Maximum number of open connections per cluster. Grows with a cluster of more than 1,250 nodes, to at most half of --connections.
     #[arg(long, default_value_t = 10_000)]
     pub cluster_connections: usize,
-    /// New connections per second and cluster, of which one client address gets a quarter. Further connections wait.
+    /// New connections per second and cluster, of which one client address gets a quarter. Further connections wait. Grows with a cluster of more than 1,250 nodes.
     #[arg(long, default_value = "2000")]
     pub cluster_connection_rate: NonZeroU32,
     /// Maximum number of open connections. Each uses two file descriptors.
-    #[arg(long, default_value_t = 50_000)]
+    #[arg(long, default_value_t = 100_000)]
     pub connections: usize,
     /// Seconds to wait for busy connections after SIGTERM. Idle ones close sooner, and new ones are still accepted.
     #[arg(long, default_value_t = 30)]

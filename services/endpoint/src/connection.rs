@@ -106,9 +106,10 @@ async fn pass_on(
     address: SocketAddr,
     hello: &[u8],
 ) -> &'static str {
+    let rate = endpoint.limits_of(&route.cluster).new_per_second;
     tokio::select! {
         biased;
-        () = endpoint.pacing.wait(&route.cluster, address.ip()) => {}
+        () = endpoint.pacing.wait(&route.cluster, address.ip(), rate) => {}
         () = closed(&client) => return "closed",
     }
     for candidate in endpoint.candidates(route) {

@@ -25,6 +25,9 @@ const EJECTION: Duration = Duration::from_secs(5);
 /// When accepting fails (file handles, mostly), a pause keeps the loop from spinning.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
+/// A cluster's limits hold for this many nodes, and grow in proportion beyond. At the default, each node has eight connections.
+const NODES_PER_LIMIT: u64 = 1250;
+
 /// What all connections share.
 pub struct Endpoint {
     pub base_domain: String,
@@ -47,6 +50,16 @@ pub struct Limits {
     pub total: usize,
     /// The rate at which one cluster's new connections are passed on.
     pub new_per_second: NonZeroU32,
+}
+
+impl Limits {
+    /// The limits for a cluster of this many nodes. Its growth leaves half of all connections to the others.
+    pub(crate) fn for_nodes(self, nodes: u64) -> Self {
+        let grown = |value: u64| value.saturating_mul(nodes.max(NODES_PER_LIMIT)) / NODES_PER_LIMIT;
+        let connections = usize::try_from(grown(self.per_cluster as u64)).unwrap_or(usize::MAX);
+        let rate = u32::try_from(grown(self.new_per_second.get().into())).ok().and_then(NonZeroU32::new);
+        Self { per_cluster: connections.min(self.total / 2).max(self.per_cluster), new_per_second: rate.unwrap_or(NonZeroU32::MAX), ..self }
+    }
 }
 
 #[derive(Default)]
@@ -73,7 +86,7 @@ impl Endpoint {
             metrics,
             table: RwLock::new(table),
             drain: Drain::default(),
-            pacing: Pacing::new(limits.new_per_second),
+            pacing: Pacing::default(),
             proxies,
             silent,
             table_changed,
@@ -81,6 +94,10 @@ impl Endpoint {
             counts: Mutex::default(),
             turn: AtomicUsize::new(0),
         })
+    }
+
+    pub(crate) fn limits_of(&self, cluster: &ClusterId) -> Limits {
+        self.limits.for_nodes(self.table.read().nodes(cluster))
     }
 
     /// Replicas to try for a connection, best first.
@@ -143,9 +160,10 @@ pub(crate) struct Admitted {
 impl Admitted {
     /// Whether the cluster has room too.
     pub(crate) fn enter_cluster(&mut self, cluster: &ClusterId) -> bool {
+        let limit = self.endpoint.limits_of(cluster).per_cluster;
         let mut counts = self.endpoint.counts.lock();
         let count = counts.by_cluster.entry(cluster.clone()).or_default();
-        if *count >= self.endpoint.limits.per_cluster {
+        if *count >= limit {
             return false;
         }
         *count += 1;
@@ -202,4 +220,17 @@ pub fn serve(accepting: &Tasks, connections: &Tasks, endpoint: Arc<Endpoint>, li
             connections.spawn("connection", connection::carry(Arc::clone(&endpoint), admitted, stream, client));
         }
     });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn limits_grow_with_the_nodes_and_leave_half_of_the_connections_to_others() {
+        let limits = Limits { per_cluster: 10_000, total: 100_000, new_per_second: NonZeroU32::new(2000).unwrap() };
+        let grown = [0, 1250, 5000, 10_000].map(|nodes| limits.for_nodes(nodes)).map(|grown| (grown.per_cluster, grown.new_per_second.get()));
+        assert_eq!(grown, [(10_000, 2000), (10_000, 2000), (40_000, 8000), (50_000, 16_000)]);
+        assert_eq!(Limits { total: 12_000, ..limits }.for_nodes(5000).per_cluster, 10_000);
+    }
 }

@@ -35,19 +35,15 @@ type Queue = Arc<Mutex<Instant>>;
 /// A cluster's own queue has no address.
 type Key = (ClusterId, Option<IpAddr>);
 
+#[derive(Default)]
 pub(crate) struct Pacing {
-    /// Between two connections of one cluster.
-    interval: Duration,
     queues: parking_lot::Mutex<HashMap<Key, Queue>>,
 }
 
 impl Pacing {
-    pub(crate) fn new(per_second: NonZeroU32) -> Self {
-        Self { interval: Duration::from_secs(1) / per_second.get(), queues: parking_lot::Mutex::default() }
-    }
-
     /// Waits until `client` may open another connection to `cluster`. A wait that is cancelled costs the others nothing.
-    pub(crate) async fn wait(&self, cluster: &ClusterId, client: IpAddr) {
+    pub(crate) async fn wait(&self, cluster: &ClusterId, client: IpAddr, per_second: NonZeroU32) {
+        let interval = Duration::from_secs(1) / per_second.get();
         let address_queue = self.queue((cluster.clone(), Some(client)));
         let mut address_paid_at = address_queue.lock().await;
         wait_for_turn(*address_paid_at).await;
@@ -57,8 +53,8 @@ impl Pacing {
         wait_for_turn(*cluster_paid_at).await;
 
         let now = Instant::now();
-        *address_paid_at = now.max(*address_paid_at) + self.interval * ADDRESS_DIVISOR;
-        *cluster_paid_at = now.max(*cluster_paid_at) + self.interval;
+        *address_paid_at = now.max(*address_paid_at) + interval * ADDRESS_DIVISOR;
+        *cluster_paid_at = now.max(*cluster_paid_at) + interval;
     }
 
     fn queue(&self, key: Key) -> Queue {
@@ -89,7 +85,7 @@ mod tests {
     use super::*;
 
     fn pacing() -> Arc<Pacing> {
-        Arc::new(Pacing::new(NonZeroU32::new(2000).unwrap()))
+        Arc::default()
     }
 
     /// Starts `count` connections from each address. Each task returns how many milliseconds it waited, in virtual time.
@@ -98,7 +94,7 @@ mod tests {
         let one = |address: u32| {
             let pacing = Arc::clone(pacing);
             async move {
-                pacing.wait(&ClusterId::from_random(cluster), IpAddr::from(address.to_be_bytes())).await;
+                pacing.wait(&ClusterId::from_random(cluster), IpAddr::from(address.to_be_bytes()), NonZeroU32::new(2000).unwrap()).await;
                 began.elapsed().as_millis()
             }
         };

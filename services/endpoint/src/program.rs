@@ -28,6 +28,7 @@ const LAST_DRAIN: Duration = Duration::from_secs(1);
 #[tokio::main]
 pub async fn run(config: Config) -> anyhow::Result<()> {
     let _telemetry = telemetry::init("wheelhouse-endpoint", config.log_format.parse().map_err(anyhow::Error::msg).context("--log-format")?)?;
+    wheelhouse_runtime::open_files::raise_limit();
     let stop_requested = shutdown::listen()?;
     let handover = Arc::new(Handover::inherit());
     handover.retain(|address| address == config.listen || (config.cluster_addresses && cluster_addresses::is_beside(config.listen, address)));

@@ -14,7 +14,7 @@ use tokio::sync::{Notify, mpsc};
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use wheelhouse_base::HostName;
-use wheelhouse_base::routes::{BEAT, HostRoutes, MAX_LINE, SILENCE, peers_server_name};
+use wheelhouse_base::routes::{BEAT, MAX_LINE, RoutesLine, SILENCE, peers_server_name};
 use wheelhouse_runtime::Tasks;
 
 use crate::listener::Endpoint;
@@ -175,9 +175,9 @@ impl Follow {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
             if line.len() > 1 {
-                let routes: HostRoutes = serde_json::from_slice(&line).map_err(io::Error::other)?;
-                *host = Some(routes.host.name.clone());
-                self.take(routes).await;
+                let report: RoutesLine = serde_json::from_slice(&line).map_err(io::Error::other)?;
+                *host = Some(report.routes.host.name.clone());
+                self.take(report).await;
             }
         }
     }
@@ -195,12 +195,12 @@ impl Follow {
         Ok(length)
     }
 
-    async fn take(&self, routes: HostRoutes) {
+    async fn take(&self, RoutesLine { routes, nodes }: RoutesLine) {
         self.endpoint.readmit(&routes.host.name);
         self.endpoint.silent.set(&routes.host.name, false);
         let addresses: Vec<String> = {
             let mut table = self.endpoint.table.write();
-            if table.report(routes) {
+            if table.report_with_nodes(routes, nodes) {
                 self.endpoint.table_changed.notify_one();
                 self.changed.notify_one();
             }

@@ -64,6 +64,9 @@ pub struct Table {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Report {
     routes: HostRoutes,
+    /// The sizes of its large clusters.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    nodes: BTreeMap<ClusterId, u64>,
     /// Whether the host's stream is up; never so in a table read from disk.
     #[serde(skip)]
     fresh: bool,
@@ -81,6 +84,11 @@ impl Report {
 impl Table {
     /// Takes a host's word. Says whether what is worth keeping on disk changed.
     pub fn report(&mut self, routes: HostRoutes) -> bool {
+        self.report_with_nodes(routes, BTreeMap::new())
+    }
+
+    /// Like [`Table::report`], with the number of nodes in each of the host's large clusters.
+    pub fn report_with_nodes(&mut self, routes: HostRoutes, nodes: BTreeMap<ClusterId, u64>) -> bool {
         for known in routes.hosts.iter().chain([&routes.host]) {
             self.hosts.insert(known.name.clone(), known.clone());
         }
@@ -91,10 +99,10 @@ impl Table {
             self.hosts.retain(|name, _| said.contains(&name) || *name == routes.host.name || reports.get(name).is_some_and(|r| r.fresh));
         }
         let name = routes.host.name.clone();
-        let old = self.reports.insert(name, Report { routes: routes.clone(), fresh: true, late: false });
+        let old = self.reports.insert(name, Report { routes: routes.clone(), nodes: nodes.clone(), fresh: true, late: false });
         let hosts = &self.hosts;
         self.reports.retain(|name, _| hosts.contains_key(name));
-        old.is_none_or(|old| old.routes != routes)
+        old.is_none_or(|old| old.routes != routes || old.nodes != nodes)
     }
 
     /// The host's stream ended.
@@ -129,6 +137,11 @@ impl Table {
     /// The cluster of every known replica; a cluster appears once for each of its replicas.
     pub fn clusters(&self) -> impl Iterator<Item = &ClusterId> {
         self.reports.values().flat_map(|report| &report.routes.replicas).map(|replica| &replica.cluster)
+    }
+
+    /// The number of nodes that the cluster's limits follow; 0 for a small cluster.
+    pub fn nodes(&self, cluster: &ClusterId) -> u64 {
+        self.reports.values().filter_map(|report| report.nodes.get(cluster)).copied().max().unwrap_or(0)
     }
 
     /// Whether any host has the cluster.
@@ -184,6 +197,21 @@ mod tests {
     fn report(name: &str, replica: u64, ready: bool) -> HostRoutes {
         let replicas = vec![ReplicaRoute { cluster: CLUSTER.parse().unwrap(), replica: ReplicaId(replica), ready, leader: false }];
         HostRoutes { host: host(name), incarnation: "1".into(), draining: false, replicas, hosts: vec![host("a"), host("b"), host("c")] }
+    }
+
+    #[test]
+    fn a_cluster_is_as_large_as_any_host_reports_and_older_lines_decode() {
+        use wheelhouse_base::routes::RoutesLine;
+        let (mut table, cluster) = (table(), CLUSTER.parse::<ClusterId>().unwrap());
+        let line = RoutesLine { routes: report("a", 1, true), nodes: [(cluster.clone(), 5000)].into() };
+        let text = serde_json::to_string(&line).unwrap();
+        assert_eq!(serde_json::from_str::<HostRoutes>(&text).unwrap(), line.routes);
+        let RoutesLine { routes, nodes } = serde_json::from_str(&text).unwrap();
+        assert!(table.report_with_nodes(routes, nodes));
+        assert_eq!(table.nodes(&cluster), 5000);
+        let RoutesLine { routes, nodes } = serde_json::from_str(&serde_json::to_string(&line.routes).unwrap()).unwrap();
+        table.report_with_nodes(routes, nodes);
+        assert_eq!(table.nodes(&cluster), 0);
     }
 
     fn table() -> Table {

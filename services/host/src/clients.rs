@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::RwLock;
@@ -14,7 +14,7 @@ use tokio_rustls::LazyConfigAcceptor;
 use wheelhouse_apiserver::{ApiServer, ConnectionInfo, serve_connection};
 use wheelhouse_base::{ClusterId, ReplicaId};
 use wheelhouse_replication::GroupId;
-use wheelhouse_runtime::cpu_time::meter_with;
+use wheelhouse_runtime::cpu_time::{CpuBudget, meter_with};
 use wheelhouse_runtime::{Tasks, proxy};
 
 use crate::etcd::EtcdAccess;
@@ -41,6 +41,7 @@ pub struct Served {
     /// The cluster's own tasks: its connections end with it.
     pub tasks: Tasks,
     pub(crate) handshakes: Arc<Handshakes>,
+    pub(crate) node_cpu: Arc<OnceLock<CpuBudget>>,
     /// Whether endpoints send clients here.
     pub ready: bool,
 }
@@ -140,6 +141,7 @@ struct Connection {
     stream: Revocable<tokio_rustls::server::TlsStream<TcpStream>>,
     info: ConnectionInfo,
     wants_snapshots: bool,
+    budget: Option<CpuBudget>,
 }
 
 async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> io::Result<Connection> {
@@ -172,16 +174,23 @@ async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> i
             return Err(io::Error::other("client certificate is revoked or does not belong to an administrator"));
         }
     }
+    let of_node = served.node_cpu.get().filter(|_| certificates.first().is_some_and(|leaf| names_a_node(leaf)));
+    let budget = of_node.cloned().or_else(|| served.tasks.budget());
     let info = ConnectionInfo::new(client, certificates).traced(header.traceparent);
-    Ok(Connection { served, service, stream, info, wants_snapshots })
+    Ok(Connection { served, service, stream, info, wants_snapshots, budget })
+}
+
+/// The certificate is not verified yet. A client that lies here only spends the other budget of the same cluster.
+fn names_a_node(certificate: &[u8]) -> bool {
+    wheelhouse_pki::CertificateInfo::parse(certificate).is_ok_and(|info| info.subject.common_name.starts_with("system:node:"))
 }
 
 impl Connection {
     /// Goes on among the cluster's own tasks.
     fn run(self) {
-        let Self { served, service, stream, info, wants_snapshots } = self;
+        let Self { served, service, stream, info, wants_snapshots, budget } = self;
         match service {
-            Service::Api => served.tasks.spawn("client", serve_connection(served.server, stream, info)),
+            Service::Api => served.tasks.spawn_charged_to(budget, "client", serve_connection(served.server, stream, info)),
             Service::Etcd => {
                 // etcd has no answer for this; its clients connect again.
                 let Ok(counted) = served.server.connections().try_charge(1) else { return };

@@ -334,6 +334,8 @@ impl Host {
         let (replicas, disk_full) = (running.len() as i64, self.groups.disk().is_low_on_space());
         self.vitals.send_modify(|v| *v = Vitals { replicas, leaders, disk_full, ..*v });
         self.routes.set_replicas(&routes);
+        let sizes = running.values().map(|r| (&r.id.cluster, r.meters.nodes())).filter(|(_, nodes)| *nodes > 0);
+        self.routes.set_nodes(&sizes.map(|(cluster, nodes)| (cluster.clone(), nodes)).collect());
         if running.values().any(|replica| replica.state.borrow().fault.is_some()) {
             self.changed.notify_one();
         }

@@ -97,6 +97,8 @@ impl LeaderContext {
     /// Controllers of a cluster that has its first objects wait for nothing: what a newer version adds, and the word on who leads, is written beside
     /// them, so that a full disk does not keep them from their deletions.
     async fn serve(&self, is_new: bool) {
+        let mut orders = self.replica.orders();
+        let mut published = orders.borrow().additional_pod_cidrs.clone();
         let refresh = !is_new && has_first_objects(&self.replica.store.snapshot(), &self.replica.id.cluster);
         if !refresh {
             self.first_objects().await;
@@ -107,19 +109,27 @@ impl LeaderContext {
                 tokio::time::sleep(Duration::from_millis(REFRESH_DELAY_MILLIS.0 + jitter)).await;
                 self.first_objects().await;
             }
+            while let Ok(ranges) = orders.wait_for(|now| now.additional_pod_cidrs != published).await.map(|now| now.additional_pod_cidrs.clone()) {
+                published = ranges;
+                Box::pin(self.first_objects()).await;
+            }
         };
         let controlling = async {
             let mut orders = self.replica.orders();
-            // Releasing a held cluster restarts the controllers.
+            // Releasing a held cluster restarts the controllers, and so does a new pod range.
             loop {
                 let held = orders.borrow_and_update().held;
+                let ranges = orders.borrow().additional_pod_cidrs.clone();
                 tokio::select! {
                     () = self.control(held) => return,
-                    _ = orders.wait_for(|orders| orders.held != held) => {}
+                    _ = orders.wait_for(|orders| orders.held != held || orders.additional_pod_cidrs != ranges) => {}
                 }
             }
         };
-        tokio::join!(refreshing, controlling);
+        tokio::select! {
+            () = refreshing => {}
+            () = controlling => {}
+        }
     }
 
     /// Until they are all there and the leadership is published.
@@ -197,6 +207,7 @@ impl LeaderContext {
     async fn bootstrap(&self) -> Result<(), FirstObjectsError> {
         kubernetes::run(&self.replica.server).await?;
         let client = self.client().identity(Identity::loopback()).user_agent("wheelhouse-host");
+        kubernetes::publish_pod_ranges(&client, &self.replica.pod_cidrs()).await?;
         self.publish(&client).await?;
         if !self.is_system() {
             return ensure_all(&client, fleet::hosted_cluster()).await;
@@ -230,10 +241,14 @@ impl LeaderContext {
 
     /// The cluster's pod range was validated when the cluster was made; one that is not usable all the same falls back to the default.
     fn pod_ranges(&self) -> NodeIpamController {
-        NodeIpamController::new(&self.replica.pod_cidr()).unwrap_or_else(|error| {
+        let mut controller = NodeIpamController::new(&self.replica.pod_cidr()).unwrap_or_else(|error| {
             tracing::error!(cluster = %self.replica.id.cluster, %error, "invalid pod CIDR; using the default");
             NodeIpamController::default()
-        })
+        });
+        for error in self.replica.pod_cidrs().iter().skip(1).filter_map(|range| controller.add(range).err()) {
+            tracing::error!(cluster = %self.replica.id.cluster, %error, "skipped an invalid pod CIDR");
+        }
+        controller
     }
 
     /// Tells who leads by the Leases that people and tools look at. Written once for each leadership and never renewed: nothing elects by them.

@@ -1,17 +1,28 @@
 //! Applies a cluster's limits to its replica, and measures how near they are.
 
-use std::sync::Arc;
+use std::num::NonZero;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use wheelhouse_base::ClusterId;
-use wheelhouse_kinds::fleet::limits::{Limit, Limits, Usage};
-use wheelhouse_runtime::Metrics;
+use wheelhouse_kinds::fleet::limits::{Limit, Limits, NODE_STEP, Usage};
+use wheelhouse_mvcc::KeyRange;
 use wheelhouse_runtime::cpu_time::CpuBudget;
 use wheelhouse_runtime::lanes::Lanes;
+use wheelhouse_runtime::{Metrics, Stop};
 
 use crate::handshakes::Handshakes;
+use crate::host::Host;
 use crate::replica::Replica;
+use crate::usage::NODES_PREFIX;
+
+/// Between two counts of a cluster's nodes. Limits leave room for twice the nodes, so they stay ahead of a cluster that grows quickly.
+const COUNT_INTERVAL: Duration = Duration::from_secs(2);
+
+/// A CPU budget grows to at most a quarter of the machine. A large cluster has two budgets, and its neighbours keep the other half.
+static MAX_GROWN_MILLICORES: LazyLock<u64> = LazyLock::new(|| std::thread::available_parallelism().map_or(1, NonZero::get) as u64 * 250);
 
 /// CPU usage is the average over at least this long.
 const CPU_WINDOW: Duration = Duration::from_secs(5);
@@ -27,6 +38,9 @@ pub struct Meters {
     /// `None` for the system cluster, which always runs at normal priority.
     pub cpu: Option<CpuBudget>,
     pub handshakes: Arc<Handshakes>,
+    /// The budget of nodes' connections, so that leases do not pause with the cluster's bulk work. Set once the operator allows a large cluster.
+    pub node_cpu: Arc<OnceLock<CpuBudget>>,
+    nodes: AtomicU64,
     window: Mutex<CpuWindow>,
 }
 
@@ -42,8 +56,15 @@ impl Meters {
         Self {
             cpu: (!cluster.is_system()).then(|| CpuBudget::new(Arc::clone(lanes), Limit::Cpu.default_value())),
             handshakes: Arc::new(Handshakes::new(as_usize(Limit::Handshakes.default_value()))),
+            node_cpu: Arc::default(),
+            nodes: AtomicU64::new(0),
             window: Mutex::new(CpuWindow { began: Instant::now(), used_before: Duration::ZERO, millicores: 0 }),
         }
+    }
+
+    /// The number of nodes that the limits follow; 0 for a small cluster.
+    pub fn nodes(&self) -> u64 {
+        self.nodes.load(Ordering::Relaxed)
     }
 
     fn cpu_usage(&self) -> Option<Usage> {
@@ -61,15 +82,27 @@ impl Meters {
 impl Replica {
     pub(crate) fn apply_limits(&self, limits: &Limits, low_memory: bool) {
         let squeezed = low_memory && !self.id.cluster.is_system();
-        self.store.set_history_limit(limits.get(Limit::History));
-        self.server.definition_limit().set(as_usize(limits.get(Limit::Definitions)));
-        self.server.transit().set_limit(as_usize(limits.get(Limit::Transit).min(if squeezed { LOW_MEMORY_TRANSIT } else { u64::MAX })));
-        self.server.streams().set_limit(as_usize(limits.get(Limit::Streams)));
-        self.server.connections().set_limit(as_usize(limits.get(Limit::Connections)));
-        self.meters.handshakes.set_limit(as_usize(limits.get(Limit::Handshakes)));
+        let value = |limit| in_effect(limits, limit, self.meters.nodes(), *MAX_GROWN_MILLICORES);
+        self.store.set_history_limit(value(Limit::History));
+        self.server.definition_limit().set(as_usize(value(Limit::Definitions)));
+        self.server.transit().set_limit(as_usize(value(Limit::Transit).min(if squeezed { LOW_MEMORY_TRANSIT } else { u64::MAX })));
+        self.server.streams().set_limit(as_usize(value(Limit::Streams)));
+        self.server.connections().set_limit(as_usize(value(Limit::Connections)));
+        self.meters.handshakes.set_limit(as_usize(value(Limit::Handshakes)));
         if let Some(cpu) = &self.meters.cpu {
-            cpu.set_millicores(limits.get(Limit::Cpu));
+            cpu.set_millicores(value(Limit::Cpu));
+            let node_cpu = &self.meters.node_cpu;
+            if may_grow(limits) || node_cpu.get().is_some() {
+                node_cpu.get_or_init(|| cpu.second()).set_millicores(value(Limit::Cpu));
+            }
         }
+    }
+
+    /// The size that the limits should follow now. An unloaded cluster has no nodes.
+    fn count_nodes(&self, limits: &Limits) -> u64 {
+        let Some(state) = self.store.snapshot_if_loaded() else { return 0 };
+        let objects = state.records(&KeyRange::prefix(NODES_PREFIX)).take(as_usize(limits.max_nodes())).count();
+        Some(limits.counted_nodes(objects as u64)).filter(|nodes| *nodes > NODE_STEP).unwrap_or(0)
     }
 
     /// Only the leader reports objects and history, which are the same on all replicas.
@@ -108,6 +141,33 @@ impl Replica {
     }
 }
 
+/// Keeps a replica's limits, and those of the endpoints, in step with the cluster's nodes. Sleeps while the operator allows no growth.
+pub(crate) async fn follow_nodes(host: Arc<Host>, replica: Arc<Replica>, mut stop: Stop) {
+    let mut orders = replica.orders();
+    loop {
+        let limits = orders.borrow_and_update().limits.clone();
+        let nodes = replica.count_nodes(&limits);
+        if replica.meters.nodes.swap(nodes, Ordering::Relaxed) != nodes {
+            replica.reapply_limits(&host.memory);
+            host.replica_changed();
+        }
+        tokio::select! {
+            () = stop.stopped() => return,
+            changed = orders.changed() => if changed.is_err() { return },
+            () = tokio::time::sleep(COUNT_INTERVAL), if may_grow(&limits) => {}
+        }
+    }
+}
+
+fn may_grow(limits: &Limits) -> bool {
+    limits.max_nodes() > NODE_STEP
+}
+
+fn in_effect(limits: &Limits, limit: Limit, nodes: u64, max_grown_millicores: u64) -> u64 {
+    let ceiling = if limit == Limit::Cpu { max_grown_millicores } else { u64::MAX };
+    limits.explicit(limit).unwrap_or(limit.for_nodes(nodes).min(ceiling))
+}
+
 /// Whether `new` is worth a status write before the periodic one. Usage changes all the time, and each write is a Raft entry of the system cluster.
 pub fn differs_much(old: &[Usage], new: &[Usage]) -> bool {
     let step = |usage: &Usage| match Limit::named(&usage.name) {
@@ -126,6 +186,13 @@ fn as_usize(value: u64) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_explicit_limit_wins_and_cpu_grows_only_within_the_machine() {
+        let limits = Limits([("streams".to_owned(), 50)].into());
+        assert_eq!([Limit::Streams, Limit::Connections, Limit::Cpu].map(|limit| in_effect(&limits, limit, 5000, 500)), [50, 40_000, 500]);
+        assert_eq!(in_effect(&Limits([("cpuMillicores".to_owned(), 900)].into()), Limit::Cpu, 5000, 500), 900);
+    }
 
     #[test]
     fn only_a_tenth_of_a_limit_or_a_new_limit_is_reported_at_once() {

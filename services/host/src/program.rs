@@ -35,7 +35,10 @@ pub async fn run(cli: Cli) -> anyhow::Result<()> {
             print_next_steps(&flags.identity);
             Ok(())
         }
-        Some(Command::Run(flags)) => process::run(&flags).await,
+        Some(Command::Run(flags)) => {
+            wheelhouse_runtime::open_files::raise_limit();
+            process::run(&flags).await
+        }
         Some(Command::Token(flags)) => {
             let directory = Directory::new(&flags.data_dir);
             let keys = directory.keys()?;

@@ -168,7 +168,7 @@ impl Replica {
         if let Some(cpu) = &meters.cpu {
             store.set_cpu_budget(cpu.clone());
         }
-        let handshakes = Arc::clone(&meters.handshakes);
+        let (handshakes, node_cpu) = (Arc::clone(&meters.handshakes), Arc::clone(&meters.node_cpu));
         let tasks = Tasks::with_budget(id.to_string(), meters.cpu.clone());
         let serves = !spec.suspended;
         let backup = ReplicaBackup::new(host.backups.as_ref(), &bundle, &store, &server);
@@ -199,7 +199,7 @@ impl Replica {
             kubelet_client,
             front_proxy,
         });
-        let served = Served { replica: id.replica, server, tls, etcd, tasks: tasks.clone(), handshakes, ready: false };
+        let served = Served { replica: id.replica, server, tls, etcd, tasks: tasks.clone(), handshakes, node_cpu, ready: false };
         if serves {
             host.serving.insert(id.cluster.clone(), served);
             tasks.spawn("usage", crate::usage::run(Arc::clone(&replica), tasks.stop_signal()));
@@ -212,6 +212,7 @@ impl Replica {
         // Readiness and membership changes keep their priority however busy the cluster is.
         let unmetered = tasks.on(&tokio::runtime::Handle::current());
         unmetered.spawn("watch-over", watch_over(Arc::clone(host), Arc::clone(&replica), state, tasks.stop_signal()));
+        unmetered.spawn("limits", crate::limits::follow_nodes(Arc::clone(host), Arc::clone(&replica), tasks.stop_signal()));
         let (timeline, store, mut stop) = (replica.backup.timeline.clone(), replica.store.clone(), tasks.stop_signal());
         unmetered.spawn("timeline", async move { stop.or(timeline.follow(&store)).await.unwrap_or_default() });
         Ok(replica)
@@ -231,6 +232,12 @@ impl Replica {
         self.orders.borrow().network.pod_cidr.clone()
     }
 
+    /// All pod ranges, in the order of their use.
+    pub(crate) fn pod_cidrs(&self) -> Vec<String> {
+        let orders = self.orders.borrow();
+        std::iter::once(&orders.network.pod_cidr).chain(&orders.additional_pod_cidrs).cloned().collect()
+    }
+
     /// Applies the cluster's limits, as far as the host's memory allows them.
     pub(crate) fn reapply_limits(&self, memory: &Memory) {
         self.apply_limits(&self.orders.borrow().limits, memory.is_low());
@@ -241,8 +248,12 @@ impl Replica {
     }
 
     /// New orders of the fleet; older ones are ignored.
-    pub fn order(&self, spec: ReplicaSpec) {
+    pub fn order(&self, mut spec: ReplicaSpec) {
         self.orders.send_if_modified(|now| {
+            // An older host drops this field when it stores the assignment, until the fleet writes it again.
+            if spec.additional_pod_cidrs.is_empty() {
+                spec.additional_pod_cidrs.clone_from(&now.additional_pod_cidrs);
+            }
             let newer = spec.generation >= now.generation && spec != *now;
             if newer {
                 *now = spec;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::sync::watch;
-use wheelhouse_base::routes::{BEAT, HostRoutes, KnownHost, ReplicaRoute};
+use wheelhouse_base::routes::{BEAT, HostRoutes, KnownHost, ReplicaRoute, RoutesLine};
 use wheelhouse_base::{ClusterId, HostName, ReplicaId};
 
 /// A burst of changes (a start, an election in many groups) goes out as one line.
@@ -19,11 +19,11 @@ const WRITE_TIME: Duration = Duration::from_secs(5);
 
 /// The state that streams follow. Clones share it.
 #[derive(Clone)]
-pub struct Routes(watch::Sender<HostRoutes>, Arc<Mutex<Vec<KnownHost>>>);
+pub struct Routes(watch::Sender<HostRoutes>, Arc<Mutex<Vec<KnownHost>>>, Arc<Mutex<BTreeMap<ClusterId, u64>>>);
 
 impl Routes {
     pub fn new(host: KnownHost, incarnation: String, hosts: Vec<KnownHost>) -> Self {
-        Self(watch::Sender::new(HostRoutes { host, incarnation, draining: false, replicas: Vec::new(), hosts }), Arc::default())
+        Self(watch::Sender::new(HostRoutes { host, incarnation, draining: false, replicas: Vec::new(), hosts }), Arc::default(), Arc::default())
     }
 
     /// Replaces the replicas; says nothing if nothing changed.
@@ -36,6 +36,11 @@ impl Routes {
         };
         let fresh: Vec<ReplicaRoute> = replicas.iter().map(of).collect();
         self.0.send_if_modified(|routes| std::mem::replace(&mut routes.replicas, fresh.clone()) != fresh);
+    }
+
+    /// Replaces the sizes of the large clusters.
+    pub fn set_nodes(&self, nodes: &BTreeMap<ClusterId, u64>) {
+        self.0.send_if_modified(|_| std::mem::replace(&mut *self.2.lock(), nodes.clone()) != *nodes);
     }
 
     pub fn set_hosts(&self, hosts: Vec<KnownHost>) {
@@ -93,7 +98,9 @@ impl Routes {
                 Ok(Err(_)) => return Ok(()),
                 Ok(Ok(())) => {
                     tokio::time::sleep(GATHER).await;
-                    let mut line = serde_json::to_vec(&*updates.borrow_and_update())?;
+                    let routes = updates.borrow_and_update().clone();
+                    let nodes = self.2.lock().clone();
+                    let mut line = serde_json::to_vec(&RoutesLine { routes, nodes })?;
                     line.push(b'\n');
                     line
                 }
