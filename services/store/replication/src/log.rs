@@ -12,6 +12,7 @@ use std::sync::Arc;
 use openraft::entry::EntryPayload;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage, RaftLogStorageExt};
 use parking_lot::Mutex;
+use tokio::time::Instant;
 use wheelhouse_rocks::codec::{DecodeError, Reader, Writer};
 use wheelhouse_rocks::{Boot, DiskError, Done, GroupDisk, OpenGroupError, Undecodable};
 
@@ -52,6 +53,24 @@ struct Inner {
     committed: Option<LogId>,
     /// The newest entry at the last look, and how many looks saw the same.
     quiet: (Option<LogId>, u32),
+    /// Snapshots that are being sent.
+    holds: usize,
+    /// Until when the receiver of the last one may need to catch up.
+    held_until: Option<Instant>,
+}
+
+/// Keeps the entries that the receiver of a snapshot needs next. Ends twice its own duration after it is dropped.
+pub struct Hold {
+    inner: Arc<Mutex<Inner>>,
+    began: Instant,
+}
+
+impl Drop for Hold {
+    fn drop(&mut self) {
+        let mut inner = self.inner.lock();
+        inner.holds -= 1;
+        inner.held_until = inner.held_until.max(Some(Instant::now() + self.began.elapsed() * 2));
+    }
 }
 
 impl Log {
@@ -76,8 +95,9 @@ impl Log {
             return Err(broken("vote record is missing"));
         }
         let written = last.as_ref().map_or(0, LogId::index);
-        let (cache, size) = (VecDeque::new(), LogSize::default());
-        let inner = Inner { cache, cached_bytes: 0, opened_bytes: 0, size, written, last, purged, vote, committed, quiet: (None, 0) };
+        let (cache, size) = (VecDeque::new(), boot.log.map_or_else(LogSize::default, |(first, last)| LogSize::estimate(first, last)));
+        let (quiet, held_until) = ((None, 0), None);
+        let inner = Inner { cache, cached_bytes: 0, opened_bytes: 0, size, written, last, purged, vote, committed, quiet, holds: 0, held_until };
         Ok(Self { disk, inner: Arc::new(Mutex::new(inner)) })
     }
 
@@ -99,6 +119,21 @@ impl Log {
     /// See [`LogSize::excess`].
     pub fn excess(&self, limit: u64) -> Option<u64> {
         self.inner.lock().size.excess(limit)
+    }
+
+    /// See [`LogSize::purge_keeping`].
+    pub fn purge_keeping(&self, bytes: u64) -> u64 {
+        self.inner.lock().size.purge_keeping(bytes)
+    }
+
+    pub fn hold(&self) -> Hold {
+        self.inner.lock().holds += 1;
+        Hold { inner: self.inner.clone(), began: Instant::now() }
+    }
+
+    pub fn is_held(&self) -> bool {
+        let inner = self.inner.lock();
+        inner.holds > 0 || inner.held_until.is_some_and(|until| until > Instant::now())
     }
 
     /// The newest entry.
@@ -354,6 +389,22 @@ mod tests {
     use super::*;
     use crate::proposal::Proposal;
     use crate::raft_types::log_id;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_hold_outlasts_its_transfer_by_twice_its_duration() {
+        let host = HostDisk::simulated(&MemoryDisk::default());
+        let disk = Arc::new(host.group(&GroupId::new(ClusterId::system(), ReplicaId(1)), DataKey::random(), Expect::MayBeNew).unwrap());
+        let log = Log::open(disk.clone(), &disk.boot().unwrap(), None).unwrap();
+        let held_after = async |seconds| {
+            tokio::time::advance(std::time::Duration::from_secs(seconds)).await;
+            log.is_held()
+        };
+        assert!(!log.is_held());
+        let hold = log.hold();
+        assert!(held_after(10).await);
+        drop(hold);
+        assert_eq!((held_after(19).await, held_after(2).await), (true, false));
+    }
 
     #[tokio::test]
     async fn the_cache_is_bounded_by_what_compressible_entries_hold() {

@@ -30,7 +30,8 @@ pub const INTERVAL: Duration = Duration::from_millis(500);
 pub struct LogLimits {
     /// Entries after which the log is shortened.
     pub entries: u64,
-    /// Entries that stay behind a shortening: a follower that was away for fewer is served from the log, else with a snapshot.
+    /// Entries that stay behind a shortening at least: a follower that was away for fewer is served from the log, else with a snapshot.
+    /// A large store keeps more, up to three quarters of its own size.
     pub kept: u64,
 }
 
@@ -136,15 +137,22 @@ pub fn next_deadline(group: &Group) -> Option<Instant> {
 }
 
 async fn shorten_log(group: &Group, limits: LogLimits) {
-    let (applied, snapshot) = {
+    let (applied, snapshot, purged) = {
         let metrics = group.raft.metrics();
         let metrics = metrics.borrow_watched();
-        (metrics.last_applied, metrics.snapshot)
+        (metrics.last_applied, metrics.snapshot, metrics.purged)
     };
     let index = |id: Option<LogId>| id.as_ref().map_or(0, LogId::index);
     if index(applied) >= index(snapshot) + limits.entries {
         // A replica that has stopped needs no shorter log.
         let _ = group.raft.trigger().snapshot().await;
+    }
+    // Less than `trim` allows, so that a steady log is not halved.
+    let kept_bytes = group.machine.hub().memory().live / 4 * 3;
+    let upto = index(snapshot).saturating_sub(limits.kept).min(group.log.purge_keeping(kept_bytes));
+    // Each purge leaves a range tombstone, so small ones wait.
+    if upto > index(purged) + limits.entries / 2 && !group.log.is_held() {
+        let _ = group.raft.trigger().purge_log(upto).await;
     }
 }
 

@@ -175,8 +175,9 @@ impl GroupManager {
             log.found_after_vote(voters.clone().into()).await.map_err(|e| StartError::Raft(e.to_string()))?;
         }
         let parking = Arc::new(Parking::new(self.limits.park_after));
-        let network = Network { peers: self.peers.clone(), cluster: id.cluster.clone(), replica: id.replica, parking: parking.clone() };
-        let starting = Raft::new(id.replica.0, config(&id, self.limits.log), network, log.clone(), machine.clone());
+        let network =
+            Network { peers: self.peers.clone(), cluster: id.cluster.clone(), replica: id.replica, parking: parking.clone(), log: log.clone() };
+        let starting = Raft::new(id.replica.0, config(&id), network, log.clone(), machine.clone());
         let raft = spawning_on(&self.runtime, starting).await.map_err(|e| StartError::Raft(e.to_string()))?;
         let pacing = Pacing::new(self.elections.clone());
         let shares = HostShares { peers: self.peers.clone(), parking, agenda: self.agenda.clone(), pacing, runtime: self.runtime.clone() };
@@ -329,7 +330,7 @@ impl Judged for GroupManager {
     }
 }
 
-fn config(id: &GroupId, log: LogLimits) -> Arc<Config> {
+fn config(id: &GroupId) -> Arc<Config> {
     let config = Config {
         cluster_name: id.to_string(),
         heartbeat_interval: HEARTBEAT_MILLIS,
@@ -338,7 +339,8 @@ fn config(id: &GroupId, log: LogLimits) -> Arc<Config> {
         enable_pre_vote: Some(true),
         enable_leader_restore: Some(false),
         snapshot_policy: SnapshotPolicy::Never,
-        max_in_snapshot_log_to_keep: log.kept,
+        // Raft would purge by count after each snapshot. `maintain` and `trim` purge instead.
+        max_in_snapshot_log_to_keep: u64::MAX,
         // A follower gets a snapshot only if the log no longer reaches back to it.
         replication_lag_threshold: u64::MAX / 2,
         install_snapshot_timeout: 60_000,

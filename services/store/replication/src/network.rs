@@ -14,6 +14,7 @@ use wheelhouse_base::{ClusterId, HostName, ReplicaId};
 use wheelhouse_rocks::codec::{DecodeError, Writer};
 
 use crate::encode;
+use crate::log::Log;
 use crate::machine::SnapshotData;
 use crate::parking::Parking;
 use crate::peers::{CallError, Operation, Peers, Route};
@@ -35,6 +36,7 @@ pub struct Network {
     pub cluster: ClusterId,
     pub replica: ReplicaId,
     pub parking: Arc<Parking>,
+    pub log: Log,
 }
 
 impl RaftNetworkFactory<TypeConfig> for Network {
@@ -42,7 +44,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 
     async fn new_client(&mut self, target: u64, node: &Peer) -> Link {
         let route = Route { cluster: self.cluster.clone(), from: self.replica, to: ReplicaId(target) };
-        Link { peers: self.peers.clone(), host: node.host.clone(), route, parking: self.parking.clone() }
+        Link { peers: self.peers.clone(), host: node.host.clone(), route, parking: self.parking.clone(), log: self.log.clone() }
     }
 }
 
@@ -52,6 +54,7 @@ pub struct Link {
     host: HostName,
     route: Route,
     parking: Arc<Parking>,
+    log: Log,
 }
 
 type RpcError = RPCError<TypeConfig>;
@@ -155,7 +158,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
             let error = io::Error::new(io::ErrorKind::InvalidInput, "only this replica's own state can be sent");
             return Err(StreamingError::Network(NetworkError::new(&error)));
         };
-        let sent = snapshot::send(&self.peers, &self.host, &self.route, &vote, &snapshot.meta, &root);
+        let sent = snapshot::send(&self.peers, &self.host, &self.route, &vote, &snapshot.meta, &root, &self.log);
         tokio::select! {
             biased;
             closed = cancel => Err(StreamingError::Closed(closed)),

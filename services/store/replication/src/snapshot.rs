@@ -15,6 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use wheelhouse_base::HostName;
 use wheelhouse_mvcc::codec::{self, CodecError, Header, StoredBatch};
 use wheelhouse_mvcc::{KeyValue, RestoreError, Snapshot, State};
@@ -23,11 +24,12 @@ use wheelhouse_rocks::{DiskError, Generation, GroupDisk, StateWrite};
 
 use crate::blocking::blocking;
 use crate::encode;
+use crate::log::Log;
 use crate::peers::{CallError, Operation, Peers, Route};
 use crate::raft_types::{SnapshotMeta, Vote};
 
-/// One part's size: large enough to keep a link busy, small enough that heartbeats on the same connection are not held up.
-const PART_BYTES: usize = 256 << 10;
+/// One part's size, as of an append: large enough to keep a link busy, small enough that heartbeats on the same connection are not held up.
+const PART_BYTES: usize = 1 << 20;
 
 /// A part takes a write to disk at the receiver, without a sync.
 const PART_TIMEOUT: Duration = Duration::from_secs(10);
@@ -49,7 +51,15 @@ pub enum SendError {
 }
 
 /// Sends `root` and answers with the receiver's vote.
-pub async fn send(peers: &Peers, host: &HostName, route: &Route, vote: &Vote, meta: &SnapshotMeta, root: &Snapshot) -> Result<Vote, SendError> {
+pub async fn send(
+    peers: &Peers,
+    host: &HostName,
+    route: &Route,
+    vote: &Vote,
+    meta: &SnapshotMeta,
+    root: &Snapshot,
+    log: &Log,
+) -> Result<Vote, SendError> {
     let mut w = Writer::default();
     encode::write_vote(&mut w, vote);
     encode::write_snapshot_meta(&mut w, meta);
@@ -61,6 +71,8 @@ pub async fn send(peers: &Peers, host: &HostName, route: &Route, vote: &Vote, me
         Answer::Vote(vote) => return Ok(vote),
         Answer::Failed(reason) => return Err(SendError::Failed(reason)),
     };
+    // Only now, so that a member that is down holds nothing.
+    let _hold = log.hold();
     let mut part = Part::new(session);
     for kv in root.range(b"", None) {
         codec::encode_record(kv, &mut part.item);
@@ -80,6 +92,7 @@ pub async fn send(peers: &Peers, host: &HostName, route: &Route, vote: &Vote, me
         }
     }
     part.send(peers, host, route).await?;
+    part.acknowledged().await?;
     let mut w = Writer::default();
     w.u64(session);
     match read_answer(peers.call(host, route, Operation::SnapshotEnd, &w.0, END_TIMEOUT).await?)? {
@@ -94,11 +107,13 @@ struct Part {
     number: u64,
     body: Writer,
     item: Vec<u8>,
+    /// The previous part, which travels while this one is encoded. Only one does: a receiver may take concurrent parts out of order.
+    in_flight: Option<BoxFuture<'static, Result<Bytes, CallError>>>,
 }
 
 impl Part {
     fn new(session: u64) -> Self {
-        Self { session, number: 0, body: Writer::default(), item: Vec::new() }
+        Self { session, number: 0, body: Writer::default(), item: Vec::new(), in_flight: None }
     }
 
     fn add(&mut self, kind: u8) {
@@ -117,7 +132,14 @@ impl Part {
         w.u64(self.number);
         w.0.append(&mut self.body.0);
         self.number += 1;
-        match read_answer(peers.call(host, route, Operation::SnapshotPart, &w.0, PART_TIMEOUT).await?)? {
+        self.acknowledged().await?;
+        self.in_flight = Some(Box::pin(peers.call(host, route, Operation::SnapshotPart, &w.0, PART_TIMEOUT)));
+        Ok(())
+    }
+
+    async fn acknowledged(&mut self) -> Result<(), SendError> {
+        let Some(answer) = self.in_flight.take() else { return Ok(()) };
+        match read_answer(answer.await?)? {
             Answer::Go(_) => Ok(()),
             Answer::Failed(reason) => Err(SendError::Failed(reason)),
             Answer::Vote(_) => Err(SendError::Answer(DecodeError::Invalid("unexpected vote before the end of the snapshot"))),

@@ -23,6 +23,12 @@ const LOG_BYTES: u64 = 128 << 20;
 /// The log's size is tracked in segments of this size.
 const SEGMENT_BYTES: u64 = 8 << 20;
 
+/// Entries of about 4 KiB. Measuring a log that was found on disk would take reading it.
+const ESTIMATED_SEGMENT_ENTRIES: usize = 2000;
+
+/// The log may grow by this factor while a snapshot is sent.
+const HELD_FACTOR: u64 = 2;
+
 impl Group {
     /// The most history that a store of this size keeps.
     pub fn history_limit(&self, memory: MemoryUse) -> u64 {
@@ -54,7 +60,8 @@ impl Group {
 
     /// Purges the older half of a log that is over its limit. Takes two calls: Raft purges only entries that a snapshot covers.
     pub async fn trim_log(&self) {
-        let Some(upto) = self.log.excess(LOG_BYTES.max(self.machine.hub().memory().live)) else { return };
+        let factor = if self.log.is_held() { HELD_FACTOR } else { 1 };
+        let Some(upto) = self.log.excess(LOG_BYTES.max(self.machine.hub().memory().live) * factor) else { return };
         let covered = self.raft.metrics().borrow_watched().snapshot.map_or(0, |id| id.index());
         // Both fail only if Raft has stopped.
         if covered > 0 {
@@ -66,7 +73,7 @@ impl Group {
     }
 }
 
-/// The approximate size of the entries appended since the log was opened. Older entries go with the first purge.
+/// The approximate size of the log.
 #[derive(Default)]
 pub struct LogSize {
     /// The last index of each full segment, oldest first.
@@ -75,6 +82,19 @@ pub struct LogSize {
 }
 
 impl LogSize {
+    /// For a log that has the entries from `first` to `last` when it is opened.
+    pub fn estimate(first: u64, last: u64) -> Self {
+        Self { segments: (first..=last).step_by(ESTIMATED_SEGMENT_ENTRIES).skip(1).collect(), open_bytes: 0 }
+    }
+
+    /// The highest index to purge up to so that `bytes` remain, rounded down to whole segments. 0 if the log is not that long.
+    pub fn purge_keeping(&self, bytes: u64) -> u64 {
+        match usize::try_from(bytes / SEGMENT_BYTES).unwrap_or(usize::MAX) {
+            0 => u64::MAX,
+            kept => self.segments.iter().nth_back(kept).copied().unwrap_or(0),
+        }
+    }
+
     pub fn append(&mut self, index: u64, bytes: usize) {
         self.open_bytes += bytes as u64;
         if self.open_bytes >= SEGMENT_BYTES {
@@ -98,6 +118,14 @@ impl LogSize {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_large_store_keeps_log_by_bytes_also_after_a_restart() {
+        let mut size = LogSize::estimate(1, 100_001);
+        assert_eq!([1 << 20, 80 << 20, 1 << 30].map(|bytes| size.purge_keeping(bytes)), [u64::MAX, 80_001, 0]);
+        (100_002..100_162).for_each(|index| size.append(index, 1 << 20));
+        assert_eq!(size.purge_keeping(80 << 20), 100_081);
+    }
 
     #[test]
     fn log_at_its_limit_is_halved_once() {
