@@ -3,10 +3,12 @@
 //! A replica stores its samples only while the group is awake and something else has just written to it. Samples therefore cannot keep a group
 //! awake, not even those of several replicas in turn. Nodes renew their leases, so a cluster with nodes is always sampled.
 
+use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures::StreamExt;
 use serde_json::Value;
 use wheelhouse_apiserver::nodes::Kubelet;
@@ -22,10 +24,12 @@ use crate::replica::Replica;
 
 /// Shorter than the 30 s after which a group hibernates, so the requests around a write are stored with it. Divides a minute.
 const TICK_MILLIS: u64 = 20_000;
-/// Nodes that have not answered by then are left out of the sample.
+/// Nodes that have not answered by then are asked first in the next minute.
 const MEASURE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Kubelets that are queried concurrently.
 const CONCURRENCY: usize = 16;
+/// In a larger cluster nodes take turns, and count with their last measurement in between.
+const NODES_PER_MINUTE: usize = 500;
 pub(crate) const NODES_PREFIX: &str = "/registry/core/nodes/";
 
 /// Samples one replica of a tenant's cluster until it stops.
@@ -47,13 +51,16 @@ async fn sample_forever(replica: &Replica) {
     let history = &replica.server.usage_history;
     let mut seen = replica.store.outline().revision();
     let mut measured_minute = 0;
+    let mut readings = Readings::default();
     loop {
         ticks.tick().await;
         let minute = SystemClock.now().as_secs() / 60;
         let is_leader = replica.store.leadership().borrow().here;
         let mut nodes = None;
-        if is_leader && minute != measured_minute && replica.server.nodes().tunnels().connected() > 0 {
-            nodes = measure_nodes(&replica.server).await;
+        if !is_leader || replica.server.nodes().tunnels().connected() == 0 {
+            readings = Readings::default();
+        } else if minute != measured_minute {
+            nodes = measure_nodes(&replica.server, &mut readings, minute).await;
             measured_minute = minute;
         }
         history.record(minute, nodes);
@@ -71,18 +78,41 @@ fn has_other_writes(snapshot: &Snapshot, after: Revision) -> bool {
     batches.flat_map(|batch| &batch.events).any(|event| !event.kv.key.starts_with(KEY_PREFIX.as_bytes()))
 }
 
-/// `None` if no node answered.
-async fn measure_nodes(server: &ApiServer) -> Option<NodeTotals> {
-    let records: Vec<_> = server.store().snapshot().records(&KeyRange::prefix(NODES_PREFIX)).cloned().collect();
-    let measured = futures::stream::iter(records).map(|record| measure_node(server, record)).buffer_unordered(CONCURRENCY);
-    let measured: Vec<_> = measured.take_until(tokio::time::sleep(MEASURE_TIMEOUT)).collect().await;
-    measured.into_iter().flatten().reduce(|sum, node| std::array::from_fn(|i| sum[i].saturating_add(node[i])))
+/// Each connected node's last measurement, by its key: the minute, and the totals unless it failed.
+#[derive(Default)]
+struct Readings(HashMap<Bytes, (i64, Option<NodeTotals>)>);
+
+impl Readings {
+    /// Forgets other nodes than `connected`, and returns those that have waited longest.
+    fn due(&mut self, mut connected: Vec<Arc<KeyValue>>) -> Vec<Arc<KeyValue>> {
+        self.0 = connected.iter().filter_map(|node| self.0.remove_entry(&node.key)).collect();
+        // In a random order, because names follow node groups, and the first ones stand for all.
+        let order = RandomState::new();
+        connected.sort_by_cached_key(|node| (self.0.get(&node.key).map(|(minute, _)| *minute), order.hash_one(&node.key)));
+        connected.truncate(NODES_PER_MINUTE);
+        connected
+    }
+
+    /// Nodes that were not asked yet count as the average of the others. `None` if no node answered.
+    fn totals(&self, connected: usize) -> Option<NodeTotals> {
+        let answers = self.0.values().filter_map(|(_, totals)| Some((*totals)?.map(u64::from)));
+        let sums = answers.reduce(|sum, node| std::array::from_fn(|i| sum[i] + node[i]))?;
+        Some(sums.map(|sum| u32::try_from(sum.saturating_mul(connected as u64) / self.0.len() as u64).unwrap_or(u32::MAX)))
+    }
 }
 
-async fn measure_node(server: &ApiServer, record: Arc<KeyValue>) -> Option<NodeTotals> {
-    if !server.nodes().tunnels().has(std::str::from_utf8(&record.key[NODES_PREFIX.len()..]).ok()?) {
-        return None;
-    }
+async fn measure_nodes(server: &ApiServer, readings: &mut Readings, minute: i64) -> Option<NodeTotals> {
+    let has_tunnel =
+        |node: &&Arc<KeyValue>| std::str::from_utf8(&node.key[NODES_PREFIX.len()..]).is_ok_and(|name| server.nodes().tunnels().has(name));
+    let connected: Vec<_> = server.store().snapshot().records(&KeyRange::prefix(NODES_PREFIX)).filter(has_tunnel).cloned().collect();
+    let count = connected.len();
+    let measure = |node: Arc<KeyValue>| async move { (node.key.clone(), (minute, measure_node(server, &node).await)) };
+    let measured = futures::stream::iter(readings.due(connected)).map(measure).buffer_unordered(CONCURRENCY);
+    readings.0.extend(measured.take_until(tokio::time::sleep(MEASURE_TIMEOUT)).collect::<Vec<_>>().await);
+    readings.totals(count)
+}
+
+async fn measure_node(server: &ApiServer, record: &KeyValue) -> Option<NodeTotals> {
     let node: Value = stored::decode(&record.value, "v1", "Node", record.mod_revision).ok()?;
     let summary = server.nodes().summary(&Kubelet::of(&node)).await.ok()?;
     let allocatable = |name: &str| Quantity::from_json(&node["status"]["allocatable"][name]).ok();
@@ -116,6 +146,24 @@ mod tests {
         }
         let restarted = UsageHistory::default().report(&store.snapshot());
         assert_eq!(restarted, json!({"stored": {"100": [3, [250, 2000, 512, 4096]]}, "pending": {}}));
+    }
+
+    #[tokio::test]
+    async fn nodes_of_a_large_cluster_take_turns_and_the_totals_cover_all() {
+        let store = MemoryStore::default();
+        for node in 0..1200 {
+            store.commit(Command::Txn { txn: Txn::default().put(format!("{NODES_PREFIX}{node}"), "{}"), fence: None }).await.unwrap();
+        }
+        let nodes: Vec<_> = store.snapshot().records(&KeyRange::prefix(NODES_PREFIX)).cloned().collect();
+        let mut readings = Readings::default();
+        for (minute, known) in [(1, 500), (2, 1000), (3, 1200)] {
+            let due = readings.due(nodes.clone());
+            readings.0.extend(due.iter().map(|node| (node.key.clone(), (minute, Some([1, 2, 3, 4])))));
+            assert_eq!((due.len(), readings.0.len(), readings.totals(1200)), (500, known, Some([1200, 2400, 3600, 4800])));
+        }
+        readings.due(nodes[..2].to_vec());
+        readings.0.insert(nodes[0].key.clone(), (4, None));
+        assert_eq!(readings.totals(2), Some([1, 2, 3, 4]), "nodes that left or failed do not count");
     }
 
     #[tokio::test]

@@ -21,6 +21,9 @@ const FRESH: Duration = Duration::from_secs(10);
 /// How long totals are kept to take a rate from.
 const KEPT: Duration = Duration::from_secs(300);
 
+/// From this many nodes on, old answers are dropped only when the map is full.
+const SMALL_CACHE: usize = 64;
+
 /// Some 200 pods with ten containers each.
 const MAX_SUMMARY: usize = 8 * 1024 * 1024;
 
@@ -110,7 +113,12 @@ impl Nodes {
         }
         let summary = Arc::new(summary);
         let mut cache = self.usage().0.lock();
-        cache.retain(|_, (at, _)| at.elapsed() < KEPT);
+        if cache.len() < SMALL_CACHE || cache.len() == cache.capacity() {
+            cache.retain(|_, (at, _)| at.elapsed() < KEPT);
+            // Room for as many again keeps sweeps rare.
+            let kept = cache.len();
+            cache.reserve(kept);
+        }
         cache.insert(kubelet.node.clone(), (now, Arc::clone(&summary)));
         Ok(summary)
     }
