@@ -24,17 +24,19 @@ struct Node {
     name: &'static str,
     namespace: Namespace,
     directory: tempfile::TempDir,
+    pod_ranges: tokio::sync::watch::Sender<Vec<wheelhouse_net::Cidr>>,
     daemon: Option<(StopHandle, std::thread::JoinHandle<()>)>,
 }
 
 impl Node {
     fn new(name: &'static str) -> Self {
-        Self { name, namespace: Namespace::new(name), directory: tempfile::tempdir().unwrap(), daemon: None }
+        let pod_ranges = tokio::sync::watch::Sender::new(vec!["10.244.0.0/16".parse().unwrap()]);
+        Self { name, namespace: Namespace::new(name), directory: tempfile::tempdir().unwrap(), pod_ranges, daemon: None }
     }
 
     fn start(&mut self, api: &Api, kernel: KernelSupport) {
         let (handle, stop) = stop_pair();
-        let (client, path) = (api.client.clone(), self.namespace.path());
+        let (client, path, pod_ranges) = (api.client.clone(), self.namespace.path(), self.pod_ranges.subscribe());
         let config = Config {
             node_name: self.name.into(),
             cluster_cidrs: vec!["10.244.0.0/16".parse().unwrap()],
@@ -47,7 +49,7 @@ impl Node {
         let thread = std::thread::spawn(move || {
             enter(&path);
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-            runtime.block_on(daemon::run_on(kernel, client, config, stop));
+            runtime.block_on(daemon::run_with_ranges(kernel, client, config, pod_ranges, stop));
         });
         self.daemon = Some((handle, thread));
     }
@@ -216,6 +218,29 @@ fn pods_pass_a_forward_policy_of_drop_and_the_rules_leave_with_the_node() {
     assert_eq!(rules(&cluster.a).matches("10.244.0.0/16").count(), 2);
     cluster.a.namespace.enter(|| tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(daemon::remove()).unwrap());
     assert_eq!(rules(&cluster.a), before);
+}
+
+#[test]
+fn a_new_pod_range_passes_the_firewall_and_is_not_masqueraded() {
+    if !can_run() {
+        return;
+    }
+    let cluster = Cluster::new();
+    let [near, far] = ["near", "far"].map(Namespace::new);
+    cluster.b.namespace.run("nft", &["-f", "-"], DOCKER_FORWARD);
+    cluster.api.put(
+        "{apiVersion: v1, kind: Node, metadata: {name: b}, spec: {podCIDR: 10.248.0.0/24}, status: {addresses: [{type: InternalIP, address: 192.0.2.2}]}}",
+    );
+    for node in [&cluster.a, &cluster.b] {
+        node.pod_ranges.send_modify(|ranges| ranges.push("10.248.0.0/14".parse().unwrap()));
+    }
+    let configuration = || std::fs::read_to_string(cluster.b.directory.path().join("net.d/05-wheelhouse.conflist")).unwrap_or_default();
+    wait_for(configuration, |text| text.contains("10.248.0.0/24"));
+    let (source, target) = (cluster.a.attach(&near), format!("{}:80", cluster.b.attach(&far)));
+    far.serve("far", &target);
+    wait_for(|| near.call(&target, SILENCE).ok(), |answer| *answer == Some(format!("far {source}")));
+    cluster.router.serve("outside", "192.0.2.254:80");
+    wait_for(|| far.call("192.0.2.254:80", SILENCE).ok(), |answer| answer.as_deref() == Some("outside 192.0.2.2"));
 }
 
 #[test]

@@ -28,6 +28,7 @@ struct World {
     api: Api,
     metrics: Metrics,
     kernel: KernelSupport,
+    pod_ranges: tokio::sync::watch::Sender<Vec<wheelhouse_net::Cidr>>,
     proxy: Option<(StopHandle, std::thread::JoinHandle<()>)>,
 }
 
@@ -52,7 +53,8 @@ impl World {
         }
         node.ip("route add default via 192.0.2.100");
         outside.ip("route add 10.96.0.0/16 via 192.0.2.1");
-        let mut world = Self { node, a, b, outside, api: Api::start(), metrics: Metrics::default(), kernel, proxy: None };
+        let mut world =
+            Self { node, a, b, outside, api: Api::start(), metrics: Metrics::default(), kernel, pod_ranges: Default::default(), proxy: None };
         world.start_proxy();
         world
     }
@@ -68,10 +70,11 @@ impl World {
             health_listen: Some("0.0.0.0:10256".parse().unwrap()),
         };
         let kernel = self.kernel.clone();
+        let pod_ranges = self.pod_ranges.subscribe();
         let thread = std::thread::spawn(move || {
             wheelhouse_net::testing::enter(&path);
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-            runtime.block_on(wheelhouse_proxy::run_on(kernel, client, config, &metrics, stop)).unwrap();
+            runtime.block_on(wheelhouse_proxy::run_with_ranges(kernel, client, config, pod_ranges, &metrics, stop)).unwrap();
         });
         self.proxy = Some((handle, thread));
     }
@@ -165,6 +168,26 @@ fn cluster_ips() {
 }
 
 #[test]
+fn a_new_pod_range_keeps_its_source_addresses_and_a_slice_can_change_its_service() {
+    if !can_run() {
+        return;
+    }
+    let world = World::new();
+    world.service("web", "clusterIP: 10.96.0.50, ports: [{port: 80, targetPort: 8080}]");
+    world.endpoints("web", "TCP", &[(2, "n1")]);
+    World::until(&world.outside, "10.96.0.50:80", &["a 169.254.1.1"]);
+    world.pod_ranges.send_replace(["10.244.0.0/16", "192.0.2.0/24"].map(|range| range.parse().unwrap()).into());
+    World::until(&world.outside, "10.96.0.50:80", &["a 192.0.2.100"]);
+
+    world.put(
+        "{apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, addressType: IPv4, endpoints: [],
+          metadata: {namespace: default, name: web-1, labels: {kubernetes.io/service-name: other}}}",
+    );
+    World::until(&world.b, "10.96.0.50:80", &["ConnectionRefused"]);
+    world.assert_no_patch_was_refused();
+}
+
+#[test]
 fn from_outside() {
     if !can_run() {
         return;
@@ -232,7 +255,8 @@ fn health_checks_answer_in_both_families_and_follow_the_node() {
     }
     let world = World::new();
     let until = |expected: [u16; 2]| wait_for(|| ["/healthz", "/livez"].map(|path| status(&world, "[::1]:10256", path)), |seen| *seen == expected);
-    let node = |metadata: &str, spec: &str| world.put(&format!("{{apiVersion: v1, kind: Node, metadata: {{name: n1, {metadata}}}, spec: {{{spec}}}}}"));
+    let node =
+        |metadata: &str, spec: &str| world.put(&format!("{{apiVersion: v1, kind: Node, metadata: {{name: n1, {metadata}}}, spec: {{{spec}}}}}"));
     until([200, 200]);
     node("", "taints: [{key: ToBeDeletedByClusterAutoscaler, effect: NoSchedule}]");
     until([503, 200]);

@@ -14,6 +14,7 @@ mod settings;
 mod shutdown;
 mod storage;
 mod supervision;
+mod watches;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

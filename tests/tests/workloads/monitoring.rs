@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use serde_json::{Value, json};
 use wheelhouse_tests::{Request, Vm, until};
 
-use crate::workloads::{Cluster, TIMEOUT, mount, pod, shutdown};
+use crate::workloads::{Cluster, TIMEOUT, mount, pod, shutdown, watches};
 
 const HEALTH: &str = "127.0.0.1:10248";
 const PROXY: &str = "/api/v1/nodes/vm-1/proxy";
@@ -79,6 +79,7 @@ fn node_is_monitored_and_shuts_down_gracefully() {
     checkpoint_reaches_the_runtime(&cluster);
     dashboards_find_their_series(&cluster);
     summary_has_volumes(&cluster);
+    watches::agent_opens_the_listed_watches(&cluster, "vm-1");
     deployment_with_the_longest_name_gets_a_replica_set(&cluster);
     until("the health port is bound once it is free", TIMEOUT, || node.fetch(HEALTH, "/healthz").ok().filter(|body| body == "ok"));
     assert!(node.fetch(HEALTH, "/pods").is_err());
