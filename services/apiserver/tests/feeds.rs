@@ -1,5 +1,7 @@
 //! Feeds, read frame by frame and through the client's shared informers.
 
+#![allow(clippy::unwrap_used, reason = "all of this is tests, their helpers too")]
+
 use std::collections::BTreeMap;
 use std::io::Read;
 use std::sync::Arc;
