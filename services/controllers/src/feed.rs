@@ -163,7 +163,7 @@ impl Feed {
             return false;
         }
         self.consumers.iter().filter(|consumer| consumer.may_lag()).for_each(|consumer| consumer.changed(&self.view, &part));
-        if self.owed.len() == 0 {
+        if self.owed.as_slice().is_empty() {
             self.owed = Vec::new().into_iter();
             self.is_lagging.iter().for_each(|is_lagging| is_lagging.store(false, Ordering::Release));
         }

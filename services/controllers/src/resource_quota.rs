@@ -152,10 +152,10 @@ mod tests {
             let dice = wheelhouse_base::fnv::hash64(step.to_le_bytes()) >> 8;
             let name = (dice % 7).to_string();
             let requests = json!({"cpu": format!("{}m", dice % 1_500), "memory": format!("{}Mi", dice % 99)});
-            let status = json!({"phase": if dice % 5 == 0 { "Failed" } else { "Running" }});
+            let status = json!({"phase": if dice.is_multiple_of(5) { "Failed" } else { "Running" }});
             world.put(json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"namespace": "a", "name": name}, "status": status,
                 "spec": {"containers": [{"name": "c", "resources": {"requests": requests}}]}}));
-            if dice % 3 == 0 {
+            if dice.is_multiple_of(3) {
                 world.remove(&wheelhouse_kinds::view::ObjectRef { resource: ResourceName::new("", "pods"), key: Key::new("a", name) });
             }
             let limited = if step < 100 { "cpu" } else { "requests.memory" };
