@@ -1,7 +1,7 @@
 //! `proxy` of pods, services and nodes: any request to something behind a node's tunnel.
 //!
 //! A pod's port is reached as it is; a service through one of its endpoints that is a pod; a node is its kubelet, or a port that a pod in the node's
-//! network names. Names may say the scheme and the port: `https:web:8443`, `web:http`.
+//! network declares (80 if it declares none). Names may say the scheme and the port: `https:web:8443`, `web:http`.
 
 use std::net::IpAddr;
 

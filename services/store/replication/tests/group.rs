@@ -356,6 +356,20 @@ async fn a_leader_that_is_cut_off_acknowledges_no_read_and_no_write() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_read_on_a_follower_takes_one_round_trip() {
+    let world = World::new(3);
+    let (_managers, stores) = three(&world).await;
+    stores[0].commit(put("/a", "1")).await.unwrap();
+    let follower = &stores[(leader(&stores).await + 1) % 3];
+    follower.barrier().await.unwrap();
+    let delay = Duration::from_millis(20);
+    world.network.set_delay(delay);
+    let began = tokio::time::Instant::now();
+    assert_eq!(follower.barrier().await.unwrap().len(), 1);
+    assert_eq!(began.elapsed().as_millis() / delay.as_millis(), 2);
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_leader_moves_to_who_reaches_everybody() {
     for one_way in [false, true] {
         let (world, _managers, stores, first) = acquainted(0).await;
