@@ -35,7 +35,7 @@ help:
 	@echo "make compare  differences from kube-apiserver 1.34, or from the one that WHEELHOUSE_KUBE_APISERVER names"
 	@echo "make lint   both of the following"
 	@echo "make format-check  rustfmt, shellcheck, ruff and mypy on new files"
-	@echo "make deep-lint  clippy and rustdoc on new files, links, dependencies, and that generated code is current"
+	@echo "make deep-lint  clippy, rustdoc, gofmt and go vet on new files, links, dependencies, and that generated code is current"
 	@echo "make release-check [ARGS=STEP]  what a release must pass; see docs/releasing.md"
 	@echo "make generate  write the generated code and manual pages"
 
@@ -85,7 +85,7 @@ format-check:
 	@tools/step "format and scripts" tools/lint rustfmt shellcheck ruff mypy
 
 deep-lint: setup
-	@$(ROCKSDB) status=0 && for check in links dependencies clippy rustdoc; do tools/step $$check tools/lint $$check || status=1; done && \
+	@$(ROCKSDB) status=0 && for check in links dependencies go clippy rustdoc; do tools/step $$check tools/lint $$check || status=1; done && \
 	tools/step "generated code" tools/generate check && exit $$status
 
 .PHONY: release-check
