@@ -1,6 +1,7 @@
 //! What a tenant may write. An object has the tenant's part and the service's part, and no request changes the latter.
 
 use serde_json::{Value, json};
+use wheelhouse_kinds::fleet::cluster::pod_ranges;
 use wheelhouse_meta::patch::merge_value;
 
 use super::NAMESPACE;
@@ -86,7 +87,8 @@ pub fn check_applied(kind: Kind, result: &Value, current: &Value) -> Result<(), 
 fn service_part(kind: Kind, stored: &Value) -> Value {
     let mut metadata = select(&stored["metadata"], |field| LIFECYCLE.contains(&field));
     for field in ["labels", "annotations"] {
-        metadata[field] = select(&stored["metadata"][field], is_reserved);
+        // The copy of the pod ranges follows the tenant's field.
+        metadata[field] = select(&stored["metadata"][field], |key| is_reserved(key) && key != pod_ranges::ANNOTATION);
     }
     json!({"metadata": metadata, "spec": select(&stored["spec"], |field| !kind.has_field("spec", field))})
 }
@@ -166,6 +168,14 @@ mod tests {
         ] {
             assert_eq!(admit(Kind::Cluster, &sent, &stored()).unwrap_err().0["code"], code, "{sent}");
         }
+    }
+
+    #[test]
+    fn an_apply_may_add_a_pod_range() {
+        let mut result = stored();
+        result["spec"]["additionalPodCIDRs"] = json!(["10.1.0.0/16"]);
+        result["metadata"]["annotations"][pod_ranges::ANNOTATION] = "10.1.0.0/16".into();
+        assert!(check_applied(Kind::Cluster, &result, &stored()).is_ok());
     }
 
     #[test]

@@ -19,7 +19,8 @@ pub const DEFAULT_ADDITIONAL_POD_CIDRS: [&str; 2] = ["10.248.0.0/14", "10.112.0.
 /// Each replaces a default that overlaps the Service range. That is at most a /12, so it cannot overlap both.
 const REPLACEMENTS: [&str; 2] = ["10.72.0.0/14", "10.48.0.0/12"];
 
-const ANNOTATION: &str = "fleet.wheelhouse.dev/additional-pod-cidrs";
+/// The copy of the list, separated by commas. Every write of the Cluster sets it again.
+pub const ANNOTATION: &str = "fleet.wheelhouse.dev/additional-pod-cidrs";
 
 impl Cluster {
     /// `spec.additionalPodCIDRs`, also after an older host has dropped the field.
