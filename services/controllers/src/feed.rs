@@ -11,6 +11,8 @@
 //! Events outnumber all other objects, and few controllers read them. The view has them only where a namespace is being deleted or a quota
 //! counts them.
 
+mod standby;
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -25,6 +27,8 @@ use wheelhouse_mvcc::command::prefix_end;
 use wheelhouse_mvcc::{EventKind, KeyRange, KeyValue, Snapshot};
 use wheelhouse_runtime::cpu::{CpuShare, HEAVY_BYTES};
 use wheelhouse_store::{Changes, Store, WatchError};
+
+pub use standby::Standby;
 
 /// Where API objects live in the store.
 pub const REGISTRY_PREFIX: &str = "/registry/";
@@ -99,6 +103,11 @@ impl Feed {
         Self { start: revision, ..self }
     }
 
+    /// Starts from what a standby has decoded.
+    pub(crate) fn with_standby(self, standby: Standby) -> Self {
+        Self { view: standby.view, ..self }
+    }
+
     /// Lets consumers [lag](Consumer::may_lag). `is_lagging` is true while they do.
     pub(crate) fn with_lag(self, is_lagging: Option<Arc<AtomicBool>>) -> Self {
         Self { is_lagging, ..self }
@@ -133,6 +142,8 @@ impl Feed {
 
     /// Makes the view equal to the snapshot and tells of every difference.
     fn load(&mut self, snapshot: &Snapshot) {
+        let is_first = self.view.revision() == 0;
+        let is_from_standby = is_first && self.view.resources().next().is_some();
         let mut changes = Vec::new();
         let mut gone: Vec<ObjectRef> = Vec::new();
         for resource in self.view.resources().cloned().collect::<Vec<_>>() {
@@ -147,7 +158,10 @@ impl Feed {
         let mut namespaces = std::mem::take(&mut self.with_events);
         namespaces.extend(changes.iter().filter_map(decides_on_events));
         namespaces.into_iter().for_each(|namespace| self.follow_events(namespace, snapshot, &mut changes));
-        let is_first = self.view.revision() == 0;
+        if is_from_standby {
+            let all = self.view.resources().flat_map(|resource| self.view.records(resource, None));
+            changes = all.map(|record| ObjectChange { reference: record.reference(), old: None, new: Some(record.clone()) }).collect();
+        }
         self.view.advance(snapshot.revision());
         let Some(is_lagging) = self.is_lagging.as_ref().filter(|_| is_first && changes.len() > PART) else { return self.publish(&changes) };
         is_lagging.store(true, Ordering::Release);
@@ -176,7 +190,7 @@ impl Feed {
             let Some((resource, key)) = parse_key(&self.resources, &kv.key) else { continue };
             let reference = ObjectRef { resource, key };
             if self.view.find(&reference).is_none_or(|old| old.revision != kv.mod_revision)
-                && let Some(record) = self.record(reference.clone(), kv)
+                && let Some(record) = decode(&self.resources, reference.clone(), kv)
             {
                 changes.push(self.view.apply(reference, Some(record)));
             }
@@ -252,7 +266,7 @@ impl Feed {
                     }
                     None
                 }
-                EventKind::Put => match self.record(ObjectRef { resource: resource.clone(), key: key.clone() }, &event.kv) {
+                EventKind::Put => match decode(&self.resources, ObjectRef { resource: resource.clone(), key: key.clone() }, &event.kv) {
                     Some(record) => Some(record),
                     None => continue,
                 },
@@ -274,29 +288,29 @@ impl Feed {
             consumer.changed(&self.view, changes);
         }
     }
+}
 
-    /// An object that does not decode is left out: one damaged object must not stop every controller of the cluster.
-    fn record(&self, reference: ObjectRef, kv: &KeyValue) -> Option<Arc<Record>> {
-        let resource = &reference.resource;
-        let place = self.resources.find(resource)?;
-        let api_version = if resource.group.is_empty() { place.stored_version } else { format!("{}/{}", resource.group, place.stored_version) };
-        let is_definition = *resource == DEFINITIONS;
-        let record = if is_definition {
-            Record::parse(reference.resource, reference.key, api_version, place.kind, kv.mod_revision, kv.value.clone())
-        } else {
-            Record::without_managed_fields(reference, api_version, place.kind, kv.mod_revision, kv.value.clone())
-        };
-        match record {
-            Ok(record) => {
-                if is_definition {
-                    self.resources.define(&record.value());
-                }
-                Some(Arc::new(record))
+/// An object that does not decode is left out: one damaged object must not stop every controller of the cluster.
+fn decode(resources: &Resources, reference: ObjectRef, kv: &KeyValue) -> Option<Arc<Record>> {
+    let resource = &reference.resource;
+    let place = resources.find(resource)?;
+    let api_version = if resource.group.is_empty() { place.stored_version } else { format!("{}/{}", resource.group, place.stored_version) };
+    let is_definition = *resource == DEFINITIONS;
+    let record = if is_definition {
+        Record::parse(reference.resource, reference.key, api_version, place.kind, kv.mod_revision, kv.value.clone())
+    } else {
+        Record::without_managed_fields(reference, api_version, place.kind, kv.mod_revision, kv.value.clone())
+    };
+    match record {
+        Ok(record) => {
+            if is_definition {
+                resources.define(&record.value());
             }
-            Err(error) => {
-                error!(error = &error as &dyn std::error::Error, "controllers skip a stored object that cannot be decoded");
-                None
-            }
+            Some(Arc::new(record))
+        }
+        Err(error) => {
+            error!(error = &error as &dyn std::error::Error, "controllers skip a stored object that cannot be decoded");
+            None
         }
     }
 }

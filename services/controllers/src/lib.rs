@@ -38,6 +38,7 @@ use wheelhouse_store::Store;
 
 pub use backlog::Backlog;
 pub use catalog::{Selection, SelectionError};
+pub use feed::Standby;
 
 use crate::driver::{Driver, Hands, Pace};
 use crate::effects::{ApiEffects, EffectHandler};
@@ -69,7 +70,7 @@ impl Controllers {
 
     /// As [`prepare`](Self::prepare), with the CPU slots for decoding and reconciling large objects.
     pub fn prepare_with(self, cpu: Option<CpuShare>) -> (tokio::sync::watch::Receiver<Arc<View>>, impl Future<Output = ()> + Send) {
-        let (views, _, running) = self.prepare_with_backlog(cpu, None);
+        let (views, _, running) = self.prepare_with_backlog(cpu, None, Standby::default());
         (views, running)
     }
 
@@ -79,6 +80,7 @@ impl Controllers {
         self,
         cpu: Option<CpuShare>,
         stopped_at: Option<Revision>,
+        standby: Standby,
     ) -> (tokio::sync::watch::Receiver<Arc<View>>, Arc<Backlog>, impl Future<Output = ()> + Send) {
         let mut drivers = Vec::new();
         let resources = Resources::new(self.registry);
@@ -107,7 +109,7 @@ impl Controllers {
         consumers.push(backlog.clone());
         // A resumed driver recognises unchanged objects by the view's revision, so it must not lag.
         let is_lagging = stopped_at.is_none().then(|| backlog.is_lagging.clone());
-        let feed = Feed::new(self.store, resources, consumers).with_cpu(cpu.clone()).starting_at(stopped_at).with_lag(is_lagging);
+        let feed = Feed::new(self.store, resources, consumers).with_cpu(cpu.clone()).starting_at(stopped_at).with_lag(is_lagging).with_standby(standby);
         let views = feed.subscribe();
         let subscription = views.clone();
         let running = async move {

@@ -165,7 +165,8 @@ impl LeaderContext {
         let new_scheduler = || Scheduler::new(self.client(), Arc::new(SystemClock), SchedulerMetrics::new(self.replica.server.metrics()), host);
         let scheduler = (self.host.scheduler && !held).then(new_scheduler);
         controllers.consumers.extend(scheduler.iter().map(|s| Arc::clone(s) as Arc<dyn Consumer>));
-        let (views, backlog, running) = controllers.prepare_with_backlog(Some(self.replica.server.cpu().clone()), stopped_at);
+        let standby = std::mem::take(&mut *self.replica.standby.lock().await);
+        let (views, backlog, running) = controllers.prepare_with_backlog(Some(self.replica.server.cpu().clone()), stopped_at, standby);
         let scheduling = async {
             match scheduler {
                 Some(scheduler) => scheduler.run_with(views, Some(self.replica.server.cpu().clone())).await,

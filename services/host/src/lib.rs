@@ -49,6 +49,7 @@ mod restarts;
 mod revocation;
 pub mod routes;
 pub mod service_settings;
+mod standby;
 mod storage;
 pub mod store_only;
 pub mod system;

@@ -159,7 +159,7 @@ pub(crate) async fn follow_nodes(host: Arc<Host>, replica: Arc<Replica>, mut sto
     }
 }
 
-fn may_grow(limits: &Limits) -> bool {
+pub(crate) fn may_grow(limits: &Limits) -> bool {
     limits.max_nodes() > NODE_STEP
 }
 

@@ -95,6 +95,7 @@ pub struct Replica {
     pub(crate) meters: Meters,
     pub(crate) backup: ReplicaBackup,
     pub(crate) residency: Residency,
+    pub(crate) standby: tokio::sync::Mutex<wheelhouse_controllers::Standby>,
     orders: watch::Sender<ReplicaSpec>,
     bundle: Arc<ClusterBundle>,
     certificate: CertificateSlot,
@@ -193,6 +194,7 @@ impl Replica {
             meters,
             backup,
             residency: Residency::default(),
+            standby: Default::default(),
             orders,
             bundle: Arc::new(bundle),
             certificate,
@@ -202,6 +204,8 @@ impl Replica {
         let served = Served { replica: id.replica, server, tls, etcd, tasks: tasks.clone(), handshakes, node_cpu, ready: false };
         if serves {
             host.serving.insert(id.cluster.clone(), served);
+            let (ready, mut stop) = (crate::standby::keep_ready(Arc::clone(host), Arc::clone(&replica)), tasks.stop_signal());
+            tasks.spawn("standby", async move { stop.or(ready).await.unwrap_or_default() });
             tasks.spawn("usage", crate::usage::run(Arc::clone(&replica), tasks.stop_signal()));
             let (store, mut stop) = (replica.store.clone(), tasks.stop_signal());
             tasks.spawn("watch-relay", async move { stop.or(store.relay_wakeups()).await.unwrap_or_default() });

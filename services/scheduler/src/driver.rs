@@ -49,6 +49,8 @@ const MAX_CLAIMING: usize = 1_000;
 const MAX_DEVICE_TURN: Duration = Duration::from_millis(20);
 /// Pods decided in one turn before changes are taken in again, so that decisions rest on what is known.
 const MAX_DECISIONS: usize = 64;
+/// More changes at once, as in a new leader's first list, are applied in a CPU slot.
+const MAX_CHANGES_ON_WORKER: usize = 1_024;
 /// Events that wait to be recorded; beyond it they are lost, as upstream's are. Nothing depends on them.
 const MAX_EVENTS: usize = 1_000;
 /// Events being recorded at once: as many as bindings, so that they keep up and share Raft entries with them.
@@ -176,7 +178,12 @@ impl Scheduler {
             }
             let changes = std::mem::take(&mut *self.inbox.lock());
             let now = self.clock.now();
-            changes.iter().for_each(|change| running.engine.apply(change, now));
+            let is_heavy = changes.len() > MAX_CHANGES_ON_WORKER;
+            let apply = || changes.into_iter().for_each(|change| running.engine.apply(&change, now));
+            match cpu.as_ref().filter(|_| is_heavy) {
+                Some(cpu) => cpu.compute("scheduler", apply).await,
+                None => apply(),
+            }
             let with_devices = !running.is_full() && running.engine.next_needs_devices(now);
             let stopped_early = match cpu.as_ref().filter(|_| with_devices) {
                 Some(cpu) => cpu.compute("scheduler", || self.decide(&mut running, now, with_devices)).await,
