@@ -2,7 +2,8 @@
 //!
 //! A cursor only wakes it. It reads the changes from the history of one snapshot, so it knows exactly which revision a batch reaches.
 
-use std::sync::{Arc, Weak};
+use std::num::NonZero;
+use std::sync::{Arc, LazyLock, Weak};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -15,14 +16,20 @@ use super::encoder::Encoder;
 use super::log::Log;
 use crate::frozen::Freezes;
 
-/// The least interval between two batches, for each subscriber. A delivery costs far less, so a busy feed takes a small, constant share of a core.
-const PACE: Duration = Duration::from_millis(1);
+/// The least interval between two batches, for each subscriber and divided by the host's cores. A delivery costs host and endpoint about 120 µs, so
+/// a busy feed takes a little over 1 % of the machine.
+const PACE_ON_ONE_CORE: Duration = Duration::from_millis(10);
+
+static PACE: LazyLock<Duration> = LazyLock::new(|| {
+    let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
+    PACE_ON_ONE_CORE / u32::try_from(cores).unwrap_or(u32::MAX)
+});
 
 /// A NetworkPolicy races with the pods that are created after it, and policies change rarely.
 const POLICY_PACE: Duration = Duration::from_micros(200);
 
-/// Well below the 15 s for which the CNI plugin waits for a pod's rules.
-const MAX_INTERVAL: Duration = Duration::from_secs(5);
+/// Below the 15 s for which the CNI plugin waits for a pod's rules.
+const MAX_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How often an idle feed sends a bookmark, as a watch does.
 const BOOKMARK_PERIOD: Duration = Duration::from_secs(60);
@@ -111,7 +118,7 @@ impl Cutter {
     }
 
     fn interval(&self) -> Duration {
-        let pace = if self.encoder.resource.is("networking.k8s.io", "networkpolicies") { POLICY_PACE } else { PACE };
+        let pace = if self.encoder.resource.is("networking.k8s.io", "networkpolicies") { POLICY_PACE.min(*PACE) } else { *PACE };
         // The feed itself holds one receiver.
         let subscribers = u32::try_from(self.batches.receiver_count().saturating_sub(1)).unwrap_or(u32::MAX);
         pace.saturating_mul(subscribers).min(MAX_INTERVAL)
