@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	cryptorand "crypto/rand"
@@ -115,7 +116,7 @@ func (n *node) status() string {
 // beat renews the lease and reports the status, each at a random phase of its period.
 func (n *node) beat() {
 	report := time.Now().Add(rand.N(statusEvery))
-	var lease map[string]any
+	var lease []byte
 	for pause := rand.N(leaseEvery); ; pause = leaseEvery {
 		var err error
 		if lease, err = n.renew(lease); err != nil {
@@ -132,31 +133,26 @@ func (n *node) beat() {
 }
 
 // renew writes back the lease of the last response, as a kubelet does, and reads it only if there was none.
-func (n *node) renew(lease map[string]any) (map[string]any, error) {
-	write := request{method: "PUT", path: leases + "/" + n.name, contentType: plainJSON}
+func (n *node) renew(lease []byte) (renewed []byte, err error) {
+	path := leases + "/" + n.name
+	now := time.Now().UTC().Format("2006-01-02T15:04:05.000000Z")
 	if lease == nil {
-		body, err := n.client.send(request{method: "GET", path: write.path})
-		if codeOf(err) == http.StatusNotFound {
-			write.method, write.path = "POST", leases
-			lease = map[string]any{"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": map[string]any{"name": n.name}}
-		} else if err != nil {
-			return nil, err
-		} else if err := json.Unmarshal(body, &lease); err != nil {
-			return nil, err
-		}
+		lease, err = n.client.send(request{method: "GET", path: path})
 	}
-	lease["spec"] = map[string]any{"holderIdentity": n.name, "leaseDurationSeconds": 40, "renewTime": time.Now().UTC().Format("2006-01-02T15:04:05.000000Z")}
-	encoded, err := json.Marshal(lease)
+	if codeOf(err) == http.StatusNotFound {
+		const body = `{"metadata":{"name":%[1]q},"spec":{"holderIdentity":%[1]q,"leaseDurationSeconds":40,"renewTime":%[2]q}}`
+		return n.client.send(request{method: "POST", path: leases, contentType: plainJSON, body: fmt.Sprintf(body, n.name, now)})
+	}
 	if err != nil {
 		return nil, err
 	}
-	write.body = string(encoded)
-	body, err := n.client.send(write)
-	if err != nil {
-		return nil, err
+	// The time has a fixed length, so the lease need not be decoded.
+	_, renewTime, found := bytes.Cut(lease, []byte(`"renewTime":"`))
+	if !found {
+		return nil, fmt.Errorf("the lease of %s has no renewTime", n.name)
 	}
-	var renewed map[string]any
-	return renewed, json.Unmarshal(body, &renewed)
+	copy(renewTime, now)
+	return n.client.send(request{method: "PUT", path: path, contentType: plainJSON, body: string(lease)})
 }
 
 // runPod reports a new pod as ready, and confirms the end of a deleted one.
