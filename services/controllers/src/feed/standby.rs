@@ -68,14 +68,17 @@ mod tests {
     use super::*;
     use crate::feed::{Consumer, Feed};
 
+    /// With the revisions before and after.
+    type Change = (ObjectRef, [Option<Revision>; 2]);
+
     #[derive(Default)]
-    struct Seen(Mutex<BTreeSet<(ObjectRef, Option<Revision>, Option<Revision>)>>);
+    struct Seen(Mutex<BTreeSet<Change>>);
 
     impl Consumer for Seen {
         fn changed(&self, _: &View, changes: &[ObjectChange]) {
             for ObjectChange { reference, old, new } in changes {
-                let [old, new] = [old, new].map(|record| record.as_ref().map(|record| record.revision));
-                assert!(self.0.lock().insert((reference.clone(), old, new)));
+                let revisions = [old, new].map(|record| record.as_ref().map(|record| record.revision));
+                assert!(self.0.lock().insert((reference.clone(), revisions)));
             }
         }
     }

@@ -42,6 +42,7 @@ impl Meter {
         let started = Instant::now();
         let mut before = self.cpu()?;
         loop {
+            #[expect(clippy::disallowed_methods, reason = "the main thread drives the load, outside the runtime")]
             std::thread::sleep(WINDOW);
             let now = self.cpu()?;
             if now.saturating_sub(before) <= IDLE {

@@ -98,6 +98,7 @@ fn measure(load: &mut GoLoad, name: &'static str, label: &str, processes: &[Proc
     let before = cpu()?;
     let step = load.step(name)?;
     if name != "rest" {
+        #[expect(clippy::disallowed_methods, reason = "the main thread drives the load, outside the runtime")]
         std::thread::sleep(AFTERMATH);
     }
     let cpu = cpu()?.saturating_sub(before);

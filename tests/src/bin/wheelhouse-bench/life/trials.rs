@@ -52,6 +52,7 @@ impl Trials<'_> {
         // `wheelhouse up` starts the host again. It has caught up when it has what another host had a moment ago.
         loop {
             let wanted = self.revision(other);
+            #[expect(clippy::disallowed_methods, reason = "the main thread drives the load, outside the runtime")]
             std::thread::sleep(POLL);
             if wanted.is_some() && self.revision(&leader) >= wanted {
                 report("kill_to_caught_up", "<= 60000");
