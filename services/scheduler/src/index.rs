@@ -79,7 +79,7 @@ impl Tallies {
         }
     }
 
-    /// A namespace's labels are about to change: what reads them is counted anew when it is asked for again.
+    /// Drops the tallies that have a namespace selector, before a namespace's labels change. Their next use counts them again.
     pub fn forget_namespace_selectors(&mut self) {
         self.forget(|tally| tally.matcher.reads_namespace_labels());
     }

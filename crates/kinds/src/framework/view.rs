@@ -221,7 +221,7 @@ impl Record {
         }
     }
 
-    /// The typed struct, decoded on first use. `None` when the object does not decode as `T`; whoever stored it was not this API server.
+    /// The typed struct, decoded on first use. `None` if the object does not decode as `T`, which this API server never stores.
     pub fn typed<T: DeserializeOwned + k8s_openapi::Metadata<Ty = ObjectMeta> + Send + Sync + 'static>(&self) -> Option<Arc<T>> {
         let mut decoded = self.typed.lock().unwrap_or_else(PoisonError::into_inner);
         if let Decoded::NotYet = *decoded {

@@ -1,7 +1,7 @@
 //! Authorizes a node's request from the node's own pods.
 //!
 //! Kubernetes keeps a graph of all pods and what they refer to. Here a request decodes only the few pods that could grant it, usually one, and most
-//! requests need no pod at all. So a replica keeps no graph, and has none to build after a start.
+//! requests need no pod at all. So a replica does not keep a graph, or build one when it starts.
 
 use memchr::memmem;
 use serde_json::Value;

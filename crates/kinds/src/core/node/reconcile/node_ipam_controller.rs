@@ -95,7 +95,7 @@ impl NodeIpamController {
         parts
     }
 
-    /// The range for a node that has none. A retry gets the same one, unless another node has taken it.
+    /// Allocates a pod CIDR for a node. A retry gets the same one, unless another node has taken it.
     fn allocate(&self, name: &Arc<str>, view: &View, memory: &mut Allocations) -> Option<String> {
         if memory.holders.is_empty() {
             memory.holders = vec![0; self.count() as usize];
