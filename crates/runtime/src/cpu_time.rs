@@ -55,10 +55,7 @@ struct Ledger {
     /// When the rate will have paid for everything used so far.
     paid_at: AtomicU64,
     used: AtomicU64,
-    /// What it has used on the shared runtime, where it counts as the busy clusters' neighbour.
-    as_neighbour: RecentWork,
-    /// False for a cluster's second budget, which must not hold back the lane of its first.
-    is_neighbour: bool,
+    cluster: Arc<Cluster>,
     place: AtomicUsize,
     /// Polls that run or pause in a lane. They are not charged yet, so the debt alone would let the cluster leave in the middle of its load.
     polls_in_lane: AtomicUsize,
@@ -66,21 +63,30 @@ struct Ledger {
     visited: [OnceLock<Arc<LaneThreads>>; LANES + 1],
 }
 
+/// What the budgets of one cluster share, so that its quiet work does not hold back its own lanes.
+#[derive(Default)]
+struct Cluster {
+    /// What it has used on the shared runtime, where it counts as the busy clusters' neighbour.
+    as_neighbour: RecentWork,
+    /// Until then one of its budgets is in a lane, and the cluster is not a neighbour.
+    busy_until: AtomicU64,
+}
+
 impl CpuBudget {
     pub fn new(lanes: Arc<Lanes>, millicores: u64) -> Self {
-        Self::with_role(lanes, millicores, true)
+        Self::of_cluster(lanes, millicores, Arc::default())
     }
 
-    /// A second budget of the same cluster, for work that must not wait behind the first one's. It gets a lane of its own when it is exceeded.
+    /// A further budget of the same cluster, for work that must not wait behind the first one's. It gets a lane of its own when it is exceeded.
     #[must_use]
     pub fn second(&self) -> Self {
-        Self::with_role(Arc::clone(&self.0.lanes), self.millicores(), false)
+        Self::of_cluster(Arc::clone(&self.0.lanes), self.millicores(), Arc::clone(&self.0.cluster))
     }
 
-    fn with_role(lanes: Arc<Lanes>, millicores: u64, is_neighbour: bool) -> Self {
-        let (paid_at, used, as_neighbour, polls_in_lane, visited) = Default::default();
+    fn of_cluster(lanes: Arc<Lanes>, millicores: u64, cluster: Arc<Cluster>) -> Self {
+        let (paid_at, used, polls_in_lane, visited) = Default::default();
         let (millicores, place) = (AtomicU64::new(millicores), AtomicUsize::new(SHARED));
-        Self(Arc::new(Ledger { lanes, millicores, paid_at, used, as_neighbour, is_neighbour, place, polls_in_lane, visited }))
+        Self(Arc::new(Ledger { lanes, millicores, paid_at, used, cluster, place, polls_in_lane, visited }))
     }
 
     pub fn set_millicores(&self, millicores: u64) {
@@ -140,18 +146,19 @@ impl CpuBudget {
     }
 
     fn charge(&self, now: u64, time: u64) {
-        let Ledger { lanes, millicores, paid_at, used, as_neighbour, place, .. } = &*self.0;
+        let Ledger { lanes, millicores, paid_at, used, cluster, place, .. } = &*self.0;
         used.fetch_add(time, Ordering::Relaxed);
         let (millicores, place) = (millicores.load(Ordering::Relaxed), place.load(Ordering::Relaxed));
         let price = time.saturating_mul(1000) / millicores.max(1);
         let later = |before: u64| before.max(now).saturating_add(price).min(now + MAX_DEBT).max(before);
         let (Ok(before) | Err(before)) = paid_at.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |before| Some(later(before)));
         if place == SHARED {
-            if self.0.is_neighbour {
-                lanes.headroom.record_neighbour(as_neighbour, now, time);
+            if now >= cluster.busy_until.load(Ordering::Relaxed) {
+                lanes.headroom.record_neighbour(&cluster.as_neighbour, now, time);
             }
             return;
         }
+        cluster.busy_until.fetch_max(later(before).saturating_sub(LEAVE_DEBT), Ordering::Relaxed);
         lanes.occupy(place, later(before));
         lanes.charge(place, now, time, millicores);
     }
@@ -178,7 +185,8 @@ impl CpuBudget {
             return SHARED;
         };
         self.0.visited[place].get_or_init(|| threads);
-        self.0.lanes.headroom.forget_neighbour(&self.0.as_neighbour);
+        self.0.cluster.busy_until.fetch_max(until.saturating_sub(LEAVE_DEBT), Ordering::Relaxed);
+        self.0.lanes.headroom.forget_neighbour(&self.0.cluster.as_neighbour);
         place
     }
 
@@ -322,6 +330,24 @@ mod tests {
         neighbour.charge(0, MILLISECOND);
         second.charge(0, 100 * MILLISECOND);
         assert_eq!((second.place(0), neighbours_work()), (2, true));
+    }
+
+    #[tokio::test]
+    async fn the_quiet_budget_of_a_busy_cluster_does_not_hold_back_its_lane() {
+        for busy in 0..2 {
+            let [first] = budgets();
+            let both = [first.second(), first];
+            let (busy, quiet) = (&both[busy], &both[1 - busy]);
+            let neighbours_work = |now| quiet.0.lanes.headroom.neighbours_work(now);
+            quiet.charge(0, MILLISECOND);
+            assert!(neighbours_work(0));
+            busy.charge(0, 100 * MILLISECOND);
+            assert_eq!((busy.place(0), quiet.place(0)), (1, SHARED));
+            quiet.charge(0, MILLISECOND);
+            assert!(!neighbours_work(0));
+            quiet.charge(900 * MILLISECOND, MILLISECOND);
+            assert!(neighbours_work(900 * MILLISECOND), "the load has ended");
+        }
     }
 
     #[tokio::test]

@@ -19,6 +19,7 @@ use wheelhouse_runtime::{Tasks, proxy};
 
 use crate::etcd::EtcdAccess;
 use crate::handshakes::Handshakes;
+use crate::limits::ConnectionBudgets;
 use crate::revocation::Revocable;
 
 /// The PROXY header comes with the first segment, the handshake within a few round trips of the client.
@@ -41,7 +42,7 @@ pub struct Served {
     /// The cluster's own tasks: its connections end with it.
     pub tasks: Tasks,
     pub(crate) handshakes: Arc<Handshakes>,
-    pub(crate) node_cpu: Arc<OnceLock<CpuBudget>>,
+    pub(crate) connection_cpu: Arc<OnceLock<ConnectionBudgets>>,
     /// Whether endpoints send clients here.
     pub ready: bool,
 }
@@ -174,13 +175,16 @@ async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> i
             return Err(io::Error::other("client certificate is revoked or does not belong to an administrator"));
         }
     }
-    let of_node = served.node_cpu.get().filter(|_| certificates.first().is_some_and(|leaf| names_a_node(leaf)));
-    let budget = of_node.cloned().or_else(|| served.tasks.budget());
+    let budget = match served.connection_cpu.get() {
+        Some(budgets) if certificates.first().is_some_and(|leaf| names_a_node(leaf)) => Some(budgets.nodes.clone()),
+        Some(budgets) => Some(budgets.clients.clone()),
+        None => served.tasks.budget(),
+    };
     let info = ConnectionInfo::new(client, certificates).traced(header.traceparent);
     Ok(Connection { served, service, stream, info, wants_snapshots, budget })
 }
 
-/// The certificate is not verified yet. A client that lies here only spends the other budget of the same cluster.
+/// The certificate is not verified yet. A client that lies here only spends another budget of the same cluster.
 fn names_a_node(certificate: &[u8]) -> bool {
     wheelhouse_pki::CertificateInfo::parse(certificate).is_ok_and(|info| info.subject.common_name.starts_with("system:node:"))
 }

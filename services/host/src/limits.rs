@@ -21,8 +21,8 @@ use crate::usage::NODES_PREFIX;
 /// Between two counts of a cluster's nodes. Limits leave room for twice the nodes, so they stay ahead of a cluster that grows quickly.
 const COUNT_INTERVAL: Duration = Duration::from_secs(2);
 
-/// A CPU budget grows to at most a quarter of the machine. A large cluster has two budgets, and its neighbours keep the other half.
-static MAX_GROWN_MILLICORES: LazyLock<u64> = LazyLock::new(|| std::thread::available_parallelism().map_or(1, NonZero::get) as u64 * 250);
+/// A CPU budget grows to at most a sixth of the machine. A large cluster has three budgets, and its neighbours keep the other half.
+static MAX_GROWN_MILLICORES: LazyLock<u64> = LazyLock::new(|| std::thread::available_parallelism().map_or(1, NonZero::get) as u64 * 1000 / 6);
 
 /// CPU usage is the average over at least this long.
 const CPU_WINDOW: Duration = Duration::from_secs(5);
@@ -38,15 +38,22 @@ pub struct Meters {
     /// `None` for the system cluster, which always runs at normal priority.
     pub cpu: Option<CpuBudget>,
     pub handshakes: Arc<Handshakes>,
-    /// The budget of nodes' connections, so that leases do not pause with the cluster's bulk work. Set once the operator allows a large cluster.
-    pub node_cpu: Arc<OnceLock<CpuBudget>>,
+    /// Set once the operator allows a large cluster.
+    pub connection_cpu: Arc<OnceLock<ConnectionBudgets>>,
     nodes: AtomicU64,
     window: Mutex<CpuWindow>,
 }
 
+/// The budgets of a large cluster's connections, so that leases and small requests do not wait behind its controllers or each other.
+pub struct ConnectionBudgets {
+    pub nodes: CpuBudget,
+    pub clients: CpuBudget,
+}
+
 struct CpuWindow {
     began: Instant,
-    used_before: Duration,
+    /// By budget.
+    used_before: [Duration; 3],
     /// Of the window before this one.
     millicores: u64,
 }
@@ -56,9 +63,9 @@ impl Meters {
         Self {
             cpu: (!cluster.is_system()).then(|| CpuBudget::new(Arc::clone(lanes), Limit::Cpu.default_value())),
             handshakes: Arc::new(Handshakes::new(as_usize(Limit::Handshakes.default_value()))),
-            node_cpu: Arc::default(),
+            connection_cpu: Arc::default(),
             nodes: AtomicU64::new(0),
-            window: Mutex::new(CpuWindow { began: Instant::now(), used_before: Duration::ZERO, millicores: 0 }),
+            window: Mutex::new(CpuWindow { began: Instant::now(), used_before: Default::default(), millicores: 0 }),
         }
     }
 
@@ -67,12 +74,15 @@ impl Meters {
         self.nodes.load(Ordering::Relaxed)
     }
 
+    /// The usage of the busiest budget.
     fn cpu_usage(&self) -> Option<Usage> {
         let budget = self.cpu.as_ref()?;
         let mut window = self.window.lock();
-        let (elapsed, used) = (window.began.elapsed(), budget.used());
+        let [nodes, clients] = self.connection_cpu.get().map(|of| [of.nodes.used(), of.clients.used()]).unwrap_or_default();
+        let (elapsed, used) = (window.began.elapsed(), [budget.used(), nodes, clients]);
         if elapsed >= CPU_WINDOW {
-            let millicores = (used.saturating_sub(window.used_before).div_duration_f64(elapsed) * 1000.0) as u64;
+            let most = used.iter().zip(window.used_before).map(|(now, before)| now.saturating_sub(before)).max().unwrap_or_default();
+            let millicores = (most.div_duration_f64(elapsed) * 1000.0) as u64;
             *window = CpuWindow { began: Instant::now(), used_before: used, millicores };
         }
         Some(Usage::of(Limit::Cpu, window.millicores, budget.millicores()))
@@ -91,9 +101,11 @@ impl Replica {
         self.meters.handshakes.set_limit(as_usize(value(Limit::Handshakes)));
         if let Some(cpu) = &self.meters.cpu {
             cpu.set_millicores(value(Limit::Cpu));
-            let node_cpu = &self.meters.node_cpu;
-            if may_grow(limits) || node_cpu.get().is_some() {
-                node_cpu.get_or_init(|| cpu.second()).set_millicores(value(Limit::Cpu));
+            let further = &self.meters.connection_cpu;
+            if may_grow(limits) || further.get().is_some() {
+                let ConnectionBudgets { nodes, clients } = further.get_or_init(|| ConnectionBudgets { nodes: cpu.second(), clients: cpu.second() });
+                nodes.set_millicores(value(Limit::Cpu));
+                clients.set_millicores(value(Limit::Cpu));
             }
         }
     }

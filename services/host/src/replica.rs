@@ -169,7 +169,7 @@ impl Replica {
         if let Some(cpu) = &meters.cpu {
             store.set_cpu_budget(cpu.clone());
         }
-        let (handshakes, node_cpu) = (Arc::clone(&meters.handshakes), Arc::clone(&meters.node_cpu));
+        let (handshakes, connection_cpu) = (Arc::clone(&meters.handshakes), Arc::clone(&meters.connection_cpu));
         let tasks = Tasks::with_budget(id.to_string(), meters.cpu.clone());
         let serves = !spec.suspended;
         let backup = ReplicaBackup::new(host.backups.as_ref(), &bundle, &store, &server);
@@ -201,7 +201,7 @@ impl Replica {
             kubelet_client,
             front_proxy,
         });
-        let served = Served { replica: id.replica, server, tls, etcd, tasks: tasks.clone(), handshakes, node_cpu, ready: false };
+        let served = Served { replica: id.replica, server, tls, etcd, tasks: tasks.clone(), handshakes, connection_cpu, ready: false };
         if serves {
             host.serving.insert(id.cluster.clone(), served);
             let (ready, mut stop) = (crate::standby::keep_ready(Arc::clone(host), Arc::clone(&replica)), tasks.stop_signal());
