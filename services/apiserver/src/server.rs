@@ -44,6 +44,7 @@ use crate::custom::CustomResources;
 use crate::definition_limit::DefinitionLimit;
 use crate::discovery::Documents;
 use crate::discovery::extra::{ExtraGroup, ExtraGroups, METRICS_GROUP, METRICS_VERSION};
+use crate::flow::node_load::NodeLoad;
 use crate::flow::{Class, FlowControl, Permit};
 use crate::leases::TtlLeases;
 use crate::legacy_tokens::{self, LabelWrites};
@@ -113,6 +114,7 @@ pub struct ApiServer {
     pub(crate) started: Timestamp,
     draining: watch::Sender<bool>,
     flow: FlowControl,
+    node_load: NodeLoad,
     streams: Account,
     connections: Account,
     definition_limit: DefinitionLimit,
@@ -137,6 +139,7 @@ impl ApiServer {
         Arc::new(Self {
             cpu: shared.cpu.share(metrics.all()),
             flow: FlowControl::new(config.limits.in_flight),
+            node_load: NodeLoad::default(),
             streams: Account::exact(config.limits.long_running),
             connections: Account::exact(config.limits.connections),
             definition_limit: DefinitionLimit::new(config.limits.definition_bytes),
@@ -443,6 +446,10 @@ impl ApiServer {
             self.usage_history.count_request(&authenticated.name);
         }
         let user = self.impersonate(incoming, authenticated)?;
+        let _of_node = (user.in_group("system:nodes") && !incoming.info.is_long_running()).then(|| self.node_load.count());
+        if incoming.origin.is_in_process() && self.node_load.delays(incoming.info) {
+            Box::pin(self.node_load.pause()).await;
+        }
         let seat = self.admit(incoming, &user).await?;
         self.authorize(incoming, &user)?;
         if incoming.info.is_long_running() {

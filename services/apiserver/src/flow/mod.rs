@@ -13,6 +13,7 @@ mod hand;
 mod level;
 mod machine;
 mod matching;
+pub(crate) mod node_load;
 mod rules;
 mod schema;
 
