@@ -2,8 +2,7 @@
 //!
 //! A cursor only wakes it. It reads the changes from the history of one snapshot, so it knows exactly which revision a batch reaches.
 
-use std::num::NonZero;
-use std::sync::{Arc, LazyLock, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -14,22 +13,8 @@ use wheelhouse_store::{Store, WatchError};
 
 use super::encoder::Encoder;
 use super::log::Log;
+use super::pace::Pace;
 use crate::frozen::Freezes;
-
-/// The least interval between two batches, for each subscriber and divided by the host's cores. A delivery costs host and endpoint about 120 µs, so
-/// a busy feed takes a little over 1 % of the machine.
-const PACE_ON_ONE_CORE: Duration = Duration::from_millis(10);
-
-static PACE: LazyLock<Duration> = LazyLock::new(|| {
-    let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
-    PACE_ON_ONE_CORE / u32::try_from(cores).unwrap_or(u32::MAX)
-});
-
-/// A NetworkPolicy races with the pods that are created after it, and policies change rarely.
-const POLICY_PACE: Duration = Duration::from_micros(200);
-
-/// Below the 15 s for which the CNI plugin waits for a pod's rules.
-const MAX_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How often an idle feed sends a bookmark, as a watch does.
 const BOOKMARK_PERIOD: Duration = Duration::from_secs(60);
@@ -69,7 +54,9 @@ impl Cutter {
                 next_bookmark = Instant::now() + BOOKMARK_PERIOD;
             }
             if has_sent {
-                tokio::time::sleep(self.interval()).await;
+                // The feed itself holds one receiver.
+                let subscribers = self.batches.receiver_count().saturating_sub(1);
+                tokio::time::sleep(Pace::of(&self.encoder.resource).interval(subscribers)).await;
             }
         }
     }
@@ -115,12 +102,5 @@ impl Cutter {
         }
         self.position.send_replace(through);
         Ok(has_sent)
-    }
-
-    fn interval(&self) -> Duration {
-        let pace = if self.encoder.resource.is("networking.k8s.io", "networkpolicies") { POLICY_PACE.min(*PACE) } else { *PACE };
-        // The feed itself holds one receiver.
-        let subscribers = u32::try_from(self.batches.receiver_count().saturating_sub(1)).unwrap_or(u32::MAX);
-        pace.saturating_mul(subscribers).min(MAX_INTERVAL)
     }
 }

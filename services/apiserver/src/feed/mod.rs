@@ -17,8 +17,10 @@
 mod cutter;
 mod encoder;
 mod log;
+mod pace;
 mod subscriber;
 
+use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Weak};
 
 use http::HeaderMap;
@@ -60,6 +62,8 @@ struct Feed {
     advance: Arc<Notify>,
     /// Held while a snapshot or a batch of the past is made, so that concurrent requests share it.
     encoding: tokio::sync::Mutex<()>,
+    /// Subscribers so far, including those that have left.
+    joined: AtomicUsize,
 }
 
 /// Answers a watch with a feed. `None` if the client did not ask for one, or if this watch cannot be one.
@@ -128,6 +132,7 @@ impl Feeds {
             position: cutter.position.subscribe(),
             advance: Arc::clone(&cutter.advance),
             encoding: tokio::sync::Mutex::new(()),
+            joined: AtomicUsize::new(0),
         });
         tokio::spawn(inherit(cutter.run()));
         feeds.insert(resource.index, Arc::downgrade(&feed));

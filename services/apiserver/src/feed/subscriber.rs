@@ -2,6 +2,7 @@
 
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -11,6 +12,7 @@ use wheelhouse_runtime::metrics::Counter;
 
 use super::Feed;
 use super::log::{Batch, Next};
+use super::pace::Pace;
 use crate::request::media::Encoding;
 use crate::respond::encode_status;
 
@@ -30,6 +32,7 @@ pub struct Start {
 
 pub struct Subscriber {
     feed: Arc<Feed>,
+    ordinal: usize,
     batches: watch::Receiver<()>,
     /// The rest of the batch that is being sent.
     frames: std::vec::IntoIter<Bytes>,
@@ -52,7 +55,8 @@ impl Subscriber {
             }
         });
         let frames = start.first.map(|first| first.frames.clone()).unwrap_or_default().into_iter();
-        Self { batches: feed.batches.clone(), feed, frames, seen: start.seen, initial_until: start.initial_until, end, is_finished: false, sent }
+        let (batches, ordinal) = (feed.batches.clone(), feed.joined.fetch_add(1, Ordering::Relaxed));
+        Self { feed, ordinal, batches, frames, seen: start.seen, initial_until: start.initial_until, end, is_finished: false, sent }
     }
 
     /// `None` ends the response.
@@ -88,7 +92,15 @@ impl Subscriber {
     /// Waits for a batch, or for the feed to reach the end of the initial events. False if the feed has ended, `None` if this stream has.
     async fn wait(&mut self) -> Option<bool> {
         let advanced = async {
-            let Some(until) = self.initial_until else { return self.batches.changed().await.is_ok() };
+            let Some(until) = self.initial_until else {
+                let is_running = self.batches.changed().await.is_ok();
+                // Each subscriber holds the feed.
+                let delay = Pace::of(&self.feed.encoder.resource).delay(self.ordinal, Arc::strong_count(&self.feed));
+                if !delay.is_zero() {
+                    tokio::time::sleep(delay).await;
+                }
+                return is_running;
+            };
             self.feed.advance.notify_one();
             self.feed.position.clone().wait_for(|position| *position >= until).await.is_ok()
         };
