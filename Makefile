@@ -11,7 +11,7 @@ BIN := $(CARGO_TARGET_DIR)/release
 # The archive's directory is worked out once per make, after `setup` has brought the compiler.
 ROCKSDB = archive="$$(tools/rocksdb-archive)" && export ROCKSDB_LIB_DIR="$$archive" ROCKSDB_STATIC=1 &&
 
-.PHONY: help setup build programs up package terraform test lint generate bench soak conformance compare clean
+.PHONY: help setup build programs tuned up package terraform test lint generate bench soak conformance compare clean
 
 help:
 	@echo "make up     build, start a whole service here, sign up a demo tenant, create cluster 'demo', write demo.kubeconfig"
@@ -23,7 +23,7 @@ help:
 	@echo "make quick [BASE=COMMIT]  the fast linters, and the tests that a change can affect, without those that start a service"
 	@echo "make seeds [SEED=N]  the randomised tests with other seeds"
 	@echo "make build  the binaries, in $(BIN)"
-	@echo "make bench  figures, one JSON line each"
+	@echo "make bench [ARGS=PART] [PROFILE=release]  figures of the tuned programs, one JSON line each"
 	@echo "make instructions [ARGS=record]  compare the instructions of single requests with the recorded counts, or record them"
 	@echo "make aws-model  boot the AWS modules' hosts against a model of AWS"
 	@echo "make vm-test  a node in QEMU with cgroup v2, swap, huge pages and systemd; ARGS=--help lists the options"
@@ -52,9 +52,12 @@ programs:
 up: programs
 	@tools/up $(ARGS)
 
-package: programs
+tuned:
+	@tools/programs tuned
+
+package: tuned
 	@tools/setup package
-	@PYTHONPATH=tools python3 -m package "$(BIN)" dist
+	@PYTHONPATH=tools python3 -m package "$(CARGO_TARGET_DIR)/tuned" dist
 
 terraform: build
 	@tools/terraform
@@ -96,8 +99,11 @@ release-check:
 generate: setup
 	$(ROCKSDB) tools/generate
 
+# PROFILE=release measures the programs of `make build`, which link in seconds.
+bench: PROFILE = tuned
 bench: setup build
-	$(ROCKSDB) tools/bench $(ARGS)
+	@tools/programs $(PROFILE)
+	$(ROCKSDB) WHEELHOUSE_BIN="$(CARGO_TARGET_DIR)/$(PROFILE)" tools/bench $(ARGS)
 
 .PHONY: instructions
 instructions: setup
