@@ -91,6 +91,7 @@ async fn start_watch(call: &Call<'_>) -> Answer<Reply> {
     let sent = call.server.metrics.watch_events(entry.group, entry.version, call.resource().info().plural);
     let info = call.resource().info();
     let definition = call.resource().kind().is_custom().then(|| CustomResources::definition_key(info.plural, info.group));
-    let cx = WatchContext { server: call.server, sent, definition };
+    let is_in_process = call.streaming.is_none_or(|streaming| streaming.is_in_process);
+    let cx = WatchContext { server: call.server, sent, definition, is_in_process };
     watch(cx, form, call.namespace(), options).await
 }

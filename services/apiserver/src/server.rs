@@ -103,6 +103,7 @@ pub struct ApiServer {
     backends: View<Backends>,
     answers: Answers,
     pub(crate) events: Arc<EventCache>,
+    pub(crate) watch_pace: Arc<crate::watch::pace::Pace>,
     pub(crate) feeds: crate::feed::Feeds,
     pub(crate) ttl_leases: TtlLeases,
     pub(crate) turns: Turns,
@@ -155,6 +156,7 @@ impl ApiServer {
             backends: View::new(),
             answers: Answers::default(),
             events: Arc::default(),
+            watch_pace: Arc::default(),
             feeds: Default::default(),
             ttl_leases: TtlLeases::default(),
             turns: Turns::default(),
@@ -458,6 +460,7 @@ impl ApiServer {
                 upgrade: incoming.parts.extensions.get::<OnUpgrade>().cloned(),
                 body: Mutex::new(if incoming.info.verb == "watch" { None } else { body.take().map(proxy_body) }),
                 permit: Arc::clone(&permit),
+                is_in_process: incoming.origin.is_in_process(),
             };
             let mut reply = self.serve(incoming, &user, &Bytes::new(), Some(&streaming)).await?;
             // A watch pays for its beginning; the stream counts until its body is dropped, an upgraded one until its task ends.
@@ -680,6 +683,7 @@ pub struct Streaming {
     pub body: Mutex<Option<ProxyBody>>,
     /// Counts the stream while it is held.
     pub permit: Arc<Charge>,
+    pub(crate) is_in_process: bool,
 }
 
 fn is_review(info: &RequestInfo) -> bool {

@@ -8,12 +8,13 @@
 //! and is cut off when the ring laps it. What an event means to a watch depends on whether the object was and is selected: an object that begins
 //! to match is ADDED, one that stops is DELETED (with its old content), and one that does neither is not shown.
 //!
-//! Events that are ready together leave as one piece, which is one frame of HTTP/2. The store wakes a crowd of watches in rounds, so under load
-//! most events are.
+//! Events that are ready together leave as one piece, which is one frame of HTTP/2. The store wakes a crowd of watches in rounds, and busy watches
+//! [pause](pace) between deliveries, so under load most events are.
 //!
 //! A watch of custom resources has a second cursor, on their definition: it ends when what the definition says changes, or when it goes.
 
 pub mod cache;
+pub mod pace;
 
 use std::collections::VecDeque;
 use std::pin::Pin;
@@ -21,6 +22,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::FutureExt;
 use serde_json::{Value, json};
 use tokio::sync::watch as signal;
 use tokio::time::{Instant, Sleep};
@@ -29,7 +31,7 @@ use wheelhouse_meta::Status;
 use wheelhouse_mvcc::{Event, EventKind, KeyRange, KeyValue, Snapshot};
 use wheelhouse_runtime::budget::{Account, Charge};
 use wheelhouse_runtime::metrics::Counter;
-use wheelhouse_store::{Store, Watch as Cursor, WatchError};
+use wheelhouse_store::{Changes, Store, Watch as Cursor, WatchError};
 
 use crate::body::Body;
 use crate::conversion;
@@ -45,9 +47,10 @@ use crate::storage::{Pinned, Records, Storage};
 use crate::{stored, transit};
 
 use cache::EventKey;
+use pace::Pacer;
 
 /// How often an idle watch that asked for bookmarks hears where it is; upstream's period.
-const BOOKMARK_PERIOD: Duration = Duration::from_secs(60);
+pub(crate) const BOOKMARK_PERIOD: Duration = Duration::from_secs(60);
 
 /// A last bookmark comes this long before the watch ends, so that the client resumes from there.
 const BOOKMARK_BEFORE_END: Duration = Duration::from_secs(2);
@@ -74,6 +77,8 @@ pub struct WatchContext<'a> {
     pub sent: Counter,
     /// The key of the definition that the resource comes from.
     pub definition: Option<Bytes>,
+    /// A watch from inside the process never pauses: its deliveries are cheap.
+    pub is_in_process: bool,
 }
 
 /// Answers a watch. `namespace` is empty for all namespaces.
@@ -99,7 +104,7 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
         start => start?,
     };
     let range = range_of(&form, namespace, &options.selection);
-    let life = options.timeout_seconds.map_or_else(random_life, Duration::from_secs).min(MAX_LIFE);
+    let life = life(options.timeout_seconds);
     let end = Instant::now() + life;
     let (events, storage_index) = (&cx.server.events, form.resource.storage_index);
     let mut state = State {
@@ -126,6 +131,9 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
         pending: VecDeque::new(),
         pending_bytes: 0,
         shown: 0,
+        pacer: (!cx.is_in_process).then(|| Pacer::new(&cx.server.watch_pace)),
+        has_delivered: false,
+        paused_until: None,
         first_row: true,
         finished: false,
     };
@@ -154,8 +162,10 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
     Ok(Reply::ok(content_type, Body::stream(stream)))
 }
 
-fn random_life() -> Duration {
-    MIN_LIFE + Duration::from_secs(rand::random_range(0..MIN_LIFE.as_secs()))
+/// How long a watch or a feed stays open.
+pub(crate) fn life(timeout_seconds: Option<u64>) -> Duration {
+    let random = || MIN_LIFE + Duration::from_secs(rand::random_range(0..MIN_LIFE.as_secs()));
+    timeout_seconds.map_or_else(random, Duration::from_secs).min(MAX_LIFE)
 }
 
 fn range_of(form: &Form, namespace: &str, selection: &Selection) -> KeyRange {
@@ -231,6 +241,10 @@ struct State {
     pending_bytes: usize,
     /// Events that are not counted in `sent` yet, which all watches share.
     shown: u64,
+    pacer: Option<Pacer>,
+    /// Whether the last step found events for the client.
+    has_delivered: bool,
+    paused_until: Option<Instant>,
     first_row: bool,
     finished: bool,
 }
@@ -355,10 +369,14 @@ impl State {
         if self.timer.deadline() != deadline {
             self.timer.as_mut().reset(deadline);
         }
+        if std::mem::take(&mut self.has_delivered) {
+            self.paused_until = self.pacer.as_mut().and_then(|pacer| pacer.delivered(now));
+        }
+        let pause = self.paused_until.filter(|until| *until > now);
         tokio::select! {
             biased;
             () = &mut self.drained => self.finished = true,
-            changes = cursor.next() => match changes {
+            changes = next_changes(&mut **cursor, pause) => match changes {
                 Ok(changes) if self.freezes.since(self.after, changes.revision, || self.store.upgrade()) => self.expire_frozen(),
                 Ok(changes) => match &self.converting {
                     None => {
@@ -378,6 +396,7 @@ impl State {
             // What is due is done in the next turn.
             () = &mut self.timer => {}
         }
+        self.has_delivered = self.shown > 0;
         self.sent.add(std::mem::take(&mut self.shown));
     }
 
@@ -516,6 +535,17 @@ impl State {
         self.queue(frame("ERROR", &encode_status(status, encoding), encoding));
         self.finished = true;
     }
+}
+
+/// The cursor's next changes. Only a watch that has caught up waits for the end of its `pause`, so pacing never limits throughput.
+async fn next_changes(cursor: &mut dyn Cursor, pause: Option<Instant>) -> Result<Changes, WatchError> {
+    if let Some(until) = pause {
+        if let Some(changes) = cursor.next().now_or_never() {
+            return changes;
+        }
+        tokio::time::sleep_until(until).await;
+    }
+    cursor.next().await
 }
 
 /// Resolves when something happens to a definition: true if what it says is no longer what it said.

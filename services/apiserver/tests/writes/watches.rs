@@ -1,6 +1,8 @@
 //! Watches that share their work: each must still get exactly its own events.
 
+use futures::FutureExt;
 use http_body_util::BodyExt;
+use wheelhouse_apiserver::body::Body;
 
 use super::*;
 
@@ -61,4 +63,30 @@ async fn events_that_are_ready_together_arrive_in_order_in_few_frames() {
     assert!(frames < 12, "{frames} frames");
     drop(body);
     assert_eq!(h.server.transit().used(), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn many_busy_watches_pause_between_deliveries_unless_they_are_in_process() {
+    let h = memory_budget::cluster().await;
+    let start = h.post(MAPS, &named("start")).await.expect(201);
+    let path = format!("{MAPS}?watch=1&resourceVersion={}", start["metadata"]["resourceVersion"].as_str().unwrap());
+    let mut bodies = vec![h.send("GET", &path, Options::default()).await.into_body()];
+    for _ in 0..20 {
+        bodies.push(h.anonymous(&path).await.into_body());
+    }
+    let at_once = |body: &mut Body| tokio::task::unconstrained(body.frame()).now_or_never();
+    for round in 0..8 {
+        assert!(bodies.iter_mut().all(|body| at_once(body).is_none()));
+        let created = h.post(MAPS, &named(&format!("m{round}"))).await.expect(201);
+        let frames: Vec<_> = bodies.iter_mut().map(at_once).collect();
+        assert_eq!((frames[0].is_some(), frames[20].is_some()), (true, round < 5), "round {round}");
+        for (body, frame) in bodies.iter_mut().zip(frames) {
+            let frame = match frame {
+                Some(frame) => frame,
+                None => body.frame().await,
+            };
+            let event: Value = serde_json::from_slice(&frame.unwrap().unwrap().into_data().unwrap()).unwrap();
+            assert_eq!(event["object"], created);
+        }
+    }
 }
