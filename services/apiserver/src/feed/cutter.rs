@@ -3,7 +3,6 @@
 //! A cursor only wakes it. It reads the changes from the history of one snapshot, so it knows exactly which revision a batch reaches.
 
 use std::sync::{Arc, Weak};
-use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
@@ -15,9 +14,7 @@ use super::encoder::Encoder;
 use super::log::Log;
 use super::pace::Pace;
 use crate::frozen::Freezes;
-
-/// How often an idle feed sends a bookmark, as a watch does.
-const BOOKMARK_PERIOD: Duration = Duration::from_secs(60);
+use crate::watch::BOOKMARK_PERIOD;
 
 pub struct Cutter {
     pub encoder: Encoder,

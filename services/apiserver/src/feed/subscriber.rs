@@ -3,7 +3,6 @@
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use bytes::Bytes;
 use tokio::sync::watch;
@@ -15,10 +14,6 @@ use super::log::{Batch, Next};
 use super::pace::Pace;
 use crate::request::media::Encoding;
 use crate::respond::encode_status;
-
-/// A feed without `timeoutSeconds` lives between this and twice this, and at most a month in any case, as a watch does.
-const MIN_LIFE_SECONDS: u64 = 1800;
-const MAX_LIFE_SECONDS: u64 = 30 * 86_400;
 
 /// Where a subscriber begins.
 pub struct Start {
@@ -46,8 +41,7 @@ pub struct Subscriber {
 
 impl Subscriber {
     pub(super) fn new(feed: Arc<Feed>, start: Start, timeout_seconds: Option<u64>, mut draining: watch::Receiver<bool>, sent: Counter) -> Self {
-        let life = timeout_seconds.unwrap_or_else(|| rand::random_range(MIN_LIFE_SECONDS..2 * MIN_LIFE_SECONDS)).min(MAX_LIFE_SECONDS);
-        let timeout = tokio::time::sleep(Duration::from_secs(life));
+        let timeout = tokio::time::sleep(crate::watch::life(timeout_seconds));
         let end = Box::pin(async move {
             tokio::select! {
                 () = timeout => {}
