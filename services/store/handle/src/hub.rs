@@ -14,6 +14,8 @@
 //! change of its own [topic] wakes it, and one wake-up serves every watch of the bucket. The bucket's newest revision is a level,
 //! not an edge, so a wake-up that is lost or late changes nothing.
 //!
+//! A node's watch that began before its bucket takes from the resource's list only what [`Mentions`] names.
+//!
 //! A bucket exists while a watch uses it. The applier makes no allocation per watch, and leaves waking a crowd of them to the
 //! [relay](WatchHub::relay), which paces it.
 
@@ -29,6 +31,7 @@ use tokio::time::Instant;
 use wheelhouse_base::Revision;
 use wheelhouse_mvcc::{Batch, Event, KeyRange, MemoryUse, Outline, Snapshot};
 
+use crate::mentions::{Mentions, Slot};
 use crate::pacing::Pace;
 use crate::root::{Reload, Root};
 use crate::topic::{self, Interest, Member, Mention};
@@ -96,9 +99,21 @@ struct Recent {
     /// Every batch of this bucket after this revision is in `batches`.
     floor: Revision,
     batches: VecDeque<Arc<Batch>>,
+    /// In a resource's bucket that has a member: indexes `batches`.
+    mentions: Option<Mentions>,
 }
 
 impl Recent {
+    fn after(floor: Revision) -> Self {
+        Self { floor, batches: VecDeque::new(), mentions: None }
+    }
+
+    /// Like [`between`](Self::between), but only the batches that may mention a value of `slot`.
+    fn mentioning(&self, slot: Slot, after: Revision, upto: Revision) -> Option<impl Iterator<Item = &Arc<Batch>>> {
+        let revisions = self.mentions.as_ref()?.since(slot, after)?.take_while(move |revision| *revision <= upto);
+        Some(revisions.filter_map(|revision| self.batches.get(self.batches.partition_point(|batch| batch.revision < revision))))
+    }
+
     /// The bucket's batches with `after < revision <= upto`; `None` if some of them are no longer here.
     fn between(&self, after: Revision, upto: Revision) -> Option<impl Iterator<Item = &Arc<Batch>>> {
         if self.floor > after {
@@ -113,6 +128,9 @@ impl Recent {
     fn shorten(&mut self, compacted: Revision) {
         while let Some(dropped) = self.batches.pop_front_if(|first| first.revision < compacted) {
             self.floor = dropped.revision;
+        }
+        if let Some(mentions) = &mut self.mentions {
+            mentions.shorten(self.floor);
         }
         if self.batches.len() < self.batches.capacity() / 4 {
             self.batches.shrink_to(2 * self.batches.len());
@@ -153,7 +171,7 @@ impl WatchHub {
         let revision = self.root.outline().revision();
         // Their batches would keep the newest records in memory.
         for bucket in self.buckets.read().values() {
-            *bucket.recent.lock() = Recent { floor: revision, batches: VecDeque::new() };
+            *bucket.recent.lock() = Recent::after(revision);
         }
         self.root.unload(reload);
     }
@@ -227,7 +245,7 @@ impl WatchHub {
         let buckets = self.buckets.read();
         let revision = root.revision();
         for bucket in buckets.values() {
-            *bucket.recent.lock() = Recent { floor: revision, batches: VecDeque::new() };
+            *bucket.recent.lock() = Recent::after(revision);
         }
         self.root.store(Arc::new(root));
         for bucket in buckets.values() {
@@ -271,14 +289,16 @@ impl WatchHub {
         }
         let resource = self.bucket(topic::resource_of_range(&range));
         let is_routed = |mention: &&Mention| range.end.is_some() && std::ptr::eq(*resource.member.get_or_init(|| mention.member), mention.member);
-        let narrow = match mention.as_ref().filter(is_routed) {
+        let routed = mention.as_ref().filter(is_routed).filter(|_| !resource.prefix.is_empty());
+        let slot = routed.map(|mention| Slot::of(mention.value.as_bytes()));
+        let narrow = match routed {
             _ if resource.prefix.is_empty() => None,
             Some(mention) => Some(self.bucket(&topic::of_value(&resource.prefix, mention.value.as_bytes()))),
             None => topic::narrow_of_range(&range).map(|topic| self.bucket(topic)),
         };
         let buckets: Vec<_> = narrow.into_iter().chain([resource]).collect();
         let (changed, interest) = (buckets[0].changed.subscribe(), Interest { range, mention });
-        let watch = HubWatch { hub: self.clone(), buckets, changed, interest, position: after, ready: VecDeque::new(), looked: after };
+        let watch = HubWatch { hub: self.clone(), buckets, changed, interest, slot, position: after, ready: VecDeque::new(), looked: after };
         let root = self.root.load();
         if after.saturating_add(1) < root.history_start() {
             return Err(WatchError::Compacted { requested: after + 1, compacted: root.compacted() });
@@ -303,7 +323,7 @@ impl WatchHub {
         let mut buckets = self.buckets.write();
         let new = || {
             let floor = self.root.outline().revision();
-            let recent = Mutex::new(Recent { floor, batches: VecDeque::new() });
+            let recent = Mutex::new(Recent::after(floor));
             Arc::new(Bucket { prefix: prefix.into(), member: OnceLock::new(), changed: watch::Sender::new(()), crowd: Arc::default(), recent })
         };
         buckets.entry(prefix.into()).or_insert_with(new).clone()
@@ -339,6 +359,8 @@ fn add_to_buckets<'b>(buckets: &'b HashMap<Box<[u8]>, Arc<Bucket>>, batch: &Arc<
         add(key);
         for value in resource.member.get().into_iter().flat_map(|member| member.values_in(event)) {
             add(&topic::of_value(&resource.prefix, value));
+            // The member may have been set in the middle of this batch, so a new index is complete only after it.
+            resource.recent.lock().mentions.get_or_insert_with(|| Mentions::after(batch.revision)).note(Slot::of(value), batch.revision);
         }
     }
 }
@@ -363,6 +385,8 @@ pub struct HubWatch {
     buckets: Vec<Arc<Bucket>>,
     changed: watch::Receiver<()>,
     interest: Interest,
+    /// Where the resource's bucket indexes the value that it watches.
+    slot: Option<Slot>,
     /// Everything up to here has been returned or did not concern the range.
     position: Revision,
     /// Batches to look at, all those after `position` that may concern the range up to `looked`.
@@ -381,14 +405,21 @@ enum Look {
     Done,
 }
 
+/// The first of `batches`, and up to which revision they are all.
+fn take_ready<'b>(mut batches: impl Iterator<Item = &'b Arc<Batch>>, upto: Revision) -> (VecDeque<Weak<Batch>>, Revision) {
+    let ready = batches.by_ref().take(READY_BATCHES).map(Arc::downgrade).collect();
+    (ready, batches.next().map_or(upto, |next| next.revision - 1))
+}
+
 impl HubWatch {
     /// The next batches that may concern the watch, and up to which revision they are all. `None` if no bucket reaches back to its position.
     fn recent(&self, upto: Revision) -> Option<(VecDeque<Weak<Batch>>, Revision)> {
         self.buckets.iter().find_map(|bucket| {
             let recent = bucket.recent.lock();
-            let mut batches = recent.between(self.position, upto)?;
-            let ready = batches.by_ref().take(READY_BATCHES).map(Arc::downgrade).collect();
-            Some((ready, batches.next().map_or(upto, |next| next.revision - 1)))
+            if let Some(batches) = self.slot.and_then(|slot| recent.mentioning(slot, self.position, upto)) {
+                return Some(take_ready(batches, upto));
+            }
+            recent.between(self.position, upto).map(|batches| take_ready(batches, upto))
         })
     }
 
@@ -494,3 +525,6 @@ impl Drop for HubWatch {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -12,6 +12,7 @@
 mod error;
 mod hub;
 mod memory;
+mod mentions;
 mod pacing;
 mod retention;
 mod root;
