@@ -36,4 +36,9 @@ impl Consumer for Backlog {
     fn changed(&self, view: &View, _: &[ObjectChange]) {
         self.queued.store(view.revision(), Ordering::Release);
     }
+
+    /// It reads only the revision.
+    fn continues_standby(&self) -> bool {
+        true
+    }
 }

@@ -40,6 +40,9 @@ const MAX_IN_FLIGHT: usize = 16;
 /// Keys reconciled in one turn, before other tasks get the thread.
 const MAX_TURN: usize = 16;
 
+/// With more keys than this queued, a controller is busy. It takes four turns for them.
+const BUSY_KEYS: usize = 4 * MAX_TURN;
+
 type EffectOutcomes = BTreeMap<(EffectKind, String), Result<Value, String>>;
 
 /// One controller's queue and what it remembers per key.
@@ -54,6 +57,8 @@ pub struct Driver {
     stopped_at: Revision,
     /// Queued keys that nothing has triggered since `stopped_at`. Their events have been recorded.
     unchanged: Mutex<HashSet<Key>>,
+    /// Keys that earlier parts of the first list have queued. Empty after its last part.
+    listed: Mutex<HashSet<Key>>,
 }
 
 /// What a driver needs to act.
@@ -87,28 +92,27 @@ struct Done {
 
 impl Consumer for Driver {
     fn changed(&self, view: &View, changes: &[ObjectChange]) {
-        let mut keys = Vec::new();
-        for change in changes {
-            for trigger in &self.triggers {
-                if trigger.resource == ANY || trigger.resource == change.reference.resource {
-                    keys.extend((trigger.keys)(view, change));
-                }
-            }
-        }
-        if keys.is_empty() {
-            return;
-        }
-        self.note_unchanged(view, &keys);
-        let mut queue = self.queue.lock();
-        for key in keys {
-            queue.add(key);
-        }
-        drop(queue);
-        self.wake.notify_one();
+        self.enqueue(view, self.triggered(view, changes));
     }
 
     fn may_lag(&self) -> bool {
         true
+    }
+
+    /// Queues a key once for the whole list: its reconcile sees the objects of later parts too.
+    fn listed(&self, view: &View, part: &[ObjectChange], is_last: bool) {
+        let mut keys = self.triggered(view, part);
+        let mut listed = self.listed.lock();
+        keys.retain(|key| listed.insert(key.clone()));
+        if is_last {
+            *listed = HashSet::new();
+        }
+        drop(listed);
+        self.enqueue(view, keys);
+    }
+
+    fn is_busy(&self) -> bool {
+        self.queue.lock().len() > BUSY_KEYS
     }
 }
 
@@ -120,7 +124,33 @@ impl Driver {
     /// Continues after a driver that had reconciled everything up to `stopped_at`, and does not repeat its events.
     pub(crate) fn resumed(reconciler: Arc<dyn AnyReconciler>, clock: Arc<dyn Clock>, stopped_at: Revision, pace: Arc<Pace>) -> Arc<Self> {
         let triggers = reconciler.triggers();
-        Arc::new(Self { reconciler, triggers, clock, queue: Mutex::default(), wake: Notify::new(), pace, stopped_at, unchanged: Mutex::default() })
+        let (queue, unchanged, listed) = Default::default();
+        Arc::new(Self { reconciler, triggers, clock, queue, wake: Notify::new(), pace, stopped_at, unchanged, listed })
+    }
+
+    fn triggered(&self, view: &View, changes: &[ObjectChange]) -> Vec<Key> {
+        let mut keys = Vec::new();
+        for change in changes {
+            for trigger in &self.triggers {
+                if trigger.resource == ANY || trigger.resource == change.reference.resource {
+                    keys.extend((trigger.keys)(view, change));
+                }
+            }
+        }
+        keys
+    }
+
+    fn enqueue(&self, view: &View, keys: Vec<Key>) {
+        if keys.is_empty() {
+            return;
+        }
+        self.note_unchanged(view, &keys);
+        let mut queue = self.queue.lock();
+        for key in keys {
+            queue.add(key);
+        }
+        drop(queue);
+        self.wake.notify_one();
     }
 
     fn note_unchanged(&self, view: &View, keys: &[Key]) {

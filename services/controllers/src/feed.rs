@@ -11,14 +11,17 @@
 //! Events outnumber all other objects, and few controllers read them. The view has them only where a namespace is being deleted or a quota
 //! counts them.
 
+mod catch_up;
 mod standby;
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use k8s_openapi::api::core::v1::ResourceQuota;
 use tokio::sync::watch;
+use tokio::time::Instant;
 use tracing::{error, warn};
 use wheelhouse_base::Revision;
 use wheelhouse_client::resources::Resources;
@@ -28,6 +31,7 @@ use wheelhouse_mvcc::{EventKind, KeyRange, KeyValue, Snapshot};
 use wheelhouse_runtime::cpu::{CpuShare, HEAVY_BYTES};
 use wheelhouse_store::{Changes, Store, WatchError};
 
+use catch_up::{CatchUp, PART};
 pub use standby::Standby;
 
 /// Where API objects live in the store.
@@ -43,15 +47,27 @@ const QUOTAS: ResourceName = ResourceName::new("", "resourcequotas");
 /// More than an empty cluster holds, so that its controllers start without waiting for a CPU slot.
 const HEAVY_SNAPSHOT_BYTES: usize = 512 * 1024;
 
-/// Objects of the first list that a lagging consumer receives at once. It bounds how long their triggers hold the thread.
-const PART: usize = 1024;
-
 /// Told of every change after the view that holds it is published. Must not block: it notes keys and returns.
 pub trait Consumer: Send + Sync + 'static {
     fn changed(&self, view: &View, changes: &[ObjectChange]);
 
     /// Whether it may receive a large first list in parts, between later changes. A new leader then schedules pods sooner.
     fn may_lag(&self) -> bool {
+        false
+    }
+
+    /// Receives a part of the first list, if it [lags](Self::may_lag). `view` has held the whole list since before the first part.
+    fn listed(&self, view: &View, part: &[ObjectChange], _is_last: bool) {
+        self.changed(view, part);
+    }
+
+    /// Whether it has much work left from what it has received. The next part of the first list waits for that.
+    fn is_busy(&self) -> bool {
+        false
+    }
+
+    /// Whether it needs, in place of the first list, only what differs from the feed's [`Standby`].
+    fn continues_standby(&self) -> bool {
         false
     }
 }
@@ -67,7 +83,9 @@ pub struct Feed {
     /// The namespaces whose Events are in the view.
     with_events: BTreeSet<Arc<str>>,
     /// What lagging consumers have not received of the first list.
-    owed: std::vec::IntoIter<ObjectChange>,
+    owed: Option<CatchUp>,
+    /// The revision of the standby that `view` came from.
+    standby_at: Option<Revision>,
     /// `None` if no consumer is allowed to lag.
     is_lagging: Option<Arc<AtomicBool>>,
     cpu: Option<CpuShare>,
@@ -86,7 +104,8 @@ impl Feed {
             view: View::default(),
             sweeper: Sweeper::default(),
             with_events: BTreeSet::new(),
-            owed: Vec::new().into_iter(),
+            owed: None,
+            standby_at: None,
             is_lagging: None,
             cpu: None,
             start: None,
@@ -105,7 +124,7 @@ impl Feed {
 
     /// Starts from what a standby has decoded.
     pub(crate) fn with_standby(self, standby: Standby) -> Self {
-        Self { view: standby.view, ..self }
+        Self { view: standby.view, standby_at: standby.refreshed_at, ..self }
     }
 
     /// Lets consumers [lag](Consumer::may_lag). `is_lagging` is true while they do.
@@ -145,43 +164,59 @@ impl Feed {
         let is_first = self.view.revision() == 0;
         let is_from_standby = is_first && self.view.resources().next().is_some();
         let mut changes = Vec::new();
-        let mut gone: Vec<ObjectRef> = Vec::new();
-        for resource in self.view.resources().cloned().collect::<Vec<_>>() {
-            gone.extend(self.view.records(&resource, None).map(|record| record.reference()));
+        let mut skipped = vec![EVENTS_PREFIX];
+        if is_from_standby {
+            standby::update(&mut self.view, self.standby_at, snapshot, &self.resources, |change| changes.push(change));
+            skipped.extend(standby::KEPT);
+            skipped.sort_unstable();
+        } else {
+            remove_deleted(&mut self.view, snapshot, |change| changes.push(change));
         }
-        gone.retain(|reference| snapshot.get(store_key(reference).as_bytes()).is_none());
-        changes.extend(gone.into_iter().map(|reference| self.view.apply(reference, None)));
         // Definitions first: without them their objects' keys name nothing.
         self.list(snapshot, DEFINITIONS_PREFIX.as_bytes(), &prefix_end(DEFINITIONS_PREFIX.as_bytes()), &mut changes);
-        self.list(snapshot, REGISTRY_PREFIX.as_bytes(), EVENTS_PREFIX.as_bytes(), &mut changes);
-        self.list(snapshot, &prefix_end(EVENTS_PREFIX.as_bytes()), &prefix_end(REGISTRY_PREFIX.as_bytes()), &mut changes);
+        let mut start = REGISTRY_PREFIX.as_bytes().to_vec();
+        for prefix in skipped {
+            self.list(snapshot, &start, prefix.as_bytes(), &mut changes);
+            start = prefix_end(prefix.as_bytes()).to_vec();
+        }
+        self.list(snapshot, &start, &prefix_end(REGISTRY_PREFIX.as_bytes()), &mut changes);
         let mut namespaces = std::mem::take(&mut self.with_events);
         namespaces.extend(changes.iter().filter_map(decides_on_events));
         namespaces.into_iter().for_each(|namespace| self.follow_events(namespace, snapshot, &mut changes));
-        if is_from_standby {
-            let all = self.view.resources().flat_map(|resource| self.view.records(resource, None));
-            changes = all.map(|record| ObjectChange { reference: record.reference(), old: None, new: Some(record.clone()) }).collect();
-        }
         self.view.advance(snapshot.revision());
-        let Some(is_lagging) = self.is_lagging.as_ref().filter(|_| is_first && changes.len() > PART) else { return self.publish(&changes) };
-        is_lagging.store(true, Ordering::Release);
-        self.published.send_replace(Arc::new(self.view.clone()));
-        self.consumers.iter().filter(|consumer| !consumer.may_lag()).for_each(|consumer| consumer.changed(&self.view, &changes));
-        self.owed = changes.into_iter();
+        if is_first {
+            self.publish_first(&changes, is_from_standby);
+        } else {
+            self.publish(&changes);
+        }
     }
 
-    /// Gives lagging consumers the next part of the first list. Returns whether there was one.
-    fn catch_up(&mut self) -> bool {
-        let part: Vec<ObjectChange> = self.owed.by_ref().take(PART).collect();
-        if part.is_empty() {
-            return false;
+    /// `changes` are what the first list changed in the view, which began empty or as a standby's.
+    fn publish_first(&mut self, changes: &[ObjectChange], is_from_standby: bool) {
+        let view = &self.view;
+        let objects: usize = view.resources().map(|resource| view.count(resource)).sum();
+        let is_lagging = self.is_lagging.as_ref().filter(|_| objects > PART);
+        is_lagging.iter().for_each(|is_lagging| is_lagging.store(true, Ordering::Release));
+        self.published.send_replace(Arc::new(view.clone()));
+        let all = LazyCell::new(|| view.resources().flat_map(|resource| view.records(resource, None)).cloned().map(creation).collect::<Vec<_>>());
+        for consumer in self.consumers.iter().filter(|consumer| is_lagging.is_none() || !consumer.may_lag()) {
+            consumer.changed(view, if is_from_standby && !consumer.continues_standby() { all.as_slice() } else { changes });
         }
-        self.consumers.iter().filter(|consumer| consumer.may_lag()).for_each(|consumer| consumer.changed(&self.view, &part));
-        if self.owed.as_slice().is_empty() {
-            self.owed = Vec::new().into_iter();
-            self.is_lagging.iter().for_each(|is_lagging| is_lagging.store(false, Ordering::Release));
+        self.owed = is_lagging.map(|_| CatchUp::new(view, Instant::now()));
+    }
+
+    /// Gives lagging consumers the next part of the first list, if it is due. Returns when to call again.
+    fn catch_up(&mut self) -> Option<Instant> {
+        let owed = self.owed.as_mut()?;
+        if let Some(part) = owed.step(Instant::now(), || self.consumers.iter().any(|consumer| consumer.is_busy())) {
+            self.consumers.iter().filter(|consumer| consumer.may_lag()).for_each(|consumer| consumer.listed(&self.view, &part, owed.is_done()));
         }
-        true
+        if !owed.is_done() {
+            return Some(owed.due());
+        }
+        self.owed = None;
+        self.is_lagging.iter().for_each(|is_lagging| is_lagging.store(false, Ordering::Release));
+        None
     }
 
     /// Puts in the objects from `start` to `end` that the view lacks or has at another revision.
@@ -218,17 +253,12 @@ impl Feed {
             Err(error) => return error,
         };
         loop {
-            let mut next = watch.next();
-            let next = loop {
-                if !self.catch_up() {
-                    break next.await;
-                }
-                tokio::task::yield_now().await;
-                tokio::select! {
-                    biased;
-                    next = &mut next => break next,
-                    () = std::future::ready(()) => {}
-                }
+            let next = match self.catch_up() {
+                Some(due) => match tokio::time::timeout_at(due, watch.next()).await {
+                    Ok(next) => next,
+                    Err(_due) => continue,
+                },
+                None => watch.next().await,
             };
             let batch = match next {
                 Ok(batch) => batch,
@@ -287,6 +317,19 @@ impl Feed {
         for consumer in &self.consumers {
             consumer.changed(&self.view, changes);
         }
+    }
+}
+
+fn creation(record: Arc<Record>) -> ObjectChange {
+    ObjectChange { reference: record.reference(), old: None, new: Some(record) }
+}
+
+/// Takes out of `view` what `state` does not have.
+fn remove_deleted(view: &mut View, state: &Snapshot, mut changed: impl FnMut(ObjectChange)) {
+    let all = view.resources().flat_map(|resource| view.records(resource, None)).map(|record| record.reference());
+    let gone: Vec<ObjectRef> = all.filter(|reference| state.get(store_key(reference).as_bytes()).is_none()).collect();
+    for reference in gone {
+        changed(view.apply(reference, None));
     }
 }
 
@@ -385,8 +428,8 @@ mod tests {
         assert_eq!(deletions.recv().await, Some(Key::new("a", "b")));
     }
 
-    #[tokio::test]
-    async fn a_lagging_consumer_receives_a_later_change_before_the_end_of_the_first_list() {
+    #[tokio::test(start_paused = true)]
+    async fn a_lagging_consumer_receives_later_changes_before_the_first_list() {
         struct Batches(bool, tokio::sync::mpsc::Sender<usize>);
         impl Consumer for Batches {
             fn changed(&self, _: &View, changes: &[ObjectChange]) {
@@ -413,8 +456,11 @@ mod tests {
         feed.load(&listed);
         assert_eq!((prompt.try_recv(), lagging.is_empty(), is_lagging.load(Ordering::Acquire)), (Ok(PART + 2), true, true));
         put(0).await.unwrap();
+        put(1).await.unwrap();
         tokio::spawn(async move { feed.follow(listed.revision()).await });
-        assert_eq!([lagging.recv().await, lagging.recv().await, lagging.recv().await], [PART, 1, 2].map(Some));
+        for size in [1, 1, PART, 2] {
+            assert_eq!(lagging.recv().await, Some(size));
+        }
         assert!(!is_lagging.load(Ordering::Acquire));
     }
 

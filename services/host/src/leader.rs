@@ -162,10 +162,13 @@ impl LeaderContext {
         let mut controllers = self.controllers();
         controllers.reconcilers.retain(|reconciler| !(held && HELD_CONTROLLERS.contains(&reconciler.name())));
         let host = self.host.file.name.as_str();
-        let new_scheduler = || Scheduler::new(self.client(), Arc::new(SystemClock), SchedulerMetrics::new(self.replica.server.metrics()), host);
-        let scheduler = (self.host.scheduler && !held).then(new_scheduler);
+        let prepared = self.replica.standby.lock().await.take();
+        let (standby, engine) = prepared.map(|prepared| (prepared.view, prepared.engine)).unwrap_or_default();
+        let scheduler = (self.host.scheduler && !held).then(|| {
+            let metrics = SchedulerMetrics::new(self.replica.server.metrics());
+            Scheduler::with_standby(self.client(), Arc::new(SystemClock), metrics, host, engine)
+        });
         controllers.consumers.extend(scheduler.iter().map(|s| Arc::clone(s) as Arc<dyn Consumer>));
-        let standby = std::mem::take(&mut *self.replica.standby.lock().await);
         let (views, backlog, running) = controllers.prepare_with_backlog(Some(self.replica.server.cpu().clone()), stopped_at, standby);
         let scheduling = async {
             match scheduler {

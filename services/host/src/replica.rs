@@ -95,7 +95,7 @@ pub struct Replica {
     pub(crate) meters: Meters,
     pub(crate) backup: ReplicaBackup,
     pub(crate) residency: Residency,
-    pub(crate) standby: tokio::sync::Mutex<wheelhouse_controllers::Standby>,
+    pub(crate) standby: tokio::sync::Mutex<Option<Box<crate::standby::Prepared>>>,
     orders: watch::Sender<ReplicaSpec>,
     bundle: Arc<ClusterBundle>,
     certificate: CertificateSlot,

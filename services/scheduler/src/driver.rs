@@ -12,6 +12,7 @@
 use std::collections::HashMap;
 use std::error::Error;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use futures::StreamExt;
@@ -87,6 +88,13 @@ pub struct Scheduler {
     instance: String,
     /// Changes since the last turn. Not bounded: a turn takes all of it, and the records are the view's own.
     inbox: Mutex<Vec<ObjectChange>>,
+    /// The changes in `inbox`, and those that a turn is applying.
+    unapplied: AtomicUsize,
+    /// The first list has reached `inbox`.
+    has_listed: AtomicBool,
+    /// The engine to start with, until the scheduler runs.
+    standby: Mutex<Option<Box<Engine>>>,
+    continues_standby: bool,
     wake: Notify,
 }
 
@@ -99,11 +107,21 @@ impl Consumer for Scheduler {
         let mut inbox = self.inbox.lock();
         let before = inbox.len();
         inbox.extend(changes.iter().filter(ours).cloned());
-        let grown = inbox.len() > before;
+        let added = inbox.len() - before;
+        self.unapplied.fetch_add(added, Ordering::Relaxed);
         drop(inbox);
-        if grown {
+        let is_first = !self.has_listed.swap(true, Ordering::AcqRel);
+        if added > 0 || is_first {
             self.wake.notify_one();
         }
+    }
+
+    fn is_busy(&self) -> bool {
+        self.unapplied.load(Ordering::Relaxed) > MAX_CHANGES_ON_WORKER
+    }
+
+    fn continues_standby(&self) -> bool {
+        self.continues_standby
     }
 }
 
@@ -147,9 +165,17 @@ struct Running {
 impl Scheduler {
     /// `client` is fenced to the leadership; the scheduler acts as `system:kube-scheduler`.
     pub fn new(client: Client, clock: Arc<dyn Clock>, metrics: SchedulerMetrics, host: &str) -> Arc<Self> {
+        Self::with_standby(client, clock, metrics, host, None)
+    }
+
+    /// As [`new`](Self::new), starting from an engine that has applied every change of the feed's standby and has decided nothing.
+    pub fn with_standby(client: Client, clock: Arc<dyn Clock>, metrics: SchedulerMetrics, host: &str, engine: Option<Engine>) -> Arc<Self> {
         let client = client.identity(Identity::component("system:kube-scheduler")).user_agent("kube-scheduler");
         let instance = format!("{DEFAULT_SCHEDULER}-{host}");
-        Arc::new(Self { client, clock, metrics, instance, inbox: Mutex::default(), wake: Notify::new() })
+        let (inbox, unapplied, has_listed, wake) = Default::default();
+        let continues_standby = engine.is_some();
+        let standby = Mutex::new(engine.map(Box::new));
+        Arc::new(Self { client, clock, metrics, instance, inbox, unapplied, has_listed, standby, continues_standby, wake })
     }
 
     /// Runs until it is dropped. Register the scheduler as a consumer of the view's feed before that starts.
@@ -163,6 +189,10 @@ impl Scheduler {
             return;
         }
         drop(views);
+        // The view is published first, and a standby's engine is out of date until then.
+        while !self.has_listed.load(Ordering::Acquire) {
+            self.wake.notified().await;
+        }
         let (events, waiting) = mpsc::channel(MAX_EVENTS);
         let mut recorders = JoinSet::new();
         let reporter = Reporter { instance: self.instance.clone(), action: binder::event_action };
@@ -170,7 +200,8 @@ impl Scheduler {
         recorders.spawn(inherit(record_events(recorder, waiting)));
         let seed = u64::try_from(self.clock.now().as_micros()).unwrap_or(1);
         let (bindings, claiming, storing, reports) = (JoinSet::new(), JoinSet::new(), JoinSet::new(), JoinSet::new());
-        let mut running = Running { engine: Engine::new(seed), bindings, bound: HashMap::new(), claiming, storing, reports, events };
+        let engine = self.standby.lock().take().map_or_else(|| Engine::new(seed), |engine| *engine);
+        let mut running = Running { engine, bindings, bound: HashMap::new(), claiming, storing, reports, events };
         let mut reported_queues = None;
         loop {
             while let Some(done) = running.bindings.try_join_next_with_id() {
@@ -178,12 +209,14 @@ impl Scheduler {
             }
             let changes = std::mem::take(&mut *self.inbox.lock());
             let now = self.clock.now();
-            let is_heavy = changes.len() > MAX_CHANGES_ON_WORKER;
+            let count = changes.len();
+            let is_heavy = count > MAX_CHANGES_ON_WORKER;
             let apply = || changes.into_iter().for_each(|change| running.engine.apply(&change, now));
             match cpu.as_ref().filter(|_| is_heavy) {
                 Some(cpu) => cpu.compute("scheduler", apply).await,
                 None => apply(),
             }
+            self.unapplied.fetch_sub(count, Ordering::Relaxed);
             let with_devices = !running.is_full() && running.engine.next_needs_devices(now);
             let stopped_early = match cpu.as_ref().filter(|_| with_devices) {
                 Some(cpu) => cpu.compute("scheduler", || self.decide(&mut running, now, with_devices)).await,

@@ -5,7 +5,8 @@
 //! ```
 //!
 //! `engine` and everything below it are pure: a change or a time goes in, a step comes out. `driver` and `binder` turn steps into requests to the API server,
-//! which RBAC and admission see as those of `system:kube-scheduler`. It runs where the leader is; a new leader builds everything anew from its view.
+//! which RBAC and admission see as those of `system:kube-scheduler`. It runs where the leader is; a new leader builds everything from its view, or
+//! continues with the engine that it kept up to date as a follower.
 //!
 //! Not here: features that nodes declare, and pods that are placed as a group. A pod that uses them is placed by its other requirements.
 

@@ -89,3 +89,21 @@ fn changes_during_a_rest_are_reconciled_once_after_it() {
     harness.reconcile();
     assert!(harness.driver.is_idle());
 }
+
+#[test]
+fn the_first_list_queues_a_key_once_and_a_later_change_queues_it_again() {
+    let pending = Some(("v1", "PersistentVolumeClaim", r#""spec":{}"#));
+    let mut harness = Harness::new(Arc::new(PvBinderController), 0);
+    harness.change(CLAIMS, pending);
+    harness.reconcile();
+    let record = harness.view.record(&CLAIMS, &Key::new("a", "b")).unwrap().clone();
+    let part = [ObjectChange { reference: record.reference(), old: None, new: Some(record) }];
+    harness.driver.listed(&harness.view, &part, false);
+    harness.reconcile();
+    harness.driver.listed(&harness.view, &part, false);
+    assert!(harness.driver.queue.lock().is_empty());
+    harness.change(CLAIMS, pending);
+    harness.reconcile();
+    harness.driver.listed(&harness.view, &part, true);
+    assert!(harness.driver.queue.lock().is_empty() && harness.driver.listed.lock().is_empty());
+}

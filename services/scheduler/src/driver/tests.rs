@@ -178,3 +178,24 @@ async fn a_pod_is_nominated_until_its_volume_binding_fails() {
     assert_eq!(patches[0]["status"], json!({"nominatedNodeName": "n"}));
     assert_eq!(patches[1]["status"], json!({"nominatedNodeName": null}));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_scheduler_from_a_standby_decides_only_after_the_first_list() {
+    let mut cluster = Cluster::start();
+    // Its own scheduler never sees a view, and only collects the changes.
+    cluster.views = watch::Sender::new(Arc::new(View::default()));
+    cluster.node("n");
+    cluster.pod("deleted");
+    cluster.pod("waits");
+    let mut engine = Engine::new(1);
+    cluster.scheduler.inbox.lock().iter().for_each(|change| engine.apply(change, cluster.clock.now()));
+    let (client, metrics) = (Client::new(cluster.server.clone()), SchedulerMetrics::new(Metrics::default()));
+    let scheduler = Scheduler::with_standby(client, cluster.clock.clone(), metrics, "h", Some(engine));
+    let mut running = Box::pin(scheduler.clone().run(cluster.views.subscribe()));
+    assert!(futures::poll!(&mut running).is_pending());
+    let deletion = cluster.view.apply(ObjectRef { resource: ResourceName::new("", "pods"), key: Key::new("a", "deleted") }, None);
+    scheduler.changed(&cluster.view, &[deletion]);
+    tokio::spawn(running);
+    cluster.server.wait_for("/pods/waits/binding", 1).await;
+    assert!(!cluster.server.asked.lock().iter().any(|(line, _)| line.contains("deleted")));
+}
