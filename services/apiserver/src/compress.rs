@@ -8,13 +8,17 @@ use std::io::Write;
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, HeaderValue, VARY};
+use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, HeaderName, HeaderValue, VARY};
 use http::{HeaderMap, Response};
 
 use crate::body::Body;
 
 /// Smaller answers cost more to compress than to send.
-const MIN_BYTES: usize = 128 * 1024;
+pub const MIN_BYTES: usize = 128 * 1024;
+
+/// What a compressed response says.
+pub const HEADERS: [(HeaderName, HeaderValue); 2] =
+    [(CONTENT_ENCODING, HeaderValue::from_static("gzip")), (VARY, HeaderValue::from_static("Accept-Encoding"))];
 
 /// Compresses the body if it is large and the client takes gzip.
 pub fn maybe(request: &HeaderMap, response: &mut Response<Body>) {
@@ -31,8 +35,9 @@ pub fn maybe(request: &HeaderMap, response: &mut Response<Body>) {
     };
     *response.body_mut() = body.0;
     if body.1 {
-        response.headers_mut().insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
-        response.headers_mut().append(VARY, HeaderValue::from_static("Accept-Encoding"));
+        for (name, value) in HEADERS {
+            response.headers_mut().append(name, value);
+        }
     }
 }
 
@@ -80,7 +85,7 @@ impl Iterator for Compressed {
     }
 }
 
-fn accepts_gzip(request: &HeaderMap) -> bool {
+pub fn accepts_gzip(request: &HeaderMap) -> bool {
     let header = request.get(ACCEPT_ENCODING).and_then(|v| v.to_str().ok()).unwrap_or("");
     header.split(',').any(|coding| coding.split(';').next().unwrap_or("").trim() == "gzip")
 }

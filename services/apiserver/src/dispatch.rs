@@ -73,7 +73,7 @@ async fn on_collection(call: &Call<'_>, method: &Method) -> Answer<Reply> {
             let form = call.form()?;
             let options = ListOptions::parse(call.query, call.resource(), false, "")?;
             let scope = Scope { form: &form, namespace: call.namespace() };
-            Box::pin(list(call.server, &scope, options)).await
+            Box::pin(list(call.server, &scope, options, call.query, call.headers)).await
         }
         Method::POST => Box::pin(create::create(call)).await,
         _ => Box::pin(collection::delete_collection(call)).await,

@@ -197,6 +197,7 @@ impl ApiServer {
         self.backends.clear();
         self.converted.clear();
         self.storage.forget_snapshots();
+        self.storage.list_cache.clear();
     }
 
     pub fn draining(&self) -> watch::Receiver<bool> {

@@ -28,7 +28,7 @@ use wheelhouse_runtime::cpu::CpuShare;
 use wheelhouse_store::{CommitError, ReadError, Store};
 
 use crate::frozen::{self, Freezes};
-use crate::list::ItemCache;
+use crate::list::ListCache;
 use crate::repair::Verified;
 use crate::request::Answer;
 
@@ -57,7 +57,7 @@ pub struct Storage {
     remembered: Mutex<VecDeque<(Revision, Pinned<Snapshot>)>>,
     ages: Mutex<Ages>,
     pub verified: Arc<Verified>,
-    pub(crate) list_items: Arc<ItemCache>,
+    pub(crate) list_cache: Arc<ListCache>,
     pub(crate) freezes: Arc<Freezes>,
 }
 
@@ -86,7 +86,7 @@ impl Storage {
             remembered: Mutex::new(VecDeque::new()),
             ages: Mutex::default(),
             verified: Arc::default(),
-            list_items: Arc::default(),
+            list_cache: Arc::default(),
             freezes: Arc::default(),
         }
     }

@@ -1,5 +1,7 @@
 //! Walks the records of a page in steps, so that a list never exists as a whole.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use wheelhouse_mvcc::KeyValue;
 
@@ -42,10 +44,10 @@ impl Selected {
     }
 
     /// Visits the records from `position` on, until `is_enough` returns true. Returns true when no record is left.
-    pub fn walk(&self, position: &mut Position, mut is_enough: impl FnMut(&KeyValue) -> bool) -> bool {
+    pub fn walk(&self, position: &mut Position, mut is_enough: impl FnMut(&Arc<KeyValue>) -> bool) -> bool {
         match self {
             Self::Picked(picked) => {
-                let last = picked[position.picked..].iter().position(|record| is_enough(record));
+                let last = picked[position.picked..].iter().position(is_enough);
                 position.picked = last.map_or(picked.len(), |last| position.picked + last + 1);
                 position.picked == picked.len()
             }
@@ -55,6 +57,19 @@ impl Selected {
                 position.key = Some(last.map_or_else(|| end.clone(), |last| next_key(&last.key)));
                 last.is_none()
             }
+        }
+    }
+
+    /// Whether the stored values take at least `bytes`, with those that a selector has yet to reject.
+    pub fn may_reach(&self, bytes: usize) -> bool {
+        let mut sum = 0;
+        let reaches = |record: &Arc<KeyValue>| {
+            sum += record.value.len();
+            sum >= bytes
+        };
+        match self {
+            Self::Picked(picked) => picked.iter().any(reaches),
+            Self::Range { records, start, end, .. } => records.range(start, end).any(reaches),
         }
     }
 

@@ -7,42 +7,50 @@
 //! An unlimited list never exists as a whole: a cursor walks the snapshot and writes about 64 KiB at a time. A limited one picks its
 //! records first, because its metadata, which comes first, says whether there are more.
 //!
+//! A large list that is asked for repeatedly with gzip is joined from cached [`runs`].
+//!
 //! A list whose snapshot keeps too many old versions in memory loses it, and its response is [aborted](crate::abort).
 
 mod cache;
 mod cursor;
+mod gzip;
 mod json;
 mod labels;
 mod literal;
 pub mod options;
 mod protobuf;
+mod repeats;
+mod runs;
 pub mod token;
 mod yaml;
 
 use std::sync::Arc;
 
 use bytes::Bytes;
+use http::HeaderMap;
 use wheelhouse_base::Revision;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::{Footprint, KeyRange, KeyValue, command::prefix_end};
 
 use crate::abort::Abort;
 use crate::body::Body;
-use crate::conversion;
 use crate::encode::{Form, ListTail};
 use crate::request::Answer;
 use crate::request::media::{Encoding, View};
+use crate::request::query::Query;
 use crate::respond::Reply;
 use crate::server::ApiServer;
 use crate::storage::{ExactError, Records, bytes_of};
-use crate::transit;
+use crate::{compress, conversion, transit};
 
-pub(crate) use cache::ItemCache;
+pub(crate) use cache::ListCache;
 use options::{ListOptions, Match, Selection};
 use token::Continue;
 
 /// Records that are converted before the next ones are looked at; client-go's pages are as long.
 const CONVERTED_AT_ONCE: usize = 500;
+
+type Pieces = Box<dyn Iterator<Item = Bytes> + Send>;
 
 /// What is listed: the records of one resource, in one namespace or all.
 pub struct Scope<'a> {
@@ -73,13 +81,27 @@ pub enum Selected {
 }
 
 /// Answers a list.
-pub async fn list(server: &ApiServer, scope: &Scope<'_>, options: ListOptions) -> Answer<Reply> {
+pub async fn list(server: &ApiServer, scope: &Scope<'_>, options: ListOptions, query: &Query, headers: &HeaderMap) -> Answer<Reply> {
     if let View::Partial { .. } = scope.form.media.view {
         let message = format!("you requested PartialObjectMetadata, but the requested object is a list ({})", scope.form.resource.go_type(true));
         return Err(Status::not_acceptable_because(message).into());
     }
-    let page = select(server, scope, options).await?;
-    respond(server, scope.form.clone(), page).await
+    let is_later_page = !options.continue_token.is_empty();
+    let mut page = select(server, scope, options).await?;
+    let form = scope.form.clone();
+    if compress::accepts_gzip(headers) && runs::suit(&form, &page) {
+        let asked = (form.resource.index, form.media, scope.namespace, query.text("labelSelector"), query.text("fieldSelector"));
+        if server.storage.list_cache.repeats.note(asked, is_later_page)
+            && let Some(frame) = runs::frame(server, &form, &mut page).await?
+        {
+            let (content_type, own_bytes, footprint) = (form.media.encoding.media_type(), page.own_bytes(), page.footprint.clone());
+            let pieces = Box::new(runs::pieces(server, form, page, frame));
+            let mut reply = pinned_reply(server, content_type, pieces, own_bytes, footprint);
+            reply.headers.extend(compress::HEADERS);
+            return Ok(reply);
+        }
+    }
+    respond(server, form, page).await
 }
 
 /// Chooses the revision and the records.
@@ -250,7 +272,7 @@ impl Page {
 pub async fn respond(server: &ApiServer, form: Form, page: Page) -> Answer<Reply> {
     let content_type = form.media.encoding.media_type();
     let (own_bytes, footprint) = (page.own_bytes(), page.footprint.clone());
-    let (pieces, holds_page): (Box<dyn Iterator<Item = Bytes> + Send>, bool) = match form.media.encoding {
+    let (pieces, holds_page): (Pieces, bool) = match form.media.encoding {
         Encoding::Json => (Box::new(json::pieces(form, page)), true),
         Encoding::Yaml => (Box::new(yaml::pieces(form, page)), true),
         Encoding::Protobuf => {
@@ -261,6 +283,11 @@ pub async fn respond(server: &ApiServer, form: Form, page: Page) -> Answer<Reply
     if !holds_page {
         return Ok(Reply::ok(content_type, Body::pieces(pieces)));
     }
+    Ok(pinned_reply(server, content_type, pieces, own_bytes, footprint))
+}
+
+/// Sends pieces that hold a page. The response is aborted if the server releases the page's snapshot.
+fn pinned_reply(server: &ApiServer, content_type: &'static str, pieces: Pieces, own_bytes: usize, footprint: Option<Footprint>) -> Reply {
     let charge = transit::charge_records(own_bytes, server.transit());
     let mut pinned = server.storage.pin((pieces, charge), footprint, server.transit());
     let abort = Abort::default();
@@ -272,5 +299,5 @@ pub async fn respond(server: &ApiServer, form: Form, page: Page) -> Answer<Reply
         };
         piece
     });
-    Ok(Reply::ok(content_type, Body::pieces(pieces)).aborted_by(abort))
+    Reply::ok(content_type, Body::pieces(pieces)).aborted_by(abort)
 }

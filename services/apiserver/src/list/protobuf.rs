@@ -9,7 +9,7 @@
 //!
 //! The pass stops keeping pieces when the cluster's memory budget is half used, or when it reaches records whose sizes an earlier list left in
 //! [`Verified`](crate::repair::Verified). A repeated list therefore holds only a few pieces at a time. It copies its items from
-//! the [`ItemCache`] as far as they fit there.
+//! the [`ListCache`] as far as they fit there.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ use wheelhouse_runtime::budget::Account;
 use wheelhouse_schema::protobuf::{Message, put_list_item};
 
 use super::cursor::{PIECE_BYTES, Position, encode_or_skip, new_piece, trimmed};
-use super::{ItemCache, Page};
+use super::{ListCache, Page};
 use crate::encode::{Form, Item};
 use crate::repair::RecordId;
 use crate::request::Answer;
@@ -34,15 +34,9 @@ const LOOKUP_BYTES: usize = 64;
 
 /// Also returns whether the pieces still hold the page.
 pub async fn pieces(server: &ApiServer, form: Form, page: Page) -> Answer<(impl Iterator<Item = Bytes> + Send + use<>, bool)> {
-    let items = Items { form, cache: Arc::clone(&server.storage.list_items), account: server.transit().clone() };
-    items.cache.yield_to(&items.account);
-    let mut pass = FirstPass { items: &items, page: &page, position: Position::default(), len: 0, kept: Vec::new(), rest: None };
-    // Most lists fit one piece, and a page of known sizes takes a second step. Neither is worth a slot.
-    let mut is_done = pass.step() || pass.step();
-    while !is_done {
-        is_done = server.cpu().compute("list", || (0..STEPS_PER_SLOT).any(|_| pass.step())).await;
-    }
-    let FirstPass { len, kept, rest, .. } = pass;
+    server.storage.list_cache.yield_to(server.transit());
+    let items = Items { cache: Some(Arc::clone(&server.storage.list_cache)), ..Items::uncached(server, form) };
+    let FirstPass { len, kept, rest, .. } = FirstPass::run(server, &items, &page, true).await;
 
     let [head, tail] = items.form.protobuf_list_frame(page.revision, &page.tail, len)?.map(Bytes::from);
     // Without a rest to encode, the page is dropped here and does not pin its snapshot.
@@ -58,6 +52,12 @@ pub async fn pieces(server: &ApiServer, form: Form, page: Page) -> Answer<(impl 
     Ok((std::iter::once(head).chain(kept).chain(rest).chain([tail]), holds_page))
 }
 
+/// The length of a page's items, without keeping any.
+pub async fn items_len(server: &ApiServer, form: &Form, page: &Page) -> usize {
+    let items = Items::uncached(server, form.clone());
+    FirstPass::run(server, &items, page, false).await.len
+}
+
 /// Finds the length of a list's items.
 struct FirstPass<'a> {
     items: &'a Items,
@@ -70,7 +70,18 @@ struct FirstPass<'a> {
     rest: Option<Position>,
 }
 
-impl FirstPass<'_> {
+impl<'a> FirstPass<'a> {
+    async fn run(server: &ApiServer, items: &'a Items, page: &'a Page, keeps_pieces: bool) -> Self {
+        let rest = (!keeps_pieces).then(Position::default);
+        let mut pass = Self { items, page, position: Position::default(), len: 0, kept: Vec::new(), rest };
+        // Most lists fit one piece, and a page of known sizes takes a second step. Neither is worth a slot.
+        let mut is_done = pass.step() || pass.step();
+        while !is_done {
+            is_done = server.cpu().compute("list", || (0..STEPS_PER_SLOT).any(|_| pass.step())).await;
+        }
+        pass
+    }
+
     /// Does about one piece's worth of work. Returns true when no record is left.
     fn step(&mut self) -> bool {
         if self.rest.is_some() { self.measure() } else { self.encode_and_keep() }
@@ -110,24 +121,29 @@ impl FirstPass<'_> {
 }
 
 /// Encodes the records of one list.
-struct Items {
+pub struct Items {
     form: Form,
-    cache: Arc<ItemCache>,
+    cache: Option<Arc<ListCache>>,
     account: Account,
 }
 
 impl Items {
+    /// For a list that caches whole runs instead.
+    pub fn uncached(server: &ApiServer, form: Form) -> Self {
+        Self { form, cache: None, account: server.transit().clone() }
+    }
+
     /// Appends a record as an item. Returns whether its size was known.
-    fn push(&self, out: &mut Vec<u8>, record: &KeyValue) -> bool {
+    pub fn push(&self, out: &mut Vec<u8>, record: &KeyValue) -> bool {
         if let Some(id) = self.id(record) {
-            if self.cache.copy_to(id, out) {
+            if self.cache.as_ref().is_some_and(|cache| cache.copy_to(id, out)) {
                 return true;
             }
             let start = out.len();
             if self.transcode(record, |message| message.put_list_item(out)).is_some() {
                 let was_listed = self.form.verified.note_transcoded(id, out.len() - start);
-                if was_listed {
-                    self.cache.offer(id, &out[start..], &self.account);
+                if was_listed && let Some(cache) = &self.cache {
+                    cache.offer(id, &out[start..], &self.account);
                 }
                 return was_listed;
             }

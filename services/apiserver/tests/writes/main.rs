@@ -18,6 +18,7 @@ mod old_records;
 mod old_versions;
 mod quotas;
 mod recorded;
+mod repeated_lists;
 mod responses;
 mod reviews;
 mod strategies;
