@@ -54,3 +54,24 @@ async fn an_update_that_removes_a_service_does_not_leak_its_new_node_port() {
         h.post(&services, &json!({"metadata": {"name": name}, "spec": spec(node_port)})).await.expect(201);
     }
 }
+
+/// kube-apiserver lists the collection in pages, so it reads exactly that version.
+#[tokio::test]
+async fn a_collection_delete_at_an_old_version_takes_the_objects_of_then_until_it_is_compacted() {
+    let h = Harness::start().await;
+    let mut versions = Vec::new();
+    for name in ["a", "b"] {
+        versions.push(h.store.snapshot().revision());
+        h.post(MAPS, &named(name)).await.expect(201);
+    }
+    let [empty, only_a] = [0, 1].map(|index| format!("{MAPS}?resourceVersion={}", versions[index]));
+    assert_eq!(h.delete(&empty).await.expect(200)["items"], json!([]));
+    h.get(&format!("{MAPS}/a")).await.expect(200);
+    assert_eq!(h.delete(&only_a).await.expect(200)["items"].as_array().map(Vec::len), Some(1));
+    h.get(&format!("{MAPS}/a")).await.expect(404);
+
+    h.store.commit(wheelhouse_mvcc::Command::Compact { revision: h.store.snapshot().revision() }).await.unwrap();
+    assert_eq!(h.delete(&only_a).await.expect(410)["reason"], "Expired");
+    h.get(&format!("{MAPS}/b")).await.expect(200);
+    assert_eq!(h.delete(&format!("{only_a}&resourceVersionMatch=NotOlderThan")).await.expect(200)["items"][0]["metadata"]["name"], "b");
+}
