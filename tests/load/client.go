@@ -102,20 +102,6 @@ type request struct {
 	accept string
 }
 
-// refusal is a response that is not a success.
-type refusal struct {
-	code    int
-	message string
-}
-
-func (r refusal) Error() string { return r.message }
-
-// codeOf returns 0 unless the error is a refusal.
-func codeOf(err error) int {
-	refused, _ := errors.AsType[refusal](err)
-	return refused.code
-}
-
 // open returns a successful response, whose body the caller closes.
 func (c *client) open(ctx context.Context, r request) (*http.Response, error) {
 	sent, err := http.NewRequestWithContext(ctx, r.method, c.url+r.path, strings.NewReader(r.body))
@@ -130,12 +116,15 @@ func (c *client) open(ctx context.Context, r request) (*http.Response, error) {
 		sent.Header.Set("Content-Type", r.contentType)
 	}
 	response, err := c.http.Do(sent)
-	if err != nil || response.StatusCode/100 == 2 {
-		return response, err
+	if err != nil {
+		return nil, r.failed(0, err)
+	}
+	if response.StatusCode/100 == 2 {
+		return response, nil
 	}
 	defer response.Body.Close()
 	body, _ := io.ReadAll(response.Body)
-	return nil, refusal{response.StatusCode, fmt.Sprintf("%s %s: %d %.300q", r.method, r.path, response.StatusCode, body)}
+	return nil, r.failed(response.StatusCode, errors.New(messageOf(body)))
 }
 
 // once sends a request and reads its response.
@@ -147,8 +136,10 @@ func (c *client) once(ctx context.Context, r request) ([]byte, error) {
 	defer response.Body.Close()
 	var body bytes.Buffer
 	body.Grow(int(max(response.ContentLength, 0)) + bytes.MinRead)
-	_, err = body.ReadFrom(response.Body)
-	return body.Bytes(), err
+	if _, err := body.ReadFrom(response.Body); err != nil {
+		return nil, r.failed(0, err)
+	}
+	return body.Bytes(), nil
 }
 
 // do sends a request once, and drops its response.
@@ -162,6 +153,10 @@ func (c *client) send(r request) ([]byte, error) {
 	for attempt := 1; ; attempt++ {
 		body, err := c.once(context.Background(), r)
 		code := codeOf(err)
+		// An earlier attempt has created the object.
+		if attempt > 1 && r.method == "POST" && code == http.StatusConflict {
+			return nil, nil
+		}
 		if err == nil || (code/100 == 4 && code != http.StatusTooManyRequests) || attempt == attempts {
 			return body, err
 		}

@@ -16,6 +16,8 @@ const (
 	// Step `paced` creates this many pods a second, for this many seconds.
 	pacedRate, pacedSeconds = 50, 20
 	restFor                 = 20 * time.Second
+	// kube-controller-manager takes some seconds to start.
+	controllersStart = 2 * time.Minute
 )
 
 type shape struct {
@@ -56,6 +58,8 @@ func (l *life) steps() map[string]step {
 	return map[string]step{
 		"prepare": l.prepare, "nodes": l.probed(l.joinAll), "start": l.probed(l.start), "rest": l.probed(l.rest), "roll": l.probed(l.roll),
 		"delete": l.probed(l.delete), "paced": l.paced, "list": l.list, "write": l.write, "bind": l.bind, "usable": l.stayedUsable,
+		// Step `failures` only reports those since the last step.
+		"failures": func(*result) error { return nil },
 	}
 }
 
@@ -108,7 +112,18 @@ func (l *life) prepare(*result) error {
 	}
 	go admin.follow(watch{Path: "/api/v1/nodes"}, l.usable.handle)
 	go l.admin(1).follow(watch{Path: "/apis/apps/v1/deployments"}, l.deployments.handle)
-	return each(len(objects), 1, func(index int) error { return admin.create(objects[index][0], "%s", objects[index][1]) })
+	if err := each(len(objects), 1, func(index int) error { return admin.create(objects[index][0], "%s", objects[index][1]) }); err != nil {
+		return err
+	}
+	// Pods need their ServiceAccount. It also shows that the controllers run, so their start does not count in the first phase.
+	return each(l.namespaces, 1, func(index int) error {
+		return until(controllersStart, func() string {
+			if err := admin.do(request{method: "GET", path: "/api/v1/namespaces/" + l.namespace(index) + "/serviceaccounts/default"}); err != nil {
+				return "the controllers have not created a ServiceAccount: " + err.Error()
+			}
+			return ""
+		})
+	})
 }
 
 func (l *life) joinAll(outcome *result) error {
@@ -121,14 +136,18 @@ func (l *life) joinAll(outcome *result) error {
 
 // settle waits for the counts of pods that started and stopped, for the Deployments' statuses, and for the witnesses.
 func (l *life) settle(started, stopped, generations int) error {
-	return until(l.timeout, func() string {
-		missing := lacks(int(l.started.Load()), started, "pods started") + lacks(int(l.stopped.Load()), stopped, "pods stopped")
+	err := until(l.timeout, func() string {
+		missing := lacks(min(int(l.started.Load()), started), started, "pods started") + lacks(min(int(l.stopped.Load()), stopped), stopped, "pods stopped")
 		missing += l.deployments.lacks(generations, "generations rolled out")
 		for index := range min(len(l.witnesses), l.nodes) {
-			missing += l.witnesses[index].lacks(started-stopped-int(l.lone.Load()), "endpoints reached a node")
+			missing += l.witnesses[index].lacks(l.pods, "endpoints reached a node")
 		}
 		return missing
 	})
+	if surplus := int(l.started.Load()) - started; surplus > 0 {
+		failures.add(fmt.Errorf("%d pods too many started", surplus))
+	}
+	return err
 }
 
 const container = `{"name":"main","image":"app:1","env":[{"name":"A","value":"1"}],"ports":[{"containerPort":80}],` +
@@ -220,8 +239,7 @@ func (l *life) bindOne() error {
 	name, seen := fmt.Sprintf("lone-%d", number), make(chan struct{})
 	l.awaited.Store(name, seen)
 	err := l.admin(number).create("/api/v1/namespaces/default/pods", `{"metadata":{"name":%q},"spec":{"containers":[%s]}}`, name, container)
-	// A repeated request may find its own pod.
-	if err != nil && codeOf(err) != http.StatusConflict {
+	if err != nil {
 		return err
 	}
 	select {

@@ -31,8 +31,9 @@ type result struct {
 	// Extras are further figures.
 	Extras []extra `json:"extras,omitempty"`
 	// Failures counts the requests that failed and the watches that broke since the last step.
-	Failures     int    `json:"failures"`
-	FirstFailure string `json:"firstFailure,omitempty"`
+	Failures int `json:"failures"`
+	// FirstFailures describes the first few kinds of them.
+	FirstFailures []string `json:"firstFailures,omitempty"`
 	// Error is set if the step did not reach its end.
 	Error string `json:"error,omitempty"`
 }
@@ -91,33 +92,8 @@ func run(name string, step step) result {
 	if outcome.Seconds == 0 {
 		outcome.Seconds = time.Since(started).Seconds()
 	}
-	outcome.Failures, outcome.FirstFailure = failures.take()
+	outcome.Failures, outcome.FirstFailures = failures.take()
 	return outcome
-}
-
-// failures collects what went wrong in any goroutine.
-var failures failureLog
-
-type failureLog struct {
-	sync.Mutex
-	count int
-	first string
-}
-
-func (log *failureLog) add(err error) {
-	log.Lock()
-	defer log.Unlock()
-	if log.count++; log.count == 1 {
-		log.first = err.Error()
-	}
-}
-
-func (log *failureLog) take() (int, string) {
-	log.Lock()
-	defer log.Unlock()
-	count, first := log.count, log.first
-	log.count, log.first = 0, ""
-	return count, first
 }
 
 type latencies struct {

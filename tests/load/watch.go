@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -28,6 +27,7 @@ type event struct {
 	Type   string
 	Object struct {
 		Code     int
+		Message  string
 		Metadata struct {
 			Name, Namespace, UID, ResourceVersion, DeletionTimestamp string
 			Generation                                               int
@@ -57,10 +57,16 @@ func (c *client) follow(w watch, handle func(*event)) {
 		if codeOf(err) == http.StatusGone {
 			from = ""
 		}
-		if !errors.Is(err, io.EOF) {
-			failures.add(fmt.Errorf("watch of %s: %w", w.Path, err))
-			backOff()
+		if err == io.EOF {
+			continue
 		}
+		failed, isRequest := errors.AsType[failedRequest](err)
+		if !isRequest {
+			failed.cause = err
+		}
+		failed.verb, failed.path = "WATCH", w.Path
+		failures.add(failed)
+		backOff()
 	}
 }
 
@@ -92,11 +98,7 @@ func (c *client) stream(w watch, from *string, handle func(*event)) error {
 	case strings.HasPrefix(contentType, feedType):
 		return readFeed(response.Body, from, handle)
 	case strings.HasPrefix(contentType, protobuf):
-		*from = ""
-		for buffer := make([]byte, 4096); err == nil; {
-			_, err = response.Body.Read(buffer)
-		}
-		return err
+		return skimProtobuf(response.Body, from)
 	default:
 		return readEvents(response.Body, from, handle)
 	}
@@ -110,7 +112,7 @@ func readEvents(body io.Reader, from *string, handle func(*event)) error {
 			return err
 		}
 		if next.Type == "ERROR" {
-			return refusal{next.Object.Code, fmt.Sprintf("an ERROR event with code %d", next.Object.Code)}
+			return failedRequest{code: next.Object.Code, cause: errors.New(next.Object.Message)}
 		}
 		// Initial events are not in the order of their versions, and end with a bookmark.
 		if next.Type == "BOOKMARK" || *from != "" {
@@ -118,6 +120,31 @@ func readEvents(body io.Reader, from *string, handle func(*event)) error {
 		}
 		if next.Type != "BOOKMARK" && handle != nil {
 			handle(&next)
+		}
+	}
+}
+
+// skimProtobuf reads only the events' versions. kube-apiserver closes a watch that falls behind, and an informer then resumes it. Starting again
+// would cost kube-apiserver all objects.
+func skimProtobuf(body io.Reader, from *string) error {
+	for {
+		frame, err := readFrame(body)
+		if err != nil {
+			return err
+		}
+		object, err := unwrap(at(frame, 2, 1))
+		if err != nil {
+			return err
+		}
+		switch kind := string(at(frame, 1)); {
+		case kind == "ERROR":
+			failed := failedRequest{cause: errors.New(string(at(object, 3)))}
+			if reason := string(at(object, 4)); reason == "Expired" || reason == "Gone" {
+				failed.code = http.StatusGone
+			}
+			return failed
+		case kind == "BOOKMARK" || *from != "":
+			*from = string(at(object, 1, 6))
 		}
 	}
 }

@@ -28,4 +28,5 @@ pub use stream::{Ended, exec};
 pub use terraform::Terraform;
 pub use vm::{Lan, Vm, can_run, fetch};
 pub use wait::{observe, until};
+pub use wheelhouse_runtime::open_files;
 pub use writer::Writer;

@@ -22,6 +22,8 @@ pub struct GoLoad {
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Step {
+    #[serde(rename = "step")]
+    name: String,
     pub operations: u64,
     pub seconds: f64,
     /// In milliseconds.
@@ -32,7 +34,9 @@ pub struct Step {
     #[serde(default)]
     pub extras: Vec<Extra>,
     failures: u64,
-    first_failure: Option<String>,
+    /// The first of each verb, resource and status, with their number.
+    #[serde(default)]
+    first_failures: Vec<String>,
     error: Option<String>,
 }
 
@@ -77,7 +81,7 @@ impl GoLoad {
 impl Step {
     /// Describes the failed requests and broken watches, if there were any.
     pub fn flaw(&self) -> Option<String> {
-        self.first_failure.as_ref().map(|first| format!("{} failures; the first: {first}", self.failures))
+        (self.failures > 0).then(|| format!("{} failures in {}: {}", self.failures, self.name, self.first_failures.join("; ")))
     }
 }
 

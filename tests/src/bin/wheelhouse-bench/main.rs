@@ -17,7 +17,8 @@
 //!   terraform  a service of its own: the provider's start, and clusters by the real terraform
 //! ```
 //!
-//! `wheelhouse-bench PART...` runs some parts alone. The programs are those beside this one; `WHEELHOUSE_ETCD` names the folder of a real etcd,
+//! `wheelhouse-bench PART...` runs some parts alone. The programs are those in `WHEELHOUSE_BIN`, or else beside this one.
+//! `WHEELHOUSE_ETCD` names the folder of a real etcd,
 //! `WHEELHOUSE_BROWSER` that of the modules which drive Chromium, `WHEELHOUSE_KUBE_APISERVER` an upstream `kube-apiserver` of your own to compare with,
 //! `WHEELHOUSE_STOCK_NODE` the folder of its `kubelet` and `kube-proxy`. With `--require-peers`, a missing peer is an error.
 //! The load comes from this process, on the same processors: rates are of the service and its clients together.
@@ -48,7 +49,6 @@ mod upstream;
 use std::process::ExitCode;
 
 use anyhow::Result;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::runtime::Runtime;
 
 type Part = fn(&Runtime) -> Result<()>;
@@ -73,7 +73,8 @@ const PARTS: [(&str, Part); 13] = [
 const ONLY_BY_NAME: [&str; 2] = ["backup", "life"];
 
 fn main() -> ExitCode {
-    raise_handle_limit();
+    // A thousand nodes are a thousand connections, here and in the servers, which get their limits from this process.
+    wheelhouse_tests::open_files::raise_limit();
     let mut chosen: Vec<String> = std::env::args().skip(1).collect();
     let requires_peers = chosen.extract_if(.., |argument| argument == "--require-peers").count() > 0;
     if let Some(unknown) = chosen.iter().find(|wanted| PARTS.iter().all(|(name, _)| name != wanted)) {
@@ -98,11 +99,4 @@ fn main() -> ExitCode {
         }
     }
     code
-}
-
-/// A thousand nodes are a thousand connections, here and in the service, which gets its limits from this process. Shells begin with 1,024 handles.
-fn raise_handle_limit() {
-    let limit = getrlimit(Resource::Nofile);
-    // Where it may not be raised the parts that need it say what failed.
-    let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum });
 }

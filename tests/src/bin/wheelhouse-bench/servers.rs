@@ -26,7 +26,7 @@ pub struct Place {
 impl Servers {
     /// The store behind etcd's API.
     pub fn wheelhouse(members: usize) -> Result<Self> {
-        let program = std::env::current_exe().context("the path of this program")?.with_file_name("wheelhouse-host");
+        let program = wheelhouse_tests::binary("wheelhouse-host");
         Self::start(program, members, |own, all| {
             let members = all.iter().map(|place| format!("{}={}", place.name, place.peer)).collect::<Vec<_>>().join(",");
             let flags = [("store-dir", &own.folder), ("store-listen", &own.client), ("store-name", &own.name), ("store-members", &members)];

@@ -136,6 +136,8 @@ impl Upstream {
             file("cluster-signing-key-file", "ca.key"),
             file("root-ca-file", "ca.crt"),
             file("service-account-private-key-file", "tokens.key"),
+            // It would create its default folder below /usr.
+            file("flex-volume-plugin-dir", "volume-plugins"),
             "--allocate-node-cidrs".to_owned(),
             "--cluster-cidr=10.244.0.0/16".to_owned(),
         ];

@@ -3,9 +3,11 @@
 //! Each run has a service of its own. A phase's CPU time is that of all server processes, so it includes the nodes' leases meanwhile. A failed
 //! request, a lost event or a node that is not Ready makes the part fail.
 
+mod neighbour;
 mod runs;
 mod trials;
 
+use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::time::Duration;
 
@@ -13,6 +15,7 @@ use anyhow::{Context, Result, ensure};
 use tokio::runtime::Runtime;
 use wheelhouse_tests::{Process, Service};
 
+use self::neighbour::{Neighbours, Rows};
 use self::runs::Run;
 use self::trials::Trials;
 use crate::account::{Account, Operator};
@@ -27,6 +30,10 @@ const PHASES: [&str; 5] = ["nodes", "start", "rest", "roll", "delete"];
 const POD_PHASES: [&str; 3] = ["start", "roll", "delete"];
 /// A phase's CPU time includes this much after its end, for events and writes to disk.
 const AFTERMATH: Duration = Duration::from_secs(2);
+/// Before nodes join, the servers' CPU time is read for this long: a hundred ticks at a tenth of a core.
+const EMPTY: Duration = Duration::from_secs(10);
+/// Kubernetes takes many minutes to start the pods on two cores.
+const PEER_TIMEOUT: &str = "-timeout=25m";
 const MIB: f64 = 1024.0 * 1024.0;
 
 struct Phase {
@@ -41,73 +48,141 @@ struct Phase {
 type Smallest = HashMap<(&'static str, &'static str), f64>;
 
 pub fn run(runtime: &Runtime) -> Result<()> {
-    let (programs, mut smallest, mut flaws) = (Kubernetes::find()?, Smallest::new(), Vec::new());
-    for run in Run::from_environment()? {
-        let peer = match &programs {
-            Ok(programs) if run.has_peer() => Some(Ok((programs, on_kubernetes(runtime, programs, run).context("Kubernetes")?))),
-            Err(missing) if run.has_peer() => Some(Err(missing)),
-            _ => None,
-        };
-        let mut report = Report { run, peer, smallest: &mut smallest };
-        let found = on_wheelhouse(runtime, run, &mut report).unwrap_or_else(|error| vec![format!("{error:#}")]);
+    let (programs, runs, rows) = (Kubernetes::find()?, Run::from_environment()?, Rows::from_environment()?);
+    let (mut smallest, mut flaws) = (Smallest::new(), Vec::new());
+    let largest = runs.iter().copied().min_by_key(|run| Reverse(run.size));
+    for run in runs {
+        let mut found = Vec::new();
+        let peer = programs.as_ref().map(|programs| (programs, Vec::new()));
+        let mut report = Report { run, peer: run.has_peer().then_some(peer), smallest: &mut smallest };
+        if let Some(Ok((programs, phases))) = &mut report.peer {
+            note(&mut found, on_kubernetes(runtime, programs, run, phases).err().map(|error| format!("Kubernetes: {error:#}")));
+        }
+        let ended = on_wheelhouse(runtime, rows.as_ref().filter(|_| largest == Some(run)), &mut report, &mut found);
+        note(&mut found, ended.err().map(|error| format!("{error:#}")));
         flaws.extend(found.into_iter().map(|flaw| format!("{}: {flaw}", run.name())));
     }
     ensure!(flaws.is_empty(), "invalid runs:\n{}", flaws.join("\n"));
     Ok(())
 }
 
-/// Prints each phase's figures at its end, and returns the flaws.
-fn on_wheelhouse(runtime: &Runtime, run: Run, report: &mut Report<'_>) -> Result<Vec<String>> {
-    let service = Service::start();
+/// Also prints the new flaws at once, so that an interrupt does not lose them.
+fn note(flaws: &mut Vec<String>, new: impl IntoIterator<Item = String>) {
+    flaws.extend(new.into_iter().inspect(|flaw| eprintln!("flaw: {flaw}")));
+}
+
+/// Prints each phase's figures at its end.
+fn on_wheelhouse(runtime: &Runtime, rows: Option<&Rows>, report: &mut Report<'_>, flaws: &mut Vec<String>) -> Result<()> {
+    let (run, service) = (report.run, Service::start());
+    let prefix = format!("life_{}", run.name());
     let account = Account::sign_up(&service, "bench")?;
     let cluster = runtime.block_on(async {
         Operator::of(&service)?.allow_nodes(run.nodes()).await?;
         account.create(CLUSTER).await?;
         account.cluster(CLUSTER).await
     })?;
+    let cluster_id = cluster["id"].as_str().context("the cluster has no id")?;
+    let neighbours = Neighbours::create(runtime, &service, rows)?;
     let kubectl = account.kubectl(CLUSTER);
     let mut load = GoLoad::start(&[kubectl.path().to_owned()], &run.flags())?;
-    let mut flaws = Vec::from_iter(load.step("prepare")?.flaw());
+    note(flaws, load.step("prepare")?.flaw());
+
+    wait(AFTERMATH);
+    let (share, outcomes) = neighbours.during(|| share_of_a_core(&service.processes()));
+    Figure::new(format!("{prefix}_empty_cpu"), share? * 100.0, "% of one core over all servers, with the neighbour").print();
+    note(flaws, neighbour::print(&format!("{prefix}_empty_neighbour_p99"), &outcomes));
+
     for name in PHASES {
         // The trials come before the last phase, while the cluster is full.
-        if name == "delete" && run.has_trials() {
-            let cluster_id = cluster["id"].as_str().context("the cluster has no id")?;
-            flaws.extend(Trials { runtime, service: &service, cluster_id, prefix: format!("life_{}", run.name()) }.run(&mut load)?);
+        if name == "delete" {
+            let trials = run.has_trials().then(|| Trials { runtime, service: &service, cluster_id, prefix: prefix.clone() });
+            note(flaws, trials.iter().flat_map(|trials| trials.latencies(&mut load)));
+            if neighbours.has_rows() {
+                note(flaws, neighbours.run_rows(&prefix));
+                note(flaws, load.step("failures")?.flaw().map(|flaw| format!("beside the noisy neighbour: {flaw}")));
+            }
+            note(flaws, trials.and_then(|trials| trials.lose_leader(&mut load).err()).map(|error| format!("{error:#}")));
         }
-        let phase = measure(&mut load, name, &format!("{} on Wheelhouse", run.name()), &service.processes())?;
-        flaws.extend(phase.step.flaw());
+        let (phase, outcomes) = measure(name, &format!("{} on Wheelhouse", run.name()), &service.processes(), || {
+            let (step, outcomes) = neighbours.during(|| load.step(name));
+            Ok((step?, outcomes))
+        })?;
         report.print(&phase);
+        note(flaws, phase.step.flaw());
+        note(flaws, neighbour::print(&format!("{prefix}_{name}_neighbour_p99"), &outcomes));
     }
-    Ok(flaws)
+    Ok(())
 }
 
-fn on_kubernetes(runtime: &Runtime, programs: &Kubernetes, run: Run) -> Result<Vec<Phase>> {
+/// Prints each phase's figures at its end, and adds the phase to `phases`.
+fn on_kubernetes(runtime: &Runtime, programs: &Kubernetes, run: Run, phases: &mut Vec<Phase>) -> Result<()> {
     let mut peer = runtime.block_on(Upstream::start(programs))?;
     peer.start_scheduler()?;
     peer.start_controllers()?;
-    let mut load = GoLoad::start(&peer.kubeconfigs(), &run.flags())?;
+    // The last flag wins.
+    let mut load = GoLoad::start(&peer.kubeconfigs(), &[run.flags(), vec![PEER_TIMEOUT.to_owned()]].concat())?;
     load.step("prepare")?;
-    PHASES.into_iter().map(|name| measure(&mut load, name, &format!("{} on Kubernetes", run.name()), &peer.processes())).collect()
+    wait(AFTERMATH);
+    let prefix = format!("life_{}_kubernetes", run.name());
+    Figure::new(format!("{prefix}_empty_cpu"), share_of_a_core(&peer.processes())? * 100.0, "% of one core over all servers").print();
+    for name in PHASES {
+        let (phase, ()) = measure(name, &format!("{} on Kubernetes", run.name()), &peer.processes(), || Ok((load.step(name)?, ())))?;
+        for (figure, unit, of) in phase.figures() {
+            Figure::new(format!("{prefix}_{name}_{figure}"), of(&phase), unit).note(phase.step.flaw()).print();
+        }
+        phases.push(phase);
+    }
+    Ok(())
 }
 
 /// The messages on standard error tell a profiler when to record, and which processes.
-fn measure(load: &mut GoLoad, name: &'static str, label: &str, processes: &[Process]) -> Result<Phase> {
-    let cpu = || processes.iter().map(|process| process.cpu().context("a server has exited")).sum::<Result<Duration>>();
+fn measure<T>(name: &'static str, label: &str, processes: &[Process], step: impl FnOnce() -> Result<(Step, T)>) -> Result<(Phase, T)> {
     let ids: Vec<_> = processes.iter().map(|process| process.id().to_string()).collect();
     eprintln!("{name} of {label}: started; processes {}", ids.join(","));
-    let before = cpu()?;
-    let step = load.step(name)?;
+    let before = cpu(processes)?;
+    let (step, more) = step()?;
     if name != "rest" {
-        #[expect(clippy::disallowed_methods, reason = "the main thread drives the load, outside the runtime")]
-        std::thread::sleep(AFTERMATH);
+        wait(AFTERMATH);
     }
-    let cpu = cpu()?.saturating_sub(before);
+    let cpu = cpu(processes)?.saturating_sub(before);
     eprintln!("{name} of {label}: finished");
     let memory = processes.iter().map(|process| Ok(process.memory()?.pss)).sum::<Result<u64>>()?;
-    Ok(Phase { name, step, cpu, memory: memory as f64 / MIB })
+    Ok((Phase { name, step, cpu, memory: memory as f64 / MIB }, more))
 }
 
+fn cpu(processes: &[Process]) -> Result<Duration> {
+    processes.iter().map(|process| process.cpu().context("a server has exited")).sum()
+}
+
+fn share_of_a_core(processes: &[Process]) -> Result<f64> {
+    let before = cpu(processes)?;
+    wait(EMPTY);
+    Ok(cpu(processes)?.saturating_sub(before).div_duration_f64(EMPTY))
+}
+
+fn wait(time: Duration) {
+    #[expect(clippy::disallowed_methods, reason = "the main thread drives the load, outside the runtime")]
+    std::thread::sleep(time);
+}
+
+/// A figure's name, unit and value.
+type Reading = (&'static str, &'static str, fn(&Phase) -> f64);
+
 impl Phase {
+    fn figures(&self) -> [Reading; 4] {
+        let cpu: Reading = match self.name {
+            "nodes" => ("cpu", "ms over all servers, per node", Self::cost),
+            "rest" => ("cpu", "% of one core over all servers", |phase| phase.cpu.as_secs_f64() / phase.step.seconds * 100.0),
+            _ => ("cpu", "ms over all servers, per pod", Self::cost),
+        };
+        [
+            cpu,
+            ("time", "s", |phase| phase.step.seconds),
+            ("write_p99", "ms", |phase| phase.step.p99),
+            ("memory", "MiB PSS over all servers", |phase| phase.memory),
+        ]
+    }
+
     /// Milliseconds per operation.
     fn cost(&self) -> f64 {
         self.cpu.as_secs_f64() * 1e3 / self.step.operations as f64
@@ -123,18 +198,13 @@ struct Report<'a> {
 impl Report<'_> {
     fn print(&mut self, phase: &Phase) {
         let name = |figure: &str| format!("life_{}_{}_{figure}", self.run.name(), phase.name);
-        let figure = |figure: &str, unit, of: fn(&Phase) -> f64| self.beside_peer(Figure::new(name(figure), of(phase), unit).cost(), phase, of);
         let has_pods = POD_PHASES.contains(&phase.name);
-        match phase.name {
-            "nodes" => figure("cpu", "ms over all servers, per node", Phase::cost),
-            "rest" => figure("cpu", "% of one core over all servers", |phase| phase.cpu.as_secs_f64() / phase.step.seconds * 100.0),
-            _ if self.peer.is_some() => figure("cpu", "ms over all servers, per pod", Phase::cost).target("<= 0.1x upstream"),
-            _ => figure("cpu", "ms over all servers, per pod", Phase::cost),
-        }
-        .print();
-        figure("time", "s", |phase| phase.step.seconds).print();
-        figure("write_p99", "ms", |phase| phase.step.p99).target("<= 1000").print();
-        figure("memory", "MiB PSS over all servers", |phase| phase.memory).target("<= 12288").print();
+        let [cpu, time, write, memory] =
+            phase.figures().map(|(figure, unit, of)| self.beside_peer(Figure::new(name(figure), of(phase), unit).cost(), phase, of));
+        if has_pods && self.peer.is_some() { cpu.target("<= 0.1x upstream") } else { cpu }.print();
+        time.print();
+        write.target("<= 1000").print();
+        memory.target("<= 12288").print();
         let key = (self.run.shape, phase.name);
         if self.run.size == 1 {
             self.smallest.insert(key, phase.cost());
@@ -147,7 +217,9 @@ impl Report<'_> {
     fn beside_peer(&self, figure: Figure, phase: &Phase, of: fn(&Phase) -> f64) -> Figure {
         match &self.peer {
             Some(Ok((programs, phases))) => {
-                let theirs = phases.iter().find(|theirs| theirs.name == phase.name).expect("both sides run all phases");
+                let Some(theirs) = phases.iter().find(|theirs| theirs.name == phase.name) else {
+                    return figure.note(Some("Kubernetes did not finish this phase".to_owned()));
+                };
                 let flaw = theirs.step.flaw().map(|flaw| format!("Kubernetes had {flaw}"));
                 figure.peer(programs.description(), of(theirs)).note(programs.flaw().or(flaw))
             }

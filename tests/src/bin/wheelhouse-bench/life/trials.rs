@@ -23,20 +23,28 @@ pub struct Trials<'a> {
 }
 
 impl Trials<'_> {
-    /// Returns the flaws of the steps in which no request may fail.
-    pub fn run(&self, load: &mut GoLoad) -> Result<Vec<String>> {
+    /// Times bindings and lists. Returns the flaws; a failed step does not stop the next.
+    pub fn latencies(&self, load: &mut GoLoad) -> Vec<String> {
         let mut flaws = Vec::new();
         for (step, name, target) in [("paced", "creation_to_binding_p99", "<= 1000"), ("list", "list_of_all_pods_max", "<= 30000")] {
-            let done = load.step(step)?;
-            Figure::new(format!("{}_{name}", self.prefix), done.p99, "ms").target(target).note(done.flaw()).print();
-            flaws.extend(done.flaw());
+            match load.step(step) {
+                Ok(done) => {
+                    Figure::new(format!("{}_{name}", self.prefix), done.p99, "ms").target(target).note(done.flaw()).print();
+                    flaws.extend(done.flaw());
+                }
+                Err(error) => flaws.push(format!("{error:#}")),
+            }
         }
+        flaws
+    }
+
+    /// Requests may fail here, but every node must stay Ready.
+    pub fn lose_leader(&self, load: &mut GoLoad) -> Result<()> {
         self.kill_leader(load)?;
         // Requests were cut with the host. A node that went NotReady shows here too.
         let after = load.step("rest")?;
         Figure::new(format!("{}_after_kill_write_p99", self.prefix), after.p99, "ms").note(after.flaw()).print();
-        load.step("usable")?;
-        Ok(flaws)
+        load.step("usable").map(drop)
     }
 
     fn kill_leader(&self, load: &mut GoLoad) -> Result<()> {
