@@ -70,6 +70,7 @@ pub fn recover(
     let (mut system, mut listed) = (None, Vec::new());
     for (id, (mut cluster, is_adopted)) in clusters {
         refound(&mut cluster, &id, host);
+        keep_newest_pod_ranges(&mut cluster, escrows.get(&id).and_then(|escrowed| escrowed.spec.additional_pod_cidrs.as_deref()).unwrap_or_default());
         cluster.spec.held |= is_rehearsal && !id.is_system();
         edit.put(cluster_key(cluster.namespace(), cluster.name()), &json!(cluster));
         let bundle = edit.keep_newest_bundle(&cluster, escrows.get(&id), operator_key)?;
@@ -119,6 +120,14 @@ fn refound(cluster: &mut Cluster, id: &ClusterId, host: &HostName) {
     if id.is_system() {
         spec.last_replica_id += 1;
         spec.members.push(Member { replica_id: ReplicaId(spec.last_replica_id), host: host.clone() });
+    }
+}
+
+/// Either archive may be ahead of the other. Nodes may already hold parts of a range that the system cluster had not archived.
+fn keep_newest_pod_ranges(cluster: &mut Cluster, escrowed: &[String]) {
+    let archived = cluster.additional_pod_cidrs();
+    if escrowed.len() > archived.len() && escrowed.starts_with(&archived) {
+        cluster.spec.additional_pod_cidrs = Some(escrowed.to_vec());
     }
 }
 
@@ -196,4 +205,39 @@ fn tenant_key(tenant: &str) -> String {
 
 fn bundle_key(cluster: &ClusterId) -> String {
     format!("/registry/core/secrets/{SYSTEM_NAMESPACE}/{}", bundle_name(cluster))
+}
+
+#[cfg(test)]
+mod tests {
+    use wheelhouse_base::{Clock, SystemClock};
+    use wheelhouse_kinds::fleet::cluster::ClusterSpec;
+    use wheelhouse_pki::RsaKey;
+
+    use super::*;
+
+    #[test]
+    fn recovery_keeps_the_pod_ranges_of_the_archive_that_is_ahead() {
+        let (now, key, host) = (SystemClock.now(), SealingKey::generate().unwrap(), "host-a".parse::<HostName>().unwrap());
+        let spec = |ranges: &[&str]| -> ClusterSpec { serde_json::from_value(json!({"additionalPodCIDRs": ranges})).unwrap() };
+        let mut shop: Cluster = Object::new("Cluster", "tenant-a", "shop", ClusterSpec::default());
+        shop.metadata.uid = Some(uuid::Uuid::new_v4().to_string());
+        let bundle = ClusterBundle::create(shop.cluster_id(), &RsaKey::generate().unwrap(), now).unwrap();
+        // Without `archived`, the system cluster's archive has not seen the cluster.
+        let recovered = |archived: Option<&[&str]>, escrowed: &[&str]| {
+            let mut past = Edit { state: State::default(), now };
+            let system: Cluster = Object::new("Cluster", SYSTEM_NAMESPACE, "system", ClusterSpec::default());
+            past.put(cluster_key(SYSTEM_NAMESPACE, "system"), &json!(system));
+            if let Some(ranges) = archived {
+                past.put(cluster_key("tenant-a", "shop"), &json!(Cluster { spec: spec(ranges), ..shop.clone() }));
+            }
+            let file = json!({"bundle": bundle, "clusterRef": {"namespace": "tenant-a", "name": "shop"}, "spec": spec(escrowed)});
+            let escrows = BTreeMap::from([(shop.cluster_id(), serde_json::from_value(file).unwrap())]);
+            let state = recover(&past.state.snapshot(), &escrows, &key, &host, false, now).unwrap().state;
+            clusters(&state).unwrap().into_iter().find(|cluster| cluster.name() == "shop").unwrap().additional_pod_cidrs()
+        };
+        let both = ["10.1.0.0/16", "10.2.0.0/16"];
+        assert_eq!(recovered(Some(&both[..1]), &both), both);
+        assert_eq!(recovered(Some(&both), &both[..1]), both);
+        assert_eq!(recovered(None, &both), both);
+    }
 }
