@@ -113,6 +113,25 @@ fn the_console_keeps_people_apart_and_forms_honest() {
     sessions_outlive_processes(&service, &api);
 }
 
+#[test]
+fn the_settings_form_appends_a_pod_range_once_and_explains_a_refusal() {
+    let service = Service::start();
+    let tenant = service.tenant("first");
+    tenant.run(&["cluster", "create", "alpha"]).ok();
+    let api = tenant.api();
+    let mut browser = Browser::signed_in(&api);
+    let mut add = |range: &str| browser.submit("/clusters/alpha/settings", "/clusters/alpha/pod-cidrs", &[("cidr", range)]);
+    let ranges = || api.get("/v1/clusters/alpha").json()["additionalPodCIDRs"].as_array().cloned().unwrap_or_default();
+    let expected = [ranges(), vec!["10.32.0.0/14".into()]].concat();
+    for range in [" 10.32.0.0/14 ", "10.32.0.0/14"] {
+        let answer = add(range);
+        assert_eq!((answer.status, answer.header("location")), (303, "/clusters/alpha/settings?done=range-added"), "{answer:?}");
+    }
+    let refused = add("10.33.0.0/16");
+    assert!(refused.status == 422 && refused.body.contains("must not overlap the pod range 10.32.0.0/14"), "{refused:?}");
+    assert_eq!(ranges(), expected);
+}
+
 fn pages_allow_nothing_inline(api: &Https) {
     let mut browser = Browser::signed_in(api);
     let pages = ["/clusters", "/new-cluster", "/clusters/alpha", "/clusters/alpha/settings", "/usage", "/api-keys", "/clusters/nothing", "/nothing"];
