@@ -1,4 +1,5 @@
-//! What the control plane may reach on this node: its kubelet, its pods, and the ports that pods in the node's own network say they have.
+//! What the control plane may reach on this node: its kubelet, its pods, and the ports that host-network pods declare.
+//! For a host-network pod that declares no port, that is port 80.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -64,7 +65,7 @@ struct Known {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Destination {
     Kubelet,
-    /// A port of the node itself, which some pod in its network must have named.
+    /// A port of the node itself, which a host-network pod must declare. Port 80 counts as declared by a pod without ports.
     Node(u16),
     Pod(SocketAddr),
 }
