@@ -30,8 +30,6 @@ const PHASES: [&str; 5] = ["nodes", "start", "rest", "roll", "delete"];
 const POD_PHASES: [&str; 3] = ["start", "roll", "delete"];
 /// A phase's CPU time includes this much after its end, for events and writes to disk.
 const AFTERMATH: Duration = Duration::from_secs(2);
-/// Before nodes join, the servers' CPU time is read for this long: a hundred ticks at a tenth of a core.
-const EMPTY: Duration = Duration::from_secs(10);
 /// Kubernetes takes many minutes to start the pods on two cores.
 const PEER_TIMEOUT: &str = "-timeout=25m";
 const MIB: f64 = 1024.0 * 1024.0;
@@ -82,34 +80,32 @@ fn on_wheelhouse(runtime: &Runtime, rows: Option<&Rows>, report: &mut Report<'_>
         account.cluster(CLUSTER).await
     })?;
     let cluster_id = cluster["id"].as_str().context("the cluster has no id")?;
-    let neighbours = Neighbours::create(runtime, &service, rows)?;
+    let neighbours = rows.map(|rows| Neighbours::create(runtime, &service, rows)).transpose()?;
     let kubectl = account.kubectl(CLUSTER);
     let mut load = GoLoad::start(&[kubectl.path().to_owned()], &run.flags())?;
     note(flaws, load.step("prepare")?.flaw());
-
-    wait(AFTERMATH);
-    let (share, outcomes) = neighbours.during(|| share_of_a_core(&service.processes()));
-    Figure::new(format!("{prefix}_empty_cpu"), share? * 100.0, "% of one core over all servers, with the neighbour").print();
-    note(flaws, neighbour::print(&format!("{prefix}_empty_neighbour_p99"), &outcomes));
 
     for name in PHASES {
         // The trials come before the last phase, while the cluster is full.
         if name == "delete" {
             let trials = run.has_trials().then(|| Trials { runtime, service: &service, cluster_id, prefix: prefix.clone() });
             note(flaws, trials.iter().flat_map(|trials| trials.latencies(&mut load)));
-            if neighbours.has_rows() {
+            if let Some(neighbours) = &neighbours {
                 note(flaws, neighbours.run_rows(&prefix));
                 note(flaws, load.step("failures")?.flaw().map(|flaw| format!("beside the noisy neighbour: {flaw}")));
             }
             note(flaws, trials.and_then(|trials| trials.lose_leader(&mut load).err()).map(|error| format!("{error:#}")));
         }
         let (phase, outcomes) = measure(name, &format!("{} on Wheelhouse", run.name()), &service.processes(), || {
-            let (step, outcomes) = neighbours.during(|| load.step(name));
+            let (step, outcomes) = match &neighbours {
+                Some(neighbours) => neighbours.during(|| load.step(name)),
+                None => (load.step(name), None),
+            };
             Ok((step?, outcomes))
         })?;
         report.print(&phase);
         note(flaws, phase.step.flaw());
-        note(flaws, neighbour::print(&format!("{prefix}_{name}_neighbour_p99"), &outcomes));
+        note(flaws, outcomes.and_then(|outcomes| neighbour::print(&format!("{prefix}_{name}_neighbour_p99"), &outcomes)));
     }
     Ok(())
 }
@@ -124,7 +120,6 @@ fn on_kubernetes(runtime: &Runtime, programs: &Kubernetes, run: Run, phases: &mu
     load.step("prepare")?;
     wait(AFTERMATH);
     let prefix = format!("life_{}_kubernetes", run.name());
-    Figure::new(format!("{prefix}_empty_cpu"), share_of_a_core(&peer.processes())? * 100.0, "% of one core over all servers").print();
     for name in PHASES {
         let (phase, ()) = measure(name, &format!("{} on Kubernetes", run.name()), &peer.processes(), || Ok((load.step(name)?, ())))?;
         for (figure, unit, of) in phase.figures() {
@@ -152,12 +147,6 @@ fn measure<T>(name: &'static str, label: &str, processes: &[Process], step: impl
 
 fn cpu(processes: &[Process]) -> Result<Duration> {
     processes.iter().map(|process| process.cpu().context("a server has exited")).sum()
-}
-
-fn share_of_a_core(processes: &[Process]) -> Result<f64> {
-    let before = cpu(processes)?;
-    wait(EMPTY);
-    Ok(cpu(processes)?.saturating_sub(before).div_duration_f64(EMPTY))
 }
 
 fn wait(time: Duration) {
