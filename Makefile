@@ -36,7 +36,7 @@ help:
 	@echo "make lint   both of the following"
 	@echo "make format-check  rustfmt, shellcheck, ruff and mypy on new files"
 	@echo "make deep-lint  clippy, rustdoc, gofmt and go vet on new files, links, dependencies, and that generated code is current"
-	@echo "make release-check [ARGS=STEP]  what a release must pass; see docs/releasing.md"
+	@echo "make release-check [ARGS=STEP]  what a release must pass; see docs/contributing/releasing.md"
 	@echo "make generate  write the generated code and manual pages"
 
 setup:

@@ -107,5 +107,5 @@ class ReportTest(unittest.TestCase):
         self.assertEqual([rule.name for rule in intended.load(36) if rule.before], [])
 
     def test_every_rule_is_documented(self) -> None:
-        page = (Path(__file__).parents[2] / "docs/compatibility.md").read_text()
+        page = (Path(__file__).parents[2] / "docs/tenant/compatibility.md").read_text()
         self.assertEqual([rule.name for rule in intended.load(34) if f"`{rule.name}`" not in page], [])

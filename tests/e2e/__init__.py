@@ -1,1 +1,1 @@
-"""Kubernetes' end-to-end tests against a cluster with three nodes in three zones. docs/conformance.md says how to run them."""
+"""Kubernetes' end-to-end tests against a cluster with three nodes in three zones. docs/contributing/conformance.md says how to run them."""

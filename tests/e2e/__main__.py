@@ -65,7 +65,7 @@ def parse() -> argparse.Namespace:
 
 
 def required(variable: str, meaning: str) -> Path:
-    path = Path(os.environ.get(variable) or sys.exit(f"set {variable} to {meaning}; see docs/conformance.md"))
+    path = Path(os.environ.get(variable) or sys.exit(f"set {variable} to {meaning}; see docs/contributing/conformance.md"))
     return path.absolute() if path.exists() else sys.exit(f"{variable} names {path}, which does not exist")
 
 

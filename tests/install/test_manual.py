@@ -11,7 +11,7 @@ from .monitoring import exported, unknown_names
 class Manual(unittest.TestCase):
     def test_every_alert_has_a_cause_and_a_command(self):
         alerts = re.findall(r"alert: (\w+)", (HERE / "monitoring/alerts.yaml").read_text())
-        rows = re.findall(r"^\| `(Wheelhouse\w+)` \| .+ \| `.+` \|$", (CHECKOUT / "docs/operations.md").read_text(), re.MULTILINE)
+        rows = re.findall(r"^\| `(Wheelhouse\w+)` \| .+ \| `.+` \|$", (CHECKOUT / "docs/operator/operations.md").read_text(), re.MULTILINE)
         self.assertTrue(alerts)
         self.assertEqual(rows, alerts)
 

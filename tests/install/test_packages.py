@@ -86,7 +86,7 @@ class Packages(unittest.TestCase):
             self.monitoring_uses_exported_metrics()
             self.completions_and_man_pages_are_installed()
             self.an_upgrade_keeps_the_configuration()
-        # The second start runs on a restored copy, as in docs/backup.md.
+        # The second start runs on a restored copy, as in docs/tenant/backup.md.
         self.server.run(f"tar -C /var/lib -cf data.tar wheelhouse; rm -r {DATA}; tar -C /var/lib -xf data.tar")
         with self.server.daemon("up", unit_command(self.server, "wheelhouse"), READY) as printed:
             self.assertIn("Deployment web answers", printed)
@@ -150,7 +150,7 @@ class Packages(unittest.TestCase):
         self.assertNotIn("chmod 600", self.server.attempt("umask 077; wheelhouse cluster kubeconfig demo > private").stderr)
 
     def separate_units_serve_a_cluster(self):
-        """The steps of docs/install.md, with the second and third host on other ports."""
+        """The steps of docs/operator/install.md, with the second and third host on other ports."""
         server = self.server
         host = f"{AS_USER} wheelhouse-host"
         server.run(f"{host} init --data-dir {DATA}/host --name a --zone a --advertise {SERVER} --endpoint https://{SERVER}:6443")

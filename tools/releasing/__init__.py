@@ -1,1 +1,1 @@
-"""The checks before a release, and what is saved of it. See docs/releasing.md."""
+"""The checks before a release, and what is saved of it. See docs/contributing/releasing.md."""

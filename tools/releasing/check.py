@@ -1,6 +1,6 @@
 """Runs the checks that a release must pass, and remembers for this commit which have passed.
 
-Exits with 0 only if every selected step has passed. docs/releasing.md describes the steps.
+Exits with 0 only if every selected step has passed. docs/contributing/releasing.md describes the steps.
 """
 
 import argparse

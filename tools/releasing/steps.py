@@ -51,7 +51,7 @@ def upgrade(run: Run) -> None:
 def conformance(run: Run) -> None:
     suite = Path(os.environ.get("E2E_TEST", "")).absolute()
     if not suite.is_file():
-        raise CannotRun("set E2E_TEST to the path of e2e.test; see docs/conformance.md")
+        raise CannotRun("set E2E_TEST to the path of e2e.test; see docs/contributing/conformance.md")
     require_root()
     arguments = ["--machines", "3", "--procs", "7" if suite.with_name("ginkgo").is_file() else "1"]
     if images := os.environ.get("E2E_IMAGES"):

@@ -25,7 +25,7 @@ mod manual {
 
     #[test]
     fn generated_pages_match_the_command_lines() {
-        for (name, programs) in [("docs/cli.md", &[CLI][..]), ("docs/configuration.md", &SERVERS)] {
+        for (name, programs) in [("docs/reference/cli.md", &[CLI][..]), ("docs/reference/configuration.md", &SERVERS)] {
             let reference: String = programs.iter().map(|program| output(program, &["manual", "markdown"])).collect();
             assert_eq!(reference.lines().find(|line| line.contains("UNDOCUMENTED")), None, "every command and flag needs a doc comment");
             let path = format!("../../{name}");

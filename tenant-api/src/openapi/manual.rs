@@ -1,11 +1,11 @@
-//! Generates the reference part of docs/api.md from the OpenAPI document, and fails when the page is stale.
+//! Generates the reference part of docs/reference/api.md from the OpenAPI document, and fails when the page is stale.
 
 use serde_json::Value;
 
 use super::{OPERATIONS, render};
 
 /// Tests run in the crate's directory.
-const PAGE: &str = "../docs/api.md";
+const PAGE: &str = "../docs/reference/api.md";
 const MARKER: &str = "<!-- Generated below this line. Update with: UPDATE_DOCS=1 cargo test --release -p wheelhouse-tenant-api manual -->\n";
 const FIELDS_HEADER: &str = "| Name | Type | Description | Limits |\n|---|---|---|---|\n";
 
@@ -107,9 +107,9 @@ fn link(schema: &str) -> String {
 #[test]
 fn the_page_matches_the_openapi_document() {
     let page = std::fs::read_to_string(PAGE).unwrap();
-    let (guide, generated) = page.split_once(MARKER).expect("docs/api.md contains the marker");
+    let (guide, generated) = page.split_once(MARKER).expect("docs/reference/api.md contains the marker");
     if std::env::var_os("UPDATE_DOCS").is_some() {
         return std::fs::write(PAGE, format!("{guide}{MARKER}{}", reference(&render()))).unwrap();
     }
-    assert!(generated == reference(&render()), "docs/api.md is stale; run this test with UPDATE_DOCS=1");
+    assert!(generated == reference(&render()), "docs/reference/api.md is stale; run this test with UPDATE_DOCS=1");
 }

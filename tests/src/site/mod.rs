@@ -186,7 +186,7 @@ impl Site {
         }
     }
 
-    /// The steps of docs/install.md and docs/endpoint.md.
+    /// The steps of docs/operator/install.md and docs/operator/endpoint.md.
     fn install(&mut self, machine: usize, programs: &Path) {
         let (name, namespace) = (NAMES[machine], &self.machines[machine]);
         let [host, endpoint, api, keepalived] = ["host", "endpoint", "api", "keepalived"].map(|part| self.at(&format!("{name}-{part}")));

@@ -1,4 +1,4 @@
-//! What docs/backup.md promises, in the order in which a bad week would need it.
+//! What docs/tenant/backup.md promises, in the order in which a bad week would need it.
 
 use std::process::Command;
 

@@ -4,7 +4,8 @@
 //! seed ─▶ plan ─▶ for each step: writers start, a failure begins, the operation is requested, the failure heals, the operation ends ─▶ checks
 //! ```
 //!
-//! The processes are real, so a seed fixes the steps and not their timing. docs/testing.md says how to replay a failure and add an operation.
+//! The processes are real, so a seed fixes the steps and not their timing. docs/contributing/testing.md says how to replay a failure and add an
+//! operation.
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests may panic")]
 

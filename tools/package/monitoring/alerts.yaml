@@ -1,4 +1,4 @@
-# Prometheus rules for the jobs of prometheus.yaml. docs/operations.md gives each alert's cause and the first command to run.
+# Prometheus rules for the jobs of prometheus.yaml. docs/operator/operations.md gives each alert's cause and the first command to run.
 groups:
   - name: wheelhouse
     rules:

@@ -1,4 +1,4 @@
-//! Measures the persistent state against an ordinary map behind a lock. The findings are in `docs/decisions/0001-persistent-state.md`.
+//! Measures the persistent state against an ordinary map behind a lock. The findings are in `docs/contributing/decisions/0001-persistent-state.md`.
 //!
 //! `cargo run --release -p wheelhouse-mvcc --example persistent_state` runs every case in a process of its own, so that each one's memory
 //! is its own, and prints one line per case.

@@ -1,7 +1,7 @@
 //! Elections under load: tenants apply large CustomResourceDefinitions in a loop, next to idle clusters and one neighbour that writes.
 //!
 //! The load runs twice, without and with busy processes. Each run has a new service, so each includes the first installation, which costs most.
-//! `docs/consensus.md` lists the `WHEELHOUSE_ELECTIONS_*` variables.
+//! `docs/contributing/consensus.md` lists the `WHEELHOUSE_ELECTIONS_*` variables.
 
 pub mod definitions;
 pub mod hosts;
