@@ -86,7 +86,7 @@ class Packages(unittest.TestCase):
             self.monitoring_uses_exported_metrics()
             self.completions_and_man_pages_are_installed()
             self.an_upgrade_keeps_the_configuration()
-        # The second start runs on a restored copy, as in docs/tenant/backup.md.
+        # The second start runs on a restored copy, as in docs/operator/recovery.md.
         self.server.run(f"tar -C /var/lib -cf data.tar wheelhouse; rm -r {DATA}; tar -C /var/lib -xf data.tar")
         with self.server.daemon("up", unit_command(self.server, "wheelhouse"), READY) as printed:
             self.assertIn("Deployment web answers", printed)

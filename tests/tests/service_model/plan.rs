@@ -40,7 +40,7 @@ pub enum Operation {
     Rehearse,
 }
 
-/// Each stays within what docs/tenant/backup.md promises to survive: hosts may stop, but only one disk is lost.
+/// Each stays within what docs/operator/recovery.md promises to survive: hosts may stop, but only one disk is lost.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Failure {
     None,
