@@ -2,7 +2,7 @@
 
     seed -> sequences -> cluster (once per side, with kubelet) -> snapshot -> findings -> replays -> report
 
-Only `cluster` uses sockets. See docs/contributing/testing.md.
+Only `cluster` uses sockets. See docs/contributing/conformance.md.
 """
 
 import itertools
