@@ -108,4 +108,4 @@ class ReportTest(unittest.TestCase):
 
     def test_every_rule_is_documented(self) -> None:
         page = (Path(__file__).parents[2] / "docs/tenant/compatibility.md").read_text()
-        self.assertEqual([rule.name for rule in intended.load(36) if f"`{rule.name}`" not in page], [])
+        self.assertEqual([rule.name for rule in intended.load(34) if f"`{rule.name}`" not in page], [])
