@@ -9,7 +9,7 @@ mod trials;
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use tokio::runtime::Runtime;
@@ -32,6 +32,10 @@ const POD_PHASES: [&str; 3] = ["start", "roll", "delete"];
 const AFTERMATH: Duration = Duration::from_secs(2);
 /// Kubernetes takes many minutes to start the pods on two cores.
 const PEER_TIMEOUT: &str = "-timeout=25m";
+/// A cluster has settled when it takes at most this many times the CPU time of its phase `rest`.
+const SETTLED: f64 = 1.2;
+/// A new leader's catch-up takes less.
+const MAX_SETTLING: Duration = Duration::from_secs(180);
 const MIB: f64 = 1024.0 * 1024.0;
 
 struct Phase {
@@ -85,6 +89,7 @@ fn on_wheelhouse(runtime: &Runtime, rows: Option<&Rows>, report: &mut Report<'_>
     let mut load = GoLoad::start(&[kubectl.path().to_owned()], &run.flags())?;
     note(flaws, load.step("prepare")?.flaw());
 
+    let mut at_rest = Duration::ZERO;
     for name in PHASES {
         // The trials come before the last phase, while the cluster is full.
         if name == "delete" {
@@ -94,7 +99,10 @@ fn on_wheelhouse(runtime: &Runtime, rows: Option<&Rows>, report: &mut Report<'_>
                 note(flaws, neighbours.run_rows(&prefix));
                 note(flaws, load.step("failures")?.flaw().map(|flaw| format!("beside the noisy neighbour: {flaw}")));
             }
-            note(flaws, trials.and_then(|trials| trials.lose_leader(&mut load).err()).map(|error| format!("{error:#}")));
+            if let Some(trials) = trials {
+                let lost = trials.lose_leader(&mut load).and_then(|()| settle(&mut load, &service, at_rest, &prefix));
+                note(flaws, lost.err().map(|error| format!("{error:#}")));
+            }
         }
         let (phase, outcomes) = measure(name, &format!("{} on Wheelhouse", run.name()), &service.processes(), || {
             let (step, outcomes) = match &neighbours {
@@ -104,9 +112,25 @@ fn on_wheelhouse(runtime: &Runtime, rows: Option<&Rows>, report: &mut Report<'_>
             Ok((step?, outcomes))
         })?;
         report.print(&phase);
+        if name == "rest" {
+            at_rest = phase.cpu;
+        }
         note(flaws, phase.step.flaw());
         note(flaws, outcomes.and_then(|outcomes| neighbour::print(&format!("{prefix}_{name}_neighbour_p99"), &outcomes)));
     }
+    Ok(())
+}
+
+/// Waits until a new leader has reconciled every object, so that this work does not count in the next phase.
+fn settle(load: &mut GoLoad, service: &Service, at_rest: Duration, prefix: &str) -> Result<()> {
+    let began = Instant::now();
+    while began.elapsed() < MAX_SETTLING {
+        let (phase, ()) = measure("rest", "the new leader", &service.processes(), || Ok((load.step("rest")?, ())))?;
+        if phase.cpu <= at_rest.mul_f64(SETTLED) {
+            break;
+        }
+    }
+    Figure::time(format!("{prefix}_settling"), began.elapsed()).print();
     Ok(())
 }
 
