@@ -158,7 +158,10 @@ impl CpuBudget {
             }
             return;
         }
-        cluster.busy_until.fetch_max(later(before).saturating_sub(LEAVE_DEBT), Ordering::Relaxed);
+        // A lane that pauses runs up no debt. Without this, the cluster's other budgets would count as a neighbour and keep it pausing.
+        if now >= cluster.busy_until.fetch_max(later(before).saturating_sub(LEAVE_DEBT), Ordering::Relaxed) {
+            lanes.headroom.forget_neighbour(&cluster.as_neighbour);
+        }
         lanes.occupy(place, later(before));
         lanes.charge(place, now, time, millicores);
     }
@@ -347,6 +350,19 @@ mod tests {
             assert!(!neighbours_work(0));
             quiet.charge(900 * MILLISECOND, MILLISECOND);
             assert!(neighbours_work(900 * MILLISECOND), "the load has ended");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_lane_with_little_debt_is_held_back_only_by_other_clusters() {
+        let [busy, neighbour] = budgets();
+        let (quiet, now) = (busy.second(), 950 * MILLISECOND);
+        busy.charge(0, 100 * MILLISECOND);
+        assert_eq!(busy.place(0), 1);
+        for (worker, is_held_back) in [(&quiet, false), (&neighbour, true)] {
+            worker.charge(now, MILLISECOND);
+            busy.charge(now, MILLISECOND);
+            assert_eq!(busy.0.lanes.headroom.neighbours_work(now), is_held_back);
         }
     }
 
