@@ -17,6 +17,7 @@ use crate::plugins::{
     volume_binding, volume_restrictions, volume_zone,
 };
 use crate::pod::{PodInfo, Spread};
+use crate::room;
 use crate::snapshot::{NodeId, Snapshot};
 
 /// A cluster up to this size has all of its nodes looked at, and a larger one at least as many that fit.
@@ -194,6 +195,8 @@ pub struct Filters {
     storage: Option<volume_binding::State>,
     claims_are_taken: bool,
     from_devices: Vec<String>,
+    /// Whether a node's summary can stand in for the filters that read the node.
+    pub(crate) is_plain: bool,
 }
 
 impl Filters {
@@ -206,11 +209,28 @@ impl Filters {
             storage: volume_binding::state(pod, &snapshot.storage).ok().flatten(),
             claims_are_taken: volume_restrictions::claims_are_taken(pod, snapshot),
             from_devices: snapshot.devices.extended_resources(),
+            is_plain: room::is_plain(pod),
         }
     }
 
     /// The first plugin that rejects the node decides.
     pub fn check(&self, pod: &PodInfo, snapshot: &Snapshot, id: NodeId) -> Result<(), Rejection> {
+        let is_settled = self.is_plain && snapshot.room(id).takes(pod);
+        if !is_settled {
+            self.check_node(pod, snapshot, id)?;
+        }
+        if let Some(spread) = &self.spread {
+            pod_topology_spread::filter(spread, id)?;
+        }
+        if let Some(affinity) = &self.affinity {
+            inter_pod_affinity::filter(affinity, id)?;
+        }
+        dynamic_resources::filter(pod, snapshot, id)?;
+        if is_settled { Ok(()) } else { node_declared_features::filter(pod, snapshot.facts(id)) }
+    }
+
+    /// A filter that is added here needs its condition in [`room`].
+    fn check_node(&self, pod: &PodInfo, snapshot: &Snapshot, id: NodeId) -> Result<(), Rejection> {
         let (node, facts) = (snapshot.node(id), snapshot.facts(id));
         node_unschedulable::filter(pod, facts)?;
         node_name::filter(pod, facts)?;
@@ -224,14 +244,7 @@ impl Filters {
             volume_binding::filter(storage, &snapshot.storage, facts)?;
             volume_zone::filter(storage.volumes(), facts)?;
         }
-        if let Some(spread) = &self.spread {
-            pod_topology_spread::filter(spread, id)?;
-        }
-        if let Some(affinity) = &self.affinity {
-            inter_pod_affinity::filter(affinity, id)?;
-        }
-        dynamic_resources::filter(pod, snapshot, id)?;
-        node_declared_features::filter(pod, facts)
+        Ok(())
     }
 
     /// Checks twice where pods of the same or higher priority are promised room: with them, since they are to come, and without, since they may not.

@@ -26,6 +26,7 @@ pub mod plugins;
 pub mod pod;
 pub mod queue;
 pub mod resources;
+pub mod room;
 pub mod simulation;
 pub mod snapshot;
 pub mod terms;

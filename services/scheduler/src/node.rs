@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Node, Taint, Toleration};
 use wheelhouse_kinds::core::node::declared_features;
-use wheelhouse_kinds::view::Key;
 use wheelhouse_meta::quantity::Quantity;
 
 use crate::pod::{HostPort, PodInfo};
@@ -99,8 +98,9 @@ impl NodeInfo {
         self.pods.push(pod);
     }
 
-    pub fn remove(&mut self, key: &Key) -> Option<Arc<PodInfo>> {
-        let at = self.pods.iter().position(|pod| pod.key == *key)?;
+    /// Compares addresses, because reading each pod's key would miss the cache.
+    pub fn remove(&mut self, pod: &Arc<PodInfo>) -> Option<Arc<PodInfo>> {
+        let at = self.pods.iter().position(|other| Arc::ptr_eq(other, pod))?;
         let pod = self.pods.swap_remove(at);
         self.requested.subtract(&pod.requests);
         self.scored.0 -= pod.scored_requests.0;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use crate::cycle::{Cursor, Decision, decide};
+use crate::cycle::{Cursor, Decision, Filters, decide};
 use crate::node::{NodeFacts, tolerates};
 use crate::plugins::default_preemption::{Preemption, preempt};
 use crate::pod::PodInfo;
@@ -234,4 +234,55 @@ fn decisions_agree_with_the_rules_computed_anew() {
         }
     }
     assert!(placed > 300 && refused > 100 && evictions > 20, "the worlds are worth it: {placed} placed, {refused} refused, {evictions} evictions");
+}
+
+/// The pod with one more field, which a node's summary may not cover.
+fn varied(dice: &mut Dice, pod: &PodInfo) -> Arc<PodInfo> {
+    let mut value = serde_json::to_value(&*pod.pod).unwrap();
+    let term = json!({"matchExpressions": [{"key": "zone", "operator": "NotIn", "values": ["a"]}]});
+    let spec = &mut value["spec"];
+    match dice.below(16) {
+        0 => spec["nodeName"] = json!("n0"),
+        1 => spec["affinity"]["nodeAffinity"] = json!({"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [term]}}),
+        2 => spec["containers"][0]["resources"]["requests"]["example.com/gpu"] = json!("1"),
+        3 => spec["containers"][0]["resources"]["requests"]["ephemeral-storage"] = json!("1"),
+        4 => spec["containers"][0]["restartPolicyRules"] = json!([{"action": "RestartAllContainers"}]),
+        5 => spec["volumes"] = json!([{"name": "v", "gcePersistentDisk": {"pdName": "d"}}]),
+        6 => spec["priority"] = json!(7),
+        7 => spec["affinity"] = json!({}),
+        8 => value["metadata"]["labels"]["app"] = json!(dice.pick(&APPS)),
+        9 => value["metadata"]["deletionTimestamp"] = json!("2026-01-01T00:00:00Z"),
+        _ => {}
+    }
+    crate::testing::pod(&pod.key.name, value)
+}
+
+#[test]
+fn summaries_agree_with_the_filters_while_pods_are_placed_and_updated() {
+    let mut settled = 0;
+    for seed in 0..60 {
+        let mut dice = Dice(seed * 7_919 + 1);
+        let mut world = World::default();
+        for i in 0..8 {
+            let name = format!("n{i}");
+            world.snapshot.set_node(&name, Some(random_node(&mut dice, &name)));
+        }
+        for i in 0..16 {
+            let plain = random_pod(&mut dice, &format!("p{i}"));
+            let wanted = varied(&mut dice, &plain);
+            let order = world.prepare(&wanted);
+            let (quick, mut full) = (Filters::new(&wanted, &world.snapshot, &order), Filters::new(&wanted, &world.snapshot, &order));
+            full.is_plain = false;
+            for id in order.iter().copied() {
+                assert_eq!(quick.check(&wanted, &world.snapshot, id), full.check(&wanted, &world.snapshot, id), "seed {seed}, pod {i}");
+                settled += usize::from(quick.is_plain && world.snapshot.room(id).takes(&wanted));
+            }
+            let node = format!("n{}", dice.below(8));
+            world.snapshot.assume(wanted.clone(), &node);
+            world.snapshot.place(varied(&mut dice, &wanted), &node);
+            assert!(!world.snapshot.is_assumed(&wanted.key));
+            world.snapshot.check();
+        }
+    }
+    assert!(settled > 300, "only {settled} checks used a summary");
 }

@@ -16,7 +16,8 @@ use crate::node::{NodeFacts, NodeInfo};
 use crate::plugins::dynamic_resources::Devices;
 use crate::plugins::volume_binding::Storage;
 use crate::pod::PodInfo;
-use crate::terms::{Namespaces, PodMatcher};
+use crate::room::Room;
+use crate::terms::{Namespaces, PodMatcher, PodTerm};
 
 /// A node's place in [`Snapshot`]; reused after the node is gone.
 pub type NodeId = usize;
@@ -39,11 +40,23 @@ struct Placed {
     assumed: bool,
 }
 
+/// Whether two versions of a pod have the same entries in every index, as they do after a binding or a change of status.
+fn is_indexed_alike(old: &PodInfo, new: &PodInfo) -> bool {
+    let same_terms = |old: &[Arc<PodTerm>], new: &[Arc<PodTerm>]| old.iter().map(|term| &term.key).eq(new.iter().map(|term| &term.key));
+    let [old_preferences, new_preferences] = [old, new].map(|pod| pod.preferred_pods.iter().map(|(weight, term, _)| (weight, &term.key)));
+    (old.priority, old.deleting(), old.labels(), &old.claims) == (new.priority, new.deleting(), new.labels(), &new.claims)
+        && same_terms(&old.affinity, &new.affinity)
+        && same_terms(&old.anti_affinity, &new.anti_affinity)
+        && old_preferences.eq(new_preferences)
+}
+
 #[derive(Default)]
 pub struct Snapshot {
     pub storage: Storage,
     pub devices: Devices,
     nodes: Vec<NodeInfo>,
+    /// The summary of each of `nodes`.
+    rooms: Vec<Room>,
     /// When each node came, for an order that does not depend on names.
     arrivals: Vec<u64>,
     arrived: u64,
@@ -77,6 +90,10 @@ pub struct Snapshot {
 impl Snapshot {
     pub fn node(&self, id: NodeId) -> &NodeInfo {
         &self.nodes[id]
+    }
+
+    pub fn room(&self, id: NodeId) -> &Room {
+        &self.rooms[id]
     }
 
     pub fn facts(&self, id: NodeId) -> &NodeFacts {
@@ -139,6 +156,7 @@ impl Snapshot {
         }
         let id = self.slot(name);
         let old = std::mem::replace(&mut self.nodes[id].facts, facts.clone());
+        self.summarise(id);
         if old.is_none() && facts.is_some() {
             self.arrived += 1;
             self.arrivals[id] = self.arrived;
@@ -178,12 +196,17 @@ impl Snapshot {
             }
             None => {
                 self.nodes.push(node);
+                self.rooms.push(Room::default());
                 self.arrivals.push(0);
                 self.nodes.len() - 1
             }
         };
         self.ids.insert(name, id);
         id
+    }
+
+    fn summarise(&mut self, id: NodeId) {
+        self.rooms[id] = Room::of(&self.nodes[id]);
     }
 
     fn release(&mut self, id: NodeId) {
@@ -203,6 +226,16 @@ impl Snapshot {
     }
 
     fn put(&mut self, pod: Arc<PodInfo>, node: &str, assumed: bool) {
+        if let Some(placed) = self.placed.get_mut(&pod.key)
+            && *self.nodes[placed.node].name == *node
+            && is_indexed_alike(&placed.pod, &pod)
+        {
+            let id = placed.node;
+            self.nodes[id].remove(&placed.pod);
+            self.nodes[id].add(pod.clone());
+            *placed = Placed { node: id, pod, assumed };
+            return self.summarise(id);
+        }
         self.remove(&pod.key);
         let id = self.slot(node);
         self.count(&pod, id, 1);
@@ -211,6 +244,7 @@ impl Snapshot {
             *self.claim_users.entry(claim.key(&pod)).or_default() += 1;
         }
         self.nodes[id].add(pod.clone());
+        self.summarise(id);
         self.placed.insert(pod.key.clone(), Placed { node: id, pod, assumed });
     }
 
@@ -235,7 +269,8 @@ impl Snapshot {
                 }
             }
         }
-        self.nodes[placed.node].remove(key);
+        self.nodes[placed.node].remove(&placed.pod);
+        self.summarise(placed.node);
         self.release(placed.node);
         Some((placed.pod, name))
     }
@@ -401,6 +436,7 @@ impl Snapshot {
             node.pods.iter().for_each(|pod| requested.add(&pod.requests));
             requested.scalar.retain(|(_, amount)| *amount != 0);
             assert_eq!(node.requested, requested, "requests of node {}", node.name);
+            assert_eq!(self.rooms[id], Room::of(node), "summary of node {}", node.name);
             assert_eq!(node.host_ports.len(), node.pods.iter().map(|pod| pod.host_ports.len()).sum::<usize>());
             for pod in &node.pods {
                 assert_eq!(self.placed.get(&pod.key).map(|placed| placed.node), Some(id));
@@ -409,6 +445,9 @@ impl Snapshot {
         assert_eq!(self.placed.len(), self.nodes.iter().map(|node| node.pods.len()).sum::<usize>());
         let users: usize = self.placed.values().map(|placed| placed.pod.claims.len()).sum();
         assert_eq!(users, self.claim_users.values().sum::<usize>(), "users of claims");
+        let mut priorities = HashMap::new();
+        self.placed.values().for_each(|placed| adjust(&mut priorities, placed.pod.priority, 1));
+        assert_eq!(priorities, self.priorities);
         let anti: usize = self.placed.values().map(|placed| placed.pod.anti_affinity.len()).sum();
         let held: u32 = self.demands.forbidding.all().flat_map(|demand| demand.nodes.values()).sum();
         assert_eq!(anti, held as usize, "demands of pods");

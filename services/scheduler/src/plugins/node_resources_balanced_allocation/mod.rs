@@ -5,7 +5,7 @@
 
 use crate::plugins::MAX_SCORE;
 use crate::pod::PodInfo;
-use crate::resources::Resources;
+use crate::room::Room;
 use crate::snapshot::{NodeId, Snapshot};
 
 pub const WEIGHT: i64 = 1;
@@ -15,21 +15,21 @@ pub fn score(pod: &PodInfo, snapshot: &Snapshot, nodes: &[NodeId]) -> Option<Vec
         return None;
     }
     let one = |id: &NodeId| {
-        let (used, has) = (&snapshot.node(*id).requested, &snapshot.facts(*id).allocatable);
-        let with = balance(used.milli_cpu + pod.requests.milli_cpu, used.memory + pod.requests.memory, has);
-        let without = balance(used.milli_cpu, used.memory, has);
+        let Room { requested: (milli_cpu, memory), allocatable, .. } = *snapshot.room(*id);
+        let with = balance(milli_cpu + pod.requests.milli_cpu, memory + pod.requests.memory, allocatable);
+        let without = balance(milli_cpu, memory, allocatable);
         MAX_SCORE / 2 + (MAX_SCORE / 2 + with - without) / 2
     };
     Some(nodes.iter().map(one).collect())
 }
 
 /// 100 less the standard deviation of the used shares, in hundredths.
-fn balance(milli_cpu: i64, memory: i64, has: &Resources) -> i64 {
-    if has.milli_cpu == 0 || has.memory == 0 {
+fn balance(milli_cpu: i64, memory: i64, (has_cpu, has_memory): (i64, i64)) -> i64 {
+    if has_cpu == 0 || has_memory == 0 {
         return MAX_SCORE;
     }
     let share = |used: i64, has: i64| (used as f64 / has as f64).min(1.0);
-    let deviation = ((share(milli_cpu, has.milli_cpu) - share(memory, has.memory)) / 2.0).abs();
+    let deviation = ((share(milli_cpu, has_cpu) - share(memory, has_memory)) / 2.0).abs();
     ((1.0 - deviation) * MAX_SCORE as f64) as i64
 }
 

@@ -39,9 +39,9 @@ pub fn filter(pod: &PodInfo, node: &NodeInfo, facts: &NodeFacts, from_devices: &
 pub fn score(pod: &PodInfo, snapshot: &Snapshot, nodes: &[NodeId]) -> Vec<i64> {
     let left = |wanted: i64, has: i64| if wanted > has { 0 } else { (has - wanted) * MAX_SCORE / has };
     let one = |id: &NodeId| {
-        let (node, has) = (snapshot.node(*id), &snapshot.facts(*id).allocatable);
-        let cpu = (node.scored.0 + pod.scored_requests.0, has.milli_cpu);
-        let memory = (node.scored.1 + pod.scored_requests.1, has.memory);
+        let room = snapshot.room(*id);
+        let cpu = (room.scored.0 + pod.scored_requests.0, room.allocatable.0);
+        let memory = (room.scored.1 + pod.scored_requests.1, room.allocatable.1);
         let (mut sum, mut weights) = (0, 0);
         for (wanted, has) in [cpu, memory].into_iter().filter(|(_, has)| *has != 0) {
             sum += left(wanted, has);

@@ -18,6 +18,9 @@ pub fn filter(pod: &PodInfo, node: &NodeFacts) -> Result<(), Rejection> {
 /// Fewer `PreferNoSchedule` taints that the pod does not tolerate are better.
 pub fn score(pod: &PodInfo, snapshot: &Snapshot, nodes: &[NodeId]) -> Option<Vec<i64>> {
     let disliked = |id: &NodeId| {
+        if !snapshot.room(*id).has_taints {
+            return 0;
+        }
         let taints = snapshot.facts(*id).taints.iter().filter(|taint| taint.effect == "PreferNoSchedule");
         taints.filter(|taint| !pod.tolerations().iter().any(|toleration| tolerates(toleration, taint))).count()
     };
