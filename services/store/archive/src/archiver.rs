@@ -34,7 +34,7 @@ const RETRY: Backoff = Backoff { first: Duration::from_millis(250), max: Duratio
 /// Between looks at a store that is being written to.
 const SCAN_PAUSE: Duration = Duration::from_millis(100);
 
-/// A base is due when the log since the last one has grown to the size of the state, and to at least this. That bounds the time of a restore.
+/// A base is due when the log since the last one has grown to half of the state, and to at least this. That bounds the time of a restore.
 const MIN_LOG_BYTES: u64 = 64 << 20;
 
 /// A cluster that changes gets a base this often, so that older ones can expire.
@@ -335,7 +335,7 @@ impl Archiver {
         let ArchiverParts { archive, store, timeline, .. } = &self.parts;
         let Some(run) = self.progress.lock().run else { return Ok(()) };
         let state = store.snapshot().without_history();
-        let is_long = run.log_bytes >= MIN_LOG_BYTES.max(state.memory().live);
+        let is_long = run.log_bytes >= MIN_LOG_BYTES.max(state.memory().live / 2);
         if run.base.is_ok_and(|based| !is_long && (run.log_bytes == 0 || timeline.now() < based.plus(BASE_INTERVAL))) {
             return Ok(());
         }

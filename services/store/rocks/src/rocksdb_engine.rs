@@ -1,7 +1,7 @@
 //! RocksDB as the host's engine. One database per host, one write-ahead log, four column families for all clusters together.
 //!
 //! Values arrive sealed, so block compression would only burn time and is off. The state of every cluster lives in memory and the disk is
-//! read when a group starts, so the block cache is small, and flushes and compactions bypass the page cache.
+//! read when a group starts, so the block cache is small.
 
 use std::path::Path;
 
@@ -39,13 +39,6 @@ const MAX_OPEN_FILES: i32 = 512;
 /// without this, recovery replays both and leaves a hole.
 const VERIFY_LOGS: &str = "track_and_verify_wals=true";
 
-/// Filling the page cache takes most of a compaction's CPU time, and usually only the next compaction reads its output. RocksDB syncs a table
-/// file that it wrote with direct I/O when it closes the file. The write-ahead log and all other reads stay buffered.
-const DIRECT_IO: &str = "use_direct_io_for_flush_and_compaction=true;use_direct_io_for_compaction_reads=true";
-
-/// With direct I/O, a compaction holds such a buffer for each file of level 0: 16 MiB for the largest.
-const COMPACTION_READ_BYTES: usize = 512 << 10;
-
 pub struct RocksEngine {
     db: DB,
     synced: SyncMark,
@@ -75,15 +68,7 @@ impl RocksEngine {
         }
     }
 
-    /// Uses direct I/O if the file system supports it.
     fn open_with(path: &Path, settings: &str, reserve: u64) -> Result<Self, EngineError> {
-        match Self::open_exactly(path, &format!("{settings};{DIRECT_IO}"), reserve) {
-            Err(error) if error.cause.contains("Direct I/O is not supported") => Self::open_exactly(path, settings, reserve),
-            opened => opened,
-        }
-    }
-
-    fn open_exactly(path: &Path, settings: &str, reserve: u64) -> Result<Self, EngineError> {
         let mut options = Options::default().get_options_from_string(settings).map_err(|e| failed("set options", e))?;
         options.create_if_missing(true);
         options.create_missing_column_families(true);
@@ -94,7 +79,6 @@ impl RocksEngine {
         options.set_max_open_files(MAX_OPEN_FILES);
         options.set_max_background_jobs(2);
         options.set_bytes_per_sync(1 << 20);
-        options.set_compaction_readahead_size(COMPACTION_READ_BYTES);
         options.set_keep_log_file_num(2);
         let cache = Cache::new_lru_cache(BLOCK_CACHE_BYTES);
         let families = Family::ALL.map(|family| {
@@ -251,23 +235,5 @@ impl Engine for RocksEngine {
 impl Drop for RocksEngine {
     fn drop(&mut self) {
         self.db.cancel_all_background_work(true);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use rustix::fs::{Mode, OFlags};
-
-    use super::*;
-
-    #[test]
-    fn background_work_uses_direct_io_if_the_file_system_supports_it() {
-        let directory = tempfile::tempdir().unwrap();
-        drop(RocksEngine::open(directory.path()).unwrap());
-        let is_supported = rustix::fs::open(directory.path().join("CURRENT"), OFlags::RDONLY | OFlags::DIRECT, Mode::empty()).is_ok();
-        let log = std::fs::read_to_string(directory.path().join("LOG")).unwrap();
-        for option in ["use_direct_io_for_flush_and_compaction", "use_direct_io_for_compaction_reads"] {
-            assert!(log.contains(&format!("Options.{option}: {}", u8::from(is_supported))), "{option}");
-        }
     }
 }
