@@ -31,7 +31,7 @@ const OBJECT_BYTES: usize = 100_000;
 const PER_NAMESPACE: u64 = 100;
 
 /// The default of a 160 GiB disk. The reserve sets how often RocksDB compacts, and the suites run with almost none.
-const DISK_RESERVE_MIB: &str = "8192";
+pub const DISK_RESERVE_MIB: &str = "8192";
 
 pub fn run(runtime: &Runtime) -> Result<()> {
     runtime.block_on(async {

@@ -13,12 +13,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use tokio::runtime::Runtime;
-use wheelhouse_tests::{Process, Service};
+use wheelhouse_tests::{Options, Process, Service};
 
 use self::neighbour::{Neighbours, Rows};
 use self::runs::Run;
 use self::trials::Trials;
 use crate::account::{Account, Operator};
+use crate::backup::DISK_RESERVE_MIB;
 use crate::figure::Figure;
 use crate::go_load::{GoLoad, Step};
 use crate::peers::{Kubernetes, Missing};
@@ -75,7 +76,8 @@ fn note(flaws: &mut Vec<String>, new: impl IntoIterator<Item = String>) {
 
 /// Prints each phase's figures at its end.
 fn on_wheelhouse(runtime: &Runtime, rows: Option<&Rows>, report: &mut Report<'_>, flaws: &mut Vec<String>) -> Result<()> {
-    let (run, service) = (report.run, Service::start());
+    let environment = vec![("WHEELHOUSE_DISK_RESERVE_MIB", DISK_RESERVE_MIB.to_owned())];
+    let (run, service) = (report.run, Service::start_with(Options { environment, ..Options::default() }));
     let prefix = format!("life_{}", run.name());
     let account = Account::sign_up(&service, "bench")?;
     let cluster = runtime.block_on(async {
