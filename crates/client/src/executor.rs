@@ -16,7 +16,7 @@ use crate::{Api, Client, ClientError, PatchKind};
 
 /// Operations in flight at once over all plans of an executor: enough to share Raft entries, and few enough that other clients' writes do not
 /// wait long behind them.
-const MAX_IN_FLIGHT: usize = 16;
+const MAX_IN_FLIGHT: usize = 32;
 /// An operation stops counting towards that limit after this long. It then waits for a webhook, which must not block other plans.
 const MAX_TURN: Duration = Duration::from_secs(1);
 

@@ -35,7 +35,7 @@ use crate::feed::{Consumer, DEFINITIONS};
 pub(crate) use pace::Pace;
 
 /// Keys of one controller in flight at once: upstream's five workers, and some more since ours do not block on reads.
-const MAX_IN_FLIGHT: usize = 16;
+const MAX_IN_FLIGHT: usize = 32;
 
 /// Keys reconciled in one turn, before other tasks get the thread.
 const MAX_TURN: usize = 16;

@@ -13,7 +13,7 @@ use crate::request::path::RequestInfo;
 /// Requests of nodes that run or wait before pod writes pause. A replica that keeps up with 5,000 nodes has about ten.
 const MAX_IN_PROGRESS: usize = 64;
 
-/// The longest pause of one write. A controller sends 16 at once, so it stays above the 20 a second of kube-controller-manager even if a webhook
+/// The longest pause of one write. A controller sends 32 at once, so it stays above the 20 a second of kube-controller-manager even if a webhook
 /// delays every node.
 const MAX_PAUSE: Duration = Duration::from_millis(500);
 
