@@ -1,10 +1,16 @@
 //! The process that runs control-plane replicas.
 
+use wheelhouse_host::config::{Cli, Command};
+
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> anyhow::Result<()> {
+    let cli: Cli = wheelhouse::parse();
+    if matches!(cli.command, Some(Command::Run(_))) {
+        wheelhouse_host::memory::huge_pages::prepare();
+    }
     // Otherwise jemalloc returns freed pages only while their arena is in use, and the memory guard would keep counting them.
     tikv_jemalloc_ctl::background_thread::write(true).map_err(|error| anyhow::anyhow!("failed to start jemalloc's background threads: {error}"))?;
-    wheelhouse_host::program::run(wheelhouse::parse())
+    wheelhouse_host::program::run(cli)
 }
