@@ -113,11 +113,11 @@ func (n *node) status() string {
 	return fmt.Sprintf(`{"capacity":%s,"allocatable":%s,"addresses":%s,"conditions":[%s]}`, size, size, addresses, ready)
 }
 
-// beat renews the lease and reports the status, each at a random phase of its period.
+// beat renews the lease and reports the status, each at a random phase of its period. As in the agent, a slow response does not move the phase.
 func (n *node) beat() {
 	report := time.Now().Add(rand.N(statusEvery))
 	var lease []byte
-	for pause := rand.N(leaseEvery); ; pause = leaseEvery {
+	for phase := time.Now().Add(-rand.N(leaseEvery)); ; {
 		var err error
 		if lease, err = n.renew(lease); err != nil {
 			failures.add(err)
@@ -128,7 +128,7 @@ func (n *node) beat() {
 				failures.add(err)
 			}
 		}
-		time.Sleep(pause)
+		time.Sleep(leaseEvery - time.Since(phase)%leaseEvery)
 	}
 }
 

@@ -151,12 +151,13 @@ impl Heartbeat {
 
     async fn renew(&self, mut stop: Stop, registered: &ArcSwap<Option<Node>>) {
         let (mut wait, mut held) = (Duration::ZERO, None);
+        let first = tokio::time::Instant::now();
         while stop.or(tokio::time::sleep(wait)).await.is_some() {
-            let started = tokio::time::Instant::now();
             let current = registered.load_full();
             let node = Option::as_ref(&current).expect("the node is registered before its lease is renewed");
             wait = match answered(self.renew_once(node, &mut held)).await {
-                Ok(()) => LEASE_EVERY.saturating_sub(started.elapsed()),
+                // The node keeps its phase. Otherwise all nodes would renew in the same second for ever after an outage.
+                Ok(()) => LEASE_EVERY - Duration::from_nanos((first.elapsed().as_nanos() % LEASE_EVERY.as_nanos()) as u64),
                 Err(error) => {
                     tracing::info!(error = &error as &dyn std::error::Error, "failed to renew the node lease; retrying");
                     RETRY
@@ -411,8 +412,8 @@ mod tests {
         let mut asked: Vec<f64> = asked.filter(|at| (15.0..45.1).contains(at)).collect();
         asked.sort_by(f64::total_cmp);
         asked.dedup();
-        let expected: Vec<f64> = (20..=35).map(f64::from).chain([45.0]).collect();
-        assert_eq!(asked, expected, "on time again as soon as it is back");
+        let expected: Vec<f64> = (20..=35).map(f64::from).chain([40.0]).collect();
+        assert_eq!(asked, expected, "on time again as soon as it is back, and then in its old phase");
         let first = run(10, 0.0..3.5).await;
         assert_eq!(first.times(&Method::POST, "/api/v1/nodes"), [4.0], "registration waits for it too");
     }
