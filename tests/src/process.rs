@@ -111,6 +111,14 @@ impl Process {
         Ok(Memory { rss: field("Rss").context("no Rss")?, pss: field("Pss").context("no Pss")? })
     }
 
+    /// [`Memory::rss`] from the kernel's counter. [`Self::memory`] walks the page tables, which stalls a large process for tens of milliseconds.
+    pub fn resident(self) -> Result<u64> {
+        let path = format!("/proc/{}/status", self.0);
+        let text = std::fs::read_to_string(&path).with_context(|| format!("reading {path}"))?;
+        let kib = text.lines().find_map(|line| line.strip_prefix("VmRSS:")?.trim().strip_suffix(" kB")?.parse::<u64>().ok());
+        Ok(kib.context("no VmRSS")? << 10)
+    }
+
     /// Threads and open file handles.
     pub fn handles(self) -> Result<Handles> {
         let count = |folder: &str| -> Result<usize> {

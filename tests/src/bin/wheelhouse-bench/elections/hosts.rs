@@ -42,7 +42,7 @@ pub async fn peak_memory_growth(data: &Path, end: Instant) -> Result<u64> {
 }
 
 fn resident(hosts: &[Process]) -> Result<Vec<u64>> {
-    hosts.iter().map(|host| Ok(host.memory()?.rss)).collect()
+    hosts.iter().map(|host| host.resident()).collect()
 }
 
 /// Prints the metrics that explain a bad figure to standard error. They include the set-up.
