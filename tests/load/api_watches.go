@@ -27,15 +27,17 @@ const (
 type watcher struct {
 	client       *client
 	path, accept string
-	body         io.ReadCloser
-	events       atomic.Int64
-	resumes      atomic.Int64
+	// from is the version at which the body starts.
+	from    string
+	body    io.ReadCloser
+	events  atomic.Int64
+	resumes atomic.Int64
 }
 
 func (w *watcher) open(ctx context.Context, from string) error {
 	response, err := w.client.open(ctx, request{method: "GET", path: w.path + "&resourceVersion=" + from, accept: w.accept})
 	if err == nil {
-		w.body = response.Body
+		w.from, w.body = from, response.Body
 	}
 	return err
 }
@@ -54,7 +56,11 @@ func (w *watcher) run(ctx context.Context, handle func(event []byte)) {
 			w.events.Add(1)
 		}
 		w.body.Close()
-		from, err := versionOf(last, w.accept)
+		from, err := w.from, ctx.Err()
+		// A resumed watch can fall behind again before its first event.
+		if last != nil {
+			from, err = versionOf(last, w.accept)
+		}
 		if err == nil {
 			w.resumes.Add(1)
 			err = w.open(ctx, from)
