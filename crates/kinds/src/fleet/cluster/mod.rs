@@ -28,6 +28,8 @@ use crate::framework::strategy::Strategy;
 use crate::kind::{Column, KindInfo, RequestContext, TypedKind, Verdict};
 use crate::table;
 
+pub use validate::{pod_cidr, service_cidr};
+
 pub type Cluster = Object<ClusterSpec, ClusterStatus>;
 
 resource!(Cluster, "Cluster", "clusters", k8s_openapi::NamespaceResourceScope);
@@ -228,7 +230,9 @@ impl TypedKind for ClusterKind {
         pod_ranges::default(spec);
         fill(&mut spec.network.pod_cidr, DEFAULT_POD_CIDR);
         fill(&mut spec.network.service_cidr, DEFAULT_SERVICE_CIDR);
-        fill(&mut spec.network.dns, DEFAULT_DNS);
+        if spec.network.dns.is_empty() {
+            spec.network.dns = validate::default_dns(&spec.network.service_cidr);
+        }
         fill(&mut spec.issuer, DEFAULT_ISSUER);
     }
 

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 
 use wheelhouse_meta::field::{FieldError, Path};
 
-use super::{Cluster, DEVELOPMENT_ANNOTATION, Network, VERSIONS};
+use super::{Cluster, DEFAULT_DNS, DEVELOPMENT_ANNOTATION, Network, VERSIONS};
 use crate::fleet::limits::Limits;
 use crate::kind::Verdict;
 
@@ -23,6 +23,7 @@ pub(super) fn create(cluster: &Cluster) -> Verdict {
     limits(cluster, &Limits::default(), &mut verdict);
     super::backup::validate(cluster, None, &mut verdict);
     super::pod_ranges::validate(cluster, None, &mut verdict);
+    new_ranges(cluster, None, &mut verdict);
     verdict
 }
 
@@ -31,6 +32,7 @@ pub(super) fn update(new: &Cluster, old: &Cluster) -> Verdict {
     limits(new, &old.spec.limits, &mut verdict);
     super::backup::validate(new, Some(old), &mut verdict);
     super::pod_ranges::validate(new, Some(old), &mut verdict);
+    new_ranges(new, Some(old), &mut verdict);
     let spec = Path::new("spec");
     if new.spec.network != old.spec.network {
         verdict.errors.push(FieldError::forbidden(&spec.child("network"), "the network cannot be changed after creation"));
@@ -164,23 +166,68 @@ impl Cidr {
 }
 
 pub(super) fn cidr(text: &str, path: &Path<'_>, prefixes: std::ops::RangeInclusive<u8>, verdict: &mut Verdict) -> Option<Cidr> {
+    parse(text, prefixes).map_err(|detail| verdict.errors.push(FieldError::invalid(path, text, detail))).ok()
+}
+
+fn parse(text: &str, prefixes: std::ops::RangeInclusive<u8>) -> Result<Cidr, String> {
     let parsed = text.split_once('/').and_then(|(address, prefix)| Some((address.parse::<Ipv4Addr>().ok()?, prefix.parse::<u8>().ok()?)));
-    let Some((address, prefix)) = parsed else {
-        verdict.errors.push(FieldError::invalid(path, text, "must be an IPv4 range such as 10.96.0.0/16"));
-        return None;
-    };
+    let (address, prefix) = parsed.ok_or("must be an IPv4 range such as 10.96.0.0/16")?;
     if !prefixes.contains(&prefix) {
-        let detail = format!("must have a prefix between /{} and /{}", prefixes.start(), prefixes.end());
-        verdict.errors.push(FieldError::invalid(path, text, detail));
-        return None;
+        return Err(format!("must have a prefix between /{} and /{}", prefixes.start(), prefixes.end()));
     }
     let size_mask = u32::MAX >> prefix;
     let first = u32::from(address);
     if first & size_mask != 0 {
-        verdict.errors.push(FieldError::invalid(path, text, "must not have host bits set"));
-        return None;
+        return Err("must not have host bits set".to_owned());
     }
-    Some(Cidr { first, last: first | size_mask })
+    Ok(Cidr { first, last: first | size_mask })
+}
+
+/// Checks a new range for pods. The error does not name the field.
+pub fn pod_cidr(text: &str) -> Result<&str, String> {
+    unusable(parse(text, POD_PREFIX)?).map_or(Ok(text), |detail| Err(detail.to_owned()))
+}
+
+/// Checks a new range for Services. The error does not name the field.
+pub fn service_cidr(text: &str) -> Result<&str, String> {
+    unusable(parse(text, SERVICE_PREFIX)?).map_or(Ok(text), |detail| Err(detail.to_owned()))
+}
+
+/// The tenth address, as in kubeadm. An invalid range gets any address, so that only the range is reported.
+pub(super) fn default_dns(services: &str) -> String {
+    parse(services, SERVICE_PREFIX).map_or_else(|_| DEFAULT_DNS.to_owned(), |range| Ipv4Addr::from(range.first + 10).to_string())
+}
+
+/// Why no pod or Service can have an address of `range`. No range is larger than a /8, so its first address decides.
+fn unusable(range: Cidr) -> Option<&'static str> {
+    match Ipv4Addr::from(range.first) {
+        first if first.is_loopback() => Some("must not be in the loopback range 127.0.0.0/8"),
+        first if first.is_multicast() => Some("must not be in the multicast range 224.0.0.0/4"),
+        _ => None,
+    }
+}
+
+/// Checks only the ranges that a write introduces. Older releases accepted any range, and their clusters can still be changed, cloned and undeleted.
+fn new_ranges(new: &Cluster, old: Option<&Cluster>, verdict: &mut Verdict) {
+    let mut check = |text: &str, path: &Path<'_>| {
+        if let Some(detail) = parse(text, 8..=28).ok().and_then(unusable) {
+            verdict.errors.push(FieldError::invalid(path, text, detail));
+        }
+    };
+    let spec = Path::new("spec");
+    if old.is_none() {
+        if new.spec.origin.as_ref().is_some_and(|origin| origin.source.is_some()) {
+            return;
+        }
+        let network = spec.child("network");
+        check(&new.spec.network.pod_cidr, &network.child("podCIDR"));
+        check(&new.spec.network.service_cidr, &network.child("serviceCIDR"));
+    }
+    let known = old.map_or(0, |old| old.additional_pod_cidrs().len());
+    let additional = spec.child("additionalPodCIDRs");
+    for (index, text) in new.spec.additional_pod_cidrs.iter().flatten().enumerate().skip(known) {
+        check(text, &additional.index(index));
+    }
 }
 
 #[cfg(test)]
@@ -232,6 +279,32 @@ mod tests {
             cluster.spec.network = Network { pod_cidr: pods.into(), service_cidr: services.into(), dns: dns.into() };
             assert_eq!(fields(&create(&cluster)), expected, "{pods} {services} {dns}");
         }
+    }
+
+    #[test]
+    fn dns_defaults_to_the_tenth_service_address() {
+        for (services, dns, errors) in
+            [("", "10.96.0.10", 0), ("10.50.0.0/16", "10.50.0.10", 0), ("10.50.0.240/28", "10.50.0.250", 0), ("x", "10.96.0.10", 1)]
+        {
+            let mut cluster = cluster();
+            cluster.spec.network = Network { service_cidr: services.into(), ..Network::default() };
+            ClusterKind::default(&mut cluster);
+            assert_eq!((cluster.spec.network.dns.as_str(), create(&cluster).errors.len()), (dns, errors), "{services}");
+        }
+    }
+
+    #[test]
+    fn loopback_and_multicast_are_refused_only_in_new_ranges() {
+        let mut old = cluster();
+        old.spec.network = Network { pod_cidr: "127.0.0.0/8".into(), service_cidr: "239.0.0.0/16".into(), dns: "239.0.0.10".into() };
+        old.spec.additional_pod_cidrs = Some(vec!["224.0.0.0/8".into()]);
+        assert_eq!(fields(&create(&old)), ["spec.network.podCIDR", "spec.network.serviceCIDR", "spec.additionalPodCIDRs[0]"]);
+        assert!(update(&old, &old).errors.is_empty());
+        let mut new = old.clone();
+        new.spec.additional_pod_cidrs = Some(vec!["224.0.0.0/8".into(), "225.0.0.0/8".into(), "240.0.0.0/8".into()]);
+        assert_eq!(fields(&update(&new, &old)), ["spec.additionalPodCIDRs[1]"]);
+        old.spec.origin = Some(super::super::Origin::clone_of(old.cluster_id(), wheelhouse_base::Moment::Latest));
+        assert!(!fields(&create(&old)).iter().any(|field| field.contains("CIDR")));
     }
 
     #[test]

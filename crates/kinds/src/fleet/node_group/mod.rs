@@ -30,6 +30,7 @@ use crate::framework::strategy::Strategy;
 use crate::kind::{Column, KindInfo, RequestContext, TypedKind, Verdict};
 
 pub use columns::state;
+pub use validate::MAX_GROUP_NAME;
 
 pub type NodeGroup = Object<NodeGroupSpec, NodeGroupStatus>;
 

@@ -25,7 +25,7 @@ const JOIN_DEADLINE_SECONDS: std::ops::RangeInclusive<i64> = 60..=86_400;
 /// A week.
 const MAX_DRAIN_TIMEOUT_SECONDS: i64 = 604_800;
 /// Label values have 63 bytes, and the group's name is one; the rest is room for what providers put around it.
-const MAX_GROUP_NAME: usize = 40;
+pub const MAX_GROUP_NAME: usize = 40;
 
 pub(super) fn group(group: &NodeGroup) -> Verdict {
     let mut verdict = Verdict::default();
