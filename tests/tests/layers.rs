@@ -17,6 +17,7 @@ const PURE: &[&str] = &[
     "wheelhouse-access",
     "wheelhouse-mvcc",
     "wheelhouse-etcd-file",
+    "wheelhouse-tenant-types",
 ];
 
 const IMPURE: &[&str] = &["tokio", "hyper", "tonic", "rocksdb", "rustls", "openraft", "axum"];
@@ -25,7 +26,7 @@ const IMPURE: &[&str] = &["tokio", "hyper", "tonic", "rocksdb", "rustls", "openr
 const LAYERS: &[(u8, &[&str])] = &[
     (0, &["wheelhouse-features", "wheelhouse-base", "wheelhouse-schema", "wheelhouse-meta", "wheelhouse-cel", "wheelhouse-history"]),
     (0, &["wheelhouse-test-support"]),
-    (1, &["wheelhouse-kinds", "wheelhouse-pki", "wheelhouse-access", "wheelhouse-mvcc", "wheelhouse-etcd-file"]),
+    (1, &["wheelhouse-kinds", "wheelhouse-pki", "wheelhouse-access", "wheelhouse-mvcc", "wheelhouse-etcd-file", "wheelhouse-tenant-types"]),
     (2, &["wheelhouse-runtime", "wheelhouse-client", "wheelhouse-store", "wheelhouse-rocks", "wheelhouse-net", "wheelhouse-streaming"]),
     (3, &["wheelhouse-replication", "wheelhouse-archive", "wheelhouse-etcd", "wheelhouse-controllers", "wheelhouse-tenant-client"]),
     (

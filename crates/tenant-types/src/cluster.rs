@@ -1,0 +1,244 @@
+//! Clusters, their usage and their versions.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::{Condition, LimitUsage, Point, RestorePhase, foreign};
+
+/// A cluster to create.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+pub struct ClusterRequest {
+    /// Unique in the account. Lowercase letters, digits, `-` and `.`. Immutable.
+    #[schema(min_length = 1, max_length = 253, pattern = r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$")]
+    pub name: String,
+    /// Number of control plane replicas. Defaults to 3.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<foreign::Replicas>)]
+    pub replicas: Option<i64>,
+    /// Kubernetes version. The `v` is optional. Defaults to the newest.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<foreign::KubernetesVersion>)]
+    pub version: Option<String>,
+    /// Address ranges. Immutable.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub network: Option<NetworkRequest>,
+    /// IPv4 CIDRs for pods, /8 to /23, used in order once `network.podCIDR` is full. A change may only append. A new cluster without
+    /// `network.podCIDR` defaults to `10.248.0.0/14` and `10.112.0.0/12`.
+    #[serde(rename = "additionalPodCIDRs", skip_serializing_if = "Option::is_none")]
+    #[schema(max_items = 16)]
+    pub additional_pod_cidrs: Option<Vec<String>>,
+    /// Clones a cluster of the account. The clone has its `version` and `network`, and is held.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub from: Option<CloneSource>,
+    /// Refuses to delete the cluster, and its account, until this is turned off.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub deletion_protection: Option<bool>,
+}
+
+/// The address ranges of a new cluster. Loopback and multicast ranges are refused.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct NetworkRequest {
+    /// IPv4 CIDR for pods, /8 to /23. Each node gets a /24. Defaults to `10.244.0.0/16`.
+    #[serde(rename = "podCIDR", skip_serializing_if = "Option::is_none")]
+    pub pod_cidr: Option<String>,
+    /// IPv4 CIDR for Services, /12 to /28, outside `podCIDR`. Defaults to `10.96.0.0/16`.
+    #[serde(rename = "serviceCIDR", skip_serializing_if = "Option::is_none")]
+    pub service_cidr: Option<String>,
+    /// IP of the cluster DNS, inside `serviceCIDR`. Defaults to its tenth address, such as `10.96.0.10`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dns: Option<String>,
+}
+
+/// The cluster and moment that a clone starts from.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CloneSource {
+    /// Name of the source.
+    pub cluster: String,
+    /// A time in RFC 3339, a revision, or `latest`, the default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub at: Option<String>,
+}
+
+/// The fields to change; at least one. Each is replaced as a whole.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[schema(min_properties = 1)]
+pub struct ClusterPatch {
+    /// Number of control plane replicas.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<foreign::Replicas>)]
+    pub replicas: Option<i64>,
+    /// Stops the Kubernetes API and the machines of node groups, and keeps the data.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub suspended: Option<bool>,
+    /// Refuses to delete the cluster, and its account, until this is turned off.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub deletion_protection: Option<bool>,
+    /// The present ranges, followed by the IPv4 CIDRs to append, /8 to /23.
+    #[serde(rename = "additionalPodCIDRs", skip_serializing_if = "Option::is_none")]
+    #[schema(max_items = 16)]
+    pub additional_pod_cidrs: Option<Vec<String>>,
+}
+
+/// A hosted Kubernetes control plane.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Cluster {
+    /// Unique in the account.
+    #[schema(required)]
+    pub name: String,
+    /// Unique ID of the cluster.
+    #[schema(required)]
+    pub id: String,
+    /// Summary of the conditions.
+    #[schema(required)]
+    pub state: ClusterState,
+    /// Desired number of control plane replicas.
+    pub replicas: i64,
+    /// Number of replicas that serve requests.
+    pub ready_replicas: usize,
+    /// Kubernetes version.
+    pub version: String,
+    /// Address ranges.
+    pub network: Network,
+    /// IPv4 CIDRs for pods, used in order once `network.podCIDR` is full.
+    #[serde(rename = "additionalPodCIDRs")]
+    pub additional_pod_cidrs: Vec<String>,
+    /// Whether the Kubernetes API is stopped.
+    pub suspended: bool,
+    /// Nothing acts outside the cluster until it is released. A new clone is held.
+    pub held: bool,
+    /// Whether requests to delete the cluster, or its account, are refused.
+    pub deletion_protection: bool,
+    /// The last restore, or the loading of a clone or an undeleted cluster.
+    pub restore: Option<Restore>,
+    /// URL of the Kubernetes API.
+    pub endpoint: String,
+    /// TLS server name that selects this cluster at the endpoint.
+    pub server_name: String,
+    /// Kubernetes conditions.
+    #[schema(value_type = Vec<foreign::Condition>)]
+    pub conditions: Vec<Condition>,
+    /// How near each limit is. Empty while no replica runs.
+    #[schema(value_type = Vec<foreign::LimitUsage>)]
+    pub usage: Vec<LimitUsage>,
+    /// Creation time.
+    #[schema(format = DateTime, nullable = false)]
+    pub created_at: Option<String>,
+    /// Increases when the desired state changes.
+    pub generation: i64,
+    /// Changes with every update. Pass it as `after` to wait for the next one.
+    #[schema(nullable = false)]
+    pub resource_version: Option<String>,
+}
+
+/// What a cluster is to its tenant, in one word.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub enum ClusterState {
+    Ready,
+    Suspended,
+    Deleting,
+    /// Also stands for a state of a newer server, so that a client keeps waiting.
+    #[default]
+    #[serde(other)]
+    Pending,
+}
+
+impl ClusterState {
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Ready => "Ready",
+            Self::Suspended => "Suspended",
+            Self::Deleting => "Deleting",
+            Self::Pending => "Pending",
+        }
+    }
+}
+
+impl std::fmt::Display for ClusterState {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.pad(self.as_str())
+    }
+}
+
+/// A cluster's address ranges.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct Network {
+    /// IPv4 CIDR for pods.
+    #[serde(rename = "podCIDR")]
+    pub pod_cidr: String,
+    /// IPv4 CIDR for Services.
+    #[serde(rename = "serviceCIDR")]
+    pub service_cidr: String,
+    /// IP of the cluster DNS.
+    pub dns: String,
+}
+
+/// The progress of a restore.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Restore {
+    /// ID of the restore.
+    pub id: String,
+    /// A failed restore has changed nothing.
+    #[schema(value_type = foreign::RestorePhase)]
+    pub phase: RestorePhase,
+    /// The state that was asked for, once it is found.
+    #[schema(value_type = Option<foreign::Point>)]
+    pub restored: Option<Point>,
+    /// Why the restore failed, what delays it, or which claims did not find their volumes.
+    #[serde(default)]
+    pub message: String,
+}
+
+/// A cluster's usage over the last 24 hours.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Usage {
+    /// Oldest first. Minutes without requests and nodes are omitted.
+    pub items: Vec<UsageSample>,
+}
+
+/// A cluster's usage in one minute.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct UsageSample {
+    /// Start of the minute.
+    #[schema(format = DateTime)]
+    pub time: String,
+    /// Authenticated Kubernetes API requests from users, pods and nodes.
+    pub requests: u32,
+    /// CPU used on the nodes that reported. Absent if none did.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub cpu_millicores: Option<u32>,
+    /// Allocatable CPU of those nodes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub cpu_allocatable_millicores: Option<u32>,
+    /// Memory working set of those nodes.
+    #[serde(rename = "memoryMiB", skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub memory_mib: Option<u32>,
+    /// Allocatable memory of those nodes.
+    #[serde(rename = "memoryAllocatableMiB", skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub memory_allocatable_mib: Option<u32>,
+}
+
+/// The supported Kubernetes versions.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Versions {
+    /// Oldest first.
+    pub items: Vec<Version>,
+    /// Version of a cluster that does not specify one.
+    pub default: String,
+}
+
+/// A supported version.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+pub struct Version {
+    /// Kubernetes minor version.
+    pub version: String,
+}
