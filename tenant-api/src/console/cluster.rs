@@ -54,7 +54,7 @@ pub fn summary(cluster: &PublicCluster) -> Markup {
             ClusterState::Ready => { "No issues found in the control plane, nodes or workloads." },
             ClusterState::Pending => (cause.map_or("The control plane is starting.", explanation)),
             ClusterState::Suspended => {
-                "The Kubernetes API is stopped and the data is kept. " a href={ "/clusters/" (cluster.name) "/settings" } { "Resume the cluster" } "."
+                "The Kubernetes API and the machines of node groups are stopped. The data is kept. " a href={ "/clusters/" (cluster.name) "/settings" } { "Resume the cluster" } "."
             },
             ClusterState::Deleting => { "The cluster and its data are being deleted." },
         }

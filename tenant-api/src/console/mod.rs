@@ -18,6 +18,8 @@ mod cluster;
 mod cluster_list;
 mod cookies;
 mod delete_cluster;
+mod disruption;
+mod edit_node_group;
 mod events;
 mod failure;
 mod form;
@@ -40,6 +42,7 @@ mod settings;
 mod sign_in;
 mod sign_up;
 mod stream;
+mod suspend;
 mod usage;
 mod workloads;
 
@@ -67,7 +70,7 @@ pub fn router() -> Router<App> {
         .route("/clusters/{name}/settings", get(settings::page))
         .route("/clusters/{name}/scale", post(settings::scale))
         .route("/clusters/{name}/pod-cidrs", post(settings::add_pod_cidr))
-        .route("/clusters/{name}/suspend", post(settings::suspend))
+        .route("/clusters/{name}/suspend", get(suspend::page).post(settings::suspend))
         .route("/clusters/{name}/delete", get(delete_cluster::page).post(delete_cluster::submit))
         .route("/clusters/{name}/protect", post(settings::protect))
         .route("/clusters/{name}/backups", get(backups::page))
@@ -78,7 +81,8 @@ pub fn router() -> Router<App> {
         .route("/undelete", get(backups::deleted::page).post(backups::deleted::submit))
         .route("/clusters/{name}/nodes", get(nodes::page))
         .route("/clusters/{name}/new-node-group", get(node_groups::page).post(node_groups::submit))
-        .route("/clusters/{name}/node-groups/{group}/resize", post(node_groups::resize))
+        .route("/clusters/{name}/node-groups/{group}", get(edit_node_group::page).post(edit_node_group::submit))
+        .route("/clusters/{name}/node-groups/{group}/resize", post(edit_node_group::submit))
         .route("/clusters/{name}/node-groups/{group}/delete", post(node_groups::delete))
         .route("/clusters/{name}/events", get(events::page))
         .route("/clusters/{name}/kubeconfigs", get(kubeconfigs::page).post(kubeconfigs::submit))

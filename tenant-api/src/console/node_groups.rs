@@ -1,4 +1,4 @@
-//! Node groups of a cluster, on the page of its nodes: machines that the service makes. Make, resize, delete.
+//! Node groups of a cluster, on the page of its nodes: machines that the service makes. Make and delete; `edit_node_group` changes them.
 
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
@@ -10,6 +10,7 @@ use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::{reason, state};
 
 use super::cluster::shell;
+use super::edit_node_group::{format_labels, labels_field, parse_labels};
 use super::form::{Submitted, token};
 use super::layout::{Account, cluster_head, page_with};
 use super::parts::{Field, choice, confirmed, empty, field, hidden, trouble, unread};
@@ -38,18 +39,11 @@ pub struct NewGroup {
     instance_types: String,
     #[serde(default, rename = "diskGiB")]
     disk_gib: String,
+    #[serde(default)]
+    labels: String,
 }
 
-#[derive(Deserialize)]
-pub struct Resize {
-    #[serde(default)]
-    desired: String,
-    /// Sent by the button that turns autoscaling on.
-    #[serde(default)]
-    autoscaling: String,
-}
-
-const FIELDS: [&str; 7] = ["name", "provider", "min", "desired", "max", "instanceTypes", "diskGiB"];
+const FIELDS: [&str; 8] = ["name", "provider", "min", "desired", "max", "instanceTypes", "diskGiB", "labels"];
 
 impl NewGroup {
     /// The request to the API, which has the last word: a number that is none is passed on as -1.
@@ -65,6 +59,7 @@ impl NewGroup {
             max: number(&self.max),
             disk_gib: number(&self.disk_gib),
             instance_types: (!types.is_empty() && self.provider != "local").then_some(types),
+            labels: given(&self.labels).map(parse_labels).transpose()?,
             ..Settings::default()
         };
         Create::new(self.name.trim().to_owned(), given(&self.provider).map(str::to_owned), settings)
@@ -75,7 +70,7 @@ fn given(text: &str) -> Option<&str> {
     Some(text.trim()).filter(|text| !text.is_empty())
 }
 
-fn number(text: &str) -> Option<i64> {
+pub fn number(text: &str) -> Option<i64> {
     given(text).map(|text| text.parse().unwrap_or(-1))
 }
 
@@ -133,16 +128,18 @@ pub fn blockers(group: &NodeGroup) -> Vec<String> {
 
 fn row(group: &NodeGroup, base: &str, token: &str) -> Markup {
     let (name, spec) = (group.group_name(), &group.spec);
-    let state = state(group);
+    let is_suspended = blocked_by(group).iter().any(|blocker| blocker.reason == scaling::CLUSTER_SUSPENDED);
+    let state = if is_suspended && !group.is_deleting() { "Suspended" } else { state(group) };
     let class = match state {
         "Ready" => "good",
         "Blocked" => "bad",
+        "Suspended" => "off",
         _ => "busy",
     };
     let failure = group.status.as_ref().and_then(|status| status.last_failure.as_ref());
     html! {
         tr id={ "group-" (name) } {
-            th scope="row" { (name) }
+            th scope="row" { (name) @if !spec.labels.is_empty() { p.hint { (format_labels(&spec.labels)) } } }
             td.state {
                 span.pill.(class) { (state) }
                 @for blocker in blockers(group) { p.hint { (blocker) } }
@@ -159,7 +156,7 @@ fn row(group: &NodeGroup, base: &str, token: &str) -> Markup {
                 form.inline method="post" action={ (base) "/" (name) "/resize" } {
                     (hidden(token))
                     label.unseen for={ "desired-" (name) } { "Machines of " (name) }
-                    input.number id={ "desired-" (name) } name="desired" type="number" min=(spec.min) max=(spec.ceiling()) value=(spec.wanted()) required;
+                    input.number id={ "desired-" (name) } name="desired" type="number" min="0" value=(spec.wanted()) required;
                     button.small type="submit" { "Resize" span.unseen { " " (name) } }
                 }
                 p.hint.nowrap { "From " (spec.min) " to " (spec.ceiling()) }
@@ -173,7 +170,10 @@ fn row(group: &NodeGroup, base: &str, token: &str) -> Markup {
                     }
                 }
             }
-            td.actions { (confirmed("Delete", &format!("node group {name}"), "Its nodes are drained and its machines are terminated.", &format!("{base}/{name}/delete"), token)) }
+            td.actions { div.pair {
+                a.button.small href={ (base) "/" (name) } { "Edit" span.unseen { " node group " (name) } }
+                (confirmed("Delete", &format!("node group {name}"), "Its nodes are drained and its machines are terminated.", &format!("{base}/{name}/delete"), token))
+            } }
         }
     }
 }
@@ -222,6 +222,7 @@ fn view(token: &str, cluster: &PublicCluster, providers: &[&str], fields: &NewGr
                 (field(&number("max", "Maximum", &fields.max, "", false), problem))
             }
             p.hint { "Leave the first number empty, and the group scales itself between its minimum and maximum. The maximum counts toward your quota." }
+            (labels_field(&fields.labels, problem))
             @if providers.contains(&"ec2") {
                 div.ec2 {
                     (field(&types, problem))
@@ -252,17 +253,6 @@ pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Subm
         Ok(_) => Ok(Redirect::to(&format!("/clusters/{name}/nodes?done=group-made")).into_response()),
         Err(problem) => shown(&app, &session, &name, &fields, Some(&problem)).await,
     }
-}
-
-/// What is wrong with a number is shown as a page of its own: the browser refuses it before.
-pub async fn resize(Path((name, group)): Path<(String, String)>, form: Submitted<Session, Resize>) -> Result<Redirect, Problem> {
-    if form.fields.autoscaling == "true" {
-        node_groups::change(&form.holder.caller, &name, &group, &Settings { autoscaling: Some(true), ..Settings::default() }).await?;
-        return Ok(Redirect::to(&format!("/clusters/{name}/nodes?done=group-autoscaled")));
-    }
-    let settings = Settings { desired: Some(number(&form.fields.desired).unwrap_or(-1)), ..Settings::default() };
-    node_groups::change(&form.holder.caller, &name, &group, &settings).await?;
-    Ok(Redirect::to(&format!("/clusters/{name}/nodes?done=group-resized")))
 }
 
 pub async fn delete(Path((name, group)): Path<(String, String)>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {

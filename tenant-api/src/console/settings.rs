@@ -71,14 +71,15 @@ fn view(token: &str, cluster: &PublicCluster, code: Option<&str>, problem: Optio
         section.card.form aria-labelledby="suspend-title" {
             h2 id="suspend-title" { (if cluster.suspended { "Resume" } else { "Suspend" }) }
             @if cluster.suspended {
-                p { "Resuming starts the Kubernetes API again, with the same data." }
+                p { "Resuming starts the Kubernetes API and the machines of node groups again, with the same data." }
+                form method="post" action={ (base) "/suspend" } {
+                    (hidden(token))
+                    input type="hidden" name="suspended" value="false";
+                    button type="submit" { "Resume cluster" }
+                }
             } @else {
-                p { "Suspending stops the Kubernetes API and keeps the data. Pods keep running on their nodes." }
-            }
-            form method="post" action={ (base) "/suspend" } {
-                (hidden(token))
-                input type="hidden" name="suspended" value=(!cluster.suspended);
-                button type="submit" { (if cluster.suspended { "Resume cluster" } else { "Suspend cluster" }) }
+                p { (super::suspend::EFFECT) }
+                p { a.button href={ (base) "/suspend" } { "Suspend cluster…" } }
             }
         }
         section.card.form aria-labelledby="protection-title" {
@@ -157,7 +158,8 @@ mod tests {
             view("t", &PublicCluster { name: "demo".into(), suspended, replicas: 5, ..PublicCluster::default() }, None, None).into_string()
         };
         assert!(page(true).contains("Resume cluster") && page(true).contains(r#"name="suspended" value="false""#));
-        assert!(page(false).contains("Suspend cluster") && page(false).contains(r#"name="suspended" value="true""#));
+        assert!(page(false).contains("Suspend cluster") && page(false).contains(r#"href="/clusters/demo/suspend""#));
+        assert!(!page(false).contains(r#"name="suspended""#), "suspending needs a confirmation");
         assert!(page(false).contains(r#"value="5" checked"#));
     }
 }
