@@ -13,7 +13,7 @@ use maud::{Markup, html};
 use super::form::token;
 use super::layout::{Account, Shell, document};
 use super::parts::prose;
-use super::session::Session;
+use super::session::{Session, SessionCookie};
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -52,7 +52,11 @@ pub async fn as_pages(State(app): State<App>, request: Request, next: Next) -> R
         // Checking the session takes two reads, which a rate-limited or failing request must not cause.
         let keeps_navigation = matches!(problem.status.as_u16(), 400 | 403..=422);
         let session = if keeps_navigation { Session::from_request_parts(&mut parts, &app).await.ok() } else { None };
-        let account = session.map(|session| Account::of(&session, token(&app, &session)));
+        let mut account = session.map(|session| Account::of(&session, token(&app, &session)));
+        if problem.kind == Problem::suspended().kind {
+            let cookie = SessionCookie::from_request_parts(&mut parts, &app).await.ok();
+            account = cookie.map(|cookie| Account { name: "Suspended account".into(), token: token(&app, &cookie) });
+        }
         response = if problem.status == StatusCode::UNAUTHORIZED { to_sign_in(&method, &uri) } else { shown(problem, account.as_ref(), response) };
     }
     let headers = response.headers_mut();
@@ -94,7 +98,7 @@ fn failure(problem: &Problem) -> Markup {
             p.code { (problem.status.as_u16()) }
             h1 { (problem.title) }
             p { @if problem.kind == "no-route" { "This page does not exist." } @else { (prose(&problem.detail)) } }
-            p { a.button href="/clusters" { "Go to your clusters" } }
+            @if problem.kind != Problem::suspended().kind { p { a.button href="/clusters" { "Go to your clusters" } } }
         }
     }
 }

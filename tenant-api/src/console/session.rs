@@ -64,6 +64,23 @@ pub struct Visit {
     new: bool,
 }
 
+/// A session whose key and account are not checked. That is enough to sign out, also of a suspended account.
+pub struct SessionCookie(Id);
+
+impl Holder for SessionCookie {
+    fn id(&self) -> &Id {
+        &self.0
+    }
+}
+
+impl FromRequestParts<App> for SessionCookie {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self, Problem> {
+        open(app, &parts.headers, app.clock.now()).map(|opened| Self(opened.id)).ok_or_else(|| Problem::unauthorized("sign in with an API key"))
+    }
+}
+
 /// Whose forms they are.
 pub trait Holder: Send {
     fn id(&self) -> &Id;

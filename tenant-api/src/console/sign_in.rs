@@ -12,7 +12,7 @@ use super::cookies;
 use super::form::{Submitted, token};
 use super::layout::{Shell, page_with};
 use super::parts::{Field, done, field, hidden, trouble};
-use super::session::{Session, Visit, begin};
+use super::session::{Session, SessionCookie, Visit, begin};
 use crate::auth::Caller;
 use crate::problem::Problem;
 use crate::state::App;
@@ -109,7 +109,7 @@ fn own_page(next: &str) -> &str {
     if plain && !next.contains("..") && known.iter().any(is_own) { next } else { "/clusters" }
 }
 
-pub async fn sign_out(_: Submitted<Session, Nothing>) -> Response {
+pub async fn sign_out(_: Submitted<SessionCookie, Nothing>) -> Response {
     ([(SET_COOKIE, cookies::clear(cookies::SESSION))], Redirect::to("/sign-in?done=signed-out")).into_response()
 }
 
