@@ -2,6 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use maud::{Markup, html};
+use wheelhouse_kinds::fleet::conditions::{DEGRADED, is_true, reason};
 
 use super::layout::{Account, Shell, state};
 use super::limits;
@@ -43,6 +44,13 @@ pub fn fragments(cluster: &PublicCluster) -> Vec<Fragment> {
         ("conditions", conditions(&cluster.conditions)),
         ("limits", limits::table(&cluster.usage)),
     ]
+}
+
+/// Whether a ready cluster tolerates fewer failures than it should: a replica is down, or has no host. Replicas that are starting do not count.
+pub fn is_degraded(cluster: &PublicCluster) -> bool {
+    let lacks_hosts = cluster.conditions.iter().any(|condition| condition.reason == reason::NO_HOST);
+    let lacks_replicas = lacks_hosts && (cluster.ready_replicas as i64) < cluster.replicas;
+    cluster.state == ClusterState::Ready && (lacks_replicas || is_true(&cluster.conditions, DEGRADED))
 }
 
 /// One sentence on how things are.
@@ -151,6 +159,18 @@ mod tests {
         let text = details(&cluster(ClusterState::Pending)).into_string();
         assert!(text.contains("Too few replicas") && text.contains("NoQuorum 1 of 3 &lt;voters&gt;"), "{text}");
         assert!(text.contains("1 Dec 2026, 00:00 UTC"));
+    }
+
+    #[test]
+    fn a_ready_cluster_is_degraded_if_a_replica_is_down_or_has_no_host() {
+        let shown = |ready_replicas, kind: &str, status: &str, reason: &str| {
+            let mut cluster = PublicCluster { ready_replicas, ..cluster(ClusterState::Ready) };
+            cluster.conditions[0] = Condition { type_: kind.into(), status: status.into(), reason: reason.into(), ..cluster.conditions[0].clone() };
+            state(&cluster).into_string()
+        };
+        assert!(shown(2, "Degraded", "True", "ReplicaDown").contains(">Degraded<"));
+        assert!(shown(2, "Placed", "False", "NoHost").contains(">Degraded<"));
+        assert!(shown(2, "Progressing", "True", "Starting").contains(">Ready<"));
     }
 
     #[test]

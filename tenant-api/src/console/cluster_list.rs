@@ -1,19 +1,37 @@
 //! All clusters of a tenant, live.
+//!
+//! The stream sends the clusters' states. Their nodes and issues are read from each cluster, so those change only when the page refreshes itself.
+
+use std::collections::HashMap;
+use std::time::Duration;
 
 use axum::extract::{Query, State};
+use axum::http::HeaderMap;
 use axum::response::Response;
+use futures::StreamExt;
 use maud::{Markup, html};
 use serde::Deserialize;
 
 use super::form::token;
-use super::layout::{Account, Shell, page as answer};
-use super::parts::{done, empty, more, pill, time};
+use super::layout::{Account, Shell, page as answer, state};
+use super::overview::{Glance, glance};
+use super::parts::{done, empty, more, time};
 use super::session::Session;
 use super::stream::Fragment;
-use crate::clusters::{self, PublicCluster};
+use crate::clusters::{self, ClusterState, PublicCluster};
 use crate::pages::{Items, Page};
 use crate::problem::Problem;
 use crate::state::App;
+
+/// Each cluster that is read costs a connection and seven lists.
+const MAX_READ: usize = 20;
+const CONCURRENCY: usize = 3;
+/// How long a browser that opens the page waits for the clusters. The refresh, which nobody waits for, gets the rest.
+const OPENING_TIMEOUT: Duration = Duration::from_millis(150);
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// By the cluster's name.
+type Glances = HashMap<String, Glance>;
 
 /// `?done=`
 #[derive(Deserialize)]
@@ -21,24 +39,24 @@ pub struct Done {
     pub done: Option<String>,
 }
 
-fn view(clusters: &Items<PublicCluster>, code: Option<&str>) -> Markup {
+fn view(clusters: &Items<PublicCluster>, glances: &Glances) -> Markup {
     html! {
-        (done(code))
         div.title {
             h1 { "Clusters" }
             a.button.primary href="/new-cluster" { "Create cluster" }
         }
-        div id="clusters" { (table(&clusters.items)) }
+        div id="clusters" { (table(&clusters.items, Some(glances))) }
         (more("/clusters", clusters.next.as_deref()))
     }
 }
 
 /// What is in the element `clusters`.
 pub fn fragment(clusters: &[PublicCluster]) -> Fragment {
-    ("clusters", table(clusters))
+    ("clusters", table(clusters, None))
 }
 
-fn table(clusters: &[PublicCluster]) -> Markup {
+/// Without `glances`, the script keeps the nodes and issues that the page shows of ready clusters.
+fn table(clusters: &[PublicCluster], glances: Option<&Glances>) -> Markup {
     if clusters.is_empty() {
         let next = html! {
             p { "Get a Kubernetes control plane in seconds, then add nodes to it." }
@@ -49,13 +67,21 @@ fn table(clusters: &[PublicCluster]) -> Markup {
     html! {
         div.scroll tabindex="0" role="group" aria-label="Table of clusters" {
             table {
-                thead { tr { th scope="col" { "Name" } th scope="col" { "State" } th scope="col" { "Replicas ready" } th scope="col" { "Version" } th scope="col" { "Created" } } }
+                thead { tr { th scope="col" { "Name" } th scope="col" { "State" } th scope="col" { "Replicas ready" } th scope="col" { "Nodes ready" } th scope="col" { "Version" } th scope="col" { "Created" } } }
                 tbody {
                     @for cluster in clusters {
-                        tr {
+                        @let keep = glances.is_none() && cluster.state == ClusterState::Ready;
+                        @let glance = glances.and_then(|glances| glances.get(&cluster.name));
+                        tr id={ "cluster-" (cluster.name) } {
                             th scope="row" { a id={ "open-" (cluster.name) } href={ "/clusters/" (cluster.name) } { (cluster.name) } }
-                            td.state { (pill(cluster.state)) }
+                            td.state {
+                                (state(cluster)) " "
+                                span data-keep[keep] {
+                                    @if let Some(worst) = glance.and_then(|glance| glance.worst) { span.pill.(worst.class()) { "Needs attention" } }
+                                }
+                            }
                             td data-label="Replicas" { (cluster.ready_replicas) " of " (cluster.replicas) }
+                            td data-label="Nodes" data-keep[keep] { (nodes(glance)) }
                             td data-label="Version" { (cluster.version) }
                             td data-label="Created" { (time(cluster.created_at.as_deref().unwrap_or_default())) }
                         }
@@ -66,17 +92,48 @@ fn table(clusters: &[PublicCluster]) -> Markup {
     }
 }
 
-pub async fn page(State(app): State<App>, session: Session, Query(query): Query<Page>, Query(after): Query<Done>) -> Result<Response, Problem> {
+fn nodes(glance: Option<&Glance>) -> String {
+    match glance {
+        None => "–".to_owned(),
+        Some(Glance { nodes: 0, .. }) => "0".to_owned(),
+        Some(Glance { ready_nodes, nodes, truncated, .. }) => format!("{ready_nodes} of {}{nodes}", if *truncated { "the first " } else { "" }),
+    }
+}
+
+/// Reads the ready clusters, and says whether `timeout` cut that short.
+async fn read(app: &App, session: &Session, clusters: &[PublicCluster], timeout: Duration) -> (Glances, bool) {
+    let ready = clusters.iter().filter(|cluster| cluster.state == ClusterState::Ready).take(MAX_READ);
+    let reads: Vec<_> = ready.map(|cluster| async move { Some((cluster.name.clone(), glance(app, &session.caller, &cluster.name).await.ok()?)) }).collect();
+    let started = reads.len();
+    let ended: Vec<_> = futures::stream::iter(reads).buffer_unordered(CONCURRENCY).take_until(tokio::time::sleep(timeout)).collect().await;
+    let is_cut_short = ended.len() < started;
+    (ended.into_iter().flatten().collect(), is_cut_short)
+}
+
+pub async fn page(
+    State(app): State<App>,
+    session: Session,
+    headers: HeaderMap,
+    Query(query): Query<Page>,
+    Query(after): Query<Done>,
+) -> Result<Response, Problem> {
     let clusters = clusters::all(&app, &session.caller, &query).await?;
     // The stream shows all clusters, which is this page where there is no other.
     let live = (clusters.next.is_none() && !query.is_further()).then(|| "/live/clusters".to_owned());
     let account = Account::of(&session, token(&app, &session));
-    let deleted = crate::backups::deleted::all(&app, &session.caller).await;
+    let is_opening = headers.get("sec-fetch-dest").is_some_and(|destination| destination == "document");
+    let glances = read(&app, &session, &clusters.items, if is_opening { OPENING_TIMEOUT } else { TIMEOUT });
+    let ((glances, is_cut_short), deleted) = tokio::join!(glances, crate::backups::deleted::all(&app, &session.caller));
     // A cluster joins the deleted ones when its deletion is complete, which the stream does not show.
-    let refresh = clusters.items.iter().any(|cluster| cluster.state == clusters::ClusterState::Deleting).then_some("5");
+    let is_deleting = clusters.items.iter().any(|cluster| cluster.state == ClusterState::Deleting);
+    let refresh = match (is_opening && is_cut_short, is_deleting) {
+        (true, _) => 0,
+        (false, true) => 5,
+        (false, false) => 30,
+    };
     let body = html! {
-        (view(&clusters, after.done.as_deref()))
-        div id="deleted" data-refresh=[refresh] { (super::backups::deleted::section(&deleted)) }
+        (done(after.done.as_deref()))
+        div id="list" data-refresh=(refresh) { (view(&clusters, &glances)) (super::backups::deleted::section(&deleted)) }
     };
     Ok(answer(&Shell { title: "Clusters", account: Some(&account), section: "/clusters", live, body }))
 }
@@ -84,18 +141,32 @@ pub async fn page(State(app): State<App>, session: Session, Query(query): Query<
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::clusters::ClusterState;
+    use crate::console::inventory::Health;
 
     #[test]
     fn an_empty_list_says_what_to_do() {
-        let text = view(&Items { items: vec![], next: None }, None).into_string();
+        let text = view(&Items { items: vec![], next: None }, &Glances::new()).into_string();
         assert!(text.contains("No clusters yet") && text.contains("Create your first cluster"), "{text}");
     }
 
     #[test]
     fn a_row_says_how_a_cluster_is() {
         let cluster = PublicCluster { name: "demo".into(), state: ClusterState::Ready, replicas: 5, ready_replicas: 4, ..PublicCluster::default() };
-        let text = table(&[cluster]).into_string();
+        let text = table(&[cluster], None).into_string();
         assert!(text.contains(r#"href="/clusters/demo""#) && text.contains("4 of 5") && text.contains(">Ready<"), "{text}");
+    }
+
+    #[test]
+    fn a_row_has_the_nodes_and_issues_of_the_overview() {
+        let cluster = PublicCluster { name: "demo".into(), state: ClusterState::Ready, ..PublicCluster::default() };
+        let glance = Glance { ready_nodes: 1, nodes: 2, worst: Some(Health::Failing), ..Glance::default() };
+        let text = table(&[cluster], Some(&Glances::from([("demo".into(), glance)]))).into_string();
+        assert!(text.contains(r#""Nodes">1 of 2<"#) && text.contains("Needs attention") && !text.contains("data-keep"), "{text}");
+    }
+
+    #[test]
+    fn the_stream_clears_nodes_and_issues_only_of_clusters_that_are_not_ready() {
+        let keeps = |state| fragment(&[PublicCluster { state, ..PublicCluster::default() }]).1.into_string().matches("data-keep").count();
+        assert_eq!([ClusterState::Ready, ClusterState::Suspended].map(keeps), [2, 0]);
     }
 }

@@ -1,4 +1,6 @@
-//! Lists a cluster's objects as the tables that `kubectl get` prints, so the console shows the same states and never loads whole specs.
+//! Lists a cluster's objects as the tables that `kubectl get` prints, so the console shows the same states.
+//!
+//! Only the kinds that roll out are loaded whole, because their columns do not show a rollout.
 
 use std::collections::HashMap;
 
@@ -8,11 +10,14 @@ use serde_json::Value;
 use wheelhouse_meta::uri::escape;
 
 use super::parts::shortened;
+use super::rollout;
 use crate::cluster_reader::ClusterReader;
 use crate::problem::Problem;
 
 const TABLE: &str = "application/json;as=Table;v=v1;g=meta.k8s.io";
 const PAGE_SIZE: usize = 250;
+/// Whole objects are larger than their metadata, and a response is limited in size.
+const WHOLE_PAGE_SIZE: usize = 100;
 /// Objects of one kind that a page reads.
 pub const MAX_OBJECTS: usize = 2000;
 
@@ -21,6 +26,7 @@ pub type Resource = (&'static str, &'static str, &'static str);
 
 pub const PODS: Resource = ("Pod", "/api/v1", "pods");
 pub const NODES: Resource = ("Node", "/api/v1", "nodes");
+pub const SERVICES: Resource = ("Service", "/api/v1", "services");
 pub const NAMESPACES: Resource = ("Namespace", "/api/v1", "namespaces");
 pub const WORKLOADS: [Resource; 5] = [
     ("Deployment", "/apis/apps/v1", "deployments"),
@@ -67,6 +73,10 @@ pub struct Item {
     pub restarts: String,
     pub node: String,
     pub owner: Owner,
+    /// Of a Service, like the next two.
+    pub cluster_ip: String,
+    pub external: String,
+    pub ports: String,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -100,6 +110,10 @@ struct Row {
 #[derive(Deserialize)]
 struct Object {
     metadata: Metadata,
+    #[serde(default)]
+    spec: rollout::Spec,
+    #[serde(default)]
+    status: rollout::Status,
 }
 
 #[derive(Default, Deserialize)]
@@ -125,8 +139,9 @@ async fn list_kind(reader: &ClusterReader, resource: &Resource, namespace: &str)
     let scope = if namespace.is_empty() { String::new() } else { format!("/namespaces/{}", path_segment("namespace", namespace)?) };
     let mut items = Vec::new();
     let mut next = String::new();
-    for _ in 0..MAX_OBJECTS / PAGE_SIZE {
-        let path = format!("{group}{scope}/{plural}?limit={PAGE_SIZE}&continue={}", escape(&next));
+    let (include, limit) = if rollout::KINDS.contains(&kind) { ("Object", WHOLE_PAGE_SIZE) } else { ("Metadata", PAGE_SIZE) };
+    for _ in 0..MAX_OBJECTS / limit {
+        let path = format!("{group}{scope}/{plural}?includeObject={include}&limit={limit}&continue={}", escape(&next));
         let table: Table = reader.json(&path, TABLE).await?;
         items.extend(table.rows.into_iter().flatten().map(|row| Item::new(kind, &table.column_definitions, row)));
         next = table.metadata["continue"].as_str().unwrap_or_default().to_owned();
@@ -152,12 +167,22 @@ impl Item {
             "Job" => cell("Completions"),
             _ => cell("Ready"),
         };
-        let status = cell(if kind == "CronJob" { "Suspend" } else { "Status" });
-        let (health, status) = assess(kind, &status, &ready);
+        let status = cell(match kind {
+            "CronJob" => "Suspend",
+            "Service" => "Type",
+            _ => "Status",
+        });
+        let is_pending = cell("External-IP") == "<pending>";
+        let by_columns = if is_pending { (Health::Waiting, "LoadBalancer pending") } else { assess(kind, &status, &ready) };
+        // "Unavailable" says more than "Rolling out".
+        let rollout = rollout::assess(kind, &row.object.spec, &row.object.status).filter(|(health, _)| *health <= by_columns.0);
+        let (health, status) = rollout.unwrap_or(by_columns);
         let Metadata { name, namespace, creation_timestamp: created, owner_references } = row.object.metadata;
         let owner = owner_references.first().map(|owner| Owner { kind: shortened(&owner.kind), name: shortened(&owner.name) }).unwrap_or_default();
-        let node = cell("Node").replace("<none>", "");
-        Self { kind, namespace, name, created, health, status: status.to_owned(), ready, restarts: cell("Restarts"), node, owner }
+        let [node, cluster_ip, external, ports] =
+            ["Node", "Cluster-IP", "External-IP", "Port(s)"].map(|name| cell(name).replace("<none>", "").replace("<pending>", ""));
+        let status = status.to_owned();
+        Self { kind, namespace, name, created, health, status, ready, restarts: cell("Restarts"), node, owner, cluster_ip, external, ports }
     }
 
     /// Whether this workload runs `pod`. ReplicaSets and a CronJob's Jobs are named after their owner, plus one suffix.
@@ -179,6 +204,7 @@ impl Item {
         let (namespace, name) = (escape(&self.namespace), escape(&self.name));
         match self.kind {
             "Node" => format!("/clusters/{cluster}/nodes#node-{name}"),
+            "Service" => format!("/clusters/{cluster}/services?namespace={namespace}&q={name}"),
             "Pod" => format!("/clusters/{cluster}/logs?namespace={namespace}&pod={name}"),
             _ => format!("/clusters/{cluster}/workloads?namespace={namespace}&q={name}"),
         }
@@ -197,6 +223,8 @@ fn assess<'a>(kind: &str, status: &'a str, ready: &str) -> (Health, &'a str) {
     let (ready, desired) = counts.unwrap_or_default();
     match (kind, status) {
         ("Node", _) if status.starts_with("Ready") => (Health::Healthy, status),
+        // Its type. A Service has no state, so it gets no colour.
+        ("Service", _) => (Health::Inactive, status),
         ("CronJob", "True" | "true") => (Health::Inactive, "Suspended"),
         ("CronJob", _) => (Health::Healthy, "Scheduled"),
         ("Pod", "Running") if ready < desired => (Health::Waiting, "Not ready"),
@@ -214,6 +242,8 @@ fn assess<'a>(kind: &str, status: &'a str, ready: &str) -> (Health, &'a str) {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -233,6 +263,27 @@ mod tests {
         ] {
             assert_eq!(assess(kind, status, ready).0, health, "{kind} {status} {ready}");
         }
+    }
+
+    fn item(kind: &'static str, columns: &[&str], row: Value) -> Item {
+        let columns: Vec<Value> = columns.iter().map(|name| json!({"name": name})).collect();
+        Item::new(kind, &columns, serde_json::from_value(row).unwrap())
+    }
+
+    #[test]
+    fn a_rollout_shows_unless_the_columns_say_something_worse() {
+        let status = |ready, progressing| {
+            let status = json!({"replicas": 2, "updatedReplicas": 1, "conditions": [{"type": "Progressing", "status": progressing}]});
+            item("Deployment", &["Ready"], json!({"cells": [ready], "object": {"metadata": {}, "spec": {"replicas": 1}, "status": status}})).status
+        };
+        assert_eq!([status("1/1", "True"), status("0/1", "True"), status("1/1", "False")], ["Rolling out", "Unavailable", rollout::STUCK]);
+    }
+
+    #[test]
+    fn a_load_balancer_without_an_address_is_waiting() {
+        let service = |external| item("Service", &["Type", "External-IP"], json!({"cells": ["LoadBalancer", external], "object": {"metadata": {}}}));
+        assert_eq!((service("<pending>").health, service("<pending>").external.as_str()), (Health::Waiting, ""));
+        assert_eq!((service("192.0.2.1").status.as_str(), service("192.0.2.1").external.as_str()), ("LoadBalancer", "192.0.2.1"));
     }
 
     #[test]

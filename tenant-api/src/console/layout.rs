@@ -41,9 +41,10 @@ pub struct Shell<'a> {
 pub const SECTIONS: [(&str, &str); 3] = [("/clusters", "Clusters"), ("/usage", "Usage"), ("/api-keys", "API keys")];
 
 /// Pages of one cluster: what follows its own path, and how it is called.
-pub const TABS: [(&str, &str); 8] = [
+pub const TABS: [(&str, &str); 9] = [
     ("", "Overview"),
     ("/workloads", "Workloads"),
+    ("/services", "Services"),
     ("/nodes", "Nodes"),
     ("/events", "Events"),
     ("/kubeconfigs", "Kubeconfigs"),
@@ -117,7 +118,7 @@ pub fn cluster_head(cluster: &PublicCluster, tab: &str) -> Markup {
 
 /// What is in the element `state`.
 pub fn state(cluster: &PublicCluster) -> Markup {
-    pill(cluster.state)
+    if super::cluster::is_degraded(cluster) { html! { span.pill.busy { "Degraded" } } } else { pill(cluster.state) }
 }
 
 /// A page as an answer.

@@ -60,7 +60,7 @@ async fn load(app: &App, cluster: &Cluster, selection: &Selection) -> Result<Mar
     let (log, events) = tokio::join!(reader.bytes(&log_path, "*/*"), events::read(&reader, &selector));
     let events = events.unwrap_or_default().rows;
     Ok(html! {
-        div.title { h2 { span.dim { (namespace) " / " } (name) } }
+        div.title { h2 { span.dim { (namespace) " / " } (name) } (super::yaml::button(cluster.name(), "Pod", namespace, name)) }
         (toolbar(selection, &containers, container))
         @match log {
             Ok(log) if log.is_empty() => (empty("No logs", html! { p { "The container has not started or has not written anything." } })),

@@ -36,7 +36,9 @@ mod node_tokens;
 mod nodes;
 mod overview;
 mod parts;
+mod rollout;
 mod search;
+mod services;
 mod session;
 mod settings;
 mod sign_in;
@@ -45,6 +47,7 @@ mod stream;
 mod suspend;
 mod usage;
 mod workloads;
+mod yaml;
 
 pub use failure::as_pages;
 pub use live::Live;
@@ -66,6 +69,8 @@ pub fn router() -> Router<App> {
         .route("/new-cluster", get(new_cluster::page).post(new_cluster::submit))
         .route("/clusters/{name}", get(overview::page))
         .route("/clusters/{name}/workloads", get(workloads::page))
+        .route("/clusters/{name}/services", get(services::page))
+        .route("/clusters/{name}/yaml", get(yaml::page))
         .route("/clusters/{name}/logs", get(logs::page))
         .route("/clusters/{name}/settings", get(settings::page))
         .route("/clusters/{name}/scale", post(settings::scale))

@@ -102,7 +102,7 @@ fn view(view: &View<'_>) -> Markup {
             div id="nodes" {
                 @match nodes {
                     Err(problem) => (unread_in(cluster.state, problem)),
-                    Ok(nodes) => (table(&nodes.items)),
+                    Ok(nodes) => (table(&cluster.name, &nodes.items)),
                 }
             }
             @if let Ok(nodes) = nodes { (more(&path, nodes.next.as_deref())) }
@@ -112,11 +112,11 @@ fn view(view: &View<'_>) -> Markup {
 }
 
 /// What is in the element `nodes`.
-pub fn fragment(nodes: &[Row]) -> Fragment {
-    ("nodes", table(nodes))
+pub fn fragment(cluster: &str, nodes: &[Row]) -> Fragment {
+    ("nodes", table(cluster, nodes))
 }
 
-fn table(nodes: &[Row]) -> Markup {
+fn table(cluster: &str, nodes: &[Row]) -> Markup {
     if nodes.is_empty() {
         return empty("No nodes", html! { p { "Pods need a node to run on. Join your own machine or create a node group." } });
     }
@@ -125,7 +125,7 @@ fn table(nodes: &[Row]) -> Markup {
             table {
                 thead { tr {
                     th scope="col" { "Name" } th scope="col" { "State" } th scope="col" { "Version" } th scope="col" { "Address" }
-                    th scope="col" { "CPUs" } th scope="col" { "Memory" } th scope="col" { "Joined" }
+                    th scope="col" { "CPUs" } th scope="col" { "Memory" } th scope="col" { "Joined" } th scope="col" { span.unseen { "Actions" } }
                 } }
                 tbody {
                     @for node in nodes {
@@ -145,6 +145,7 @@ fn table(nodes: &[Row]) -> Markup {
                             td data-label="CPUs" { (node.cpu) }
                             td data-label="Memory" { (memory(&node.memory)) }
                             td data-label="Joined" { (time(&node.created)) }
+                            td.actions { (super::yaml::button(cluster, "Node", "", &node.name)) }
                         }
                     }
                 }
@@ -199,7 +200,7 @@ mod tests {
         });
         let row = Row::of(&serde_json::from_value(node).unwrap());
         assert_eq!((row.ready, row.cordoned, row.address.as_str(), row.cpu.as_str()), (Some(false), true, "10.0.0.4", "4"));
-        let text = table(&[row]).into_string();
+        let text = table("demo", &[row]).into_string();
         assert!(text.contains("Not ready") && text.contains("container runtime is down") && text.contains("Cordoned"), "{text}");
         assert!(text.contains("7947 MiB"));
     }

@@ -4,6 +4,7 @@ use axum::extract::{Path, Query, State};
 use axum::response::Response;
 use maud::{Markup, html};
 use serde::Deserialize;
+use wheelhouse_kinds::fleet::conditions::{WITHIN_LIMITS, WITHIN_QUOTA};
 use wheelhouse_kinds::fleet::{Cluster, NodeGroup};
 
 use super::charts::{RANGES, charts};
@@ -12,7 +13,8 @@ use super::inventory::{self, Health, Item, Listing, MAX_OBJECTS, NODES, PODS, WO
 use super::layout::{self, Account, cluster_head};
 use super::parts::{count, unread_in};
 use super::session::Session;
-use super::{cluster, events, node_groups, workloads};
+use super::{cluster, events, node_groups, rollout, workloads};
+use crate::auth::Caller;
 use crate::cluster_reader::ClusterReader;
 use crate::clusters::{ClusterState, PublicCluster, find, public};
 use crate::pages::Page;
@@ -44,11 +46,35 @@ struct Issue {
     link: String,
 }
 
+/// What the list of clusters shows of this page.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Glance {
+    pub ready_nodes: usize,
+    pub nodes: usize,
+    /// Whether the cluster has more nodes than were read.
+    pub truncated: bool,
+    /// The health of the most urgent issue.
+    pub worst: Option<Health>,
+}
+
+pub async fn glance(app: &App, caller: &Caller, name: &str) -> Result<Glance, Problem> {
+    let stored = find(caller, name).await?;
+    let whole = Page::whole();
+    let (contents, groups) = tokio::try_join!(load(app, &stored, false), crate::node_groups::all(caller, name, &whole))?;
+    let nodes = &contents.nodes.items;
+    Ok(Glance {
+        ready_nodes: nodes.iter().filter(|node| node.health == Health::Healthy).count(),
+        nodes: nodes.len(),
+        truncated: contents.nodes.truncated,
+        worst: issues(&public(app, &stored), &contents, &groups.items).first().map(|issue| issue.health),
+    })
+}
+
 pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(query): Query<Range>) -> Result<Response, Problem> {
     let stored = find(&session.caller, &name).await?;
     let cluster = public(&app, &stored);
     let groups = crate::node_groups::all(&session.caller, &name, &Page::whole()).await?.items;
-    let (contents, history) = tokio::join!(load(&app, &stored), usage::history(&app, &stored));
+    let (contents, history) = tokio::join!(load(&app, &stored, true), usage::history(&app, &stored));
     let now = app.now().as_second() / 60;
     let age = stored.metadata.creation_timestamp.as_ref().map_or(0, |created| now - created.0.as_second() / 60);
     let chosen = RANGES.into_iter().find(|(label, _)| query.range.as_deref() == Some(*label));
@@ -78,13 +104,13 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
     Ok(layout::page(&cluster::shell(&Account::of(&session, token(&app, &session)), &cluster, body)))
 }
 
-async fn load(app: &App, cluster: &Cluster) -> Result<Contents, Problem> {
+async fn load(app: &App, cluster: &Cluster, with_warnings: bool) -> Result<Contents, Problem> {
     let reader = ClusterReader::open(app, cluster).await?;
     let (nodes, pods, workloads, warnings) = tokio::try_join!(
         inventory::list(&reader, &[NODES], ""),
         inventory::list(&reader, &[PODS], ""),
         inventory::list(&reader, &WORKLOADS, ""),
-        events::read(&reader, events::WARNINGS),
+        async { if with_warnings { events::read(&reader, events::WARNINGS).await } else { Ok(events::Rows::default()) } },
     )?;
     Ok(Contents { nodes, pods, workloads, warnings })
 }
@@ -101,7 +127,10 @@ fn health(cluster: &PublicCluster, contents: &Result<Contents, Problem>, groups:
         (ClusterState::Suspended, ..) => (Health::Inactive, "Suspended", cluster::summary(cluster)),
         (ClusterState::Deleting, ..) => (Health::Waiting, "Deleting", cluster::summary(cluster)),
         (_, Err(problem), _) => (Health::Failing, "Cannot read from the cluster", html! { (problem.detail) }),
-        (_, _, Some(worst)) => (worst.health, "Needs attention", html! { (count(issues.len(), "issue")) " found." }),
+        (_, _, Some(worst)) => {
+            let headline = if cluster::is_degraded(cluster) { "Degraded" } else { "Needs attention" };
+            (worst.health, headline, html! { (count(issues.len(), "issue")) " found." })
+        }
         (_, Ok(contents), None) if contents.nodes.items.is_empty() => {
             let next = html! { "The control plane is ready. " a href={ "/clusters/" (cluster.name) "/nodes" } { "Add a node" } " to run pods." };
             (Health::Healthy, "Healthy", next)
@@ -129,7 +158,7 @@ fn issues(cluster: &PublicCluster, contents: &Contents, groups: &[NodeGroup]) ->
     let nodes_page = format!("/clusters/{}/nodes", cluster.name);
     let mut issues = Vec::new();
     let mut add = |health, subject: String, detail: String, link: String| issues.push(Issue { health, subject, detail, link });
-    if (cluster.ready_replicas as i64) < cluster.replicas {
+    if (cluster.ready_replicas as i64) < cluster.replicas || cluster::is_degraded(cluster) {
         let lacks_hosts = cluster.conditions.iter().any(|condition| condition.reason == "NoHost");
         let cause = if lacks_hosts { "; the service needs more hosts" } else { "" };
         let detail = format!("{} of {} replicas ready{cause}", cluster.ready_replicas, cluster.replicas);
@@ -137,6 +166,9 @@ fn issues(cluster: &PublicCluster, contents: &Contents, groups: &[NodeGroup]) ->
     }
     if super::backups::archived(cluster).is_some_and(|archived| archived.status == "False") {
         add(Health::Waiting, "Backups".into(), "The archive is behind".into(), format!("/clusters/{}/backups", cluster.name));
+    }
+    for limit in cluster.conditions.iter().filter(|found| [WITHIN_QUOTA, WITHIN_LIMITS].contains(&found.type_.as_str()) && found.status == "False") {
+        add(Health::Failing, "Limit reached".into(), limit.message.clone(), "#limits".into());
     }
     for group in groups {
         if let Some(blocker) = node_groups::blockers(group).into_iter().next() {
@@ -148,8 +180,9 @@ fn issues(cluster: &PublicCluster, contents: &Contents, groups: &[NodeGroup]) ->
     if contents.nodes.items.is_empty() && !pods.is_empty() {
         add(Health::Failing, "No nodes".into(), "Pods cannot start until you add a node".into(), nodes_page);
     }
-    // A workload's pods say more about the cause than the workload does.
-    let workloads = contents.workloads.items.iter().filter(is_unwell).filter(|workload| !pods.iter().any(|pod| workload.runs(pod)));
+    // A workload's pods say more about the cause than the workload does, but not that its rollout is stuck.
+    let adds_to_pods = |workload: &&Item| workload.status == rollout::STUCK || !pods.iter().any(|pod| workload.runs(pod));
+    let workloads = contents.workloads.items.iter().filter(is_unwell).filter(adds_to_pods);
     for item in contents.nodes.items.iter().filter(is_unwell).chain(workloads).chain(pods.iter().copied()) {
         let slash = if item.namespace.is_empty() { "" } else { "/" };
         add(item.health, format!("{} {}{slash}{}", item.kind, item.namespace, item.name), item.status.clone(), item.link(&cluster.name));
@@ -197,6 +230,8 @@ fn activity(cluster: &str, contents: &Contents) -> Markup {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::super::inventory::Owner;
     use super::*;
 
@@ -212,6 +247,27 @@ mod tests {
         let contents = Contents { nodes: one(Item::default()), pods: one(pod), workloads: one(workload), ..Contents::default() };
         let links: Vec<String> = issues(&ready(), &contents, &[]).into_iter().map(|issue| issue.link).collect();
         assert_eq!(links, ["/clusters/demo/logs?namespace=shop&pod=db-0"]);
+    }
+
+    #[test]
+    fn a_stuck_rollout_comes_before_its_pending_pod() {
+        let workload = Item { kind: "Deployment", name: "web".into(), health: Health::Failing, status: rollout::STUCK.into(), ..Item::default() };
+        let owner = Owner { kind: "ReplicaSet".into(), name: "web-5d4f".into() };
+        let pod = Item { kind: "Pod", health: Health::Waiting, status: "Pending".into(), owner, ..Item::default() };
+        let one = |item| Listing { items: vec![item], truncated: false };
+        let contents = Contents { nodes: one(Item::default()), pods: one(pod), workloads: one(workload), ..Contents::default() };
+        let details: Vec<String> = issues(&ready(), &contents, &[]).into_iter().map(|issue| issue.detail).collect();
+        assert_eq!(details, [rollout::STUCK, "Pending"]);
+    }
+
+    #[test]
+    fn a_cluster_that_is_degraded_or_at_a_limit_is_not_called_healthy() {
+        for (kind, status, headline) in [("Degraded", "True", "Degraded"), (WITHIN_QUOTA, "False", "Needs attention"), (WITHIN_QUOTA, "True", "Healthy")] {
+            let condition = json!({"type": kind, "status": status, "reason": "", "message": "", "lastTransitionTime": "2026-12-01T00:00:00Z"});
+            let cluster = PublicCluster { conditions: vec![serde_json::from_value(condition).unwrap()], ..ready() };
+            let page = health(&cluster, &Ok(Contents::default()), &[]).into_string();
+            assert!(page.contains(&format!(">{headline}</h2>")), "{page}");
+        }
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Search over an account's clusters, their workloads, pods and nodes, and the console's pages.
+//! Search over an account's clusters, their workloads, pods, Services and nodes, and the console's pages.
 
 use std::time::Duration;
 
@@ -9,9 +9,9 @@ use maud::{Markup, html};
 use serde::Deserialize;
 
 use super::form::token;
-use super::inventory::{self, Listing, NODES, PODS, WORKLOADS, contains_words};
+use super::inventory::{self, Listing, NODES, PODS, SERVICES, WORKLOADS, contains_words};
 use super::layout::{self, Account, SECTIONS, Shell, TABS};
-use super::parts::{count, empty, pill};
+use super::parts::{count, empty};
 use super::session::Session;
 use crate::auth::Caller;
 use crate::cluster_reader::ClusterReader;
@@ -20,7 +20,7 @@ use crate::pages::Page;
 use crate::problem::Problem;
 use crate::state::App;
 
-/// Each searched cluster costs a connection and seven lists.
+/// Each searched cluster costs a connection and eight lists.
 const MAX_CLUSTERS: usize = 20;
 const CONCURRENCY: usize = 3;
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -35,7 +35,7 @@ pub struct Search {
 pub async fn page(State(app): State<App>, session: Session, Query(search): Query<Search>) -> Result<Response, Problem> {
     let query = search.q.trim();
     let results = if query.is_empty() {
-        empty("Search your account", html! { p { "Find clusters, workloads, pods and nodes by name or status." } })
+        empty("Search your account", html! { p { "Find clusters, workloads, pods, Services and nodes by name or status." } })
     } else {
         results(&app, &session.caller, query).await?
     };
@@ -78,7 +78,7 @@ fn pages(clusters: &[PublicCluster], query: &str) -> Vec<Markup> {
     for cluster in clusters {
         let base = format!("/clusters/{}", cluster.name);
         if contains_words(&format!("{} {} {:?}", cluster.name, cluster.id, cluster.state), query) {
-            rows.push(row(&base, &cluster.name, "Cluster", pill(cluster.state)));
+            rows.push(row(&base, &cluster.name, "Cluster", layout::state(cluster)));
             continue;
         }
         let tabs = TABS.iter().filter(|(_, title)| contains_words(&format!("{} {title}", cluster.name), query));
@@ -90,7 +90,7 @@ fn pages(clusters: &[PublicCluster], query: &str) -> Vec<Markup> {
 
 async fn objects(app: &App, caller: &Caller, cluster: &str, query: &str) -> Result<Listing, Problem> {
     let reader = ClusterReader::open(app, &clusters::find(caller, cluster).await?).await?;
-    let mut listing = inventory::list(&reader, &[WORKLOADS.as_slice(), &[PODS, NODES]].concat(), "").await?;
+    let mut listing = inventory::list(&reader, &[WORKLOADS.as_slice(), &[PODS, SERVICES, NODES]].concat(), "").await?;
     listing.items = listing.items.into_iter().filter(|item| item.matches(query)).take(MAX_RESULTS + 1).collect();
     Ok(listing)
 }

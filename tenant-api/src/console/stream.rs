@@ -183,7 +183,7 @@ pub async fn of_nodes(
             return Show::Again;
         }
         let mut fragments = vec![("state", layout::state(&cluster))];
-        fragments.extend(nodes.as_ref().and_then(LiveNodes::look).map(|rows| nodes::fragment(&rows)));
+        fragments.extend(nodes.as_ref().and_then(LiveNodes::look).map(|rows| nodes::fragment(&cluster.name, &rows)));
         if let Some(all) = &picture.groups {
             let groups: Vec<&NodeGroup> = all.iter().map(|group| &**group).filter(|group| group.spec.cluster_ref == cluster.name).collect();
             fragments.push(node_groups::fragment(&cluster, &groups, &token));

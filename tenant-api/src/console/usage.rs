@@ -8,8 +8,8 @@ use serde_json::Value;
 use wheelhouse_client::{Client, ListOptions};
 
 use super::form::token;
-use super::layout::{Account, Shell, page as answer};
-use super::parts::{empty, pill, time};
+use super::layout::{Account, Shell, page as answer, state};
+use super::parts::{empty, time};
 use super::session::Session;
 use crate::cluster_access::open;
 use crate::clusters::{self, ClusterState, PublicCluster};
@@ -84,7 +84,7 @@ fn table(clusters: &[(PublicCluster, Content)]) -> Markup {
                     @for (cluster, content) in clusters {
                         tr {
                             th scope="row" { a href={ "/clusters/" (cluster.name) } { (cluster.name) } }
-                            td.state { (pill(cluster.state)) }
+                            td.state { (state(cluster)) }
                             td.number data-label="Replicas" { (cluster.replicas) }
                             td.number data-label="Nodes" { (count(content.nodes)) }
                             td.number data-label="Namespaces" { (count(content.namespaces)) }

@@ -11,19 +11,20 @@ use super::inventory::{self, Item, Listing, MAX_OBJECTS, NAMESPACES, PODS, WORKL
 use super::layout::{self, Account, cluster_head};
 use super::parts::{empty, time, unread_in};
 use super::session::Session;
+use super::yaml;
 use crate::cluster_reader::ClusterReader;
 use crate::clusters::{find, public};
 use crate::problem::Problem;
 use crate::state::App;
 
 /// Rows of each table. The least healthy come first, and the filter finds the rest.
-const ROWS: usize = 200;
+pub const ROWS: usize = 200;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub struct Filter {
-    namespace: String,
-    q: String,
+    pub namespace: String,
+    pub q: String,
 }
 
 pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(filter): Query<Filter>) -> Result<Response, Problem> {
@@ -38,17 +39,18 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
         )
     };
     let content = match loaded.await {
-        Ok((namespaces, workloads, pods)) => html! { (toolbar(&filter, &namespaces.items)) (tables(&name, &filter.q, &workloads, &pods)) },
+        Ok((namespaces, workloads, pods)) => html! { (toolbar("workloads", &filter, &namespaces.items)) (tables(&name, &filter.q, &workloads, &pods)) },
         Err(problem) => unread_in(cluster.state, &problem),
     };
     let body = html! { (cluster_head(&cluster, "/workloads")) div id="workloads" data-refresh="10" { (content) } };
     Ok(layout::page(&shell(&Account::of(&session, token(&app, &session)), &cluster, body)))
 }
 
-fn toolbar(filter: &Filter, namespaces: &[Item]) -> Markup {
+/// The filter of a page that lists `what`.
+pub fn toolbar(what: &str, filter: &Filter, namespaces: &[Item]) -> Markup {
     html! {
         form.toolbar id="filter" {
-            input type="search" name="q" value=(filter.q) placeholder="Filter by name, kind or status" aria-label="Filter workloads";
+            input type="search" name="q" value=(filter.q) placeholder="Filter by name, kind or status" aria-label={ "Filter " (what) };
             select name="namespace" aria-label="Namespace" {
                 option value="" { "All namespaces" }
                 @for namespace in namespaces { option selected[namespace.name == filter.namespace] { (namespace.name) } }
@@ -60,7 +62,6 @@ fn toolbar(filter: &Filter, namespaces: &[Item]) -> Markup {
 
 fn tables(cluster: &str, query: &str, workloads: &Listing, pods: &Listing) -> Markup {
     let [shown_workloads, shown_pods] = [workloads, pods].map(|all| all.items.iter().filter(|item| item.matches(query)).collect::<Vec<_>>());
-    let heading = |title: &str, total: usize| html! { h2 { (title) " " span.dim { @if total > ROWS { (ROWS) " of " } (total) } } };
     html! {
         @if workloads.truncated || pods.truncated {
             p.hint { "This page reads the first " (MAX_OBJECTS) " objects of each kind. Select a namespace to see others." }
@@ -72,6 +73,11 @@ fn tables(cluster: &str, query: &str, workloads: &Listing, pods: &Listing) -> Ma
         }
         @if !shown_pods.is_empty() { section id="pods" { (heading("Pods", shown_pods.len())) (pod_table(cluster, &shown_pods)) } }
     }
+}
+
+/// The title of a table of `total` objects.
+pub fn heading(title: &str, total: usize) -> Markup {
+    html! { h2 { (title) " " span.dim { @if total > ROWS { (ROWS) " of " } (total) } } }
 }
 
 /// A row's button opens the logs of the workload's least healthy pod.
@@ -88,7 +94,7 @@ pub fn workload_table(cluster: &str, workloads: &[&Item], pods: &[Item]) -> Mark
                 (leading_cells(cluster, workload))
                 td data-label="Kind" { (workload.kind) }
                 td data-label="Created" { (time(&workload.created)) }
-                td.actions { @if let Some(pod) = pods.iter().find(|pod| workload.runs(pod)) { (logs_button(cluster, pod, &workload.name)) } }
+                (actions(cluster, workload, pods.iter().find(|pod| workload.runs(pod))))
             }
         }
     };
@@ -103,7 +109,7 @@ fn pod_table(cluster: &str, pods: &[&Item]) -> Markup {
                 td.nowrap data-label="Restarts" { (pod.restarts) }
                 td data-label="Node" { (pod.node) }
                 td data-label="Created" { (time(&pod.created)) }
-                td.actions { (logs_button(cluster, pod, &pod.name)) }
+                (actions(cluster, pod, Some(pod)))
             }
         }
     };
@@ -133,6 +139,11 @@ fn leading_cells(cluster: &str, item: &Item) -> Markup {
     }
 }
 
-fn logs_button(cluster: &str, pod: &Item, of: &str) -> Markup {
-    html! { a.button.small href=(pod.link(cluster)) aria-label={ "Logs of " (of) } { "Logs" } }
+fn actions(cluster: &str, item: &Item, pod: Option<&Item>) -> Markup {
+    html! {
+        td.actions { div.pair {
+            @if let Some(pod) = pod { a.button.small href=(pod.link(cluster)) aria-label={ "Logs of " (item.name) } { "Logs" } }
+            (yaml::button(cluster, item.kind, &item.namespace, &item.name))
+        } }
+    }
 }

@@ -10,6 +10,8 @@ const policy = globalThis.trustedTypes?.createPolicy("live", { createHTML: (text
 // Makes an element like a fresh one in place. Whoever is on a link stays on it, what is open stays open, and what is being typed stays. What has an id is
 // found by it, so that nothing typed for one thing ends up at another.
 function merge(old, fresh) {
+  // The sender does not know what is in this element.
+  if (fresh.hasAttribute("data-keep")) return;
   for (const { name } of [...old.attributes]) if (!fresh.hasAttribute(name) && name !== "open") old.removeAttribute(name);
   for (const { name, value } of fresh.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
   mergeChildren(old, fresh);
@@ -51,6 +53,8 @@ function show(id, markup) {
   const before = element.textContent;
   mergeChildren(element, parse(markup));
   if (["state", "facts", "restore"].includes(id) && element.textContent !== before) refresh();
+  // Refreshing the list reads every cluster, so a burst of changes causes one refresh.
+  if (id === "clusters" && element.textContent !== before) refreshIn(1);
 }
 
 function follow(path) {
@@ -135,12 +139,20 @@ async function refresh() {
     if (attempt !== latestRefresh) return;
     const fresh = parse(markup).getElementById(refreshed.id);
     refreshed.classList.toggle("stale", !fresh);
-    if (fresh) mergeChildren(refreshed, fresh);
+    if (fresh) merge(refreshed, fresh);
   }
-  refreshTimer = setTimeout(refresh, refreshed.dataset.refresh * 1000);
+  // Only the first refresh may be immediate.
+  refreshIn(Number(refreshed.dataset.refresh) || 5);
 }
 
-if (refreshed) refreshTimer = setTimeout(refresh, refreshed.dataset.refresh * 1000);
+// Also discards a refresh in progress, whose response may be older than the page.
+function refreshIn(seconds) {
+  clearTimeout(refreshTimer);
+  latestRefresh++;
+  refreshTimer = setTimeout(refresh, seconds * 1000);
+}
+
+if (refreshed) refreshIn(refreshed.dataset.refresh);
 document.addEventListener("visibilitychange", refresh);
 
 // A success notice belongs to one action: it does not return on reload, and it disappears by itself.
