@@ -44,7 +44,7 @@ async function look(page, name) {
 }
 
 async function story(browser) {
-  const page = await open(browser);
+  const page = await open(browser, { timezoneId: "Asia/Tokyo" });
   listen(page);
 
   await page.goto("/");
@@ -164,6 +164,15 @@ async function story(browser) {
   await page.getByText("The node group is being resized").waitFor();
   check((await page.getByLabel("Machines of workers").inputValue()) === "2", "it was resized");
   await look(page, "nodes");
+  await page.getByRole("link", { name: "Edit node group workers" }).click();
+  await page.getByLabel("Maximum").fill("4");
+  await page.getByLabel("Node labels").fill("pool=web");
+  await look(page, "edit-node-group");
+  await page.getByRole("button", { name: "Save changes" }).click();
+  await page.getByText("replaces 2 machines").waitFor();
+  await look(page, "edit-node-group-confirm");
+  await page.getByRole("button", { name: "Change node group" }).click();
+  await page.getByText("From 0 to 4").waitFor();
   await page.locator("summary", { hasText: "Delete" }).click();
   await page.getByRole("button", { name: "Delete node group workers" }).click();
   await page.getByText("The node group is being deleted").waitFor();
@@ -192,6 +201,12 @@ async function story(browser) {
   await page.getByRole("link", { name: "web Deployment in demo" }).click();
   await page.getByRole("heading", { name: "Pods 2" }).waitFor();
   await look(page, "workloads");
+  await page.getByRole("link", { name: "YAML of web", exact: true }).click();
+  await page.locator("#yaml", { hasText: "kind: Deployment" }).waitFor();
+  await look(page, "yaml");
+  await page.getByRole("link", { name: "Services" }).click();
+  await page.getByRole("link", { name: "YAML of kubernetes", exact: true }).waitFor();
+  await look(page, "services");
   say("workloads were found");
 
   await page.getByRole("link", { name: "Usage" }).click();
@@ -233,10 +248,16 @@ async function story(browser) {
 
   await page.goto("/clusters/demo/settings");
   await look(page, "settings");
+  await page.getByRole("link", { name: "Suspend cluster…" }).click();
+  await page.getByRole("button", { name: "Suspend cluster" }).waitFor();
+  await look(page, "suspend");
+  await page.getByRole("link", { name: "Cancel" }).click();
   await page.getByText("5 replicas").click();
   await page.getByRole("button", { name: "Change replicas" }).click();
   await page.getByText("The number of replicas was changed").waitFor();
   await list.locator("#clusters", { hasText: "of 5" }).waitFor();
+  await list.locator("#clusters", { hasText: "Degraded" }).waitFor();
+  await list.locator("#clusters [data-label=Nodes]", { hasText: "of 2" }).waitFor();
   await page.getByRole("link", { name: "Overview" }).click();
   await page.locator("#conditions", { hasText: "enough hosts" }).waitFor();
   await look(page, "cluster-without-hosts");
@@ -260,6 +281,13 @@ async function story(browser) {
   await page.locator("#restore", { hasText: "Succeeded" }).waitFor();
   await page.getByRole("group", { name: "Table of periods" }).waitFor();
   await look(page, "backups");
+  await page.getByRole("link", { name: "Restore a namespace…" }).click();
+  await page.getByLabel("Namespace").fill("default");
+  // The present in Tokyo, which would be the future in UTC.
+  await page.getByLabel("Date and time in Asia/Tokyo").evaluate((picker) => { picker.value = picker.max; });
+  await look(page, "restore-namespace");
+  await page.getByRole("button", { name: "Preview" }).click();
+  await page.getByRole("heading", { name: "Preview for namespace default" }).waitFor();
   say("restored");
 
   await page.goto("/clusters/demo/settings");

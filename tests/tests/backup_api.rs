@@ -71,7 +71,9 @@ fn export_and_diff_show_the_past(owner: &Owner, blue: &str, green: &str) {
     let first = status["spans"][0]["from"]["time"].as_str().unwrap_or_else(|| panic!("no period: {status}"));
     let read = || Some(owner.console.get("/clusters/shop/backups").body).filter(|page| page.contains("Up to date"));
     let page = until("the console shows that the leader has confirmed its backup", SOON, read);
-    assert!(page.contains(first) && page.contains("Lag"), "{page}");
+    assert!(page.contains(&format!("revision {}<", status["spans"][0]["from"]["revision"])) && page.contains("Lag"), "{page}");
+    assert!(!first.contains('.') || !page.contains(first), "times have no microseconds: {page}");
+    assert!(owner.console.get("/clusters/shop/restore").body.contains("</time> to now"), "the form lists the periods");
 }
 
 fn namespace_is_restored_after_a_preview(owner: &Owner, blue: &str, green: &str) {
@@ -88,6 +90,10 @@ fn namespace_is_restored_after_a_preview(owner: &Owner, blue: &str, green: &str)
     assert!(result.body.contains("1 object restored") && colour_in(&owner.shop) == "green", "{result:?}");
     let refused = owner.console.submit(path, &[("namespace", "web"), ("at", "2001-01-01 00:00")]);
     assert!(refused.status == 422 && refused.body.contains("cannot be restored"), "{refused:?}");
+    let picked = owner.console.submit(path, &[("namespace", "web"), ("picked", "2001-01-01T09:00"), ("zone", "Asia/Tokyo")]);
+    assert!(picked.status == 422 && picked.body.contains("2001-01-01 00:00:00 UTC"), "{picked:?}");
+    let age = owner.console.submit(path, &[("namespace", "web"), ("at", "30d")]);
+    assert!(age.status == 422 && age.body.contains("cannot be restored"), "{age:?}");
 }
 
 fn restore_in_place_runs_once(owner: &Owner, blue: &str, green: &str) {

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use wheelhouse_tests::{Answer, Https, Process, Request, Service, Tenant, until};
 
 const SOON: Duration = Duration::from_secs(60);
@@ -130,6 +130,96 @@ fn the_settings_form_appends_a_pod_range_once_and_explains_a_refusal() {
     let refused = add("10.33.0.0/16");
     assert!(refused.status == 422 && refused.body.contains("must not overlap the pod range 10.32.0.0/14"), "{refused:?}");
     assert_eq!(ranges(), expected);
+}
+
+#[test]
+fn the_console_edits_what_it_shows_and_shows_what_is_wrong() {
+    let service = Service::start();
+    let tenant = service.tenant("first");
+    tenant.run(&["cluster", "create", "alpha", "--wait=2m"]).ok();
+    let api = tenant.api();
+    let mut browser = Browser::signed_in(&api);
+
+    a_group_grows_at_once_and_shrinks_after_a_confirmation(&api, &mut browser);
+    services_and_yaml_are_shown_but_secrets_are_not(&tenant, &mut browser);
+    a_stuck_rollout_and_missing_replicas_are_shown(&tenant, &mut browser);
+    suspending_names_the_machines_that_stop(&api, &mut browser);
+    a_suspended_account_can_sign_out(&service, &api, &mut browser);
+}
+
+fn a_group_grows_at_once_and_shrinks_after_a_confirmation(api: &Https, browser: &mut Browser) {
+    api.send(&Request::new("POST", "/v1/clusters/alpha/node-groups", r#"{"name":"w","instanceTypes":["m7g.large"],"desired":1}"#)).json();
+    let stored = || {
+        let group = api.get("/v1/clusters/alpha/node-groups/w").json();
+        json!([group["min"], group["desired"], group["max"], group["labels"]])
+    };
+    let (edit, resize) = ("/clusters/alpha/node-groups/w", "/clusters/alpha/node-groups/w/resize");
+    assert!(browser.get("/clusters/alpha/nodes").body.contains(&format!("href=\"{edit}\"")));
+    assert_eq!(browser.get("/clusters/alpha/node-groups/nothing").status, 404);
+
+    let refused = browser.submit(edit, resize, &[("desired", "3")]);
+    assert_eq!((refused.status, text_of(&refused, "desired-error").as_str()), (422, "must be between min (0) and max (1)"));
+    let grown = browser.submit(edit, edit, &[("desired", "3"), ("min", "1"), ("max", "4"), ("labels", "")]);
+    assert_eq!(grown.header("location"), "/clusters/alpha/nodes?done=group-changed", "{grown:?}");
+    let refused = browser.submit(edit, edit, &[("desired", "3"), ("min", "1"), ("max", "4"), ("labels", "kubernetes.io/role=x")]);
+    assert!(refused.status == 422 && refused.body.contains("nodes may not give themselves labels"), "{refused:?}");
+
+    let fields = [("desired", "2"), ("min", "1"), ("max", "4"), ("labels", "pool=web, tier=1")];
+    let asked = browser.submit(edit, edit, &fields);
+    let effects = "The group shrinks from 3 to 2, which terminates 1 machine. Changing the labels replaces 2 machines, 1 at a time.";
+    assert!(asked.status == 200 && asked.body.contains(&format!(r#"name="confirmed" value="{effects}""#)), "{asked:?}");
+    assert_eq!(browser.submit(edit, resize, &[("desired", "1"), ("confirmed", effects)]).status, 200, "other effects are confirmed again");
+    assert_eq!(stored(), json!([1, 3, 4, {}]));
+    assert_eq!(browser.submit(edit, edit, &[&fields[..], &[("confirmed", effects)]].concat()).status, 303);
+    assert_eq!(stored(), json!([1, 2, 4, {"pool": "web", "tier": "1"}]));
+}
+
+fn services_and_yaml_are_shown_but_secrets_are_not(tenant: &Tenant, browser: &mut Browser) {
+    let kubectl = tenant.kubectl("alpha");
+    let metadata = json!({"name": "shop", "namespace": "default", "annotations": {"note": "<b>text</b>"}});
+    kubectl.apply(&json!({"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": {"ports": [{"port": 8123}]}}));
+    kubectl.apply(&json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": {"password": "hunter2"}}));
+    let services = browser.get("/clusters/alpha/services?q=shop");
+    assert!(services.body.contains("8123/TCP") && services.body.contains("yaml?kind=Service&amp;namespace=default&amp;name=shop"), "{services:?}");
+    let yaml = text_of(&browser.get("/clusters/alpha/yaml?kind=Service&namespace=default&name=shop"), "yaml");
+    assert!(yaml.contains("port: 8123") && yaml.contains("&lt;b&gt;text") && !yaml.contains("managedFields"), "{yaml}");
+    let secret = browser.get("/clusters/alpha/yaml?kind=Secret&namespace=default&name=shop");
+    assert!(secret.status == 400 && !secret.body.contains("password"), "{secret:?}");
+}
+
+fn a_stuck_rollout_and_missing_replicas_are_shown(tenant: &Tenant, browser: &mut Browser) {
+    let kubectl = tenant.kubectl("alpha");
+    let pod = json!({"nodeSelector": {"pool": "none"}, "containers": [{"name": "web", "image": "nginx"}]});
+    let template = json!({"metadata": {"labels": {"app": "web"}}, "spec": pod});
+    let spec = json!({"progressDeadlineSeconds": 1, "selector": {"matchLabels": {"app": "web"}}, "template": template});
+    kubectl.apply(&json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "web", "namespace": "default"}, "spec": spec}));
+    kubectl.apply(&json!({"apiVersion": "v1", "kind": "Node", "metadata": {"name": "silent"}}));
+    let mut shows = |path: &str, text: &str| until(&format!("{path} shows {text}"), SOON, || browser.get(path).body.contains(text).then_some(()));
+    shows("/clusters/alpha/workloads", "Rollout stuck");
+    shows("/clusters/alpha", "Rollout stuck");
+    shows("/clusters", "Needs attention");
+    shows("/clusters", r#""Nodes">0 of 1<"#);
+    // The service has three hosts.
+    tenant.api().send(&Request::new("PATCH", "/v1/clusters/alpha", r#"{"replicas":5}"#)).json();
+    shows("/clusters", ">Degraded</span>");
+    shows("/clusters/alpha", ">Degraded</h2>");
+}
+
+fn suspending_names_the_machines_that_stop(api: &Https, browser: &mut Browser) {
+    let path = "/clusters/alpha/suspend";
+    assert!(browser.get(path).body.contains("stops 2 machines"));
+    assert_eq!(api.get("/v1/clusters/alpha").json()["suspended"], false);
+    assert_eq!(browser.submit(path, path, &[("suspended", "true")]).header("location"), "/clusters/alpha/settings?done=suspended");
+    assert_eq!(api.get("/v1/clusters/alpha").json()["suspended"], true);
+}
+
+fn a_suspended_account_can_sign_out(service: &Service, api: &Https, browser: &mut Browser) {
+    let id = api.get("/v1/tenants/me").json()["id"].as_str().expect("an id").to_owned();
+    service.operator().run(&["patch", "tenant", &id, "--type=merge", "-p", r#"{"spec":{"suspended":true}}"#]).ok();
+    let page = browser.get("/clusters");
+    assert!(page.status == 403 && page.body.contains(r#"action="/sign-out""#), "{page:?}");
+    assert_eq!(browser.post("/sign-out", "", &[]).status, 403, "signing out still needs the form's token");
+    assert_eq!((browser.submit("/clusters", "/sign-out", &[]).status, browser.cookies.contains_key(SESSION)), (303, false));
 }
 
 fn pages_allow_nothing_inline(api: &Https) {

@@ -6,7 +6,7 @@ use wheelhouse_kinds::fleet::conditions::{DEGRADED, is_true, reason};
 
 use super::layout::{Account, Shell, state};
 use super::limits;
-use super::parts::time;
+use super::parts::{prose, time};
 use super::stream::Fragment;
 use crate::clusters::{ClusterState, PublicCluster};
 
@@ -60,7 +60,7 @@ pub fn summary(cluster: &PublicCluster) -> Markup {
     html! {
         @match cluster.state {
             ClusterState::Ready => { "No issues found in the control plane, nodes or workloads." },
-            ClusterState::Pending => (cause.map_or("The control plane is starting.", explanation)),
+            ClusterState::Pending => (prose(cause.map_or("The control plane is starting.", explanation))),
             ClusterState::Suspended => {
                 "The Kubernetes API and the machines of node groups are stopped. The data is kept. " a href={ "/clusters/" (cluster.name) "/settings" } { "Resume the cluster" } "."
             },
@@ -118,7 +118,7 @@ fn conditions(conditions: &[Condition]) -> Markup {
             @for condition in conditions {
                 li {
                     div.what { b { (condition.type_) } " " span.pill.(class_of(condition)) { (condition.status) } }
-                    p title={ (condition.reason) " " (condition.message) } { (explanation(condition)) }
+                    p title={ (condition.reason) " " (condition.message) } { (prose(explanation(condition))) }
                     p.dim { "Changed " (time(&condition.last_transition_time.0.to_string())) }
                 }
             }

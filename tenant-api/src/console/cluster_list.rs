@@ -103,7 +103,8 @@ fn nodes(glance: Option<&Glance>) -> String {
 /// Reads the ready clusters, and says whether `timeout` cut that short.
 async fn read(app: &App, session: &Session, clusters: &[PublicCluster], timeout: Duration) -> (Glances, bool) {
     let ready = clusters.iter().filter(|cluster| cluster.state == ClusterState::Ready).take(MAX_READ);
-    let reads: Vec<_> = ready.map(|cluster| async move { Some((cluster.name.clone(), glance(app, &session.caller, &cluster.name).await.ok()?)) }).collect();
+    let reads: Vec<_> =
+        ready.map(|cluster| async move { Some((cluster.name.clone(), glance(app, &session.caller, &cluster.name).await.ok()?)) }).collect();
     let started = reads.len();
     let ended: Vec<_> = futures::stream::iter(reads).buffer_unordered(CONCURRENCY).take_until(tokio::time::sleep(timeout)).collect().await;
     let is_cut_short = ended.len() < started;

@@ -118,7 +118,11 @@ pub fn cluster_head(cluster: &PublicCluster, tab: &str) -> Markup {
 
 /// What is in the element `state`.
 pub fn state(cluster: &PublicCluster) -> Markup {
-    if super::cluster::is_degraded(cluster) { html! { span.pill.busy { "Degraded" } } } else { pill(cluster.state) }
+    if super::cluster::is_degraded(cluster) {
+        html! { span.pill.busy { "Degraded" } }
+    } else {
+        pill(cluster.state)
+    }
 }
 
 /// A page as an answer.

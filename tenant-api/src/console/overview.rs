@@ -262,7 +262,9 @@ mod tests {
 
     #[test]
     fn a_cluster_that_is_degraded_or_at_a_limit_is_not_called_healthy() {
-        for (kind, status, headline) in [("Degraded", "True", "Degraded"), (WITHIN_QUOTA, "False", "Needs attention"), (WITHIN_QUOTA, "True", "Healthy")] {
+        for (kind, status, headline) in
+            [("Degraded", "True", "Degraded"), (WITHIN_QUOTA, "False", "Needs attention"), (WITHIN_QUOTA, "True", "Healthy")]
+        {
             let condition = json!({"type": kind, "status": status, "reason": "", "message": "", "lastTransitionTime": "2026-12-01T00:00:00Z"});
             let cluster = PublicCluster { conditions: vec![serde_json::from_value(condition).unwrap()], ..ready() };
             let page = health(&cluster, &Ok(Contents::default()), &[]).into_string();

@@ -33,15 +33,32 @@ pub fn time(text: &str) -> Markup {
     }
 }
 
+/// A time to the second, in a form that the restore forms accept. The script converts it to local time, and does not make it relative.
+pub fn exact_time(at: Timestamp) -> Markup {
+    html! { time.exact datetime=(at.strftime("%Y-%m-%dT%H:%M:%SZ")) { (at.strftime("%Y-%m-%d %H:%M:%S UTC")) } }
+}
+
+/// A message whose UTC times are shown by [`exact_time`].
+fn dated(message: &str) -> Markup {
+    html! {
+        @for word in message.split_inclusive(' ') {
+            @match word.find('Z').map(|end| word.split_at(end + 1)).and_then(|(at, rest)| Some((at.parse::<Timestamp>().ok()?, rest))) {
+                Some((at, rest)) => { (exact_time(at)) (rest) },
+                None => (word),
+            }
+        }
+    }
+}
+
 /// Cuts a string from a cluster that Kubernetes does not limit, such as a message or a container's reason.
 pub fn shortened(value: &str) -> String {
     const MAX_CHARS: usize = 1024;
     value.char_indices().nth(MAX_CHARS).map_or_else(|| value.to_owned(), |(end, _)| format!("{}…", &value[..end]))
 }
 
-/// A message of the API, with the parts in backticks as code.
+/// A message of the API, with the parts in backticks as code, and readable times.
 pub fn prose(message: &str) -> Markup {
-    html! { @for (part, is_code) in message.split('`').zip([false, true].into_iter().cycle()) { @if is_code { code { (part) } } @else { (part) } } }
+    html! { @for (part, is_code) in message.split('`').zip([false, true].into_iter().cycle()) { @if is_code { code { (part) } } @else { (dated(part)) } } }
 }
 
 /// `1 issue`, `2 issues`.
@@ -265,6 +282,13 @@ mod tests {
         let text = time("2026-12-01T03:04:59Z").into_string();
         assert_eq!(text, r#"<time datetime="2026-12-01T03:04:59Z">1 Dec 2026, 03:04 UTC</time>"#);
         assert!(time("").into_string().contains('–'));
+    }
+
+    #[test]
+    fn times_in_a_message_lose_their_microseconds() {
+        let text = prose("Zone <a>: not at 2026-12-26T20:47:41.342913Z, use `2026-12-26T20:47:42Z`").into_string();
+        let time = r#"<time class="exact" datetime="2026-12-26T20:47:41Z">2026-12-26 20:47:41 UTC</time>"#;
+        assert_eq!(text, format!("Zone &lt;a&gt;: not at {time}, use <code>2026-12-26T20:47:42Z</code>"));
     }
 
     #[test]

@@ -39,7 +39,9 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
         )
     };
     let content = match loaded.await {
-        Ok((namespaces, workloads, pods)) => html! { (toolbar("workloads", &filter, &namespaces.items)) (tables(&name, &filter.q, &workloads, &pods)) },
+        Ok((namespaces, workloads, pods)) => {
+            html! { (toolbar("workloads", &filter, &namespaces.items)) (tables(&name, &filter.q, &workloads, &pods)) }
+        }
         Err(problem) => unread_in(cluster.state, &problem),
     };
     let body = html! { (cluster_head(&cluster, "/workloads")) div id="workloads" data-refresh="10" { (content) } };

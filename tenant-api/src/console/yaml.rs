@@ -88,7 +88,8 @@ mod tests {
 
     #[test]
     fn only_listed_kinds_and_plain_names_have_a_path() {
-        let of = |kind: &str, namespace: &str, name: &str| path(&Selection { kind: kind.into(), namespace: namespace.into(), name: name.into() }).ok();
+        let of =
+            |kind: &str, namespace: &str, name: &str| path(&Selection { kind: kind.into(), namespace: namespace.into(), name: name.into() }).ok();
         assert_eq!(of("Deployment", "shop", "web").as_deref(), Some("/apis/apps/v1/namespaces/shop/deployments/web"));
         assert_eq!(of("Node", "", "vm-1").as_deref(), Some("/api/v1/nodes/vm-1"));
         assert_eq!([of("Secret", "shop", "key"), of("Pod", "", "web"), of("Pod", "shop", "../secrets/key")], [None, None, None]);

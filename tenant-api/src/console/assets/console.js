@@ -43,7 +43,7 @@ function mergeChildren(old, fresh) {
 function parse(markup) {
   const template = document.createElement("template");
   template.innerHTML = policy.createHTML(markup);
-  showRelativeTimes(template.content);
+  showTimes(template.content);
   return template.content;
 }
 
@@ -111,9 +111,21 @@ document.addEventListener("submit", async (event) => {
 
 const relative = new Intl.RelativeTimeFormat("en", { style: "narrow" });
 
-// Shows times relative to now, with the local time as a tooltip.
-function showRelativeTimes(root) {
-  for (const element of root.querySelectorAll("time")) {
+const zone = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "Etc/Unknown";
+
+// 2026-03-01T14:05:00 in the browser's time zone.
+const localTime = (at) => new Date(at - at.getTimezoneOffset() * 60_000).toISOString().slice(0, 19);
+
+// Shows exact times in the browser's time zone, and others relative to now, with the local time as a tooltip.
+function showTimes(root) {
+  for (const element of root.querySelectorAll("[data-zone]")) element.textContent = zone;
+  for (const element of root.querySelectorAll("time.exact")) {
+    const local = localTime(new Date(element.dateTime)).replace("T", " ");
+    // Replacing the text would end a selection.
+    if (element.textContent !== local) element.textContent = local;
+    element.title = zone;
+  }
+  for (const element of root.querySelectorAll("time:not(.exact)")) {
     const at = new Date(element.dateTime);
     const minutes = (at - Date.now()) / 60_000;
     const [unit, size] = [["day", 1440], ["hour", 60], ["minute", 1]].find(([, size]) => Math.abs(minutes) >= size) ?? [];
@@ -122,8 +134,28 @@ function showRelativeTimes(root) {
   }
 }
 
-showRelativeTimes(document);
-setInterval(showRelativeTimes, 30_000, document);
+showTimes(document);
+setInterval(showTimes, 30_000, document);
+
+// The moment of a restore or clone is picked or typed, in the browser's time zone. The newest period comes first and reaches the present.
+const picker = document.getElementById("picked");
+if (picker) {
+  const typed = picker.closest(".moment").querySelector("[type=text]");
+  const periods = picker.dataset.periods.split(" ").filter(Boolean).map((period) => period.split("/").map((at) => new Date(at)));
+  const check = () => {
+    if (!periods.length) return;
+    picker.min = localTime(periods.at(-1)[0]);
+    picker.max = localTime(new Date(Math.max(Date.now(), periods[0][1])));
+    const at = new Date(picker.value);
+    const isInside = periods.some(([from, to], index) => from <= at && (index === 0 || at <= to));
+    picker.setCustomValidity(!picker.value || isInside ? "" : "Pick a time within one of the periods.");
+  };
+  picker.form.elements.zone.value = zone;
+  picker.addEventListener("focus", check);
+  picker.addEventListener("input", () => { typed.value = ""; check(); });
+  typed.addEventListener("input", () => { picker.value = ""; check(); });
+  check();
+}
 
 // An element with `data-refresh` is reloaded every that many seconds, unless the page is hidden or the user is selecting text.
 const refreshed = document.querySelector("[data-refresh]");

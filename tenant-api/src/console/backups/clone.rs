@@ -5,7 +5,8 @@ use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 
-use super::{moment_field, moment_of, shown};
+use super::moment::{Choice, Picker};
+use super::shown;
 use crate::backups::clone::{self, Source};
 use crate::clusters::{Create, PublicCluster, find};
 use crate::console::form::Submitted;
@@ -20,12 +21,14 @@ pub struct Fields {
     name: String,
     #[serde(rename = "from.at")]
     at: String,
+    #[serde(flatten)]
+    choice: Choice,
 }
 
 #[derive(Deserialize)]
 pub struct Release {}
 
-fn view(token: &str, cluster: &PublicCluster, fields: &Fields, problem: Option<&Problem>) -> Markup {
+fn view(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, problem: Option<&Problem>) -> Markup {
     let hint = "Lowercase letters, digits, hyphens and dots. You cannot change it later.";
     let name = Field { name: "name", label: "Name of the clone", value: &fields.name, hint, required: true, max: Some(63), ..Field::default() };
     html! {
@@ -35,7 +38,8 @@ fn view(token: &str, cluster: &PublicCluster, fields: &Fields, problem: Option<&
             (hidden(token))
             (trouble(problem, &["name", "from.at"]))
             (field(&name, problem))
-            (moment_field("from.at", &fields.at, true, problem))
+            (picker.view("from.at", &fields.at, &fields.choice, problem))
+            p.hint { "Leave both empty to clone the latest state." }
             div.buttons { button.primary type="submit" { "Create clone" } a.button href={ "/clusters/" (cluster.name) "/backups" } { "Cancel" } }
         }
     }
@@ -56,18 +60,25 @@ pub fn banner(token: &str, cluster: &PublicCluster) -> Markup {
 
 pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
     let cluster = find(&session.caller, &name).await?;
-    let fields = Fields { at: "latest".into(), ..Fields::default() };
-    Ok(shown(&app, &session, &cluster, None, |token, cluster| view(token, cluster, &fields, None)))
+    let picker = Picker::load(&app, &cluster).await;
+    Ok(shown(&app, &session, &cluster, None, |token, cluster| view(token, cluster, &picker, &Fields::default(), None)))
 }
 
 pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, once } = form;
     let source = find(&session.caller, &name).await?;
     let request = Create { name: fields.name.trim().to_owned(), ..Create::default() };
-    let from = Source { cluster: name, at: Some(moment_of(&fields.at)).filter(|at| !at.is_empty()) };
-    Ok(match clone::make(&app, &session.caller, request, &from, false, &once.idempotency()).await {
+    let made = async {
+        let at = fields.choice.optional("from.at", &fields.at, app.clock.now())?;
+        let from = Source { cluster: name, at: at.map(|at| at.to_string()) };
+        clone::make(&app, &session.caller, request, &from, false, &once.idempotency()).await
+    };
+    Ok(match made.await {
         Ok(clone) => Redirect::to(&format!("/clusters/{}/backups", clone.name())).into_response(),
-        Err(problem) => shown(&app, &session, &source, Some(&problem), |token, cluster| view(token, cluster, &fields, Some(&problem))),
+        Err(problem) => {
+            let picker = Picker::load(&app, &source).await;
+            shown(&app, &session, &source, Some(&problem), |token, cluster| view(token, cluster, &picker, &fields, Some(&problem)))
+        }
     })
 }
 

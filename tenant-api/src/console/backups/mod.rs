@@ -4,16 +4,16 @@
 
 pub mod clone;
 pub mod deleted;
+mod moment;
 pub mod namespace;
 pub mod restore;
 
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::Response;
-use jiff::civil::DateTime;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use maud::{Markup, html};
-use wheelhouse_base::{Moment, Point};
+use wheelhouse_base::{Point, Revision};
 use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
 use wheelhouse_kinds::fleet::{Cluster, conditions};
 
@@ -21,7 +21,7 @@ use super::cluster::shell;
 use super::cluster_list::Done;
 use super::form::token;
 use super::layout::{Account, cluster_head, page_with};
-use super::parts::{Field, done, empty, field, prose, shortened, unread_in};
+use super::parts::{done, empty, exact_time, prose, shortened, unread_in};
 use super::session::Session;
 use super::stream::Fragment;
 use crate::backups::past::{self, BackupStatus};
@@ -92,8 +92,8 @@ fn archive(cluster: &PublicCluster, status: Option<&BackupStatus>) -> Markup {
             dd {
                 @match archived(cluster) {
                     Some(condition) if condition.status == "True" => { span.pill.good { "Up to date" } },
-                    Some(condition) if condition.status == "False" => { span.pill.bad { "Behind" } " " (shortened(&condition.message)) },
-                    Some(condition) => { span.pill.off { "Unknown" } " " (shortened(&condition.message)) },
+                    Some(condition) if condition.status == "False" => { span.pill.bad { "Behind" } " " (prose(&shortened(&condition.message))) },
+                    Some(condition) => { span.pill.off { "Unknown" } " " (prose(&shortened(&condition.message))) },
                     None => { span.pill.off { "Not reported yet" } },
                 }
             }
@@ -115,17 +115,22 @@ fn periods(status: &BackupStatus) -> Markup {
                 thead { tr { th scope="col" { "From" } th scope="col" { "To" } } }
                 tbody {
                     @for span in status.spans.iter().rev() {
-                        tr { td data-label="From" { (point(span.from)) } td data-label="To" { (point(span.to)) } }
+                        @let [from, to] = moment::whole_seconds(span);
+                        tr { td data-label="From" { (revision_at(span.from.revision, from)) } td data-label="To" { (revision_at(span.to.revision, to)) } }
                     }
                 }
             }
         }
+        p.hint.footnote { "Times are in " span data-zone { "UTC" } ". While the cluster runs, moments after the newest period can be restored too." }
     }
 }
 
-/// Not a `time` element: the script would make it relative, and users copy it into the forms.
 fn point(point: Point) -> Markup {
-    html! { code { (Moment::Time(point.time)) } " " span.dim.nowrap { "revision " (point.revision) } }
+    revision_at(point.revision, moment::instant(point.time))
+}
+
+fn revision_at(revision: Revision, at: jiff::Timestamp) -> Markup {
+    html! { (exact_time(at)) " " span.dim.nowrap { "revision " (revision) } }
 }
 
 /// What is in the element `restore`.
@@ -150,31 +155,18 @@ fn progress(cluster: &PublicCluster) -> Markup {
     }
 }
 
-fn moment_field(name: &str, value: &str, required: bool, problem: Option<&Problem>) -> Markup {
-    let hint = "A time in UTC such as 2026-03-01 14:05:00, a time with an offset, a revision, or “latest”.";
-    field(&Field { name, label: "Moment", value, hint, required, max: Some(64), ..Field::default() }, problem)
-}
-
-/// The moment as the API takes it. A time without an offset is in UTC, as the field's hint says.
-fn moment_of(typed: &str) -> String {
-    let typed = typed.trim();
-    let lacks_offset = typed.parse::<Moment>().is_err() && typed.contains(':') && typed.parse::<DateTime>().is_ok();
-    if lacks_offset { format!("{typed}Z") } else { typed.to_owned() }
-}
-
 #[cfg(test)]
 mod tests {
-    use wheelhouse_base::Timestamp;
+    use wheelhouse_base::{Span, Timestamp};
 
     use super::*;
     use crate::clusters::PublicRestore;
 
     #[test]
-    fn time_without_an_offset_is_utc() {
-        for typed in ["1970-01-01 00:01", " 1970-01-01T00:01:00 ", "1970-01-01 01:01:00+01:00"] {
-            assert_eq!(moment_of(typed).parse(), Ok(Moment::Time(Timestamp::from_secs(60))), "{typed}");
-        }
-        assert_eq!(["20260301", "2026-03-01", "14:05"].map(moment_of), ["20260301", "2026-03-01", "14:05"]);
+    fn periods_are_shown_in_whole_seconds_with_their_revisions() {
+        let [from, to] = [(2, 1_342_913), (7, 9_700_000)].map(|(revision, micros)| Point { revision, time: Timestamp::from_micros(micros) });
+        let page = periods(&BackupStatus { spans: vec![Span { from, to }], ..BackupStatus::default() }).into_string();
+        assert!(page.contains("00:00:02 UTC") && page.contains("00:00:09 UTC") && page.contains("revision 7") && !page.contains("342913"), "{page}");
     }
 
     #[test]

@@ -7,7 +7,8 @@ use serde::Deserialize;
 use wheelhouse_base::Point;
 use wheelhouse_kinds::fleet::Cluster;
 
-use super::{moment_field, moment_of, point, shown};
+use super::moment::{Choice, Picker};
+use super::{point, shown};
 use crate::backups::past::{RestoreObjects, put_back};
 use crate::clusters::{PublicCluster, find};
 use crate::console::form::Submitted;
@@ -27,6 +28,8 @@ pub struct Fields {
     replace: bool,
     /// Only the form below a preview sets it.
     apply: bool,
+    #[serde(flatten)]
+    choice: Choice,
 }
 
 #[derive(Deserialize)]
@@ -50,17 +53,20 @@ struct Outcome {
 
 pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
     let cluster = find(&session.caller, &name).await?;
-    Ok(shown(&app, &session, &cluster, None, |token, cluster| selection(token, cluster, &Fields::default(), None)))
+    let picker = Picker::load(&app, &cluster).await;
+    Ok(shown(&app, &session, &cluster, None, |token, cluster| selection(token, cluster, &picker, &Fields::default(), None)))
 }
 
 pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, .. } = form;
     let cluster = find(&session.caller, &name).await?;
-    let report = run(&app, &cluster, &fields).await;
-    Ok(shown(&app, &session, &cluster, report.as_ref().err(), |token, cluster| match &report {
-        Ok(report) => outcome(token, cluster, &fields, report),
-        Err(problem) => selection(token, cluster, &fields, Some(problem)),
-    }))
+    Ok(match run(&app, &cluster, &fields).await {
+        Ok(report) => shown(&app, &session, &cluster, None, |token, cluster| outcome(token, cluster, &fields, &report)),
+        Err(problem) => {
+            let picker = Picker::load(&app, &cluster).await;
+            shown(&app, &session, &cluster, Some(&problem), |token, cluster| selection(token, cluster, &picker, &fields, Some(&problem)))
+        }
+    })
 }
 
 async fn run(app: &App, cluster: &Cluster, fields: &Fields) -> Result<Report, Problem> {
@@ -69,11 +75,12 @@ async fn run(app: &App, cluster: &Cluster, fields: &Fields) -> Result<Report, Pr
         return Err(Problem::invalid("namespace", "must not be empty"));
     }
     let namespace = Some(namespace.to_owned());
-    let request = RestoreObjects { at: moment_of(&fields.at), namespace, kinds: Vec::new(), replace: fields.replace, dry_run: !fields.apply };
+    let at = fields.choice.required("at", &fields.at, app.clock.now())?.to_string();
+    let request = RestoreObjects { at, namespace, kinds: Vec::new(), replace: fields.replace, dry_run: !fields.apply };
     put_back(app, cluster, request).await?.json().await
 }
 
-fn selection(token: &str, cluster: &PublicCluster, fields: &Fields, problem: Option<&Problem>) -> Markup {
+fn selection(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, problem: Option<&Problem>) -> Markup {
     let hint = "It may have been deleted.";
     let namespace =
         Field { name: "namespace", label: "Namespace", value: &fields.namespace, hint, required: true, max: Some(63), ..Field::default() };
@@ -85,7 +92,7 @@ fn selection(token: &str, cluster: &PublicCluster, fields: &Fields, problem: Opt
             (hidden(token))
             (trouble(problem, &["namespace", "at"]))
             (field(&namespace, problem))
-            (moment_field("at", &fields.at, true, problem))
+            (picker.view("at", &fields.at, &fields.choice, problem))
             (choice("replace", "Objects whose immutable fields differ", &options, &fields.replace.to_string(), problem))
             div.buttons { button.primary type="submit" { "Preview" } a.button href={ "/clusters/" (cluster.name) "/backups" } { "Cancel" } }
         }

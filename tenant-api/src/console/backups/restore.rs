@@ -1,17 +1,21 @@
 //! Restoring a cluster in place, once its name has been typed.
 
+use std::time::Duration;
+
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::Cluster;
 
-use super::{moment_field, moment_of, shown};
-use crate::backups::{past_moment, restore};
+use super::moment::{Choice, Picker};
+use super::shown;
+use crate::backups::restore;
 use crate::clusters::{PublicCluster, find};
 use crate::console::form::Submitted;
 use crate::console::parts::{Field, field, hidden, trouble};
 use crate::console::session::Session;
+use crate::idempotency::reused;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -20,9 +24,11 @@ use crate::state::App;
 pub struct Fields {
     at: String,
     confirmation: String,
+    #[serde(flatten)]
+    choice: Choice,
 }
 
-fn view(token: &str, cluster: &PublicCluster, fields: &Fields, problem: Option<&Problem>) -> Markup {
+fn view(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, problem: Option<&Problem>) -> Markup {
     let label = format!("Type {} to confirm", cluster.name);
     let confirmation = Field { name: "confirmation", label: &label, required: true, pattern: Some(&cluster.name), ..Field::default() };
     html! {
@@ -32,7 +38,7 @@ fn view(token: &str, cluster: &PublicCluster, fields: &Fields, problem: Option<&
             p { "The Kubernetes API refuses requests meanwhile. Nodes and kubeconfigs stay as they are, and the present state stays restorable." }
             (hidden(token))
             (trouble(problem, &["at", "confirmation"]))
-            (moment_field("at", &fields.at, true, problem))
+            (picker.view("at", &fields.at, &fields.choice, problem))
             (field(&confirmation, problem))
             div.buttons { button.danger type="submit" { "Restore cluster" } a.button href={ "/clusters/" (cluster.name) "/backups" } { "Cancel" } }
         }
@@ -41,21 +47,32 @@ fn view(token: &str, cluster: &PublicCluster, fields: &Fields, problem: Option<&
 
 pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
     let cluster = find(&session.caller, &name).await?;
-    Ok(shown(&app, &session, &cluster, None, |token, cluster| view(token, cluster, &Fields::default(), None)))
+    let picker = Picker::load(&app, &cluster).await;
+    Ok(shown(&app, &session, &cluster, None, |token, cluster| view(token, cluster, &picker, &Fields::default(), None)))
 }
 
 pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
     let cluster = find(&form.holder.caller, &name).await?;
     Ok(match start(&app, &form, cluster.clone()).await {
         Ok(cluster) => Redirect::to(&format!("/clusters/{}/backups", cluster.name())).into_response(),
-        Err(problem) => shown(&app, &form.holder, &cluster, Some(&problem), |token, cluster| view(token, cluster, &form.fields, Some(&problem))),
+        Err(problem) => {
+            let picker = Picker::load(&app, &cluster).await;
+            shown(&app, &form.holder, &cluster, Some(&problem), |token, cluster| view(token, cluster, &picker, &form.fields, Some(&problem)))
+        }
     })
 }
 
 async fn start(app: &App, form: &Submitted<Session, Fields>, cluster: Cluster) -> Result<Cluster, Problem> {
-    let at = past_moment("at", &moment_of(&form.fields.at), app.clock.now())?;
+    let now = app.clock.now();
+    let moment_at = |now| form.fields.choice.required("at", &form.fields.at, now);
+    let at = moment_at(now)?;
     if form.fields.confirmation.trim() != cluster.name() {
         return Err(Problem::invalid("confirmation", format!("must be the cluster's name, {}", cluster.name())));
     }
-    restore::start(app, &form.holder.caller, cluster, at, false, &form.once.idempotency()).await
+    let is_age = moment_at(now.plus(Duration::from_secs(1))) != Ok(at);
+    match restore::start(app, &form.holder.caller, cluster.clone(), at, false, &form.once.idempotency()).await {
+        // A double click sends the same age twice, and it is a later moment the second time.
+        Err(problem) if is_age && problem == reused() => Ok(cluster),
+        started => started,
+    }
 }
