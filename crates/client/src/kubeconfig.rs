@@ -1,5 +1,7 @@
 //! Reads a kubeconfig: its current context's server and credential.
 
+mod flatten;
+
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -14,7 +16,9 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde::Deserialize;
 
-use crate::{Client, HttpsTransport, ResponseBody, Target, TlsOptions, Transport, TransportError, text_file};
+use crate::{Client, HttpsTransport, ResponseBody, Target, TlsOptions, Transport, TransportError};
+
+pub use flatten::read;
 
 /// How long a file is taken to be what it was: a renewed certificate has a third of its life to be noticed.
 const LOOK_AGAIN: Duration = Duration::from_secs(5);
@@ -86,7 +90,7 @@ fn named<T>(list: Vec<Named>, what: &'static str, name: &str, part: fn(Named) ->
     found.ok_or_else(|| KubeconfigError::Missing { what, name: name.to_owned() })
 }
 
-/// What a kubeconfig's current context says: where to connect, whom to trust, and who one is. Only embedded (`-data`) credentials are read.
+/// What a kubeconfig's current context says: where to connect, whom to trust, and who one is. Only embedded (`-data`) credentials are read; [`read`] embeds the others.
 pub struct Connection {
     pub target: Target,
     roots: Vec<CertificateDer<'static>>,
@@ -159,7 +163,7 @@ impl FileTransport {
         if state.looked.elapsed() >= LOOK_AGAIN {
             state.looked = Instant::now();
             // One that is being written does not parse, or not yet: the former one may do for some time.
-            if let Ok(text) = text_file::read(&self.path)
+            if let Ok(text) = read(&self.path)
                 && text != state.text
                 && let Ok(fresh) = client(&text)
             {
@@ -180,7 +184,7 @@ impl Transport for FileTransport {
 
 /// A client for the kubeconfig in a file. It is read again when it changes, e.g. for a renewed certificate; the server should stay the same.
 pub fn client_of_file(path: &Path) -> Result<Client, KubeconfigError> {
-    let text = text_file::read(path).map_err(|source| KubeconfigError::Read { path: path.to_owned(), source })?;
+    let text = read(path)?;
     let state = FileState { looked: Instant::now(), client: client(&text)?, text };
     Ok(Client::new(Arc::new(FileTransport { path: path.to_owned(), state: Mutex::new(state) })))
 }

@@ -10,7 +10,8 @@ pub fn read(path: &Path) -> io::Result<String> {
     decode(&std::fs::read(path)?).ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the file is not valid UTF-8 or UTF-16; save it as UTF-8"))
 }
 
-fn decode(bytes: &[u8]) -> Option<String> {
+/// [`read`] for bytes from elsewhere. `None` for any other encoding.
+pub fn decode(bytes: &[u8]) -> Option<String> {
     match bytes {
         [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
         [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
