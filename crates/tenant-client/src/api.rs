@@ -11,10 +11,13 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use serde_json::Value;
 use wheelhouse_client::{Client, ClientError, HttpsTransport, ResponseBody, Target, TlsOptions, TransportError};
+use wheelhouse_tenant_types::parse::trim;
+use wheelhouse_tenant_types::{PageQuery, WaitQuery};
 
 use crate::download::{Download, IDLE_TIMEOUT, idle};
 use crate::error::{ApiError, Problem};
 use crate::profile::{Overrides, Profile, resolve};
+use crate::url::with_query;
 
 /// A single wait on the server's side, below its own limit.
 const WAIT_SLICE: Duration = Duration::from_secs(30);
@@ -45,11 +48,11 @@ impl Api {
         if profile.endpoint.is_empty() {
             return Err(settings("no tenant API is known: run `wheelhouse up` on this machine, or give --endpoint and --ca".into()));
         }
-        let address = profile.endpoint.strip_prefix("https://").map(|rest| rest.trim_end_matches('/').to_owned());
+        let address = trim(&profile.endpoint).strip_prefix("https://").map(|rest| rest.trim_end_matches('/').to_owned());
         let address = address.ok_or_else(|| settings(format!("the endpoint {:?} must begin with https://", profile.endpoint)))?;
         let host = address.rsplit_once(':').map_or(address.as_str(), |(host, _)| host).trim_matches(['[', ']']).to_owned();
         let address = if address.contains(':') { address } else { format!("{address}:443") };
-        let roots: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(profile.ca.as_bytes()).collect();
+        let roots: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(trim(&profile.ca).as_bytes()).collect();
         let roots = roots.ok().filter(|roots| !roots.is_empty());
         let roots = roots.ok_or_else(|| match profile.ca.as_str() {
             "" => settings("no CA certificate of the tenant API is known: give --ca FILE".into()),
@@ -59,7 +62,7 @@ impl Api {
         let transport = transport.map_err(|error| settings(format!("the endpoint or its CA is not usable: {error}")))?;
         let mut client = Client::new(Arc::new(transport)).user_agent("wheelhouse-cli");
         if !profile.api_key.is_empty() {
-            client = client.bearer(&profile.api_key).ok_or_else(|| settings("the API key contains invalid characters".into()))?;
+            client = client.bearer(trim(&profile.api_key)).ok_or_else(|| settings("the API key contains invalid characters".into()))?;
         }
         Ok(Self { client, address })
     }
@@ -83,9 +86,13 @@ impl Api {
 
     /// A POST that may be repeated: whatever `key` made once is answered again.
     pub async fn post_once(&self, path: &str, body: &Value, key: &str) -> Result<Value, ApiError> {
+        self.once(key)?.post(path, body).await
+    }
+
+    /// A client that sends `key` as the idempotency key, for one POST and its retries.
+    pub fn once(&self, key: &str) -> Result<Self, ApiError> {
         let value = HeaderValue::from_str(key).map_err(|_| ApiError::Settings("the idempotency key fits no header".into()))?;
-        let keyed = Self { client: self.client.clone().header(IDEMPOTENCY_KEY, value), address: self.address.clone() };
-        keyed.post(path, body).await
+        Ok(Self { client: self.client.clone().header(IDEMPOTENCY_KEY, value), address: self.address.clone() })
     }
 
     pub async fn patch(&self, path: &str, body: &Value) -> Result<Value, ApiError> {
@@ -99,12 +106,12 @@ impl Api {
     /// Every item of a paged list.
     pub async fn list(&self, path: &str) -> Result<Vec<Value>, ApiError> {
         let mut items = Vec::new();
-        let mut token = String::new();
+        let mut query = PageQuery { limit: Some(500), ..PageQuery::default() };
         loop {
-            let page = self.get(&format!("{path}?limit=500&continue={token}")).await?;
+            let page = self.get(&with_query(path, &query.pairs())).await?;
             items.extend(page["items"].as_array().into_iter().flatten().cloned());
             match page["continue"].as_str() {
-                Some(next) if !next.is_empty() => token = next.to_owned(),
+                Some(next) if !next.is_empty() => query.continue_token = next.to_owned(),
                 _ => return Ok(items),
             }
         }
@@ -193,7 +200,8 @@ impl Api {
                 return Err(ApiError::TimedOut { what: what.to_owned(), seconds: limit.as_secs() });
             }
             let slice = left.min(WAIT_SLICE).as_secs().max(1);
-            let thing = match self.get(&format!("{path}?after={after}&timeoutSeconds={slice}")).await {
+            let query = WaitQuery { after: Some(after.clone()), timeout_seconds: Some(slice) };
+            let thing = match self.get(&with_query(path, &query.pairs())).await {
                 Ok(thing) => Some(thing),
                 Err(error) if error.code() == 404 => None,
                 // A host that dies under the tenant API is no reason to stop waiting; an API that never answered is.
@@ -227,6 +235,26 @@ mod tests {
         async fn send(&self, _: http::Request<Bytes>) -> Result<Response<ResponseBody>, TransportError> {
             Ok(Response::new(ResponseBody::new(http_body_util::Limited::new(wheelhouse_client::full_body("{}"), 1))))
         }
+    }
+
+    /// Answers with the request line as the name, and a field that this release does not know.
+    struct Echo;
+
+    #[async_trait::async_trait]
+    impl wheelhouse_client::Transport for Echo {
+        async fn send(&self, request: http::Request<Bytes>) -> Result<Response<ResponseBody>, TransportError> {
+            let body = serde_json::json!({"name": format!("{} {}", request.method(), request.uri()), "newer": true});
+            Ok(Response::new(wheelhouse_client::full_body(body.to_string())))
+        }
+    }
+
+    #[tokio::test]
+    async fn typed_call_escapes_names_and_keeps_the_servers_json() {
+        let api = Api { client: Client::new(Arc::new(Echo)), address: "api:443".into() };
+        let group = api.node_group("c1#", "a?b").await.unwrap();
+        assert_eq!(group.name, "GET /v1/clusters/c1%23/node-groups/a%3Fb");
+        assert_eq!(serde_json::json!(group), serde_json::json!({"name": group.name, "newer": true}));
+        assert_eq!(api.delete_node_group("c1", "..").await.unwrap_err().to_string(), "node group \"..\" not found");
     }
 
     #[tokio::test]

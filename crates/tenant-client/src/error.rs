@@ -1,6 +1,7 @@
 //! What a call can end in, and the problem documents that refusals carry.
 
 use serde::Deserialize;
+pub use wheelhouse_tenant_types::FieldProblem;
 
 /// A refusal's RFC 9457 document, as far as clients act on it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
@@ -11,13 +12,6 @@ pub struct Problem {
     /// Which fields of the request are wrong; empty where none is to blame.
     #[serde(default)]
     pub errors: Vec<FieldProblem>,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-pub struct FieldProblem {
-    /// A path in the request's body, e.g. `network.podCIDR`.
-    pub field: String,
-    pub message: String,
 }
 
 #[derive(Debug, thiserror::Error)]

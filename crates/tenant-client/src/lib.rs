@@ -4,19 +4,25 @@
 //! Overrides (flags, environment, a provider block) over a saved Profile -> Api -> tenant API
 //!                                                                          \-> ApiError: refused (with its problem document), unreachable, …
 //! ```
+//!
+//! [`Api`] has a typed call for each route, which escapes names. Its untyped calls, such as [`Api::get`], send a path as it is.
 
 mod api;
 mod download;
-mod duration;
 mod error;
 mod health;
 mod profile;
+mod reply;
 mod restore;
+mod routes;
+mod url;
 
 pub use api::Api;
 pub use download::Download;
-pub use duration::duration;
 pub use error::{ApiError, FieldProblem, Problem};
 pub use health::is_settled_but_degraded;
 pub use profile::{Config, Overrides, Profile, ProfileError, resolve};
+pub use reply::Reply;
 pub use restore::load_failure;
+pub use types::parse::duration;
+pub use wheelhouse_tenant_types as types;

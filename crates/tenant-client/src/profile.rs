@@ -6,6 +6,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use wheelhouse_tenant_types::parse::trim;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ProfileError {
@@ -76,8 +77,8 @@ impl Config {
     /// An absent file is an empty configuration.
     pub fn load() -> Result<Self, ProfileError> {
         let path = path()?;
-        match std::fs::read(&path) {
-            Ok(bytes) => serde_json::from_slice(&bytes).map_err(|source| ProfileError::Damaged { path: path.display().to_string(), source }),
+        match wheelhouse_client::text_file::read(&path) {
+            Ok(text) => serde_json::from_str(&text).map_err(|source| ProfileError::Damaged { path: path.display().to_string(), source }),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(Self::default()),
             Err(error) => Err(ProfileError::file(&path, error)),
         }
@@ -112,17 +113,18 @@ impl Config {
         let name = overrides.profile.as_ref().unwrap_or(&self.current);
         let mut profile = match self.profiles.get(name) {
             Some(profile) => profile.clone(),
-            None if overrides.profile.is_some() => {
+            // A mistyped `current` matters only if the endpoint has to come from it.
+            None if overrides.profile.is_some() || (!name.is_empty() && overrides.endpoint.is_none()) => {
                 let known: Vec<&str> = self.profiles.keys().map(String::as_str).collect();
                 return Err(ProfileError::Unknown { name: name.clone(), known: known.join(", ") });
             }
             None => Profile::default(),
         };
         if let Some(endpoint) = &overrides.endpoint {
-            profile.endpoint.clone_from(endpoint);
+            trim(endpoint).clone_into(&mut profile.endpoint);
         }
         if let Some(key) = &overrides.api_key {
-            profile.api_key.clone_from(key);
+            trim(key).clone_into(&mut profile.api_key);
         }
         if let Some(file) = &overrides.ca {
             profile.ca = wheelhouse_client::text_file::read(file).map_err(|error| ProfileError::file(file, error))?;
@@ -148,7 +150,7 @@ mod tests {
 
     #[test]
     fn what_is_given_counts_instead_of_what_is_saved() {
-        let given = Overrides { api_key: Some("given".into()), ..Overrides::default() };
+        let given = Overrides { api_key: Some("\u{feff}given \r\n".into()), ..Overrides::default() };
         let profile = config().profile(&given).unwrap();
         assert_eq!(profile, Profile { endpoint: "https://a".into(), ca: "CA".into(), api_key: "given".into() });
         let named = Overrides { profile: Some("b".into()), ..Overrides::default() };
@@ -160,6 +162,13 @@ mod tests {
         let named = Overrides { profile: Some("c".into()), ..Overrides::default() };
         assert_eq!(config().profile(&named).unwrap_err().to_string(), "profile \"c\" not found; available profiles: a, b");
         assert_eq!(Config::default().profile(&Overrides::default()).unwrap(), Profile::default());
+    }
+
+    #[test]
+    fn a_mistyped_current_profile_is_named_unless_an_endpoint_is_given() {
+        let config = Config { current: "c".into(), ..config() };
+        assert_eq!(config.profile(&Overrides::default()).unwrap_err().to_string(), "profile \"c\" not found; available profiles: a, b");
+        assert_eq!(config.profile(&Overrides { endpoint: Some("https://c".into()), ..Overrides::default() }).unwrap().endpoint, "https://c");
     }
 
     #[test]

@@ -1,0 +1,274 @@
+//! One typed call for each route of the tenant API. Lists return all their pages. Use [`Api::once`] for a POST that may be repeated.
+
+use std::time::Duration;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use wheelhouse_tenant_types::{
+    ApiKey, ApiKeyRequest, Backup, Cluster, ClusterPatch, ClusterRequest, Credential, CredentialRequest, DeletedCluster, DiffQuery, ExportQuery,
+    Import, ImportAttempt, ImportBatch, ImportReport, ImportRequest, ImportStart, NewApiKey, NewKubeconfig, NewNodeToken, NewTenant, NodeGroup,
+    NodeGroupPatch, NodeGroupRequest, NodeTokenRequest, Providers, RestoreObjectsRequest, RestoreRequest, RestoredObjects, SignUp, Tenant,
+    UndeleteRequest, Usage, Versions,
+};
+
+use crate::url::{item, with_query};
+use crate::{Api, ApiError, Download, Reply};
+
+type One<T> = Result<Reply<T>, ApiError>;
+type All<T> = Result<Vec<Reply<T>>, ApiError>;
+
+const ACCOUNT: &str = "/v1/tenants/me";
+const API_KEYS: &str = "/v1/api-keys";
+const CLUSTERS: &str = "/v1/clusters";
+const DELETED_CLUSTERS: &str = "/v1/deleted-clusters";
+
+fn of_cluster(name: &str, rest: &str) -> Result<String, ApiError> {
+    Ok(item(CLUSTERS, "cluster", name)? + rest)
+}
+
+fn of_group(cluster: &str, name: &str) -> Result<String, ApiError> {
+    item(&of_cluster(cluster, "/node-groups")?, "node group", name)
+}
+
+/// The service and the account.
+impl Api {
+    /// Succeeds if the process serves.
+    pub async fn healthz(&self) -> Result<(), ApiError> {
+        self.text("/healthz").await.map(drop)
+    }
+
+    /// Succeeds if it also reaches the system cluster.
+    pub async fn readyz(&self) -> Result<(), ApiError> {
+        self.text("/readyz").await.map(drop)
+    }
+
+    pub async fn openapi(&self) -> Result<Value, ApiError> {
+        self.get("/openapi.json").await
+    }
+
+    pub async fn versions(&self) -> One<Versions> {
+        self.read("/v1/versions").await
+    }
+
+    pub async fn providers(&self) -> One<Providers> {
+        self.read("/v1/providers").await
+    }
+
+    /// Needs no API key.
+    pub async fn sign_up(&self, request: &SignUp) -> One<NewTenant> {
+        self.create("/v1/tenants", request).await
+    }
+
+    pub async fn account(&self) -> One<Tenant> {
+        self.read(ACCOUNT).await
+    }
+
+    pub async fn delete_account(&self) -> Result<(), ApiError> {
+        self.delete(ACCOUNT).await
+    }
+
+    pub async fn create_api_key(&self, request: &ApiKeyRequest) -> One<NewApiKey> {
+        self.create(API_KEYS, request).await
+    }
+
+    pub async fn api_keys(&self) -> All<ApiKey> {
+        self.read_all(API_KEYS).await
+    }
+
+    pub async fn revoke_api_key(&self, id: &str) -> Result<(), ApiError> {
+        self.delete(&item(API_KEYS, "API key", id)?).await
+    }
+}
+
+/// Clusters and their credentials.
+impl Api {
+    pub async fn create_cluster(&self, request: &ClusterRequest) -> One<Cluster> {
+        self.create(CLUSTERS, request).await
+    }
+
+    pub async fn clusters(&self) -> All<Cluster> {
+        self.read_all(CLUSTERS).await
+    }
+
+    pub async fn cluster(&self, name: &str) -> One<Cluster> {
+        self.read(&of_cluster(name, "")?).await
+    }
+
+    /// A name takes precedence over another cluster's ID.
+    pub async fn cluster_by_name_or_id(&self, name_or_id: &str) -> One<Cluster> {
+        match self.cluster(name_or_id).await {
+            Err(error) if error.code() == 404 && name_or_id.starts_with("c-") => {
+                self.clusters().await?.into_iter().find(|cluster| cluster.id == name_or_id).ok_or(error)
+            }
+            found => found,
+        }
+    }
+
+    pub async fn patch_cluster(&self, name: &str, patch: &ClusterPatch) -> One<Cluster> {
+        Reply::decode(self.patch(&of_cluster(name, "")?, &json!(patch)).await?)
+    }
+
+    pub async fn delete_cluster(&self, name: &str) -> Result<(), ApiError> {
+        self.delete(&of_cluster(name, "")?).await
+    }
+
+    /// [`Api::follow`] for a cluster.
+    pub async fn follow_cluster(
+        &self,
+        name: &str,
+        limit: Duration,
+        what: &str,
+        progress: impl FnMut(&Reply<Cluster>),
+        done: impl Fn(Option<&Reply<Cluster>>) -> bool,
+    ) -> Result<Option<Reply<Cluster>>, ApiError> {
+        self.read_until(&of_cluster(name, "")?, limit, what, progress, done).await
+    }
+
+    pub async fn usage(&self, cluster: &str) -> One<Usage> {
+        self.read(&of_cluster(cluster, "/usage")?).await
+    }
+
+    pub async fn create_kubeconfig(&self, cluster: &str, request: &CredentialRequest) -> One<NewKubeconfig> {
+        self.create(&of_cluster(cluster, "/kubeconfigs")?, request).await
+    }
+
+    pub async fn kubeconfigs(&self, cluster: &str) -> All<Credential> {
+        self.read_all(&of_cluster(cluster, "/kubeconfigs")?).await
+    }
+
+    pub async fn revoke_kubeconfig(&self, cluster: &str, id: &str) -> Result<(), ApiError> {
+        self.delete(&item(&of_cluster(cluster, "/kubeconfigs")?, "kubeconfig", id)?).await
+    }
+
+    pub async fn create_node_token(&self, cluster: &str, request: &NodeTokenRequest) -> One<NewNodeToken> {
+        self.create(&of_cluster(cluster, "/node-tokens")?, request).await
+    }
+
+    pub async fn node_tokens(&self, cluster: &str) -> All<Credential> {
+        self.read_all(&of_cluster(cluster, "/node-tokens")?).await
+    }
+
+    pub async fn revoke_node_token(&self, cluster: &str, id: &str) -> Result<(), ApiError> {
+        self.delete(&item(&of_cluster(cluster, "/node-tokens")?, "node token", id)?).await
+    }
+}
+
+/// Node groups.
+impl Api {
+    pub async fn create_node_group(&self, cluster: &str, request: &NodeGroupRequest) -> One<NodeGroup> {
+        self.create(&of_cluster(cluster, "/node-groups")?, request).await
+    }
+
+    pub async fn node_groups(&self, cluster: &str) -> All<NodeGroup> {
+        self.read_all(&of_cluster(cluster, "/node-groups")?).await
+    }
+
+    pub async fn node_group(&self, cluster: &str, name: &str) -> One<NodeGroup> {
+        self.read(&of_group(cluster, name)?).await
+    }
+
+    pub async fn patch_node_group(&self, cluster: &str, name: &str, patch: &NodeGroupPatch) -> One<NodeGroup> {
+        Reply::decode(self.patch(&of_group(cluster, name)?, &json!(patch)).await?)
+    }
+
+    pub async fn delete_node_group(&self, cluster: &str, name: &str) -> Result<(), ApiError> {
+        self.delete(&of_group(cluster, name)?).await
+    }
+
+    /// [`Api::follow`] for a node group.
+    pub async fn follow_node_group(
+        &self,
+        cluster: &str,
+        name: &str,
+        limit: Duration,
+        what: &str,
+        progress: impl FnMut(&Reply<NodeGroup>),
+        done: impl Fn(Option<&Reply<NodeGroup>>) -> bool,
+    ) -> Result<Option<Reply<NodeGroup>>, ApiError> {
+        self.read_until(&of_group(cluster, name)?, limit, what, progress, done).await
+    }
+}
+
+/// Backups and imports.
+impl Api {
+    pub async fn backup(&self, cluster: &str) -> One<Backup> {
+        self.read(&of_cluster(cluster, "/backup")?).await
+    }
+
+    /// The body is an [`Export`](crate::types::Export), which can be as large as the cluster.
+    pub async fn export(&self, cluster: &str, query: &ExportQuery) -> Result<Download, ApiError> {
+        self.download(&with_query(&of_cluster(cluster, "/backup/export")?, &query.pairs()), None).await
+    }
+
+    /// The body is a [`Diff`](crate::types::Diff), which can be as large as the cluster.
+    pub async fn diff(&self, cluster: &str, query: &DiffQuery) -> Result<Download, ApiError> {
+        self.download(&with_query(&of_cluster(cluster, "/backup/diff")?, &query.pairs()), None).await
+    }
+
+    pub async fn restore_objects(&self, cluster: &str, request: &RestoreObjectsRequest) -> One<RestoredObjects> {
+        Reply::decode(self.download(&of_cluster(cluster, "/backup/restore-objects")?, Some(&json!(request))).await?.json().await?)
+    }
+
+    /// Starts a restore in place. [`Api::follow_restore`] waits for it.
+    pub async fn restore(&self, cluster: &str, request: &RestoreRequest) -> One<Cluster> {
+        self.create(&of_cluster(cluster, "/restore")?, request).await
+    }
+
+    pub async fn release(&self, cluster: &str) -> One<Cluster> {
+        self.create(&of_cluster(cluster, "/release")?, &json!({})).await
+    }
+
+    pub async fn deleted_clusters(&self) -> All<DeletedCluster> {
+        self.read_all(DELETED_CLUSTERS).await
+    }
+
+    pub async fn undelete(&self, id: &str, request: &UndeleteRequest) -> One<Cluster> {
+        self.create(&(item(DELETED_CLUSTERS, "deleted cluster", id)? + "/undelete"), request).await
+    }
+
+    pub async fn create_import(&self, request: &ImportRequest) -> One<Import> {
+        self.create("/v1/imports", request).await
+    }
+
+    pub async fn start_import(&self, cluster: &str, request: &ImportStart) -> One<ImportAttempt> {
+        self.create(&of_cluster(cluster, "/import/start")?, request).await
+    }
+
+    pub async fn import_objects(&self, cluster: &str, batch: &ImportBatch) -> One<ImportReport> {
+        self.create(&of_cluster(cluster, "/import/objects")?, batch).await
+    }
+
+    pub async fn finish_import(&self, cluster: &str, attempt: &ImportAttempt) -> Result<(), ApiError> {
+        self.post(&of_cluster(cluster, "/import/finish")?, &json!(attempt)).await.map(drop)
+    }
+}
+
+impl Api {
+    async fn read<T: DeserializeOwned>(&self, path: &str) -> One<T> {
+        Reply::decode(self.get(path).await?)
+    }
+
+    async fn read_all<T: DeserializeOwned>(&self, path: &str) -> All<T> {
+        self.list(path).await?.into_iter().map(Reply::decode).collect()
+    }
+
+    async fn create<T: DeserializeOwned>(&self, path: &str, request: &impl Serialize) -> One<T> {
+        Reply::decode(self.post(path, &json!(request)).await?)
+    }
+
+    async fn read_until<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        limit: Duration,
+        what: &str,
+        mut progress: impl FnMut(&Reply<T>),
+        done: impl Fn(Option<&Reply<T>>) -> bool,
+    ) -> Result<Option<Reply<T>>, ApiError> {
+        let decode = |json: Option<&Value>| json.cloned().map(Reply::<T>::decode).transpose();
+        let progress = |json: &Value| decode(Some(json)).iter().flatten().for_each(&mut progress);
+        // A malformed response ends the wait, and is reported below.
+        let done = |json: Option<&Value>| decode(json).map_or(true, |reply| done(reply.as_ref()));
+        decode(self.follow(path, limit, what, progress, done).await?.as_ref())
+    }
+}

@@ -1,0 +1,48 @@
+//! Paths and queries. What a user typed becomes one segment or one value, and never syntax.
+
+use wheelhouse_meta::uri::escape;
+
+use crate::{ApiError, Problem};
+
+/// The longest name of a Kubernetes object.
+const MAX_NAME: usize = 253;
+
+/// The path of the `what` called `name` in `collection`.
+///
+/// A name that no object can have is a 404 without a request. Escaping is not enough for those: an empty name selects the collection, and
+/// proxies resolve `..` and `%2F`.
+pub fn item(collection: &str, what: &str, name: &str) -> Result<String, ApiError> {
+    if matches!(name, "" | "." | "..") || name.contains(['/', '%']) || name.len() > MAX_NAME {
+        let problem = Problem { detail: format!("{what} {name:?} not found"), errors: Vec::new() };
+        return Err(ApiError::Refused { code: 404, problem, retry_after: None });
+    }
+    Ok(format!("{collection}/{}", escape(name)))
+}
+
+pub fn with_query(path: &str, pairs: &[(&str, String)]) -> String {
+    let pairs: Vec<String> = pairs.iter().map(|(name, value)| format!("{name}={}", escape(value))).collect();
+    format!("{path}?{}", pairs.join("&"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_is_one_segment_or_not_found() {
+        let path = |name: &str| item("/c", "cluster", name).map_err(|error| error.code());
+        for (name, expected) in
+            [("eu.a-1", "/c/eu.a-1"), ("c1#", "/c/c1%23"), ("c1 ", "/c/c1%20"), ("a?b=c", "/c/a%3Fb%3Dc"), ("ü\n", "/c/%C3%BC%0A")]
+        {
+            assert_eq!(path(name), Ok(expected.to_owned()));
+        }
+        for name in ["", ".", "..", "a/b", "../api-keys", "%2e%2e", &"a".repeat(254)] {
+            assert_eq!(path(name), Err(404), "{name:?}");
+        }
+    }
+
+    #[test]
+    fn a_value_cannot_add_a_parameter() {
+        assert_eq!(with_query("/p", &[("namespace", "a&kind=b".into()), ("at", "+01:00".into())]), "/p?namespace=a%26kind%3Db&at=%2B01%3A00");
+    }
+}
