@@ -5,7 +5,7 @@ use wheelhouse_tenant_client::{Overrides, Profile, resolve};
 use crate::args::Connection;
 use crate::error::CliError;
 
-pub use wheelhouse_tenant_client::Api;
+pub use wheelhouse_tenant_client::{Api, Reply};
 
 /// A client with the caller's API key.
 pub fn connect(connection: &Connection) -> Result<Api, CliError> {

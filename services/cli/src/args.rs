@@ -160,7 +160,7 @@ pub enum Cluster {
         /// Control-plane replicas: 3 or 5. With fewer than 5 hosts, the cluster starts with 3.
         #[arg(long, default_value_t = 3)]
         replicas: u8,
-        /// Kubernetes version. Defaults to the newest; see `wheelhouse versions`.
+        /// Kubernetes version, such as 1.36. Defaults to the newest; see `wheelhouse versions`.
         #[arg(long)]
         version: Option<String>,
         /// Clone this cluster as it is now, or as it was at TIME. The clone is held until `cluster release`.
@@ -169,6 +169,12 @@ pub enum Cluster {
         /// IPv4 ranges for pods, in the order of use. Each node gets a /24. The defaults hold 5,376 nodes.
         #[arg(long, value_name = "CIDR[,CIDR]", value_delimiter = ',', conflicts_with = "from")]
         pod_cidr: Vec<String>,
+        /// IPv4 range for Services. Defaults to 10.96.0.0/16.
+        #[arg(long, value_name = "CIDR", conflicts_with = "from")]
+        service_cidr: Option<String>,
+        /// Address of the cluster's DNS Service. Defaults to the tenth of the Service range.
+        #[arg(long, value_name = "IP", conflicts_with = "from")]
+        dns: Option<String>,
         /// Refuse to delete the cluster until `cluster unprotect`.
         #[arg(long)]
         deletion_protection: bool,
@@ -186,7 +192,7 @@ pub enum Cluster {
     },
     /// Show one cluster.
     Get {
-        /// Name of the cluster.
+        /// Name or ID of the cluster.
         #[arg(value_name = "CLUSTER")]
         name: String,
         #[command(flatten)]
@@ -223,13 +229,13 @@ pub enum Cluster {
         /// An IPv4 range from /8 to /23 that the nodes' networks do not use. Each node gets a /24.
         cidr: String,
     },
-    /// Stop a cluster's control plane and keep its data; its nodes keep running.
+    /// Stop a cluster's control plane and keep its data. The machines of its node groups stop too, with their pods.
     Suspend {
         /// Name of the cluster.
         #[arg(value_name = "CLUSTER")]
         name: String,
     },
-    /// Start the control plane of a suspended cluster.
+    /// Start the control plane of a suspended cluster, and the machines of its node groups.
     Resume {
         /// Name of the cluster.
         #[arg(value_name = "CLUSTER")]

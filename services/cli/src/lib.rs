@@ -21,6 +21,7 @@ mod output;
 mod profiles;
 mod server_name;
 mod system;
+mod usage;
 mod yaml;
 
 pub use crate::args::Args;
@@ -34,7 +35,11 @@ pub async fn run(parse: fn() -> Args) -> std::process::ExitCode {
         commands::completion::names::print().await;
         return std::process::ExitCode::SUCCESS;
     }
-    match dispatch(parse()).await {
+    let run = async {
+        usage::check(&std::env::args_os().collect::<Vec<_>>())?;
+        dispatch(parse()).await
+    };
+    match run.await {
         Ok(()) => std::process::ExitCode::SUCCESS,
         Err(error) => {
             error.report();

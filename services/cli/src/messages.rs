@@ -1,5 +1,6 @@
 //! Rewords API and TLS errors in terms of the command line.
 
+use wheelhouse_base::ClusterId;
 use wheelhouse_tenant_client::{FieldProblem, Problem};
 
 /// Fields of the tenant API, and the flags that set them.
@@ -20,6 +21,9 @@ const FLAGS: &[(&str, &str)] = &[
     ("max", "--max"),
     ("maxUnavailable", "--max-unavailable"),
     ("min", "--min"),
+    ("network.dns", "--dns"),
+    ("network.podCIDR", "--pod-cidr"),
+    ("network.serviceCIDR", "--service-cidr"),
     ("provider", "--provider"),
     ("replicas", "--replicas"),
     ("scaleDownDelaySeconds", "--scale-down-delay"),
@@ -33,14 +37,18 @@ const FLAGS: &[(&str, &str)] = &[
 /// The message of a refused request, with flags in place of API fields.
 pub fn refusal(problem: Problem) -> String {
     if problem.errors.is_empty() {
-        return problem.detail;
+        let missing = problem.detail.strip_prefix("cluster \"").and_then(|rest| rest.strip_suffix("\" not found"));
+        return match missing.filter(|name| *name != ClusterId::SYSTEM && name.parse::<ClusterId>().is_ok()) {
+            Some(_) => format!("{}\n  pass the cluster's name, not its ID; see `wheelhouse cluster list`", problem.detail),
+            None => problem.detail,
+        };
     }
     problem.errors.iter().map(field_error).collect::<Vec<_>>().join("; ")
 }
 
 fn field_error(error: &FieldProblem) -> String {
     let root = error.field.split(['.', '[']).next().unwrap_or_default();
-    let subject = FLAGS.iter().find(|(field, _)| *field == root).map_or(error.field.as_str(), |(_, flag)| flag);
+    let subject = FLAGS.iter().find(|(field, _)| *field == root || *field == error.field).map_or(error.field.as_str(), |(_, flag)| flag);
     let note = match root {
         "desired" => " (--min and --max set the range)",
         _ if root.ends_with("Seconds") => " (in seconds)",
@@ -72,5 +80,11 @@ mod tests {
         let errors = [("instanceTypes[0]", "Required value"), ("name", "must be a label (e.g. 'a', regex used for validation is '[a-z]+')")];
         let errors = errors.map(|(field, message)| FieldProblem { field: field.into(), message: message.into() }).to_vec();
         assert_eq!(refusal(Problem { detail: String::new(), errors }), "--instance-types: Required value; name: must be a label (e.g. 'a')");
+    }
+
+    #[test]
+    fn an_id_in_place_of_a_name_gets_a_hint() {
+        let has_hint = |name: &str| refusal(Problem { detail: format!("cluster {name:?} not found"), errors: Vec::new() }).contains("not its ID");
+        assert_eq!(["c-abcdefgh23", "c-1", "system"].map(has_hint), [true, false, false]);
     }
 }

@@ -5,12 +5,17 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use rustix::fs::{FileType, Mode, fstat};
-use serde_json::Value;
+use serde::Serialize;
+use serde_json::{Value, json};
+use wheelhouse_tenant_client::types::parse::is_unprintable;
 
 use crate::args::Output;
 
 /// A column of a table: its title, and a cell's text.
-pub type Column = (&'static str, fn(&Value) -> String);
+pub type Column<T = Value> = (&'static str, fn(&T) -> String);
+
+/// Characters of a cell that pads the columns after it. Any DNS label fits; `-o wide` shortens nothing.
+const MAX_CELL: usize = 63;
 
 static QUIET: AtomicBool = AtomicBool::new(false);
 
@@ -22,7 +27,7 @@ pub fn set_quiet(quiet: bool) {
 /// Prints a line of advice to standard error, unless `--quiet` is set.
 pub fn hint(line: &str) {
     if !QUIET.load(Ordering::Relaxed) {
-        eprintln!("{line}");
+        eprintln!("{}", printable_lines(line));
     }
 }
 
@@ -32,26 +37,27 @@ impl Output {
     }
 
     /// `columns`, followed by `wide` for `-o wide`.
-    pub fn columns(self, columns: &[Column], wide: &[Column]) -> Vec<Column> {
+    pub fn columns<T>(self, columns: &[Column<T>], wide: &[Column<T>]) -> Vec<Column<T>> {
         if self == Self::Wide { [columns, wide].concat() } else { columns.to_vec() }
     }
 }
 
 /// Prints the result of a command: `message` for people, otherwise `value`.
-pub fn result(output: Output, value: &Value, message: &str) {
+pub fn result(output: Output, value: &impl Serialize, message: &str) {
+    let value = &json!(value);
     match output {
-        Output::Table | Output::Wide => print_text(&format!("{}\n", message.trim_end())),
+        Output::Table | Output::Wide => print_text(&format!("{}\n", printable_lines(message.trim_end()))),
         Output::Json => print(value),
         Output::Yaml => print_text(&crate::yaml::render(value)),
         Output::Name => {
             let name = [&value["name"], &value["metadata"]["name"], &value["id"], &value["version"]].into_iter().find_map(Value::as_str);
-            print_text(&format!("{}\n", name.unwrap_or_default()));
+            print_text(&format!("{}\n", printable(name.unwrap_or_default())));
         }
     }
 }
 
 /// Prints a new credential. The service returns it only once, so `-o name` prints `secret` too.
-pub fn credential(output: Output, value: &Value, secret: &str) {
+pub fn credential(output: Output, value: &impl Serialize, secret: &str) {
     result(if output == Output::Name { Output::Table } else { output }, value, secret);
     let is_public_file = |mode| FileType::from_raw_mode(mode) == FileType::RegularFile && Mode::from_raw_mode(mode).contains(Mode::ROTH);
     let file = |descriptor: BorrowedFd<'_>| fstat(descriptor).ok().filter(|file| is_public_file(file.st_mode)).map(|file| file.st_ino);
@@ -62,14 +68,14 @@ pub fn credential(output: Output, value: &Value, secret: &str) {
 }
 
 /// Prints one object; as a table it is a single row.
-pub fn one(output: Output, item: &Value, columns: &[Column]) {
+pub fn one<T: Serialize>(output: Output, item: &T, columns: &[Column<T>]) {
     if output.is_table() { list(output, std::slice::from_ref(item), columns, "") } else { result(output, item, "") }
 }
 
 /// Prints `items` in the chosen format, by default as a table of `columns` (title, and the cell's text).
-pub fn list(output: Output, items: &[Value], columns: &[Column], empty: &str) {
+pub fn list<T: Serialize>(output: Output, items: &[T], columns: &[Column<T>], empty: &str) {
     match output {
-        Output::Json | Output::Yaml => return result(output, &serde_json::json!({"items": items}), ""),
+        Output::Json | Output::Yaml => return result(output, &json!({"items": items}), ""),
         Output::Name => return items.iter().for_each(|item| result(output, item, "")),
         Output::Table | Output::Wide => {}
     }
@@ -78,8 +84,18 @@ pub fn list(output: Output, items: &[Value], columns: &[Column], empty: &str) {
         return;
     }
     let mut rows: Vec<Vec<String>> = vec![columns.iter().map(|(title, _)| (*title).to_owned()).collect()];
-    rows.extend(items.iter().map(|item| columns.iter().map(|(_, cell)| cell(item).replace('\n', " ")).collect()));
+    let limit = |index: usize| if output == Output::Wide || index + 1 == columns.len() { usize::MAX } else { MAX_CELL };
+    rows.extend(items.iter().map(|item| columns.iter().enumerate().map(|(index, (_, show))| cell(&show(item), limit(index))).collect()));
     print_text(&table(&rows));
+}
+
+/// `text` in at most `limit` printable characters, or `-` if it is empty.
+fn cell(text: &str, limit: usize) -> String {
+    match text.chars().count() {
+        0 => "-".to_owned(),
+        length if length > limit => printable(text).chars().take(limit - 1).chain(['…']).collect(),
+        _ => printable(text),
+    }
 }
 
 /// Pretty JSON.
@@ -91,19 +107,19 @@ pub fn print(value: &Value) {
 pub fn json(value: &Value) -> String {
     let mut escaped = String::new();
     for c in format!("{value:#}").chars() {
-        if c != '\n' && controls_terminal(c) { escaped.push_str(&format!("\\u{:04x}", u32::from(c))) } else { escaped.push(c) }
+        if c != '\n' && is_unprintable(c) { escaped.push_str(&format!("\\u{:04x}", u32::from(c))) } else { escaped.push(c) }
     }
     escaped
 }
 
 /// `text` on one line, with a blank for each character that could control a terminal.
 pub fn printable(text: &str) -> String {
-    text.replace(controls_terminal, " ")
+    text.replace(is_unprintable, " ")
 }
 
-/// Control characters, and the bidirectional controls, which reorder what follows them.
-pub fn controls_terminal(c: char) -> bool {
-    c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+/// [`printable`] for each line.
+pub fn printable_lines(text: &str) -> String {
+    text.replace(|c| c != '\n' && is_unprintable(c), " ")
 }
 
 /// Writes text; a reader that closed the pipe (`| head`) is not an error.
@@ -130,7 +146,7 @@ fn table(rows: &[Vec<String>]) -> String {
 /// A cell: the field's text, or `-`.
 pub fn text(item: &Value, field: &str) -> String {
     match &item[field] {
-        Value::String(text) if !text.is_empty() => text.replace(|c: char| c.is_control() && c != '\n', " "),
+        Value::String(text) if !text.is_empty() => printable_lines(text),
         Value::Bool(value) => value.to_string(),
         Value::Number(number) => number.to_string(),
         _ => "-".to_owned(),
@@ -139,7 +155,12 @@ pub fn text(item: &Value, field: &str) -> String {
 
 /// How long ago an RFC 3339 time was, as kubectl says it.
 pub fn age(item: &Value, field: &str) -> String {
-    let Some(at) = item[field].as_str().and_then(|text| text.parse::<jiff::Timestamp>().ok()) else { return "-".to_owned() };
+    since(item[field].as_str())
+}
+
+/// [`age`] of a typed field.
+pub fn since(time: Option<&str>) -> String {
+    let Some(at) = time.and_then(|text| text.parse::<jiff::Timestamp>().ok()) else { return "-".to_owned() };
     let seconds = jiff::Timestamp::now().as_second().saturating_sub(at.as_second()).max(0);
     match seconds {
         0..120 => format!("{seconds}s"),
@@ -157,6 +178,7 @@ pub struct Progress {
 
 impl Progress {
     pub fn say(&mut self, line: &str) {
+        let line = printable(line);
         if line == self.last || QUIET.load(Ordering::Relaxed) {
             return;
         }
@@ -165,7 +187,7 @@ impl Progress {
         } else {
             eprintln!("{line}");
         }
-        line.clone_into(&mut self.last);
+        self.last = line;
     }
 
     /// Erases the line after a success, when its last state is out of date. Keeps it after a failure.
@@ -194,5 +216,10 @@ mod tests {
     fn columns_line_up_and_lines_end_without_blanks() {
         let rows = [["NAME", "STATE"], ["a", "Ready"], ["longer", "-"]].map(|row| row.map(str::to_owned).to_vec());
         assert_eq!(table(&rows), "NAME     STATE\na        Ready\nlonger   -\n");
+    }
+
+    #[test]
+    fn a_cell_is_short_and_cannot_control_the_terminal() {
+        assert_eq!(["", "ab\u{202e}c\n", "größer", "\u{1b}[2Jmore"].map(|text| cell(text, 5)), ["-", "ab c ", "größ…", " [2J…"]);
     }
 }

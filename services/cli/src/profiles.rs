@@ -41,7 +41,7 @@ fn add(config: &mut Config, preferred: &str, profile: Profile) -> String {
 pub async fn trust_recovered_service(endpoint: &str, ca: &str) -> Result<(), CliError> {
     let mut accepted = Vec::new();
     for profile in Config::load()?.profiles.into_values().filter(|profile| profile.endpoint == endpoint && !profile.api_key.is_empty()) {
-        if Api::with_profile(&Profile { ca: ca.to_owned(), ..profile.clone() })?.get("/v1/clusters").await.is_ok() {
+        if Api::with_profile(&Profile { ca: ca.to_owned(), ..profile.clone() })?.clusters().await.is_ok() {
             accepted.push(profile);
         }
     }

@@ -2,15 +2,16 @@
 
 use std::net::IpAddr;
 
-use serde_json::Value;
 use wheelhouse_client::kubeconfig::Connection;
+use wheelhouse_tenant_client::types::NewKubeconfig;
 
+use crate::api::Reply;
 use crate::error::CliError;
 use crate::output;
 
 /// Applies `--by-name` to a kubeconfig that the tenant API issued, and prints what such clients still need.
-pub fn apply(mut issued: Value, by_name: bool) -> Result<Value, CliError> {
-    let kubeconfig = issued["kubeconfig"].as_str().unwrap_or_default();
+pub fn apply(mut issued: Reply<NewKubeconfig>, by_name: bool) -> Result<Reply<NewKubeconfig>, CliError> {
+    let kubeconfig = &issued.kubeconfig;
     let invalid = |error| CliError::Failed(format!("the service returned an invalid kubeconfig: {error}"));
     let target = Connection::parse(kubeconfig).map_err(invalid)?.target;
     let (host, port) = target.address.rsplit_once(':').unwrap_or((&target.address, "443"));
@@ -20,7 +21,8 @@ pub fn apply(mut issued: Value, by_name: bool) -> Result<Value, CliError> {
     if by_name {
         // A URL may omit port 443.
         let url = Some(format!("https://{host}:{port}")).filter(|url| kubeconfig.contains(url)).unwrap_or_else(|| format!("https://{host}"));
-        issued["kubeconfig"] = kubeconfig.replace(&url, &format!("https://{}:{port}", target.server_name)).into();
+        issued.value.kubeconfig = kubeconfig.replace(&url, &format!("https://{}:{port}", target.server_name));
+        issued.json["kubeconfig"] = issued.kubeconfig.clone().into();
     }
     Ok(issued)
 }

@@ -2,7 +2,8 @@
 
 use std::path::PathBuf;
 
-use wheelhouse_client::{Client, kubeconfig, text_file};
+use wheelhouse_client::Client;
+use wheelhouse_client::kubeconfig::{self, KubeconfigError};
 
 use crate::error::CliError;
 
@@ -16,12 +17,14 @@ pub struct System {
 impl System {
     pub fn connect(&self) -> Result<Client, CliError> {
         let path = self.kubeconfig.display();
-        let text = text_file::read(&self.kubeconfig).map_err(|error| {
-            CliError::Failed(format!("cannot read {path}: {error}\n  this command is for operators; pass the system kubeconfig with --kubeconfig"))
-        })?;
-        kubeconfig::client(&text).map_err(|error| {
+        kubeconfig::read(&self.kubeconfig).and_then(|text| kubeconfig::client(&text)).map_err(|error| {
             let cause = std::error::Error::source(&error).map(|cause| format!(": {cause}")).unwrap_or_default();
-            CliError::Usage(format!("{path}: {error}{cause}"))
+            match &error {
+                KubeconfigError::Read { path: file, .. } if *file == self.kubeconfig => CliError::Failed(format!(
+                    "cannot read {path}{cause}\n  this command is for operators; pass the system kubeconfig with --kubeconfig"
+                )),
+                _ => CliError::Usage(format!("{path}: {error}{cause}")),
+            }
         })
     }
 }

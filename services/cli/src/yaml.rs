@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 
-use crate::output::controls_terminal;
+use wheelhouse_tenant_client::types::parse::is_unprintable;
 
 const KEYWORDS: [&str; 9] = ["y", "n", "yes", "no", "on", "off", "true", "false", "null"];
 
@@ -59,7 +59,7 @@ fn fits_literal_block(text: &str) -> bool {
 }
 
 fn needs_escape(c: char) -> bool {
-    controls_terminal(c) || matches!(c, '\u{2028}' | '\u{2029}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}')
+    is_unprintable(c) || matches!(c, '\u{feff}' | '\u{fffe}' | '\u{ffff}')
 }
 
 fn string(text: &str) -> String {

@@ -25,6 +25,8 @@ fn accounts_and_clusters_are_managed_from_the_command_line() {
     api::a_retried_signup_returns_the_same_account(&tenant.api());
     api::concurrent_revocations_leave_one_key(&service.tenant("racer").api());
     cli::errors_name_the_next_step(&tenant);
+    cli::names_never_select_another_object(&tenant);
+    cli::ordinary_forms_of_keys_and_files_work(&service, &tenant);
     cli::output_suits_scripts(&tenant);
     cli::credentials_accept_a_bare_file_name(&service);
     cli::operators_can_look_up_the_quota(&service);
@@ -70,9 +72,11 @@ fn an_operator_recovers_an_account(service: &Service, tenant: &Tenant) {
 }
 
 fn five_replicas_start_as_three(tenant: &Tenant) {
-    let created = tenant.run(&["cluster", "create", "five", "--replicas=5", "--wait", "-o", "json"]);
+    let flags = ["--replicas=5", "--version=1.36", "--service-cidr=10.50.0.0/16", "--dns=10.50.0.53", "--wait", "-o", "json"];
+    let created = tenant.run(&[&["cluster", "create", "five"][..], &flags].concat());
     assert!(created.err.contains("runs with 3 of 5 replicas"), "{created:?}");
-    assert_eq!(created.json()["state"], "Ready");
+    let created = created.json();
+    assert_eq!([&created["state"], &created["version"], &created["network"]["dns"]], ["Ready", "v1.36", "10.50.0.53"]);
 }
 
 fn clients_without_sni_reach_their_own_cluster(tenant: &Tenant) {

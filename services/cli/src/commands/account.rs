@@ -1,14 +1,15 @@
 //! `wheelhouse account …` and `wheelhouse whoami`
 
 use serde_json::json;
+use wheelhouse_tenant_client::types::Tenant;
 use wheelhouse_tenant_client::{Config, resolve};
 
 use super::account_kubeconfig;
 use super::cluster::confirm;
-use crate::api;
+use crate::api::{self, Reply};
 use crate::args::{Connection, Output};
 use crate::error::CliError;
-use crate::output::{self, text};
+use crate::output;
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
@@ -25,29 +26,29 @@ pub enum Command {
     },
 }
 
-const COLUMNS: [output::Column; 6] = [
-    ("NAME", |account| text(account, "name")),
-    ("ID", |account| text(account, "id")),
-    ("EMAIL", |account| text(account, "email")),
-    ("CLUSTER QUOTA", |account| text(&account["quota"], "clusters")),
-    ("NODE QUOTA", |account| text(&account["quota"], "nodes")),
-    ("SUSPENDED", |account| text(account, "suspended")),
+const COLUMNS: [output::Column<Reply<Tenant>>; 6] = [
+    ("NAME", |account| account.name.clone()),
+    ("ID", |account| account.id.clone()),
+    ("EMAIL", |account| account.email.clone()),
+    ("CLUSTER QUOTA", |account| account.quota.clusters.to_string()),
+    ("NODE QUOTA", |account| account.quota.nodes.to_string()),
+    ("SUSPENDED", |account| account.suspended.to_string()),
 ];
 
 pub async fn run(connection: &Connection, output: Output, command: Command) -> Result<(), CliError> {
     // Resolved once, so that a profile switch during the confirmation cannot select another account's key.
     let profile = resolve(&connection.into())?;
     let api = api::with_key(&profile)?;
-    let account = api.get("/v1/tenants/me").await?;
+    let account = api.account().await?;
     match command {
         Command::Show => output::one(output, &account, &COLUMNS),
-        Command::Kubeconfig(options) => account_kubeconfig::run(&api, &profile, &text(&account, "id"), output, options).await?,
+        Command::Kubeconfig(options) => account_kubeconfig::run(&api, &profile, &account.id, output, options).await?,
         Command::Delete { yes } => {
-            let name = text(&account, "name");
+            let name = &account.name;
             if !yes {
-                confirm(&name, &format!("This deletes account {name} ({}) with all its clusters and node groups.", text(&account, "id")))?;
+                confirm(name, &format!("This deletes account {name} ({}) with all its clusters and node groups.", account.id))?;
             }
-            api.delete("/v1/tenants/me").await?;
+            api.delete_account().await?;
             output::result(output, &json!({"name": name, "state": "Deleting"}), &format!("Account {name} is being deleted."));
             forget(&profile.api_key)?;
         }

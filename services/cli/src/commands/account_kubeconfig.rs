@@ -5,12 +5,13 @@ use std::path::PathBuf;
 use serde_json::json;
 use wheelhouse_pki::{Credential, Kubeconfig};
 use wheelhouse_tenant_client::Profile;
+use wheelhouse_tenant_client::types::{ApiKeyRequest, Scope};
 
 use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::kubeconfig;
-use crate::output::{self, text};
+use crate::output;
 
 #[derive(Debug, clap::Args)]
 pub struct Options {
@@ -25,8 +26,8 @@ pub struct Options {
 /// Creates an API key that is limited to Cluster and NodeGroup objects, and prints or saves a kubeconfig with it.
 pub async fn run(api: &Api, profile: &Profile, account_id: &str, output: Output, options: Options) -> Result<(), CliError> {
     let file = options.save.map(|file| file.map_or_else(kubeconfig::default_path, Ok)).transpose()?;
-    let key = api.post("/v1/api-keys", &json!({"description": options.description, "scope": "kubernetes"})).await?;
-    let id = text(&key, "id");
+    let key = api.create_api_key(&ApiKeyRequest { description: options.description, scope: Scope::Kubernetes }).await?;
+    let id = &key.key.id;
     let context = format!("wheelhouse-account-{account_id}");
     let config = Kubeconfig {
         name: context.clone(),
@@ -34,13 +35,13 @@ pub async fn run(api: &Api, profile: &Profile, account_id: &str, output: Output,
         server: format!("https://{}", api.address()),
         tls_server_name: String::new(),
         ca_certificate: profile.ca.clone(),
-        credential: Credential::Token(text(&key, "key")),
+        credential: Credential::Token(key.text.clone()),
     }
     .render();
     if let Some(file) = file {
         if let Err(error) = kubeconfig::save(&file, &context, &config) {
             // The key was never shown, so it is harmless if this fails too.
-            let _ = api.delete(&format!("/v1/api-keys/{id}")).await;
+            let _ = api.revoke_api_key(id).await;
             return Err(error);
         }
         let saved = json!({"name": context, "file": file.display().to_string(), "id": id});

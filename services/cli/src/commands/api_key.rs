@@ -1,29 +1,30 @@
 //! `wheelhouse api-key …`
 
 use serde_json::json;
+use wheelhouse_tenant_client::types::{self, ApiKeyRequest};
 
-use crate::api;
+use crate::api::{self, Reply};
 use crate::args::{ApiKey, Connection, Output};
 use crate::error::CliError;
-use crate::output::{self, age, text};
+use crate::output::{self, since};
 
 pub async fn run(connection: &Connection, output: Output, command: ApiKey) -> Result<(), CliError> {
     let api = api::connect(connection)?;
     match command {
         ApiKey::Create { description } => {
-            let key = api.post("/v1/api-keys", &json!({"description": description})).await?;
-            output::credential(output, &key, &text(&key, "key"));
+            let key = api.create_api_key(&ApiKeyRequest { description, ..ApiKeyRequest::default() }).await?;
+            output::credential(output, &key, &key.text);
         }
         ApiKey::List => {
-            let keys = api.list("/v1/api-keys").await?;
-            let columns: [output::Column; 3] =
-                [("ID", |k| text(k, "id")), ("DESCRIPTION", |k| text(k, "description")), ("AGE", |k| age(k, "createdAt"))];
+            let keys = api.api_keys().await?;
+            let columns: [output::Column<Reply<types::ApiKey>>; 3] =
+                [("ID", |k| k.id.clone()), ("DESCRIPTION", |k| k.description.clone()), ("AGE", |k| since(k.created_at.as_deref()))];
             output::list(output, &keys, &columns, "There are no API keys.");
         }
         ApiKey::Revoke { id } => {
-            api.delete(&format!("/v1/api-keys/{id}")).await?;
+            api.revoke_api_key(&id).await?;
             output::result(output, &json!({"id": id, "state": "Revoked"}), &format!("API key {id} revoked."));
-            if wheelhouse_tenant_client::resolve(&connection.into())?.api_key.starts_with(&format!("whk_{id}_")) {
+            if types::parse::api_key(&wheelhouse_tenant_client::resolve(&connection.into())?.api_key).is_ok_and(|key| key.id == id) {
                 output::hint("You were logged in with this key. Run `wheelhouse login` with one of the account's other keys.");
             }
         }

@@ -16,7 +16,7 @@ pub async fn run(api: Api, cluster: &str, listen: SocketAddr) -> Result<(), CliE
         return Err(CliError::Usage(format!("--listen must be a loopback address: {advice}")));
     }
     // A wrong key or name fails here, and not in cluster-autoscaler's log.
-    api.get(&format!("/v1/clusters/{cluster}")).await?;
+    api.cluster(cluster).await?;
     let cannot_listen = |error| CliError::Failed(format!("cannot listen on {listen}: {error}"));
     let listener = TcpListener::bind(listen).await.map_err(cannot_listen)?;
     let address = listener.local_addr().map_err(cannot_listen)?;

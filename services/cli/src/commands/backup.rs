@@ -8,21 +8,21 @@ mod objects;
 mod restore;
 mod stream;
 
-use serde_json::{Value, json};
+use wheelhouse_tenant_client::types::{Cluster, ClusterPatch, Moment, ObjectName, RestorePhase, Span};
 
 use self::args::Command;
 pub use self::restore::{activity, load_advice};
 use super::cluster::show;
-use crate::api::Api;
+use crate::api::{Api, Reply};
 use crate::args::Output;
 use crate::error::CliError;
-use crate::moment::{describe_point, local_field};
-use crate::output::{self, printable, text};
+use crate::moment::{describe, describe_point};
+use crate::output::{self, printable, printable_lines};
 
-const SPAN_COLUMNS: [output::Column; 3] = [
-    ("FROM", |span| local_field(&span["from"], "time")),
-    ("TO", |span| local_field(&span["to"], "time")),
-    ("REVISIONS", |span| format!("{}-{}", text(&span["from"], "revision"), text(&span["to"], "revision"))),
+const SPAN_COLUMNS: [output::Column<Span>; 3] = [
+    ("FROM", |span| describe(Moment::Time(span.from.time))),
+    ("TO", |span| describe(Moment::Time(span.to.time))),
+    ("REVISIONS", |span| format!("{}-{}", span.from.revision, span.to.revision)),
 ];
 
 pub async fn run(api: &Api, output: Output, command: Command) -> Result<(), CliError> {
@@ -34,15 +34,15 @@ pub async fn run(api: &Api, output: Output, command: Command) -> Result<(), CliE
         Command::Diff(args) => return diff::run(api, output, args).await,
         Command::Undelete(args) => return deleted::undelete(api, output, args).await,
         Command::Release { name } => {
-            let cluster = api.post(&format!("/v1/clusters/{name}/release"), &json!({})).await?;
+            let cluster = api.release(&name).await?;
             output::result(output, &cluster, &format!("Cluster {name} is released."));
         }
         Command::Protect { name } => {
-            let cluster = api.patch(&format!("/v1/clusters/{name}"), &json!({"deletionProtection": true})).await?;
+            let cluster = api.patch_cluster(&name, &ClusterPatch { deletion_protection: Some(true), ..ClusterPatch::default() }).await?;
             output::result(output, &cluster, &format!("Cluster {name} is protected from deletion."));
         }
         Command::Unprotect { name } => {
-            let cluster = api.patch(&format!("/v1/clusters/{name}"), &json!({"deletionProtection": false})).await?;
+            let cluster = api.patch_cluster(&name, &ClusterPatch { deletion_protection: Some(false), ..ClusterPatch::default() }).await?;
             output::result(output, &cluster, &format!("Cluster {name} can be deleted."));
         }
     }
@@ -50,53 +50,51 @@ pub async fn run(api: &Api, output: Output, command: Command) -> Result<(), CliE
 }
 
 /// Prints the cluster, and says how to release it if it is held.
-pub fn show_new(output: Output, cluster: &Value) {
+pub fn show_new(output: Output, cluster: &Reply<Cluster>) {
     show(output, cluster);
-    if cluster["held"] == true {
+    if cluster.held {
         output::hint(&held_note(cluster));
     }
 }
 
 /// The lines that `cluster get` prints about the hold, deletion protection and the last restore.
-pub fn summary(cluster: &Value) -> String {
-    let restore = &cluster["restore"];
-    let protection = if cluster["deletionProtection"] == true { "on" } else { "off" };
+pub fn summary(cluster: &Cluster) -> String {
+    let protection = if cluster.deletion_protection { "on" } else { "off" };
     let mut lines = vec![format!("Deletion protection: {protection}")];
-    lines.extend((cluster["held"] == true).then(|| held_note(cluster)));
-    lines.extend(restore["phase"].as_str().map(|phase| match phase {
-        "Succeeded" => format!("Restored to: {}", describe_point(&restore["restored"])),
-        "Failed" => format!("Last restore failed: {}", text(restore, "message")),
-        _ => format!("Restore: {}", activity(restore)),
+    lines.extend(cluster.held.then(|| held_note(cluster)));
+    lines.extend(cluster.restore.as_ref().map(|restore| match restore.phase {
+        RestorePhase::Succeeded => format!("Restored to: {}", restore.restored.map_or_else(|| "-".to_owned(), describe_point)),
+        RestorePhase::Failed => format!("Last restore failed: {}", restore.message),
+        RestorePhase::Running => format!("Restore: {}", activity(cluster)),
     }));
-    lines.join("\n") + "\n"
+    printable_lines(&lines.join("\n")) + "\n"
 }
 
-fn held_note(cluster: &Value) -> String {
-    let name = text(cluster, "name");
+fn held_note(cluster: &Cluster) -> String {
+    let name = &cluster.name;
     format!("Cluster {name} is held: it starts no workloads and calls no webhooks until you run `wheelhouse cluster release {name}`.")
 }
 
 async fn list(api: &Api, output: Output, name: &str) -> Result<(), CliError> {
-    let status = api.get(&format!("/v1/clusters/{name}/backup")).await?;
-    let spans = status["spans"].as_array().map(Vec::as_slice).unwrap_or_default();
+    let status = api.backup(name).await?;
+    let spans = &status.spans;
     match output {
         Output::Json | Output::Yaml => output::result(output, &status, ""),
         Output::Name => spans.iter().for_each(|span| output::print_text(&format!("{}\n", SPAN_COLUMNS[2].1(span)))),
-        _ if status["enabled"] == false => output::print_text("This service keeps no backups; its operator has not configured an archive.\n"),
+        _ if !status.enabled => output::print_text("This service keeps no backups; its operator has not configured an archive.\n"),
         Output::Table | Output::Wide => {
             output::list(output, spans, &SPAN_COLUMNS, "Nothing is archived yet.");
-            output::print_text(&format!("\nArchive lag: {:.1} s\n", status["lagSeconds"].as_f64().unwrap_or_default()));
+            output::print_text(&format!("\nArchive lag: {:.1} s\n", status.lag_seconds));
             output::hint("The last period ends with the last archived change. While the cluster runs, later moments can be restored too.");
         }
     }
     Ok(())
 }
 
-/// `deployment.apps/web` as kubectl prints it, or `deployment.apps/shop/web` with a namespace. `identity` has the namespace and the name.
-fn object_name(object: &Value, identity: &Value) -> String {
-    let kind = object["kind"].as_str().unwrap_or_default().to_lowercase();
-    let group = object["apiVersion"].as_str().and_then(|version| version.split_once('/'));
-    let kind = group.map_or_else(|| kind.clone(), |(group, _)| format!("{kind}.{group}"));
-    let parts = [Some(kind.as_str()), identity["namespace"].as_str(), identity["name"].as_str()];
-    printable(&parts.into_iter().flatten().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/"))
+/// `deployment.apps/web` as kubectl prints it, or `deployment.apps/shop/web` with a namespace.
+fn object_name(object: &ObjectName) -> String {
+    let kind = object.kind.to_lowercase();
+    let kind = object.api_version.split_once('/').map_or_else(|| kind.clone(), |(group, _)| format!("{kind}.{group}"));
+    let parts = [kind.as_str(), &object.namespace, &object.name];
+    printable(&parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/"))
 }

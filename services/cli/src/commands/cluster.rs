@@ -5,49 +5,55 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use wheelhouse_tenant_client::types::{
+    self, CloneSource, ClusterPatch, ClusterRequest, ClusterState, Condition, Credential, CredentialRequest, NetworkRequest, NewKubeconfig,
+    RestorePhase, parse,
+};
 use wheelhouse_tenant_client::{is_settled_but_degraded, load_failure};
 
-use crate::api::{self, Api};
+use crate::api::{self, Api, Reply};
 use crate::args::{Cluster, Connection, Output};
 use crate::commands::{backup, etcd, events};
 use crate::error::CliError;
 use crate::kubeconfig;
-use crate::output::{self, Progress, age, text};
+use crate::output::{self, Progress, since, text};
 use crate::server_name;
 
-const COLUMNS: [output::Column; 6] = [
-    ("NAME", |c| text(c, "name")),
-    ("STATE", |c| text(c, "state")),
-    ("REPLICAS", |c| format!("{}/{}", text(c, "readyReplicas"), text(c, "replicas"))),
-    ("VERSION", |c| text(c, "version")),
-    ("ID", |c| text(c, "id")),
-    ("AGE", |c| age(c, "createdAt")),
+const COLUMNS: [output::Column<Reply<types::Cluster>>; 6] = [
+    ("NAME", |c| c.name.clone()),
+    ("STATE", |c| c.state.to_string()),
+    ("REPLICAS", |c| format!("{}/{}", c.ready_replicas, c.replicas)),
+    ("VERSION", |c| c.version.clone()),
+    ("ID", |c| c.id.clone()),
+    ("AGE", |c| since(c.created_at.as_deref())),
 ];
 
-const WIDE: [output::Column; 2] = [("ENDPOINT", |c| text(c, "endpoint")), ("SERVER NAME", |c| text(c, "serverName"))];
+const WIDE: [output::Column<Reply<types::Cluster>>; 2] = [("ENDPOINT", |c| c.endpoint.clone()), ("SERVER NAME", |c| c.server_name.clone())];
+
+/// Of kubeconfigs and node tokens.
+pub const CREDENTIAL_COLUMNS: [output::Column<Reply<Credential>>; 4] = [
+    ("ID", |c| c.id.clone()),
+    ("EXPIRES", |c| c.expires_at.clone()),
+    ("DESCRIPTION", |c| c.description.clone()),
+    ("AGE", |c| since(c.created_at.as_deref())),
+];
 
 pub async fn run(connection: &Connection, output: Output, command: Cluster) -> Result<(), CliError> {
     let api = api::connect(connection)?;
     match command {
-        Cluster::Create { name, replicas, version, from, pod_cidr, deletion_protection, wait } => {
-            let mut body = json!({"name": name, "replicas": replicas});
-            if let Some(version) = version {
-                body["version"] = json!(version);
-            }
-            if let Some(from) = from {
-                body["from"] = json!({"cluster": from.cluster, "at": from.at});
-            }
-            if let Some((first, additional)) = pod_cidr.split_first() {
-                body["network"] = json!({"podCIDR": first});
-                // An older service refuses the field.
-                if !additional.is_empty() {
-                    body["additionalPodCIDRs"] = json!(additional);
-                }
-            }
-            if deletion_protection {
-                body["deletionProtection"] = json!(true);
-            }
-            let mut cluster = api.post("/v1/clusters", &body).await?;
+        Cluster::Create { name, replicas, version, from, pod_cidr, service_cidr, dns, deletion_protection, wait } => {
+            let network = NetworkRequest { pod_cidr: pod_cidr.first().cloned(), service_cidr, dns };
+            // An older service refuses the newer fields, so they are only sent if they are set.
+            let request = ClusterRequest {
+                name: name.clone(),
+                replicas: Some(replicas.into()),
+                version: version.as_deref().map(parse::version),
+                network: (network != NetworkRequest::default()).then_some(network),
+                additional_pod_cidrs: (pod_cidr.len() > 1).then(|| pod_cidr[1..].to_vec()),
+                from: from.map(|from| CloneSource { cluster: from.cluster, at: Some(from.at.to_string()) }),
+                deletion_protection: deletion_protection.then_some(true),
+            };
+            let mut cluster = api.create_cluster(&request).await?;
             if let Some(limit) = wait.wait {
                 cluster = ready(&api, &name, limit).await?;
             }
@@ -60,20 +66,20 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
         Cluster::Backup(command) => backup::run(&api, output, command).await?,
         Cluster::List { deleted: true } => backup::deleted::list(&api, output).await?,
         Cluster::List { deleted: false } => {
-            let clusters = api.list("/v1/clusters").await?;
+            let clusters = api.clusters().await?;
             output::list(output, &clusters, &output.columns(&COLUMNS, &WIDE), "There are no clusters. `wheelhouse cluster create NAME` creates one.");
         }
         Cluster::Get { name, wait } => {
-            let cluster = match wait.wait {
-                Some(limit) => ready(&api, &name, limit).await?,
-                None => api.get(&format!("/v1/clusters/{name}")).await?,
-            };
+            let mut cluster = api.cluster_by_name_or_id(&name).await?;
+            if let Some(limit) = wait.wait {
+                cluster = ready(&api, &cluster.name, limit).await?;
+            }
             show(output, &cluster);
             if output.is_table() {
-                output::print_text(&format!("\nEndpoint: {} (TLS server name {})\n", text(&cluster, "endpoint"), text(&cluster, "serverName")));
+                output::print_text(&format!("\nEndpoint: {} (TLS server name {})\n", cluster.endpoint, cluster.server_name));
                 output::print_text(&format!("Pod ranges: {}\n", pod_cidrs(&cluster)));
                 output::print_text(&backup::summary(&cluster));
-                conditions(&cluster);
+                conditions(&cluster.conditions);
             }
         }
         Cluster::Delete { name, yes, wait } => {
@@ -81,12 +87,14 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
                 let effect = format!("This deletes cluster {name} and everything in it, and terminates the machines of its node groups.");
                 confirm(&name, &format!("{effect} If the service keeps backups, its objects can be undeleted for 7 days."))?;
             }
-            api.delete(&format!("/v1/clusters/{name}")).await?;
+            api.delete_cluster(&name).await?;
             if let Some(limit) = wait.wait {
                 let what = format!("cluster {name} still exists");
                 let mut progress = Progress::default();
-                let tell = |cluster: &Value| archive_problem(cluster).into_iter().for_each(|problem| progress.say(&format!("cluster {name}: {problem}")));
-                let followed = api.follow(&format!("/v1/clusters/{name}"), limit, &what, tell, |cluster| cluster.is_none()).await;
+                let tell = |cluster: &Reply<types::Cluster>| {
+                    archive_problem(cluster).into_iter().for_each(|problem| progress.say(&format!("cluster {name}: {problem}")))
+                };
+                let followed = api.follow_cluster(&name, limit, &what, tell, |cluster| cluster.is_none()).await;
                 progress.finish(followed.is_ok());
                 followed?;
                 output::result(output, &json!({"name": name, "state": "Deleted"}), &format!("Cluster {name} deleted."));
@@ -95,24 +103,26 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             }
         }
         Cluster::Scale { name, replicas, wait } => {
-            let mut cluster = api.patch(&format!("/v1/clusters/{name}"), &json!({"replicas": replicas})).await?;
+            let mut cluster = api.patch_cluster(&name, &ClusterPatch { replicas: Some(replicas.into()), ..ClusterPatch::default() }).await?;
             if let Some(limit) = wait.wait {
-                cluster = wait_for(&api, &name, limit, has_all_replicas).await?;
+                cluster = wait_for(&api, &name, limit, |cluster| has_all_replicas(cluster)).await?;
             }
             show(output, &cluster);
         }
         Cluster::AddPodCidr { name, cidr } => {
-            let path = format!("/v1/clusters/{name}");
-            let mut ranges = api.get(&path).await?["additionalPodCIDRs"].as_array().cloned().unwrap_or_default();
-            if !ranges.iter().any(|range| *range == cidr) {
-                ranges.push(cidr.into());
+            let mut ranges = api.cluster(&name).await?.value.additional_pod_cidrs;
+            let cidr = parse::trim(&cidr).to_owned();
+            if !ranges.contains(&cidr) {
+                ranges.push(cidr);
             }
-            let cluster = api.patch(&path, &json!({"additionalPodCIDRs": ranges})).await?;
+            let cluster = api.patch_cluster(&name, &ClusterPatch { additional_pod_cidrs: Some(ranges), ..ClusterPatch::default() }).await?;
             output::result(output, &cluster, &format!("Cluster {name} has the pod ranges {}.", pod_cidrs(&cluster)));
         }
-        Cluster::Suspend { name } => show(output, &api.patch(&format!("/v1/clusters/{name}"), &json!({"suspended": true})).await?),
+        Cluster::Suspend { name } => {
+            show(output, &api.patch_cluster(&name, &ClusterPatch { suspended: Some(true), ..ClusterPatch::default() }).await?)
+        }
         Cluster::Resume { name, wait } => {
-            let mut cluster = api.patch(&format!("/v1/clusters/{name}"), &json!({"suspended": false})).await?;
+            let mut cluster = api.patch_cluster(&name, &ClusterPatch { suspended: Some(false), ..ClusterPatch::default() }).await?;
             if let Some(limit) = wait.wait {
                 cluster = ready(&api, &name, limit).await?;
             }
@@ -123,149 +133,134 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             save_kubeconfig(&api, output, &name, ttl, by_name, &file.map_or_else(kubeconfig::default_path, Ok)?).await?;
         }
         Cluster::Kubeconfig { name, ttl, by_name, list, revoke, save: None } => {
-            let path = format!("/v1/clusters/{name}/kubeconfigs");
             if let Some(id) = revoke {
-                api.delete(&format!("{path}/{id}")).await?;
+                api.revoke_kubeconfig(&name, &id).await?;
                 output::result(output, &json!({"id": id, "state": "Revoked"}), &format!("Kubeconfig {id} revoked."));
             } else if list {
-                let columns: [output::Column; 4] = [
-                    ("ID", |k| text(k, "id")),
-                    ("EXPIRES", |k| text(k, "expiresAt")),
-                    ("DESCRIPTION", |k| text(k, "description")),
-                    ("AGE", |k| age(k, "createdAt")),
-                ];
-                output::list(output, &api.list(&path).await?, &columns, "There are no kubeconfigs.");
+                output::list(output, &api.kubeconfigs(&name).await?, &CREDENTIAL_COLUMNS, "There are no kubeconfigs.");
             } else {
                 let kubeconfig = server_name::apply(issue(&api, &name, ttl).await?, by_name)?;
-                output::credential(output, &kubeconfig, kubeconfig["kubeconfig"].as_str().unwrap_or_default());
+                output::credential(output, &kubeconfig, &kubeconfig.kubeconfig);
             }
         }
         Cluster::Etcd { name, listen, snapshots_for_all } => {
             let kubeconfig = issue(&api, &name, Some(etcd::CREDENTIAL_LIFE)).await?;
-            etcd::serve(kubeconfig["kubeconfig"].as_str().unwrap_or_default(), listen, &name, snapshots_for_all).await?;
+            etcd::serve(&kubeconfig.kubeconfig, listen, &name, snapshots_for_all).await?;
         }
     }
     Ok(())
 }
 
 /// All pod ranges, in the order of their use.
-pub fn pod_cidrs(cluster: &Value) -> String {
-    let additional = cluster["additionalPodCIDRs"].as_array().into_iter().flatten();
-    std::iter::once(&cluster["network"]["podCIDR"]).chain(additional).filter_map(Value::as_str).collect::<Vec<_>>().join(", ")
+fn pod_cidrs(cluster: &types::Cluster) -> String {
+    [std::slice::from_ref(&cluster.network.pod_cidr), &cluster.additional_pod_cidrs].concat().join(", ")
 }
 
-pub async fn issue(api: &Api, name: &str, ttl: Option<Duration>) -> Result<Value, CliError> {
-    let mut body = json!({"description": "wheelhouse CLI"});
-    if let Some(ttl) = ttl {
-        body["ttlSeconds"] = json!(ttl.as_secs());
-    }
-    Ok(api.post(&format!("/v1/clusters/{name}/kubeconfigs"), &body).await?)
+pub async fn issue(api: &Api, name: &str, ttl: Option<Duration>) -> Result<Reply<NewKubeconfig>, CliError> {
+    let request = CredentialRequest { ttl_seconds: ttl.map(|ttl| ttl.as_secs()), description: "wheelhouse CLI".into() };
+    Ok(api.create_kubeconfig(name, &request).await?)
 }
 
 /// Issues a kubeconfig and merges it into `file`.
 async fn save_kubeconfig(api: &Api, output: Output, name: &str, ttl: Option<Duration>, by_name: bool, file: &Path) -> Result<(), CliError> {
     // The id keeps apart clusters of the same name in different accounts or services.
-    let context = format!("wheelhouse-{name}-{}", text(&api.get(&format!("/v1/clusters/{name}")).await?, "id"));
+    let context = format!("wheelhouse-{name}-{}", api.cluster(name).await?.id);
     let issued = server_name::apply(issue(api, name, ttl).await?, by_name)?;
-    if let Err(error) = kubeconfig::save(file, &context, issued["kubeconfig"].as_str().unwrap_or_default()) {
+    if let Err(error) = kubeconfig::save(file, &context, &issued.kubeconfig) {
         discard(api, name, &issued).await;
         return Err(error);
     }
-    let saved = json!({"name": context, "file": file.display().to_string(), "id": issued["id"], "expiresAt": issued["expiresAt"]});
+    let saved = json!({"name": context, "file": file.display().to_string(), "id": issued.credential.id, "expiresAt": issued.credential.expires_at});
     output::result(output, &saved, &format!("Saved context {context} in {} and made it the current context.", file.display()));
     Ok(())
 }
 
 /// Revokes a kubeconfig that never left this process. If that fails it is only listed, so the error is ignored.
-pub async fn discard(api: &Api, name: &str, issued: &Value) {
-    let _ = api.delete(&format!("/v1/clusters/{name}/kubeconfigs/{}", text(issued, "id"))).await;
+pub async fn discard(api: &Api, name: &str, issued: &NewKubeconfig) {
+    let _ = api.revoke_kubeconfig(name, &issued.credential.id).await;
 }
 
 /// `wheelhouse versions`
 pub async fn versions(connection: &Connection, output: Output) -> Result<(), CliError> {
-    let versions = api::connect(connection)?.get("/v1/versions").await?;
-    let row = |item: &Value| json!({"version": item["version"], "default": item["version"] == versions["default"]});
-    let rows: Vec<Value> = versions["items"].as_array().into_iter().flatten().map(row).collect();
+    let versions = api::connect(connection)?.versions().await?;
+    let rows: Vec<Value> = versions.items.iter().map(|item| json!({"version": item.version, "default": item.version == versions.default})).collect();
     output::list(output, &rows, &[("VERSION", |v| text(v, "version")), ("DEFAULT", |v| text(v, "default"))], "");
     Ok(())
 }
 
 /// Waits until the cluster accepts writes, with every replica whose host is up.
-pub async fn ready(api: &Api, name: &str, limit: Duration) -> Result<Value, CliError> {
-    wait_for(api, name, limit, |cluster| !is_restoring(cluster) && (has_all_replicas(cluster) || lacks_hosts(cluster) || is_settled_but_degraded(cluster))).await
+pub async fn ready(api: &Api, name: &str, limit: Duration) -> Result<Reply<types::Cluster>, CliError> {
+    wait_for(api, name, limit, |c| !is_restoring(c) && (has_all_replicas(c) || lacks_hosts(c) || is_settled_but_degraded(&c.json))).await
 }
 
 /// A deletion waits for the last upload, or has given up on it.
-fn archive_problem(cluster: &Value) -> Option<&str> {
-    cluster["conditions"].as_array()?.iter().find(|condition| condition["type"] == "Archived" && condition["status"] == "False")?["message"].as_str()
+fn archive_problem(cluster: &types::Cluster) -> Option<&str> {
+    Some(&cluster.conditions.iter().find(|condition| condition.type_ == "Archived" && condition.status == "False")?.message)
 }
 
-fn is_restoring(cluster: &Value) -> bool {
-    cluster["restore"]["phase"] == "Running"
+fn is_restoring(cluster: &types::Cluster) -> bool {
+    cluster.restore.as_ref().is_some_and(|restore| restore.phase == RestorePhase::Running)
 }
 
-fn has_all_replicas(cluster: &Value) -> bool {
-    cluster["state"] == "Ready" && cluster["readyReplicas"] == cluster["replicas"]
+fn has_all_replicas(cluster: &types::Cluster) -> bool {
+    cluster.state == ClusterState::Ready && cluster.ready_replicas as i64 == cluster.replicas
 }
 
 /// Whether the cluster wants five replicas and has settled at three for lack of hosts.
-fn lacks_hosts(cluster: &Value) -> bool {
-    let has_reason = |reason: &str| cluster["conditions"].as_array().into_iter().flatten().any(|condition| condition["reason"] == reason);
-    cluster["state"] == "Ready" && cluster["replicas"] == 5 && cluster["readyReplicas"] == 3 && has_reason("NoHost") && has_reason("Settled")
+fn lacks_hosts(cluster: &types::Cluster) -> bool {
+    let has_reason = |reason: &str| cluster.conditions.iter().any(|condition| condition.reason == reason);
+    cluster.state == ClusterState::Ready && cluster.replicas == 5 && cluster.ready_replicas == 3 && has_reason("NoHost") && has_reason("Settled")
 }
 
-async fn wait_for(api: &Api, name: &str, limit: Duration, is_done: fn(&Value) -> bool) -> Result<Value, CliError> {
+async fn wait_for(api: &Api, name: &str, limit: Duration, is_done: fn(&Reply<types::Cluster>) -> bool) -> Result<Reply<types::Cluster>, CliError> {
     let mut progress = Progress::default();
     let what = format!("cluster {name} is not ready");
-    let done = |cluster: Option<&Value>| cluster.is_some_and(|cluster| is_done(cluster) || load_failure(cluster).is_some());
-    let followed = api
-        .follow(&format!("/v1/clusters/{name}"), limit, &what, |cluster| progress.say(&format!("cluster {name}: {}", telling(cluster))), done)
-        .await;
+    let done = |cluster: Option<&Reply<_>>| cluster.is_some_and(|cluster| is_done(cluster) || load_failure(&cluster.json).is_some());
+    let followed = api.follow_cluster(name, limit, &what, |cluster| progress.say(&format!("cluster {name}: {}", telling(cluster))), done).await;
     progress.finish(followed.is_ok());
     let cluster = followed?.unwrap_or_default();
-    match load_failure(&cluster) {
+    match load_failure(&cluster.json) {
         Some(reason) => Err(CliError::Failed(format!("cannot load cluster {name}: {reason}\n  {}", backup::load_advice(&cluster)))),
         None => Ok(cluster),
     }
 }
 
 /// The condition that says most about why a cluster is not ready.
-fn telling(cluster: &Value) -> String {
-    let conditions = cluster["conditions"].as_array().map(Vec::as_slice).unwrap_or_default();
-    let problem = conditions.iter().find(|c| c["status"] != "True" && c["type"] != "Progressing").or(conditions.first());
+fn telling(cluster: &types::Cluster) -> String {
+    let conditions = &cluster.conditions;
+    let problem = conditions.iter().find(|c| c.status != "True" && c.type_ != "Progressing").or(conditions.first());
     match problem {
-        _ if is_restoring(cluster) => backup::activity(&cluster["restore"]),
+        _ if is_restoring(cluster) => backup::activity(cluster),
         Some(_) if has_all_replicas(cluster) => "ready".to_owned(),
-        Some(condition) if condition["status"] == "True" => "waiting for replicas".to_owned(),
-        Some(condition) => text(condition, "message"),
+        Some(condition) if condition.status == "True" => "waiting for replicas".to_owned(),
+        Some(condition) => condition.message.clone(),
         None => "waiting to be scheduled".to_owned(),
     }
 }
 
-pub fn show(output: Output, cluster: &Value) {
+pub fn show(output: Output, cluster: &Reply<types::Cluster>) {
     output::one(output, cluster, &output.columns(&COLUMNS, &WIDE));
     if lacks_hosts(cluster) {
         eprintln!("warning: the cluster runs with 3 of 5 replicas because the service has too few hosts; it grows when hosts are added");
     }
-    if is_settled_but_degraded(cluster) {
+    if is_settled_but_degraded(&cluster.json) {
         eprintln!("warning: a replica of the cluster is down; it catches up or is replaced by itself");
     }
 }
 
 /// A healthy condition has an empty message, and its reason alone means little to a user.
-fn explanation(condition: &Value) -> String {
-    match (condition["reason"].as_str(), condition["message"].as_str().unwrap_or_default()) {
-        (Some("Placed"), "") => "every replica has a host".to_owned(),
-        (Some("Proven"), "") => "the Kubernetes API accepts reads and writes".to_owned(),
-        (Some("Settled"), "") => "no change is in progress".to_owned(),
-        _ => text(condition, "message"),
+fn explanation(condition: &Condition) -> String {
+    match (condition.reason.as_str(), condition.message.as_str()) {
+        ("Placed", "") => "every replica has a host".to_owned(),
+        ("Proven", "") => "the Kubernetes API accepts reads and writes".to_owned(),
+        ("Settled", "") => "no change is in progress".to_owned(),
+        _ => condition.message.clone(),
     }
 }
 
-pub fn conditions(cluster: &Value) {
-    let columns: [output::Column; 4] =
-        [("CONDITION", |c| text(c, "type")), ("STATUS", |c| text(c, "status")), ("REASON", |c| text(c, "reason")), ("MESSAGE", explanation)];
-    let conditions = cluster["conditions"].as_array().map(Vec::as_slice).unwrap_or_default();
+pub fn conditions(conditions: &[Condition]) {
+    let columns: [output::Column<Condition>; 4] =
+        [("CONDITION", |c| c.type_.clone()), ("STATUS", |c| c.status.clone()), ("REASON", |c| c.reason.clone()), ("MESSAGE", explanation)];
     if !conditions.is_empty() {
         output::print_text("\n");
         output::list(Output::Table, conditions, &columns, "");
@@ -277,7 +272,7 @@ pub fn confirm(name: &str, warning: &str) -> Result<(), CliError> {
     if !std::io::stdin().is_terminal() {
         return Err(CliError::Usage(format!("cannot ask for confirmation without a terminal; pass --yes\n  {warning}")));
     }
-    eprint!("{warning} Type {name} to continue: ");
+    eprint!("{}", output::printable(&format!("{warning} Type {name} to continue: ")));
     let mut line = String::new();
     let read = std::io::stdin().lock().read_line(&mut line);
     if read.is_ok() && line.trim() == name { Ok(()) } else { Err(CliError::Failed("cancelled".into())) }
@@ -287,17 +282,21 @@ pub fn confirm(name: &str, warning: &str) -> Result<(), CliError> {
 mod tests {
     use super::*;
 
+    fn condition(kind: &str, status: &str, reason: &str, message: &str) -> Condition {
+        let json = json!({"type": kind, "status": status, "reason": reason, "message": message, "lastTransitionTime": "2026-12-01T00:00:00Z"});
+        serde_json::from_value(json).unwrap()
+    }
+
     #[test]
     fn only_an_empty_message_is_replaced() {
-        assert_eq!(explanation(&json!({"reason": "Proven", "message": ""})), "the Kubernetes API accepts reads and writes");
-        assert_eq!(explanation(&json!({"reason": "Settled", "message": "3 of 5"})), "3 of 5");
+        assert_eq!(explanation(&condition("Ready", "True", "Proven", "")), "the Kubernetes API accepts reads and writes");
+        assert_eq!(explanation(&condition("Progressing", "False", "Settled", "3 of 5")), "3 of 5");
     }
 
     #[test]
     fn the_condition_that_is_wrong_is_told_first() {
-        let condition = |kind: &str, status: &str, reason: &str| json!({"type": kind, "status": status, "reason": reason, "message": format!("because {reason}")});
-        let cluster = json!({"conditions": [condition("Placed", "True", "Placed"), condition("Ready", "False", "NoHost")]});
-        assert_eq!(telling(&cluster), "because NoHost");
-        assert_eq!(telling(&json!({})), "waiting to be scheduled");
+        let conditions = vec![condition("Placed", "True", "Placed", ""), condition("Ready", "False", "NoHost", "because NoHost")];
+        assert_eq!(telling(&types::Cluster { conditions, ..types::Cluster::default() }), "because NoHost");
+        assert_eq!(telling(&types::Cluster::default()), "waiting to be scheduled");
     }
 }

@@ -2,14 +2,14 @@
 
 use std::time::{Duration, Instant};
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use wheelhouse_client::{ListOptions, kubeconfig};
 
 use super::cluster::{discard, issue};
 use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
-use crate::output::{self, age, text};
+use crate::output::{self, since, text};
 
 /// Bounds the listing, and how long the kubeconfig stays valid if this process is killed before it revokes it.
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -23,7 +23,7 @@ const PAGE_SIZE: u32 = 500;
 
 const COLUMNS: [output::Column; 6] = [
     ("NAMESPACE", |event| text(&event["metadata"], "namespace")),
-    ("LAST SEEN", |event| age(&json!({"time": last_seen(event)}), "time")),
+    ("LAST SEEN", |event| since(last_seen(event))),
     ("TYPE", |event| text(event, "type")),
     ("REASON", |event| text(event, "reason")),
     ("OBJECT", |event| format!("{}/{}", text(&event["involvedObject"], "kind"), text(&event["involvedObject"], "name"))),
@@ -33,7 +33,7 @@ const COLUMNS: [output::Column; 6] = [
 /// Prints the events of `namespace`, or of all namespaces if it is empty.
 pub async fn list(api: &Api, output: Output, cluster: &str, namespace: &str, only_warnings: bool) -> Result<(), CliError> {
     let issued = issue(api, cluster, Some(TIMEOUT)).await?;
-    let read = tokio::time::timeout(TIMEOUT, read(issued["kubeconfig"].as_str().unwrap_or_default(), namespace)).await;
+    let read = tokio::time::timeout(TIMEOUT, read(&issued.kubeconfig, namespace)).await;
     discard(api, cluster, &issued).await;
     let read = read.unwrap_or_else(|elapsed| Err(elapsed.to_string()));
     let mut events = read.map_err(|reason| CliError::Failed(format!("cannot list the events of cluster {cluster}: {reason}")))?;

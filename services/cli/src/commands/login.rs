@@ -3,14 +3,15 @@
 use std::io::{BufRead, IsTerminal, Read};
 
 use serde_json::json;
+use wheelhouse_client::text_file;
+use wheelhouse_tenant_client::types::parse::trim;
 use wheelhouse_tenant_client::{Config, Overrides};
 
 use super::cluster::confirm;
 use crate::api::Api;
 use crate::args::{Connection, Output};
 use crate::error::CliError;
-use crate::output::{self, text};
-use crate::profiles;
+use crate::{output, profiles};
 
 /// An API key has 66 characters; more input than this is not a key.
 const MAX_INPUT_BYTES: u64 = 1024;
@@ -22,16 +23,16 @@ pub async fn login(connection: &Connection, output: Output) -> Result<(), CliErr
     // Reports a missing endpoint or CA before it asks for the key.
     Api::with_profile(&profile)?;
     let key = overrides.api_key.filter(|key| !key.is_empty()).map_or_else(read_key, Ok)?;
-    key.trim_start_matches('\u{feff}').trim().clone_into(&mut profile.api_key);
+    trim(&key).clone_into(&mut profile.api_key);
     if profile.api_key.is_empty() {
         return Err(CliError::Usage("no API key was given; pass it on standard input or with --api-key".into()));
     }
-    let mut account = Api::with_profile(&profile)?.get("/v1/tenants/me").await?;
-    let (name, saved) = profiles::save(&overrides.profile.unwrap_or_else(|| text(&account, "name")), profile)?;
-    if let Some(account) = account.as_object_mut() {
+    let mut account = Api::with_profile(&profile)?.account().await?;
+    let (name, saved) = profiles::save(&overrides.profile.unwrap_or_else(|| account.name.clone()), profile)?;
+    if let Some(account) = account.json.as_object_mut() {
         account.insert("profile".into(), json!(name));
     }
-    output::result(output, &account, &format!("Logged in as {} (tenant {}).\n{saved}", text(&account, "name"), text(&account, "id")));
+    output::result(output, &account, &format!("Logged in as {} (tenant {}).\n{saved}", account.name, account.id));
     Ok(())
 }
 
@@ -40,13 +41,16 @@ fn read_key() -> Result<String, CliError> {
     if interactive {
         eprint!("API key: ");
     }
-    let mut key = String::new();
-    let read = std::io::stdin().lock().take(MAX_INPUT_BYTES).read_line(&mut key);
+    let mut line = Vec::new();
+    let read = std::io::stdin().lock().take(MAX_INPUT_BYTES).read_until(b'\n', &mut line);
     if interactive {
         // Erases the pasted key from the screen.
         eprint!("\x1b[A\x1b[2K");
     }
-    read.map(|_| key).map_err(|error| CliError::Usage(format!("cannot read the API key from standard input: {error}")))
+    // In the UTF-16 that PowerShell writes, the line feed has a second byte.
+    line.extend((line.starts_with(b"\xff\xfe") && line.len() % 2 == 1).then_some(0));
+    let key = read.and_then(|_| text_file::decode(&line).ok_or_else(|| std::io::Error::other("it is not text")));
+    key.map_err(|error| CliError::Usage(format!("cannot read the API key from standard input: {error}")))
 }
 
 /// Removes the key from the profile, after a confirmation. The endpoint and the CA stay for the next login.

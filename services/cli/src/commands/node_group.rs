@@ -2,44 +2,45 @@
 
 use std::time::Duration;
 
-use serde_json::{Map, Value, json};
+use serde_json::json;
+use wheelhouse_tenant_client::types::{self, Instance, NodeGroupPatch, NodeGroupRequest, NodeGroupState, Taint};
 
 use super::cluster::{conditions, confirm};
-use crate::api::{self, Api};
+use crate::api::{self, Api, Reply};
 use crate::args::{Connection, Machine, NodeGroup, Output};
 use crate::error::CliError;
-use crate::output::{self, Progress, age, text};
+use crate::output::{self, Progress, printable_lines, since};
 
-const COLUMNS: [output::Column; 8] = [
-    ("NAME", |g| text(g, "name")),
-    ("PROVIDER", |g| text(g, "provider")),
-    ("STATE", |g| text(g, "state")),
-    ("READY", |g| format!("{}/{}", text(g, "ready"), text(g, "desired"))),
-    ("UPDATED", |g| text(g, "updated")),
-    ("RANGE", |g| format!("{}-{}", text(g, "min"), text(g, "max"))),
-    ("BLOCKED BY", |g| text(&g["blockedBy"][0], "reason")),
-    ("AGE", |g| age(g, "createdAt")),
+type Group = Reply<types::NodeGroup>;
+
+const COLUMNS: [output::Column<Group>; 8] = [
+    ("NAME", |g| g.name.clone()),
+    ("PROVIDER", |g| g.provider.clone()),
+    ("STATE", |g| g.state.to_string()),
+    ("READY", |g| format!("{}/{}", g.ready, g.desired)),
+    ("UPDATED", |g| g.updated.to_string()),
+    ("RANGE", |g| format!("{}-{}", g.min, g.max)),
+    ("BLOCKED BY", |g| g.blocked_by.first().map(|blocker| blocker.reason.clone()).unwrap_or_default()),
+    ("AGE", |g| since(g.created_at.as_deref())),
 ];
 
-const WIDE: [output::Column; 4] = [
-    ("INSTANCE TYPES", |g| g["instanceTypes"].as_array().into_iter().flatten().filter_map(Value::as_str).collect::<Vec<_>>().join(",")),
-    ("SPOT", |g| text(g, "spot")),
-    ("AUTOSCALING", |g| text(g, "autoscaling")),
-    ("IMAGE", |g| text(g, "image")),
+const WIDE: [output::Column<Group>; 4] = [
+    ("INSTANCE TYPES", |g| g.instance_types.join(",")),
+    ("SPOT", |g| g.spot.to_string()),
+    ("AUTOSCALING", |g| g.autoscaling.to_string()),
+    ("IMAGE", |g| g.image.clone()),
 ];
 
 pub async fn run(connection: &Connection, output: Output, command: NodeGroup) -> Result<(), CliError> {
     let api = api::connect(connection)?;
     match command {
         NodeGroup::Create { cluster, name, provider, desired, min, max, machine, wait } => {
-            let mut body = settings(&machine)?;
-            body.extend([("name".to_owned(), json!(name)), ("provider".to_owned(), json!(provider))]);
-            body.extend(sizes(min, desired, max));
-            let group = api.post(&groups(&cluster), &Value::Object(body)).await?;
+            let request = NodeGroupRequest { name: name.clone(), provider: Some(provider), settings: settings(min, desired, max, machine)? };
+            let group = api.create_node_group(&cluster, &request).await?;
             settled(&api, output, &cluster, &name, group, wait.wait).await?;
         }
         NodeGroup::List { cluster } => {
-            let all = api.list(&groups(&cluster)).await?;
+            let all = api.node_groups(&cluster).await?;
             output::list(
                 output,
                 &all,
@@ -50,7 +51,7 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
         NodeGroup::Get { cluster, name, wait } => {
             let group = match wait.wait {
                 Some(limit) => ready(&api, &cluster, &name, limit).await?,
-                None => api.get(&path(&cluster, &name)).await?,
+                None => api.node_group(&cluster, &name).await?,
             };
             show(output, &group);
             if output.is_table() {
@@ -58,16 +59,15 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
             }
         }
         NodeGroup::Scale { cluster, name, desired, min, max, wait } => {
-            let group = api.patch(&path(&cluster, &name), &Value::Object(sizes(min, Some(desired), max).collect())).await?;
+            let group = api.patch_node_group(&cluster, &name, &settings(min, Some(desired), max, Machine::default())?).await?;
             settled(&api, output, &cluster, &name, group, wait.wait).await?;
         }
         NodeGroup::Update { cluster, name, min, max, machine, wait } => {
-            let mut body = settings(&machine)?;
-            body.extend(sizes(min, None, max));
-            if body.is_empty() {
+            let patch = settings(min, None, max, machine)?;
+            if patch == NodeGroupPatch::default() {
                 return Err(CliError::Usage("nothing to update; see `wheelhouse node-group update --help`".into()));
             }
-            let group = api.patch(&path(&cluster, &name), &Value::Object(body)).await?;
+            let group = api.patch_node_group(&cluster, &name, &patch).await?;
             settled(&api, output, &cluster, &name, group, wait.wait).await?;
         }
         NodeGroup::Externalgrpc { cluster, listen } => super::autoscaler_provider::run(api, &cluster, listen).await?,
@@ -75,13 +75,12 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
             if !yes {
                 confirm(&name, &format!("This drains and terminates the machines of node group {name}."))?;
             }
-            let path = path(&cluster, &name);
-            api.delete(&path).await?;
+            api.delete_node_group(&cluster, &name).await?;
             if let Some(limit) = wait.wait {
                 let mut progress = Progress::default();
                 let what = format!("node group {name} still exists");
-                let say = |group: &Value| progress.say(&format!("node group {name}: {}", telling(group)));
-                let followed = api.follow(&path, limit, &what, say, |group| group.is_none()).await;
+                let say = |group: &Group| progress.say(&format!("node group {name}: {}", telling(group)));
+                let followed = api.follow_node_group(&cluster, &name, limit, &what, say, |group| group.is_none()).await;
                 progress.finish(followed.is_ok());
                 followed?;
                 output::result(output, &json!({"name": name, "state": "Deleted"}), &format!("Node group {name} deleted."));
@@ -93,56 +92,38 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
     Ok(())
 }
 
-fn groups(cluster: &str) -> String {
-    format!("/v1/clusters/{cluster}/node-groups")
-}
-
-fn path(cluster: &str, name: &str) -> String {
-    format!("/v1/clusters/{cluster}/node-groups/{name}")
-}
-
-fn sizes(min: Option<u32>, desired: Option<u32>, max: Option<u32>) -> impl Iterator<Item = (String, Value)> {
-    [("min", min), ("desired", desired), ("max", max)].into_iter().filter_map(|(field, size)| Some((field.to_owned(), json!(size?))))
-}
-
 /// The fields of the API that the flags stand for.
-fn settings(machine: &Machine) -> Result<Map<String, Value>, CliError> {
-    let taints = match &machine.taints {
-        Some(taints) => Some(taints.iter().map(|text| taint(text)).collect::<Result<Vec<_>, _>>().map_err(CliError::Usage)?),
-        None => None,
-    };
-    let labels: Option<Map<String, Value>> = machine.labels.as_ref().map(|all| all.iter().map(|(key, value)| (key.clone(), json!(value))).collect());
-    let seconds = |duration: Option<Duration>| duration.map(|duration| duration.as_secs());
-    let given = [
-        ("instanceTypes", machine.instance_types.as_ref().map(|list| json!(list))),
-        ("subnets", machine.subnets.as_ref().map(|list| json!(list))),
-        ("image", machine.image.as_ref().map(|image| json!(image))),
-        ("diskGiB", machine.disk.map(|disk| json!(disk))),
-        ("labels", labels.map(Value::Object)),
-        ("taints", taints.map(Value::Array)),
-        ("spot", machine.spot.map(|spot| json!(spot))),
-        ("maxUnavailable", machine.max_unavailable.map(|number| json!(number))),
-        ("joinDeadlineSeconds", seconds(machine.join_deadline).map(|number| json!(number))),
-        ("drainTimeoutSeconds", seconds(machine.drain_timeout).map(|number| json!(number))),
-        ("autoscaling", machine.autoscaling.map(|enabled| json!(enabled))),
-        ("scaleDownDelaySeconds", seconds(machine.scale_down_delay).map(|number| json!(number))),
-    ];
-    Ok(given.into_iter().filter_map(|(field, value)| Some((field.to_owned(), value?))).collect())
+fn settings(min: Option<u32>, desired: Option<u32>, max: Option<u32>, machine: Machine) -> Result<NodeGroupPatch, CliError> {
+    let seconds = |duration: Option<Duration>| duration.map(|duration| i64::try_from(duration.as_secs()).unwrap_or(i64::MAX));
+    Ok(NodeGroupPatch {
+        instance_types: machine.instance_types,
+        subnets: machine.subnets,
+        image: machine.image,
+        disk_gib: machine.disk.map(i64::from),
+        min: min.map(i64::from),
+        desired: desired.map(i64::from),
+        max: max.map(i64::from),
+        labels: machine.labels.map(|labels| labels.into_iter().collect()),
+        taints: machine.taints.map(|taints| taints.iter().map(|text| taint(text)).collect()).transpose().map_err(CliError::Usage)?,
+        max_unavailable: machine.max_unavailable.map(i64::from),
+        spot: machine.spot,
+        join_deadline_seconds: seconds(machine.join_deadline),
+        drain_timeout_seconds: seconds(machine.drain_timeout),
+        autoscaling: machine.autoscaling,
+        scale_down_delay_seconds: seconds(machine.scale_down_delay),
+        remove_instances: None,
+    })
 }
 
 /// `key=value:Effect` or `key:Effect`.
-fn taint(text: &str) -> Result<Value, String> {
+fn taint(text: &str) -> Result<Taint, String> {
     let (rest, effect) = text.rsplit_once(':').ok_or_else(|| format!("{text:?} is not a taint; write it like key=value:NoSchedule"))?;
     let (key, value) = rest.split_once('=').unwrap_or((rest, ""));
-    let mut taint = json!({"key": key, "effect": effect});
-    if !value.is_empty() {
-        taint["value"] = json!(value);
-    }
-    Ok(taint)
+    Ok(Taint { key: key.into(), value: (!value.is_empty()).then(|| value.into()), effect: effect.into(), ..Taint::default() })
 }
 
 /// Shows a changed group, at once or when it is as it shall be.
-async fn settled(api: &Api, output: Output, cluster: &str, name: &str, group: Value, wait: Option<Duration>) -> Result<(), CliError> {
+async fn settled(api: &Api, output: Output, cluster: &str, name: &str, group: Group, wait: Option<Duration>) -> Result<(), CliError> {
     let group = match wait {
         Some(limit) => ready(api, cluster, name, limit).await?,
         None => group,
@@ -152,60 +133,55 @@ async fn settled(api: &Api, output: Output, cluster: &str, name: &str, group: Va
 }
 
 /// Waits until every machine is a ready node and as the spec wants it.
-pub async fn ready(api: &Api, cluster: &str, name: &str, limit: Duration) -> Result<Value, CliError> {
+pub async fn ready(api: &Api, cluster: &str, name: &str, limit: Duration) -> Result<Group, CliError> {
     let mut progress = Progress::default();
     let what = format!("node group {name} is not ready");
-    let say = |group: &Value| progress.say(&format!("node group {name}: {}", telling(group)));
-    let done = |group: Option<&Value>| group.is_some_and(|group| group["state"] == "Ready");
-    let followed = api.follow(&path(cluster, name), limit, &what, say, done).await;
+    let say = |group: &Group| progress.say(&format!("node group {name}: {}", telling(group)));
+    let done = |group: Option<&Group>| group.is_some_and(|group| group.state == NodeGroupState::Ready);
+    let followed = api.follow_node_group(cluster, name, limit, &what, say, done).await;
     progress.finish(followed.is_ok());
     Ok(followed?.unwrap_or_default())
 }
 
 /// What holds a group back, else how far it is.
-fn telling(group: &Value) -> String {
-    let blocker = &group["blockedBy"][0];
-    // Every new group has this reason for a moment.
-    if blocker["reason"] == "NotSeen" {
-        return format!("waiting for a controller of provider {}", text(group, "provider"));
+fn telling(group: &types::NodeGroup) -> String {
+    match group.blocked_by.first() {
+        // Every new group has this reason for a moment.
+        Some(blocker) if blocker.reason == "NotSeen" => format!("waiting for a controller of provider {}", group.provider),
+        Some(blocker) => format!("{} ({})", blocker.reason, blocker.message),
+        None => format!("{}/{} ready, {} updated", group.ready, group.desired, group.updated),
     }
-    if blocker.is_object() {
-        return format!("{} ({})", text(blocker, "reason"), text(blocker, "message"));
-    }
-    format!("{}/{} ready, {} updated", text(group, "ready"), text(group, "desired"), text(group, "updated"))
 }
 
-fn show(output: Output, group: &Value) {
+fn show(output: Output, group: &Group) {
     output::one(output, group, &output.columns(&COLUMNS, &WIDE));
 }
 
-fn details(group: &Value) {
-    let columns: [output::Column; 6] = [
-        ("INSTANCE", |i| text(i, "id")),
-        ("NODE", |i| text(i, "node")),
-        ("STATE", |i| text(i, "state")),
-        ("TYPE", |i| text(i, "instanceType")),
-        ("ZONE", |i| text(i, "zone")),
-        ("REASON", |i| text(i, "reason")),
+fn details(group: &types::NodeGroup) {
+    let columns: [output::Column<Instance>; 6] = [
+        ("INSTANCE", |i| i.id.clone()),
+        ("NODE", |i| i.node.clone()),
+        ("STATE", |i| i.state.to_string()),
+        ("TYPE", |i| i.instance_type.clone()),
+        ("ZONE", |i| i.zone.clone()),
+        ("REASON", |i| i.reason.clone()),
     ];
-    let instances = group["instances"].as_array().map(Vec::as_slice).unwrap_or_default();
-    if !instances.is_empty() {
+    if !group.instances.is_empty() {
         output::print_text("\n");
-        output::list(Output::Table, instances, &columns, "");
+        output::list(Output::Table, &group.instances, &columns, "");
     }
-    if group["autoscaling"] == true {
-        let delay = text(group, "scaleDownDelaySeconds");
+    if group.autoscaling {
+        let delay = group.scale_down_delay_seconds;
         output::print_text(&format!("\nautoscaling: on; removes nodes that have been unneeded for {delay} s\n"));
     }
-    let blockers = group["blockedBy"].as_array().map(Vec::as_slice).unwrap_or_default();
-    for blocker in blockers {
-        output::print_text(&format!("\nblocked by {}: {}\n", text(blocker, "reason"), text(blocker, "message")));
+    for blocker in &group.blocked_by {
+        output::print_text(&printable_lines(&format!("\nblocked by {}: {}\n", blocker.reason, blocker.message)));
     }
-    let failure = &group["lastFailure"];
-    if failure.is_object() {
-        output::print_text(&format!("\nlast failure: {} ({} ago): {}\n", text(failure, "instance"), age(failure, "at"), text(failure, "message")));
+    if let Some(failure) = &group.last_failure {
+        let age = since(failure.at.as_deref());
+        output::print_text(&printable_lines(&format!("\nlast failure: {} ({age} ago): {}\n", failure.instance, failure.message)));
     }
-    conditions(group);
+    conditions(&group.conditions);
 }
 
 #[cfg(test)]
@@ -214,7 +190,7 @@ mod tests {
 
     #[test]
     fn only_what_was_given_is_sent() {
-        assert!(settings(&Machine::default()).unwrap().is_empty());
+        assert_eq!(json!(settings(None, None, None, Machine::default()).unwrap()), json!({}));
         let machine = Machine {
             instance_types: Some(vec!["m7g.large".into()]),
             labels: Some(vec![("a".into(), "b".into())]),
@@ -227,15 +203,15 @@ mod tests {
             "instanceTypes": ["m7g.large"], "labels": {"a": "b"}, "spot": false, "drainTimeoutSeconds": 0,
             "taints": [{"key": "k", "value": "v", "effect": "NoSchedule"}, {"key": "l", "effect": "NoExecute"}],
         });
-        assert_eq!(Value::Object(settings(&machine).unwrap()), expected);
+        assert_eq!(json!(settings(None, None, None, machine).unwrap()), expected);
         assert!(taint("k=v").is_err());
     }
 
     #[test]
     fn what_blocks_is_told_first() {
-        let mut group = json!({"ready": 1, "desired": 3, "updated": 1, "blockedBy": []});
+        let mut group = types::NodeGroup { ready: 1, desired: 3, updated: 1, ..types::NodeGroup::default() };
         assert_eq!(telling(&group), "1/3 ready, 1 updated");
-        group["blockedBy"] = json!([{"reason": "InsufficientCapacity", "message": "m"}]);
+        group.blocked_by.push(types::Blocker { reason: "InsufficientCapacity".into(), message: "m".into() });
         assert_eq!(telling(&group), "InsufficientCapacity (m)");
     }
 }

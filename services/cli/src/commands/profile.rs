@@ -21,7 +21,7 @@ pub enum Command {
 }
 
 const COLUMNS: [output::Column; 4] = [
-    ("CURRENT", |profile| if profile["current"] == true { "*".into() } else { String::new() }),
+    ("CURRENT", |profile| if profile["current"] == true { "*".into() } else { " ".into() }),
     ("NAME", |profile| text(profile, "name")),
     ("ENDPOINT", |profile| text(profile, "endpoint")),
     ("LOGGED IN", |profile| text(profile, "loggedIn")),

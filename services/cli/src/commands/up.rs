@@ -116,7 +116,7 @@ async fn wait_ready(layout: &Layout, ca: &str) -> Result<(), CliError> {
     let api = Api::with_profile(&profile)?;
     let (started, mut progress) = (Instant::now(), output::Progress::default());
     loop {
-        match api.text("/readyz").await {
+        match api.readyz().await {
             Ok(_) => break,
             Err(error) if started.elapsed() > START_LIMIT => {
                 progress.end();

@@ -153,17 +153,6 @@ impl Source {
     }
 }
 
-impl Filter {
-    /// The query string that selects these objects at `moments`.
-    pub fn query(&self, moments: &[(&str, Option<Moment>)]) -> String {
-        let mut query = form_urlencoded::Serializer::new(String::new());
-        query.extend_pairs(moments.iter().filter_map(|(name, moment)| Some((name, moment.as_ref()?.to_string()))));
-        query.extend_pairs(self.namespace.iter().map(|namespace| ("namespace", namespace)));
-        query.extend_pairs(self.kinds.iter().map(|kind| ("kind", kind)));
-        query.finish()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use clap::Parser;
@@ -183,11 +172,5 @@ mod tests {
         assert_eq!(Source::parse("shop"), Ok(Source { cluster: "shop".into(), at: Moment::Latest }));
         assert_eq!(Source::parse("shop@7"), Ok(Source { cluster: "shop".into(), at: Moment::Revision(7) }));
         assert!(Source::parse("shop@").is_err() && Source::parse("@7").is_err());
-    }
-
-    #[test]
-    fn query_escapes_what_the_user_typed() {
-        let filter = Filter { namespace: Some("a&kind=b".into()), kinds: vec!["c".into(), "d".into()] };
-        assert_eq!(filter.query(&[("from", Some(Moment::Revision(7))), ("to", None)]), "from=7&namespace=a%26kind%3Db&kind=c&kind=d");
     }
 }

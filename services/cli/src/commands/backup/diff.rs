@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use serde::Deserialize;
 use serde_json::{Value, json};
 use similar::TextDiff;
+use wheelhouse_tenant_client::types::{self, Change, DiffQuery, ObjectName};
 
 use super::args::Diff;
 use super::object_name;
@@ -12,16 +14,17 @@ use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::moment::describe_point;
-use crate::output::{self, printable, text};
+use crate::output::{self, printable};
 use crate::yaml;
 
 /// The shortest diff takes quadratic time. After this long on one object, a longer one is printed.
 const DIFF_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub async fn run(api: &Api, output: Output, args: Diff) -> Result<(), CliError> {
-    let path = format!("/v1/clusters/{}/backup/diff?{}", args.name, args.filter.query(&[("from", Some(args.from)), ("to", args.to)]));
+    let query =
+        DiffQuery { from: args.from.to_string(), to: args.to.map(|to| to.to_string()), namespace: args.filter.namespace, kinds: args.filter.kinds };
     let printer = Changes { output, name_only: args.name_only, show_secrets: args.show_secrets, collected: Vec::new() };
-    stream::print(api.download(&path, None).await?, printer).await
+    stream::print(api.diff(&args.name, &query).await?, printer).await
 }
 
 struct Changes {
@@ -35,21 +38,23 @@ struct Changes {
 impl Printer for Changes {
     const LIST: &'static str = "changes";
 
-    fn item(&mut self, mut change: Value) -> String {
-        if !self.show_secrets && change["apiVersion"] == "v1" && change["kind"] == "Secret" {
-            mask_secret(&mut change);
+    fn item(&mut self, mut json: Value) -> String {
+        let may_be_secret = ObjectName::deserialize(&json).map_or(true, |object| object.api_version == "v1" && object.kind == "Secret");
+        if may_be_secret && !self.show_secrets {
+            mask_secret(&mut json);
         }
-        if let Some(fields) = change.as_object_mut().filter(|_| self.name_only) {
+        if let Some(fields) = json.as_object_mut().filter(|_| self.name_only) {
             fields.retain(|key, _| key != "before" && key != "after");
         }
-        match self.output {
-            Output::Name => format!("{}\n", object_name(&change, &change)),
-            Output::Table | Output::Wide if self.name_only => format!("{}\n", headline(&change)),
-            Output::Table | Output::Wide => format!("{}\n{}\n", headline(&change), unified_diff(&change)),
-            Output::Json | Output::Yaml => {
-                self.collected.push(change);
+        match (self.output, Change::deserialize(&json)) {
+            (Output::Json | Output::Yaml, _) => {
+                self.collected.push(json);
                 String::new()
             }
+            (_, Err(error)) => format!("cannot read a change: {}\n", printable(&error.to_string())),
+            (Output::Name, Ok(change)) => format!("{}\n", object_name(&change.object)),
+            (_, Ok(change)) if self.name_only => format!("{}\n", headline(&change)),
+            (_, Ok(change)) => format!("{}\n{}\n", headline(&change), unified_diff(&change)),
         }
     }
 
@@ -60,8 +65,10 @@ impl Printer for Changes {
             Output::Json => output::json(&document) + "\n",
             Output::Yaml => yaml::manifest(&document),
             Output::Table | Output::Wide | Output::Name => {
-                let (from, to) = (describe_point(&rest["from"]), describe_point(&rest["to"]));
-                output::hint(&format!("{count} object{} changed between {from} and {to}.", if count == 1 { "" } else { "s" }));
+                if let Ok(diff) = types::Diff::deserialize(rest) {
+                    let (from, to) = (describe_point(diff.from), describe_point(diff.to));
+                    output::hint(&format!("{count} object{} changed between {from} and {to}.", if count == 1 { "" } else { "s" }));
+                }
                 String::new()
             }
         }
@@ -69,20 +76,19 @@ impl Printer for Changes {
 }
 
 /// `Changed deployment.apps/shop/web by kubectl-edit`
-fn headline(change: &Value) -> String {
-    let managers: Vec<&str> = change["by"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
-    let by = if managers.is_empty() { String::new() } else { format!(" by {}", printable(&managers.join(", "))) };
-    format!("{} {}{by}", text(change, "change"), object_name(change, change))
+fn headline(change: &Change) -> String {
+    let by = if change.by.is_empty() { String::new() } else { format!(" by {}", change.by.join(", ")) };
+    printable(&format!("{} {}{by}", change.change, object_name(&change.object)))
 }
 
-fn unified_diff(change: &Value) -> String {
-    let name = object_name(change, change);
-    let side = |field: &str| match &change[field] {
-        Value::Null => ("/dev/null".to_owned(), String::new()),
-        object => (format!("{field}/{name}"), yaml::manifest(object)),
+fn unified_diff(change: &Change) -> String {
+    let name = object_name(&change.object);
+    let side = |label: &str, object: &Option<Value>| match object {
+        None => ("/dev/null".to_owned(), String::new()),
+        Some(object) => (format!("{label}/{name}"), yaml::manifest(object)),
     };
-    let (old_name, old) = side("before");
-    let (new_name, new) = side("after");
+    let (old_name, old) = side("before", &change.before);
+    let (new_name, new) = side("after", &change.after);
     TextDiff::configure().timeout(DIFF_TIMEOUT).diff_lines(&old, &new).unified_diff().header(&old_name, &new_name).to_string()
 }
 
@@ -133,7 +139,7 @@ mod tests {
             let applied = json!({"stringData": {"password": password}}).to_string();
             json!({"metadata": {"annotations": {"last-applied": applied, "team": "a"}}, "data": {"password": password, "user": "hunter0"}})
         };
-        let change = json!({"apiVersion": "v1", "kind": "Secret", "before": secret("hunter1"), "after": secret("hunter2")});
+        let change = json!({"change": "Changed", "apiVersion": "v1", "kind": "Secret", "before": secret("hunter1"), "after": secret("hunter2")});
         for output in [Output::Table, Output::Json, Output::Yaml] {
             let text = printed(output, change.clone());
             assert!(!text.contains("hunter") && text.contains("*** (before)") && text.contains("team"), "{text}");

@@ -1,7 +1,9 @@
 //! `wheelhouse cluster export`: past objects as manifests that `kubectl apply` accepts.
 
+use serde::Deserialize;
 use serde_json::Value;
 use wheelhouse_kinds::backup::{self, Meaning, Rank};
+use wheelhouse_tenant_client::types::{self, ExportQuery, ObjectName};
 
 use super::args::Export;
 use super::object_name;
@@ -19,13 +21,13 @@ const SERVER_METADATA: [&str; 7] =
 const LIST_START: &str = "{\n  \"apiVersion\": \"v1\",\n  \"kind\": \"List\",\n  \"items\": [";
 
 pub async fn run(api: &Api, output: Output, args: Export) -> Result<(), CliError> {
-    let path = format!("/v1/clusters/{}/backup/export?{}", args.name, args.filter.query(&[("at", Some(args.at))]));
     let scope = match (args.raw, args.filter.kinds.is_empty()) {
         (true, _) => Scope::Raw,
         (false, true) => Scope::Requested,
         (false, false) => Scope::NamedKinds,
     };
-    stream::print(api.download(&path, None).await?, Manifests::new(output, scope)).await
+    let query = ExportQuery { at: args.at.to_string(), namespace: args.filter.namespace, kinds: args.filter.kinds };
+    stream::print(api.export(&args.name, &query).await?, Manifests::new(output, scope)).await
 }
 
 /// Which of the selected objects are printed.
@@ -103,7 +105,11 @@ impl Printer for Manifests {
             self.make_portable(&mut object);
         }
         match self.output {
-            Output::Name => format!("{}\n", object_name(&object, &object["metadata"])),
+            Output::Name => {
+                let [api_version, kind, namespace, name] = ["/apiVersion", "/kind", "/metadata/namespace", "/metadata/name"]
+                    .map(|field| object.pointer(field).and_then(Value::as_str).unwrap_or_default().to_owned());
+                format!("{}\n", object_name(&ObjectName { api_version, kind, namespace, name }))
+            }
             Output::Json => {
                 let separator = if self.printed == 1 { LIST_START } else { "," };
                 format!("{separator}\n    {}", output::json(&object).replace('\n', "\n    "))
@@ -114,7 +120,9 @@ impl Printer for Manifests {
 
     fn end(&mut self, count: usize, rest: &Value) -> String {
         let plural = if self.printed == 1 { "" } else { "s" };
-        output::hint(&format!("Exported {} object{plural} as of {}.", self.printed, describe_point(&rest["at"])));
+        if let Ok(export) = types::Export::deserialize(rest) {
+            output::hint(&format!("Exported {} object{plural} as of {}.", self.printed, describe_point(export.at)));
+        }
         self.hints(count - self.printed).iter().for_each(|hint| output::hint(hint));
         match (self.output, self.printed) {
             (Output::Json, 0) => format!("{LIST_START}]\n}}\n"),

@@ -20,7 +20,7 @@ pub trait Printer: Send + 'static {
 
     fn item(&mut self, item: Value) -> String;
 
-    /// Called only if the response is complete. `rest` holds its other fields.
+    /// Called only if the response is complete. `rest` is the response with an empty list.
     fn end(&mut self, count: usize, rest: &Value) -> String;
 }
 
@@ -61,7 +61,7 @@ struct Sink<P, W> {
     write_error: Option<io::Error>,
 }
 
-/// Visits the response, and returns its fields other than the list.
+/// Visits the response, and returns it with an empty list.
 struct Document<'a, P, W>(&'a mut Sink<P, W>);
 
 impl<'de, P: Printer, W: Write> Visitor<'de> for Document<'_, P, W> {
@@ -76,6 +76,7 @@ impl<'de, P: Printer, W: Write> Visitor<'de> for Document<'_, P, W> {
         while let Some(key) = fields.next_key::<String>()? {
             if key == P::LIST {
                 fields.next_value_seed(&mut *self.0)?;
+                rest.insert(key, Value::Array(Vec::new()));
             } else {
                 rest.insert(key, fields.next_value()?);
             }
@@ -148,8 +149,8 @@ mod tests {
     #[test]
     fn items_are_printed_in_order_and_other_fields_at_the_end() {
         let mut output = Vec::new();
-        convert(&br#"{"a": 1, "items": [7, [8]], "b": 2}"#[..], Lines, &mut output).expect("a whole response");
-        assert_eq!(String::from_utf8_lossy(&output), r#"7 [8] 2 {"a":1,"b":2}"#);
+        convert(&br#"{"a": 1, "items": [7, [8]], "z": 2}"#[..], Lines, &mut output).expect("a whole response");
+        assert_eq!(String::from_utf8_lossy(&output), r#"7 [8] 2 {"a":1,"items":[],"z":2}"#);
     }
 
     #[test]

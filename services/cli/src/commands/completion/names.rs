@@ -9,7 +9,6 @@ use clap::{CommandFactory, FromArgMatches};
 use wheelhouse_tenant_client::Config;
 
 use crate::args::{Args, Connection};
-use crate::commands::backup::deleted;
 use crate::{api, output};
 
 /// No real argument contains a NUL.
@@ -21,8 +20,10 @@ const TIMEOUT: Duration = Duration::from_secs(3);
 #[derive(Debug, PartialEq)]
 enum Source {
     Profiles,
-    /// The path of a list in the tenant API.
-    Api(String),
+    Clusters,
+    DeletedClusters,
+    /// Of the named cluster.
+    NodeGroups(String),
 }
 
 pub fn is_requested() -> bool {
@@ -31,19 +32,20 @@ pub fn is_requested() -> bool {
 
 /// Prints one name a line, and nothing on any error.
 pub async fn print() {
-    for name in names().await.unwrap_or_default() {
-        output::print_text(&format!("{name}\n"));
+    for name in tokio::time::timeout(TIMEOUT, names()).await.ok().flatten().unwrap_or_default() {
+        output::print_text(&format!("{}\n", output::printable(&name)));
     }
 }
 
 async fn names() -> Option<Vec<String>> {
-    match source(std::env::args_os().skip(1))? {
-        (Source::Profiles, _) => Some(Config::load().ok()?.profiles.into_keys().collect()),
-        (Source::Api(path), connection) => {
-            let items = tokio::time::timeout(TIMEOUT, api::connect(&connection).ok()?.list(&path)).await.ok()?.ok()?;
-            Some(items.iter().map(|item| output::text(item, "name")).collect())
-        }
-    }
+    let (source, connection) = source(std::env::args_os().skip(1))?;
+    let api = || api::connect(&connection).ok();
+    Some(match source {
+        Source::Profiles => Config::load().ok()?.profiles.into_keys().collect(),
+        Source::Clusters => api()?.clusters().await.ok()?.into_iter().map(|cluster| cluster.value.name).collect(),
+        Source::DeletedClusters => api()?.deleted_clusters().await.ok()?.into_iter().map(|cluster| cluster.value.name).collect(),
+        Source::NodeGroups(cluster) => api()?.node_groups(&cluster).await.ok()?.into_iter().map(|group| group.value.name).collect(),
+    })
 }
 
 /// The first of `words` stands for the program's name.
@@ -61,9 +63,9 @@ fn source(words: impl Iterator<Item = OsString>) -> Option<(Source, Connection)>
     let argument = command.get_arguments().find(|argument| has_placeholder(argument.get_id().as_str()))?;
     let source = match argument.get_value_names()?.first()?.as_str() {
         "PROFILE" => Source::Profiles,
-        "CLUSTER" | "CLUSTER[@TIME]" => Source::Api("/v1/clusters".into()),
-        "NAME|ID" => Source::Api(deleted::PATH.into()),
-        "GROUP" => Source::Api(format!("/v1/clusters/{}/node-groups", value("cluster")?)),
+        "CLUSTER" | "CLUSTER[@TIME]" => Source::Clusters,
+        "NAME|ID" => Source::DeletedClusters,
+        "GROUP" => Source::NodeGroups(value("cluster")?.clone()),
         _ => return None,
     };
     Some((source, Connection::from_arg_matches(&parsed).ok()?))
@@ -77,13 +79,13 @@ mod tests {
     fn the_next_argument_decides_which_names_are_listed() {
         let after = |line: &str| source(line.split(' ').map(OsString::from)).map(|(source, _)| source);
         for line in ["w cluster get", "w -o json cluster rm --yes", "w cluster scale", "w node-group create"] {
-            assert_eq!(after(line), Some(Source::Api("/v1/clusters".into())), "{line}");
+            assert_eq!(after(line), Some(Source::Clusters), "{line}");
         }
-        assert_eq!(after("w node-group scale demo"), Some(Source::Api("/v1/clusters/demo/node-groups".into())));
+        assert_eq!(after("w node-group scale demo"), Some(Source::NodeGroups("demo".into())));
         for line in ["w cluster restore", "w cluster export --at 10m", "w cluster create copy --from"] {
-            assert_eq!(after(line), Some(Source::Api("/v1/clusters".into())), "{line}");
+            assert_eq!(after(line), Some(Source::Clusters), "{line}");
         }
-        assert_eq!(after("w cluster undelete"), Some(Source::Api(deleted::PATH.into())));
+        assert_eq!(after("w cluster undelete"), Some(Source::DeletedClusters));
         for line in ["w profile use", "w cluster get --profile"] {
             assert_eq!(after(line), Some(Source::Profiles), "{line}");
         }

@@ -7,14 +7,15 @@ use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_kinds::fleet::API_VERSION;
 use wheelhouse_kinds::fleet::cluster::ClusterKind;
 use wheelhouse_kinds::{Kind, RequestContext, Typed};
+use wheelhouse_tenant_client::types::ImportReport;
 
 use super::settings::Settings;
 use super::source::Source;
-use super::upload::{self, Report};
+use super::upload;
 use crate::error::CliError;
 
 /// What an import would report. Fails if the service would refuse the cluster's settings.
-pub fn run(name: &str, replicas: u8, settings: &Settings, source: &Source) -> Result<Report, CliError> {
+pub fn run(name: &str, replicas: u8, settings: &Settings, source: &Source) -> Result<ImportReport, CliError> {
     let spec = settings.with_pod_ranges(json!({"replicas": replicas, "network": settings.network, "issuer": settings.issuer}));
     check_cluster(json!({"apiVersion": API_VERSION, "kind": "Cluster", "metadata": {"name": name}, "spec": spec}))?;
     let range = &settings.network.service_cidr;
@@ -23,7 +24,8 @@ pub fn run(name: &str, replicas: u8, settings: &Settings, source: &Source) -> Re
     let mut cluster = DryRun::new(services, SystemClock.now());
     let (mut report, batches) = upload::plan(source);
     for batch in batches {
-        report.add(&json!(cluster.add(batch.iter().map(|(key, value)| (key.as_str(), &value[..])))));
+        let added = cluster.add(batch.iter().map(|(key, value)| (key.as_str(), &value[..])));
+        upload::add(&mut report, ImportReport { imported: added.imported, skipped: added.skipped, invalid: added.invalid });
     }
     Ok(report)
 }

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_pki::{ImportField, ImportedKeys, certificates_from_pem, spki_hash};
+use wheelhouse_tenant_client::types::ImportKeys;
 
 use super::source::Source;
 use crate::error::CliError;
@@ -26,7 +27,7 @@ const K3S: Layout = Layout {
 };
 
 /// Reads the keys, and checks that they are those of the snapshot's cluster.
-pub fn read(folder: &Path, source: &Source) -> Result<ImportedKeys, CliError> {
+pub fn read(folder: &Path, source: &Source) -> Result<ImportKeys, CliError> {
     std::fs::read_dir(folder).map_err(|error| CliError::file(folder, error))?;
     let exists = |name: &str| folder.join(name).exists();
     let failed = |path: &Path, reason: &str| CliError::Failed(format!("{}: {reason}", path.display()));
@@ -54,7 +55,8 @@ pub fn read(folder: &Path, source: &Source) -> Result<ImportedKeys, CliError> {
             "the CA belongs to another cluster: the snapshot's kube-root-ca.crt does not contain it",
         ));
     }
-    Ok(checked)
+    let ImportedKeys { ca_certificate, ca_key, client_ca_certificates, service_account_key } = checked;
+    Ok(ImportKeys { ca_certificate, ca_key, client_ca_certificates, service_account_key })
 }
 
 /// Whether the cluster gave its pods one of these CAs. True if the snapshot does not say.

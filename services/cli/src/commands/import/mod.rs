@@ -18,16 +18,18 @@ use std::fmt::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::json;
+use wheelhouse_tenant_client::types::{self, ImportReport, ImportRequest};
 
 use crate::api::Api;
 use crate::args::Output;
 use crate::commands::cluster;
 use crate::error::CliError;
-use crate::output::{self, text};
+use crate::output::{self, printable};
 use encryption::Decryptor;
+use settings::Settings;
 use source::Source;
-use upload::{Report, Upload};
+use upload::Upload;
 
 /// The cluster has its objects by then, and only adds those of the bootstrap.
 const READY_TIMEOUT: Duration = Duration::from_secs(300);
@@ -72,29 +74,37 @@ pub async fn run(api: &Api, output: Output, import: Import) -> Result<(), CliErr
         check_objects(&report, skip_invalid)?;
         let import = json!({"imported": report.imported, "skipped": report.skipped, "invalid": report.invalid, "issuer": settings.issuer});
         let result = settings.with_pod_ranges(json!({"name": name, "dryRun": true, "network": settings.network, "import": import}));
-        let summary = format!("Cluster {name} would have {} imported objects.\n{}\nNothing was created.", report.imported, details(&result, &report));
+        let summary =
+            format!("Cluster {name} would have {} imported objects.\n{}\nNothing was created.", report.imported, details(&settings, &report));
         output::result(output, &result, &summary);
         return Ok(());
     }
 
-    let request =
-        settings.with_pod_ranges(json!({"name": name, "replicas": replicas, "network": settings.network, "issuer": settings.issuer, "keys": keys}));
-    let created = api.post("/v1/imports", &request).await?;
+    let request = ImportRequest {
+        name: name.clone(),
+        replicas: Some(replicas.into()),
+        network: Some(settings.network.clone()),
+        // An older service refuses the field.
+        additional_pod_cidrs: Some(settings.additional_pod_cidrs.clone()).filter(|ranges| !ranges.is_empty()),
+        issuer: Some(settings.issuer.clone()),
+        keys,
+    };
+    let created = api.create_import(&request).await?;
     let upload = Upload::start(api, &name, source.revision).await.map_err(|error| unfinished(&name, error))?;
     let report = upload.send(&source).await.map_err(|error| unfinished(&name, error))?;
     check_objects(&report, skip_invalid).map_err(|error| unfinished(&name, error))?;
     upload.finish().await.map_err(|error| unfinished(&name, error))?;
 
     let mut result = cluster::ready(api, &name, READY_TIMEOUT).await?;
-    result["import"] = json!({
+    result.json["import"] = json!({
         "imported": report.imported, "skipped": report.skipped, "invalid": report.invalid,
-        "issuer": settings.issuer, "server": created["server"], "tlsServerName": created["tlsServerName"],
+        "issuer": settings.issuer, "server": created.server, "tlsServerName": created.tls_server_name,
     });
-    output::result(output, &result, &summary(&result, &report, keys.is_some()));
+    output::result(output, &result, &summary(&created, &settings, &report, request.keys.is_some()));
     Ok(())
 }
 
-fn check_objects(report: &Report, skip_invalid: bool) -> Result<(), CliError> {
+fn check_objects(report: &ImportReport, skip_invalid: bool) -> Result<(), CliError> {
     if report.invalid.is_empty() || skip_invalid {
         return Ok(());
     }
@@ -111,21 +121,21 @@ fn unfinished(name: &str, error: CliError) -> CliError {
     }
 }
 
-fn invalid_objects(report: &Report) -> String {
+fn invalid_objects(report: &ImportReport) -> String {
     let mut list = format!("invalid objects ({}):\n", report.invalid.len());
     for (key, message) in report.invalid.iter().take(MAX_LISTED) {
-        let _ = writeln!(list, "  {}", source::printable(&format!("{key}: {message}")));
+        let _ = writeln!(list, "  {}", printable(&format!("{key}: {message}")));
     }
     list + if report.invalid.len() > MAX_LISTED { "  …\n  " } else { "  " }
 }
 
 /// The settings that were used, and the records that were left out.
-fn details(cluster: &Value, report: &Report) -> String {
-    let [services, dns] = ["serviceCIDR", "dns"].map(|field| text(&cluster["network"], field));
-    let pods = cluster::pod_cidrs(cluster);
-    let mut details = format!("Services {services}, pods {pods}, DNS {dns}, issuer {}\n\nSkipped:\n", text(&cluster["import"], "issuer"));
+fn details(settings: &Settings, report: &ImportReport) -> String {
+    let types::Network { pod_cidr, service_cidr, dns } = &settings.network;
+    let pods = [std::slice::from_ref(pod_cidr), &settings.additional_pod_cidrs].concat().join(", ");
+    let mut details = format!("Services {service_cidr}, pods {pods}, DNS {dns}, issuer {}\n\nSkipped:\n", settings.issuer);
     for (reason, count) in &report.skipped {
-        let _ = writeln!(details, "{count:>7}  {}", source::printable(reason));
+        let _ = writeln!(details, "{count:>7}  {}", printable(reason));
     }
     if !report.invalid.is_empty() {
         let _ = writeln!(details, "\nLeft out {}", invalid_objects(report).trim_end());
@@ -133,17 +143,17 @@ fn details(cluster: &Value, report: &Report) -> String {
     details
 }
 
-fn summary(cluster: &Value, report: &Report, kept_keys: bool) -> String {
-    let (name, import) = (text(cluster, "name"), &cluster["import"]);
-    let mut summary = format!("Cluster {name} is ready, with {} imported objects.\n{}", report.imported, details(cluster, report));
+fn summary(import: &types::Import, settings: &Settings, report: &ImportReport, kept_keys: bool) -> String {
+    let name = &import.cluster.name;
+    let mut summary = format!("Cluster {name} is ready, with {} imported objects.\n{}", report.imported, details(settings, report));
     if !kept_keys {
         return format!(
             "{summary}\nThe cluster has new keys, so it refuses old kubeconfigs, nodes and tokens.\nNext: wheelhouse cluster kubeconfig {name} --save"
         );
     }
-    let _ = writeln!(summary, "\nIn every kubeconfig, including each kubelet's and kube-proxy's, set:\n    server: {}", text(import, "server"));
-    if import["tlsServerName"] != "" {
-        let _ = writeln!(summary, "    tls-server-name: {}", text(import, "tlsServerName"));
+    let _ = writeln!(summary, "\nIn every kubeconfig, including each kubelet's and kube-proxy's, set:\n    server: {}", import.server);
+    if !import.tls_server_name.is_empty() {
+        let _ = writeln!(summary, "    tls-server-name: {}", import.tls_server_name);
     }
     summary
 }

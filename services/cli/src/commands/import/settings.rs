@@ -5,7 +5,8 @@ use std::net::Ipv4Addr;
 use std::str::FromStr;
 
 use serde_json::Value;
-use wheelhouse_kinds::fleet::cluster::{DEFAULT_POD_CIDR, Network};
+use wheelhouse_kinds::fleet::cluster::DEFAULT_POD_CIDR;
+use wheelhouse_tenant_client::types::Network;
 
 use super::source::Source;
 use crate::error::CliError;
@@ -80,7 +81,7 @@ impl Overrides {
 }
 
 impl Settings {
-    /// Adds `additionalPodCIDRs` to a request or a spec if there are any. An older service refuses the field.
+    /// Adds `additionalPodCIDRs` to a spec or a result if there are any.
     pub fn with_pod_ranges(&self, mut object: Value) -> Value {
         if !self.additional_pod_cidrs.is_empty() {
             object["additionalPodCIDRs"] = self.additional_pod_cidrs.clone().into();

@@ -12,7 +12,7 @@ use wheelhouse_schema::{catalog, protobuf};
 
 use super::encryption::{Decryptor, Encrypted};
 use crate::error::CliError;
-use crate::output;
+use crate::output::{self, printable};
 
 /// kube-apiserver's default `--etcd-prefix`.
 const ROOT: &str = "/registry/";
@@ -86,11 +86,6 @@ fn decode(value: &[u8]) -> Option<Value> {
 
 fn is_well_formed(value: &[u8]) -> bool {
     protobuf::open(value).is_ok() || (value.starts_with(b"{") && serde_json::from_slice::<&RawValue>(value).is_ok())
-}
-
-/// Keeps the contents of a file from sending control sequences to the terminal.
-pub fn printable(text: &str) -> String {
-    text.replace(char::is_control, " ")
 }
 
 #[cfg(test)]

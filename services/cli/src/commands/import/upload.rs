@@ -1,15 +1,14 @@
 //! Sends the records to a cluster that waits for them. Every request can be repeated, so an election or a restart only delays the import.
 
-use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use serde_json::{Value, json};
 use wheelhouse_base::limits::MAX_VALUE_BYTES;
 use wheelhouse_base::{Backoff, Revision};
 use wheelhouse_tenant_client::ApiError;
+use wheelhouse_tenant_client::types::{ImportAttempt, ImportBatch, ImportRecord, ImportReport, ImportStart};
 
 use super::source::Source;
 use crate::api::Api;
@@ -29,41 +28,31 @@ const RETRY_TIMEOUT: Duration = Duration::from_secs(120);
 
 type Record<'a> = (&'a String, &'a Bytes);
 
-/// What became of the snapshot's records.
-#[derive(Default)]
-pub struct Report {
-    pub imported: u64,
-    /// Counts by reason.
-    pub skipped: BTreeMap<String, u64>,
-    /// Messages by key.
-    pub invalid: BTreeMap<String, String>,
-}
-
 /// One attempt to import a cluster.
 pub struct Upload<'a> {
     api: &'a Api,
     name: &'a str,
-    attempt: Value,
+    attempt: ImportAttempt,
 }
 
 impl<'a> Upload<'a> {
     /// Waits for the cluster's replicas, and discards what an earlier attempt has sent.
     pub async fn start(api: &'a Api, name: &'a str, revision: Revision) -> Result<Self, CliError> {
-        let upload = Self { api, name, attempt: Value::Null };
-        let attempt = upload.post("start", &json!({"revision": revision})).await?["attempt"].take();
-        Ok(Self { attempt, ..upload })
+        let request = ImportStart { revision };
+        Ok(Self { api, name, attempt: retry(|| api.start_import(name, &request)).await?.value })
     }
 
-    pub async fn send(&self, source: &Source) -> Result<Report, CliError> {
+    pub async fn send(&self, source: &Source) -> Result<ImportReport, CliError> {
         let (mut report, batches) = plan(source);
         let total: usize = batches.iter().map(Vec::len).sum();
         let mut progress = Progress::default();
         let mut sent = 0;
         for batch in batches {
             progress.say(&format!("cluster {}: {} % of {total} records sent", self.name, sent * 100 / total));
-            let records: Vec<Value> = batch.iter().map(|(key, value)| json!({"key": key, "value": STANDARD.encode(value)})).collect();
-            let answer = self.post("objects", &json!({"attempt": self.attempt, "records": records})).await;
-            report.add(&answer.inspect_err(|_| progress.end())?);
+            let records = batch.iter().map(|(key, value)| ImportRecord { key: (*key).clone(), value: STANDARD.encode(value) }).collect();
+            let request = ImportBatch { attempt: self.attempt.attempt.clone(), records };
+            let answer = retry(|| self.api.import_objects(self.name, &request)).await;
+            add(&mut report, answer.inspect_err(|_| progress.end())?.value);
             sent += batch.len();
         }
         progress.finish(true);
@@ -72,30 +61,30 @@ impl<'a> Upload<'a> {
 
     /// Opens the cluster to clients.
     pub async fn finish(self) -> Result<(), CliError> {
-        match self.post("finish", &json!({"attempt": self.attempt})).await {
+        match retry(|| self.api.finish_import(self.name, &self.attempt)).await {
             // A retry after a lost response finds the import closed.
             Err(error) if error.code() != 410 => Err(error.into()),
             _ => Ok(()),
         }
     }
+}
 
-    async fn post(&self, step: &str, body: &Value) -> Result<Value, ApiError> {
-        let (started, mut pause) = (Instant::now(), RETRY.first);
-        loop {
-            match self.api.post(&format!("/v1/clusters/{}/import/{step}", self.name), body).await {
-                Err(error) if error.may_pass() && started.elapsed() < RETRY_TIMEOUT => tokio::time::sleep(pause).await,
-                answer => return answer,
-            }
-            pause = RETRY.after(pause);
+async fn retry<T, F: Future<Output = Result<T, ApiError>>>(call: impl Fn() -> F) -> Result<T, ApiError> {
+    let (started, mut pause) = (Instant::now(), RETRY.first);
+    loop {
+        match call().await {
+            Err(error) if error.may_pass() && started.elapsed() < RETRY_TIMEOUT => tokio::time::sleep(pause).await,
+            answer => return answer,
         }
+        pause = RETRY.after(pause);
     }
 }
 
 /// The batches in the order in which a cluster needs them, and a report on the records that are not sent.
-pub fn plan(source: &Source) -> (Report, Vec<Vec<Record<'_>>>) {
-    let mut report = Report::default();
+pub fn plan(source: &Source) -> (ImportReport, Vec<Vec<Record<'_>>>) {
+    let mut report = ImportReport::default();
     if source.foreign_keys > 0 {
-        report.skipped.insert("keys outside /registry/".to_owned(), source.foreign_keys as u64);
+        report.skipped.insert("keys outside /registry/".to_owned(), source.foreign_keys);
     }
     let (fitting, too_large): (Vec<Record<'_>>, Vec<_>) = source.records.iter().partition(|record| size(record) <= MAX_VALUE_BYTES);
     report.invalid.extend(too_large.into_iter().map(|(key, _)| (key.clone(), format!("it is larger than {MAX_VALUE_BYTES} bytes"))));
@@ -104,16 +93,13 @@ pub fn plan(source: &Source) -> (Report, Vec<Vec<Record<'_>>>) {
     (report, planned)
 }
 
-impl Report {
-    /// Adds a cluster's report on one batch.
-    pub fn add(&mut self, batch: &Value) {
-        let entries = |field: &str| batch[field].as_object().into_iter().flatten();
-        self.imported += batch["imported"].as_u64().unwrap_or(0);
-        for (reason, count) in entries("skipped") {
-            *self.skipped.entry(reason.clone()).or_default() += count.as_u64().unwrap_or(0);
-        }
-        self.invalid.extend(entries("invalid").map(|(key, message)| (key.clone(), message.as_str().unwrap_or_default().to_owned())));
+/// Adds a cluster's report on one batch.
+pub fn add(report: &mut ImportReport, batch: ImportReport) {
+    report.imported += batch.imported;
+    for (reason, count) in batch.skipped {
+        *report.skipped.entry(reason).or_default() += count;
     }
+    report.invalid.extend(batch.invalid);
 }
 
 fn size((key, value): &Record<'_>) -> usize {

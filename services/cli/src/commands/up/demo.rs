@@ -11,6 +11,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use wheelhouse_client::{Client, ClientError, ListOptions, kubeconfig};
 use wheelhouse_kinds::fleet::node_group::NODE_LABEL;
+use wheelhouse_tenant_client::types::{ClusterRequest, NodeGroupPatch, NodeGroupRequest, SignUp};
 use wheelhouse_tenant_client::{Config, Overrides};
 
 use super::layout::Layout;
@@ -34,10 +35,11 @@ const MAX_RESPONSE_BYTES: u64 = 4096;
 
 pub async fn run(layout: &Layout, config: &Config) -> Result<(), CliError> {
     let api = account(config).await?;
-    create_if_missing(&api, "/v1/clusters", &json!({"name": NAME})).await?;
+    if !api.clusters().await?.iter().any(|cluster| cluster.name == NAME) {
+        api.create_cluster(&ClusterRequest { name: NAME.into(), ..ClusterRequest::default() }).await?;
+    }
     cluster::ready(&api, NAME, START_LIMIT).await?;
-    let issued = server_name::apply(cluster::issue(&api, NAME, None).await?, false)?;
-    let kubeconfig = output::text(&issued, "kubeconfig");
+    let kubeconfig = server_name::apply(cluster::issue(&api, NAME, None).await?, false)?.value.kubeconfig;
     let file = std::path::absolute(KUBECONFIG).map_err(|error| CliError::file(Path::new(KUBECONFIG), error))?;
     // The user may have saved other clusters in this file.
     crate::kubeconfig::save(&file, NAME, &kubeconfig)?;
@@ -55,17 +57,13 @@ pub async fn run(layout: &Layout, config: &Config) -> Result<(), CliError> {
 /// A client for the current profile's account, or for a new one. Ignores the environment, which may point at another service.
 async fn account(config: &Config) -> Result<Api, CliError> {
     let mut profile = config.profile(&Overrides::default())?;
-    match Api::with_profile(&profile)?.get("/v1/tenants/me").await {
+    match Api::with_profile(&profile)?.account().await {
         Ok(_) => {}
         Err(error) if error.code() == 401 => {
             profile.api_key.clear();
-            let mut body = json!({"name": NAME, "email": "demo@example.com"});
             // The tenant API inherits this variable from this process.
-            if let Ok(invitation) = std::env::var("WHEELHOUSE_INVITATION") {
-                body["invitation"] = json!(invitation);
-            }
-            let tenant = signup::create(&Api::with_profile(&profile)?, &body).await?;
-            profile.api_key = output::text(&tenant["apiKey"], "key");
+            let body = SignUp { name: NAME.into(), email: "demo@example.com".into(), invitation: std::env::var("WHEELHOUSE_INVITATION").ok() };
+            profile.api_key = signup::create(&Api::with_profile(&profile)?, &body).await?.value.api_key.key;
             println!("Signed up as {NAME}. {}", profiles::save(NAME, profile.clone())?.1);
         }
         Err(error) => return Err(error.into()),
@@ -73,17 +71,12 @@ async fn account(config: &Config) -> Result<Api, CliError> {
     Ok(Api::with_profile(&profile)?)
 }
 
-async fn create_if_missing(api: &Api, collection: &str, body: &Value) -> Result<(), CliError> {
-    if !api.list(collection).await?.iter().any(|item| item["name"] == body["name"]) {
-        api.post(collection, body).await?;
-    }
-    Ok(())
-}
-
 /// Returns a sentence about the result.
 async fn add_node_and_pods(layout: &Layout, api: &Api, kubeconfig: &str) -> Result<String, CliError> {
-    let group = json!({"name": "local", "provider": "local", "desired": 1, "max": 5});
-    create_if_missing(api, &format!("/v1/clusters/{NAME}/node-groups"), &group).await?;
+    if !api.node_groups(NAME).await?.iter().any(|group| group.name == "local") {
+        let settings = NodeGroupPatch { desired: Some(1), max: Some(5), ..NodeGroupPatch::default() };
+        api.create_node_group(NAME, &NodeGroupRequest { name: "local".into(), provider: Some("local".into()), settings }).await?;
+    }
     let group = node_group::ready(api, NAME, "local", START_LIMIT).await?;
     let archive = layout.images().join("demo.tar");
     if !archive.exists() {
@@ -93,7 +86,7 @@ async fn add_node_and_pods(layout: &Layout, api: &Api, kubeconfig: &str) -> Resu
     let started = Instant::now();
     loop {
         let problem = match deploy(&client).await {
-            Ok(Some(address)) if group["desired"] != 0 => match tokio::time::timeout(REQUEST_TIMEOUT, get(address)).await {
+            Ok(Some(address)) if group.desired != 0 => match tokio::time::timeout(REQUEST_TIMEOUT, get(address)).await {
                 Ok(Ok(())) => return Ok(format!("Deployment web answers at http://{address}/.")),
                 _ => format!("Service web does not answer at {address}"),
             },

@@ -1,10 +1,11 @@
 //! Translates between a node group of the tenant API and cluster-autoscaler's messages. Pure.
 
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use tonic::Status;
 use wheelhouse_fleet::scaling::provider_id;
 use wheelhouse_kinds::fleet::node_group::{InstanceStatus, Provider};
+use wheelhouse_tenant_client::types::NodeGroupPatch;
 
 use super::api::instance_status::InstanceState;
 use super::api::{self, ExternalGrpcNode};
@@ -58,32 +59,32 @@ impl Group {
         self.instances.iter().find(is_node)
     }
 
-    pub fn increase(&self, delta: i32) -> Result<Value, Status> {
+    pub fn increase(&self, delta: i32) -> Result<NodeGroupPatch, Status> {
         if delta <= 0 {
             return Err(Status::invalid_argument("delta must be positive"));
         }
-        Ok(json!({"desired": i64::from(self.desired) + i64::from(delta)}))
+        Ok(NodeGroupPatch { desired: Some(i64::from(self.desired) + i64::from(delta)), ..NodeGroupPatch::default() })
     }
 
     /// Withdraws only requests for machines that have not joined.
-    pub fn decrease(&self, delta: i32) -> Result<Value, Status> {
+    pub fn decrease(&self, delta: i32) -> Result<NodeGroupPatch, Status> {
         if delta >= 0 {
             return Err(Status::invalid_argument("delta must be negative"));
         }
         let has_joined = |instance: &&InstanceStatus| ["Ready", "NotReady", "Stopped", "Starting"].contains(&instance.state.as_str());
         let joined = self.instances.iter().filter(has_joined).count();
         match usize::try_from(self.desired + delta) {
-            Ok(desired) if desired >= joined => Ok(json!({"desired": desired})),
+            Ok(desired) if desired >= joined => Ok(NodeGroupPatch { desired: Some(desired as i64), ..NodeGroupPatch::default() }),
             _ => Err(Status::failed_precondition(format!("node group {} has {joined} nodes; delete nodes to shrink it below that", self.name))),
         }
     }
 
-    pub fn delete(&self, nodes: &[ExternalGrpcNode]) -> Result<Value, Status> {
+    pub fn delete(&self, nodes: &[ExternalGrpcNode]) -> Result<NodeGroupPatch, Status> {
         let id = |node: &ExternalGrpcNode| match self.machine(node) {
-            Some(instance) => Ok(instance.id.as_str()),
+            Some(instance) => Ok(instance.id.clone()),
             None => Err(Status::not_found(format!("node {:?} is not in node group {}", node.name, self.name))),
         };
-        Ok(json!({"removeInstances": nodes.iter().map(id).collect::<Result<Vec<_>, _>>()?}))
+        Ok(NodeGroupPatch { remove_instances: Some(nodes.iter().map(id).collect::<Result<_, _>>()?), ..NodeGroupPatch::default() })
     }
 
     fn provider_id(&self, instance: &InstanceStatus) -> String {
@@ -93,6 +94,7 @@ impl Group {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
     use tonic::Code;
 
     use super::*;
@@ -113,14 +115,14 @@ mod tests {
     #[test]
     fn nodes_are_matched_by_provider_id_or_else_by_name() {
         let nodes = [node("unregistered", "aws:///eu-west-1a/i-2"), node("i-1", "")];
-        assert_eq!(group().delete(&nodes).unwrap(), json!({"removeInstances": ["i-2", "i-1"]}));
+        assert_eq!(json!(group().delete(&nodes).unwrap()), json!({"removeInstances": ["i-2", "i-1"]}));
         assert_eq!(group().delete(&[node("i-1", "aws:///eu-west-1a/i-9")]).unwrap_err().code(), Code::NotFound);
         assert_eq!(group().instance_messages()[0].id, "aws:///eu-west-1a/i-1");
     }
 
     #[test]
     fn decreasing_the_target_never_removes_a_node() {
-        assert_eq!(group().decrease(-2).unwrap(), json!({"desired": 1}));
+        assert_eq!(json!(group().decrease(-2).unwrap()), json!({"desired": 1}));
         assert_eq!(group().decrease(-3).unwrap_err().code(), Code::FailedPrecondition);
         assert_eq!(group().decrease(i32::MIN).unwrap_err().code(), Code::FailedPrecondition);
         assert_eq!(group().decrease(1).unwrap_err().code(), Code::InvalidArgument);

@@ -13,6 +13,7 @@ use tokio::sync::Mutex;
 use tonic::transport::Server;
 use tonic::transport::server::TcpIncoming;
 use tonic::{Code, Request, Response, Status};
+use wheelhouse_tenant_client::types::NodeGroupPatch;
 use wheelhouse_tenant_client::{Api, ApiError};
 
 use api::cloud_provider_server::{CloudProvider, CloudProviderServer};
@@ -33,13 +34,13 @@ const GPU_LABEL: &str = "nvidia.com/gpu.product";
 
 /// Serves the node groups of `cluster` until `stop`. Connections are not authenticated, so `listener` must be on loopback.
 pub async fn serve(api: Api, cluster: &str, listener: TcpListener, stop: impl Future<Output = ()>) -> Result<(), tonic::transport::Error> {
-    let provider = Provider { api, path: format!("/v1/clusters/{cluster}/node-groups"), groups: Mutex::default() };
+    let provider = Provider { api, cluster: cluster.to_owned(), groups: Mutex::default() };
     Server::builder().add_service(CloudProviderServer::new(provider)).serve_with_incoming_shutdown(TcpIncoming::from(listener), stop).await
 }
 
 struct Provider {
     api: Api,
-    path: String,
+    cluster: String,
     /// As of the last `Refresh`, with the writes since. Cluster-autoscaler asks about every node in every loop.
     groups: Mutex<Option<Vec<Group>>>,
 }
@@ -50,8 +51,8 @@ impl Provider {
     async fn groups(&self) -> Result<Vec<Group>, Status> {
         let mut cached = self.groups.lock().await;
         if cached.is_none() {
-            let listed = self.api.list(&self.path).await.map_err(status)?;
-            let groups: Vec<Group> = listed.into_iter().map(Group::decode).collect::<Result<_, _>>()?;
+            let listed = self.api.node_groups(&self.cluster).await.map_err(status)?;
+            let groups: Vec<Group> = listed.into_iter().map(|group| Group::decode(group.json)).collect::<Result<_, _>>()?;
             *cached = Some(groups.into_iter().filter(Group::is_offered).collect());
         }
         Ok(cached.clone().unwrap_or_default())
@@ -62,15 +63,15 @@ impl Provider {
     }
 
     /// Patches a group with what `change` returns for its current state. The lock serialises cluster-autoscaler's concurrent deletions.
-    async fn update(&self, id: &str, change: impl FnOnce(&Group) -> Result<serde_json::Value, Status>) -> Reply<Empty> {
-        let path = format!("{}/{}", self.path, self.group(id).await?.name);
+    async fn update(&self, id: &str, change: impl FnOnce(&Group) -> Result<NodeGroupPatch, Status>) -> Reply<Empty> {
+        let name = self.group(id).await?.name;
         let mut cached = self.groups.lock().await;
         *cached = None;
-        let current = Group::decode(self.api.get(&path).await.map_err(status)?)?;
+        let current = Group::decode(self.api.node_group(&self.cluster, &name).await.map_err(status)?.json)?;
         if !current.is_offered() {
             return Err(not_offered(id));
         }
-        self.api.patch(&path, &change(&current)?).await.map_err(status)?;
+        self.api.patch_node_group(&self.cluster, &name, &change(&current)?).await.map_err(status)?;
         Ok(Response::new(Empty {}))
     }
 }
