@@ -35,6 +35,7 @@ fn clusters_by_terraform() {
     broken_connections_change_nothing(&tenant);
     destroyed_is_gone(&tenant, &terraform);
     terraform_provider::backups::a_cluster_is_cloned_restored_and_protected(&tenant);
+    terraform_provider::children::children_follow_their_cluster(&tenant);
     interrupted_and_repeated(&service, &tenant);
 }
 

@@ -17,6 +17,7 @@ pub mod ephemeral;
 pub mod framework;
 pub mod plugin;
 pub mod protocol;
+mod replacements;
 pub mod resources;
 pub mod service;
 pub mod settings;

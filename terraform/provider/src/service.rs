@@ -3,9 +3,9 @@
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-use serde_json::Value as Json;
 use wheelhouse_base::Backoff;
-use wheelhouse_tenant_client::{ApiError, duration};
+use wheelhouse_tenant_client::types::{Cluster, ClusterState};
+use wheelhouse_tenant_client::{ApiError, Reply, duration};
 
 use crate::framework::validate::invalid;
 use crate::framework::{Context, Diagnostic, Path};
@@ -85,17 +85,13 @@ where
     }
 }
 
-/// Follows what lies at `path` until `done`, over whatever passes; `None` stands for a thing that is gone. `what` says what has not come about in time.
-pub async fn follow(
-    cx: &Context,
-    path: &str,
-    clock: Clock,
-    what: &str,
-    progress: impl Fn(&Json),
-    done: impl Fn(Option<&Json>) -> bool,
-) -> Result<Option<Json>, CallError> {
+/// Repeats a `follow_…` call of the client over whatever passes, until `clock` runs out. `call` receives the time that is left.
+pub async fn follow<T, F>(cx: &Context, clock: Clock, call: impl Fn(Duration) -> F) -> Result<T, CallError>
+where
+    F: Future<Output = Result<T, ApiError>>,
+{
     let to_the_end = Patience { away: clock.left(), asked: clock.left() };
-    let followed = patiently(cx, to_the_end, || cx.api.follow(path, clock.left(), what, &progress, &done)).await;
+    let followed = patiently(cx, to_the_end, || call(clock.left())).await;
     followed.map_err(|error| match error {
         // The whole of the time that was allowed, and not what was left of it.
         CallError::Api(ApiError::TimedOut { what, .. }) => CallError::Api(ApiError::TimedOut { what, seconds: clock.limit.as_secs() }),
@@ -105,25 +101,49 @@ pub async fn follow(
 
 /// The cluster that a name or an id stands for. The id of a cluster is unknown until it is made, so a reference to it waits for that, where one to the
 /// name, which is known from the beginning, does not.
-pub async fn cluster(cx: &Context, name_or_id: &str) -> Result<Json, CallError> {
-    let path = format!("/v1/clusters/{name_or_id}");
-    let error = match patiently(cx, SHORT, || cx.api.get(&path)).await {
-        Err(error) if error.code() == 404 && name_or_id.starts_with("c-") => error,
-        found => return found,
-    };
-    let all = patiently(cx, SHORT, || cx.api.list("/v1/clusters")).await?;
-    all.into_iter().find(|cluster| cluster["id"] == name_or_id).ok_or(error)
+pub async fn cluster(cx: &Context, name_or_id: &str) -> Result<Cluster, CallError> {
+    Ok(patiently(cx, SHORT, || cx.api.cluster_by_name_or_id(name_or_id)).await?.value)
 }
 
-/// The items of a collection, except those that are being deleted. `what` names them in errors.
-pub async fn list(cx: &Context, path: &str, what: &str) -> Result<Vec<Json>, Vec<Diagnostic>> {
-    let items = patiently(cx, SHORT, || cx.api.list(path)).await.map_err(|error| explain(cx, &format!("Failed to list {what}"), error))?;
-    Ok(items.into_iter().filter(|item| item["state"] != "Deleting").collect())
+/// Reads something that may not exist.
+pub async fn find<T, F>(cx: &Context, call: impl Fn() -> F) -> Result<Option<T>, CallError>
+where
+    F: Future<Output = Result<Reply<T>, ApiError>>,
+{
+    match patiently(cx, SHORT, call).await {
+        Ok(found) => Ok(Some(found.value)),
+        Err(error) if error.code() == 404 => Ok(None),
+        Err(error) => Err(error),
+    }
 }
 
-/// Whether an unfinished apply may have just asked for what the answer is about.
-pub fn is_fresh(answer: &Json, now: Timestamp) -> bool {
-    let created = answer["createdAt"].as_str().and_then(|text| text.parse::<Timestamp>().ok());
+/// The cluster of a node group or token. `None` if it is deleted, or if another cluster has its name. An older state has no `id`.
+pub async fn parent(cx: &Context, name: &str, id: Option<&str>) -> Result<Option<Cluster>, CallError> {
+    let cluster = find(cx, || cx.api.cluster(name)).await?;
+    Ok(cluster.filter(|cluster| cluster.state != ClusterState::Deleting && id.is_none_or(|id| id == cluster.id)))
+}
+
+/// Fails at once for a suspended cluster. The API answers requests for its credentials with a 503, which would be retried for a minute.
+pub fn running(cluster: &Cluster) -> Result<(), CallError> {
+    if !cluster.suspended {
+        return Ok(());
+    }
+    let advice = format!("Run `wheelhouse cluster resume {}`, or apply `suspended = false` with `-target`", cluster.name);
+    Err(CallError::Api(ApiError::Answer(format!("The cluster is suspended. {advice}"))))
+}
+
+/// The items of a collection. `what` names them in errors.
+pub async fn list<T, F>(cx: &Context, what: &str, call: impl Fn() -> F) -> Result<Vec<T>, Vec<Diagnostic>>
+where
+    F: Future<Output = Result<Vec<Reply<T>>, ApiError>>,
+{
+    let items = patiently(cx, SHORT, call).await.map_err(|error| explain(cx, &format!("Failed to list {what}"), error))?;
+    Ok(items.into_iter().map(|item| item.value).collect())
+}
+
+/// Whether an unfinished apply may have just asked for what was created at this time.
+pub fn is_fresh(created_at: Option<&str>, now: Timestamp) -> bool {
+    let created = created_at.and_then(|text| text.parse::<Timestamp>().ok());
     created.is_some_and(|created| now.as_second() - created.as_second() <= TAKE_OVER.as_secs() as i64)
 }
 
@@ -196,15 +216,14 @@ pub fn explain(cx: &Context, summary: &str, error: CallError) -> Vec<Diagnostic>
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
 
     #[test]
     fn only_what_is_fresh_is_taken_over() {
         let now: Timestamp = "2026-12-01T12:00:00Z".parse().unwrap();
-        assert!(is_fresh(&json!({"createdAt": "2026-12-01T11:30:00Z"}), now));
-        assert!(is_fresh(&json!({"createdAt": "2026-12-01T12:00:30Z"}), now), "the service's clock is a little ahead");
-        assert!(!is_fresh(&json!({"createdAt": "2026-12-01T10:30:00Z"}), now));
-        assert!(!is_fresh(&json!({}), now));
+        assert!(is_fresh(Some("2026-12-01T11:30:00Z"), now));
+        assert!(is_fresh(Some("2026-12-01T12:00:30Z"), now), "the service's clock is a little ahead");
+        assert!(!is_fresh(Some("2026-12-01T10:30:00Z"), now));
+        assert!(!is_fresh(None, now));
     }
 
     #[test]

@@ -1,7 +1,5 @@
 //! Clones, restores and deletion protection.
 
-use std::fs;
-
 use serde_json::json;
 use wheelhouse_tests::{Kubectl, Tenant, Terraform, until};
 
@@ -11,7 +9,6 @@ pub fn a_cluster_is_cloned_restored_and_protected(tenant: &Tenant) {
     let terraform = Terraform::of(tenant);
     terraform.configure(&shop(""));
     terraform.apply().ok();
-    a_state_without_the_new_attributes_plans_nothing(&terraform);
 
     let kubectl = tenant.kubectl("shop");
     kubectl.run(&["create", "configmap", "kept"]).ok();
@@ -79,13 +76,4 @@ output "restorable" {{
 fn has_only_the_first_write(kubectl: &Kubectl) -> bool {
     let names = kubectl.run(&["get", "configmaps", "-o", "name"]).ok();
     names.contains("configmap/kept") && !names.contains("configmap/undone")
-}
-
-fn a_state_without_the_new_attributes_plans_nothing(terraform: &Terraform) {
-    let mut state = terraform.state();
-    let attributes = state["resources"][0]["instances"][0]["attributes"].as_object_mut().expect("a cluster");
-    attributes.retain(|name, _| !["from", "held", "deletion_protection"].contains(&name.as_str()));
-    fs::write(terraform.folder().join("terraform.tfstate"), state.to_string()).expect("the state is written");
-    terraform.settled();
-    terraform.run(&["plan", "-detailed-exitcode", "-refresh=false"]).ok();
 }

@@ -20,7 +20,7 @@ fn subjects() -> [(&'static str, &'static str, Value); 8] {
     // `from` excludes `version` and `network`.
     let cluster = json!({
         "name": UNIQUE, "replicas": 3, "version": "v1.36", "network": network, "kubeconfig_ttl": "1h", "timeouts": timeouts,
-        "from": null, "held": false, "deletion_protection": false, "additional_pod_cidrs": ["10.40.0.0/16"],
+        "from": null, "held": false, "deletion_protection": false, "additional_pod_cidrs": ["10.40.0.0/16"], "suspended": false,
     });
     let token = json!({"cluster": "base", "ttl": "1h", "description": "d"});
     let group = json!({

@@ -1,6 +1,7 @@
 //! The provider against Terraform's contract: other releases, edge values, imports, lists and the plugin's lifetime.
 
 pub mod backups;
+pub mod children;
 mod edge_values;
 mod plugin;
 mod releases;

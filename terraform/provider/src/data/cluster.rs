@@ -50,8 +50,7 @@ impl DataSource for ClusterData {
     }
 
     async fn read(cx: &Context, wanted: Looked) -> Result<Looked, Failure<Looked>> {
-        let path = format!("/v1/clusters/{}", wanted.name);
-        let answer = patiently(cx, SHORT, || cx.api.get(&path)).await.map_err(|error| {
+        let answer = patiently(cx, SHORT, || cx.api.cluster(&wanted.name)).await.map_err(|error| {
             let mut told = explain(cx, &format!("Failed to read cluster {}", wanted.name), error);
             told.iter_mut().for_each(|diagnostic| diagnostic.path = Path::attribute("name"));
             told
@@ -60,9 +59,9 @@ impl DataSource for ClusterData {
         Ok(Looked {
             name: cluster.name,
             id: cluster.id,
-            state: answer["state"].as_str().map(str::to_owned),
+            state: Some(answer.state.to_string()),
             replicas: cluster.replicas,
-            ready_replicas: answer["readyReplicas"].as_i64(),
+            ready_replicas: Some(answer.ready_replicas as i64),
             version: cluster.version,
             network: cluster.network,
             additional_pod_cidrs: cluster.additional_pod_cidrs,

@@ -6,7 +6,7 @@ use wheelhouse_base::{Revision, Span, rfc3339};
 
 use crate::framework::{Attribute, Context, DataSource, Diagnostic, Failure, Kind, Schema};
 use crate::resources::cluster::CLUSTER_NAME;
-use crate::service::{SHORT, explain, patiently};
+use crate::service::{self, SHORT, explain, patiently};
 
 pub struct ClusterBackupsData;
 
@@ -44,22 +44,25 @@ impl DataSource for ClusterBackupsData {
                 Attribute::text("cluster", "Name of the cluster.").required().check(CLUSTER_NAME),
                 Attribute::new("enabled", Kind::Bool, "Whether the service keeps backups.").computed(),
                 Attribute::number("lag_seconds", "Age of the oldest change that is not archived yet, rounded up.").computed(),
-                Attribute::new("periods", Kind::Objects(period), "Oldest first. Both ends belong to a period.").computed(),
+                Attribute::new("periods", Kind::Objects(period), "Oldest first. Both ends belong to a period. Empty while the cluster is suspended.")
+                    .computed(),
             ],
         )
     }
 
     async fn read(cx: &Context, wanted: ClusterBackups) -> Result<ClusterBackups, Failure<ClusterBackups>> {
         let summary = format!("Failed to list the backups of cluster {}", wanted.cluster);
-        let path = format!("/v1/clusters/{}/backup", wanted.cluster);
-        let status = patiently(cx, SHORT, || cx.api.get(&path)).await.map_err(|error| explain(cx, &summary, error))?;
-        let spans = Vec::<Span>::deserialize(&status["spans"]);
-        let spans = spans.map_err(|error| Diagnostic::error(&summary, format!("The response is malformed: {error}.")))?;
+        let failed = |error| explain(cx, &summary, error);
+        if service::cluster(cx, &wanted.cluster).await.map_err(failed)?.suspended {
+            cx.warn(Diagnostic::warning(format!("Cluster {} is suspended", wanted.cluster), "Its backups cannot be listed until it is resumed."));
+            return Ok(ClusterBackups { periods: Some(Vec::new()), ..wanted });
+        }
+        let status = patiently(cx, SHORT, || cx.api.backup(&wanted.cluster)).await.map_err(failed)?.value;
         Ok(ClusterBackups {
             cluster: wanted.cluster,
-            enabled: status["enabled"].as_bool(),
-            lag_seconds: status["lagSeconds"].as_f64().map(|lag| lag.ceil() as i64),
-            periods: Some(spans.into_iter().map(Period::from).collect()),
+            enabled: Some(status.enabled),
+            lag_seconds: Some(status.lag_seconds.ceil() as i64),
+            periods: Some(status.spans.into_iter().map(Period::from).collect()),
         })
     }
 }

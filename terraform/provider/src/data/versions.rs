@@ -6,8 +6,6 @@ use serde::{Deserialize, Serialize};
 use crate::framework::{Attribute, Context, DataSource, Failure, Kind, Schema};
 use crate::service::{SHORT, explain, patiently};
 
-const PATH: &str = "/v1/versions";
-
 pub struct VersionsData;
 
 #[derive(Default, Serialize, Deserialize)]
@@ -32,12 +30,8 @@ impl DataSource for VersionsData {
     }
 
     async fn read(cx: &Context, _: Versions) -> Result<Versions, Failure<Versions>> {
-        let answer = patiently(cx, SHORT, || cx.api.get(PATH)).await;
+        let answer = patiently(cx, SHORT, || cx.api.versions()).await;
         let answer = answer.map_err(|error| explain(cx, "Failed to list Kubernetes versions", error))?;
-        let listed = answer["items"].as_array().into_iter().flatten();
-        Ok(Versions {
-            versions: Some(listed.filter_map(|item| item["version"].as_str().map(str::to_owned)).collect()),
-            default: answer["default"].as_str().map(str::to_owned),
-        })
+        Ok(Versions { versions: Some(answer.items.iter().map(|item| item.version.clone()).collect()), default: Some(answer.value.default) })
     }
 }

@@ -65,6 +65,7 @@ impl Ephemeral for KubeconfigEphemeral {
             told
         };
         let answer = service::cluster(cx, &wanted.cluster).await.map_err(told)?;
+        service::running(&answer).map_err(told)?;
         let cluster = Cluster { kubeconfig_ttl: Some(ttl.clone()), ..Cluster::default() }.seen(&answer);
         let credential = issue(cx, &cluster, &cx.creation).await.map_err(told)?;
         let private = format!("{}/{}", cluster.name, credential.kubeconfig_id.unwrap_or_default());

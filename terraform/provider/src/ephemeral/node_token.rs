@@ -32,11 +32,10 @@ impl Ephemeral for NodeTokenEphemeral {
             told
         };
         let found = service::cluster(cx, &wanted.cluster).await.map_err(told)?;
-        let (given, ttl) = (wanted.cluster.clone(), wanted.ttl.clone().unwrap_or_else(|| DEFAULT_LIFE.to_owned()));
-        let named = found["name"].as_str().unwrap_or_default().to_owned();
+        let ttl = wanted.ttl.clone().unwrap_or_else(|| DEFAULT_LIFE.to_owned());
         let description = wanted.description.clone().or_else(|| Some(String::new()));
-        let made = create(cx, NodeToken { cluster: named, ttl: Some(ttl), description, ..wanted }).await?;
-        Ok(Opened { state: NodeToken { cluster: given, ..made }, private: String::new() })
+        let made = create(cx, &found, NodeToken { ttl: Some(ttl), description, ..wanted }).await?;
+        Ok(Opened { state: made, private: String::new() })
     }
 
     async fn close(_: &Context, _: &str) -> Result<(), Failure<NodeToken>> {

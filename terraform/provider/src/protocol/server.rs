@@ -24,6 +24,7 @@ use super::identity;
 use super::schema::message;
 use crate::framework::registry::{AnyDataSource, AnyEphemeral, AnyResource, Entry};
 use crate::framework::{Context, Diagnostic, Path, Registry, Schema, Value, plan, validate};
+use crate::replacements::Replacements;
 use crate::settings;
 
 type Answer<T> = Result<Response<T>, Status>;
@@ -32,6 +33,7 @@ pub struct Server {
     registry: Registry,
     settings: Schema,
     connection: Mutex<Connection>,
+    replacements: Mutex<Replacements>,
     stopping: StopHandle,
     stop: Stop,
 }
@@ -48,7 +50,8 @@ enum Connection {
 impl Server {
     pub fn new(registry: Registry) -> Self {
         let (stopping, stop) = stop_pair();
-        Self { registry, settings: settings::schema(), connection: Mutex::new(Connection::NotConfigured), stopping, stop }
+        let connection = Mutex::new(Connection::NotConfigured);
+        Self { registry, settings: settings::schema(), connection, replacements: Mutex::default(), stopping, stop }
     }
 
     fn resource(&self, name: &str) -> Result<&Entry<dyn AnyResource>, Diagnostic> {
@@ -98,6 +101,7 @@ impl Server {
         let entry = self.resource(&request.type_name)?;
         let cx = self.context(&request.private)?;
         let outcome = entry.steps.read(&cx, &value(request.current_state.as_ref())?).await;
+        self.replacements.lock().observe(&request.type_name, &outcome.state);
         Ok((outcome.state, told(cx, outcome.diagnostics)))
     }
 
@@ -107,6 +111,7 @@ impl Server {
         let mut change = plan::change(&entry.schema, prior?, proposed?, config?);
         if !change.is_deletion() {
             entry.steps.plan(&mut change);
+            self.replacements.lock().plan(&request.type_name, &mut change);
         }
         Ok(change)
     }

@@ -4,12 +4,10 @@
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value as Json, json};
+use wheelhouse_tenant_client::types::{self, ApiKeyRequest};
 
 use crate::framework::{Attribute, Check, Context, Diagnostic, Failure, Resource, Schema, Value};
 use crate::service::{LONG, SHORT, explain, list, patiently};
-
-const PATH: &str = "/v1/api-keys";
 
 /// Of an API key, as the fleet's own kind has it.
 const MAX_DESCRIPTION: usize = 256;
@@ -25,9 +23,8 @@ pub struct ApiKey {
 }
 
 impl ApiKey {
-    fn seen(self, answer: &Json) -> Self {
-        let text = |name: &str| answer[name].as_str().map(str::to_owned);
-        Self { description: text("description"), id: text("id"), created_at: text("createdAt"), ..self }
+    fn seen(self, answer: types::ApiKey) -> Self {
+        Self { description: Some(answer.description), id: Some(answer.id), created_at: answer.created_at, ..self }
     }
 }
 
@@ -53,16 +50,16 @@ impl Resource for ApiKeyResource {
     }
 
     async fn create(cx: &Context, wanted: ApiKey) -> Result<ApiKey, Failure<ApiKey>> {
-        let body = json!({"description": wanted.description.as_deref().unwrap_or_default()});
-        let made = patiently(cx, LONG, || cx.api.post_once(PATH, &body, &cx.creation)).await;
-        let answer = made.map_err(|error| explain(cx, "Failed to create the API key", error))?;
-        Ok(ApiKey { key: answer["key"].as_str().map(str::to_owned), ..wanted }.seen(&answer))
+        let body = ApiKeyRequest { description: wanted.description.clone().unwrap_or_default(), ..ApiKeyRequest::default() };
+        let made = patiently(cx, LONG, || async { cx.api.once(&cx.creation)?.create_api_key(&body).await }).await;
+        let answer = made.map_err(|error| explain(cx, "Failed to create the API key", error))?.value;
+        Ok(ApiKey { key: Some(answer.text), ..wanted }.seen(answer.key))
     }
 
     async fn read(cx: &Context, state: ApiKey) -> Result<Option<ApiKey>, Failure<ApiKey>> {
-        let known = list(cx, PATH, "API keys").await?;
-        let found = known.iter().find(|key| state.id.as_deref().is_some_and(|id| key["id"] == id));
-        Ok(found.map(|key| state.clone().seen(key)))
+        let known = list(cx, "API keys", || cx.api.api_keys()).await?;
+        let found = known.into_iter().find(|key| state.id.as_ref() == Some(&key.id));
+        Ok(found.map(|key| state.seen(key)))
     }
 
     /// Every attribute replaces.
@@ -71,14 +68,14 @@ impl Resource for ApiKeyResource {
     }
 
     async fn delete(cx: &Context, state: ApiKey) -> Result<(), Failure<ApiKey>> {
-        let path = format!("{PATH}/{}", state.id.as_deref().unwrap_or_default());
-        match patiently(cx, SHORT, || cx.api.delete(&path)).await {
+        let id = state.id.unwrap_or_default();
+        match patiently(cx, SHORT, || cx.api.revoke_api_key(&id)).await {
             Err(error) if error.code() != 404 => Err(explain(cx, "Failed to revoke the API key", error).into()),
             _ => Ok(()),
         }
     }
 
     async fn list(cx: &Context, _: &Value) -> Result<Vec<ApiKey>, Vec<Diagnostic>> {
-        Ok(list(cx, PATH, "API keys").await?.iter().map(|key| ApiKey::default().seen(key)).collect())
+        Ok(list(cx, "API keys", || cx.api.api_keys()).await?.into_iter().map(|key| ApiKey::default().seen(key)).collect())
     }
 }

@@ -1,8 +1,8 @@
 //! `wheelhouse_cluster`: a hosted control plane, with a credential for it.
 //!
 //! The name is the identity towards the API, the id towards Terraform: a cluster of the same name with another id is somebody's new one, and is
-//! neither taken over nor deleted. Replicas, additional pod ranges, deletion protection and the hold change in place, everything else that is
-//! configured asks for a new cluster.
+//! neither taken over nor deleted. Replicas, additional pod ranges, deletion protection, suspension and the hold change in place, everything else
+//! that is configured asks for a new cluster.
 //!
 //! The credential is a kubeconfig of its own, renewed by reading when two thirds of its life are over: renewing in a plan would leave the providers
 //! that are configured from it without a credential in that very plan. One that was revoked is not renewed but planned anew, for a person to see.
@@ -12,6 +12,7 @@ mod schema;
 mod state;
 
 use async_trait::async_trait;
+use wheelhouse_tenant_client::types::{ClusterState, parse};
 
 use crate::framework::{Change, Context, Diagnostic, Failure, Path, Resource, Schema, Value};
 use crate::service::list;
@@ -42,7 +43,12 @@ impl Resource for ClusterResource {
         if change.prior.get("kubeconfig_ttl").is_null() {
             change.replace.retain(|path| *path != Path::attribute("from"));
         }
-        if change.is_creation() || !(change.prior.get("kubeconfig").is_null() || change.changes("kubeconfig_ttl")) {
+        if change.prior.get("version").text().map(parse::version) == change.planned.get("version").text().map(parse::version) {
+            change.replace.retain(|path| *path != Path::attribute("version"));
+        }
+        // A suspended cluster cannot issue a credential.
+        let stays_suspended = [&change.prior, &change.planned].iter().all(|state| *state.get("suspended") == Value::Bool(true));
+        if change.is_creation() || stays_suspended || !(change.prior.get("kubeconfig").is_null() || change.changes("kubeconfig_ttl")) {
             return;
         }
         change.forget(&schema::CREDENTIAL);
@@ -65,6 +71,30 @@ impl Resource for ClusterResource {
     }
 
     async fn list(cx: &Context, _: &Value) -> Result<Vec<Cluster>, Vec<Diagnostic>> {
-        Ok(list(cx, "/v1/clusters", "clusters").await?.iter().map(|cluster| Cluster::default().seen(cluster)).collect())
+        let clusters = list(cx, "clusters", || cx.api.clusters()).await?;
+        Ok(clusters.iter().filter(|cluster| cluster.state != ClusterState::Deleting).map(|cluster| Cluster::default().seen(cluster)).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Of a cluster without a credential.
+    fn plan(before: (&str, bool), after: (&str, bool)) -> Change {
+        let state = |(version, suspended): (&str, bool)| Value::map([("version", version.into()), ("suspended", suspended.into())]);
+        let mut change = Change { prior: state(before), config: Value::Null, planned: state(after), replace: vec![Path::attribute("version")] };
+        ClusterResource::plan(&mut change);
+        change
+    }
+
+    #[test]
+    fn another_spelling_of_the_version_replaces_nothing() {
+        assert_eq!(["1.36", "1.37"].map(|version| plan(("v1.36", false), (version, false)).replace.len()), [0, 1]);
+    }
+
+    #[test]
+    fn a_missing_credential_is_planned_once_the_cluster_resumes() {
+        assert_eq!([true, false].map(|suspended| plan(("v1.36", true), ("v1.36", suspended)).planned.get("kubeconfig").is_unknown()), [false, true]);
     }
 }

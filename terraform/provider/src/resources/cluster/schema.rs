@@ -6,7 +6,7 @@ use serde_json::json;
 use wheelhouse_kinds::fleet::cluster::{ClusterKind, DEFAULT_REPLICAS};
 use wheelhouse_kinds::fleet::{self, Cluster};
 use wheelhouse_kinds::kind::{RequestContext, TypedKind};
-use wheelhouse_meta::validation::dns1123_subdomain;
+use wheelhouse_tenant_client::types::parse;
 
 use crate::framework::check::Rule;
 use crate::framework::validate::invalid;
@@ -33,10 +33,13 @@ pub fn schema() -> Schema {
         vec![
             Attribute::text("name", "Name of the cluster, unique within the account.").required().replaces().check(CLUSTER_NAME),
             Attribute::number("replicas", "Number of control plane replicas: 3 or 5.").default(DEFAULT_REPLICAS).check(Check::Numbers(&[3, 5])),
-            Attribute::text("version", "Kubernetes version, such as `v1.36`. The `wheelhouse_versions` data source lists the supported ones.")
-                .optional_computed()
-                .replaces()
-                .check(Check::Rule(Rule { name: "version", problem: version_problem })),
+            Attribute::text(
+                "version",
+                "Kubernetes version, such as `v1.36` or `1.36`. The `wheelhouse_versions` data source lists the supported ones.",
+            )
+            .optional_computed()
+            .replaces()
+            .check(Check::Rule(Rule { name: "version", problem: version_problem })),
             Attribute::new("network", Kind::Object(network()), "Pod and Service networks.").optional_computed().replaces(),
             Attribute::new("additional_pod_cidrs", Kind::Texts, ADDITIONAL_POD_CIDRS).optional_computed(),
             Attribute::text("kubeconfig_ttl", "Lifetime of the kubeconfig, from `1m` to `365d`. A refresh renews it when a third is left.")
@@ -47,6 +50,12 @@ pub fn schema() -> Schema {
                 .optional_computed(),
             Attribute::new("deletion_protection", Kind::Bool, "Refuses deletion until you apply `false`. If omitted, the current setting stays.")
                 .optional_computed(),
+            Attribute::new(
+                "suspended",
+                Kind::Bool,
+                "Stops the control plane and the machines of node groups. If omitted, the current setting stays.",
+            )
+            .optional_computed(),
             timeouts::attribute(),
             Attribute::text("id", "Globally unique ID of the cluster: `c-` and ten characters.").computed(),
             Attribute::text("endpoint", "URL of the cluster's API server. Use it as the kubernetes provider's `host`.").computed(),
@@ -68,7 +77,7 @@ pub fn network() -> Vec<Attribute> {
     vec![
         range("pod_cidr", "CIDR for pod IPs. Each node gets a /24. Defaults to `10.244.0.0/16`."),
         range("service_cidr", "CIDR for Service IPs. Defaults to `10.96.0.0/16`."),
-        range("dns", "IP address of the cluster DNS, within `service_cidr`. Defaults to `10.96.0.10`."),
+        range("dns", "IP address of the cluster DNS, within `service_cidr`. Defaults to its tenth address."),
     ]
 }
 
@@ -94,13 +103,13 @@ pub fn validate_clone(config: &Value) -> Vec<Diagnostic> {
 }
 
 fn name_problem(text: &str) -> Option<String> {
-    let problems = dns1123_subdomain(text);
-    (!problems.is_empty()).then(|| format!("is not a valid name: {}", problems.join("; ")))
+    parse::cluster_name(text).err().map(|problem| format!("is not a valid name: {problem}"))
 }
 
 /// Its form alone: which versions there are is for the service to say.
 fn version_problem(text: &str) -> Option<String> {
-    let parts = text.strip_prefix("v1.");
+    let version = parse::version(text);
+    let parts = version.strip_prefix("v1.");
     let numeric = parts.is_some_and(|minor| !minor.is_empty() && minor.bytes().all(|b| b.is_ascii_digit()));
     (!numeric).then(|| format!("must have the form v1.36, not {text:?}"))
 }
@@ -144,7 +153,7 @@ mod tests {
             ("name", "", false),
             ("name", "-a", false),
             ("version", "v1.36", true),
-            ("version", "1.36", false),
+            ("version", "1.36", true),
             ("version", "v1.", false),
             ("version", "v1.36.2", false),
             ("kubeconfig_ttl", "8h", true),

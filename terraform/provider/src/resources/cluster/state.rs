@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value as Json, json};
 use wheelhouse_tenant_client::duration;
+use wheelhouse_tenant_client::types::{self, CloneSource, ClusterRequest, NetworkRequest, NewKubeconfig, parse};
 
 use crate::resources::timeouts::Timeouts;
 
@@ -19,6 +19,7 @@ pub struct Cluster {
     pub additional_pod_cidrs: Option<Vec<String>>,
     pub from: Option<Source>,
     pub held: Option<bool>,
+    pub suspended: Option<bool>,
     pub deletion_protection: Option<bool>,
     pub kubeconfig_ttl: Option<String>,
     pub timeouts: Option<Timeouts>,
@@ -64,51 +65,42 @@ impl std::fmt::Debug for Credential {
 
 impl Cluster {
     /// The same with what the API says now. What Terraform alone knows stays.
-    pub fn seen(self, answer: &Json) -> Self {
-        let text = |value: &Json| value.as_str().filter(|text| !text.is_empty()).map(str::to_owned);
-        let network = &answer["network"];
+    pub fn seen(self, answer: &types::Cluster) -> Self {
+        let text = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+        let network = &answer.network;
         Self {
-            name: text(&answer["name"]).unwrap_or(self.name),
-            replicas: answer["replicas"].as_i64().or(self.replicas),
-            version: text(&answer["version"]),
-            network: Some(Network { pod_cidr: text(&network["podCIDR"]), service_cidr: text(&network["serviceCIDR"]), dns: text(&network["dns"]) }),
-            additional_pod_cidrs: Some(answer["additionalPodCIDRs"].as_array().into_iter().flatten().filter_map(text).collect()),
-            held: Some(answer["held"] == true),
-            deletion_protection: Some(answer["deletionProtection"] == true),
-            id: text(&answer["id"]),
-            endpoint: text(&answer["endpoint"]),
-            tls_server_name: text(&answer["serverName"]),
-            created_at: text(&answer["createdAt"]),
+            name: answer.name.clone(),
+            replicas: Some(answer.replicas),
+            version: self.version.filter(|spelling| parse::version(spelling) == answer.version).or(text(&answer.version)),
+            network: Some(Network { pod_cidr: text(&network.pod_cidr), service_cidr: text(&network.service_cidr), dns: text(&network.dns) }),
+            additional_pod_cidrs: Some(answer.additional_pod_cidrs.clone()),
+            held: Some(answer.held),
+            suspended: Some(answer.suspended),
+            deletion_protection: Some(answer.deletion_protection),
+            id: text(&answer.id),
+            endpoint: text(&answer.endpoint),
+            tls_server_name: text(&answer.server_name),
+            created_at: answer.created_at.clone(),
             ..self
         }
     }
 
     /// The body of the request that makes it.
-    pub fn request(&self) -> Json {
-        let mut body = json!({"name": self.name});
-        if let Some(replicas) = self.replicas {
-            body["replicas"] = json!(replicas);
+    pub fn request(&self) -> ClusterRequest {
+        ClusterRequest {
+            name: self.name.clone(),
+            replicas: self.replicas,
+            version: self.version.as_deref().map(parse::version),
+            network: self.network.clone().map(|Network { pod_cidr, service_cidr, dns }| NetworkRequest { pod_cidr, service_cidr, dns }),
+            additional_pod_cidrs: self.additional_pod_cidrs.clone(),
+            from: self.from.clone().map(|from| CloneSource { cluster: from.cluster, at: from.at.or_else(|| Some("latest".into())) }),
+            deletion_protection: None,
         }
-        if let Some(version) = &self.version {
-            body["version"] = json!(version);
-        }
-        if let Some(network) = &self.network {
-            let fields = [("podCIDR", &network.pod_cidr), ("serviceCIDR", &network.service_cidr), ("dns", &network.dns)];
-            let given = fields.into_iter().filter_map(|(name, value)| Some((name.to_owned(), json!(value.as_ref()?))));
-            body["network"] = Json::Object(given.collect());
-        }
-        if let Some(ranges) = &self.additional_pod_cidrs {
-            body["additionalPodCIDRs"] = json!(ranges);
-        }
-        if let Some(from) = &self.from {
-            body["from"] = json!({"cluster": from.cluster, "at": from.at.as_deref().unwrap_or("latest")});
-        }
-        body
     }
 
     /// Whether the answer is about this very cluster, and not another one that took its name.
-    pub fn is(&self, answer: &Json) -> bool {
-        self.id.as_deref().is_none_or(|id| answer["id"] == id)
+    pub fn is(&self, answer: &types::Cluster) -> bool {
+        self.id.as_deref().is_none_or(|id| answer.id == id)
     }
 
     pub fn timeout(&self, of: fn(&Timeouts) -> &Option<String>) -> Option<&str> {
@@ -122,15 +114,14 @@ impl Cluster {
 
 impl Credential {
     /// From the answer to a request for a kubeconfig.
-    pub fn issued(answer: &Json) -> Self {
-        let text = |name: &str| answer[name].as_str().map(str::to_owned);
+    pub fn issued(answer: NewKubeconfig) -> Self {
         Self {
-            kubeconfig: text("kubeconfig"),
-            kubeconfig_id: text("id"),
-            kubeconfig_expires_at: text("expiresAt"),
-            cluster_ca_certificate: text("caCertificate"),
-            client_certificate: text("clientCertificate"),
-            client_key: text("clientKey"),
+            kubeconfig: Some(answer.kubeconfig),
+            kubeconfig_id: Some(answer.credential.id),
+            kubeconfig_expires_at: Some(answer.credential.expires_at),
+            cluster_ca_certificate: Some(answer.ca_certificate),
+            client_certificate: Some(answer.client_certificate),
+            client_key: Some(answer.client_key),
         }
     }
 
@@ -144,6 +135,8 @@ impl Credential {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]
@@ -152,19 +145,22 @@ mod tests {
             "name": "demo", "id": "c-1", "replicas": 5, "version": "v1.36", "endpoint": "https://e:6443", "serverName": "c-1.example",
             "network": {"podCIDR": "10.244.0.0/16", "serviceCIDR": "10.96.0.0/16", "dns": "10.96.0.10"}, "createdAt": "2026-12-01T00:00:00Z",
         });
+        let answer: types::Cluster = serde_json::from_value(answer).unwrap();
         let before = Cluster { name: "demo".into(), replicas: Some(3), kubeconfig_ttl: Some("8h".into()), ..Cluster::default() };
         let seen = before.seen(&answer);
         assert_eq!((seen.replicas, seen.id.as_deref(), seen.kubeconfig_ttl.as_deref()), (Some(5), Some("c-1"), Some("8h")));
         assert_eq!(seen.network.clone().unwrap().pod_cidr.as_deref(), Some("10.244.0.0/16"));
-        assert!(seen.is(&answer) && !seen.is(&json!({"id": "c-2"})));
+        assert!(seen.is(&answer) && !seen.is(&types::Cluster { id: "c-2".into(), ..answer.clone() }));
+        let version = |configured: &str| Cluster { version: Some(configured.into()), ..Cluster::default() }.seen(&answer).version.unwrap();
+        assert_eq!(["1.36", "1.35"].map(version), ["1.36", "v1.36"], "Terraform rejects a result that is spelt differently");
     }
 
     #[test]
     fn a_request_says_what_is_configured_and_no_more() {
         let network = Network { pod_cidr: Some("10.0.0.0/16".into()), ..Network::default() };
         let cluster = Cluster { name: "demo".into(), replicas: Some(3), network: Some(network), ..Cluster::default() };
-        assert_eq!(cluster.request(), json!({"name": "demo", "replicas": 3, "network": {"podCIDR": "10.0.0.0/16"}}));
-        assert_eq!(Cluster { name: "demo".into(), ..Cluster::default() }.request(), json!({"name": "demo"}));
+        assert_eq!(json!(cluster.request()), json!({"name": "demo", "replicas": 3, "network": {"podCIDR": "10.0.0.0/16"}}));
+        assert_eq!(json!(Cluster { name: "demo".into(), ..Cluster::default() }.request()), json!({"name": "demo"}));
     }
 
     #[test]

@@ -5,8 +5,8 @@
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
-use wheelhouse_base::Moment;
+use wheelhouse_base::{Moment, rfc3339};
+use wheelhouse_tenant_client::types::RestoreRequest;
 
 use crate::framework::check::Rule;
 use crate::framework::{Attribute, Check, Context, Diagnostic, Failure, Kind, Resource, Schema, Value};
@@ -60,15 +60,15 @@ impl Resource for ClusterRestoreResource {
         let failed = |error| explain(cx, &format!("Failed to restore cluster {}", wanted.cluster), error);
         let timeout = wanted.timeouts.as_ref().and_then(|timeouts| timeouts.create.as_deref());
         let clock = Clock::start(timeout.or(Some(DEFAULT_TIMEOUT)));
-        let path = format!("/v1/clusters/{}/restore", wanted.cluster);
-        let body = json!({"at": wanted.at});
-        let accepted = patiently(cx, clock.patience(), || cx.api.post_once(&path, &body, &cx.creation)).await.map_err(failed)?;
-        let cluster = patiently(cx, clock.patience(), || cx.api.restored(&accepted, clock.left(), |_| {})).await.map_err(failed)?;
-        let restore = &cluster["restore"];
+        let body = RestoreRequest { at: Some(wanted.at.clone()), lost: false };
+        let request = || async { cx.api.once(&cx.creation)?.restore(&wanted.cluster, &body).await };
+        let accepted = patiently(cx, clock.patience(), request).await.map_err(failed)?;
+        let cluster = patiently(cx, clock.patience(), || cx.api.follow_restore(&accepted, clock.left(), |_| {})).await.map_err(failed)?;
+        let restored = cluster.restore.as_ref().and_then(|restore| restore.restored);
         Ok(ClusterRestore {
-            id: restore["id"].as_str().map(str::to_owned),
-            restored_time: restore["restored"]["time"].as_str().map(str::to_owned),
-            restored_revision: restore["restored"]["revision"].as_i64(),
+            id: cluster.value.restore.map(|restore| restore.id),
+            restored_time: restored.map(|point| rfc3339(point.time)),
+            restored_revision: restored.map(|point| point.revision as i64),
             ..wanted
         })
     }

@@ -2,30 +2,32 @@
 
 use jiff::Timestamp;
 use parking_lot::Mutex;
-use serde_json::Value as Json;
-use wheelhouse_tenant_client::ApiError;
+use wheelhouse_tenant_client::types::{self, NodeGroupPatch, NodeGroupState};
+use wheelhouse_tenant_client::{ApiError, Reply};
 
 use super::schema::told;
 use super::state::{NodeGroup, blockers, is_settled};
 use crate::framework::{Context, Diagnostic, Failure, Path};
-use crate::service::{CallError, Clock, LONG, SHORT, explain, follow, is_fresh, patiently};
+use crate::service::{self, CallError, Clock, LONG, explain, follow, is_fresh, parent, patiently};
 
 pub async fn create(cx: &Context, wanted: NodeGroup) -> Result<NodeGroup, Failure<NodeGroup>> {
     let clock = Clock::start(wanted.timeout(|timeouts| &timeouts.create));
+    let cluster = parent(cx, &wanted.cluster, None).await.map_err(|error| explained(cx, &wanted, "create", error))?;
+    let wanted = NodeGroup { cluster_id: cluster.map(|cluster| cluster.id), ..wanted };
     let answer = ask_for(cx, &wanted, clock).await?;
-    let group = wanted.clone().seen(&answer);
+    let group = wanted.clone().seen(answer);
     let sized = NodeGroup { desired: wanted.desired.or(group.desired), max: wanted.max.or(group.max), ..wanted.clone() };
     let changes = sized.changes(&NodeGroup { machines: wanted.machines.clone(), ..group.clone() });
     // What an unfinished apply asked for may have been configured otherwise.
-    if changes.as_object().is_none_or(serde_json::Map::is_empty) {
+    if changes == NodeGroupPatch::default() {
         return settled(cx, group, clock).await;
     }
     let patched = patch(cx, &group, &changes).await;
     let answer = patched.map_err(|error| Failure::from(explained(cx, &group, "update", error)).leaving(group))?;
-    settled(cx, wanted.seen(&answer), clock).await
+    settled(cx, wanted.seen(answer), clock).await
 }
 
-async fn ask_for(cx: &Context, wanted: &NodeGroup, clock: Clock) -> Result<Json, Failure<NodeGroup>> {
+async fn ask_for(cx: &Context, wanted: &NodeGroup, clock: Clock) -> Result<types::NodeGroup, Failure<NodeGroup>> {
     let failed = |error| Failure::from(explained(cx, wanted, "create", error));
     let key = format!("terraform/{}/{}", wanted.cluster, wanted.name);
     loop {
@@ -34,11 +36,11 @@ async fn ask_for(cx: &Context, wanted: &NodeGroup, clock: Clock) -> Result<Json,
             gone(cx, wanted, clock).await.map_err(failed)?;
             continue;
         }
-        let (path, body) = (wanted.groups(), wanted.request());
-        let made = patiently(cx, clock.patience(), || cx.api.post_once(&path, &body, &key)).await;
+        let body = wanted.request();
+        let made = patiently(cx, clock.patience(), || async { Ok(cx.api.once(&key)?.create_node_group(&wanted.cluster, &body).await?.value) }).await;
         return match (made, there) {
             (Ok(answer), None) => Ok(answer),
-            (Ok(answer), Some(_)) if is_fresh(&answer, Timestamp::now()) => {
+            (Ok(answer), Some(_)) if is_fresh(answer.created_at.as_deref(), Timestamp::now()) => {
                 cx.warn(Diagnostic::warning(
                     format!("Adopted existing node group {} of cluster {}", wanted.name, wanted.cluster),
                     "An interrupted apply created it. It is now in the state.",
@@ -66,10 +68,10 @@ fn exists(wanted: &NodeGroup) -> Failure<NodeGroup> {
 }
 
 pub async fn read(cx: &Context, state: NodeGroup) -> Result<Option<NodeGroup>, Failure<NodeGroup>> {
-    match find(cx, &state).await {
-        Ok(answer) => Ok(answer.filter(|answer| !is_going(answer)).map(|answer| state.seen(&answer))),
-        Err(error) => Err(explained(cx, &state, "read", error).into()),
-    }
+    let failed = |error| explained(cx, &state, "read", error);
+    let Some(cluster) = parent(cx, &state.cluster, state.cluster_id.as_deref()).await.map_err(failed)? else { return Ok(None) };
+    let answer = find(cx, &state).await.map_err(failed)?.filter(|answer| !is_going(answer));
+    Ok(answer.map(|answer| NodeGroup { cluster_id: Some(cluster.id), ..state }.seen(answer)))
 }
 
 pub async fn update(cx: &Context, prior: NodeGroup, wanted: NodeGroup) -> Result<NodeGroup, Failure<NodeGroup>> {
@@ -78,69 +80,62 @@ pub async fn update(cx: &Context, prior: NodeGroup, wanted: NodeGroup) -> Result
     let keeps_size = wanted.desired.is_none() && [wanted.autoscaling, prior.autoscaling].contains(&Some(true));
     let wanted = if keeps_size { wanted } else { wanted.sized() };
     let changes = wanted.changes(&prior);
-    if changes.as_object().is_some_and(serde_json::Map::is_empty) {
+    if changes == NodeGroupPatch::default() {
         let (ready, desired) = (prior.ready, wanted.desired.or(prior.desired));
         return Ok(NodeGroup { ready, desired, ..wanted });
     }
     let answer = patch(cx, &prior, &changes).await.map_err(|error| explained(cx, &prior, "update", error))?;
-    settled(cx, wanted.seen(&answer), clock).await
+    settled(cx, wanted.seen(answer), clock).await
 }
 
 pub async fn delete(cx: &Context, state: NodeGroup) -> Result<(), Failure<NodeGroup>> {
     let clock = Clock::start(state.timeout(|timeouts| &timeouts.delete));
-    let path = state.path();
     let failed = |error| Failure::from(explained(cx, &state, "delete", error));
-    match patiently(cx, clock.patience(), || cx.api.delete(&path)).await {
+    match patiently(cx, clock.patience(), || cx.api.delete_node_group(&state.cluster, &state.name)).await {
         Err(error) if error.code() == 404 => Ok(()),
         Err(error) => Err(failed(error)),
         Ok(()) => gone(cx, &state, clock).await.map_err(failed),
     }
 }
 
-async fn find(cx: &Context, group: &NodeGroup) -> Result<Option<Json>, CallError> {
-    let path = group.path();
-    match patiently(cx, SHORT, || cx.api.get(&path)).await {
-        Ok(answer) => Ok(Some(answer)),
-        Err(error) if error.code() == 404 => Ok(None),
-        Err(error) => Err(error),
-    }
+async fn find(cx: &Context, group: &NodeGroup) -> Result<Option<types::NodeGroup>, CallError> {
+    service::find(cx, || cx.api.node_group(&group.cluster, &group.name)).await
 }
 
-fn is_going(answer: &Json) -> bool {
-    answer["state"] == "Deleting"
+fn is_going(answer: &types::NodeGroup) -> bool {
+    answer.state == NodeGroupState::Deleting
 }
 
-async fn patch(cx: &Context, group: &NodeGroup, changes: &Json) -> Result<Json, CallError> {
-    let path = group.path();
-    patiently(cx, LONG, || cx.api.patch(&path, changes)).await
+async fn patch(cx: &Context, group: &NodeGroup, changes: &NodeGroupPatch) -> Result<types::NodeGroup, CallError> {
+    Ok(patiently(cx, LONG, || cx.api.patch_node_group(&group.cluster, &group.name, changes)).await?.value)
 }
 
 /// Waits until the machines are as wanted, if that is wanted. A group that does not get there is kept, with what holds it back.
 async fn settled(cx: &Context, group: NodeGroup, clock: Clock) -> Result<NodeGroup, Failure<NodeGroup>> {
-    if group.wait == Some(false) {
+    // A suspended cluster's machines start only when it resumes.
+    if group.wait == Some(false) || service::cluster(cx, &group.cluster).await.is_ok_and(|cluster| cluster.suspended) {
         return Ok(group);
     }
-    let (path, what) = (group.path(), format!("not all machines of node group {} are ready", group.name));
-    let last = Mutex::new(Json::Null);
-    let done = |answer: Option<&Json>| answer.is_some_and(is_settled);
-    let progress = |answer: &Json| last.lock().clone_from(answer);
-    match follow(cx, &path, clock, &what, progress, done).await {
-        Ok(answer) => Ok(group.seen(&answer.unwrap_or_default())),
+    let what = format!("not all machines of node group {} are ready", group.name);
+    let last = Mutex::new(None);
+    let done = |answer: Option<&Reply<types::NodeGroup>>| answer.is_some_and(|answer| is_settled(answer));
+    let progress = |answer: &Reply<types::NodeGroup>| *last.lock() = Some(answer.value.clone());
+    match follow(cx, clock, |left| cx.api.follow_node_group(&group.cluster, &group.name, left, &what, &progress, &done)).await {
+        Ok(answer) => Ok(group.seen(answer.unwrap_or_default().value)),
         Err(error) => {
-            let last = last.into_inner();
             let mut told = explained(cx, &group, "roll out", error);
+            let Some(last) = last.into_inner() else { return Err(Failure::from(told).leaving(group)) };
             if let Some(diagnostic) = told.first_mut() {
                 diagnostic.detail = format!("{}\n\n{}", diagnostic.detail, blockers(&last)).trim_end().to_owned();
             }
-            let left = if last.is_null() { group } else { group.seen(&last) };
-            Err(Failure::from(told).leaving(left))
+            Err(Failure::from(told).leaving(group.seen(last)))
         }
     }
 }
 
 async fn gone(cx: &Context, group: &NodeGroup, clock: Clock) -> Result<(), CallError> {
-    let (path, what) = (group.path(), format!("node group {} still exists", group.name));
-    follow(cx, &path, clock, &what, |_| {}, |answer| answer.is_none()).await.map(drop)
+    let what = format!("node group {} still exists", group.name);
+    follow(cx, clock, |left| cx.api.follow_node_group(&group.cluster, &group.name, left, &what, |_| {}, |answer| answer.is_none())).await.map(drop)
 }
 
 /// The API's field names are not all ours.

@@ -8,6 +8,7 @@ mod schema;
 mod state;
 
 use async_trait::async_trait;
+use wheelhouse_tenant_client::types::NodeGroupState;
 
 use crate::framework::{Change, Context, Diagnostic, Failure, Resource, Schema, Value};
 use crate::service::list;
@@ -75,11 +76,9 @@ impl Resource for NodeGroupResource {
 
     async fn list(cx: &Context, parents: &Value) -> Result<Vec<NodeGroup>, Vec<Diagnostic>> {
         let blank = NodeGroup { cluster: parents.get("cluster").text().unwrap_or_default().to_owned(), ..NodeGroup::default() };
-        let groups = list(cx, &blank.groups(), "node groups").await?;
-        Ok(groups
-            .iter()
-            .map(|group| NodeGroup { name: group["name"].as_str().unwrap_or_default().to_owned(), ..blank.clone() }.seen(group))
-            .collect())
+        let groups = list(cx, "node groups", || cx.api.node_groups(&blank.cluster)).await?;
+        let groups = groups.into_iter().filter(|group| group.state != NodeGroupState::Deleting);
+        Ok(groups.map(|group| NodeGroup { name: group.name.clone(), ..blank.clone() }.seen(group)).collect())
     }
 }
 

@@ -8,6 +8,7 @@ use wheelhouse_kinds::kind::{RequestContext, TypedKind};
 use super::state::NodeGroup;
 use crate::framework::validate::invalid;
 use crate::framework::{Attribute, Check, Diagnostic, Kind, Path, Schema, Value};
+use crate::replacements;
 use crate::resources::cluster::CLUSTER_NAME;
 use crate::resources::timeouts;
 
@@ -63,6 +64,7 @@ pub fn schema() -> Schema {
             Attribute::new("wait", Kind::Bool, "Whether an apply waits until all nodes are Ready.").default(true),
             timeouts::attribute(),
             Attribute::text("id", "ID of the group: `<cluster>/<name>`.").computed(),
+            replacements::attribute(),
             Attribute::number("ready", "Number of Ready nodes.").computed().follows_changes(),
             Attribute::text("created_at", "Creation time in RFC 3339 format.").computed(),
         ],
@@ -81,7 +83,7 @@ pub fn validate(config: &Value) -> Vec<Diagnostic> {
     if group.autoscaling == Some(true) && group.max.is_none() {
         return vec![told("max", "is required for autoscaling")];
     }
-    let Json::Object(mut spec) = group.request() else { return Vec::new() };
+    let Json::Object(mut spec) = serde_json::json!(group.request()) else { return Vec::new() };
     spec.remove("name");
     spec.insert("clusterRef".into(), group.cluster.as_str().into());
     let object = serde_json::json!({

@@ -8,10 +8,12 @@ mod state;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use wheelhouse_tenant_client::types::Cluster;
 
 use crate::framework::{Attribute, Change, Check, Context, Diagnostic, Failure, Path, Resource, Schema, Value};
+use crate::replacements;
 use crate::resources::cluster::CLUSTER_NAME;
-use crate::service::{CallError, LONG, SHORT, explain, list, patiently};
+use crate::service::{CallError, LONG, SHORT, explain, list, parent, patiently, running};
 
 pub use state::NodeToken;
 
@@ -48,7 +50,8 @@ impl Resource for NodeTokenResource {
     type State = NodeToken;
 
     fn schema() -> Schema {
-        Schema::new("Manages a node join token. After an import, `token`, `ca_cert_hash` and `join_command` are null.", attributes("24h"))
+        let attributes = [attributes("24h"), vec![replacements::attribute()]].concat();
+        Schema::new("Manages a node join token. After an import, `token`, `ca_cert_hash` and `join_command` are null.", attributes)
     }
 
     /// The API does not report a token's `ttl`, so it is null after an import. Setting it must not revoke the token.
@@ -59,16 +62,27 @@ impl Resource for NodeTokenResource {
     }
 
     async fn create(cx: &Context, wanted: NodeToken) -> Result<NodeToken, Failure<NodeToken>> {
-        Ok(create(cx, wanted).await?)
+        let cluster = patiently(cx, LONG, || cx.api.cluster(&wanted.cluster)).await.map_err(|error| refused(cx, &wanted, error))?;
+        Ok(create(cx, &cluster, wanted).await?)
     }
 
     async fn read(cx: &Context, state: NodeToken) -> Result<Option<NodeToken>, Failure<NodeToken>> {
-        let path = state.path();
-        match patiently(cx, SHORT, || cx.api.list(&path)).await {
-            Ok(known) => Ok(known.iter().find(|token| state.is(token)).map(|token| state.clone().seen(token))),
+        let failed = |error| explain(cx, &format!("Failed to list the node tokens of cluster {}", state.cluster), error);
+        let Some(cluster) = parent(cx, &state.cluster, state.cluster_id.as_deref()).await.map_err(failed)? else { return Ok(None) };
+        let known = NodeToken { cluster_id: Some(cluster.id), ..state.clone() };
+        if cluster.suspended {
+            // Only an import lacks the expiry. Without its description, the next plan would replace the token.
+            if state.expires_at.is_none() {
+                return Err(Diagnostic::error("Failed to import the node token", format!("Cluster {} is suspended.", state.cluster)).into());
+            }
+            cx.warn(Diagnostic::warning(format!("Cluster {} is suspended", state.cluster), "Its node tokens are not refreshed until it is resumed."));
+            return Ok(Some(known));
+        }
+        match patiently(cx, SHORT, || cx.api.node_tokens(&state.cluster)).await {
+            Ok(listed) => Ok(listed.into_iter().find(|token| state.is(token)).map(|token| known.seen(token.value))),
             // The cluster is gone, and its tokens with it.
             Err(error) if error.code() == 404 => Ok(None),
-            Err(error) => Err(explain(cx, &format!("Failed to list the node tokens of cluster {}", state.cluster), error).into()),
+            Err(error) => Err(failed(error).into()),
         }
     }
 
@@ -78,25 +92,35 @@ impl Resource for NodeTokenResource {
     }
 
     async fn delete(cx: &Context, state: NodeToken) -> Result<(), Failure<NodeToken>> {
-        let path = format!("{}/{}", state.path(), state.id.as_deref().unwrap_or_default());
-        match patiently(cx, SHORT, || cx.api.delete(&path)).await {
-            Err(error) if error.code() != 404 => Err(explain(cx, "Failed to revoke the node token", error).into()),
+        let failed = |error| explain(cx, "Failed to revoke the node token", error);
+        let id = state.id.unwrap_or_default();
+        let Some(cluster) = parent(cx, &state.cluster, state.cluster_id.as_deref()).await.map_err(failed)? else { return Ok(()) };
+        // An error would keep `terraform destroy` from reaching the cluster.
+        if cluster.suspended {
+            let name = cluster.name;
+            let detail = format!("Cluster {name} is suspended. If you resume it, run `wheelhouse node-token revoke {name} {id}`.");
+            cx.warn(Diagnostic::warning(format!("Node token {id} was not revoked"), detail));
+            return Ok(());
+        }
+        match patiently(cx, SHORT, || cx.api.revoke_node_token(&state.cluster, &id)).await {
+            Err(error) if error.code() != 404 => Err(failed(error).into()),
             _ => Ok(()),
         }
     }
 
     async fn list(cx: &Context, parents: &Value) -> Result<Vec<NodeToken>, Vec<Diagnostic>> {
         let blank = NodeToken { cluster: parents.get("cluster").text().unwrap_or_default().to_owned(), ..NodeToken::default() };
-        let tokens = list(cx, &blank.path(), "node tokens").await?;
-        Ok(tokens.iter().map(|token| NodeToken { id: token["id"].as_str().map(str::to_owned), ..blank.clone() }.seen(token)).collect())
+        let tokens = list(cx, "node tokens", || cx.api.node_tokens(&blank.cluster)).await?;
+        Ok(tokens.into_iter().map(|token| blank.clone().seen(token)).collect())
     }
 }
 
 /// Makes a token.
-pub async fn create(cx: &Context, wanted: NodeToken) -> Result<NodeToken, Vec<Diagnostic>> {
-    let (path, body) = (wanted.path(), wanted.request());
-    match patiently(cx, LONG, || cx.api.post_once(&path, &body, &cx.creation)).await {
-        Ok(answer) => Ok(wanted.made(&answer)),
+pub async fn create(cx: &Context, cluster: &Cluster, wanted: NodeToken) -> Result<NodeToken, Vec<Diagnostic>> {
+    running(cluster).map_err(|error| refused(cx, &wanted, error))?;
+    let body = wanted.request();
+    match patiently(cx, LONG, || async { cx.api.once(&cx.creation)?.create_node_token(&cluster.name, &body).await }).await {
+        Ok(answer) => Ok(NodeToken { cluster_id: Some(cluster.id.clone()), ..wanted }.made(answer.value)),
         Err(error) => Err(refused(cx, &wanted, error)),
     }
 }

@@ -1,12 +1,13 @@
 //! A node token as the state file keeps it. Pure.
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value as Json, json};
 use wheelhouse_tenant_client::duration;
+use wheelhouse_tenant_client::types::{Credential, NewNodeToken, NodeTokenRequest};
 
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct NodeToken {
     pub cluster: String,
+    pub cluster_id: Option<String>,
     pub ttl: Option<String>,
     pub description: Option<String>,
     pub id: Option<String>,
@@ -18,34 +19,25 @@ pub struct NodeToken {
 }
 
 impl NodeToken {
-    /// Where the cluster's tokens are.
-    pub fn path(&self) -> String {
-        format!("/v1/clusters/{}/node-tokens", self.cluster)
+    pub fn is(&self, listed: &Credential) -> bool {
+        self.id.as_ref() == Some(&listed.id)
     }
 
-    pub fn is(&self, listed: &Json) -> bool {
-        self.id.as_deref().is_some_and(|id| listed["id"] == id)
-    }
-
-    pub fn request(&self) -> Json {
-        let mut body = json!({"description": self.description.as_deref().unwrap_or_default()});
-        if let Some(life) = self.ttl.as_deref().and_then(duration) {
-            body["ttlSeconds"] = json!(life.as_secs());
-        }
-        body
+    pub fn request(&self) -> NodeTokenRequest {
+        let ttl_seconds = self.ttl.as_deref().and_then(duration).map(|life| life.as_secs());
+        NodeTokenRequest { ttl_seconds, description: self.description.clone().unwrap_or_default() }
     }
 
     /// With what the API tells once.
-    pub fn made(self, answer: &Json) -> Self {
-        let text = |name: &str| answer[name].as_str().map(str::to_owned);
-        let made = Self { id: text("id"), token: text("token"), ca_cert_hash: text("caCertHash"), join_command: text("joinCommand"), ..self };
-        made.seen(answer)
+    pub fn made(self, answer: NewNodeToken) -> Self {
+        let made = Self { token: Some(answer.token), ca_cert_hash: Some(answer.ca_cert_hash), join_command: Some(answer.join_command), ..self };
+        made.seen(answer.credential)
     }
 
     /// With what the API tells whenever it is asked.
-    pub fn seen(self, answer: &Json) -> Self {
-        let text = |name: &str| answer[name].as_str().map(str::to_owned);
-        Self { description: text("description"), created_at: text("createdAt"), expires_at: text("expiresAt"), ..self }
+    pub fn seen(self, answer: Credential) -> Self {
+        let Credential { id, description, created_at, expires_at } = answer;
+        Self { id: Some(id), description: Some(description), created_at, expires_at: Some(expires_at), ..self }
     }
 }
 
@@ -56,15 +48,15 @@ mod tests {
     #[test]
     fn a_life_is_told_in_seconds() {
         let token = NodeToken { ttl: Some("1h".into()), ..NodeToken::default() };
-        assert_eq!(token.request(), json!({"description": "", "ttlSeconds": 3600}));
+        assert_eq!(token.request(), NodeTokenRequest { description: String::new(), ttl_seconds: Some(3600) });
     }
 
     #[test]
     fn reading_keeps_what_is_told_once() {
-        let made = NodeToken { cluster: "demo".into(), ..NodeToken::default() };
-        let made = made.made(&json!({"id": "a", "token": "a.b", "joinCommand": "join", "expiresAt": "2026-12-02T00:00:00Z", "description": "d"}));
-        let seen = made.clone().seen(&json!({"id": "a", "expiresAt": "2026-12-02T00:00:00Z", "description": "d"}));
+        let listed = |id: &str| Credential { id: id.into(), description: "d".into(), ..Credential::default() };
+        let made = NodeToken::default().made(NewNodeToken { credential: listed("a"), token: "a.b".into(), ..NewNodeToken::default() });
+        let seen = made.clone().seen(listed("a"));
         assert!(made == seen && seen.token.as_deref() == Some("a.b"));
-        assert!(seen.is(&json!({"id": "a"})) && !seen.is(&json!({"id": "b"})) && !NodeToken::default().is(&json!({})));
+        assert!(seen.is(&listed("a")) && !seen.is(&listed("b")) && !NodeToken::default().is(&listed("")));
     }
 }
