@@ -1,16 +1,13 @@
 //! A tenant and the operator, as clients of the two APIs.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use bytes::Bytes;
-use http::Method;
-use rustls::pki_types::CertificateDer;
-use rustls::pki_types::pem::PemObject;
 use serde_json::{Value, json};
 use wheelhouse_client::kubeconfig::Connection;
-use wheelhouse_client::{Client, HttpsTransport, ListOptions, PatchKind, Target, TlsOptions};
+use wheelhouse_client::{Client, ListOptions, PatchKind};
+use wheelhouse_tenant_client::types::{ClusterRequest, ClusterState, CredentialRequest, NetworkRequest, NodeTokenRequest};
+use wheelhouse_tenant_client::{Api, Config, Overrides};
 use wheelhouse_tests::{Kubectl, Service, Tenant};
 
 /// Between two looks at a cluster that is being made: well under what is measured, and no load worth mentioning.
@@ -29,7 +26,7 @@ const FLEET: (&str, &str) = ("fleet.wheelhouse.dev", "v1");
 
 /// A tenant with its key for the tenant API.
 pub struct Account {
-    api: Client,
+    api: Api,
     tenant: Tenant,
 }
 
@@ -43,13 +40,8 @@ pub struct Created {
 impl Account {
     pub fn sign_up(service: &Service, name: &str) -> Result<Self> {
         let tenant = service.tenant(name);
-        let api = tenant.api();
-        let roots = vec![CertificateDer::from_pem_file(&api.ca).context("the tenant API's CA")?];
-        let target = Target { address: api.address, server_name: api.server_name };
-        let key = api.headers.iter().find_map(|header| header.strip_prefix("Authorization: Bearer ")).context("the tenant has a key")?;
-        let transport = HttpsTransport::new(target, TlsOptions { roots, identity: None })?;
-        let api = Client::new(Arc::new(transport)).bearer(key).context("the key fits a header")?;
-        Ok(Self { api, tenant })
+        let config: Config = serde_json::from_slice(&std::fs::read(tenant.config().join("wheelhouse/config.json"))?)?;
+        Ok(Self { api: Api::with_profile(&config.profile(&Overrides::default())?)?, tenant })
     }
 
     pub fn kubectl(&self, cluster: &str) -> Kubectl {
@@ -62,10 +54,6 @@ impl Account {
         let ran = tokio::task::block_in_place(|| self.tenant.run(arguments));
         anyhow::ensure!(ran.code == 0, "wheelhouse {}: {}", arguments.join(" "), ran.err);
         Ok((started.elapsed(), ran.out))
-    }
-
-    async fn post(&self, path: &str, body: Value) -> Result<Value> {
-        Ok(self.api.request(Method::POST, path, Some("application/json"), Bytes::from(body.to_string())).await?)
     }
 
     pub async fn create(&self, name: &str) -> Result<Created> {
@@ -89,12 +77,12 @@ impl Account {
     }
 
     async fn ask_for(&self, name: &str) -> Result<()> {
-        self.post("/v1/clusters", json!({"name": name})).await.context("creating a cluster").map(drop)
+        self.api.create_cluster(&ClusterRequest { name: name.into(), ..ClusterRequest::default() }).await.context("creating a cluster").map(drop)
     }
 
     async fn until_ready(&self, name: &str, look: Duration) -> Result<()> {
         let started = Instant::now();
-        while self.cluster(name).await?["state"] != "Ready" {
+        while self.api.cluster(name).await?.state != ClusterState::Ready {
             if started.elapsed() > READY_LIMIT {
                 bail!("cluster {name} is not Ready within {READY_LIMIT:?}");
             }
@@ -105,7 +93,7 @@ impl Account {
 
     /// Deletes a cluster and waits until it is gone.
     pub async fn delete(&self, name: &str) -> Result<()> {
-        self.api.send(Method::DELETE, &format!("/v1/clusters/{name}"), None, Bytes::new()).await?;
+        self.api.delete_cluster(name).await?;
         let started = Instant::now();
         while self.cluster(name).await.is_ok() {
             if started.elapsed() > READY_LIMIT {
@@ -117,26 +105,25 @@ impl Account {
     }
 
     pub async fn cluster(&self, name: &str) -> Result<Value> {
-        Ok(self.api.request(Method::GET, &format!("/v1/clusters/{name}"), None, Bytes::new()).await?)
+        Ok(self.api.cluster(name).await?.json)
     }
 
     /// The command that joins a machine.
     pub async fn join_command(&self, name: &str) -> Result<String> {
-        let answer = self.post(&format!("/v1/clusters/{name}/node-tokens"), json!({})).await.context("making a token")?;
-        Ok(answer["joinCommand"].as_str().context("an answer has the command")?.to_owned())
+        Ok(self.api.create_node_token(name, &NodeTokenRequest::default()).await.context("making a token")?.value.join_command)
     }
 
     /// A cluster whose pods' networks suffice for this many nodes.
     pub async fn create_for_nodes(&self, name: &str, pod_cidr: &str) -> Result<()> {
-        self.post("/v1/clusters", json!({"name": name, "network": {"podCIDR": pod_cidr}})).await.context("creating a cluster")?;
+        let network = Some(NetworkRequest { pod_cidr: Some(pod_cidr.into()), ..NetworkRequest::default() });
+        self.api.create_cluster(&ClusterRequest { name: name.into(), network, ..ClusterRequest::default() }).await.context("creating a cluster")?;
         self.until_ready(name, LOOK).await
     }
 
     /// A fresh kubeconfig's server and credential.
     pub async fn connection(&self, name: &str) -> Result<Connection> {
-        let path = format!("/v1/clusters/{name}/kubeconfigs");
-        let answer = self.post(&path, json!({"description": "bench"})).await.context("making a kubeconfig")?;
-        Ok(Connection::parse(answer["kubeconfig"].as_str().unwrap_or_default())?)
+        let answer = self.api.create_kubeconfig(name, &CredentialRequest::default()).await.context("making a kubeconfig")?;
+        Ok(Connection::parse(&answer.kubeconfig)?)
     }
 }
 
