@@ -1,51 +1,22 @@
 //! A tenant's API keys.
 
 use axum::Json;
-use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
-use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::ClientError;
 use wheelhouse_kinds::fleet::api_key::ApiKeySpec;
 use wheelhouse_kinds::fleet::{ApiKey, Object, tenant_namespace};
 use wheelhouse_kinds::time::timestamp;
+pub use wheelhouse_tenant_types::{ApiKey as PublicKey, ApiKeyRequest as Create, NewApiKey as MadeKey};
 
 use crate::auth::{Caller, NewKey, SCOPE_LABEL, Scope};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
-use crate::pages::{Items, Page, body, page};
+use crate::pages::{Items, Page, Sent, page};
 use crate::problem::Problem;
 use crate::state::App;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Create {
-    #[serde(default)]
-    pub description: String,
-    #[serde(default)]
-    pub scope: Scope,
-}
-
-/// What is shown of a key.
-#[derive(Clone, Debug, Default, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PublicKey {
-    pub id: String,
-    pub description: String,
-    pub scope: Scope,
-    pub created_at: Option<String>,
-}
-
-/// A key with its text, which is shown once.
-#[derive(Debug, Serialize)]
-pub struct MadeKey {
-    #[serde(flatten)]
-    pub key: PublicKey,
-    #[serde(rename = "key")]
-    pub text: String,
-}
 
 /// The object that a key is stored as.
 pub fn object(tenant: &str, key: &NewKey, description: &str) -> ApiKey {
@@ -93,11 +64,11 @@ fn public(key: &ApiKey) -> PublicKey {
     }
 }
 
-pub async fn create(State(app): State<App>, caller: Caller, headers: HeaderMap, bytes: Bytes) -> Result<(StatusCode, Json<MadeKey>), Problem> {
-    let request: Create = body(&bytes)?;
+pub async fn create(State(app): State<App>, caller: Caller, headers: HeaderMap, sent: Sent<Create>) -> Result<(StatusCode, Json<MadeKey>), Problem> {
+    let request: Create = sent.read()?;
     // Keys of different scopes must never share a secret.
     let what = if request.scope == Scope::Account { "API key" } else { "scoped API key" };
-    let mut draw = Idempotency::of_request(&headers, &bytes)?.draw(&app, &caller, what);
+    let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw(&app, &caller, what);
     let made = make(&caller, &request, &mut draw, app.clock.now()).await?;
     Ok((StatusCode::CREATED, Json(made)))
 }

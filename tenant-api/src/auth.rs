@@ -13,15 +13,14 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::{Deserialize, Serialize};
 use wheelhouse_client::{Api, Client};
 use wheelhouse_kinds::fleet::{self, ApiKey, Tenant};
+pub use wheelhouse_tenant_types::Scope;
+pub use wheelhouse_tenant_types::parse::TENANT_ID_LENGTH;
+use wheelhouse_tenant_types::parse::{KEY_SUFFIX_LENGTH, Key, api_key, bearer, trim};
 
 use crate::draw::Draw;
 use crate::problem::Problem;
 use crate::state::App;
 
-/// Characters of a tenant's id: 50 bits.
-pub const TENANT_ID_LENGTH: usize = 10;
-/// Characters that tell a tenant's keys apart.
-const KEY_SUFFIX_LENGTH: usize = 8;
 const SECRET_BYTES: usize = 32;
 /// All tenants. Nothing is bound to it: a tenant's rights in its own namespace are bound to its user alone.
 pub const TENANTS_GROUP: &str = "wheelhouse:tenants";
@@ -37,28 +36,8 @@ pub(crate) fn impersonate(client: Client, tenant: &str) -> Result<Client, Proble
     client.ok_or_else(|| Problem::internal("the account ID is not a valid header value"))
 }
 
-/// What a key gives access to. The key's prefix encodes it and the stored hash covers the prefix, so a holder cannot change it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Scope {
-    /// The REST API and the console.
-    #[default]
-    Account,
-    /// Only the Kubernetes API for Cluster and NodeGroup objects.
-    Kubernetes,
-}
-
 /// Marks the `ApiKey` of a key with [`Scope::Kubernetes`].
 pub const SCOPE_LABEL: &str = "fleet.wheelhouse.dev/scope";
-
-impl Scope {
-    pub fn prefix(self) -> &'static str {
-        match self {
-            Self::Account => "whk_",
-            Self::Kubernetes => "whs_",
-        }
-    }
-}
 
 /// A freshly made key. Its text leaves this process once, in the answer that made it.
 pub struct NewKey {
@@ -97,12 +76,9 @@ pub fn sha256(text: &str) -> String {
     digest(&SHA256, text.as_bytes()).as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// The tenant part and the id of a key's text; `None` when it has not a key's form.
-fn parse(text: &str, scope: Scope) -> Option<(&str, &str)> {
-    let (id, secret) = text.strip_prefix(scope.prefix())?.split_once('_')?;
-    let base32 = id.bytes().all(|b| b.is_ascii_lowercase() || matches!(b, b'2'..=b'7'));
-    let well_formed = base32 && id.len() == TENANT_ID_LENGTH + KEY_SUFFIX_LENGTH && secret.len() == 43;
-    well_formed.then(|| (&id[..TENANT_ID_LENGTH], id))
+/// `None` unless `text` has the form of a key of this scope.
+fn parse(text: &str, scope: Scope) -> Option<Key<'_>> {
+    api_key(text).ok().filter(|key| key.scope == scope)
 }
 
 /// What a suspended tenant may still look at, so that it learns that it is.
@@ -117,7 +93,7 @@ pub struct Caller {
 impl Caller {
     /// The tenant whose API key this text is.
     pub async fn of_key(app: &App, text: &str) -> Result<(Self, KeyId), Problem> {
-        if text.starts_with(Scope::Kubernetes.prefix()) {
+        if trim(text).starts_with(Scope::Kubernetes.prefix()) {
             return Err(Problem::unauthorized("this key only works in an account kubeconfig; use a key that starts with whk_"));
         }
         Self::of_scoped_key(app, text, Scope::Account).await
@@ -125,7 +101,7 @@ impl Caller {
 
     /// Authenticates a key, which must have exactly this scope.
     pub(crate) async fn of_scoped_key(app: &App, text: &str, scope: Scope) -> Result<(Self, KeyId), Problem> {
-        let (_, id) = parse(text, scope).ok_or_else(refused)?;
+        let Key { text, id, .. } = parse(text, scope).ok_or_else(refused)?;
         let key = KeyId { id: id.to_owned(), hash: sha256(text) };
         Ok((Self::of(app, &key).await?, key))
     }
@@ -190,7 +166,7 @@ impl FromRequestParts<App> for Caller {
         let Some(header) = parts.headers.get(AUTHORIZATION) else {
             return Err(Problem::unauthorized("missing API key; send `Authorization: Bearer whk_…`, or create an account with `wheelhouse signup`"));
         };
-        let text = header.to_str().ok().and_then(|value| value.strip_prefix("Bearer ")).ok_or_else(refused)?;
+        let text = header.to_str().ok().and_then(bearer).ok_or_else(refused)?;
         let (caller, _) = Self::of_key(app, text).await?;
         if caller.tenant.spec.suspended && !(parts.method == Method::GET && parts.uri.path() == OWN_ACCOUNT) {
             return Err(Problem::suspended());
@@ -206,7 +182,7 @@ mod tests {
     #[test]
     fn new_keys_parse_and_hash() {
         let key = NewKey::for_tenant("abcdefghij", &mut Draw::fresh());
-        assert_eq!(parse(&key.text, Scope::Account), Some(("abcdefghij", key.id.as_str())));
+        assert_eq!(parse(&key.text, Scope::Account).map(|parsed| parsed.id), Some(key.id.as_str()));
         assert_eq!(key.hash, sha256(&key.text));
         assert_ne!(NewKey::for_tenant("abcdefghij", &mut Draw::fresh()).text, key.text);
     }
@@ -216,7 +192,7 @@ mod tests {
         let good = NewKey::for_tenant("abcdefghij", &mut Draw::fresh()).text;
         let cut = &good[..good.len() - 1];
         for bad in ["", "whk_", "whk__", cut, &good.to_uppercase(), &good.replace("whk_abc", "whk_../")] {
-            assert_eq!(parse(bad, Scope::Account), None, "{bad}");
+            assert!(parse(bad, Scope::Account).is_none(), "{bad}");
         }
     }
 

@@ -7,6 +7,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use wheelhouse_client::{Api, ClientError, ListOptions, WatchEvent};
+use wheelhouse_tenant_types::WaitQuery;
 
 use crate::problem::Problem;
 
@@ -14,12 +15,8 @@ use crate::problem::Problem;
 const MAX_WAIT_SECONDS: u64 = 50;
 
 #[derive(Deserialize)]
-pub struct Wait {
-    /// Answer once the object has changed after this resourceVersion.
-    after: Option<String>,
-    #[serde(rename = "timeoutSeconds", default)]
-    timeout_seconds: Option<u64>,
-}
+#[serde(transparent)]
+pub struct Wait(WaitQuery);
 
 impl Wait {
     /// The object, or its next state where the caller has seen this one.
@@ -28,10 +25,10 @@ impl Wait {
         T: DeserializeOwned + Metadata<Ty = ObjectMeta>,
     {
         let object: T = read(api, what, name).await?;
-        let Some(after) = self.after.as_deref().filter(|after| object.metadata().resource_version.as_deref() == Some(after)) else {
+        let Some(after) = self.0.after.as_deref().filter(|after| object.metadata().resource_version.as_deref() == Some(after)) else {
             return Ok(object);
         };
-        let limit = Duration::from_secs(self.timeout_seconds.unwrap_or(MAX_WAIT_SECONDS).min(MAX_WAIT_SECONDS));
+        let limit = Duration::from_secs(self.0.timeout_seconds.unwrap_or(MAX_WAIT_SECONDS).min(MAX_WAIT_SECONDS));
         // The end of the wait is an answer like any other: the caller asks again.
         match tokio::time::timeout(limit, next_change(api, what, name, after)).await {
             Ok(changed) => changed,

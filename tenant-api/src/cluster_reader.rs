@@ -103,7 +103,8 @@ pub fn require_ready(cluster: &Cluster) -> Result<(), Problem> {
     if cluster.is_ready() && !cluster.spec.suspended && !cluster.is_deleting() {
         return Ok(());
     }
-    Err(Problem::conflict(format!("cluster {0:?} is not ready; check its state with `wheelhouse cluster get {0}`", cluster.name())))
+    let detail = format!("cluster {0:?} is not ready; check its state with `wheelhouse cluster get {0}`", cluster.name());
+    Err(Problem::conflict(detail).unless_resumed(cluster))
 }
 
 /// The error for a cluster that does not respond.

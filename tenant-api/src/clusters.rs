@@ -3,119 +3,43 @@
 //! Creation answers 202 at once; `GET …?after=<resourceVersion>` waits for the next change, so that a client follows progress without polling.
 
 use axum::Json;
-use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wheelhouse_client::{ClientError, ListOptions, PatchKind};
-use wheelhouse_kinds::fleet::cluster::Network;
-use wheelhouse_kinds::fleet::limits::Usage;
 use wheelhouse_kinds::fleet::{self, Cluster};
 use wheelhouse_kinds::plan::DeleteOptions;
+pub use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterState, Restore as PublicRestore};
+use wheelhouse_tenant_types::{ClusterPatch, ClusterRequest, Network, parse};
 
 use crate::auth::Caller;
-use crate::backups::clone;
-pub use crate::backups::restore::PublicRestore;
+use crate::backups::{clone, restore};
 use crate::changes::Wait;
 use crate::deletion_protection;
 use crate::idempotency::Idempotency;
-use crate::openapi::schemas::cluster_spec;
+use crate::openapi::objects::field;
 use crate::openapi::types::check_types;
-use crate::pages::{Items, Page, body, page};
+use crate::pages::{Items, Page, Sent, body, page};
 use crate::problem::Problem;
 use crate::state::App;
 
 /// How often a conditional write is tried. Controllers update a new cluster's status several times in its first second.
 pub(crate) const WRITE_ATTEMPTS: usize = 8;
 
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields)]
+/// The settings of a new cluster. The API and the console both fill it in.
+#[derive(Default)]
 pub struct Create {
     pub name: String,
-    #[serde(default)]
     pub replicas: Option<i64>,
-    #[serde(default)]
     pub version: Option<String>,
-    #[serde(default)]
     pub network: Option<Value>,
-    #[serde(default, rename = "additionalPodCIDRs")]
     pub additional_pod_cidrs: Option<Vec<String>>,
 }
 
-#[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Default)]
 pub struct Patch {
     pub replicas: Option<i64>,
     pub suspended: Option<bool>,
-}
-
-/// The body of a POST: the fields of [`Create`], and those for backups.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct CreateBody {
-    name: String,
-    replicas: Option<i64>,
-    version: Option<String>,
-    network: Option<Value>,
-    #[serde(rename = "additionalPodCIDRs")]
-    additional_pod_cidrs: Option<Vec<String>>,
-    from: Option<clone::Source>,
-    deletion_protection: Option<bool>,
-}
-
-/// The body of a PATCH. It serializes to a merge patch of the spec.
-#[derive(Default, Deserialize, Serialize)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-struct PatchBody {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    replicas: Option<i64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    suspended: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    deletion_protection: Option<bool>,
-    #[serde(rename = "additionalPodCIDRs", skip_serializing_if = "Option::is_none")]
-    additional_pod_cidrs: Option<Vec<String>>,
-}
-
-/// What a tenant is shown of a cluster. Which hosts carry the replicas is the operator's business.
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PublicCluster {
-    pub name: String,
-    pub id: String,
-    pub state: ClusterState,
-    pub replicas: i64,
-    pub ready_replicas: usize,
-    pub version: String,
-    pub network: Network,
-    #[serde(rename = "additionalPodCIDRs")]
-    pub additional_pod_cidrs: Vec<String>,
-    pub suspended: bool,
-    /// Nothing acts outside the cluster until it is released.
-    pub held: bool,
-    pub deletion_protection: bool,
-    pub restore: Option<PublicRestore>,
-    /// `https://host:port`
-    pub endpoint: String,
-    /// The TLS server name that the endpoint routes by.
-    pub server_name: String,
-    pub conditions: Vec<Condition>,
-    pub usage: Vec<Usage>,
-    pub created_at: Option<String>,
-    pub generation: i64,
-    pub resource_version: Option<String>,
-}
-
-/// What a cluster is to its tenant, in one word.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-pub enum ClusterState {
-    #[default]
-    Pending,
-    Ready,
-    Suspended,
-    Deleting,
 }
 
 /// Asks for a cluster.
@@ -125,14 +49,14 @@ pub async fn make(caller: &Caller, request: Create, idempotency: &Idempotency) -
 
 async fn make_empty(caller: &Caller, request: Create, protected: bool, idempotency: &Idempotency) -> Result<Cluster, Problem> {
     let mut spec = if protected { json!({"deletionProtection": true}) } else { json!({}) };
-    let given = [("replicas", request.replicas.map(Value::from)), ("version", request.version.map(Value::from)), ("network", request.network)];
+    let version = request.version.as_deref().map(parse::version);
+    let given = [("replicas", request.replicas.map(Value::from)), ("version", version.map(Value::from)), ("network", request.network)];
     for (name, value) in given.into_iter().filter_map(|(name, value)| Some((name, value?))) {
         spec[name] = value;
     }
     if let Some(ranges) = request.additional_pod_cidrs {
         spec["additionalPodCIDRs"] = ranges.into();
     }
-    check_types("network", &spec["network"], &cluster_spec()["network"])?;
     submit(caller, &request.name, spec, idempotency).await
 }
 
@@ -148,11 +72,19 @@ pub(crate) async fn submit(caller: &Caller, name: &str, spec: Value, idempotency
     made.map_err(|error| quota(caller, &error).unwrap_or_else(|| Problem::from_client("cluster", name, &error)))
 }
 
-pub async fn create(State(app): State<App>, caller: Caller, headers: HeaderMap, bytes: Bytes) -> Result<(StatusCode, Json<PublicCluster>), Problem> {
-    let CreateBody { name, replicas, version, network, additional_pod_cidrs, from, deletion_protection } = body(&bytes)?;
+pub async fn create(
+    State(app): State<App>,
+    caller: Caller,
+    headers: HeaderMap,
+    sent: Sent<ClusterRequest>,
+) -> Result<(StatusCode, Json<PublicCluster>), Problem> {
+    // Checked first, because serde's error would not name the field.
+    let network = body::<Value>(&sent.bytes)?.get("network").filter(|network| !network.is_null()).cloned();
+    network.iter().try_for_each(|network| check_types("network", network, &field("ClusterRequest", "network")))?;
+    let ClusterRequest { name, replicas, version, network: _, additional_pod_cidrs, from, deletion_protection } = sent.read()?;
     let request = Create { name, replicas, version, network, additional_pod_cidrs };
     let protected = deletion_protection.unwrap_or_default();
-    let idempotency = Idempotency::of_request(&headers, &bytes)?;
+    let idempotency = Idempotency::of_request(&headers, &sent.bytes)?;
     let cluster = match from {
         Some(from) => clone::make(&app, &caller, request, &from, protected, &idempotency).await?,
         None => make_empty(&caller, request, protected, &idempotency).await?,
@@ -191,11 +123,12 @@ pub async fn get(State(app): State<App>, caller: Caller, Path(name): Path<String
 
 /// The caller's cluster of that name.
 pub async fn find(caller: &Caller, name: &str) -> Result<Cluster, Problem> {
+    parse::cluster_name(name).map_err(|_| Problem::not_found("cluster", name))?;
     caller.clusters().get(name).await.map_err(|error| Problem::from_client("cluster", name, &error))
 }
 
 pub async fn change(caller: &Caller, name: &str, request: Patch) -> Result<Cluster, Problem> {
-    patch_spec(caller, name, json!(PatchBody { replicas: request.replicas, suspended: request.suspended, ..PatchBody::default() })).await
+    patch_spec(caller, name, json!(ClusterPatch { replicas: request.replicas, suspended: request.suspended, ..ClusterPatch::default() })).await
 }
 
 /// Appends a pod range, unless the cluster has it. Of two concurrent calls, validation refuses the one that would drop the other's range.
@@ -216,8 +149,13 @@ pub(crate) async fn patch_spec(caller: &Caller, name: &str, spec: Value) -> Resu
     patched.map_err(|error| Problem::from_client("cluster", name, &error))
 }
 
-pub async fn patch(State(app): State<App>, caller: Caller, Path(name): Path<String>, bytes: Bytes) -> Result<Json<PublicCluster>, Problem> {
-    let cluster = patch_spec(&caller, &name, json!(body::<PatchBody>(&bytes)?)).await?;
+pub async fn patch(
+    State(app): State<App>,
+    caller: Caller,
+    Path(name): Path<String>,
+    sent: Sent<ClusterPatch>,
+) -> Result<Json<PublicCluster>, Problem> {
+    let cluster = patch_spec(&caller, &name, json!(sent.read()?)).await?;
     Ok(Json(public(&app, &cluster)))
 }
 
@@ -259,18 +197,19 @@ pub(crate) fn ready_replicas(cluster: &Cluster) -> usize {
 pub fn public(app: &App, cluster: &Cluster) -> PublicCluster {
     let status = cluster.status.clone().unwrap_or_default();
     let id = cluster.cluster_id();
+    let fleet::cluster::Network { pod_cidr, service_cidr, dns } = cluster.spec.network.clone();
     PublicCluster {
         name: cluster.name().to_owned(),
         state: state(cluster),
         replicas: cluster.spec.replicas,
         ready_replicas: ready_replicas(cluster),
         version: cluster.spec.version.clone(),
-        network: cluster.spec.network.clone(),
+        network: Network { pod_cidr, service_cidr, dns },
         additional_pod_cidrs: cluster.additional_pod_cidrs(),
         suspended: cluster.spec.suspended,
         held: cluster.spec.held,
         deletion_protection: cluster.spec.deletion_protection,
-        restore: PublicRestore::of(cluster),
+        restore: restore::progress(cluster),
         endpoint: format!("https://{}", app.endpoint),
         server_name: format!("{id}.{}", app.base_domain),
         id: id.to_string(),

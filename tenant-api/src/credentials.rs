@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_kinds::time::{api_time, timestamp};
+pub use wheelhouse_tenant_types::{Credential as PublicCredential, CredentialRequest as Create};
 
 use crate::auth::Caller;
 use crate::cluster_access::open;
@@ -23,16 +23,6 @@ use crate::state::App;
 
 /// The namespace of all of them.
 pub const KUBE_SYSTEM: &str = "kube-system";
-
-/// A request for one.
-#[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Create {
-    #[serde(rename = "ttlSeconds", default)]
-    pub ttl_seconds: Option<u64>,
-    #[serde(default)]
-    pub description: String,
-}
 
 /// How long a kind of credential may live, in seconds.
 pub struct Ttl {
@@ -49,17 +39,6 @@ impl Ttl {
         }
         Ok(Duration::from_secs(ttl))
     }
-}
-
-/// What is shown of a credential: never what it proves itself with.
-#[derive(Clone, Debug, Default, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PublicCredential {
-    pub id: String,
-    pub created_at: Option<String>,
-    /// RFC 3339.
-    pub expires_at: String,
-    pub description: String,
 }
 
 /// One kind of credential.

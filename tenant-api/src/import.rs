@@ -21,22 +21,21 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use parking_lot::Mutex;
-use serde::{Deserialize, Serialize};
 use serde_json::json;
 use wheelhouse_base::limits::MAX_REQUEST_BYTES;
 use wheelhouse_client::Transport;
-use wheelhouse_kinds::fleet::cluster::Network;
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
 use wheelhouse_kinds::fleet::{self, Cluster};
 use wheelhouse_meta::Status;
 use wheelhouse_pki::{IMPORTED_KEYS_ANNOTATION, ImportedKeys};
+use wheelhouse_tenant_types::{Import, ImportAttempt, ImportKeys, ImportRequest, ImportStart};
 
 use crate::auth::{Caller, sha256};
 use crate::cluster_access::{bundle, transport};
 use crate::cluster_reader::unreachable;
-use crate::clusters::{self, PublicCluster};
+use crate::clusters;
 use crate::operator_key;
-use crate::pages::body;
+use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -46,29 +45,8 @@ const REQUEST_ANNOTATION: &str = "fleet.wheelhouse.dev/import-request";
 /// For receiving a batch, and again for storing it. Both together stay below the client's limit of a minute.
 const STEP_TIMEOUT: Duration = Duration::from_secs(28);
 
-#[derive(Deserialize, Serialize)]
-#[serde(deny_unknown_fields)]
-struct Create {
-    name: String,
-    replicas: Option<i64>,
-    network: Option<Network>,
-    #[serde(rename = "additionalPodCIDRs", skip_serializing_if = "Option::is_none")]
-    additional_pod_cidrs: Option<Vec<String>>,
-    issuer: Option<String>,
-    keys: Option<ImportedKeys>,
-}
-
-/// A cluster that waits for its objects, and how existing kubeconfigs reach it.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Import {
-    cluster: PublicCluster,
-    server: String,
-    tls_server_name: String,
-}
-
-pub async fn create(State(app): State<App>, caller: Caller, bytes: Bytes) -> Result<(StatusCode, Json<Import>), Problem> {
-    let request: Create = body(&bytes)?;
+pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<ImportRequest>) -> Result<(StatusCode, Json<Import>), Problem> {
+    let request = sent.read()?;
     let hash = sha256(&json!(request).to_string());
     // Zero values get the defaults of a Cluster.
     let mut object = json!({
@@ -84,7 +62,7 @@ pub async fn create(State(app): State<App>, caller: Caller, bytes: Bytes) -> Res
     if let Some(ranges) = request.additional_pod_cidrs {
         object["spec"]["additionalPodCIDRs"] = ranges.into();
     }
-    if let Some(keys) = &request.keys {
+    if let Some(keys) = request.keys {
         object["metadata"]["annotations"][IMPORTED_KEYS_ANNOTATION] = seal(&app, &caller, &request.name, keys).await?.into();
     }
     // The cluster of an earlier attempt counts against the quota, so a creation can fail with either error.
@@ -103,7 +81,9 @@ pub async fn create(State(app): State<App>, caller: Caller, bytes: Bytes) -> Res
     ))
 }
 
-async fn seal(app: &App, caller: &Caller, name: &str, keys: &ImportedKeys) -> Result<String, Problem> {
+async fn seal(app: &App, caller: &Caller, name: &str, keys: ImportKeys) -> Result<String, Problem> {
+    let ImportKeys { ca_certificate, ca_key, client_ca_certificates, service_account_key } = keys;
+    let keys = ImportedKeys { ca_certificate, ca_key, client_ca_certificates, service_account_key };
     let keys = keys.check(app.clock.now()).map_err(|error| {
         let field = json!(error.field);
         Problem::invalid(&format!("keys.{}", field.as_str().unwrap_or_default()), error.to_string())
@@ -119,12 +99,12 @@ fn name_taken(name: &str) -> Problem {
     Problem::conflict(format!("cluster {name:?} already exists, and not as an import with these keys and settings; delete it or choose another name"))
 }
 
-pub async fn start(State(app): State<App>, caller: Caller, Path(name): Path<String>, bytes: Bytes) -> Result<Response, Problem> {
-    relay(&app, &find(&caller, &name).await?, "start", bytes).await
+pub async fn start(State(app): State<App>, caller: Caller, Path(name): Path<String>, sent: Sent<ImportStart>) -> Result<Response, Problem> {
+    relay(&app, &find(&caller, &name).await?, "start", sent.bytes).await
 }
 
-pub async fn finish(State(app): State<App>, caller: Caller, Path(name): Path<String>, bytes: Bytes) -> Result<StatusCode, Problem> {
-    relay(&app, &find(&caller, &name).await?, "finish", bytes).await.map(|_| StatusCode::NO_CONTENT)
+pub async fn finish(State(app): State<App>, caller: Caller, Path(name): Path<String>, sent: Sent<ImportAttempt>) -> Result<StatusCode, Problem> {
+    relay(&app, &find(&caller, &name).await?, "finish", sent.bytes).await.map(|_| StatusCode::NO_CONTENT)
 }
 
 /// Reads its own body, once the caller is known.
@@ -152,7 +132,7 @@ async fn find(caller: &Caller, name: &str) -> Result<Cluster, Problem> {
         return Err(closed(&cluster));
     }
     if cluster.is_deleting() || cluster.spec.suspended {
-        return Err(Problem::conflict(format!("cluster {name:?} is suspended or being deleted")));
+        return Err(Problem::conflict(format!("cluster {name:?} is suspended or being deleted")).unless_resumed(&cluster));
     }
     Ok(cluster)
 }

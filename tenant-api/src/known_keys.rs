@@ -9,6 +9,7 @@ use axum::http::HeaderMap;
 use axum::http::header::AUTHORIZATION;
 use parking_lot::Mutex;
 use wheelhouse_base::Timestamp;
+use wheelhouse_tenant_types::parse::bearer;
 
 use crate::auth::sha256;
 
@@ -33,7 +34,7 @@ impl KnownKeys {
 
     /// The account of a request's bearer token, if that is known.
     pub fn account_of(&self, headers: &HeaderMap, now: Timestamp) -> Option<String> {
-        let hash = sha256(headers.get(AUTHORIZATION)?.to_str().ok()?.strip_prefix("Bearer ")?);
+        let hash = sha256(bearer(headers.get(AUTHORIZATION)?.to_str().ok()?)?);
         self.0.lock().get(&hash).filter(|(_, seen)| now.since(*seen) < LIFETIME).map(|(account, _)| account.clone())
     }
 }

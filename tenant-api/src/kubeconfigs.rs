@@ -4,13 +4,12 @@
 //! certificate whose common name has the form `tenant:<tenant>:<id>`. So revoking is deleting, and it holds on every replica at once.
 
 use axum::Json;
-use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
-use serde::Serialize;
 use serde_json::json;
 use wheelhouse_pki::Subject;
 use wheelhouse_pki::{Credential, Kubeconfig};
+pub use wheelhouse_tenant_types::NewKubeconfig as MadeKubeconfig;
 
 use crate::auth::Caller;
 use crate::cluster_access::{ADMINS_GROUP, bundle, client};
@@ -18,7 +17,7 @@ use crate::clusters;
 use crate::credentials::{Create, Credentials, KUBE_SYSTEM, PublicCredential, Ttl, time_text};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
-use crate::pages::{Items, Page, body};
+use crate::pages::{Items, Page, Sent};
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -27,19 +26,6 @@ pub const TTL: Ttl = Ttl { default: 30 * 24 * 3600, min: 60, max: 365 * 24 * 360
 
 pub const KUBECONFIGS: Credentials =
     Credentials { what: "kubeconfig", secret_type: "wheelhouse.dev/credential", prefix: "wheelhouse-credential-", expiry: "expires" };
-
-/// A kubeconfig, which is shown once.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct MadeKubeconfig {
-    #[serde(flatten)]
-    pub credential: PublicCredential,
-    pub kubeconfig: String,
-    /// What is in the kubeconfig, for clients that take it in pieces. PEM.
-    pub ca_certificate: String,
-    pub client_certificate: String,
-    pub client_key: String,
-}
 
 pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw: &mut Draw) -> Result<MadeKubeconfig, Problem> {
     let ttl = TTL.of(request)?;
@@ -81,10 +67,10 @@ pub async fn create(
     caller: Caller,
     Path(name): Path<String>,
     headers: HeaderMap,
-    bytes: Bytes,
+    sent: Sent<Create>,
 ) -> Result<(StatusCode, Json<MadeKubeconfig>), Problem> {
-    let mut draw = Idempotency::of_request(&headers, &bytes)?.draw(&app, &caller, &format!("kubeconfig of {name}"));
-    let made = make(&app, &caller, &name, &body(&bytes)?, &mut draw).await?;
+    let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw(&app, &caller, &format!("kubeconfig of {name}"));
+    let made = make(&app, &caller, &name, &sent.read()?, &mut draw).await?;
     Ok((StatusCode::CREATED, Json(made)))
 }
 

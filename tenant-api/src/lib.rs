@@ -39,6 +39,7 @@ pub mod problem;
 pub mod program;
 mod providers;
 mod rejections;
+mod routes;
 pub mod serve;
 pub mod state;
 pub mod tenants;
@@ -46,40 +47,13 @@ mod usage;
 pub mod versions;
 
 use axum::Router;
-use axum::routing::{delete, get, post};
+use axum::routing::get;
 
 use crate::state::App;
 
-/// Every route. The OpenAPI document and the foreign-tenant test list the same ones.
+/// Every route: the REST API, the console and the Kubernetes API of accounts.
 pub fn router(app: App) -> Router {
-    Router::new()
-        .route("/v1/tenants", post(tenants::sign_up_once))
-        .route("/v1/tenants/me", get(tenants::me).delete(tenants::leave))
-        .route("/v1/api-keys", post(api_keys::create).get(api_keys::list))
-        .route("/v1/api-keys/{id}", delete(api_keys::revoke))
-        .route("/v1/clusters", post(clusters::create).get(clusters::list))
-        .route("/v1/clusters/{name}", get(clusters::get).patch(clusters::patch).delete(clusters::delete))
-        .route("/v1/clusters/{name}/kubeconfigs", post(kubeconfigs::create).get(kubeconfigs::list))
-        .route("/v1/clusters/{name}/kubeconfigs/{id}", delete(kubeconfigs::revoke))
-        .route("/v1/clusters/{name}/node-groups", post(node_groups::create).get(node_groups::list))
-        .route("/v1/clusters/{name}/node-groups/{group}", get(node_groups::get).patch(node_groups::patch).delete(node_groups::delete))
-        .route("/v1/clusters/{name}/node-tokens", post(node_tokens::create).get(node_tokens::list))
-        .route("/v1/clusters/{name}/node-tokens/{id}", delete(node_tokens::revoke))
-        .route("/v1/clusters/{name}/usage", get(usage::get))
-        .route("/v1/clusters/{name}/backup", get(backups::past::get))
-        .route("/v1/clusters/{name}/backup/export", get(backups::past::export))
-        .route("/v1/clusters/{name}/backup/diff", get(backups::past::diff))
-        .route("/v1/clusters/{name}/backup/restore-objects", post(backups::past::restore_objects))
-        .route("/v1/clusters/{name}/restore", post(backups::restore::post))
-        .route("/v1/clusters/{name}/release", post(backups::clone::release))
-        .route("/v1/deleted-clusters", get(backups::deleted::list))
-        .route("/v1/deleted-clusters/{id}/undelete", post(backups::deleted::undelete))
-        .route("/v1/imports", post(import::create))
-        .route("/v1/clusters/{name}/import/start", post(import::start))
-        .route("/v1/clusters/{name}/import/objects", post(import::objects))
-        .route("/v1/clusters/{name}/import/finish", post(import::finish))
-        .route("/v1/providers", get(providers::list))
-        .route("/v1/versions", get(versions::list))
+    routes::router()
         .route("/openapi.json", get(openapi::document))
         .route("/healthz", get(|| async { "ok" }))
         .route("/readyz", get(tenants::ready))

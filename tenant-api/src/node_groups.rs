@@ -3,71 +3,31 @@
 //! A group is a NodeGroup object `<cluster>.<group>` in the tenant's namespace; the controller of its provider makes the machines. Creation and deletion
 //! answer 202 at once; `GET …?after=<resourceVersion>` waits for the next change. A field that a PATCH names is replaced as a whole.
 
-use std::collections::BTreeMap;
-
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, Query};
 use axum::http::{HeaderMap, StatusCode};
-use k8s_openapi::api::core::v1::Taint;
-use serde::{Deserialize, Serialize};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::{Map, Value, json};
 use wheelhouse_client::{ClientError, ListOptions, PatchKind};
 use wheelhouse_fleet::scaling;
-use wheelhouse_kinds::fleet::node_group::{self, Blocker, Provider};
+use wheelhouse_kinds::fleet::node_group::{self, Blocker, Failure, InstanceStatus, Provider};
 use wheelhouse_kinds::fleet::{self, NodeGroup};
 use wheelhouse_kinds::plan::DeleteOptions;
+pub use wheelhouse_tenant_types::NodeGroupPatch as Settings;
+use wheelhouse_tenant_types::{self as types, NodeGroupRequest};
 
 use crate::auth::Caller;
 use crate::changes::Wait;
 use crate::clusters;
 use crate::idempotency::Idempotency;
 use crate::node_group_scaling;
-use crate::pages::{Items, Page, body, page};
+use crate::pages::{Items, Page, Sent, body, page};
 use crate::problem::Problem;
 
 const WHAT: &str = "node group";
 /// A group's controller writes its status several times a second while it launches machines.
 const ATTEMPTS: usize = 8;
-
-/// What may change while a group lives.
-#[derive(Default, Deserialize, Serialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Settings {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub instance_types: Option<Vec<String>>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub subnets: Option<Vec<String>>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub image: Option<String>,
-    #[serde(default, rename = "diskGiB", skip_serializing_if = "Option::is_none")]
-    pub disk_gib: Option<i64>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub min: Option<i64>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub desired: Option<i64>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub max: Option<i64>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub labels: Option<BTreeMap<String, String>>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub taints: Option<Vec<Taint>>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub max_unavailable: Option<i64>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub spot: Option<bool>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub join_deadline_seconds: Option<i64>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub drain_timeout_seconds: Option<i64>,
-    // These are not fields of the spec.
-    #[serde(default, skip_serializing)]
-    pub autoscaling: Option<bool>,
-    #[serde(default, skip_serializing)]
-    pub scale_down_delay_seconds: Option<i64>,
-    #[serde(default, skip_serializing)]
-    pub remove_instances: Option<Vec<String>>,
-}
 
 /// What is said once: a [`Settings`] with the group's name and provider beside it.
 pub struct Create {
@@ -102,12 +62,11 @@ impl Create {
     }
 }
 
-impl Settings {
-    fn fields(&self) -> Map<String, Value> {
-        match serde_json::to_value(self) {
-            Ok(Value::Object(fields)) => fields,
-            _ => Map::new(),
-        }
+/// The settings that are fields of the spec. The others become annotations.
+fn spec_fields(settings: &Settings) -> Map<String, Value> {
+    match json!(Settings { autoscaling: None, scale_down_delay_seconds: None, remove_instances: None, ..settings.clone() }) {
+        Value::Object(fields) => fields,
+        _ => Map::new(),
     }
 }
 
@@ -117,7 +76,7 @@ pub async fn make(caller: &Caller, cluster: &str, request: Create, idempotency: 
         return Err(Problem::conflict(format!("cluster {cluster:?} is being deleted")));
     }
     let name = NodeGroup::object_name(cluster, &request.name);
-    let mut spec = request.settings.fields();
+    let mut spec = spec_fields(&request.settings);
     spec.insert("clusterRef".into(), json!(cluster));
     if let Some(provider) = request.provider {
         spec.insert("provider".into(), json!(provider));
@@ -142,9 +101,14 @@ pub(crate) fn owner_reference(owner: &fleet::Cluster) -> Value {
     json!({"apiVersion": fleet::API_VERSION, "kind": "Cluster", "name": owner.name(), "uid": owner.uid()})
 }
 
-pub async fn create(caller: Caller, Path(cluster): Path<String>, headers: HeaderMap, bytes: Bytes) -> Result<(StatusCode, Json<Value>), Problem> {
-    let request = Create::read(&bytes)?;
-    let group = make(&caller, &cluster, request, &Idempotency::of_request(&headers, &bytes)?).await?;
+pub async fn create(
+    caller: Caller,
+    Path(cluster): Path<String>,
+    headers: HeaderMap,
+    sent: Sent<NodeGroupRequest>,
+) -> Result<(StatusCode, Json<types::NodeGroup>), Problem> {
+    let request = Create::read(&sent.bytes)?;
+    let group = make(&caller, &cluster, request, &Idempotency::of_request(&headers, &sent.bytes)?).await?;
     Ok((StatusCode::ACCEPTED, Json(public(&group))))
 }
 
@@ -166,12 +130,12 @@ pub async fn all(caller: &Caller, cluster: &str, query: &Page) -> Result<Items<N
     Ok(page(&list, |item| serde_json::from_value(item.clone()).ok()))
 }
 
-pub async fn list(caller: Caller, Path(cluster): Path<String>, Query(query): Query<Page>) -> Result<Json<Items<Value>>, Problem> {
+pub async fn list(caller: Caller, Path(cluster): Path<String>, Query(query): Query<Page>) -> Result<Json<Items<types::NodeGroup>>, Problem> {
     let Items { items, next } = all(&caller, &cluster, &query).await?;
     Ok(Json(Items { items: items.iter().map(public).collect(), next }))
 }
 
-pub async fn get(caller: Caller, Path((cluster, name)): Path<(String, String)>, Query(wait): Query<Wait>) -> Result<Json<Value>, Problem> {
+pub async fn get(caller: Caller, Path((cluster, name)): Path<(String, String)>, Query(wait): Query<Wait>) -> Result<Json<types::NodeGroup>, Problem> {
     let object = object_name(&cluster, &name)?;
     let group: Result<NodeGroup, Problem> = wait.read(&caller.node_groups(), WHAT, &object).await;
     Ok(Json(public(&group.map_err(|problem| named(problem, &name))?)))
@@ -180,7 +144,7 @@ pub async fn get(caller: Caller, Path((cluster, name)): Path<(String, String)>, 
 pub async fn change(caller: &Caller, cluster: &str, name: &str, request: &Settings) -> Result<NodeGroup, Problem> {
     let object = object_name(cluster, name)?;
     let add = |path: &str, value: Value| json!({"op": "add", "path": path, "value": value});
-    let fields: Vec<Value> = request.fields().into_iter().map(|(field, value)| add(&format!("/spec/{field}"), value)).collect();
+    let fields: Vec<Value> = spec_fields(request).into_iter().map(|(field, value)| add(&format!("/spec/{field}"), value)).collect();
     if fields.is_empty() && request.autoscaling.is_none() && request.scale_down_delay_seconds.is_none() && request.remove_instances.is_none() {
         return Err(Problem::bad_request("the patch is empty; set a field such as `desired`"));
     }
@@ -202,8 +166,8 @@ pub async fn change(caller: &Caller, cluster: &str, name: &str, request: &Settin
     }
 }
 
-pub async fn patch(caller: Caller, Path((cluster, name)): Path<(String, String)>, bytes: Bytes) -> Result<Json<Value>, Problem> {
-    let group = change(&caller, &cluster, &name, &body(&bytes)?).await?;
+pub async fn patch(caller: Caller, Path((cluster, name)): Path<(String, String)>, sent: Sent<Settings>) -> Result<Json<types::NodeGroup>, Problem> {
+    let group = change(&caller, &cluster, &name, &sent.read()?).await?;
     Ok(Json(public(&group)))
 }
 
@@ -243,41 +207,52 @@ pub fn blocked_by(group: &NodeGroup) -> Vec<Blocker> {
 }
 
 /// What a tenant is shown.
-pub fn public(group: &NodeGroup) -> Value {
+pub fn public(group: &NodeGroup) -> types::NodeGroup {
     let status = group.status.clone().unwrap_or_default();
-    let blocked_by = blocked_by(group);
-    let spec = &group.spec;
-    json!({
-        "name": group.group_name(),
-        "cluster": spec.cluster_ref,
-        "provider": spec.provider,
-        "state": node_group::state(group),
-        "instanceTypes": spec.instance_types,
-        "subnets": spec.subnets,
-        "image": spec.image,
-        "diskGiB": spec.disk_gib,
-        "min": spec.min,
-        "desired": spec.wanted(),
-        "max": spec.ceiling(),
-        "autoscaling": scaling::is_enabled(group),
-        "scaleDownDelaySeconds": scaling::scale_down_delay(group).as_secs(),
-        "labels": spec.labels,
-        "taints": spec.taints,
-        "maxUnavailable": spec.max_unavailable,
-        "spot": spec.spot,
-        "joinDeadlineSeconds": spec.join_deadline_seconds,
-        "drainTimeoutSeconds": spec.drain_timeout_seconds,
-        "ready": status.ready,
-        "updated": status.updated,
-        "instances": status.instances,
-        "blockedBy": blocked_by,
-        "lastFailure": status.last_failure,
-        "conditions": status.conditions,
-        "createdAt": group.metadata.creation_timestamp,
-        "generation": group.generation(),
-        "observedGeneration": status.observed_generation,
-        "resourceVersion": group.metadata.resource_version,
-    })
+    let spec = group.spec.clone();
+    let time = |at: &Time| at.0.to_string();
+    let instance = |InstanceStatus { id, ordinal, node, state, instance_type, zone, updated, reason }| types::Instance {
+        id,
+        ordinal,
+        node,
+        state: state.into(),
+        instance_type,
+        zone,
+        updated,
+        reason,
+    };
+    let failure = |Failure { instance, at, message }| types::JoinFailure { instance, at: at.as_ref().map(time), message };
+    types::NodeGroup {
+        name: group.group_name().to_owned(),
+        cluster: spec.cluster_ref,
+        provider: spec.provider,
+        state: node_group::state(group).to_owned().into(),
+        instance_types: spec.instance_types,
+        subnets: spec.subnets,
+        image: spec.image,
+        disk_gib: spec.disk_gib,
+        min: spec.min,
+        desired: group.spec.wanted(),
+        max: group.spec.ceiling(),
+        autoscaling: scaling::is_enabled(group),
+        scale_down_delay_seconds: scaling::scale_down_delay(group).as_secs().cast_signed(),
+        labels: spec.labels,
+        taints: spec.taints,
+        max_unavailable: spec.max_unavailable,
+        spot: spec.spot,
+        join_deadline_seconds: spec.join_deadline_seconds,
+        drain_timeout_seconds: spec.drain_timeout_seconds,
+        ready: status.ready,
+        updated: status.updated,
+        instances: status.instances.into_iter().map(instance).collect(),
+        blocked_by: blocked_by(group).into_iter().map(|Blocker { reason, message }| types::Blocker { reason, message }).collect(),
+        last_failure: status.last_failure.map(failure),
+        conditions: status.conditions,
+        created_at: group.metadata.creation_timestamp.as_ref().map(time),
+        generation: group.generation(),
+        observed_generation: status.observed_generation,
+        resource_version: group.metadata.resource_version.clone(),
+    }
 }
 
 #[cfg(test)]
@@ -289,7 +264,7 @@ mod tests {
         let read = |text: &'static str| Create::read(&Bytes::from_static(text.as_bytes()));
         let made = read(r#"{"name": "workers", "provider": "local", "desired": 2, "diskGiB": 30}"#).unwrap();
         assert_eq!((made.name.as_str(), made.provider.as_deref()), ("workers", Some("local")));
-        assert_eq!(made.settings.fields(), *json!({"desired": 2, "diskGiB": 30}).as_object().unwrap());
+        assert_eq!(spec_fields(&made.settings), *json!({"desired": 2, "diskGiB": 30}).as_object().unwrap());
         for (text, named) in
             [(r#"{"name": "w", "size": 2}"#, "`size`"), (r#"{"desired": 2}"#, "name"), (r#"{"name": 3}"#, "name"), (r#"{"name": "a.b"}"#, "name")]
         {
@@ -299,6 +274,15 @@ mod tests {
         }
         let changed: Result<Settings, Problem> = body(&Bytes::from_static(br#"{"provider": "ec2"}"#));
         assert!(changed.err().unwrap().detail.contains("`provider`"), "set once");
+    }
+
+    #[test]
+    fn a_group_shows_its_machines_as_they_are_stored() {
+        let instances = json!([{"id": "i-1", "ordinal": 1, "node": "n", "state": "Ready", "updated": true}]);
+        let failure = json!({"instance": "i-0", "at": "2026-12-01T00:00:00Z", "message": "late"});
+        let stored = json!({"metadata": {"name": "demo.workers"}, "spec": {}, "status": {"instances": instances, "lastFailure": failure}});
+        let shown = json!(public(&serde_json::from_value(stored).unwrap()));
+        assert_eq!((&shown["name"], &shown["instances"], &shown["lastFailure"]), (&json!("workers"), &instances, &failure));
     }
 
     #[test]

@@ -1,11 +1,11 @@
 //! Node tokens: Kubernetes bootstrap tokens of a cluster (`bootstrap.kubernetes.io/token` Secrets), with the command that uses them.
 
 use axum::Json;
-use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
-use serde::Serialize;
 use wheelhouse_kinds::core::secret::bootstrap_token::{self, BootstrapToken};
+pub use wheelhouse_tenant_types::NewNodeToken as MadeToken;
+use wheelhouse_tenant_types::NodeTokenRequest;
 
 use crate::auth::Caller;
 use crate::cluster_access::{bundle, client};
@@ -13,7 +13,7 @@ use crate::clusters;
 use crate::credentials::{Create, Credentials, PublicCredential, Ttl, time_text};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
-use crate::pages::{Items, Page, body};
+use crate::pages::{Items, Page, Sent};
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -22,17 +22,6 @@ pub const TTL: Ttl = Ttl { default: 24 * 3600, min: 60, max: 30 * 24 * 3600 };
 
 pub const NODE_TOKENS: Credentials =
     Credentials { what: "node token", secret_type: bootstrap_token::TYPE, prefix: bootstrap_token::NAME_PREFIX, expiry: "expiration" };
-
-/// A token with the command that it is for; both are shown once.
-#[derive(Debug, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct MadeToken {
-    #[serde(flatten)]
-    pub credential: PublicCredential,
-    pub token: String,
-    pub ca_cert_hash: String,
-    pub join_command: String,
-}
 
 /// A warning for a join command that cannot work on another machine because it contains a loopback address.
 pub fn loopback_warning(join_command: &str) -> Option<&'static str> {
@@ -70,10 +59,11 @@ pub async fn create(
     caller: Caller,
     Path(name): Path<String>,
     headers: HeaderMap,
-    bytes: Bytes,
+    sent: Sent<NodeTokenRequest>,
 ) -> Result<(StatusCode, Json<MadeToken>), Problem> {
-    let mut draw = Idempotency::of_request(&headers, &bytes)?.draw(&app, &caller, &format!("node token of {name}"));
-    let made = make(&app, &caller, &name, &body(&bytes)?, &mut draw).await?;
+    let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw(&app, &caller, &format!("node token of {name}"));
+    let NodeTokenRequest { ttl_seconds, description } = sent.read()?;
+    let made = make(&app, &caller, &name, &Create { ttl_seconds, description }, &mut draw).await?;
     Ok((StatusCode::CREATED, Json(made)))
 }
 

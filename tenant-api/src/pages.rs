@@ -1,10 +1,16 @@
 //! Bodies and pages: how requests are read and lists are cut.
 
+use std::marker::PhantomData;
+
 use axum::body::Bytes;
+use axum::extract::rejection::BytesRejection;
+use axum::extract::{FromRequest, Request};
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use wheelhouse_client::ListOptions;
+pub use wheelhouse_tenant_types::Items;
+use wheelhouse_tenant_types::PageQuery;
 
 use crate::problem::Problem;
 
@@ -15,48 +21,62 @@ pub(crate) const MAX_LIMIT: u32 = 500;
 
 /// Reads a JSON body. Unknown fields are refused with their names, so a misspelt one is not silently ignored. An empty body is `{}`.
 pub fn body<T: DeserializeOwned>(bytes: &Bytes) -> Result<T, Problem> {
-    let text: &[u8] = if bytes.is_empty() { b"{}" } else { bytes };
+    // Editors on Windows start a file with a byte order mark, which RFC 8259 lets a parser ignore.
+    let text: &[u8] = if bytes.is_empty() { b"{}" } else { bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes) };
     wheelhouse_schema::untrusted::from_slice(text).map_err(|error| match error.classify() {
         serde_json::error::Category::Data => Problem::invalid("body", error.to_string()),
         _ => Problem::bad_request(format!("the body is not JSON: {error}")),
     })
 }
 
+/// The body of a request, whose schema is `T`. The handler decodes it when it has checked what comes first, and binds an idempotency key to the bytes.
+pub struct Sent<T> {
+    pub bytes: Bytes,
+    of: PhantomData<fn() -> T>,
+}
+
+impl<T: DeserializeOwned> Sent<T> {
+    pub fn read(&self) -> Result<T, Problem> {
+        let request = body(&self.bytes)?;
+        // serde would take an array for the list of a struct's fields.
+        if self.bytes.trim_ascii_end().ends_with(b"]") {
+            return Err(Problem::invalid("body", "must be a JSON object"));
+        }
+        Ok(request)
+    }
+}
+
+impl<T, S: Send + Sync> FromRequest<S> for Sent<T> {
+    type Rejection = BytesRejection;
+
+    async fn from_request(request: Request, state: &S) -> Result<Self, BytesRejection> {
+        Ok(Self { bytes: Bytes::from_request(request, state).await?, of: PhantomData })
+    }
+}
+
 /// `?limit=&continue=`
 #[derive(Debug, Default, Deserialize)]
-pub struct Page {
-    limit: Option<u32>,
-    #[serde(rename = "continue", default)]
-    continue_token: String,
-}
+#[serde(transparent)]
+pub struct Page(PageQuery);
 
 impl Page {
     /// The first page, as long as one may be.
     pub fn whole() -> Self {
-        Self { limit: Some(MAX_LIMIT), continue_token: String::new() }
+        Self(PageQuery { limit: Some(MAX_LIMIT), continue_token: String::new() })
     }
 
     /// Whether another page came before.
     pub fn is_further(&self) -> bool {
-        !self.continue_token.is_empty()
+        !self.0.continue_token.is_empty()
     }
 
     pub fn options(&self) -> Result<ListOptions, Problem> {
-        let limit = self.limit.unwrap_or(DEFAULT_LIMIT);
+        let limit = self.0.limit.unwrap_or(DEFAULT_LIMIT);
         if limit == 0 || limit > MAX_LIMIT {
             return Err(Problem::invalid("limit", format!("must be between 1 and {MAX_LIMIT}")));
         }
-        Ok(ListOptions { limit, continue_token: self.continue_token.clone(), ..ListOptions::default() })
+        Ok(ListOptions { limit, continue_token: self.0.continue_token.clone(), ..ListOptions::default() })
     }
-}
-
-/// One page of a list.
-#[derive(Debug, Serialize)]
-pub struct Items<T> {
-    pub items: Vec<T>,
-    /// What `?continue=` must say for the next page.
-    #[serde(rename = "continue", skip_serializing_if = "Option::is_none")]
-    pub next: Option<String>,
 }
 
 /// A list answer of the system API as a page.
@@ -87,8 +107,15 @@ mod tests {
     }
 
     #[test]
+    fn a_body_is_an_object_and_may_start_with_a_byte_order_mark() {
+        let read = |text: &'static str| Sent::<Sample> { bytes: text.into(), of: PhantomData }.read().map(|sample| sample.replicas);
+        assert_eq!(read("\u{feff}{\"replicas\": 3}\r\n"), Ok(3));
+        assert_eq!(read(" [3]").unwrap_err().status, 422);
+    }
+
+    #[test]
     fn pages_have_bounds() {
-        let page = |limit| Page { limit: Some(limit), continue_token: String::new() }.options();
+        let page = |limit| Page(PageQuery { limit: Some(limit), continue_token: String::new() }).options();
         assert!(page(0).is_err() && page(501).is_err());
         assert_eq!(page(500).unwrap().limit, 500);
     }

@@ -4,6 +4,8 @@ use axum::http::{HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 use wheelhouse_client::ClientError;
+use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_tenant_types::{self as types, ProblemReason};
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct Problem {
@@ -15,11 +17,13 @@ pub struct Problem {
     /// Which fields of the body are wrong: `{"field": "replicas", "message": "…"}`.
     pub errors: Vec<Value>,
     pub retry_after: Option<u32>,
+    /// Set if the cause lasts until the tenant acts.
+    pub reason: Option<ProblemReason>,
 }
 
 impl Problem {
     pub fn new(status: StatusCode, kind: &'static str, title: &'static str, detail: impl Into<String>) -> Self {
-        Self { status, kind, title, detail: detail.into(), errors: Vec::new(), retry_after: None }
+        Self { status, kind, title, detail: detail.into(), errors: Vec::new(), retry_after: None, reason: None }
     }
 
     pub fn bad_request(detail: impl Into<String>) -> Self {
@@ -75,10 +79,18 @@ impl Problem {
         problem
     }
 
+    /// Marks a refusal that lasts until `cluster` is resumed, if it is suspended. Status and `type` stay, because clients match on them.
+    pub fn unless_resumed(self, cluster: &Cluster) -> Self {
+        Self { reason: (cluster.spec.suspended && !cluster.is_deleting()).then_some(ProblemReason::ClusterSuspended), ..self }
+    }
+
     /// The problem behind an answer of the system API, or of a tenant's cluster, to a request about `what`.
     pub fn from_client(what: &str, name: &str, error: &ClientError) -> Self {
         match error.code() {
             400 => Self::bad_request(error.to_string()),
+            code if matches!(code, 413 | 414 | 431) || matches!(error, ClientError::Request(_)) => {
+                Self::bad_request(format!("a name or value is too long for the {what}"))
+            }
             410 => Self::new(StatusCode::GONE, "expired", "The list has expired", "the `continue` token is too old; list again from the first page"),
             404 => Self::not_found(what, name),
             409 if error.is_already_exists() => Self::conflict(format!("{what} {name:?} already exists")),
@@ -103,7 +115,7 @@ impl Problem {
                 tracing::warn!(error = error as &dyn std::error::Error, what, name, "control plane unavailable");
                 Self::unavailable(format!("the control plane that stores the {what} is unavailable; try again"))
             }
-            504 | 0 if !matches!(error, ClientError::Decode { .. } | ClientError::Request(_)) => {
+            504 | 0 if !matches!(error, ClientError::Decode { .. }) => {
                 tracing::warn!(error = error as &dyn std::error::Error, what, name, "control plane request timed out");
                 Self::unknown(format!(
                     "the control plane did not respond in time, and the request may have succeeded; check the {what} before you retry"
@@ -124,16 +136,15 @@ fn public_field(path: &str) -> &str {
 
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
-        let mut body = json!({
-            "type": format!("https://wheelhouse.dev/problems/{}", self.kind),
-            "title": self.title,
-            "status": self.status.as_u16(),
-            "detail": self.detail,
-        });
-        if !self.errors.is_empty() {
-            body["errors"] = Value::Array(self.errors.clone());
-        }
-        let mut response = (self.status, body.to_string()).into_response();
+        let body = types::Problem {
+            r#type: format!("https://wheelhouse.dev/problems/{}", self.kind),
+            title: self.title.to_owned(),
+            status: self.status.as_u16(),
+            detail: self.detail.clone(),
+            errors: self.errors.iter().filter_map(|error| serde_json::from_value(error.clone()).ok()).collect(),
+            reason: self.reason.clone(),
+        };
+        let mut response = (self.status, json!(body).to_string()).into_response();
         let headers = response.headers_mut();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/problem+json"));
         if let Some(seconds) = self.retry_after {
@@ -163,6 +174,18 @@ mod tests {
     use wheelhouse_client::TransportError;
 
     use super::*;
+
+    #[tokio::test]
+    async fn only_a_suspended_cluster_gives_a_503_a_reason() {
+        for suspended in [false, true] {
+            let cluster: Cluster = serde_json::from_value(json!({"metadata": {}, "spec": {"suspended": suspended}})).unwrap();
+            let response = Problem::unavailable("no").unless_resumed(&cluster).into_response();
+            let body = axum::body::to_bytes(response.into_body(), 1024).await.unwrap();
+            let read: types::Problem = serde_json::from_slice(&body).unwrap();
+            assert_eq!((read.status, read.r#type.as_str()), (503, "https://wheelhouse.dev/problems/unavailable"));
+            assert_eq!(read.is_cluster_suspended(), suspended);
+        }
+    }
 
     #[test]
     fn only_what_was_not_done_may_be_tried_again() {

@@ -5,9 +5,9 @@ use axum::extract::State;
 use futures::future::join_all;
 use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::Lease;
-use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
 use wheelhouse_kinds::fleet::node_group::Provider;
+use wheelhouse_tenant_types::{self as types, Providers};
 
 use crate::auth::Caller;
 use crate::state::App;
@@ -31,13 +31,14 @@ fn is_held(lease: Lease, now: Timestamp) -> bool {
 }
 
 /// `GET /v1/providers`
-pub async fn list(State(app): State<App>, _: Caller) -> Json<Value> {
-    let items: Vec<Value> = running(&app).await.into_iter().map(|name| json!({"name": name})).collect();
-    Json(json!({"items": items}))
+pub async fn list(State(app): State<App>, _: Caller) -> Json<Providers> {
+    Json(Providers { items: running(&app).await.into_iter().map(|name| types::Provider { name: name.to_owned() }).collect() })
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

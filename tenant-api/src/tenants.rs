@@ -7,22 +7,22 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use axum::Json;
-use axum::body::Bytes;
 use axum::extract::{ConnectInfo, State};
 use axum::http::{HeaderMap, StatusCode};
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wheelhouse_client::{Client, ClientError, ListOptions};
-use wheelhouse_kinds::fleet::tenant::{Quota, TenantSpec};
+use wheelhouse_kinds::fleet::tenant::TenantSpec;
 use wheelhouse_kinds::fleet::{self, Object, Tenant, tenant_namespace};
 use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_kinds::time::timestamp;
+use wheelhouse_tenant_types::{FirstApiKey, NewTenant, Quota, parse};
+pub use wheelhouse_tenant_types::{SignUp, Tenant as PublicTenant};
 
 use crate::auth::{Caller, NewKey, TENANT_ID_LENGTH, tenant_user};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
 use crate::limits::client_of;
-use crate::pages::body;
+use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -32,27 +32,6 @@ pub const TENANT_ROLE: &str = "wheelhouse:tenant";
 /// Whoever asks whether this service is ready is told how it is now; requests are more patient.
 const READY_LIMIT: Duration = Duration::from_secs(3);
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct SignUp {
-    pub name: String,
-    pub email: String,
-    #[serde(default)]
-    pub invitation: Option<String>,
-}
-
-/// What a tenant is shown of itself.
-#[derive(Clone, Debug, Default, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PublicTenant {
-    pub id: String,
-    pub name: String,
-    pub email: String,
-    pub quota: Quota,
-    pub suspended: bool,
-    pub created_at: Option<String>,
-}
-
 /// A new tenant with its first key, whose text is shown once.
 pub struct Welcome {
     pub tenant: PublicTenant,
@@ -60,9 +39,7 @@ pub struct Welcome {
 }
 
 pub async fn make(app: &App, from: IpAddr, request: SignUp, draw: &mut Draw) -> Result<Welcome, Problem> {
-    if request.name.trim().is_empty() {
-        return Err(Problem::invalid("name", "must not be empty"));
-    }
+    parse::account_name(&request.name).map_err(|message| Problem::invalid("name", message))?;
     if app.invitation.is_some() && app.invitation != request.invitation {
         let detail = "the invitation code is missing or wrong; ask the operator for one (CLI: `wheelhouse signup --invitation CODE`)";
         return Err(Problem::new(StatusCode::FORBIDDEN, "invitation-required", "An invitation is required", detail));
@@ -107,22 +84,16 @@ pub async fn make(app: &App, from: IpAddr, request: SignUp, draw: &mut Draw) -> 
     }
 }
 
-pub async fn sign_up(State(app): State<App>, ConnectInfo(peer): ConnectInfo<SocketAddr>, bytes: Bytes) -> Result<(StatusCode, Json<Value>), Problem> {
-    sign_up_once(State(app), ConnectInfo(peer), HeaderMap::new(), bytes).await
-}
-
 /// Signs up. A retry with the same `Idempotency-Key` returns the same tenant and API key.
 pub async fn sign_up_once(
     State(app): State<App>,
     ConnectInfo(peer): ConnectInfo<SocketAddr>,
     headers: HeaderMap,
-    bytes: Bytes,
-) -> Result<(StatusCode, Json<Value>), Problem> {
-    let mut draw = Idempotency::of_request(&headers, &bytes)?.sign_up_draw(&app, client_of(peer.ip()));
-    let Welcome { tenant, key } = make(&app, peer.ip(), body(&bytes)?, &mut draw).await?;
-    let mut answer = json!(tenant);
-    answer["apiKey"] = json!({"id": key.id, "key": key.text});
-    Ok((StatusCode::CREATED, Json(answer)))
+    sent: Sent<SignUp>,
+) -> Result<(StatusCode, Json<NewTenant>), Problem> {
+    let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.sign_up_draw(&app, client_of(peer.ip()));
+    let Welcome { tenant, key } = make(&app, peer.ip(), sent.read()?, &mut draw).await?;
+    Ok((StatusCode::CREATED, Json(NewTenant { tenant, api_key: FirstApiKey { id: key.id, key: key.text } })))
 }
 
 fn tenants(client: &Client) -> wheelhouse_client::Api<'_> {
@@ -192,7 +163,7 @@ pub fn public(tenant: &Tenant) -> PublicTenant {
         id: tenant.name().to_owned(),
         name: tenant.spec.display_name.clone(),
         email: tenant.spec.email.clone(),
-        quota: tenant.spec.quota.clone(),
+        quota: Quota { clusters: tenant.spec.quota.clusters, nodes: tenant.spec.quota.nodes },
         suspended: tenant.spec.suspended,
         created_at: tenant.metadata.creation_timestamp.as_ref().map(|at| at.0.to_string()),
     }

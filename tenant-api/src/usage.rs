@@ -10,8 +10,8 @@ use axum::extract::{Path, State};
 use futures::future::join_all;
 use jiff::Timestamp;
 use serde::Deserialize;
-use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_tenant_types::{Usage, UsageSample};
 
 use crate::auth::Caller;
 use crate::cluster_access::bundle;
@@ -74,19 +74,17 @@ fn merge(reports: &[Report], now: i64) -> Option<History> {
 }
 
 /// `GET /v1/clusters/{name}/usage`
-pub async fn get(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<Value>, Problem> {
+pub async fn get(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<Usage>, Problem> {
     let history = history(&app, &clusters::find(&caller, &name).await?).await?;
-    let items = history.iter().map(|(minute, sample)| {
-        let mut item = json!({"time": Timestamp::from_second(minute * 60).unwrap_or_default().to_string(), "requests": sample.requests});
-        if let Some(nodes) = sample.nodes {
-            item["cpuMillicores"] = nodes.cpu.into();
-            item["cpuAllocatableMillicores"] = nodes.cpu_allocatable.into();
-            item["memoryMiB"] = nodes.memory.into();
-            item["memoryAllocatableMiB"] = nodes.memory_allocatable.into();
-        }
-        item
+    let items = history.iter().map(|(minute, sample)| UsageSample {
+        time: Timestamp::from_second(minute * 60).unwrap_or_default().to_string(),
+        requests: sample.requests,
+        cpu_millicores: sample.nodes.map(|nodes| nodes.cpu),
+        cpu_allocatable_millicores: sample.nodes.map(|nodes| nodes.cpu_allocatable),
+        memory_mib: sample.nodes.map(|nodes| nodes.memory),
+        memory_allocatable_mib: sample.nodes.map(|nodes| nodes.memory_allocatable),
     });
-    Ok(Json(json!({"items": items.collect::<Vec<_>>()})))
+    Ok(Json(Usage { items: items.collect() }))
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 import argparse
 import http.client
+import json
 import ssl
 import tempfile
 from pathlib import Path
@@ -20,7 +21,7 @@ LEFT_OUT = ("up.log", "logs", "audit", "ballast", ".kube")
 def main() -> None:
     parser = argparse.ArgumentParser(prog="release-save", description=__doc__)
     parser.add_argument("programs", type=Path, help="directory with the release's programs")
-    parser.add_argument("--out", type=Path, help="write the two files to this directory instead, and leave the table as it is")
+    parser.add_argument("--out", type=Path, help="write the files to this directory instead, and leave the table as it is")
     arguments = parser.parse_args()
     programs = arguments.programs.resolve()
     version, commit = identify(programs)
@@ -32,7 +33,7 @@ def main() -> None:
         save(programs, version, out)
     except Failed as error:
         raise SystemExit(str(error)) from error
-    print(f"Wrote {version}.tar.xz and {version}.interface to {out}")
+    print(f"Wrote {version}.tar.xz, {version}.interface and openapi.json to {out}")
     if arguments.out is None:
         TABLE.write_text(f"{TABLE.read_text()}| {version} | {commit} |\n")
         print(f"Added {version} to {TABLE}. Raise the version in Cargo.toml, and commit all of it.")
@@ -44,10 +45,12 @@ def save(programs: Path, version: str, out: Path) -> None:
         folder = Path(name)
         with running(programs, folder) as service:
             sample.fill(service)
-            offered = interface(programs, openapi(service))
+            document = openapi(service)
+            offered = interface(programs, document)
         excluded = (f"--exclude={pattern}" for pattern in LEFT_OUT)
         output("tar", "--create", "--xz", "--owner=0", "--group=0", *excluded, "--file", out / f"{version}.tar.xz", ".", cwd=folder)
     (out / f"{version}.interface").write_text(offered)
+    (out / "openapi.json").write_text(json.dumps(json.loads(document), indent=1, sort_keys=True) + "\n")
 
 
 def openapi(service: Service) -> str:

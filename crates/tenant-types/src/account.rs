@@ -68,7 +68,7 @@ pub struct FirstApiKey {
     pub key: String,
 }
 
-/// What a key gives access to. The key's prefix encodes it and the stored hash covers the prefix, so a holder cannot change it.
+/// What a key gives access to.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Scope {
@@ -83,7 +83,7 @@ pub enum Scope {
 }
 
 impl Scope {
-    /// What the keys of this scope start with.
+    /// What the keys of this scope start with. The stored hash covers it, so a holder cannot change a key's scope.
     pub fn prefix(self) -> &'static str {
         match self {
             Self::Account => "whk_",

@@ -16,7 +16,7 @@ pub struct ClusterRequest {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<foreign::Replicas>)]
     pub replicas: Option<i64>,
-    /// Kubernetes version. The `v` is optional. Defaults to the newest.
+    /// Kubernetes version. Defaults to the newest.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<foreign::KubernetesVersion>)]
     pub version: Option<String>,

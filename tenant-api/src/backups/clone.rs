@@ -2,12 +2,13 @@
 
 use axum::Json;
 use axum::extract::{Path, State};
-use serde::Deserialize;
 use serde_json::{Value, json};
 use wheelhouse_base::Moment;
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_kinds::fleet::cluster::ClusterSpec;
 use wheelhouse_kinds::fleet::cluster::backup::Origin;
+pub use wheelhouse_tenant_types::CloneSource as Source;
+use wheelhouse_tenant_types::parse;
 
 use super::{past_moment, require_archive, require_not_deleting};
 use crate::auth::Caller;
@@ -15,15 +16,6 @@ use crate::clusters::{self, Create, PublicCluster, find, public};
 use crate::idempotency::Idempotency;
 use crate::problem::Problem;
 use crate::state::App;
-
-/// `from` of a request to create a cluster.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Source {
-    pub cluster: String,
-    /// Defaults to the latest state.
-    pub at: Option<String>,
-}
 
 /// Creates a held clone. A suspended source is fine, because the clone reads only the archive.
 pub async fn make(
@@ -52,7 +44,7 @@ pub async fn make(
 /// The stored objects contain addresses and versions, so a request may repeat the source's settings but not change them.
 fn spec(source: &Cluster, at: Moment, request: &Create) -> Result<ClusterSpec, Problem> {
     let ClusterSpec { version, network, issuer, limits, storage_quota_bytes, .. } = source.spec.clone();
-    if request.version.as_ref().is_some_and(|asked| *asked != version) {
+    if request.version.as_ref().is_some_and(|asked| parse::version(asked) != version) {
         return Err(Problem::invalid("version", format!("a clone has the version of its source, {version}")));
     }
     let inherited = json!(network);

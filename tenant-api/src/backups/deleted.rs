@@ -3,42 +3,26 @@
 //! The fleet keeps a ConfigMap for each in the tenant's namespace, and removes it when the cluster is undeleted or its time is over.
 
 use axum::Json;
-use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use k8s_openapi::api::core::v1::ConfigMap;
-use serde::{Deserialize, Serialize};
 use serde_json::json;
 use wheelhouse_base::{ClusterId, Moment, Timestamp};
 use wheelhouse_client::{Api, ListOptions};
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_kinds::fleet::cluster::backup::{DELETED_LABEL, DeletedCluster};
+pub use wheelhouse_tenant_types::DeletedCluster as PublicDeleted;
+use wheelhouse_tenant_types::{DeletedClusters, UndeleteRequest};
 
 use super::claim;
 use crate::auth::Caller;
 use crate::clusters::{self, PublicCluster, public};
 use crate::idempotency::{Idempotency, reused};
-use crate::pages::{Items, body};
+use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::state::App;
 
 const WHAT: &str = "deleted cluster";
-
-/// What a tenant is shown of a deleted cluster. Times are RFC 3339.
-#[derive(Clone, Debug, Default, PartialEq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PublicDeleted {
-    pub name: String,
-    pub id: String,
-    pub deleted_at: String,
-    pub expires_at: String,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Undelete {
-    name: Option<String>,
-}
 
 /// The clusters that can be undeleted now, newest first.
 pub async fn all(app: &App, caller: &Caller) -> Result<Vec<PublicDeleted>, Problem> {
@@ -60,8 +44,8 @@ pub async fn all(app: &App, caller: &Caller) -> Result<Vec<PublicDeleted>, Probl
 }
 
 /// `GET /v1/deleted-clusters`
-pub async fn list(State(app): State<App>, caller: Caller) -> Result<Json<Items<PublicDeleted>>, Problem> {
-    Ok(Json(Items { items: all(&app, &caller).await?, next: None }))
+pub async fn list(State(app): State<App>, caller: Caller) -> Result<Json<DeletedClusters>, Problem> {
+    Ok(Json(DeletedClusters { items: all(&app, &caller).await? }))
 }
 
 /// `POST /v1/deleted-clusters/{id}/undelete`
@@ -70,10 +54,10 @@ pub async fn undelete(
     caller: Caller,
     Path(id): Path<String>,
     headers: HeaderMap,
-    bytes: Bytes,
+    sent: Sent<UndeleteRequest>,
 ) -> Result<(StatusCode, Json<PublicCluster>), Problem> {
-    let request: Undelete = body(&bytes)?;
-    let cluster = bring_back(&app, &caller, &id, request.name.as_deref(), &Idempotency::of_request(&headers, &bytes)?).await?;
+    let request = sent.read()?;
+    let cluster = bring_back(&app, &caller, &id, request.name.as_deref(), &Idempotency::of_request(&headers, &sent.bytes)?).await?;
     Ok((StatusCode::ACCEPTED, Json(public(&app, &cluster))))
 }
 

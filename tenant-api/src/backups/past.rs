@@ -6,18 +6,18 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
 use axum::http::Method;
-use serde::{Deserialize, Serialize};
 use serde_json::json;
-use wheelhouse_base::{Span, Timestamp};
+use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_meta::uri::escape;
+pub use wheelhouse_tenant_types::{Backup as BackupStatus, RestoreObjectsRequest as RestoreObjects};
 
 use super::past_moment;
 use super::relay::{self, Relayed};
 use crate::auth::Caller;
 use crate::cluster_reader::ClusterReader;
 use crate::clusters::find;
-use crate::pages::body;
+use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -25,32 +25,6 @@ const BASE: &str = "/wheelhouse/backup";
 
 /// A list, because `kind` may repeat.
 type Parameters = Vec<(String, String)>;
-
-/// What can be restored.
-#[derive(Debug, Default, Deserialize, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct BackupStatus {
-    /// Whether the service has an archive.
-    pub enabled: bool,
-    /// Oldest first.
-    pub spans: Vec<Span>,
-    pub lag_seconds: f64,
-}
-
-/// The objects to put back. The cluster requires a namespace or a kind.
-#[derive(Default, Deserialize, Serialize)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
-pub struct RestoreObjects {
-    pub at: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub namespace: Option<String>,
-    #[serde(default)]
-    pub kinds: Vec<String>,
-    #[serde(default)]
-    pub replace: bool,
-    #[serde(default)]
-    pub dry_run: bool,
-}
 
 /// Fails with 409 unless the cluster is ready.
 pub async fn status(app: &App, cluster: &Cluster) -> Result<BackupStatus, Problem> {
@@ -82,8 +56,13 @@ pub async fn put_back(app: &App, cluster: &Cluster, request: RestoreObjects) -> 
 }
 
 /// `POST /v1/clusters/{name}/backup/restore-objects`
-pub async fn restore_objects(State(app): State<App>, caller: Caller, Path(name): Path<String>, bytes: Bytes) -> Result<Relayed, Problem> {
-    put_back(&app, &find(&caller, &name).await?, body(&bytes)?).await
+pub async fn restore_objects(
+    State(app): State<App>,
+    caller: Caller,
+    Path(name): Path<String>,
+    sent: Sent<RestoreObjects>,
+) -> Result<Relayed, Problem> {
+    put_back(&app, &find(&caller, &name).await?, sent.read()?).await
 }
 
 /// The query for the cluster. An unknown parameter is refused: a misspelt filter would select everything.

@@ -4,21 +4,20 @@
 //! the id from the key, so a retry finds its own restore.
 
 use axum::Json;
-use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
-use serde::{Deserialize, Serialize};
 use serde_json::json;
-use wheelhouse_base::{Moment, Point};
+use wheelhouse_base::Moment;
 use wheelhouse_client::PatchKind;
 use wheelhouse_kinds::fleet::cluster::backup::{Restore, RestorePhase};
 use wheelhouse_kinds::fleet::{Cluster, conditions};
+use wheelhouse_tenant_types::RestoreRequest;
 
 use super::{has_archived_condition, past_moment, require_archive, require_not_deleting};
 use crate::auth::Caller;
-use crate::clusters::{PublicCluster, WRITE_ATTEMPTS, find, public, ready_replicas};
+use crate::clusters::{PublicCluster, PublicRestore, WRITE_ATTEMPTS, find, public, ready_replicas};
 use crate::idempotency::{Idempotency, reused};
-use crate::pages::body;
+use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -27,37 +26,17 @@ const HISTORY_ANNOTATION: &str = "fleet.wheelhouse.dev/restores";
 const HISTORY_LENGTH: usize = 32;
 const ID_LENGTH: usize = 16;
 
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct Request {
-    at: Option<String>,
-    #[serde(default)]
-    lost: bool,
-}
-
-/// The progress of a cluster's last restore, or of loading a clone or an undeleted cluster.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct PublicRestore {
-    pub id: String,
-    pub phase: RestorePhase,
-    /// The state that was asked for, once it is found.
-    pub restored: Option<Point>,
-    pub message: String,
-}
-
-impl PublicRestore {
-    /// A restore that the leader has not reported yet is already running.
-    pub(crate) fn of(cluster: &Cluster) -> Option<Self> {
-        let reported = cluster.status.as_ref().and_then(|status| status.restore.clone());
-        let asked = cluster.spec.restore.as_ref().filter(|_| cluster.is_restoring()).map(|restore| restore.id.clone());
-        match reported.filter(|reported| asked.as_ref().is_none_or(|id| *id == reported.id)) {
-            Some(status) => Some(Self { id: status.id, phase: status.phase, restored: status.restored, message: status.message }),
-            None => {
-                // An import loads no archive, so the leader reports nothing about it.
-                let loaded = cluster.spec.origin.as_ref().filter(|origin| origin.source.is_some());
-                let id = asked.or_else(|| loaded.map(|origin| origin.id()))?;
-                Some(Self { id, phase: RestorePhase::Running, restored: None, message: String::new() })
-            }
+/// The cluster's last restore, or the loading of a clone or an undeleted cluster. One that the leader has not reported yet is already running.
+pub(crate) fn progress(cluster: &Cluster) -> Option<PublicRestore> {
+    let reported = cluster.status.as_ref().and_then(|status| status.restore.clone());
+    let asked = cluster.spec.restore.as_ref().filter(|_| cluster.is_restoring()).map(|restore| restore.id.clone());
+    match reported.filter(|reported| asked.as_ref().is_none_or(|id| *id == reported.id)) {
+        Some(status) => Some(PublicRestore { id: status.id, phase: status.phase, restored: status.restored, message: status.message }),
+        None => {
+            // An import loads no archive, so the leader reports nothing about it.
+            let loaded = cluster.spec.origin.as_ref().filter(|origin| origin.source.is_some());
+            let id = asked.or_else(|| loaded.map(|origin| origin.id()))?;
+            Some(PublicRestore { id, phase: RestorePhase::Running, restored: None, message: String::new() })
         }
     }
 }
@@ -68,10 +47,10 @@ pub async fn post(
     caller: Caller,
     Path(name): Path<String>,
     headers: HeaderMap,
-    bytes: Bytes,
+    sent: Sent<RestoreRequest>,
 ) -> Result<(StatusCode, Json<PublicCluster>), Problem> {
     let cluster = find(&caller, &name).await?;
-    let request: Request = body(&bytes)?;
+    let request = sent.read()?;
     let at = match request.at {
         Some(at) => past_moment("at", &at, app.clock.now())?,
         None if request.lost => Moment::Latest,
@@ -130,7 +109,7 @@ fn check(cluster: &Cluster, lost: bool) -> Result<(), Problem> {
     let ready = cluster.status.as_ref().and_then(|status| conditions::find(&status.conditions, conditions::READY));
     let reason = ready.map_or("", |ready| ready.reason.as_str());
     let has_quorum = cluster.is_ready() || (reason != conditions::reason::NO_QUORUM && 2 * ready_replicas(cluster) > cluster.spec.members.len());
-    let is_running = PublicRestore::of(cluster).is_some_and(|restore| restore.phase == RestorePhase::Running);
+    let is_running = progress(cluster).is_some_and(|restore| restore.phase == RestorePhase::Running);
     let has_failed_to_load = reason == conditions::reason::RESTORE_FAILED;
     let detail = if cluster.spec.suspended {
         format!("cluster {name:?} is suspended and cannot be restored in place; resume it with `wheelhouse cluster resume {name}`, or clone it")
@@ -148,7 +127,7 @@ fn check(cluster: &Cluster, lost: bool) -> Result<(), Problem> {
     } else {
         return Ok(());
     };
-    Err(Problem::conflict(detail))
+    Err(Problem::conflict(detail).unless_resumed(cluster))
 }
 
 #[cfg(test)]
@@ -167,7 +146,7 @@ mod tests {
 
     #[test]
     fn restore_is_running_until_the_leader_reports_its_id() {
-        let shown = |spec, status| PublicRestore::of(&cluster(spec, "Proven", status)).map(|restore| (restore.id, restore.phase));
+        let shown = |spec, status| progress(&cluster(spec, "Proven", status)).map(|restore| (restore.id, restore.phase));
         let (asked, done) = (json!({"restore": {"id": "b"}}), |id| json!({"id": id, "phase": "Succeeded"}));
         assert_eq!(shown(json!({}), Value::Null), None);
         assert_eq!(shown(asked.clone(), done("a")), Some(("b".into(), RestorePhase::Running)));

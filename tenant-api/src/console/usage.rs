@@ -126,7 +126,7 @@ pub async fn page(State(app): State<App>, session: Session) -> Result<Response, 
 
 #[cfg(test)]
 mod tests {
-    use wheelhouse_kinds::fleet::tenant::Quota;
+    use wheelhouse_tenant_types::Quota;
 
     use super::*;
 

@@ -29,6 +29,7 @@ use axum::routing::get;
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::API_VERSION;
 use wheelhouse_meta::uri::escape;
+use wheelhouse_tenant_types::parse::bearer;
 
 use self::status::Failure;
 use self::view::{Format, Kind};
@@ -97,7 +98,7 @@ impl FromRequestParts<App> for Account {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self, Problem> {
-        let token = header(parts, AUTHORIZATION).strip_prefix("Bearer ").filter(|token| token.starts_with(Scope::Kubernetes.prefix()));
+        let token = bearer(header(parts, AUTHORIZATION)).filter(|token| token.starts_with(Scope::Kubernetes.prefix()));
         let token = token.ok_or_else(|| Problem::unauthorized("use a kubeconfig from `wheelhouse account kubeconfig`"))?;
         let (caller, key) = Caller::of_scoped_key(app, token, Scope::Kubernetes).await?;
         if caller.tenant.spec.suspended {

@@ -10,7 +10,7 @@ use wheelhouse_kinds::fleet::{API_VERSION, Cluster, NodeGroup, node_group};
 use wheelhouse_meta::duration::human_duration;
 
 use super::NAMESPACE;
-use crate::openapi::schemas;
+use crate::openapi::objects;
 
 const META_VERSION: &str = "meta.k8s.io/v1";
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
@@ -40,8 +40,8 @@ impl Kind {
 
     /// The published schema. It is also the allowlist, so a new field of a stored kind stays private until it is added there.
     pub fn schema(self) -> &'static Value {
-        static CLUSTER: LazyLock<Value> = LazyLock::new(schemas::cluster_object);
-        static NODE_GROUP: LazyLock<Value> = LazyLock::new(schemas::node_group_object);
+        static CLUSTER: LazyLock<Value> = LazyLock::new(objects::cluster_object);
+        static NODE_GROUP: LazyLock<Value> = LazyLock::new(objects::node_group_object);
         match self {
             Self::Cluster => &CLUSTER,
             Self::NodeGroup => &NODE_GROUP,

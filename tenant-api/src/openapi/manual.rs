@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use super::{OPERATIONS, render};
+use super::components::resolve;
+use super::render;
 
 /// Tests run in the crate's directory.
 const PAGE: &str = "../docs/reference/api.md";
@@ -10,8 +11,9 @@ const MARKER: &str = "<!-- Generated below this line. Update with: UPDATE_DOCS=1
 const FIELDS_HEADER: &str = "| Name | Type | Description | Limits |\n|---|---|---|---|\n";
 
 /// Pairs of a schema and another whose fields it repeats. The page lists such fields once.
-const EXTENDS: [(&str, &str); 8] = [
+const EXTENDS: [(&str, &str); 10] = [
     ("ApiKey", "ApiKeyRequest"),
+    ("Change", "ObjectName"),
     ("Cluster", "ClusterRequest"),
     ("NewApiKey", "ApiKey"),
     ("NewKubeconfig", "Credential"),
@@ -19,6 +21,7 @@ const EXTENDS: [(&str, &str); 8] = [
     ("NewTenant", "Tenant"),
     ("NodeGroup", "NodeGroupRequest"),
     ("NodeGroupRequest", "NodeGroupPatch"),
+    ("RestoredObject", "ObjectName"),
 ];
 
 /// Fields of a request that the schemas which extend it do not repeat.
@@ -26,25 +29,34 @@ const WRITE_ONLY: [(&str, &str); 2] = [("ClusterRequest", "from"), ("NodeGroupPa
 
 fn reference(document: &Value) -> String {
     let mut page = "\n## Operations\n\n| Request | Description | Parameters | Body | Response |\n|---|---|---|---|---|\n".to_owned();
+    let schemas = &document["components"]["schemas"];
     let mut parameter_rows = Vec::new();
-    for operation in OPERATIONS {
+    for operation in crate::routes::all() {
         let described = &document["paths"][operation.path][operation.method];
         let mut names = Vec::new();
         for parameter in described["parameters"].as_array().unwrap().iter().filter(|parameter| parameter["in"] != "path") {
             let name = parameter["name"].as_str().unwrap();
             names.push(format!("`{name}`"));
-            parameter_rows.push(row(name, &parameter["schema"], &format!(", in {}", parameter["in"].as_str().unwrap()), &parameter["description"]));
+            let note = format!(", in {}", parameter["in"].as_str().unwrap());
+            parameter_rows.push(row(name, &parameter["schema"], &note, &parameter["description"]));
         }
         let body = |of: &Value| type_name(&of["content"]["application/json"]["schema"]);
         let (status, response) = described["responses"].as_object().unwrap().iter().find(|(status, _)| *status != "default").unwrap();
         let request = format!("`{} {}`", operation.method.to_uppercase(), operation.path);
-        let cells = [request, operation.summary.into(), names.join(", "), body(&described["requestBody"]), format!("{status} {}", body(response))];
+        let cells = [
+            request,
+            described["summary"].as_str().unwrap().into(),
+            names.join(", "),
+            body(&described["requestBody"]),
+            format!("{status} {}", body(response)),
+        ];
         page += &format!("| {} |\n", cells.join(" | ").trim_end());
     }
     parameter_rows.sort();
     parameter_rows.dedup();
-    let schemas = &document["components"]["schemas"];
-    let sections: String = schemas.as_object().unwrap().keys().map(|name| section(name, schemas)).collect();
+    // An enum is shown in the rows of its fields.
+    let objects = schemas.as_object().unwrap().iter().filter(|(_, schema)| schema["enum"].is_null());
+    let sections: String = objects.map(|(name, _)| section(name, schemas)).collect();
     format!("{page}\n## Parameters\n\n{FIELDS_HEADER}{}\n## Schemas\n{sections}", parameter_rows.concat())
 }
 
@@ -58,16 +70,23 @@ fn section(name: &str, schemas: &Value) -> String {
         }
         summary += &format!(" It also has the fields of {}{}.", link(base), omitted.map(|field| format!(", except `{field}`")).unwrap_or_default());
     }
-    format!("\n### {name}\n\n{summary}\n\n{FIELDS_HEADER}{}", rows("", &schema))
+    format!("\n### {name}\n\n{summary}\n\n{FIELDS_HEADER}{}", rows(name, &schema, schemas))
 }
 
-fn rows(prefix: &str, schema: &Value) -> String {
+fn rows(of: &str, schema: &Value, schemas: &Value) -> String {
+    // Where a request allows null, it means the same as an omitted field.
+    let is_request = schema["additionalProperties"] == false || of.ends_with("Request");
     let mut all = String::new();
     for (name, field) in schema["properties"].as_object().into_iter().flatten() {
         let required = schema["required"].as_array().is_some_and(|required| required.iter().any(|other| other == name));
-        all += &row(&format!("{prefix}{name}"), field, if required { ", required" } else { "" }, &field["description"]);
-        all += &rows(&format!("{prefix}{name}."), field);
-        all += &rows(&format!("{prefix}{name}[]."), &field["items"]);
+        let nullable = field["oneOf"].is_array() || field["type"].is_array();
+        let target = resolve(field, schemas);
+        let mut shown = if target["enum"].is_array() { target } else { field["oneOf"].get(0).unwrap_or(field) }.clone();
+        if shown["type"].is_array() {
+            shown["type"] = shown["type"][0].take();
+        }
+        let note = [if nullable && !is_request { " or null" } else { "" }, if required { ", required" } else { "" }].concat();
+        all += &row(name, &shown, &note, &field["description"]);
     }
     all
 }
@@ -81,8 +100,7 @@ fn type_name(schema: &Value) -> String {
     match (&schema["$ref"], &schema["type"]) {
         (Value::String(target), _) => link(target.rsplit('/').next().unwrap()),
         (_, Value::String(name)) if name == "array" => format!("array of {}", type_name(&schema["items"])),
-        (_, Value::String(name)) => schema["format"].as_str().unwrap_or(name).to_owned(),
-        (_, Value::Array(names)) => names.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(" or "),
+        (_, Value::String(name)) => schema["format"].as_str().filter(|_| name == "string").unwrap_or(name).to_owned(),
         _ => String::new(),
     }
 }
@@ -109,7 +127,7 @@ fn the_page_matches_the_openapi_document() {
     let page = std::fs::read_to_string(PAGE).unwrap();
     let (guide, generated) = page.split_once(MARKER).expect("docs/reference/api.md contains the marker");
     if std::env::var_os("UPDATE_DOCS").is_some() {
-        return std::fs::write(PAGE, format!("{guide}{MARKER}{}", reference(&render()))).unwrap();
+        return std::fs::write(PAGE, format!("{guide}{MARKER}{}", reference(render()))).unwrap();
     }
-    assert!(generated == reference(&render()), "docs/reference/api.md is stale; run this test with UPDATE_DOCS=1");
+    assert!(generated == reference(render()), "docs/reference/api.md is stale; run this test with UPDATE_DOCS=1");
 }

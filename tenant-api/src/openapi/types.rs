@@ -27,7 +27,7 @@ mod tests {
 
     #[test]
     fn a_wrong_type_names_its_field() {
-        let schema = crate::openapi::schemas::node_group_object();
+        let schema = crate::openapi::objects::node_group_object();
         let check = |spec| check_types("spec", &spec, &schema["properties"]["spec"]).map_err(|problem| problem.detail);
         assert_eq!(check(json!({"max": 2, "min": null, "labels": {"a": "b"}})), Ok(()));
         assert_eq!(check(json!({"max": "2"})).unwrap_err(), "spec.max: must be of type integer");

@@ -31,6 +31,6 @@ fn table_and_saved_files_name_the_same_releases() {
     let expected: BTreeSet<String> = releases().iter().flat_map(|version| [format!("{version}.interface"), format!("{version}.tar.xz")]).collect();
     let entries = std::fs::read_dir(in_checkout("tests/released")).expect("the folder is readable");
     let names = entries.map(|entry| entry.expect("the entry is readable").file_name().to_string_lossy().into_owned());
-    let present: BTreeSet<String> = names.filter(|name| name != "README.md").collect();
+    let present: BTreeSet<String> = names.filter(|name| !["README.md", "openapi.json"].contains(&name.as_str())).collect();
     assert_eq!(present, expected, "tools/release-save writes a release's row and both its files");
 }

@@ -1,0 +1,85 @@
+//! The REST routes. The router and the OpenAPI document are both built from this table, so neither can have a route that the other lacks.
+
+use axum::Router;
+use axum::extract::Request;
+use axum::middleware::{Next, from_fn};
+use axum::response::Response;
+use wheelhouse_tenant_types::{Diff, DiffQuery, Export, ExportQuery, ImportAttempt, ImportBatch, ImportReport, RestoredObjects};
+
+use crate::backups::{clone, deleted, past, restore};
+use crate::openapi::route::{Route, delete, get, patch, post};
+use crate::problem::Problem;
+use crate::state::App;
+use crate::{api_keys, clusters, import, kubeconfigs, node_groups, node_tokens, providers, tenants, usage, versions};
+
+/// In the order of the reference page. A route's key, query, body and response come from its handler's signature.
+#[rustfmt::skip]
+pub(crate) fn all() -> Vec<Route> {
+    vec![
+        post("/v1/tenants", 201, tenants::sign_up_once).named("signUp", "Create an account and its first API key"),
+        get("/v1/tenants/me", tenants::me).named("getTenant", "Get the account"),
+        delete("/v1/tenants/me", 202, tenants::leave).named("deleteTenant", "Delete the account and all its clusters"),
+
+        post("/v1/api-keys", 201, api_keys::create).named("createApiKey", "Create an API key").body_is_optional(),
+        get("/v1/api-keys", api_keys::list).named("listApiKeys", "List API keys"),
+        delete("/v1/api-keys/{id}", 204, api_keys::revoke).named("revokeApiKey", "Revoke an API key, unless it is the last one"),
+
+        get("/v1/versions", versions::list).named("listVersions", "List the supported Kubernetes versions"),
+        get("/v1/providers", providers::list).named("listProviders", "List the available node group providers"),
+
+        post("/v1/clusters", 202, clusters::create).named("createCluster", "Create or clone a cluster"),
+        get("/v1/clusters", clusters::list).named("listClusters", "List clusters"),
+        get("/v1/clusters/{name}", clusters::get).named("getCluster", "Get a cluster, or wait for its next change"),
+        patch("/v1/clusters/{name}", clusters::patch).named("updateCluster", "Scale, protect, suspend or resume, or add pod ranges"),
+        delete("/v1/clusters/{name}", 202, clusters::delete).named("deleteCluster", "Delete a cluster and everything in it"),
+        get("/v1/clusters/{name}/usage", usage::get).named("getClusterUsage", "Get CPU, memory and requests for the last day"),
+
+        get("/v1/clusters/{name}/backup", past::get).named("getBackup", "Get the periods that can be restored"),
+        get("/v1/clusters/{name}/backup/export", past::export).named("exportCluster", "Export objects as they were")
+            .query::<ExportQuery>().response::<Export>(),
+        get("/v1/clusters/{name}/backup/diff", past::diff).named("diffCluster", "List what changed between two moments")
+            .query::<DiffQuery>().response::<Diff>(),
+        post("/v1/clusters/{name}/backup/restore-objects", 200, past::restore_objects).named("restoreObjects", "Restore a namespace or kinds")
+            .response::<RestoredObjects>().creates_nothing(),
+        post("/v1/clusters/{name}/restore", 202, restore::post).named("restoreCluster", "Restore a cluster in place"),
+        post("/v1/clusters/{name}/release", 200, clone::release).named("releaseCluster", "Let a held cluster act outside itself").creates_nothing(),
+        get("/v1/deleted-clusters", deleted::list).named("listDeletedClusters", "List the clusters that can be undeleted"),
+        post("/v1/deleted-clusters/{id}/undelete", 202, deleted::undelete).named("undeleteCluster", "Undelete a cluster").body_is_optional(),
+
+        post("/v1/imports", 202, import::create).named("createImport", "Create a cluster to import into"),
+        post("/v1/clusters/{name}/import/start", 200, import::start).named("startImport", "Start an import, or start it again")
+            .response::<ImportAttempt>(),
+        post("/v1/clusters/{name}/import/objects", 200, import::objects).named("importObjects", "Store records of etcd")
+            .body::<ImportBatch>().response::<ImportReport>(),
+        post("/v1/clusters/{name}/import/finish", 204, import::finish).named("finishImport", "Open an imported cluster to clients"),
+
+        post("/v1/clusters/{name}/kubeconfigs", 201, kubeconfigs::create).named("createKubeconfig", "Create a kubeconfig").body_is_optional(),
+        get("/v1/clusters/{name}/kubeconfigs", kubeconfigs::list).named("listKubeconfigs", "List a cluster's kubeconfigs"),
+        delete("/v1/clusters/{name}/kubeconfigs/{id}", 204, kubeconfigs::revoke).named("revokeKubeconfig", "Revoke a kubeconfig"),
+
+        post("/v1/clusters/{name}/node-groups", 202, node_groups::create).named("createNodeGroup", "Create a node group"),
+        get("/v1/clusters/{name}/node-groups", node_groups::list).named("listNodeGroups", "List a cluster's node groups"),
+        get("/v1/clusters/{name}/node-groups/{group}", node_groups::get).named("getNodeGroup", "Get a node group, or wait for its next change"),
+        patch("/v1/clusters/{name}/node-groups/{group}", node_groups::patch).named("updateNodeGroup", "Scale or change a node group"),
+        delete("/v1/clusters/{name}/node-groups/{group}", 202, node_groups::delete)
+            .named("deleteNodeGroup", "Drain and terminate a group's machines, then delete it"),
+
+        post("/v1/clusters/{name}/node-tokens", 201, node_tokens::create).named("createNodeToken", "Create a token for joining nodes")
+            .body_is_optional(),
+        get("/v1/clusters/{name}/node-tokens", node_tokens::list).named("listNodeTokens", "List a cluster's node tokens"),
+        delete("/v1/clusters/{name}/node-tokens/{id}", 204, node_tokens::revoke).named("revokeNodeToken", "Revoke a node token"),
+    ]
+}
+
+pub(crate) fn router() -> Router<App> {
+    all().into_iter().fold(Router::new(), |router, route| router.route(route.path, route.handler)).route_layer(from_fn(refuse_slashes))
+}
+
+/// No name or ID contains a slash. Control planes decode a path before they split it, so `shop%2F` would select `shop` there.
+async fn refuse_slashes(request: Request, next: Next) -> Result<Response, Problem> {
+    let path = request.uri().path();
+    if path.contains("%2F") || path.contains("%2f") {
+        return Err(Problem::not_found("path", path));
+    }
+    Ok(next.run(request).await)
+}
