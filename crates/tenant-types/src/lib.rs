@@ -41,3 +41,38 @@ pub use node_group::{
 };
 pub use problem::{FieldProblem, Problem, ProblemReason};
 pub use query::{DiffQuery, ExportQuery, PageQuery, WaitQuery};
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+
+    #[test]
+    fn responses_of_older_and_newer_servers_are_read() {
+        let cluster: Cluster =
+            from_value(json!({"name": "shop", "state": "Upgrading", "restore": {"id": "a", "phase": "Queued"}, "new": 1})).unwrap();
+        assert_eq!((cluster.state, cluster.restore.map(|restore| restore.phase)), (ClusterState::Pending, Some(RestorePhase::Running)));
+        let group: NodeGroup = from_value(json!({"state": "Paused", "instances": [{"id": "i-1", "state": "Ready", "new": 1}]})).unwrap();
+        assert_eq!((json!(group.state), &group.instances[0].state), (json!("Paused"), &InstanceState::Ready));
+        let scope = |key| from_value::<NewApiKey>(key).unwrap().key.scope;
+        assert_eq!([json!({"key": "k"}), json!({"key": "k", "scope": "billing", "new": 1})].map(scope), [Scope::Account, Scope::Unknown]);
+    }
+
+    #[test]
+    fn requests_omit_what_is_not_set_and_refuse_what_is_unknown() {
+        let settings = NodeGroupPatch { autoscaling: Some(true), ..NodeGroupPatch::default() };
+        assert_eq!(json!(NodeGroupRequest { name: "a".into(), provider: None, settings }), json!({"name": "a", "autoscaling": true}));
+        assert_eq!(json!(ClusterRequest { name: "a".into(), ..ClusterRequest::default() }), json!({"name": "a"}));
+        assert!(from_value::<ClusterPatch>(json!({"replica": 3})).is_err());
+        assert!(from_value::<ApiKeyRequest>(json!({"scope": "unknown"})).is_err());
+    }
+
+    /// Clusters store a hash of this JSON.
+    #[test]
+    fn an_import_request_keeps_its_nulls() {
+        let request: ImportRequest = from_value(json!({"name": "a", "network": {}})).unwrap();
+        let network = json!({"podCIDR": "", "serviceCIDR": "", "dns": ""});
+        assert_eq!(json!(request), json!({"name": "a", "replicas": null, "network": network, "issuer": null, "keys": null}));
+    }
+}

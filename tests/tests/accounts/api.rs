@@ -36,6 +36,41 @@ pub fn malformed_requests_get_problem_documents(api: &Https) {
     }
 }
 
+pub fn ordinary_input_is_accepted_and_nonsense_is_refused(api: &Https) {
+    let lower_case = Https { headers: api.headers.iter().map(|header| header.replace("Bearer ", "bearer ")).collect(), ..api.clone() };
+    assert!(lower_case.headers != api.headers && lower_case.get("/v1/tenants/me").status == 200);
+
+    let post = |path: &str, body: &str| api.send(&Request::new("POST", path, body));
+    let cluster = post("/v1/clusters", r#"{"name": "plain", "version": "1.36", "network": {"serviceCIDR": "10.50.0.0/16"}}"#).json();
+    assert_eq!([string(&cluster["version"]), string(&cluster["network"]["dns"])], ["v1.36", "10.50.0.10"]);
+    for (path, body, field) in [
+        ("/v1/clusters", r#"{"name": "a", "network": {"podCIDR": "127.0.0.0/8"}}"#, "network.podCIDR"),
+        ("/v1/clusters", r#"{"name": "a", "network": {"serviceCIDR": "224.0.0.0/16"}}"#, "network.serviceCIDR"),
+        ("/v1/clusters", r#"{"name": "a", "network": {"dns": 10}}"#, "network.dns"),
+        ("/v1/tenants", r#"{"name": "a\u202eb", "email": "a@example.com"}"#, "name"),
+        ("/v1/api-keys", "[]", "body"),
+    ] {
+        let answer = post(path, body);
+        assert_problem(&answer, 422);
+        assert_eq!(answer.json()["errors"][0]["field"], field, "{body}");
+    }
+
+    for name in ["plain%2F", "plain%2fstatus", "%2F"] {
+        assert_problem(&api.send(&Request::new("DELETE", format!("/v1/clusters/{name}"), "")), 404);
+    }
+    assert_ne!(api.get("/v1/clusters/plain").json()["state"], "Deleting");
+    assert_eq!(api.send(&Request::new("DELETE", "/v1/clusters/plain", "")).status, 202);
+}
+
+/// The cluster `demo` must be suspended.
+pub fn a_suspended_cluster_is_named_as_the_reason(api: &Https) {
+    for (route, status) in [("node-tokens", 503), ("kubeconfigs", 503), ("usage", 409), ("backup", 409)] {
+        let answer = api.get(format!("/v1/clusters/demo/{route}"));
+        assert_problem(&answer, status);
+        assert_eq!(answer.json()["reason"], "ClusterSuspended", "{route}");
+    }
+}
+
 pub fn an_idempotency_key_is_bound_to_its_body(api: &Https) {
     for (path, body, other) in [
         ("/v1/clusters", r#"{"name":"once"}"#, r#"{"name":"twice"}"#),

@@ -21,6 +21,7 @@ fn accounts_and_clusters_are_managed_from_the_command_line() {
     saved_kubeconfigs_share_a_file(&tenant);
     events_are_listed_and_leave_no_kubeconfig(&tenant);
     api::malformed_requests_get_problem_documents(&tenant.api());
+    api::ordinary_input_is_accepted_and_nonsense_is_refused(&service.tenant("typist").api());
     api::an_idempotency_key_is_bound_to_its_body(&tenant.api());
     api::a_retried_signup_returns_the_same_account(&tenant.api());
     api::concurrent_revocations_leave_one_key(&service.tenant("racer").api());
@@ -36,6 +37,7 @@ fn accounts_and_clusters_are_managed_from_the_command_line() {
     until("the fleet has suspended it", SOON, || run(&tenant, "cluster get demo")["conditions"].to_string().contains("Suspended").then_some(()));
     assert_eq!(run(&tenant, "cluster get demo")["readyReplicas"], 0);
     assert!(tenant.run(&["cluster", "events", "demo"]).err.contains("wheelhouse cluster resume demo"));
+    api::a_suspended_cluster_is_named_as_the_reason(&tenant.api());
     assert_eq!(run(&tenant, "cluster resume demo --wait")["state"], "Ready");
     assert_eq!(run(&tenant, "account delete --yes")["state"], "Deleting");
     assert_eq!(tenant.run(&["whoami"]).code, 4);
