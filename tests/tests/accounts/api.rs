@@ -8,6 +8,11 @@ fn assert_problem(answer: &Answer, status: u16) {
     assert_eq!((answer.status, answer.content_type.as_str()), (status, "application/problem+json"), "{answer:?}");
 }
 
+fn problem(answer: &Answer, status: u16) -> serde_json::Value {
+    assert_problem(answer, status);
+    serde_json::from_str(&answer.body).expect("a problem document")
+}
+
 fn post_once(api: &Https, path: &str, body: &str) -> Answer {
     let mut api = api.clone();
     api.headers.push("Idempotency-Key: k1".into());
@@ -50,9 +55,7 @@ pub fn ordinary_input_is_accepted_and_nonsense_is_refused(api: &Https) {
         ("/v1/tenants", r#"{"name": "a\u202eb", "email": "a@example.com"}"#, "name"),
         ("/v1/api-keys", "[]", "body"),
     ] {
-        let answer = post(path, body);
-        assert_problem(&answer, 422);
-        assert_eq!(answer.json()["errors"][0]["field"], field, "{body}");
+        assert_eq!(problem(&post(path, body), 422)["errors"][0]["field"], field, "{body}");
     }
 
     for name in ["plain%2F", "plain%2fstatus", "%2F"] {
@@ -65,9 +68,7 @@ pub fn ordinary_input_is_accepted_and_nonsense_is_refused(api: &Https) {
 /// The cluster `demo` must be suspended.
 pub fn a_suspended_cluster_is_named_as_the_reason(api: &Https) {
     for (route, status) in [("node-tokens", 503), ("kubeconfigs", 503), ("usage", 409), ("backup", 409)] {
-        let answer = api.get(format!("/v1/clusters/demo/{route}"));
-        assert_problem(&answer, status);
-        assert_eq!(answer.json()["reason"], "ClusterSuspended", "{route}");
+        assert_eq!(problem(&api.get(format!("/v1/clusters/demo/{route}")), status)["reason"], "ClusterSuspended", "{route}");
     }
 }
 
