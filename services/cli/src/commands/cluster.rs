@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use wheelhouse_base::ClusterId;
 use wheelhouse_tenant_client::types::{
     self, CloneSource, ClusterPatch, ClusterRequest, ClusterState, Condition, Credential, CredentialRequest, NetworkRequest, NewKubeconfig,
     RestorePhase, parse,
@@ -70,10 +71,11 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             output::list(output, &clusters, &output.columns(&COLUMNS, &WIDE), "There are no clusters. `wheelhouse cluster create NAME` creates one.");
         }
         Cluster::Get { name, wait } => {
-            let mut cluster = api.cluster_by_name_or_id(&name).await?;
-            if let Some(limit) = wait.wait {
-                cluster = ready(&api, &cluster.name, limit).await?;
-            }
+            let cluster = match wait.wait {
+                Some(limit) if name.parse::<ClusterId>().is_ok() => ready(&api, &api.cluster_by_name_or_id(&name).await?.name, limit).await?,
+                Some(limit) => ready(&api, &name, limit).await?,
+                None => api.cluster_by_name_or_id(&name).await?,
+            };
             show(output, &cluster);
             if output.is_table() {
                 output::print_text(&format!("\nEndpoint: {} (TLS server name {})\n", cluster.endpoint, cluster.server_name));
