@@ -14,8 +14,8 @@ use crate::args::Output;
 /// A column of a table: its title, and a cell's text.
 pub type Column<T = Value> = (&'static str, fn(&T) -> String);
 
-/// Characters of a cell that pads the columns after it. Any DNS label fits; `-o wide` shortens nothing.
-const MAX_CELL: usize = 63;
+/// Characters of free text in a table. One long cell would pad every row.
+const MAX_FREE_TEXT: usize = 63;
 
 static QUIET: AtomicBool = AtomicBool::new(false);
 
@@ -74,6 +74,11 @@ pub fn one<T: Serialize>(output: Output, item: &T, columns: &[Column<T>]) {
 
 /// Prints `items` in the chosen format, by default as a table of `columns` (title, and the cell's text).
 pub fn list<T: Serialize>(output: Output, items: &[T], columns: &[Column<T>], empty: &str) {
+    list_shortened(output, items, columns, "", empty);
+}
+
+/// [`list`] that shortens the column with the title `free_text`, except for `-o wide`. Never pass one that users copy, such as a cluster's name.
+pub fn list_shortened<T: Serialize>(output: Output, items: &[T], columns: &[Column<T>], free_text: &str, empty: &str) {
     match output {
         Output::Json | Output::Yaml => return result(output, &json!({"items": items}), ""),
         Output::Name => return items.iter().for_each(|item| result(output, item, "")),
@@ -84,8 +89,8 @@ pub fn list<T: Serialize>(output: Output, items: &[T], columns: &[Column<T>], em
         return;
     }
     let mut rows: Vec<Vec<String>> = vec![columns.iter().map(|(title, _)| (*title).to_owned()).collect()];
-    let limit = |index: usize| if output == Output::Wide || index + 1 == columns.len() { usize::MAX } else { MAX_CELL };
-    rows.extend(items.iter().map(|item| columns.iter().enumerate().map(|(index, (_, show))| cell(&show(item), limit(index))).collect()));
+    let limit = |title: &str| if title == free_text && output != Output::Wide { MAX_FREE_TEXT } else { usize::MAX };
+    rows.extend(items.iter().map(|item| columns.iter().map(|(title, show)| cell(&show(item), limit(title))).collect()));
     print_text(&table(&rows));
 }
 

@@ -83,6 +83,12 @@ pub fn ordinary_forms_of_keys_and_files_work(service: &Service, tenant: &Tenant)
 pub fn output_suits_scripts(tenant: &Tenant) {
     assert!(tenant.run(&["cluster", "get", "demo", "-o", "yaml"]).ok().contains("name: demo\n"));
     assert!(tenant.run(&["cluster", "list", "-o", "wide"]).ok().contains("ENDPOINT"));
+    let long = "long".repeat(20);
+    run(tenant, &format!("node-token create demo --description {long}"));
+    let is_whole = |format: &str| tenant.run(&["node-token", "list", "demo", "-o", format]).ok().contains(&long);
+    assert_eq!(["table", "wide"].map(is_whole), [false, true]);
+    assert!(tenant.run(&["cluster", "create", &long]).ok().contains(&long), "names are never shortened");
+    run(tenant, &format!("cluster delete {long} --yes"));
     assert_eq!(run(tenant, "cluster delete five --yes")["state"], "Deleting");
     finish(wheelhouse(tenant, &["whoami"]).env("WHEELHOUSE_CA", "")).ok();
 

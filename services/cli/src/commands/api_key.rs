@@ -19,7 +19,7 @@ pub async fn run(connection: &Connection, output: Output, command: ApiKey) -> Re
             let keys = api.api_keys().await?;
             let columns: [output::Column<Reply<types::ApiKey>>; 3] =
                 [("ID", |k| k.id.clone()), ("DESCRIPTION", |k| k.description.clone()), ("AGE", |k| since(k.created_at.as_deref()))];
-            output::list(output, &keys, &columns, "There are no API keys.");
+            output::list_shortened(output, &keys, &columns, "DESCRIPTION", "There are no API keys.");
         }
         ApiKey::Revoke { id } => {
             api.revoke_api_key(&id).await?;

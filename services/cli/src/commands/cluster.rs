@@ -139,7 +139,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
                 api.revoke_kubeconfig(&name, &id).await?;
                 output::result(output, &json!({"id": id, "state": "Revoked"}), &format!("Kubeconfig {id} revoked."));
             } else if list {
-                output::list(output, &api.kubeconfigs(&name).await?, &CREDENTIAL_COLUMNS, "There are no kubeconfigs.");
+                output::list_shortened(output, &api.kubeconfigs(&name).await?, &CREDENTIAL_COLUMNS, "DESCRIPTION", "There are no kubeconfigs.");
             } else {
                 let kubeconfig = server_name::apply(issue(&api, &name, ttl).await?, by_name)?;
                 output::credential(output, &kubeconfig, &kubeconfig.kubeconfig);

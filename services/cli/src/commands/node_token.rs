@@ -31,7 +31,9 @@ pub async fn run(connection: &Connection, output: Output, command: NodeToken) ->
                 eprintln!("warning: {warning}");
             }
         }
-        NodeToken::List { cluster } => output::list(output, &api.node_tokens(&cluster).await?, &CREDENTIAL_COLUMNS, "There are no node tokens."),
+        NodeToken::List { cluster } => {
+            output::list_shortened(output, &api.node_tokens(&cluster).await?, &CREDENTIAL_COLUMNS, "DESCRIPTION", "There are no node tokens.");
+        }
         NodeToken::Revoke { cluster, id } => {
             api.revoke_node_token(&cluster, &id).await?;
             output::result(output, &json!({"id": id, "state": "Revoked"}), &format!("Node token {id} revoked."));

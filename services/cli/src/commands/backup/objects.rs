@@ -13,8 +13,12 @@ use crate::output;
 /// The report has all of them, up to a thousand.
 const MAX_NAMED: usize = 20;
 
-const COLUMNS: [output::Column<RestoredObject>; 3] =
-    [("ACTION", |o| o.action.to_string()), ("OBJECT", |o| object_name(&o.object)), ("MESSAGE", |o| o.message.clone())];
+const COLUMNS: [output::Column<RestoredObject>; 3] = [
+    ("ACTION", |o| o.action.to_string()),
+    ("OBJECT", |o| object_name(&o.object)),
+    // Most rows have no message. The blank keeps them from ending in `-`.
+    ("MESSAGE", |o| format!("{} ", o.message)),
+];
 
 pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliError> {
     let request = RestoreObjectsRequest {
