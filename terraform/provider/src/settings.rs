@@ -3,7 +3,7 @@
 //! What the block leaves empty comes from the environment, and what that leaves empty from the command line's saved profile, so that
 //! `provider "wheelhouse" {}` works wherever `wheelhouse` does.
 
-use wheelhouse_tenant_client::types::{Scope, parse};
+use wheelhouse_tenant_client::types::parse;
 use wheelhouse_tenant_client::{Api, Overrides, Profile, resolve};
 
 use crate::framework::check::Rule;
@@ -37,7 +37,10 @@ fn url_problem(text: &str) -> Option<String> {
 
 /// Says nothing of the text itself: it may be a key with a letter too much.
 fn key_problem(text: &str) -> Option<String> {
-    let well_formed = parse::api_key(text).is_ok_and(|key| key.scope == Scope::Account);
+    // Looser than `parse::api_key`, so that `terraform validate` accepts a placeholder.
+    let text = parse::trim(text);
+    let id_and_secret = text.strip_prefix("whk_").and_then(|rest| rest.split_once('_'));
+    let well_formed = id_and_secret.is_some_and(|(id, secret)| !id.is_empty() && !secret.is_empty()) && text.chars().all(|c| c.is_ascii_graphic());
     (!well_formed).then(|| "must have the form whk_<id>_<secret>".to_owned())
 }
 
@@ -107,7 +110,8 @@ mod tests {
         for bad in ["", "http://a", "a:7443", "https://", "https://a/v1", "https://user@a"] {
             assert_eq!(problems("endpoint", bad).len(), 1, "{bad}");
         }
-        assert_eq!(problems("api_key", &format!("whk_{}_{}\r\n", "a".repeat(18), "b".repeat(43))), Vec::<String>::new());
+        assert_eq!(problems("api_key", "whk_abc_def"), Vec::<String>::new());
+        assert_eq!(problems("api_key", " whk_abc_def\r\n"), Vec::<String>::new());
         let told = problems("api_key", "secret-that-nobody-may-see");
         assert_eq!(told, ["api_key must have the form whk_<id>_<secret>."]);
     }
