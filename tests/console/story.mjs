@@ -257,7 +257,7 @@ async function story(browser) {
   await page.getByText("The number of replicas was changed").waitFor();
   await list.locator("#clusters", { hasText: "of 5" }).waitFor();
   await list.locator("#clusters", { hasText: "Degraded" }).waitFor();
-  await list.locator("#clusters [data-label=Nodes]", { hasText: "of 2" }).waitFor();
+  await list.locator("#clusters", { hasText: "Needs attention" }).waitFor();
   await page.getByRole("link", { name: "Overview" }).click();
   await page.locator("#conditions", { hasText: "enough hosts" }).waitFor();
   await look(page, "cluster-without-hosts");

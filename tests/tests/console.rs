@@ -143,6 +143,7 @@ fn the_console_edits_what_it_shows_and_shows_what_is_wrong() {
     a_group_grows_at_once_and_shrinks_after_a_confirmation(&api, &mut browser);
     services_and_yaml_are_shown_but_secrets_are_not(&tenant, &mut browser);
     a_stuck_rollout_and_missing_replicas_are_shown(&tenant, &mut browser);
+    the_list_reads_only_a_cluster_that_is_in_use(&service, &tenant, &mut browser);
     suspending_names_the_machines_that_stop(&api, &mut browser);
     a_suspended_account_can_sign_out(&service, &api, &mut browser);
 }
@@ -198,11 +199,30 @@ fn a_stuck_rollout_and_missing_replicas_are_shown(tenant: &Tenant, browser: &mut
     shows("/clusters/alpha/workloads", "Rollout stuck");
     shows("/clusters/alpha", "Rollout stuck");
     shows("/clusters", "Needs attention");
-    shows("/clusters", r#""Nodes">0 of 1<"#);
     // The service has three hosts.
     tenant.api().send(&Request::new("PATCH", "/v1/clusters/alpha", r#"{"replicas":5}"#)).json();
     shows("/clusters", ">Degraded</span>");
     shows("/clusters/alpha", ">Degraded</h2>");
+}
+
+fn the_list_reads_only_a_cluster_that_is_in_use(service: &Service, tenant: &Tenant, browser: &mut Browser) {
+    let (unread, read) = (r#""Nodes">–<"#, r#""Nodes">0 of 1<"#);
+    assert!(browser.get("/clusters").body.contains(unread));
+
+    let watch = tenant.kubectl("alpha").start(&["get", "nodes", "--watch-only", "-o", "name"]);
+    let namespace = wheelhouse_kinds::fleet::tenant_namespace(tenant.api().get("/v1/tenants/me").json()["id"].as_str().expect("an id"));
+    let mut limit = 100;
+    until("the list shows the node", SOON, || {
+        let is_shown = browser.get("/clusters").body.contains(read);
+        // Hosts report their usage at once when a limit changes, and otherwise within five minutes.
+        limit += 1;
+        let patch = json!({"spec": {"limits": {"streams": limit}}}).to_string();
+        service.operator().run(&["patch", "cluster", "alpha", "-n", &namespace, "--type=merge", "-p", &patch]).ok();
+        is_shown.then_some(())
+    });
+    let opened = browser.send(&Request::get("/clusters"), &["Sec-Fetch-Dest: document"]);
+    assert!(opened.body.contains(unread) && opened.body.contains(r#"data-refresh="0""#), "the first paint waits for no cluster: {opened:?}");
+    drop(watch);
 }
 
 fn suspending_names_the_machines_that_stop(api: &Https, browser: &mut Browser) {

@@ -1,6 +1,7 @@
 //! All clusters of a tenant, live.
 //!
-//! The stream sends the clusters' states. Their nodes and issues are read from each cluster, so those change only when the page refreshes itself.
+//! The stream sends the clusters' states. Their nodes and issues are read from the clusters that are in use, when the page refreshes itself.
+//! A browser that opens the page gets it without them, and refreshes it at once.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -26,8 +27,6 @@ use crate::state::App;
 /// Each cluster that is read costs a connection and seven lists.
 const MAX_READ: usize = 20;
 const CONCURRENCY: usize = 3;
-/// How long a browser that opens the page waits for the clusters. The refresh, which nobody waits for, gets the rest.
-const OPENING_TIMEOUT: Duration = Duration::from_millis(150);
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// By the cluster's name.
@@ -94,21 +93,20 @@ fn table(clusters: &[PublicCluster], glances: Option<&Glances>) -> Markup {
 
 fn nodes(glance: Option<&Glance>) -> String {
     match glance {
-        None => "–".to_owned(),
-        Some(Glance { nodes: 0, .. }) => "0".to_owned(),
-        Some(Glance { ready_nodes, nodes, truncated, .. }) => format!("{ready_nodes} of {}{nodes}", if *truncated { "the first " } else { "" }),
+        None | Some(Glance { nodes: None, .. }) => "–".to_owned(),
+        Some(Glance { nodes: Some(0), .. }) => "0".to_owned(),
+        Some(Glance { ready_nodes, nodes: Some(nodes), truncated, .. }) => {
+            format!("{ready_nodes} of {}{nodes}", if *truncated { "the first " } else { "" })
+        }
     }
 }
 
-/// Reads the ready clusters, and says whether `timeout` cut that short.
-async fn read(app: &App, session: &Session, clusters: &[PublicCluster], timeout: Duration) -> (Glances, bool) {
+/// A cluster that fails or does not answer in time is left out.
+async fn read(app: &App, session: &Session, clusters: &[PublicCluster]) -> Glances {
     let ready = clusters.iter().filter(|cluster| cluster.state == ClusterState::Ready).take(MAX_READ);
-    let reads: Vec<_> =
-        ready.map(|cluster| async move { Some((cluster.name.clone(), glance(app, &session.caller, &cluster.name).await.ok()?)) }).collect();
-    let started = reads.len();
-    let ended: Vec<_> = futures::stream::iter(reads).buffer_unordered(CONCURRENCY).take_until(tokio::time::sleep(timeout)).collect().await;
-    let is_cut_short = ended.len() < started;
-    (ended.into_iter().flatten().collect(), is_cut_short)
+    let reads: Vec<_> = ready.map(|cluster| async move { Some((cluster.name.clone(), glance(app, &session.caller, cluster).await.ok()?)) }).collect();
+    let ended: Vec<_> = futures::stream::iter(reads).buffer_unordered(CONCURRENCY).take_until(tokio::time::sleep(TIMEOUT)).collect().await;
+    ended.into_iter().flatten().collect()
 }
 
 pub async fn page(
@@ -123,11 +121,11 @@ pub async fn page(
     let live = (clusters.next.is_none() && !query.is_further()).then(|| "/live/clusters".to_owned());
     let account = Account::of(&session, token(&app, &session));
     let is_opening = headers.get("sec-fetch-dest").is_some_and(|destination| destination == "document");
-    let glances = read(&app, &session, &clusters.items, if is_opening { OPENING_TIMEOUT } else { TIMEOUT });
-    let ((glances, is_cut_short), deleted) = tokio::join!(glances, crate::backups::deleted::all(&app, &session.caller));
+    let glances = async { if is_opening { Glances::new() } else { read(&app, &session, &clusters.items).await } };
+    let (glances, deleted) = tokio::join!(glances, crate::backups::deleted::all(&app, &session.caller));
     // A cluster joins the deleted ones when its deletion is complete, which the stream does not show.
-    let is_deleting = clusters.items.iter().any(|cluster| cluster.state == ClusterState::Deleting);
-    let refresh = match (is_opening && is_cut_short, is_deleting) {
+    let has = |state| clusters.items.iter().any(|cluster| cluster.state == state);
+    let refresh = match (is_opening && has(ClusterState::Ready), has(ClusterState::Deleting)) {
         (true, _) => 0,
         (false, true) => 5,
         (false, false) => 30,
@@ -160,7 +158,7 @@ mod tests {
     #[test]
     fn a_row_has_the_nodes_and_issues_of_the_overview() {
         let cluster = PublicCluster { name: "demo".into(), state: ClusterState::Ready, ..PublicCluster::default() };
-        let glance = Glance { ready_nodes: 1, nodes: 2, worst: Some(Health::Failing), ..Glance::default() };
+        let glance = Glance { ready_nodes: 1, nodes: Some(2), worst: Some(Health::Failing), ..Glance::default() };
         let text = table(&[cluster], Some(&Glances::from([("demo".into(), glance)]))).into_string();
         assert!(text.contains(r#""Nodes">1 of 2<"#) && text.contains("Needs attention") && !text.contains("data-keep"), "{text}");
     }

@@ -5,6 +5,7 @@ use axum::response::Response;
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::conditions::{WITHIN_LIMITS, WITHIN_QUOTA};
+use wheelhouse_kinds::fleet::limits::Limit;
 use wheelhouse_kinds::fleet::{Cluster, NodeGroup};
 
 use super::charts::{RANGES, charts};
@@ -50,24 +51,34 @@ struct Issue {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Glance {
     pub ready_nodes: usize,
-    pub nodes: usize,
+    /// `None` for a cluster that is not in use, and so was not read.
+    pub nodes: Option<usize>,
     /// Whether the cluster has more nodes than were read.
     pub truncated: bool,
     /// The health of the most urgent issue.
     pub worst: Option<Health>,
 }
 
-pub async fn glance(app: &App, caller: &Caller, name: &str) -> Result<Glance, Problem> {
-    let stored = find(caller, name).await?;
-    let whole = Page::whole();
-    let (contents, groups) = tokio::try_join!(load(app, &stored, false), crate::node_groups::all(caller, name, &whole))?;
+/// Connects only to a cluster that is in use: a connection loads an unloaded replica, and keeps an idle one in memory. Any other cluster has only
+/// the issues that its status and its groups show.
+pub async fn glance(app: &App, caller: &Caller, cluster: &PublicCluster) -> Result<Glance, Problem> {
+    let groups = crate::node_groups::all(caller, &cluster.name, &Page::whole()).await?.items;
+    let is_read = is_in_use(cluster, &groups);
+    let contents = if is_read { load(app, &find(caller, &cluster.name).await?, false).await? } else { Contents::default() };
     let nodes = &contents.nodes.items;
     Ok(Glance {
         ready_nodes: nodes.iter().filter(|node| node.health == Health::Healthy).count(),
-        nodes: nodes.len(),
+        nodes: is_read.then_some(nodes.len()),
         truncated: contents.nodes.truncated,
-        worst: issues(&public(app, &stored), &contents, &groups.items).first().map(|issue| issue.health),
+        worst: issues(cluster, &contents, &groups).first().map(|issue| issue.health),
     })
+}
+
+/// Whether a node or a watch keeps the cluster in memory anyway. A node's tunnel is a stream, but the status reports it up to five minutes late.
+/// The lists of [`glance`] are not streams, so they do not prolong this.
+fn is_in_use(cluster: &PublicCluster, groups: &[NodeGroup]) -> bool {
+    let has_streams = cluster.usage.iter().any(|usage| usage.name == Limit::Streams.name() && usage.used > 0);
+    has_streams || groups.iter().filter_map(|group| group.status.as_ref()).any(|status| status.ready > 0)
 }
 
 pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(query): Query<Range>) -> Result<Response, Problem> {
@@ -231,6 +242,7 @@ fn activity(cluster: &str, contents: &Contents) -> Markup {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use wheelhouse_kinds::fleet::limits::Usage;
 
     use super::super::inventory::Owner;
     use super::*;
@@ -270,6 +282,15 @@ mod tests {
             let page = health(&cluster, &Ok(Contents::default()), &[]).into_string();
             assert!(page.contains(&format!(">{headline}</h2>")), "{page}");
         }
+    }
+
+    #[test]
+    fn only_a_stream_or_a_ready_machine_lets_the_list_read_a_cluster() {
+        let using = |limit, used| PublicCluster { usage: vec![Usage::of(limit, used, 100)], ..ready() };
+        assert!(is_in_use(&using(Limit::Streams, 1), &[]) && !is_in_use(&using(Limit::Streams, 0), &[]));
+        assert!(!is_in_use(&using(Limit::Connections, 1), &[]), "the connection may be the list's own");
+        let group = |ready: i64| serde_json::from_value(json!({"metadata": {}, "spec": {"desired": 1}, "status": {"ready": ready}})).unwrap();
+        assert!(is_in_use(&ready(), &[group(1)]) && !is_in_use(&ready(), &[group(0)]));
     }
 
     #[test]
