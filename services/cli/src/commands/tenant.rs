@@ -41,7 +41,13 @@ pub async fn run(system: &System, output: Output, command: Command) -> Result<()
     match command {
         Command::List => {
             let list: Value = tenants.list(&ListOptions::default()).await.map_err(refused)?;
-            output::list_shortened(output, list["items"].as_array().map(Vec::as_slice).unwrap_or_default(), &COLUMNS, "NAME", "There are no tenants.");
+            output::list_shortened(
+                output,
+                list["items"].as_array().map(Vec::as_slice).unwrap_or_default(),
+                &COLUMNS,
+                "NAME",
+                "There are no tenants.",
+            );
         }
         Command::IssueKey { id, description } => {
             if tenants.find::<Value>(&id).await.map_err(refused)?.is_none() {
