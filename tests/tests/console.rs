@@ -198,10 +198,10 @@ fn a_stuck_rollout_and_missing_replicas_are_shown(tenant: &Tenant, browser: &mut
     let mut shows = |path: &str, text: &str| until(&format!("{path} shows {text}"), SOON, || browser.get(path).body.contains(text).then_some(()));
     shows("/clusters/alpha/workloads", "Rollout stuck");
     shows("/clusters/alpha", "Rollout stuck");
-    shows("/clusters", "Needs attention");
     // The service has three hosts.
     tenant.api().send(&Request::new("PATCH", "/v1/clusters/alpha", r#"{"replicas":5}"#)).json();
     shows("/clusters", ">Degraded</span>");
+    shows("/clusters", "Needs attention");
     shows("/clusters/alpha", ">Degraded</h2>");
 }
 
