@@ -53,7 +53,7 @@ pub struct ObjectName {
     /// The object's kind.
     #[schema(required)]
     pub kind: String,
-    /// The object's namespace. Empty if it has none.
+    /// The object's namespace. Empty for a cluster-scoped object.
     pub namespace: String,
     /// The object's name.
     #[schema(required)]
