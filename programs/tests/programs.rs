@@ -28,7 +28,7 @@ mod manual {
         for (name, programs) in [("docs/reference/cli.md", &[CLI][..]), ("docs/reference/configuration.md", &SERVERS)] {
             let reference: String = programs.iter().map(|program| output(program, &["manual", "markdown"])).collect();
             assert_eq!(reference.lines().find(|line| line.contains("UNDOCUMENTED")), None, "every command and flag needs a doc comment");
-            let path = format!("../../{name}");
+            let path = format!("../{name}");
             let page = std::fs::read_to_string(&path).unwrap();
             let (guide, generated) = page.split_once(MARKER).expect("the page contains the marker");
             if std::env::var_os("UPDATE_DOCS").is_some() {

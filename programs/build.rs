@@ -11,7 +11,7 @@ fn main() {
 
 fn checked_out_commit() -> Option<String> {
     // A source archive may have been unpacked inside an unrelated repository.
-    if !Path::new("../../.git").exists() {
+    if !Path::new("../.git").exists() {
         return None;
     }
     let branch = git(&["symbolic-ref", "--quiet", "HEAD"]);
