@@ -64,7 +64,7 @@ use crate::security::{AuditTrail, Exchange, Security};
 use crate::storage::Storage;
 use crate::watch::cache::EventCache;
 use crate::webhooks::Webhooks;
-use crate::{dispatch, frozen, health, heavy, nonresource, past, transit};
+use crate::{backup, dispatch, frozen, health, heavy, nonresource, transit};
 
 /// Seconds after which a refused client should try again; upstream's value.
 pub(crate) const RETRY_AFTER_REFUSAL: u32 = 1;
@@ -121,7 +121,7 @@ pub struct ApiServer {
     definition_limit: DefinitionLimit,
     pub usage_history: crate::usage_history::UsageHistory,
     nodes: Nodes,
-    past: OnceLock<Arc<dyn crate::past::Past>>,
+    past: OnceLock<Arc<dyn crate::backup::Past>>,
     held: AtomicBool,
     cpu: CpuShare,
     transit: Account,
@@ -205,11 +205,11 @@ impl ApiServer {
     }
 
     /// Sets the source of the cluster's past states, once.
-    pub fn set_past(&self, past: Arc<dyn crate::past::Past>) {
+    pub fn set_past(&self, past: Arc<dyn crate::backup::Past>) {
         self.past.get_or_init(|| past);
     }
 
-    pub fn past(&self) -> Option<&Arc<dyn crate::past::Past>> {
+    pub fn past(&self) -> Option<&Arc<dyn crate::backup::Past>> {
         self.past.get()
     }
 
@@ -554,7 +554,7 @@ impl ApiServer {
     }
 
     fn timeout(&self, incoming: &Incoming<'_>) -> Answer<Duration> {
-        let most = if past::is_route(&incoming.info.path) { past::TIMEOUT } else { self.config.limits.request_timeout };
+        let most = if backup::is_route(&incoming.info.path) { backup::TIMEOUT } else { self.config.limits.request_timeout };
         let Some(text) = incoming.query.first("timeout").filter(|text| !text.is_empty()) else { return Ok(most) };
         let asked =
             GoDuration::parse(text).map_err(|error| Status::bad_request(format!("invalid timeout specified in the request URL - {error}")))?;
@@ -587,7 +587,7 @@ impl ApiServer {
 
     /// Whether the user may do what the request asks.
     fn authorize(&self, incoming: &Incoming<'_>, user: &User) -> Answer<()> {
-        let attributes = if past::is_route(&incoming.info.path) { past::attributes(user) } else { incoming.info.attributes(user) };
+        let attributes = if backup::is_route(&incoming.info.path) { backup::attributes(user) } else { incoming.info.attributes(user) };
         let decision = self.security.authorize(&attributes);
         self.metrics.authorized(decision.allowed());
         incoming.trail.decided(&decision);
@@ -623,10 +623,10 @@ impl ApiServer {
                 let upgrade = parts.extensions.get::<OnUpgrade>().cloned();
                 return accept::answer(self, &info.path, &parts.headers, user, incoming.origin.peer(), upgrade);
             }
-            if past::is_route(&info.path) {
+            if backup::is_route(&info.path) {
                 let Incoming { origin, query, warnings, trail, .. } = *incoming;
-                let request = past::Request { server: self, user, origin, query, body, warnings, trail };
-                return Box::pin(past::serve(request, &parts.method, &info.path)).await;
+                let request = backup::Request { server: self, user, origin, query, body, warnings, trail };
+                return Box::pin(backup::serve(request, &parts.method, &info.path)).await;
             }
             return Box::pin(nonresource::serve(self, parts, info, incoming.query)).await;
         }

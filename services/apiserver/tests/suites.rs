@@ -8,6 +8,8 @@ mod add_ons;
 mod aggregation;
 #[path = "as_sent.rs"]
 mod as_sent;
+#[path = "backup/main.rs"]
+mod backup;
 #[path = "cluster_quota.rs"]
 mod cluster_quota;
 #[path = "controllers/main.rs"]
@@ -24,8 +26,6 @@ mod malformed;
 mod node_quota;
 #[path = "own_bodies.rs"]
 mod own_bodies;
-#[path = "past/main.rs"]
-mod past;
 #[path = "races.rs"]
 mod races;
 #[path = "refusals.rs"]

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use tonic::Code;
 use tonic::metadata::MetadataMap;
-use wheelhouse_apiserver::export::{Export, ExportRequest, Exported};
+use wheelhouse_apiserver::etcd_snapshot::{Export, ExportRequest, Exported};
 use wheelhouse_apiserver::{ApiServer, ConnectionInfo};
 use wheelhouse_etcd::{Admission, SnapshotPolicy};
 use wheelhouse_etcd_file::{SnapshotFile, Translated};

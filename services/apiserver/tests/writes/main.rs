@@ -10,7 +10,7 @@ mod creates;
 mod custom_types;
 mod decoding;
 mod deletes;
-mod export;
+mod etcd_snapshot;
 mod legacy_tokens;
 mod memory_budget;
 mod metadata;

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
 use wheelhouse_apiserver::Catalogue;
-use wheelhouse_apiserver::export::{Export, Exported};
+use wheelhouse_apiserver::etcd_snapshot::{Export, Exported};
 use wheelhouse_archive::{Archive, Bucket, Selection};
 use wheelhouse_base::ClusterId;
 use wheelhouse_etcd_file::{SnapshotFile, Translated};

@@ -2,8 +2,8 @@
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use wheelhouse_apiserver::backup::{BackupStatus, Past, RecallError, Recalled};
 use wheelhouse_apiserver::frozen::is_frozen;
-use wheelhouse_apiserver::past::{BackupStatus, Past, RecallError, Recalled};
 use wheelhouse_archive::{Archive, ArchiveError, Archiver, Committed, Selection, Timeline};
 use wheelhouse_base::{Clock, Moment, Point, Revision, SystemClock, rfc3339};
 use wheelhouse_mvcc::Snapshot;

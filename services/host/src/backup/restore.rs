@@ -9,8 +9,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
+use wheelhouse_apiserver::backup::{RecallError, Recalled};
 use wheelhouse_apiserver::frozen::is_frozen;
-use wheelhouse_apiserver::past::{RecallError, Recalled};
 use wheelhouse_archive::Archiver;
 use wheelhouse_base::{Backoff, Moment, Point, Term};
 use wheelhouse_kinds::fleet::cluster::backup::{Restore, RestorePhase, RestoreStatus};

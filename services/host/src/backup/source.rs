@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout};
-use wheelhouse_apiserver::past::RecallError;
+use wheelhouse_apiserver::backup::RecallError;
 use wheelhouse_archive::{Archive, CUT_AFTER};
 use wheelhouse_base::{Clock, ClusterId, Moment, Point, SystemClock};
 use wheelhouse_client::ListOptions;

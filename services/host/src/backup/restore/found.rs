@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tokio::time::sleep;
-use wheelhouse_apiserver::past::RecallError;
+use wheelhouse_apiserver::backup::RecallError;
 use wheelhouse_archive::{Archive, Bucket, Recalled, Selection};
 use wheelhouse_base::{Clock, Moment, Point, Revision, SystemClock, Timestamp};
 use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind};

@@ -10,7 +10,7 @@
 
 use std::time::Duration;
 
-use wheelhouse_apiserver::past::RecallError;
+use wheelhouse_apiserver::backup::RecallError;
 use wheelhouse_base::{Moment, Point, Revision};
 use wheelhouse_kinds::fleet::cluster::backup::{RestorePhase, RestoreStatus};
 use wheelhouse_store::CommitError;

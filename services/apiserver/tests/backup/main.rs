@@ -21,7 +21,7 @@ use common::Harness;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use wheelhouse_apiserver::InProcess;
-use wheelhouse_apiserver::past::{BackupStatus, Past, RecallError, Recalled};
+use wheelhouse_apiserver::backup::{BackupStatus, Past, RecallError, Recalled};
 use wheelhouse_base::{Moment, Point, Revision, SystemClock, Timestamp};
 use wheelhouse_client::Client;
 use wheelhouse_controllers::account_token::{TokenController, TrackingController};

@@ -8,8 +8,8 @@ use wheelhouse_kinds::framework::deletion::Propagation;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::Snapshot;
 
-use crate::past::state::Stored;
-use crate::past::types::ObjectType;
+use crate::backup::state::Stored;
+use crate::backup::types::ObjectType;
 use crate::resource::Resource;
 use crate::stored::Meta;
 

@@ -14,7 +14,7 @@ use super::selection::Selection;
 use super::types::{ObjectType, Types};
 use super::{RecallError, Recalled};
 use crate::custom::CustomResources;
-use crate::export::is_credential;
+use crate::etcd_snapshot::is_credential;
 use crate::request::Answer;
 use crate::security::Derived;
 use crate::server::ApiServer;

@@ -9,8 +9,8 @@ use wheelhouse_mvcc::Snapshot;
 
 use super::owners::Owners;
 use super::{Action, DEFINITIONS, Outcome, Restorer, rules, services, volumes};
+use crate::backup::state::Stored;
 use crate::conversion;
-use crate::past::state::Stored;
 use crate::request::Answer;
 use crate::resource::Resource;
 use crate::stored::Meta;

@@ -14,9 +14,9 @@ use wheelhouse_kinds::framework::deletion::Propagation;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::{KeyRange, Snapshot};
 
+use crate::backup::Request;
+use crate::backup::state::Stored;
 use crate::encode::{Item, read};
-use crate::past::Request;
-use crate::past::state::Stored;
 use crate::registry::delete_options::DeleteOptions;
 use crate::registry::write::Written;
 use crate::registry::{Call, delete, restore};

@@ -6,7 +6,7 @@ use wheelhouse_meta::object::{Object, OwnerRef};
 use wheelhouse_mvcc::Snapshot;
 
 use super::Restorer;
-use crate::past::types::ObjectType;
+use crate::backup::types::ObjectType;
 use crate::request::Answer;
 use crate::stored::Meta;
 

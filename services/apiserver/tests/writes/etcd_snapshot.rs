@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use wheelhouse_apiserver::export::Export;
+use wheelhouse_apiserver::etcd_snapshot::Export;
 use wheelhouse_apiserver::stored;
 
 use super::old_records::store;

@@ -6,7 +6,7 @@ use wheelhouse_mvcc::Snapshot;
 
 use super::Restorer;
 use super::rules::{keep, keep_annotations, remove};
-use crate::past::state::Stored;
+use crate::backup::state::Stored;
 use crate::request::Answer;
 use crate::stored::Meta;
 

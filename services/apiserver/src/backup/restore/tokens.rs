@@ -7,7 +7,7 @@ use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::Snapshot;
 
 use super::Restorer;
-use crate::past::state::Stored;
+use crate::backup::state::Stored;
 use crate::request::Answer;
 
 impl Restorer<'_> {
