@@ -9,17 +9,13 @@
 pub mod budget;
 pub mod certificate_files;
 pub mod cork;
-pub mod cpu;
-pub mod cpu_time;
 pub mod delay;
+pub mod fairness;
 pub mod first_bytes;
 pub mod gather;
 pub mod handover;
-mod headroom;
-pub mod lanes;
 pub mod metrics;
 pub mod open_files;
-mod overrun;
 pub mod problems;
 pub mod proxies;
 pub mod proxy;
@@ -32,6 +28,7 @@ pub mod tls;
 pub mod trace_context;
 
 pub use certificate_files::CertificateFiles;
+pub use fairness::{cpu, cpu_time, lanes};
 pub use first_bytes::first_bytes;
 pub use gather::Gather;
 pub use metrics::Metrics;

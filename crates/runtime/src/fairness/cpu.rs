@@ -21,7 +21,8 @@ use std::time::{Duration, Instant};
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use crate::{Metrics, lanes, overrun};
+use super::overrun;
+use crate::{Metrics, lanes};
 
 /// Input from this size on takes about a millisecond to decode, far more than entering a slot.
 pub const HEAVY_BYTES: usize = 64 * 1024;

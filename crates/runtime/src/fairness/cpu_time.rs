@@ -22,7 +22,7 @@ use rustix::time::{ClockId, clock_gettime};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
-use crate::headroom::RecentWork;
+use super::headroom::RecentWork;
 use crate::lanes::{self, LANES, LaneThreads, Lanes, Place, SHARED, nanos};
 
 /// A cluster moves to a lane when its rate needs this long to pay off what it used: after a burst of 50 ms at 100 millicores.

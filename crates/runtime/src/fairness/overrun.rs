@@ -10,14 +10,14 @@ use parking_lot::Mutex;
 use rustix::process::{Pid, getpriority_process, setpriority_process};
 use tokio::task::JoinHandle;
 
+use super::headroom::UNLIMITED;
 use crate::cpu_time;
-use crate::headroom::UNLIMITED;
 use crate::lanes::{self, Lanes};
 
 /// A poll that takes longer gets the priority of a lane.
 const LONG: Duration = Duration::from_millis(10);
 
-/// How often a long poll's priority follows the [headroom](crate::headroom).
+/// How often a long poll's priority follows the [headroom](super::headroom).
 const RECHECK: Duration = Duration::from_millis(50);
 
 /// Added to a lane's nice value while the lanes are held back: a ninth of the weight, in place of the pauses that a running poll cannot make.

@@ -16,8 +16,8 @@ use parking_lot::Mutex;
 use rustix::process::{getpriority_process, setpriority_process};
 use tokio::runtime::{Builder, Handle, Runtime};
 
-use crate::headroom::Headroom;
-use crate::overrun;
+use super::headroom::Headroom;
+use super::overrun;
 
 /// Further busy clusters share lanes. Each lane starts at its first use and has one worker per core.
 pub(crate) const LANES: usize = 8;
@@ -102,7 +102,7 @@ impl Lanes {
         }
     }
 
-    /// Charges a poll in a lane to its [allowance](crate::headroom), or to the cluster's own `millicores` if those are more.
+    /// Charges a poll in a lane to its [allowance](super::headroom), or to the cluster's own `millicores` if those are more.
     pub(crate) fn charge(&self, place: Place, now: u64, time: u64, millicores: u64) {
         let Some(lane) = self.lane(place) else { return };
         let price = time.saturating_mul(1000) / self.headroom.allowance(now).max(millicores).max(1);
@@ -190,7 +190,7 @@ pub(crate) const fn nanos(duration: Duration) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::headroom::UNLIMITED;
+    use crate::fairness::headroom::UNLIMITED;
 
     #[tokio::test]
     async fn clusters_get_a_lane_each_until_all_are_occupied() {
