@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::fmt::Write;
+use std::fmt::{Display, Write};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -241,48 +241,64 @@ impl Text {
     }
 
     fn render(&self, dropped: u64) -> String {
-        let mut out = String::new();
+        let mut page = Exposition::default();
         for (name, (help, series)) in &self.0 {
             let Some(first) = series.values().next() else { continue };
-            // Writing to a string does not fail.
-            let _ = writeln!(out, "# HELP {name} {help}\n# TYPE {name} {}", first.kind());
+            page.family(name, first.kind(), help);
             for (labels, value) in series {
-                write_series(&mut out, name, labels, value);
+                write_series(&mut page, name, labels, value);
             }
         }
         if dropped > 0 {
-            let _ = writeln!(out, "# TYPE wheelhouse_metrics_dropped_series counter\nwheelhouse_metrics_dropped_series {dropped}");
+            page.family("wheelhouse_metrics_dropped_series", "counter", "Series that are not exported because their family is full.");
+            page.sample("wheelhouse_metrics_dropped_series", &[], dropped, None);
         }
-        out
+        page.0
     }
 }
 
-fn write_series(out: &mut String, name: &str, labels: &[(&'static str, String)], value: &Value) {
+fn write_series(page: &mut Exposition, name: &str, labels: &[(&'static str, String)], value: &Value) {
+    let labels: Vec<(&str, &str)> = labels.iter().map(|(label, value)| (*label, value.as_str())).collect();
     match value {
-        Value::Counter(count) => {
-            let _ = writeln!(out, "{name}{} {count}", braces(labels, None));
-        }
-        Value::Gauge(value) => {
-            let _ = writeln!(out, "{name}{} {value}", braces(labels, None));
-        }
+        Value::Counter(count) => page.sample(name, &labels, count, None),
+        Value::Gauge(value) => page.sample(name, &labels, value, None),
         Value::Histogram { bounds, counts, sum } => {
             let mut total = 0;
             for (at, count) in counts.iter().enumerate() {
                 total += count;
                 let bound = bounds.get(at).map_or_else(|| "+Inf".to_owned(), f64::to_string);
-                let _ = writeln!(out, "{name}_bucket{} {total}", braces(labels, Some(&bound)));
+                page.sample(&format!("{name}_bucket"), &[labels.as_slice(), &[("le", bound.as_str())]].concat(), total, None);
             }
-            let sum = *sum as f64 / 1e6;
-            let _ = writeln!(out, "{name}_sum{plain} {sum}\n{name}_count{plain} {total}", plain = braces(labels, None));
+            page.sample(&format!("{name}_sum"), &labels, *sum as f64 / 1e6, None);
+            page.sample(&format!("{name}_count"), &labels, total, None);
         }
     }
 }
 
-fn braces(labels: &[(&'static str, String)], bound: Option<&str>) -> String {
-    let escape = |v: &str| v.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
-    let mut parts: Vec<String> = labels.iter().map(|(k, v)| format!("{k}=\"{}\"", escape(v))).collect();
-    parts.extend(bound.map(|b| format!("le=\"{b}\"")));
-    if parts.is_empty() { String::new() } else { format!("{{{}}}", parts.join(",")) }
+/// Writes Prometheus' text format, family by family. Use it directly for values that are measured at each scrape.
+#[derive(Default)]
+pub struct Exposition(pub String);
+
+impl Exposition {
+    /// Starts a family. `kind` is `counter`, `gauge` or `histogram`.
+    pub fn family(&mut self, name: &str, kind: &str, help: &str) {
+        // Writing to a string does not fail.
+        let _ = writeln!(self.0, "# HELP {name} {help}\n# TYPE {name} {kind}");
+    }
+
+    /// Adds a sample to the last family. `millis` is the time of the measurement, since the Unix epoch.
+    pub fn sample(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display, millis: Option<i64>) {
+        self.0.push_str(name);
+        for (at, (label, value)) in labels.iter().enumerate() {
+            let value = value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
+            let _ = write!(self.0, "{}{label}=\"{value}\"", if at == 0 { "{" } else { "," });
+        }
+        let _ = write!(self.0, "{} {value}", if labels.is_empty() { "" } else { "}" });
+        if let Some(millis) = millis {
+            let _ = write!(self.0, " {millis}");
+        }
+        self.0.push('\n');
+    }
 }
 
 #[cfg(test)]

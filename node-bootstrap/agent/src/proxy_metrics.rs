@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tokio::net::TcpListener;
 use wheelhouse_kubelet::node::machine;
+use wheelhouse_runtime::metrics::Exposition;
 use wheelhouse_runtime::status_server::{self, Page};
 use wheelhouse_runtime::{Metrics, Tasks};
 
@@ -25,19 +26,14 @@ pub async fn serve(address: SocketAddr, metrics: Metrics, tasks: Tasks) {
         }
     };
     status_server::serve(&tasks, listener, move |path| match path {
-        "/metrics" => Some(Page::ok(metrics.render() + &process_metrics())),
+        "/metrics" => {
+            // The process is not in the registry, because the kubelet's page includes the registry and reports the process itself.
+            let mut page = Exposition(metrics.render());
+            machine::process().write(&mut page);
+            Some(Page::ok(page.0))
+        }
         "/healthz" => Some(Page::ok("ok")),
         "/proxyMode" => Some(Page::ok("nftables")),
         _ => None,
     });
-}
-
-/// These are not in the registry, because the kubelet's page includes the registry and has its own.
-fn process_metrics() -> String {
-    let machine::Process { cpu_seconds, resident, open_files, .. } = machine::process();
-    format!(
-        "# TYPE process_cpu_seconds_total counter\nprocess_cpu_seconds_total {cpu_seconds}\n\
-         # TYPE process_resident_memory_bytes gauge\nprocess_resident_memory_bytes {resident}\n\
-         # TYPE process_open_fds gauge\nprocess_open_fds {open_files}\n"
-    )
 }

@@ -4,6 +4,8 @@ use std::fs;
 use std::net::IpAddr;
 use std::path::Path;
 
+use wheelhouse_runtime::metrics::Exposition;
+
 use crate::spec::memory::HugePages;
 
 /// Facts that hold until the next boot.
@@ -142,6 +144,18 @@ pub struct Process {
     /// Bytes.
     pub resident: u64,
     pub open_files: usize,
+}
+
+impl Process {
+    /// Adds the standard `process_*` families to a page of metrics.
+    pub fn write(self, page: &mut Exposition) {
+        page.family("process_cpu_seconds_total", "counter", "[STABLE] Total user and system CPU time spent in seconds.");
+        page.sample("process_cpu_seconds_total", &[], self.cpu_seconds, None);
+        page.family("process_resident_memory_bytes", "gauge", "[STABLE] Resident memory size in bytes.");
+        page.sample("process_resident_memory_bytes", &[], self.resident, None);
+        page.family("process_open_fds", "gauge", "[STABLE] Number of open file descriptors.");
+        page.sample("process_open_fds", &[], self.open_files, None);
+    }
 }
 
 pub fn process() -> Process {

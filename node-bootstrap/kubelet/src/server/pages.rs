@@ -1,7 +1,8 @@
 //! Pages of metrics in the Prometheus text format, under upstream's names.
 
 use std::collections::BTreeMap;
-use std::fmt::{Display, Write};
+
+use wheelhouse_runtime::metrics::Exposition as Page;
 
 use super::State;
 use super::stats::{self, Reading};
@@ -11,31 +12,6 @@ use crate::pods::pressure::{Psi, Stalls};
 use crate::pods::usage::{DiskIo, Interface};
 use crate::probes::Kind;
 use crate::spec::meta;
-
-/// A text that grows family by family.
-#[derive(Default)]
-struct Page(String);
-
-impl Page {
-    fn family(&mut self, name: &str, kind: &str, help: &str) {
-        // Writing to a string does not fail.
-        let _ = writeln!(self.0, "# HELP {name} {help}\n# TYPE {name} {kind}");
-    }
-
-    fn sample(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display, millis: Option<i64>) {
-        let _ = write!(self.0, "{name}");
-        for (at, (label, value)) in labels.iter().enumerate() {
-            let value = value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
-            let _ = write!(self.0, "{}{label}=\"{value}\"", if at == 0 { "{" } else { "," });
-        }
-        self.0.push_str(if labels.is_empty() { "" } else { "}" });
-        let _ = write!(self.0, " {value}");
-        if let Some(millis) = millis {
-            let _ = write!(self.0, " {millis}");
-        }
-        self.0.push('\n');
-    }
-}
 
 fn seconds(nanos: u64) -> f64 {
     nanos as f64 / 1e9
@@ -72,13 +48,7 @@ pub(super) fn kubelet(state: &State) -> String {
     for (is_static, count) in [("true", fixed), ("", views.len() - fixed)] {
         page.sample("kubelet_desired_pods", &[("static", is_static)], count, None);
     }
-    let own = machine::process();
-    page.family("process_cpu_seconds_total", "counter", "[STABLE] Total user and system CPU time spent in seconds.");
-    page.sample("process_cpu_seconds_total", &[], own.cpu_seconds, None);
-    page.family("process_resident_memory_bytes", "gauge", "[STABLE] Resident memory size in bytes.");
-    page.sample("process_resident_memory_bytes", &[], own.resident, None);
-    page.family("process_open_fds", "gauge", "[STABLE] Number of open file descriptors.");
-    page.sample("process_open_fds", &[], own.open_files, None);
+    machine::process().write(&mut page);
     page.family("process_start_time_seconds", "gauge", "[STABLE] Start time of the process since unix epoch in seconds.");
     page.sample("process_start_time_seconds", &[], state.started.as_secs(), None);
     page.family("kubernetes_build_info", "gauge", "The Kubernetes version. The value is always 1.");
