@@ -24,6 +24,7 @@ pub mod queue;
 pub mod resources;
 pub mod text_file;
 mod watch;
+pub mod yaml;
 
 pub use body::{ResponseBody, empty_body, full_body};
 pub use client::{Api, Client, ListOptions, PatchKind};

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use wheelhouse_client::text_file;
 
 use crate::error::CliError;
-use crate::{files, yaml};
+use crate::files;
 
 const LISTS: [&str; 3] = ["clusters", "users", "contexts"];
 
@@ -46,7 +46,7 @@ pub fn save(path: &Path, name: &str, issued: &str) -> Result<(), CliError> {
     context["cluster"] = json!(name);
     context["user"] = json!(name);
     config["current-context"] = json!(name);
-    files::write_private(path, &yaml::render(&config))
+    files::write_private(path, &wheelhouse_client::yaml::for_users(&config))
 }
 
 /// Serializes concurrent saves. The file itself cannot carry the lock, because a save replaces it.

@@ -22,7 +22,6 @@ mod profiles;
 mod server_name;
 mod system;
 mod usage;
-mod yaml;
 
 pub use crate::args::Args;
 use crate::args::Command;

@@ -48,7 +48,7 @@ pub fn result(output: Output, value: &impl Serialize, message: &str) {
     match output {
         Output::Table | Output::Wide => print_text(&format!("{}\n", printable_lines(message.trim_end()))),
         Output::Json => print(value),
-        Output::Yaml => print_text(&crate::yaml::render(value)),
+        Output::Yaml => print_text(&wheelhouse_client::yaml::for_users(value)),
         Output::Name => {
             let name = [&value["name"], &value["metadata"]["name"], &value["id"], &value["version"]].into_iter().find_map(Value::as_str);
             print_text(&format!("{}\n", printable(name.unwrap_or_default())));

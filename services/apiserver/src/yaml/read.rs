@@ -7,13 +7,11 @@
 use std::collections::HashMap;
 
 use saphyr_parser::{Event, Parser, ScalarStyle, ScanError};
-use serde_json::{Map, Number, Value};
+use serde_json::{Map, Value};
+use wheelhouse_client::yaml::plain;
 use wheelhouse_schema::{MAX_DEPTH, untrusted};
 
 use super::size::Size;
-
-/// Integers above this are not exact in a float, and stay one.
-const MAX_EXACT: f64 = 9_007_199_254_740_992.0;
 
 /// A document.
 #[derive(Debug, Default, PartialEq)]
@@ -254,52 +252,6 @@ fn put(open: &mut Open, value: Value, merges: bool) -> Option<String> {
         },
     }
     None
-}
-
-/// What YAML 1.1 makes of a text without quotes.
-pub(super) fn plain(text: &str) -> Value {
-    match text {
-        "" | "~" | "null" | "Null" | "NULL" => return Value::Null,
-        "y" | "Y" | "yes" | "Yes" | "YES" | "true" | "True" | "TRUE" | "on" | "On" | "ON" => return true.into(),
-        "n" | "N" | "no" | "No" | "NO" | "false" | "False" | "FALSE" | "off" | "Off" | "OFF" => return false.into(),
-        _ => {}
-    }
-    let first = text.bytes().next().unwrap_or_default();
-    if !(first.is_ascii_digit() || matches!(first, b'+' | b'-' | b'.')) {
-        return text.into();
-    }
-    number(&text.replace('_', "")).map_or_else(|| text.into(), Value::Number)
-}
-
-/// Integers with Go's prefixes, octal after a mere zero too, and decimal floats.
-fn number(text: &str) -> Option<Number> {
-    let (negative, digits) = match text.strip_prefix(['+', '-']) {
-        Some(digits) => (text.starts_with('-'), digits),
-        None => (false, text),
-    };
-    let lower = digits.to_ascii_lowercase();
-    let (radix, digits_only) = match lower.get(..2) {
-        Some("0x") => (16, &lower[2..]),
-        Some("0o") => (8, &lower[2..]),
-        Some("0b") => (2, &lower[2..]),
-        _ if lower.len() > 1 && lower.starts_with('0') => (8, &lower[1..]),
-        _ => (10, lower.as_str()),
-    };
-    let whole = !digits_only.is_empty() && digits_only.bytes().all(|b| b.is_ascii_alphanumeric());
-    if let Some(amount) = u64::from_str_radix(digits_only, radix).ok().filter(|_| whole) {
-        if !negative {
-            return Some(amount.into());
-        }
-        let signed = i128::from(amount).checked_neg().and_then(|n| i64::try_from(n).ok());
-        if let Some(signed) = signed {
-            return Some(signed.into());
-        }
-    }
-    let is_float =
-        digits.bytes().all(|b| b.is_ascii_digit() || matches!(b, b'.' | b'e' | b'E' | b'+' | b'-')) && digits.bytes().any(|b| b.is_ascii_digit());
-    let float: f64 = text.parse().ok().filter(|_| is_float)?;
-    // Go passes documents on as JSON, where a float without a fraction is an integer.
-    if float.fract() == 0.0 && float.abs() < MAX_EXACT { Some((float as i64).into()) } else { Number::from_f64(float) }
 }
 
 /// libyaml's complaint with the line that Go's port of it names.

@@ -4,8 +4,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use saphyr_parser::Tag;
 use serde_json::Value;
-
-use super::read::plain;
+use wheelhouse_client::yaml::plain;
 
 /// Resolves a tagged scalar. The tag overrides quoting, and an unknown tag yields a string.
 pub fn resolve(tag: &Tag, text: &str) -> Result<Value, String> {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use similar::TextDiff;
+use wheelhouse_client::yaml;
 use wheelhouse_tenant_client::types::{self, Change, DiffQuery, ObjectName};
 
 use super::args::Diff;
@@ -15,7 +16,6 @@ use crate::args::Output;
 use crate::error::CliError;
 use crate::moment::describe_point;
 use crate::output::{self, printable};
-use crate::yaml;
 
 /// The shortest diff takes quadratic time. After this long on one object, a longer one is printed.
 const DIFF_TIMEOUT: Duration = Duration::from_secs(2);
@@ -63,7 +63,7 @@ impl Printer for Changes {
         document[Self::LIST] = std::mem::take(&mut self.collected).into();
         match self.output {
             Output::Json => output::json(&document) + "\n",
-            Output::Yaml => yaml::manifest(&document),
+            Output::Yaml => yaml::for_users(&document),
             Output::Table | Output::Wide | Output::Name => {
                 if let Ok(diff) = types::Diff::deserialize(rest) {
                     let (from, to) = (describe_point(diff.from), describe_point(diff.to));
@@ -85,7 +85,7 @@ fn unified_diff(change: &Change) -> String {
     let name = object_name(&change.object);
     let side = |label: &str, object: &Option<Value>| match object {
         None => ("/dev/null".to_owned(), String::new()),
-        Some(object) => (format!("{label}/{name}"), yaml::manifest(object)),
+        Some(object) => (format!("{label}/{name}"), yaml::for_users(object)),
     };
     let (old_name, old) = side("before", &change.before);
     let (new_name, new) = side("after", &change.after);

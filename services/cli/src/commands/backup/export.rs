@@ -2,6 +2,7 @@
 
 use serde::Deserialize;
 use serde_json::Value;
+use wheelhouse_client::yaml;
 use wheelhouse_kinds::backup::{self, Meaning, Rank};
 use wheelhouse_tenant_client::types::{self, ExportQuery, ObjectName};
 
@@ -12,7 +13,7 @@ use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
 use crate::moment::describe_point;
-use crate::{output, yaml};
+use crate::output;
 
 /// An old uid or resourceVersion makes an apply fail. An owner reference with an old uid makes the garbage collector delete the object.
 const SERVER_METADATA: [&str; 7] =
@@ -114,7 +115,7 @@ impl Printer for Manifests {
                 let separator = if self.printed == 1 { LIST_START } else { "," };
                 format!("{separator}\n    {}", output::json(&object).replace('\n', "\n    "))
             }
-            Output::Table | Output::Wide | Output::Yaml => format!("---\n{}", yaml::manifest(&object)),
+            Output::Table | Output::Wide | Output::Yaml => format!("---\n{}", yaml::for_users(&object)),
         }
     }
 
