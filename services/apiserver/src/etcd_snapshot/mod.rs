@@ -22,12 +22,12 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use serde::Deserialize;
 use wheelhouse_access::authn::credential;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::{KeyRange, KeyValue, Snapshot};
 
 use crate::custom::CustomResources;
+use crate::import::custom::Definition;
 use crate::request::Answer;
 use crate::resource::{Catalogue, ROOT, Resource, api_version};
 use crate::security::Derived;
@@ -40,7 +40,7 @@ pub struct Export {
     /// By the prefix of their keys.
     builtin: HashMap<String, Arc<Resource>>,
     /// The stored CustomResourceDefinitions of the same state, by their keys.
-    definitions: HashMap<Bytes, Definition>,
+    definitions: HashMap<Bytes, Lazy>,
 }
 
 /// A key and a value of kube-apiserver's etcd.
@@ -50,14 +50,9 @@ pub struct Exported {
 }
 
 /// Definitions are large, so each is parsed at its first object.
-enum Definition {
+enum Lazy {
     Stored(Bytes),
-    Parsed(Option<CustomType>),
-}
-
-struct CustomType {
-    kind: String,
-    storage_version: String,
+    Parsed(Option<Definition>),
 }
 
 impl Export {
@@ -66,7 +61,7 @@ impl Export {
         let definitions = state.records(&KeyRange::prefix(CustomResources::PREFIX));
         Self {
             builtin: stored.map(|resource| (resource.key_prefix(""), Arc::clone(resource))).collect(),
-            definitions: definitions.map(|record| (record.key.clone(), Definition::Stored(record.value.clone()))).collect(),
+            definitions: definitions.map(|record| (record.key.clone(), Lazy::Stored(record.value.clone()))).collect(),
         }
     }
 
@@ -78,19 +73,19 @@ impl Export {
         let exported = match self.builtin.get(&key[..key.len() - path.len()]) {
             Some(resource) if is_credential(resource, path, record) => return None,
             Some(resource) => builtin(resource, path, record),
-            None => custom(group, self.custom_type(group, plural)?, record),
+            None => custom(group, self.definition(group, plural)?, record),
         };
         exported.inspect_err(|error| tracing::warn!(key, %error, "left an unreadable record out of a snapshot")).ok()
     }
 
-    fn custom_type(&mut self, group: &str, plural: &str) -> Option<&CustomType> {
+    fn definition(&mut self, group: &str, plural: &str) -> Option<&Definition> {
         let definition = self.definitions.get_mut(&CustomResources::definition_key(plural, group))?;
-        if let Definition::Stored(value) = definition {
-            *definition = Definition::Parsed(CustomType::parse(value));
+        if let Lazy::Stored(value) = definition {
+            *definition = Lazy::Parsed(Definition::parse(value));
         }
         match definition {
-            Definition::Parsed(parsed) => parsed.as_ref(),
-            Definition::Stored(_) => None,
+            Lazy::Parsed(parsed) => parsed.as_ref(),
+            Lazy::Stored(_) => None,
         }
     }
 }
@@ -104,15 +99,16 @@ fn builtin(resource: &Resource, path: &str, record: &KeyValue) -> Answer<Exporte
 }
 
 /// Custom resources have the same keys in Kubernetes. Each keeps the version that it was written in, so no conversion webhook is called.
-fn custom(group: &str, custom: &CustomType, record: &KeyValue) -> Answer<Exported> {
-    let storage_version = api_version(group, &custom.storage_version);
-    let readable = repair::readable_custom(&record.value, &storage_version, &custom.kind)?;
+fn custom(group: &str, definition: &Definition, record: &KeyValue) -> Answer<Exported> {
+    let version = definition.storage_version().ok_or_else(|| Status::internal_error("its definition has no storage version"))?;
+    let storage_version = api_version(group, version);
+    let readable = repair::readable_custom(&record.value, &storage_version, definition.kind())?;
     let mut value = Vec::new();
     if stored::api_version(&readable).is_some() {
-        let kind = serde_json::to_string(&custom.kind).map_err(Status::internal_error)?;
+        let kind = serde_json::to_string(definition.kind()).map_err(Status::internal_error)?;
         value = [b"{\"kind\":", kind.as_bytes(), b",\"metadata\":{", &readable].concat();
     } else {
-        stored::push_object(&mut value, &storage_version, &custom.kind, 0, &readable);
+        stored::push_object(&mut value, &storage_version, definition.kind(), 0, &readable);
     }
     Ok(Exported { key: record.key.clone(), value: value.into() })
 }
@@ -121,33 +117,4 @@ pub(crate) fn is_credential(resource: &Resource, path: &str, record: &KeyValue) 
     resource.is("", "secrets")
         && path.strip_prefix("kube-system/").is_some_and(|name| name.starts_with(credential::SECRET_PREFIX))
         && stored::decode(&record.value, "v1", "Secret", 0).is_ok_and(|secret| secret["type"] == credential::SECRET_TYPE)
-}
-
-impl CustomType {
-    /// Skips the schemas. The storage version need not be served, so the catalogue of served versions cannot answer this.
-    fn parse(value: &[u8]) -> Option<Self> {
-        #[derive(Deserialize)]
-        struct Object {
-            spec: Spec,
-        }
-        #[derive(Deserialize)]
-        struct Spec {
-            names: Names,
-            versions: Vec<Version>,
-        }
-        #[derive(Deserialize)]
-        struct Names {
-            kind: String,
-        }
-        #[derive(Deserialize)]
-        struct Version {
-            name: String,
-            #[serde(default)]
-            storage: bool,
-        }
-        let mut json = Vec::new();
-        stored::push_item(&mut json, 0, value);
-        let Spec { names, versions } = serde_json::from_slice::<Object>(&json).ok()?.spec;
-        Some(Self { kind: names.kind, storage_version: versions.into_iter().find(|version| version.storage)?.name })
-    }
 }

@@ -29,6 +29,8 @@ struct Names {
 #[derive(Deserialize)]
 struct Version {
     name: String,
+    #[serde(default)]
+    storage: bool,
 }
 
 impl Definition {
@@ -41,6 +43,15 @@ impl Definition {
         let mut json = Vec::new();
         stored::push_item(&mut json, 0, value);
         serde_json::from_slice::<Stored>(&json).ok().map(|stored| stored.spec)
+    }
+
+    pub fn kind(&self) -> &str {
+        &self.names.kind
+    }
+
+    /// This version need not be served, so the catalogue cannot name it.
+    pub fn storage_version(&self) -> Option<&str> {
+        self.versions.iter().find(|version| version.storage).map(|version| version.name.as_str())
     }
 
     /// The value to store for an object. `path` is the end of its key.

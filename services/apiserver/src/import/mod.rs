@@ -11,7 +11,7 @@
 //!
 //! The cluster has no RBAC objects yet, or only some. So the routes are authorized by the group of the administrators' certificates.
 
-mod custom;
+pub(crate) mod custom;
 mod dry_run;
 mod skip;
 mod translate;
