@@ -29,35 +29,50 @@ use crate::server::instruments::Instruments;
 use crate::shutdown::Shutdown;
 use crate::spec::NodeFacts;
 
+/// A failure that becomes an event, after which the kubelet repeats the step. In contrast, [`Refused`] is final.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+pub struct Retry {
+    /// The event's reason, if it is not the step's usual one, such as `FailedMount`.
+    pub reason: Option<&'static str>,
+    pub message: String,
+}
+
+impl From<String> for Retry {
+    fn from(message: String) -> Self {
+        Self { reason: None, message }
+    }
+}
+
 #[async_trait]
 pub trait ResourceManager: Send + Sync {
-    /// Decides whether the node takes a new pod. A refused pod fails for good.
+    /// Decides whether the node takes a new pod.
     fn admit(&self, _pod: &Pod) -> Result<(), Refused> {
         Ok(())
     }
 
-    /// Decides whether a running pod may be resized. A refusal is final.
-    fn admit_resize(&self, _pod: &Pod) -> Result<(), String> {
+    /// Decides whether a running pod may be resized.
+    fn admit_resize(&self, _pod: &Pod) -> Result<(), Refused> {
         Ok(())
     }
 
-    /// Runs before the pod's sandbox is created. A failure becomes an event, and is retried.
-    async fn prepare(&self, _pod: &Pod) -> Result<(), Refused> {
+    /// Runs before the pod's sandbox is created.
+    async fn prepare(&self, _pod: &Pod) -> Result<(), Retry> {
         Ok(())
     }
 
-    /// Runs after `prepare`, with the PersistentVolumes of the pod's claims by volume name. A failure becomes an event, and is retried.
-    async fn mount(&self, _pod: &Pod, _claimed: &BTreeMap<String, PersistentVolume>) -> Result<(), String> {
+    /// Runs after `prepare`, with the PersistentVolumes of the pod's claims by volume name.
+    async fn mount(&self, _pod: &Pod, _claimed: &BTreeMap<String, PersistentVolume>) -> Result<(), Retry> {
         Ok(())
     }
 
     /// Amends a container before it is created.
-    async fn configure(&self, _pod: &Pod, _container: &Container, _config: &mut ContainerConfig) -> Result<(), String> {
+    async fn configure(&self, _pod: &Pod, _container: &Container, _config: &mut ContainerConfig) -> Result<(), Retry> {
         Ok(())
     }
 
     /// Runs when the pod's containers have ended for good. Of an orphaned pod only name, namespace and uid are known.
-    async fn release(&self, _pod: &Pod) -> Result<(), String> {
+    async fn release(&self, _pod: &Pod) -> Result<(), Retry> {
         Ok(())
     }
 
@@ -111,25 +126,25 @@ impl Managers {
         self.0.iter().try_for_each(|manager| manager.admit(pod))
     }
 
-    pub fn admit_resize(&self, pod: &Pod) -> Result<(), String> {
+    pub fn admit_resize(&self, pod: &Pod) -> Result<(), Refused> {
         self.0.iter().try_for_each(|manager| manager.admit_resize(pod))
     }
 
-    pub async fn prepare(&self, pod: &Pod) -> Result<(), Refused> {
+    pub async fn prepare(&self, pod: &Pod) -> Result<(), Retry> {
         for manager in self.0.iter() {
             manager.prepare(pod).await?;
         }
         Ok(())
     }
 
-    pub async fn mount(&self, pod: &Pod, claimed: &BTreeMap<String, PersistentVolume>) -> Result<(), String> {
+    pub async fn mount(&self, pod: &Pod, claimed: &BTreeMap<String, PersistentVolume>) -> Result<(), Retry> {
         for manager in self.0.iter() {
             manager.mount(pod, claimed).await?;
         }
         Ok(())
     }
 
-    pub async fn configure(&self, pod: &Pod, container: &Container, config: &mut ContainerConfig) -> Result<(), String> {
+    pub async fn configure(&self, pod: &Pod, container: &Container, config: &mut ContainerConfig) -> Result<(), Retry> {
         for manager in self.0.iter() {
             manager.configure(pod, container, config).await?;
         }
@@ -137,7 +152,7 @@ impl Managers {
     }
 
     /// Calls every manager, so that one dead driver does not keep the resources of the others. Returns the first failure.
-    pub async fn release(&self, pod: &Pod) -> Result<(), String> {
+    pub async fn release(&self, pod: &Pod) -> Result<(), Retry> {
         let mut result = Ok(());
         for manager in self.0.iter().rev() {
             result = result.and(manager.release(pod).await);

@@ -19,7 +19,7 @@ use super::records::Key;
 use super::selinux;
 use super::volume::{self, Volume};
 use crate::cri::api::ContainerConfig;
-use crate::managers::{ResourceManager, VolumeUsage};
+use crate::managers::{ResourceManager, Retry, VolumeUsage};
 use crate::spec::meta;
 use crate::volumes::block::BlockDevices;
 use crate::volumes::claims::Claimed;
@@ -142,7 +142,7 @@ impl Manager {
 
 #[async_trait]
 impl ResourceManager for Manager {
-    async fn mount(&self, pod: &Pod, claimed: &Claimed) -> Result<(), String> {
+    async fn mount(&self, pod: &Pod, claimed: &Claimed) -> Result<(), Retry> {
         let uid = meta(&pod.metadata.uid);
         let volumes = volume::of_pod(pod, claimed)?;
         if !volumes.is_empty() {
@@ -162,7 +162,7 @@ impl ResourceManager for Manager {
         Ok(())
     }
 
-    async fn configure(&self, pod: &Pod, container: &Container, config: &mut ContainerConfig) -> Result<(), String> {
+    async fn configure(&self, pod: &Pod, container: &Container, config: &mut ContainerConfig) -> Result<(), Retry> {
         let none = BlockDevices::default();
         config.devices.extend(self.devices.lock().get(meta(&pod.metadata.uid)).unwrap_or(&none).of_container(container)?);
         let volumes = pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten());
@@ -184,8 +184,8 @@ impl ResourceManager for Manager {
         Ok(())
     }
 
-    async fn release(&self, pod: &Pod) -> Result<(), String> {
-        self.release_volumes(meta(&pod.metadata.uid)).await
+    async fn release(&self, pod: &Pod) -> Result<(), Retry> {
+        Ok(self.release_volumes(meta(&pod.metadata.uid)).await?)
     }
 
     fn report(&self, status: &mut NodeStatus) {

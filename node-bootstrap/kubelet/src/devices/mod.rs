@@ -32,7 +32,7 @@ use self::api::pod_resources::pod_resources_lister_server::PodResourcesListerSer
 use self::claims::Claims;
 use self::plugins::DevicePlugins;
 use crate::cri::api::ContainerConfig;
-use crate::managers::{Context, ResourceManager};
+use crate::managers::{Context, ResourceManager, Retry};
 use crate::node::admit::Refused;
 use crate::pinning::Pinning;
 use crate::spec::meta;
@@ -67,24 +67,25 @@ impl ResourceManager for Devices {
         self.pinning.as_ref().map_or(Ok(()), |pinning| pinning.admit(pod))
     }
 
-    fn admit_resize(&self, pod: &Pod) -> Result<(), String> {
-        self.pinning.as_ref().map_or(Ok(()), |pinning| pinning.admit_resize(pod))
+    fn admit_resize(&self, pod: &Pod) -> Result<(), Refused> {
+        let admitted = self.pinning.as_ref().map_or(Ok(()), |pinning| pinning.admit_resize(pod));
+        admitted.map_err(|message| Refused { reason: "Infeasible".to_owned(), message })
     }
 
-    async fn prepare(&self, pod: &Pod) -> Result<(), Refused> {
-        let refused = |reason: &str, message| Refused { reason: reason.to_owned(), message };
+    async fn prepare(&self, pod: &Pod) -> Result<(), Retry> {
+        let retry = |reason: &'static str, message| Retry { reason: Some(reason), message };
         let latest = self.latest(pod);
         let latest = latest.as_deref().unwrap_or(pod);
         let roomy = self.pinning.as_ref().map(|pinning| pinning.numa_nodes_with_room(pod)).unwrap_or_default();
-        self.plugins.allocate(latest, &roomy).await.map_err(|message| refused("FailedAllocateDevices", message))?;
+        self.plugins.allocate(latest, &roomy).await.map_err(|message| retry("FailedAllocateDevices", message))?;
         if let Some(pinning) = &self.pinning {
             let near = self.plugins.numa_nodes(meta(&pod.metadata.uid));
-            pinning.prepare(pod, &near).await.map_err(|message| refused("FailedPinning", message))?;
+            pinning.prepare(pod, &near).await.map_err(|message| retry("FailedPinning", message))?;
         }
-        self.claims.prepare(latest).await.map_err(|message| refused("FailedPrepareDynamicResources", message))
+        self.claims.prepare(latest).await.map_err(|message| retry("FailedPrepareDynamicResources", message))
     }
 
-    async fn configure(&self, pod: &Pod, container: &Container, config: &mut ContainerConfig) -> Result<(), String> {
+    async fn configure(&self, pod: &Pod, container: &Container, config: &mut ContainerConfig) -> Result<(), Retry> {
         let latest = self.latest(pod);
         let latest = latest.as_deref().unwrap_or(pod);
         self.plugins.configure(latest, &container.name, config).await?;
@@ -97,8 +98,8 @@ impl ResourceManager for Devices {
         Ok(())
     }
 
-    async fn release(&self, pod: &Pod) -> Result<(), String> {
-        self.release_all(meta(&pod.metadata.uid)).await
+    async fn release(&self, pod: &Pod) -> Result<(), Retry> {
+        Ok(self.release_all(meta(&pod.metadata.uid)).await?)
     }
 
     fn report(&self, status: &mut NodeStatus) {

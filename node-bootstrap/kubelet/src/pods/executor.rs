@@ -29,7 +29,7 @@ use crate::cri::api::{ImageSpec, PodSandboxConfig};
 use crate::cri::{CriError, Image, Runtime};
 use crate::images::Images;
 use crate::lifecycle::{Action, Outcome, Resized, Why, find, restart_all};
-use crate::managers::Managers;
+use crate::managers::{Managers, Retry};
 use crate::observed::PodRuntime;
 use crate::probes::{Prober, Target};
 use crate::spec::env::{self, Environment};
@@ -84,6 +84,10 @@ struct Pulled {
 pub(super) struct Refusal {
     reason: String,
     message: String,
+}
+
+fn retried(usual_reason: &'static str) -> impl Fn(Retry) -> Refusal {
+    move |retry| refusal(retry.reason.unwrap_or(usual_reason))(retry.message)
 }
 
 pub(super) fn refusal(reason: &'static str) -> impl Fn(String) -> Refusal {
@@ -225,9 +229,9 @@ impl Executor {
         }
         drop(timer);
         let (references, tokens) = self.pod_references(pod, Freshness::Current).await.map_err(&failed)?;
-        self.managers.prepare(pod).await.map_err(|refused| Refusal { reason: refused.reason, message: refused.message })?;
+        self.managers.prepare(pod).await.map_err(retried("FailedMount"))?;
         let claimed = self.claimed(pod, is_running).await.map_err(&failed)?;
-        self.managers.mount(pod, &claimed).await.map_err(&failed)?;
+        self.managers.mount(pod, &claimed).await.map_err(retried("FailedMount"))?;
         // After a restart of the agent the pod may be running, and fsGroup must not be applied to its files again.
         let ips = if is_running { pod_ips(runtime, &facts, pod) } else { Vec::new() };
         self.volumes(pod, &ips, &references, &tokens, &claimed).await.map(drop).map_err(failed)
@@ -443,7 +447,7 @@ impl Executor {
             part.mount().await.map_err(|error| failed(format!("failed to prepare subPath {:?}: {error}", part.path)))?;
         }
         let mut config = container::config(&parts).map_err(|error| failed(error.0))?;
-        self.managers.configure(pod, wanted, &mut config).await.map_err(&failed)?;
+        self.managers.configure(pod, wanted, &mut config).await.map_err(retried("CreateContainerConfigError"))?;
         let round = pod.spec.as_ref().map_or(0, |spec| restart_all::round(spec, runtime));
         config.annotations.insert(labels::ROUND.to_owned(), round.to_string());
         let (sandbox, ids) = self.sandbox_config(pod, attempt, runtime.handler()).map_err(&failed)?;
@@ -537,7 +541,7 @@ impl Executor {
             // What is left of it is taken off below, and containerd forgets its part after a day.
             let _ = mounts::remove_image(&self.config.socket, &image_place(&self.folder(pod), &volume.name)).await;
         }
-        self.managers.release(pod).await.map_err(refusal("FailedCleanUp"))?;
+        self.managers.release(pod).await.map_err(retried("FailedCleanUp"))?;
         tear_down(&self.folder(pod)).await.map_err(failed)?;
         self.references.forget(meta(&pod.metadata.uid));
         let _timer = self.runtime.instruments.cgroup("destroy");
@@ -555,7 +559,7 @@ impl Executor {
             }
         }
         if let Err(error) = self.managers.release(pod).await {
-            tracing::info!(pod = crate::spec::full_name(pod), error, "failed to release the resources of a pod");
+            tracing::info!(pod = crate::spec::full_name(pod), %error, "failed to release the resources of a pod");
         }
         let removed = [(self.folder(pod), remove_orphan(&self.folder(pod)).await), (self.logs(pod), std::fs::remove_dir_all(self.logs(pod)))];
         for (folder, result) in removed {

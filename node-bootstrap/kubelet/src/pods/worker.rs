@@ -280,7 +280,7 @@ impl Worker {
         if had == wanted {
             self.shared.withdraw_resize(&self.uid);
         } else {
-            let pinned = self.executor.managers.admit_resize(&self.pod).map_err(|message| ("Infeasible".to_owned(), message));
+            let pinned = self.executor.managers.admit_resize(&self.pod).map_err(|refused| (refused.reason, refused.message));
             if let Err(why) = pinned.and_then(|()| self.shared.admit_resize(&self.pod, &self.executor.facts.load(), now)) {
                 self.refused = Some((why, now.plus(RESIZE_RETRY)));
                 if let Some(spec) = &mut self.pod.spec {
