@@ -112,16 +112,31 @@ struct Progress {
 
 impl Progress {
     fn has_base(&self) -> bool {
-        self.run.is_some_and(|run| run.base.is_ok())
+        self.run.is_some_and(|run| run.base.missing_since().is_none())
     }
 }
 
 #[derive(Clone, Copy)]
 struct RunProgress {
     id: RunId,
-    /// The time of the base from which the run's end can be reached, or since when there is none.
-    base: Result<Timestamp, Timestamp>,
+    base: BaseState,
     log_bytes: u64,
+}
+
+/// Whether a run has a base from which its end can be reached.
+#[derive(Clone, Copy)]
+enum BaseState {
+    WrittenAt(Timestamp),
+    MissingSince(Timestamp),
+}
+
+impl BaseState {
+    fn missing_since(self) -> Option<Timestamp> {
+        match self {
+            Self::WrittenAt(_) => None,
+            Self::MissingSince(since) => Some(since),
+        }
+    }
 }
 
 impl Archiver {
@@ -165,7 +180,7 @@ impl Archiver {
     /// The time of the oldest change that a recovery would lose now, heartbeats aside.
     pub fn behind_since(&self) -> Option<Timestamp> {
         let progress = self.progress.lock();
-        progress.waiting_since.into_iter().chain(progress.run.and_then(|run| run.base.err())).min()
+        progress.waiting_since.into_iter().chain(progress.run.and_then(|run| run.base.missing_since())).min()
     }
 
     /// Whether this leader has found or written a state that can be restored.
@@ -177,7 +192,7 @@ impl Archiver {
     pub fn problem(&self) -> Option<String> {
         let (since, now) = (self.behind_since()?, self.parts.timeline.now());
         let progress = self.progress.lock();
-        let is_writing_base = progress.run.is_some_and(|run| run.base.is_err());
+        let is_writing_base = progress.run.is_some_and(|run| run.base.missing_since().is_some());
         let cause = match progress.failures {
             0 if is_writing_base || now.since(progress.last_upload) < BEHIND_AFTER => "uploads are slow",
             0 => "the backup bucket does not answer",
@@ -336,13 +351,16 @@ impl Archiver {
         let Some(run) = self.progress.lock().run else { return Ok(()) };
         let state = store.snapshot().without_history();
         let is_long = run.log_bytes >= MIN_LOG_BYTES.max(state.memory().live / 2);
-        if run.base.is_ok_and(|based| !is_long && (run.log_bytes == 0 || timeline.now() < based.plus(BASE_INTERVAL))) {
+        if let BaseState::WrittenAt(based) = run.base
+            && !is_long
+            && (run.log_bytes == 0 || timeline.now() < based.plus(BASE_INTERVAL))
+        {
             return Ok(());
         }
         archive.write_base(run.id, &state, timeline.time_of(state.revision())).await?;
         let mut progress = self.progress.lock();
         if let Some(current) = progress.run.as_mut().filter(|current| current.id == run.id) {
-            *current = RunProgress { base: Ok(timeline.now()), log_bytes: current.log_bytes.saturating_sub(run.log_bytes), ..run };
+            *current = RunProgress { base: BaseState::WrittenAt(timeline.now()), log_bytes: current.log_bytes.saturating_sub(run.log_bytes), ..run };
             progress.failures = 0;
             progress.is_lost = false;
         }

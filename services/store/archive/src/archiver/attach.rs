@@ -3,7 +3,7 @@
 use wheelhouse_base::Point;
 use wheelhouse_mvcc::Snapshot;
 
-use super::{Archiver, Cursor, RunProgress};
+use super::{Archiver, BaseState, Cursor, RunProgress};
 use crate::catalog::Run;
 use crate::codec::{self, Digest};
 use crate::names::{Base, Name, RunId};
@@ -37,7 +37,7 @@ impl Archiver {
         let cursor = Cursor { run, revision: state.revision(), digest: self.parts.archive.digest(state).await, known };
         tracing::info!(cluster = %self.parts.archive.cluster, revision = cursor.revision, "starting a new run of the archive");
         let since = self.behind_since().unwrap_or_else(|| self.parts.timeline.now());
-        self.begin(RunProgress { id: run, base: Err(since), log_bytes: 0 });
+        self.begin(RunProgress { id: run, base: BaseState::MissingSince(since), log_bytes: 0 });
         Ok(cursor)
     }
 
@@ -65,7 +65,8 @@ impl Archiver {
             run.spans().last().is_some_and(|span| span.to.revision == end.revision) && self.parts.archive.holds(catalog, end.revision).await?;
         let base = run.bases.last().filter(|_| is_whole);
         let log_bytes = base.map_or(0, |base| run.chain(base.at.revision).iter().map(|(_, bytes)| bytes).sum());
-        self.begin(RunProgress { id: run.id, base: base.map(|base| base.at.time).ok_or(end.time), log_bytes });
+        let base = base.map_or(BaseState::MissingSince(end.time), |base| BaseState::WrittenAt(base.at.time));
+        self.begin(RunProgress { id: run.id, base, log_bytes });
         Ok(Some(Cursor { run: run.id, revision: end.revision, digest, known: end }))
     }
 
@@ -79,7 +80,7 @@ impl Archiver {
 
     fn begin(&self, run: RunProgress) {
         self.progress.lock().run = Some(run);
-        if run.base.is_err() {
+        if run.base.missing_since().is_some() {
             self.uploaded.notify_one();
         }
     }

@@ -81,7 +81,7 @@ impl Archiver {
             Ok(tidied) => {
                 *last = LastPass { uploads: Some(uploads), expires_at: tidied.will_expire.then(|| now.plus(BASE_INTERVAL)) };
                 if let Some(run) = self.progress.lock().run.as_mut().filter(|_| tidied.needs_base) {
-                    run.base = Err(now);
+                    run.base = super::BaseState::MissingSince(now);
                     self.uploaded.notify_one();
                 }
             }
