@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use wheelhouse_fleet::scaling::{self, DELAY_ANNOTATION, DELAY_SECONDS, ENABLED_ANNOTATION, REMOVALS_ANNOTATION};
 use wheelhouse_kinds::fleet::NodeGroup;
+use wheelhouse_tenant_types::scaling::{self, DELAY_ANNOTATION, DELAY_SECONDS, ENABLED_ANNOTATION, REMOVALS_ANNOTATION};
 
 use crate::node_groups::Settings;
 use crate::problem::Problem;

@@ -10,11 +10,11 @@ use axum::http::{HeaderMap, StatusCode};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::{Map, Value, json};
 use wheelhouse_client::{ClientError, ListOptions, PatchKind};
-use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::node_group::{self, Blocker, Failure, InstanceStatus, Provider};
 use wheelhouse_kinds::fleet::{self, NodeGroup};
 use wheelhouse_kinds::plan::DeleteOptions;
 pub use wheelhouse_tenant_types::NodeGroupPatch as Settings;
+use wheelhouse_tenant_types::scaling;
 use wheelhouse_tenant_types::{self as types, NodeGroupRequest};
 
 use crate::auth::Caller;

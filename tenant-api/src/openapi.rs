@@ -43,9 +43,9 @@ pub fn render() -> &'static Value {
 mod tests {
     use std::collections::BTreeSet;
 
-    use wheelhouse_fleet::scaling::{DEFAULT_DELAY_SECONDS, DELAY_SECONDS};
     use wheelhouse_kinds::fleet::cluster::{self, pod_ranges};
     use wheelhouse_kinds::fleet::node_group;
+    use wheelhouse_tenant_types::scaling::{DEFAULT_DELAY_SECONDS, DELAY_SECONDS};
 
     use super::*;
     use crate::{kubeconfigs, node_tokens, pages, routes};

@@ -48,8 +48,11 @@ const LAYERS: &[(u8, &[&str])] = &[
         ],
     ),
     (5, &["wheelhouse-host", "wheelhouse-node", "wheelhouse-ec2", "wheelhouse-local"]),
-    (6, &["wheelhouse-tests", "wheelhouse-fuzz", "wheelhouse-bench"]),
+    (6, &["wheelhouse", "wheelhouse-tests", "wheelhouse-fuzz", "wheelhouse-bench"]),
 ];
+
+/// The top-level folders. A package depends only on its own folder and on earlier ones, so they form no circle.
+const FOLDERS: &[&str] = &["crates", "node-bootstrap", "tenant-api", "services", "terraform", "programs", "tests"];
 
 struct Graph {
     names: BTreeMap<PackageId, String>,
@@ -117,7 +120,7 @@ fn pure_crates_reach_no_io() {
 fn crates_depend_downwards_only() {
     let graph = graph();
     let mut wrong = Vec::new();
-    for (id, name) in graph.names.iter().filter(|(_, name)| name.starts_with("wheelhouse-")) {
+    for (id, name) in graph.names.iter().filter(|(_, name)| name.starts_with("wheelhouse")) {
         let Some(own) = layer(name) else { panic!("{name} has no layer; give it one in this test") };
         for dependency in &graph.edges[id] {
             let dependency = &graph.names[dependency];
@@ -125,6 +128,27 @@ fn crates_depend_downwards_only() {
                 && other > own
             {
                 wrong.push(format!("{name} (layer {own}) depends on {dependency} (layer {other})"));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn folders_depend_downwards_only() {
+    let metadata = MetadataCommand::new().manifest_path("../Cargo.toml").no_deps().exec().expect("cargo metadata");
+    let rank = |path: &Path| {
+        let rank = FOLDERS.iter().position(|folder| path.starts_with(metadata.workspace_root.join(folder)));
+        rank.unwrap_or_else(|| panic!("{} is in no folder of FOLDERS; give its folder a place there", path.display()))
+    };
+    let mut wrong = Vec::new();
+    for package in &metadata.packages {
+        let own = rank(package.manifest_path.as_std_path());
+        for dependency in package.dependencies.iter().filter(|dependency| dependency.kind != DependencyKind::Development) {
+            if let Some(other) = dependency.path.as_ref().map(|path| rank(path.as_std_path()))
+                && other > own
+            {
+                wrong.push(format!("{} ({}) depends on {} ({})", package.name, FOLDERS[own], dependency.name, FOLDERS[other]));
             }
         }
     }

@@ -17,6 +17,7 @@ mod node_group;
 pub mod parse;
 mod problem;
 mod query;
+pub mod scaling;
 mod words;
 
 pub use k8s_openapi::api::core::v1::Taint;

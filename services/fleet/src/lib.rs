@@ -20,7 +20,6 @@ pub mod node_group_access;
 pub mod placement;
 pub mod rebalance;
 pub mod rotation;
-pub mod scaling;
 pub mod service_settings;
 pub mod tenant;
 

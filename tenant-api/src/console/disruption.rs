@@ -1,9 +1,9 @@
 //! Predicts what a change of a node group does to its running machines, so that the console can ask first. Pure.
 
-use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::NodeGroupKind;
 use wheelhouse_kinds::kind::{RequestContext, TypedKind};
+use wheelhouse_tenant_types::scaling;
 
 use super::parts::count;
 use crate::node_group_scaling;

@@ -9,8 +9,8 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
-use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::NodeGroup;
+use wheelhouse_tenant_types::scaling;
 
 use super::cluster::shell;
 use super::disruption;

@@ -5,9 +5,9 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
-use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::{reason, state};
+use wheelhouse_tenant_types::scaling;
 
 use super::cluster::shell;
 use super::edit_node_group::{format_labels, labels_field, parse_labels};
@@ -288,7 +288,8 @@ mod tests {
 
     #[test]
     fn a_maximum_without_a_size_turns_autoscaling_on() {
-        let form = |desired: &str, max: &str| NewGroup { name: "w".into(), desired: desired.into(), max: max.into(), ..NewGroup::default() }.request();
+        let form =
+            |desired: &str, max: &str| NewGroup { name: "w".into(), desired: desired.into(), max: max.into(), ..NewGroup::default() }.request();
         assert_eq!(form("", "5").unwrap().settings.autoscaling, Some(true));
         assert_eq!(form("2", "5").unwrap().settings.autoscaling, Some(false));
         assert!(form("", "").is_err());

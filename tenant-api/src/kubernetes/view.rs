@@ -5,9 +5,9 @@ use std::sync::LazyLock;
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::{API_VERSION, Cluster, NodeGroup, node_group};
 use wheelhouse_meta::duration::human_duration;
+use wheelhouse_tenant_types::scaling;
 
 use super::NAMESPACE;
 use crate::openapi::objects;

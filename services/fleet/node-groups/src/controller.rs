@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use wheelhouse_base::{Backoff, Clock, Timestamp};
 use wheelhouse_client::ClientError;
-use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::{Blocker, Template, reason, state};
 use wheelhouse_kinds::plan::{EventNote, EventType};
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_kinds::view::Key;
+use wheelhouse_tenant_types::scaling;
 
 use crate::action::Action;
 use crate::cluster::{Clusters, TenantCluster};

@@ -14,10 +14,10 @@ use wheelhouse_base::Clock;
 use wheelhouse_client::events::EventRecorder;
 use wheelhouse_client::informer::Change;
 use wheelhouse_client::{Api, Client, ClientError, ListOptions, PatchKind, WatchEvent};
-use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::{self, NodeGroup};
 use wheelhouse_kinds::view::Key;
 use wheelhouse_runtime::Tasks;
+use wheelhouse_tenant_types::scaling;
 
 use super::snapshot::{ListError, Listed, UNBOUND_PODS, is_unschedulable};
 use super::{Decision, Inputs, Memory, Resize, decide};

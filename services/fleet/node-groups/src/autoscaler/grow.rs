@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Pod, PodSpec};
-use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::validation::{items, text};
 use wheelhouse_scheduler::resources::pod_requests;
 use wheelhouse_scheduler::simulation::Simulation;
+use wheelhouse_tenant_types::scaling;
 
 use super::pool::{Pool, name};
 use super::snapshot::priority;

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Node;
 use wheelhouse_base::Timestamp;
-use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::{InstanceStatus, NODE_LABEL, reason};
 use wheelhouse_kinds::validation::{items, text};
+use wheelhouse_tenant_types::scaling;
 
 use super::Inputs;
 use crate::provider::Shape;

@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::api::core::v1::{Pod, Volume};
-use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::core::pod::state;
 use wheelhouse_kinds::validation::{items, text};
 use wheelhouse_scheduler::resources::{Resources, pod_requests};
 use wheelhouse_scheduler::simulation::Simulation;
+use wheelhouse_tenant_types::scaling;
 
 use super::pool::{Member, Pool, name};
 use super::snapshot::{Snapshot, is_expendable, is_tied_to_node};

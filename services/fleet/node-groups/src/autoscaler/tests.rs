@@ -1,9 +1,9 @@
 //! Decisions about small clusters. Every machine has 4 CPUs unless a test says otherwise.
 
 use serde_json::{Value, json};
-use wheelhouse_fleet::scaling::{DEFAULT_DELAY_SECONDS as DELAY, ENABLED_ANNOTATION};
 use wheelhouse_kinds::fleet::node_group::{Blocker, InstanceStatus, NODE_LABEL, reason};
 use wheelhouse_scheduler::simulation::{INPUTS, Input};
+use wheelhouse_tenant_types::scaling::{DEFAULT_DELAY_SECONDS as DELAY, ENABLED_ANNOTATION};
 
 use super::*;
 use crate::well_known::{HOSTNAME_LABEL, SAFE_TO_EVICT_ANNOTATION, SCALE_DOWN_DISABLED_ANNOTATION, UNINITIALIZED_TAINT, ZONE_LABEL};

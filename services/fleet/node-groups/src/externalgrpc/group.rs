@@ -3,9 +3,9 @@
 use serde::Deserialize;
 use serde_json::Value;
 use tonic::Status;
-use wheelhouse_fleet::scaling::provider_id;
 use wheelhouse_kinds::fleet::node_group::{InstanceStatus, Provider};
 use wheelhouse_tenant_client::types::NodeGroupPatch;
+use wheelhouse_tenant_types::scaling::provider_id;
 
 use super::api::instance_status::InstanceState;
 use super::api::{self, ExternalGrpcNode};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use wheelhouse_base::Timestamp;
-use wheelhouse_fleet::scaling::provider_id;
+use wheelhouse_tenant_types::scaling::provider_id;
 
 use super::Round;
 use crate::action::Action;

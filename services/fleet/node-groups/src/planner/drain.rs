@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use wheelhouse_base::Timestamp;
-use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::node_group::reason;
+use wheelhouse_tenant_types::scaling;
 
 use super::Round;
 use crate::action::Action;

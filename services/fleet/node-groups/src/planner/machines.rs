@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use wheelhouse_base::Timestamp;
-use wheelhouse_fleet::scaling;
 use wheelhouse_kinds::fleet::conditions::reason::DELETING;
 use wheelhouse_kinds::fleet::node_group::{NodeGroupStatus, reason};
+use wheelhouse_tenant_types::scaling;
 
 use super::{Round, count};
 use crate::action::Action;

@@ -21,8 +21,8 @@ mod suspend;
 use std::time::Duration;
 
 use wheelhouse_base::Timestamp;
-use wheelhouse_fleet::scaling::CLUSTER_SUSPENDED;
 use wheelhouse_kinds::fleet::node_group::{Blocker, FINALIZER, NodeGroupSpec, NodeGroupStatus, reason};
+use wheelhouse_tenant_types::scaling::CLUSTER_SUSPENDED;
 
 use crate::action::{Action, Plan};
 use crate::world::{ClusterSeen, Instance, Memory, NodeSeen, Phase, World};

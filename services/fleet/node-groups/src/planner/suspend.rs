@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use wheelhouse_base::Timestamp;
-use wheelhouse_fleet::scaling::CLUSTER_SUSPENDED;
+use wheelhouse_tenant_types::scaling::CLUSTER_SUSPENDED;
 
 use super::Round;
 use super::machines::Power;
