@@ -51,8 +51,8 @@ use crate::legacy_tokens::{self, LabelWrites};
 use crate::metrics::ServerMetrics;
 use crate::nodes::reach::ProxyBody;
 use crate::nodes::{Nodes, accept, metrics_api};
-use crate::registry::Call;
 use crate::registry::turns::Turns;
+use crate::registry::{Call, heartbeats};
 use crate::request::Answer;
 use crate::request::media;
 use crate::request::path::{RequestInfo, is_mutating};
@@ -318,6 +318,11 @@ impl ApiServer {
         let class = OnceLock::new();
         let received = self.clock.now();
         let incoming = Incoming { origin: &origin, parts: &parts, query: &query, info: &info, warnings: &warnings, trail: &trail, class: &class };
+        let resource = self.catalogue.find(&info.group, &info.version, &info.resource);
+        let known = resource.is_some_and(|resource| info.subresource.is_empty() || resource.subresource(&info.subresource).is_some());
+        if matches!(info.verb.as_str(), "update" | "patch") && resource.is_some_and(|resource| heartbeats::applies_to(resource, &info.namespace)) {
+            Box::pin(heartbeats::wait_to_handle(&*self.clock)).await;
+        }
         let mut unread = Some(body);
         let answered = AssertUnwindSafe(self.answer_unless_frozen(&incoming, &mut unread)).catch_unwind().await;
         if let Some(body) = unread {
@@ -330,10 +335,6 @@ impl ApiServer {
         let warnings = std::mem::take(&mut *warnings.lock());
         let (mut response, failure) = self.response(&origin, &parts, answer, warnings).await;
         tracing::Span::current().record("code", response.status().as_u16());
-        let known = self
-            .catalogue
-            .find(&info.group, &info.version, &info.resource)
-            .is_some_and(|resource| info.subresource.is_empty() || resource.subresource(&info.subresource).is_some());
         self.metrics.answered(&info, known, response.status().as_u16(), began.elapsed(), trail.waited());
         // `new_v4` would make a system call.
         let mut id = uuid::Uuid::encode_buffer();

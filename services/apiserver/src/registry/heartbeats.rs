@@ -1,39 +1,62 @@
 //! Batches heartbeats: the updates in a strategy's `heartbeat_namespace`.
 //!
 //! ```text
-//! renewals   |  x   x x    x |x  x     x   |
-//! entries                    E             E       one for all that came since the last
+//! renewals arrive   |  x   x x    x |x  x     x   |
+//! are handled                       xxxx          xxx
+//! are committed                         E             E       one entry for all
 //! ```
 //!
-//! A write of its own costs each replica a log entry, a sync and several messages, however little it holds; many that are proposed at one moment share
-//! all of it. A node renews its lease every ten seconds and nobody waits for the answer, so a renewal waits for the next departure. The departures
-//! follow from the clock, so that replicas on different hosts send theirs at the same moment. What a thousand nodes cost is then bounded by the
-//! departures and not by the nodes. Other leases, as leaders of applications hold them, wait for nothing.
+//! A node renews its lease every ten seconds and nobody waits for the answer, so a renewal can wait for others, and does so twice. Handled one after
+//! the other, they find their code and the store's index in the processor's caches. Proposed at one moment, they share a log entry, a sync and its
+//! messages. Both moments follow from the clock, so that replicas on different hosts agree on them. Other leases, as leaders of applications hold
+//! them, wait for nothing.
 
 use std::time::Duration;
 
 use wheelhouse_base::{Clock, Timestamp};
 
-/// From one departure to the next: a hundredth of the time between a node's renewals.
-const DEPARTURES: Duration = Duration::from_millis(100);
+use crate::resource::Resource;
 
-/// Waits for the next departure.
-pub async fn wait_for_batch(clock: &dyn Clock) {
-    tokio::time::sleep(until_departure(clock.now())).await;
+/// From one batch to the next: a hundredth of the time between a node's renewals.
+const HANDLE_EVERY: Duration = Duration::from_millis(100);
+
+/// Long enough to handle a batch of 5,000 nodes. A renewal that takes longer joins a later commit.
+const COMMIT_EVERY: Duration = Duration::from_millis(25);
+
+pub fn applies_to(resource: &Resource, namespace: &str) -> bool {
+    resource.strategy().heartbeat_namespace == Some(namespace)
 }
 
-fn until_departure(now: Timestamp) -> Duration {
-    let (now, every) = (now.as_micros().max(0).unsigned_abs(), DEPARTURES.as_micros() as u64);
-    Duration::from_micros(every - now % every)
+/// Waits until the next batch is handled.
+pub async fn wait_to_handle(clock: &dyn Clock) {
+    tokio::time::sleep(until_next(HANDLE_EVERY, clock.now())).await;
+}
+
+/// Waits until the rest of the batch is handled too.
+pub async fn wait_to_commit(clock: &dyn Clock) {
+    tokio::time::sleep(until_next(COMMIT_EVERY, clock.now())).await;
+}
+
+fn until_next(period: Duration, now: Timestamp) -> Duration {
+    let (now, period) = (now.as_micros().max(0).unsigned_abs(), period.as_micros() as u64);
+    Duration::from_micros(period - now % period)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn wait(period: Duration, millis: u64) -> u128 {
+        until_next(period, Timestamp::from_secs(7).plus(Duration::from_millis(millis))).as_millis()
+    }
+
     #[test]
-    fn renewals_of_one_tenth_of_a_second_leave_at_its_end() {
-        let wait = |millis| until_departure(Timestamp::from_secs(7).plus(Duration::from_millis(millis))).as_millis();
-        assert_eq!([0, 1, 99, 100, 150].map(wait), [100, 99, 1, 100, 50]);
+    fn renewals_of_one_tenth_of_a_second_are_handled_at_its_end() {
+        assert_eq!([0, 1, 99, 100, 150].map(|millis| wait(HANDLE_EVERY, millis)), [100, 99, 1, 100, 50]);
+    }
+
+    #[test]
+    fn a_batch_is_committed_together_and_a_straggler_before_the_next_batch() {
+        assert_eq!([100, 101, 124, 130].map(|millis| millis + wait(COMMIT_EVERY, millis) as u64), [125, 125, 125, 150]);
     }
 }

@@ -30,7 +30,7 @@ pub mod delete_options;
 pub mod fields;
 mod finalizers;
 pub mod get;
-mod heartbeats;
+pub(crate) mod heartbeats;
 mod incoming;
 mod intact;
 pub mod meta;

@@ -260,9 +260,9 @@ impl Writer<'_> {
     async fn propose(&self, write: &Written, stored: Option<Bytes>, extras: TxnExtras, base: &Snapshot) -> Answer<Option<Revision>> {
         let server = self.call.server;
         let strategy = self.resource.strategy();
-        let is_heartbeat = strategy.heartbeat_namespace == Some(self.call.namespace());
+        let is_heartbeat = heartbeats::applies_to(self.resource, self.call.namespace());
         if is_heartbeat && write.effect == Effect::Update {
-            heartbeats::wait_for_batch(&*server.clock).await;
+            heartbeats::wait_to_commit(&*server.clock).await;
         }
         let lease = match strategy.ttl {
             Some(ttl) => server.ttl_leases.current(&server.storage, ttl).await?,
