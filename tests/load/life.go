@@ -11,8 +11,6 @@ import (
 )
 
 const (
-	probe      = "/api/v1/namespaces/default/configmaps/probe"
-	probeEvery = 100 * time.Millisecond
 	// Step `paced` creates this many pods a second, for this many seconds.
 	pacedRate, pacedSeconds = 50, 20
 	restFor                 = 20 * time.Second
@@ -30,7 +28,9 @@ type life struct {
 	shape
 	servers []server
 	admins  []*client
-	prober  *client
+	prober  prober
+	// writer is the connection of the timed writes.
+	writer *client
 	// Pods that the nodes have reported ready, and whose end they have confirmed.
 	started, stopped atomic.Int64
 	// The first nodes decode their EndpointSlices. A step ends when they know every ready pod, so a lost event fails it.
@@ -42,7 +42,7 @@ type life struct {
 }
 
 func newLife(servers []server, shape shape) *life {
-	l := &life{shape: shape, servers: servers, prober: servers[0].connect()}
+	l := &life{shape: shape, servers: servers, writer: servers[0].connect()}
 	l.pods = l.apps() * l.replicas
 	for index := range 6 {
 		l.admins = append(l.admins, servers[index%len(servers)].connect())
@@ -55,9 +55,14 @@ func newLife(servers []server, shape shape) *life {
 }
 
 func (l *life) steps() map[string]step {
+	var timed probe
+	probed := l.prober.beside
 	return map[string]step{
-		"prepare": l.prepare, "nodes": l.probed(l.joinAll), "start": l.probed(l.start), "rest": l.probed(l.rest), "roll": l.probed(l.roll),
-		"delete": l.probed(l.delete), "paced": l.paced, "list": l.list, "write": l.write, "bind": l.bind, "usable": l.stayedUsable,
+		"prepare": l.prepare, "nodes": probed(l.joinAll), "start": probed(l.start), "rest": probed(l.rest), "roll": probed(l.roll),
+		"delete": probed(l.delete), "paced": l.paced, "list": l.list, "bind": l.bind, "usable": l.stayedUsable,
+		"write": func(*result) error { _, err := l.prober.run("probe-until-written"); return err },
+		// The prober's steps.
+		"begin-probe": func(*result) error { return timed.begin(l.writer) }, "end-probe": timed.end, "probe-until-written": l.write,
 		// Step `failures` only reports those since the last step.
 		"failures": func(*result) error { return nil },
 	}
@@ -72,30 +77,10 @@ func (l *life) namespace(app int) string { return fmt.Sprintf("life-%d", app%l.n
 // every counts the apps whose index is a multiple of `stride`.
 func (l *life) every(stride int) int { return (l.apps() + stride - 1) / stride }
 
-// probed times a small write ten times a second while a step runs.
-func (l *life) probed(inner step) step {
-	return func(outcome *result) error {
-		var timed latencies
-		var probing sync.WaitGroup
-		var isDone atomic.Bool
-		probing.Go(func() {
-			for ; !isDone.Load(); time.Sleep(probeEvery) {
-				sent := time.Now()
-				if err := l.prober.patch(probe, merge, `{"data":{"at":"%d"}}`, sent.UnixNano()); err != nil {
-					failures.add(err)
-				}
-				timed.add(time.Since(sent))
-			}
-		})
-		err := inner(outcome)
-		isDone.Store(true)
-		probing.Wait()
-		timed.report(outcome)
+func (l *life) prepare(*result) error {
+	if err := l.prober.start(); err != nil {
 		return err
 	}
-}
-
-func (l *life) prepare(*result) error {
 	admin := l.admin(0)
 	// Kubernetes' nodes may not read what kube-proxy and a network plugin watch.
 	const rbac = "/apis/rbac.authorization.k8s.io/v1/"
@@ -292,7 +277,7 @@ func (l *life) write(*result) error {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		body := fmt.Sprintf(`{"data":{"at":"%d"}}`, time.Now().UnixNano())
-		if _, err := l.prober.once(ctx, request{method: "PATCH", path: probe, contentType: merge, body: body}); err != nil {
+		if _, err := l.writer.once(ctx, request{method: "PATCH", path: probePath, contentType: merge, body: body}); err != nil {
 			return err.Error()
 		}
 		return ""
