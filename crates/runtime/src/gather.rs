@@ -4,12 +4,20 @@
 //! wakes the connection, which would write and encrypt that one frame and be woken again for each of the others: a system call, a TLS record and a turn
 //! of every process on the way for each kilobyte. A [`Gather`] lets the tasks that are ready run first: it keeps small writes, and its first
 //! flush yields once to the scheduler. An idle connection pays a few microseconds, a busy one writes in pieces of kilobytes.
+//!
+//! The `h2` crate also flushes after every DATA frame of 256 bytes or more. A stream from [`cork`] ignores those flushes, and [`Cork::drive`] flushes once
+//! the connection has written all that is ready. The connection's future must be the only user of such a stream, so corking does not suit HTTP/1.1, whose
+//! upgrades move the stream to another task.
 
+use std::future::poll_fn;
 use std::io::{self, IoSlice};
-use std::pin::Pin;
+use std::ops::Deref;
+use std::pin::{Pin, pin};
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, BytesMut};
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// What is kept at most: four full TLS records, which is what rustls takes at once and the kernel sends as one segment.
@@ -23,19 +31,57 @@ const SMALL: usize = 4 * 1024;
 
 /// A stream that gathers small writes until the flush after next. Reads pass through.
 pub struct Gather<S> {
+    shared: Arc<Mutex<Buffered<S>>>,
+    is_corked: bool,
+}
+
+/// A stream whose flushes may be left to its [`Cork`].
+pub type Corked<S> = Gather<S>;
+
+/// Flushes a [`Corked`] stream.
+pub struct Cork<S>(Option<Arc<Mutex<Buffered<S>>>>);
+
+/// One task polls both the stream and its cork, so the lock is never contended.
+struct Buffered<S> {
     inner: S,
     kept: BytesMut,
     /// Whether the flush that is under way has let the other tasks run.
     yielded: bool,
+    /// False after a write that blocked: the connection writes again, so no flush is due until then.
+    owes_flush: bool,
+}
+
+/// Returns the stream that a connection uses and the handle that flushes it. With `is_corked` false, the stream flushes itself.
+pub fn cork<S>(stream: S, is_corked: bool) -> (Corked<S>, Cork<S>) {
+    let gather = Gather { is_corked, ..Gather::new(stream) };
+    let cork = Cork(is_corked.then(|| Arc::clone(&gather.shared)));
+    (gather, cork)
 }
 
 impl<S> Gather<S> {
     pub fn new(inner: S) -> Self {
-        Self { inner, kept: BytesMut::new(), yielded: false }
+        Self { shared: Arc::new(Mutex::new(Buffered { inner, kept: BytesMut::new(), yielded: false, owes_flush: false })), is_corked: false }
     }
 }
 
-impl<S: AsyncWrite + Unpin> Gather<S> {
+impl<S: AsyncWrite + Unpin> Cork<S> {
+    /// Runs the future that uses the stream, and flushes whenever it waits. The future must shut the stream down to get its last bytes out.
+    pub async fn drive<F: Future>(self, connection: F) -> io::Result<F::Output> {
+        let mut connection = pin!(connection);
+        poll_fn(|cx| {
+            if let Poll::Ready(output) = connection.as_mut().poll(cx) {
+                return Poll::Ready(Ok(output));
+            }
+            if let Some(mut shared) = self.0.as_ref().map(|shared| shared.lock()).filter(|shared| shared.owes_flush) {
+                ready!(shared.poll_flush(cx))?;
+            }
+            Poll::Pending
+        })
+        .await
+    }
+}
+
+impl<S: AsyncWrite + Unpin> Buffered<S> {
     fn poll_pass_on(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         while !self.kept.is_empty() {
             let written = ready!(Pin::new(&mut self.inner).poll_write(cx, &self.kept))?;
@@ -47,12 +93,36 @@ impl<S: AsyncWrite + Unpin> Gather<S> {
         Poll::Ready(Ok(()))
     }
 
-    /// Makes room; then says whether `length` more bytes are to be passed on directly.
-    fn poll_make_room(&mut self, cx: &mut Context<'_>, length: usize) -> Poll<io::Result<bool>> {
-        if length >= LARGE || self.kept.len() == KEPT {
+    /// Keeps small writes. `pass` makes a large one.
+    fn poll_write<B: Deref<Target = [u8]>>(
+        &mut self,
+        cx: &mut Context<'_>,
+        slices: &[B],
+        pass: impl FnOnce(Pin<&mut S>, &mut Context<'_>) -> Poll<io::Result<usize>>,
+    ) -> Poll<io::Result<usize>> {
+        self.owes_flush = false;
+        let is_large = slices.iter().map(|slice| slice.len()).sum::<usize>() >= LARGE;
+        if is_large || self.kept.len() == KEPT {
             ready!(self.poll_pass_on(cx))?;
         }
-        Poll::Ready(Ok(length >= LARGE))
+        let written = if is_large { ready!(pass(Pin::new(&mut self.inner), cx))? } else { slices.iter().map(|slice| self.keep(slice)).sum() };
+        self.owes_flush = true;
+        Poll::Ready(Ok(written))
+    }
+
+    fn poll_flush(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        if !self.kept.is_empty() && !std::mem::replace(&mut self.yielded, true) {
+            // A task that wakes itself is run after those that are ready now.
+            cx.waker().wake_by_ref();
+            return Poll::Pending;
+        }
+        ready!(self.poll_pass_on(cx))?;
+        // An idle connection holds no buffer.
+        self.kept = BytesMut::new();
+        ready!(Pin::new(&mut self.inner).poll_flush(cx))?;
+        self.yielded = false;
+        self.owes_flush = false;
+        Poll::Ready(Ok(()))
     }
 
     /// Keeps as much of `bytes` as fits, and returns how much that is.
@@ -69,20 +139,11 @@ impl<S: AsyncWrite + Unpin> Gather<S> {
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for Gather<S> {
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        let this = self.get_mut();
-        if ready!(this.poll_make_room(cx, bytes.len()))? {
-            return Pin::new(&mut this.inner).poll_write(cx, bytes);
-        }
-        Poll::Ready(Ok(this.keep(bytes)))
+        self.shared.lock().poll_write(cx, &[bytes], |inner, cx| inner.poll_write(cx, bytes))
     }
 
     fn poll_write_vectored(self: Pin<&mut Self>, cx: &mut Context<'_>, slices: &[IoSlice<'_>]) -> Poll<io::Result<usize>> {
-        let this = self.get_mut();
-        let length = slices.iter().map(|slice| slice.len()).sum();
-        if ready!(this.poll_make_room(cx, length))? {
-            return Pin::new(&mut this.inner).poll_write_vectored(cx, slices);
-        }
-        Poll::Ready(Ok(slices.iter().map(|slice| this.keep(slice)).sum()))
+        self.shared.lock().poll_write(cx, slices, |inner, cx| inner.poll_write_vectored(cx, slices))
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -90,22 +151,12 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Gather<S> {
     }
 
     fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let this = self.get_mut();
-        if !this.kept.is_empty() && !std::mem::replace(&mut this.yielded, true) {
-            // A task that wakes itself is run after those that are ready now.
-            cx.waker().wake_by_ref();
-            return Poll::Pending;
-        }
-        ready!(this.poll_pass_on(cx))?;
-        // An idle connection holds no buffer.
-        this.kept = BytesMut::new();
-        ready!(Pin::new(&mut this.inner).poll_flush(cx))?;
-        this.yielded = false;
-        Poll::Ready(Ok(()))
+        if self.is_corked { Poll::Ready(Ok(())) } else { self.shared.lock().poll_flush(cx) }
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let this = self.get_mut();
+        let mut this = self.shared.lock();
+        this.owes_flush = false;
         ready!(this.poll_pass_on(cx))?;
         Pin::new(&mut this.inner).poll_shutdown(cx)
     }
@@ -113,7 +164,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Gather<S> {
 
 impl<S: AsyncRead + Unpin> AsyncRead for Gather<S> {
     fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.get_mut().inner).poll_read(cx, buffer)
+        Pin::new(&mut self.shared.lock().inner).poll_read(cx, buffer)
     }
 }
 
@@ -172,10 +223,10 @@ mod tests {
             assert!(!flush(&mut gather), "the other tasks run first");
             write(&mut gather, b"two");
             assert!(flush(&mut gather));
-            assert_eq!(gather.inner.writes, vec![6; round]);
+            assert_eq!(gather.shared.lock().inner.writes, vec![6; round]);
         }
         assert!(flush(&mut gather), "nothing to flush is flushed at once");
-        assert_eq!(gather.kept.capacity(), 0, "an idle connection holds no buffer");
+        assert_eq!(gather.shared.lock().kept.capacity(), 0, "an idle connection holds no buffer");
     }
 
     #[test]
@@ -183,11 +234,11 @@ mod tests {
         let mut gather = gather();
         write(&mut gather, b"small");
         write(&mut gather, &[b'x'; LARGE]);
-        assert_eq!(gather.inner.writes, [5, LARGE]);
+        assert_eq!(gather.shared.lock().inner.writes, [5, LARGE]);
         for _ in 0..5 {
             write(&mut gather, &[b'y'; KEPT / 4]);
         }
-        assert_eq!(gather.inner.writes, [5, LARGE, KEPT], "what would exceed the limit waits for nothing");
+        assert_eq!(gather.shared.lock().inner.writes, [5, LARGE, KEPT], "what would exceed the limit waits for nothing");
     }
 
     #[tokio::test]
@@ -210,5 +261,49 @@ mod tests {
         gather.shutdown().await.unwrap();
         drop(gather);
         assert!(reading.await.unwrap().unwrap() == written);
+    }
+
+    #[tokio::test]
+    async fn flushes_take_effect_when_the_connection_waits() {
+        let (near, mut far) = tokio::io::duplex(64);
+        let (mut stream, cork) = cork(near, true);
+        let connection = async {
+            for frame in [b"one", b"two"] {
+                stream.write_all(frame).await.unwrap();
+                stream.flush().await.unwrap();
+            }
+            let mut first_read = [0; 64];
+            let length = far.read(&mut first_read).await.unwrap();
+            first_read[..length].to_vec()
+        };
+        assert_eq!(cork.drive(connection).await.unwrap(), b"onetwo");
+    }
+
+    #[tokio::test]
+    async fn everything_arrives_through_a_narrow_stream_without_a_shutdown() {
+        let sent: Vec<u8> = (0..300_000_u32).map(|n| (n % 251) as u8).collect();
+        let (near, mut far) = tokio::io::duplex(1000);
+        let (mut stream, cork) = cork(near, true);
+        let mut received = vec![0; sent.len()];
+        let reader = tokio::spawn(async move { far.read_exact(&mut received).await.map(|_| received) });
+        let connection = async {
+            for frame in sent.chunks(7_000) {
+                stream.write_all(frame).await.unwrap();
+                stream.flush().await.unwrap();
+            }
+            reader.await.unwrap().unwrap()
+        };
+        assert!(cork.drive(connection).await.unwrap() == sent);
+    }
+
+    #[tokio::test]
+    async fn a_failed_flush_ends_the_connection() {
+        let (near, _) = tokio::io::duplex(64);
+        let (mut stream, cork) = cork(near, true);
+        let connection = async {
+            stream.write_all(b"frame").await.unwrap();
+            std::future::pending::<()>().await;
+        };
+        assert_eq!(cork.drive(connection).await.unwrap_err().kind(), io::ErrorKind::BrokenPipe);
     }
 }

@@ -8,7 +8,6 @@
 
 pub mod budget;
 pub mod certificate_files;
-pub mod cork;
 pub mod delay;
 pub mod fairness;
 pub mod first_bytes;
@@ -30,7 +29,7 @@ pub mod trace_context;
 pub use certificate_files::CertificateFiles;
 pub use fairness::{cpu, cpu_time, lanes};
 pub use first_bytes::first_bytes;
-pub use gather::Gather;
+pub use gather::{self as cork, Gather};
 pub use metrics::Metrics;
 pub use problems::Problems;
 pub use shutdown::{Stop, StopHandle};

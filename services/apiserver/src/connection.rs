@@ -15,9 +15,9 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Notify;
 use wheelhouse_client::{ResponseBody, Transport, TransportError};
 use wheelhouse_meta::Status;
-use wheelhouse_runtime::cork::cork;
 use wheelhouse_runtime::cpu_time::inherit;
-use wheelhouse_runtime::{Gather, first_bytes};
+use wheelhouse_runtime::first_bytes;
+use wheelhouse_runtime::gather::cork;
 
 use crate::abort::abortable;
 use crate::backlog::Backlog;
@@ -128,7 +128,7 @@ where
         })
     });
     let is_http2 = io.buffer().starts_with(HTTP2_PREFACE);
-    let (io, cork) = cork(Gather::new(io), is_http2);
+    let (io, cork) = cork(io, is_http2);
     let connection = builder.serve_connection_with_upgrades(TokioIo::new(io), service);
     tokio::pin!(connection);
     let served = async {
