@@ -12,6 +12,7 @@ use std::sync::LazyLock;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
+use serde_json::Value;
 use serde_json::value::RawValue;
 
 pub const MEDIA_TYPE: &str = "application/vnd.wheelhouse.feed";
@@ -106,6 +107,25 @@ impl Fields {
         let mut out = Vec::new();
         Projection { fields: self, out: &mut out }.deserialize(&mut serde_json::Deserializer::from_slice(object))?;
         Ok(out)
+    }
+
+    /// Panics if [`Self::slim`] differs from filtering the tree. Returns whether it succeeds. For `tests/fuzz`.
+    #[doc(hidden)]
+    pub fn compare(&self, object: &Value) -> bool {
+        let slim = self.slim(object.to_string().as_bytes()).ok();
+        assert!(slim == self.filter(object).map(|kept| kept.to_string().into_bytes()), "{object}");
+        slim.is_some()
+    }
+
+    fn filter(&self, value: &Value) -> Option<Value> {
+        match value {
+            _ if self.0.is_empty() || value.is_null() => Some(value.clone()),
+            Value::Array(items) => items.iter().map(|item| self.filter(item)).collect(),
+            Value::Object(members) => {
+                self.0.iter().filter_map(|(name, fields)| Some(fields.filter(members.get(*name)?).map(|kept| (*name, kept)))).collect()
+            }
+            _ => None,
+        }
     }
 
     fn from_paths(paths: &[&'static str]) -> Self {
@@ -214,6 +234,7 @@ mod tests {
         let slim = r#"{"metadata":{"name":"a","annotations":{"kubernetes.io/config.mirror":"m"}},"spec":{"containers":[{},{"ports":[{"containerPort":1}]}],"initContainers":[]},"status":null}"#;
         let pods = Fields::of("", "v1", "pods").unwrap();
         assert_eq!(String::from_utf8(pods.slim(whole.as_bytes()).unwrap()).unwrap(), slim);
+        assert!(pods.compare(&serde_json::from_str(whole).unwrap()));
         assert!(pods.slim(br#"{"spec":7}"#).is_err());
         assert!(Fields::of("", "v1", "secrets").is_none());
     }

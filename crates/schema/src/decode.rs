@@ -9,7 +9,7 @@
 //! Under a run-time schema values of the wrong type are kept as they are, since upstream leaves those to validation.
 
 mod go;
-mod in_place;
+pub(crate) mod in_place;
 mod reading;
 mod visit;
 

@@ -14,11 +14,20 @@ pub mod protobuf;
 pub mod quantity;
 pub mod sample;
 mod scalar;
+pub mod scan;
 mod syntax;
 mod time;
 mod types;
 pub mod untrusted;
 mod wording;
+
+/// Compares each shortcut with its general path, for `tests/fuzz`.
+#[doc(hidden)]
+pub mod shortcuts {
+    pub use crate::decode::in_place::compare as decode_in_place;
+    pub use crate::protobuf::transcode::compare as transcode;
+    pub use crate::quantity::text::compare as plain_quantity;
+}
 
 pub use catalog::{Catalog, Kind, catalog};
 pub use decode::{DecodeError, Decoded, FieldValidation, MAX_DEPTH, MAX_PROBLEMS, MAX_VALUES, decode, decode_value, json_type, strict_error};

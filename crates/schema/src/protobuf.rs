@@ -16,7 +16,7 @@
 
 mod envelope;
 mod read;
-mod transcode;
+pub(crate) mod transcode;
 pub(crate) mod wire;
 mod write;
 

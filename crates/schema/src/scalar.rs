@@ -23,7 +23,7 @@ pub(crate) fn time(text: &str, layout: Layout) -> Result<String, String> {
 /// True only if the text is canonical or invalid. Decides the usual spellings without parsing them.
 pub(crate) fn keeps_its_text(text: &str, of: Scalar) -> bool {
     match of {
-        Scalar::Quantity => is_plain_quantity(text),
+        Scalar::Quantity => is_plain_quantity(text.as_bytes()),
         Scalar::Time => has_canonical_shape(text, Layout::Seconds),
         Scalar::MicroTime => has_canonical_shape(text, Layout::Micros),
         _ => true,

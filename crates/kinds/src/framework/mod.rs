@@ -45,3 +45,7 @@ pub mod typed;
 pub mod validation;
 pub mod view;
 pub mod warnings;
+
+/// For `tests/fuzz`.
+#[doc(hidden)]
+pub use overwrite::compare_paths as compare_overwrites;

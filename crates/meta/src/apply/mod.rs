@@ -31,6 +31,8 @@ mod update;
 pub use compare::Comparison;
 pub use configuration::{ConfigurationError, merge_configuration};
 pub use conflict::Conflicts;
+#[doc(hidden)]
+pub use in_place::compare_paths;
 pub use last_applied::LAST_APPLIED;
 pub use managed::{MAX_UPDATE_MANAGERS, Managed, ManagedError, ManagerId, Operation, Owned};
 pub use manager::{Manager, SingleVersion, Versions, manager_name};

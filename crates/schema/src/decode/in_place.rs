@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use super::go::fits_int32;
 use super::visit::ZERO_TIME;
-use super::{MAX_DEPTH, MAX_VALUES};
+use super::{FieldValidation, MAX_DEPTH, MAX_VALUES, decode_value, rebuild};
 use crate::scalar;
 use crate::time::{ApiTime, Layout};
 use crate::types::{Presence, Scalar, Schema, Struct, StructRef};
@@ -16,6 +16,12 @@ use crate::untrusted::RESERVED_KEY;
 /// Returns false if the visitor must decode the value. Null fields may be gone by then, which the visitor drops too.
 pub(super) fn decode(value: &mut Value, schema: &Schema) -> bool {
     Walk { values: 0 }.value(value, schema, 0)
+}
+
+/// Panics if [`decode_value`] and the visitor alone give different results. Returns whether the value is decoded in place.
+pub fn compare(value: &Value, schema: &Schema) -> bool {
+    assert_eq!(decode_value(value.clone(), schema, FieldValidation::Warn), rebuild(value.clone(), schema, FieldValidation::Warn), "{value}");
+    decode(&mut value.clone(), schema)
 }
 
 struct Walk {
@@ -81,7 +87,6 @@ fn has_reserved_key(value: &Value) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{FieldValidation, decode_value, rebuild};
     use crate::sample::Sampler;
     use crate::{catalog, normalise};
 
@@ -93,11 +98,7 @@ mod tests {
             let sent = sampler.value(&kind.schema);
             let mut stored = sent.clone();
             normalise(&mut stored, &kind.schema);
-            for value in [sent, stored] {
-                in_place += usize::from(super::decode(&mut value.clone(), &kind.schema));
-                let expected = rebuild(value.clone(), &kind.schema, FieldValidation::Warn);
-                assert_eq!(decode_value(value, &kind.schema, FieldValidation::Warn), expected, "{} with seed {seed}", kind.kind);
-            }
+            in_place += [sent, stored].iter().filter(|value| super::compare(value, &kind.schema)).count();
         }
         assert!(in_place > 500, "only {in_place} samples were decoded in place");
     }

@@ -15,17 +15,16 @@
 mod plan;
 mod rope;
 mod scalar;
-mod scan;
 #[cfg(test)]
 mod tests;
 
 use super::envelope::{put_length, seal_with};
 use super::wire::field_len;
-use crate::catalog;
+use crate::scan::{Scanner, Text};
 use crate::types::{Choice, JSON_SCHEMA_PROPS, Scalar, Schema};
+use crate::{Wording, catalog};
 use plan::{Member, Plan};
 use rope::{Chain, Rope};
-use scan::{Scanner, Text};
 
 /// The deepest nesting of JSON that is accepted. One level makes at most two of protobuf, so this stays below [`crate::MAX_DEPTH`].
 const MAX_NESTING: usize = 48;
@@ -60,6 +59,22 @@ pub fn transcode_metadata<'a>(json: &'a [u8], resource_version: &'a str) -> Opti
     let mut transcoder = Transcoder::new(json)?;
     let content = transcoder.metadata(METADATA, catalog().partial_object().child("metadata")?, resource_version)?;
     Some(Message { rope: transcoder.rope, content })
+}
+
+/// Panics if the transcoder accepts `json` and its bytes are not those of the encoder of trees. Returns whether it accepts.
+pub fn compare(json: &[u8], schema: &Schema) -> bool {
+    const VERSION: &str = "4711";
+    let through_tree = |schema: &Schema| {
+        let json = [b"{\"metadata\":{", json].concat();
+        let mut object: serde_json::Value = serde_json::from_slice(&json).ok()?;
+        object["metadata"].as_object_mut()?.entry("resourceVersion").or_insert(VERSION.into());
+        super::encode_worded(&object, schema, &Wording::of_json(&json, schema)).ok()
+    };
+    let metadata = transcode_metadata(json, VERSION);
+    let Some(message) = transcode(json, VERSION, schema) else { return false };
+    assert!(Some(message.to_vec()) == through_tree(schema), "{}", json.escape_ascii());
+    assert!(metadata.is_none_or(|metadata| Some(metadata.to_vec()) == through_tree(catalog().partial_object())), "{}", json.escape_ascii());
+    true
 }
 
 impl Message<'_> {
@@ -98,7 +113,7 @@ struct Transcoder<'a> {
 
 impl<'a> Transcoder<'a> {
     fn new(json: &'a [u8]) -> Option<Self> {
-        Some(Self { json: Scanner::new(json)?, rope: Rope::for_json(json.len()), fields: Vec::with_capacity(128) })
+        Some(Self { json: Scanner::checked(json)?, rope: Rope::for_json(json.len()), fields: Vec::with_capacity(128) })
     }
 
     fn metadata(&mut self, number: u32, schema: &Schema, resource_version: &'a str) -> Option<Chain> {

@@ -5,7 +5,7 @@
 //! integer.
 
 mod parse;
-mod text;
+pub(crate) mod text;
 
 use std::cmp::Ordering;
 use std::fmt;

@@ -9,14 +9,12 @@ fn canonical(text: &str) -> String {
 #[test]
 fn plain_quantities_are_canonical() {
     let mut plain = 0;
-    for number in (0..2100).chain((0..1_100_000).step_by(4_008)) {
+    for number in (0..2100).chain((0..1_100_000).step_by(4_008)).chain([1_024_000, 1 << 20, 999_999_999, 1_000_000_000, 99_999_999_999_u64]) {
         for suffix in ["", "m", "k", "M", "G", "Ki", "Mi", "Gi", "e3", ".0"] {
-            let text = format!("{number}{suffix}");
-            plain += usize::from(is_plain_quantity(&text));
-            assert_eq!(canonical_quantity(&text), text::respell(&text));
+            plain += usize::from(text::compare(&format!("{number}{suffix}")));
         }
     }
-    assert!(plain > 10_000 && !["", "m", "01", "0m"].into_iter().any(is_plain_quantity));
+    assert!(plain > 10_000 && !["", "m", "01", "0m"].into_iter().any(text::compare));
 }
 
 #[test]

@@ -68,21 +68,28 @@ pub fn decimal_unit(exponent: i64) -> Option<&'static str> {
 
 /// Parses and writes a quantity. Zero of any form is `0`.
 pub fn canonical_quantity(text: &str) -> Result<String, QuantityError> {
-    if is_plain_quantity(text) { Ok(text.to_owned()) } else { respell(text) }
+    if is_plain_quantity(text.as_bytes()) { Ok(text.to_owned()) } else { respell(text) }
 }
 
 /// Whether the text is a small integer with a common suffix that no larger suffix divides. Such a quantity is canonical.
-pub(crate) fn is_plain_quantity(text: &str) -> bool {
-    let (digits, suffix) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());
-    if digits.len() > 6 || digits.starts_with('0') {
-        return text == "0";
+#[inline]
+pub(crate) fn is_plain_quantity(text: &[u8]) -> bool {
+    let (digits, suffix) = text.split_at(text.iter().take_while(|byte| byte.is_ascii_digit()).count());
+    if !matches!(digits, [b'1'..=b'9', ..]) || digits.len() > 9 {
+        return text == b"0";
     }
-    let number = digits.bytes().fold(0, |number, digit| number * 10 + u32::from(digit - b'0'));
+    let number = digits.iter().fold(0_u32, |number, digit| number * 10 + u32::from(digit - b'0'));
     match suffix {
-        "" | "m" | "k" | "M" | "G" => number % 1000 != 0,
-        "Ki" | "Mi" | "Gi" => number % 1024 != 0,
+        [] | [b'm' | b'k' | b'M' | b'G'] => !number.is_multiple_of(1000),
+        [b'K' | b'M' | b'G', b'i'] => !number.is_multiple_of(1024),
         _ => false,
     }
+}
+
+/// Panics if parsing would change a plain quantity. Returns whether the text is plain.
+pub fn compare(text: &str) -> bool {
+    assert_eq!(canonical_quantity(text), respell(text), "{text}");
+    is_plain_quantity(text.as_bytes())
 }
 
 pub(super) fn respell(text: &str) -> Result<String, QuantityError> {

@@ -10,8 +10,9 @@ mod in_place;
 mod tests;
 
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
-use wheelhouse_schema::{Schema, normalise};
+use wheelhouse_schema::{FieldValidation, Schema, catalog, decode_value, normalise};
 
 use super::typed::{self, Stage};
 
@@ -26,6 +27,25 @@ pub(super) fn write<T: Serialize>(typed: &T, object: &mut Value, schema: Option<
     if let Ok(written) = serde_json::to_value(typed) {
         *object = rebuild(written, object, schema, &absent, stage);
     }
+}
+
+/// Writes the struct of `edited` over `sent`, at both stages, and panics if that differs from rebuilding. Returns how often it was written in place.
+pub fn compare_paths<T: k8s_openapi::Resource + Serialize + DeserializeOwned>(sent: &Value, edited: &Value) -> Option<u64> {
+    let schema = &catalog().kind(T::GROUP, T::VERSION, T::KIND)?.schema;
+    let decoded = |mut value: Value| {
+        value.as_object_mut()?.retain(|key, _| key != "apiVersion" && key != "kind");
+        Some(decode_value(value, schema, FieldValidation::Ignore).ok()?.value)
+    };
+    let mut sent = decoded(sent.clone())?;
+    let typed = typed::from_value::<T>(&decoded(edited.clone())?).ok()?;
+    let mut written_in_place = 0;
+    for stage in [Stage::Defaulted, Stage::Stored] {
+        let expected = rebuild(serde_json::to_value(&typed).ok()?, &sent, Some(schema), &[], stage);
+        written_in_place += u64::from(in_place::write(&typed, &mut sent.clone(), schema, stage).is_ok());
+        write(&typed, &mut sent, Some(schema), &[], stage);
+        assert_eq!(sent, expected, "{} edited to {edited}", T::KIND);
+    }
+    Some(written_in_place)
 }
 
 /// `absent` has the pointers of the required structs that `sent` lacks.

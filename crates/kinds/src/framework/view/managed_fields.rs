@@ -4,36 +4,18 @@
 
 use std::ops::Range;
 
+use wheelhouse_schema::scan::Scanner;
+
+const KEY: &[u8] = b"\"managedFields\":";
+
 /// The bytes of the member and of one comma next to it. `body` is compact JSON that follows `"metadata":{`.
 pub fn find(body: &[u8]) -> Option<Range<usize>> {
-    let mut at = 0;
-    // Only the members of the metadata themselves: their values are skipped whole.
-    while !body[at..].starts_with(b"\"managedFields\":") {
-        at = end_of_member(body, at).filter(|end| body[*end] == b',')? + 1;
-    }
-    let end = end_of_member(body, at)?;
-    Some(if body[end] == b',' { at..end + 1 } else { at.saturating_sub(1)..end })
-}
-
-/// The position of the comma or bracket after a member.
-fn end_of_member(text: &[u8], mut at: usize) -> Option<usize> {
-    let mut depth = 0;
-    loop {
-        match text.get(at)? {
-            b'"' => loop {
-                at += 1 + text.get(at + 1..)?.iter().position(|byte| matches!(byte, b'"' | b'\\'))?;
-                if text[at] == b'"' {
-                    break;
-                }
-                at += 1;
-            },
-            b'{' | b'[' => depth += 1,
-            b'}' | b']' | b',' if depth == 0 => return Some(at),
-            b'}' | b']' => depth -= 1,
-            _ => {}
-        }
-        at += 1;
-    }
+    let mut json = Scanner::new(body);
+    json.seek(KEY)?.then_some(())?;
+    let start = json.position() - KEY.len();
+    json.skip_element()?;
+    let start = if json.eat(b',') { start } else { start.saturating_sub(1) };
+    Some(start..json.position())
 }
 
 #[cfg(test)]

@@ -20,7 +20,8 @@ use wheelhouse_schema::Schema;
 
 use self::fields::Fields;
 use super::managed::MAX_UPDATE_MANAGERS;
-use super::manager::Manager;
+use super::manager::{Manager, SingleVersion};
+use super::update::update_decoded;
 use crate::object::Object;
 use crate::time;
 
@@ -76,6 +77,16 @@ impl Edit {
         entries.sort_by(|left, right| order(left).cmp(&order(right)));
         (!entries.is_empty()).then_some(Value::Array(entries))
     }
+}
+
+/// Panics if an `Edit` and the general path record a write differently. Returns the entries after it, and whether they could be edited in place.
+pub fn compare_paths(live: &Value, new: &Value, manager: &Manager<'_>, schema: &Schema) -> (Option<Value>, bool) {
+    let entries = live["metadata"].get("managedFields");
+    let general = update_decoded(live, new.clone(), None, manager, &SingleVersion { api_version: manager.api_version, schema });
+    let expected = general["metadata"].get("managedFields").cloned();
+    let Some(edit) = Edit::plan(live, new, entries, manager, schema) else { return (expected, false) };
+    assert_eq!(edit.apply(entries.cloned(), manager), expected, "from {live} to {new}");
+    (expected, true)
 }
 
 fn take_ownership(entries: &mut Vec<Value>, changed: Fields, manager: &Manager<'_>) {

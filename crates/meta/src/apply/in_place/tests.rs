@@ -3,20 +3,9 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_schema::sample::Sampler;
 use wheelhouse_schema::{Field, ListKind, Scalar, Schema, Struct, catalog};
 
-use super::Edit;
-use crate::apply::update::update_decoded;
-use crate::apply::{Manager, SingleVersion};
+use super::compare_paths;
+use crate::apply::Manager;
 use crate::object::Object;
-
-/// Returns the entries after the write, and whether they could be edited in place.
-fn compare_paths(live: &Value, new: &Value, manager: &Manager<'_>, schema: &Schema) -> (Option<Value>, bool) {
-    let entries = live["metadata"].get("managedFields");
-    let general = update_decoded(live, new.clone(), None, manager, &SingleVersion { api_version: "v1", schema });
-    let expected = general["metadata"].get("managedFields").cloned();
-    let Some(edit) = Edit::plan(live, new, entries, manager, schema) else { return (expected, false) };
-    assert_eq!(edit.apply(entries.cloned(), manager), expected, "from {live} to {new}");
-    (expected, true)
-}
 
 fn custom_schema() -> Schema {
     let object = |fields: Vec<(&'static str, Schema)>| Schema::from(Struct::new(fields.into_iter().map(|(n, s)| Field::verbatim(n, s)).collect()));

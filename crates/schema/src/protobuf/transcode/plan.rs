@@ -6,9 +6,9 @@ use std::ops::Range;
 use std::sync::{LazyLock, OnceLock};
 
 use super::rope::{Chain, Rope};
-use super::scan::{Scanner, Text};
 use crate::catalog;
 use crate::protobuf::write::put_unset;
+use crate::scan::{Scanner, Text};
 use crate::types::{Schema, Slot, Struct, StructRef};
 
 /// By index in the table. `None` for a struct that has no message.

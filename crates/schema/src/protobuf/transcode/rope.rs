@@ -1,7 +1,7 @@
 //! A message as linked parts, so that reordering and nesting its fields moves no bytes.
 
-use super::scan::Text;
 use crate::protobuf::wire::{LENGTH, VARINT, put_varint, varint_len};
+use crate::scan::Text;
 
 /// A pod has about one part for this many bytes of JSON.
 const JSON_BYTES_PER_PART: usize = 16;

@@ -5,8 +5,9 @@ use base64::engine::general_purpose::STANDARD;
 
 use super::Transcoder;
 use super::rope::Chain;
-use super::scan::Text;
 use crate::protobuf::wire::{FIXED64, put_tag};
+use crate::quantity::is_plain_quantity;
+use crate::scan::Text;
 use crate::time::{ApiTime, Layout};
 use crate::types::Scalar;
 
@@ -49,7 +50,7 @@ impl<'a> Transcoder<'a> {
 
     fn quantity(&mut self) -> Option<Chain> {
         let text = self.json.unescaped_string()?;
-        if is_common_quantity(text) {
+        if is_plain_quantity(text) {
             return Some(self.rope.bytes(1, Text::Borrowed(text)));
         }
         let canonical = crate::scalar::quantity(str::from_utf8(text).ok()?).ok()?;
@@ -75,19 +76,5 @@ impl<'a> Transcoder<'a> {
         let seconds = self.rope.number(1, time.seconds);
         let nanos = self.rope.number(2, if layout == Layout::Seconds { 0 } else { time.nanos.into() });
         Some(self.rope.join(seconds, nanos))
-    }
-}
-
-/// Recognizes the usual canonical quantities, such as `100m` and `64Mi`: a short whole number that no larger unit divides.
-pub(super) fn is_common_quantity(text: &[u8]) -> bool {
-    let (digits, unit) = text.split_at(text.iter().take_while(|byte| byte.is_ascii_digit()).count());
-    if !matches!(digits, [b'1'..=b'9', ..]) || digits.len() > 9 {
-        return text == b"0";
-    }
-    let value = digits.iter().fold(0_u32, |value, digit| value * 10 + u32::from(digit - b'0'));
-    match unit {
-        [] | [b'm' | b'k' | b'M' | b'G'] => !value.is_multiple_of(1000),
-        [b'K' | b'M' | b'G', b'i'] => !value.is_multiple_of(1024),
-        _ => false,
     }
 }

@@ -2,10 +2,9 @@
 
 use serde_json::{Map, Value, json};
 
-use super::scalar::is_common_quantity;
 use super::*;
-use crate::protobuf::{encode, encode_worded, put_list_item, seal};
-use crate::{StructRef, Wording, canonical_quantity};
+use crate::StructRef;
+use crate::protobuf::{encode, put_list_item, seal};
 
 const VERSION: &str = "4711";
 
@@ -101,18 +100,6 @@ fn schema(group: &str, kind: &str) -> &'static Schema {
     &catalog().kind(group, "v1", kind).unwrap().schema
 }
 
-/// Parses and encodes a stored value, as the API server does when the transcoder declines.
-fn through_tree(stored: &[u8], schema: &Schema) -> Option<Vec<u8>> {
-    let json = [b"{\"metadata\":{", stored].concat();
-    let mut object: Value = serde_json::from_slice(&json).ok()?;
-    object["metadata"].as_object_mut()?.entry("resourceVersion").or_insert(VERSION.into());
-    encode_worded(&object, schema, &Wording::of_json(&json, schema)).ok()
-}
-
-fn transcoded(stored: &[u8], schema: &Schema) -> Option<Vec<u8>> {
-    transcode(stored, VERSION, schema).map(|message| message.to_vec())
-}
-
 #[test]
 fn valid_objects_of_every_kind_are_accepted_and_match_the_encoder() {
     let mut random = Random(1);
@@ -120,8 +107,7 @@ fn valid_objects_of_every_kind_are_accepted_and_match_the_encoder() {
     for kind in kinds() {
         for _ in 0..12 {
             let stored = random.stored(&kind.schema);
-            let expected = through_tree(&stored, &kind.schema).unwrap();
-            assert!(transcoded(&stored, &kind.schema) == Some(expected), "{}: {}", kind.kind, String::from_utf8_lossy(&stored));
+            assert!(compare(&stored, &kind.schema), "{}: {}", kind.kind, String::from_utf8_lossy(&stored));
         }
     }
 }
@@ -163,12 +149,7 @@ fn damaged_objects_are_declined_or_match_the_encoder() {
                 3 | 4 => stored.insert(at, byte),
                 _ => stored[at] = byte,
             }
-            let Some(found) = transcoded(&stored, &kind.schema) else {
-                declined += 1;
-                continue;
-            };
-            accepted += 1;
-            assert!(Some(found) == through_tree(&stored, &kind.schema), "{}: {}", kind.kind, String::from_utf8_lossy(&stored));
+            *(if compare(&stored, &kind.schema) { &mut accepted } else { &mut declined }) += 1;
         }
     }
     assert!(accepted > 500 && declined > 500, "{accepted} accepted, {declined} declined");
@@ -201,15 +182,14 @@ fn unusual_and_invalid_json_is_declined() {
         ("apps", "ControllerRevision", r#"},"data":{"$serde_json::private::RawValue":"1"}}"#),
         ("apps", "ControllerRevision", &deep),
     ] {
-        assert!(transcoded(stored.as_bytes(), schema(group, kind)).is_none(), "{stored}");
+        assert!(!compare(stored.as_bytes(), schema(group, kind)), "{stored}");
     }
 }
 
 #[test]
 fn members_of_a_struct_may_come_in_any_order() {
     let stored = br#""uid":"u","name":"a","labels":{"a":"b"}},"immutable":true,"data":{"k":"v"}}"#;
-    let schema = schema("", "ConfigMap");
-    assert_eq!(transcoded(stored, schema).unwrap(), through_tree(stored, schema).unwrap());
+    assert!(compare(stored, schema("", "ConfigMap")));
 }
 
 #[test]
@@ -224,17 +204,6 @@ fn envelopes_list_items_and_partial_metadata_match_the_encoder() {
         message.put_list_item(&mut found);
         put_list_item(&mut expected, &message.to_vec());
         assert_eq!((message.list_item_len(), found), (expected.len(), expected));
-        assert_eq!(transcode_metadata(&stored, VERSION).unwrap().to_vec(), through_tree(&stored, catalog().partial_object()).unwrap());
-    }
-}
-
-#[test]
-fn common_quantities_are_canonical() {
-    let numbers = (0..1100).chain([2048, 1_000_000, 1_024_000, 1 << 20, 999_999_999, 1_000_000_000, 99_999_999_999_u64]);
-    let texts = numbers.flat_map(|number| ["", "m", "k", "M", "G", "Ki", "Mi", "Gi", "K", "i"].map(|unit| format!("{number}{unit}")));
-    let common: Vec<String> = texts.filter(|text| is_common_quantity(text.as_bytes())).collect();
-    assert!(common.len() > 8000);
-    for text in common {
-        assert_eq!(canonical_quantity(&text).as_ref(), Ok(&text));
+        assert!(transcode_metadata(&stored, VERSION).is_some() && compare(&stored, schema));
     }
 }

@@ -1,27 +1,31 @@
-//! Reads the tokens of compact JSON, in the one spelling that serde_json writes. Every other spelling gives `None`.
+//! Reads stored JSON without building a tree.
+//!
+//! A [`Scanner`] has two kinds of methods. The public ones find their way through JSON that is known to be valid: they skip what the caller does not
+//! want and do not check it. On other bytes they return `None` or a wrong answer, and never panic. The transcoder's methods read values only in the
+//! spelling that serde_json writes, and return `None` for any other.
 
-use serde_json::Number;
+use serde_json::{Number, Value};
 
 /// Most strings end within this many words of eight bytes, which are cheaper to test in place than to pass to `memchr`.
 const INLINE_WORDS: usize = 4;
 
 /// A string: a slice of the input, or a range of the scratch buffer if it had to be decoded.
 #[derive(Clone, Copy)]
-pub enum Text<'a> {
+pub(crate) enum Text<'a> {
     Borrowed(&'a [u8]),
     Scratch { start: u32, end: u32 },
 }
 
 impl Text<'_> {
     /// The bytes that `write` appends to `scratch`.
-    pub fn appended(scratch: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>) -> Option<()>) -> Option<Self> {
+    pub(crate) fn appended(scratch: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>) -> Option<()>) -> Option<Self> {
         let start = u32::try_from(scratch.len()).ok()?;
         write(scratch)?;
         Some(Self::Scratch { start, end: u32::try_from(scratch.len()).ok()? })
     }
 
     #[inline]
-    pub fn len(self) -> usize {
+    pub(crate) fn len(self) -> usize {
         match self {
             Self::Borrowed(bytes) => bytes.len(),
             Self::Scratch { start, end } => (end - start) as usize,
@@ -29,16 +33,38 @@ impl Text<'_> {
     }
 }
 
+/// What gives JSON its structure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Token<'a> {
+    /// A key or a string as it is written, without its quotes.
+    String(&'a [u8]),
+    /// A bracket, a brace or a comma.
+    Mark(u8),
+}
+
+/// A position in compact JSON. It may start inside an object, as a stored value does.
 pub struct Scanner<'a> {
     rest: &'a [u8],
+    len: usize,
 }
 
 impl<'a> Scanner<'a> {
+    #[inline]
+    pub fn new(json: &'a [u8]) -> Self {
+        Self { rest: json, len: json.len() }
+    }
+
     /// Checks in one vectorized pass that the input is UTF-8 without control characters, so that strings need no check of their own.
-    pub fn new(json: &'a [u8]) -> Option<Self> {
+    pub(crate) fn checked(json: &'a [u8]) -> Option<Self> {
         let is_printable_ascii = json.iter().fold(0, |highest, byte| byte.wrapping_sub(b' ').max(highest)) < 0x80 - b' ';
         let is_valid = is_printable_ascii || (json.iter().fold(u8::MAX, |lowest, byte| lowest.min(*byte)) >= b' ' && str::from_utf8(json).is_ok());
-        is_valid.then_some(Self { rest: json })
+        is_valid.then_some(Self::new(json))
+    }
+
+    /// The number of bytes consumed.
+    #[inline]
+    pub fn position(&self) -> usize {
+        self.len - self.rest.len()
     }
 
     #[inline]
@@ -46,12 +72,13 @@ impl<'a> Scanner<'a> {
         self.rest
     }
 
+    #[inline]
     pub fn is_at_end(&self) -> bool {
         self.rest.is_empty()
     }
 
     #[inline]
-    pub fn peek(&self) -> Option<u8> {
+    pub(crate) fn peek(&self) -> Option<u8> {
         self.rest.first().copied()
     }
 
@@ -63,12 +90,12 @@ impl<'a> Scanner<'a> {
 
     /// Consumes `word` if it comes next.
     #[inline]
-    pub fn eat_word(&mut self, word: &[u8]) -> bool {
+    pub(crate) fn eat_word(&mut self, word: &[u8]) -> bool {
         self.rest.strip_prefix(word).map(|rest| self.rest = rest).is_some()
     }
 
     #[inline]
-    pub fn eat_null(&mut self) -> bool {
+    pub(crate) fn eat_null(&mut self) -> bool {
         self.eat_word(b"null")
     }
 
@@ -81,12 +108,84 @@ impl<'a> Scanner<'a> {
         (std::mem::take(is_first) || self.eat(b',')).then_some(true)
     }
 
-    pub fn boolean(&mut self) -> Option<bool> {
+    /// Reads the next token, and skips the colons, numbers and literals before it.
+    #[inline]
+    pub fn token(&mut self) -> Option<Token<'a>> {
+        loop {
+            let (&byte, after) = self.rest.split_first()?;
+            self.rest = after;
+            match byte {
+                b'{' | b'}' | b'[' | b']' | b',' => return Some(Token::Mark(byte)),
+                b'"' => loop {
+                    self.run()?;
+                    if self.eat(b'"') {
+                        return Some(Token::String(&after[..after.len() - self.rest.len() - 1]));
+                    }
+                    self.rest = self.rest.get(2..)?;
+                },
+                _ => {}
+            }
+        }
+    }
+
+    /// Skips the rest of a member or an item, and returns it. The comma or bracket after it stays unread.
+    #[inline]
+    pub fn skip_element(&mut self) -> Option<&'a [u8]> {
+        let start = self.rest;
+        let mut depth = 0_usize;
+        loop {
+            match self.token()? {
+                Token::Mark(b'{' | b'[') => depth += 1,
+                Token::Mark(_) if depth == 0 => break,
+                Token::Mark(b'}' | b']') => depth -= 1,
+                _ => {}
+            }
+        }
+        let (element, rest) = start.split_at(start.len() - self.rest.len() - 1);
+        self.rest = rest;
+        Some(element)
+    }
+
+    /// Skips the rest of the open object or array, and its closing bracket.
+    #[inline]
+    pub fn skip_collection(&mut self) -> Option<()> {
+        let mut depth = 1_usize;
+        while depth > 0 {
+            match self.token()? {
+                Token::Mark(b'{' | b'[') => depth += 1,
+                Token::Mark(b'}' | b']') => depth -= 1,
+                _ => {}
+            }
+        }
+        Some(())
+    }
+
+    /// Skips members of the open object until one starts with `key`, such as `"labels":`, and consumes that. False if the object ends first.
+    #[inline]
+    pub fn seek(&mut self, key: &[u8]) -> Option<bool> {
+        while !self.eat_word(key) {
+            self.skip_element()?;
+            if !self.eat(b',') {
+                return Some(false);
+            }
+        }
+        Some(true)
+    }
+
+    /// Parses the next value into a tree.
+    pub fn value(&mut self) -> Option<Value> {
+        let mut values = serde_json::Deserializer::from_slice(self.rest).into_iter();
+        let value = values.next()?.ok()?;
+        self.rest = &self.rest[values.byte_offset()..];
+        Some(value)
+    }
+
+    pub(crate) fn boolean(&mut self) -> Option<bool> {
         if self.eat_word(b"true") { Some(true) } else { self.eat_word(b"false").then_some(false) }
     }
 
     /// Leaves a fraction or an exponent unread, so the caller fails at the next token.
-    pub fn integer(&mut self) -> Option<i64> {
+    pub(crate) fn integer(&mut self) -> Option<i64> {
         let is_negative = self.eat(b'-');
         let digits = self.take_while(|byte| byte.is_ascii_digit());
         match digits {
@@ -98,7 +197,7 @@ impl<'a> Scanner<'a> {
         if is_negative { 0_i64.checked_sub_unsigned(magnitude) } else { i64::try_from(magnitude).ok() }
     }
 
-    pub fn number(&mut self) -> Option<Number> {
+    pub(crate) fn number(&mut self) -> Option<Number> {
         let text = self.take_while(|byte| matches!(byte, b'0'..=b'9' | b'-' | b'+' | b'.' | b'e'));
         let number: Number = serde_json::from_slice(text).ok()?;
         (!number.is_f64() || number.to_string().as_bytes() == text).then_some(number)
@@ -106,13 +205,14 @@ impl<'a> Scanner<'a> {
 
     /// Reads a string. One with escapes is decoded into `scratch`.
     #[inline]
-    pub fn string(&mut self, scratch: &mut Vec<u8>) -> Option<Text<'a>> {
+    pub(crate) fn string(&mut self, scratch: &mut Vec<u8>) -> Option<Text<'a>> {
         self.eat(b'"').then_some(())?;
         let run = self.run()?;
         if self.eat(b'"') { Some(Text::Borrowed(run)) } else { self.unescape(run, scratch) }
     }
 
     /// Reads a string of a type that never needs escapes, such as a time.
+    #[inline]
     pub fn unescaped_string(&mut self) -> Option<&'a [u8]> {
         self.eat(b'"').then_some(())?;
         let run = self.run()?;
