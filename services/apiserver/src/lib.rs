@@ -76,6 +76,16 @@ pub mod parsers {
     pub use crate::yaml::{parse as parse_yaml, to_string as to_yaml};
 }
 
+/// Compares each shortcut with its general path, for `tests/fuzz`.
+#[doc(hidden)]
+pub mod shortcuts {
+    pub use crate::list::labels::compare as labels;
+    pub use crate::list::literal::compare as literals;
+    pub use crate::partial::compare as partial;
+    pub use crate::repair::{check, compare as intact};
+    pub use crate::stored::json::compare as json;
+}
+
 pub use config::{Config, Limits, NodeNetwork, PublicAddress};
 pub use connection::{ClusterExecutor, InProcess, Origin, serve_connection};
 pub use nodes::{NodeAccess, Peers};

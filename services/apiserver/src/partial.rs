@@ -5,51 +5,33 @@
 //! decodes the whole object.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use bytes::Bytes;
-use serde::de::{DeserializeSeed, MapAccess, Visitor};
-use serde::{Deserializer, Serialize};
-use serde_json::value::RawValue;
 use serde_json::{Map, Value};
+use wheelhouse_schema::scan::Scanner;
 
-/// What precedes a stored value to make it JSON.
-const OPENING: &str = r#"{"metadata":{"#;
+use crate::stored;
+use crate::stored::json::{push_string, push_value};
+
+const METADATA: &str = "metadata";
 
 /// Returns an object that has only `fields`.
 pub fn decode(value: &[u8], fields: &[&str]) -> Option<Value> {
-    split(&to_json(value)?, fields, &mut |_| {})
+    Select { json: Scanner::new(value), fields, skip: |_| {} }.object()
 }
 
 /// Lets `change` edit an object that has only `fields`, and returns the whole stored value. `change` must not add other fields.
 pub fn edit(value: &[u8], fields: &[&str], change: impl FnOnce(&mut Value) -> Option<()>) -> Option<Bytes> {
-    let json = to_json(value)?;
     let mut skipped = Vec::new();
-    let mut object = split(&json, fields, &mut |member| skipped.push(member))?;
+    let mut object = Select { json: Scanner::new(value), fields, skip: |member| skipped.push(member) }.object()?;
     change(&mut object)?;
 
-    let mut members = merge(None, object.as_object()?, &skipped);
-    let mut out = Vec::with_capacity(json.len() + 256);
-    serde_json::to_writer(&mut out, &members.remove("metadata")?).ok()?;
-    for (name, member) in members {
-        out.push(b',');
-        serde_json::to_writer(&mut out, name).ok()?;
-        out.push(b':');
-        serde_json::to_writer(&mut out, &member).ok()?;
-    }
-    out.push(b'}');
+    let metadata = object.as_object_mut()?.remove(METADATA).unwrap_or_else(|| Map::new().into());
+    let mut out = Vec::with_capacity(value.len() + 256);
+    push_members(&mut out, Some(METADATA), metadata.as_object()?, &skipped);
+    push_members(&mut out, None, object.as_object()?, &skipped);
     // A copy of the exact size, because the store keeps the buffer but counts only its length.
-    out.strip_prefix(b"{").map(Bytes::copy_from_slice)
-}
-
-fn to_json(value: &[u8]) -> Option<String> {
-    Some([OPENING, std::str::from_utf8(value).ok()?].concat())
-}
-
-fn split<'de>(json: &'de str, fields: &[&str], skip: &mut dyn FnMut(Skipped<'de>)) -> Option<Value> {
-    let mut deserializer = serde_json::Deserializer::from_str(json);
-    let object = Select { parent: None, fields, skip }.deserialize(&mut deserializer).ok()?;
-    deserializer.end().ok().map(|()| object)
+    Some(Bytes::copy_from_slice(&out))
 }
 
 /// A member that was not asked for.
@@ -57,24 +39,57 @@ struct Skipped<'a> {
     /// `None` at the top level.
     parent: Option<&'a str>,
     name: &'a str,
-    json: &'a RawValue,
+    json: &'a [u8],
 }
 
-/// Decodes the wanted members of one JSON object, and passes the others to `skip`.
-struct Select<'a, 'de> {
-    parent: Option<&'de str>,
+/// Decodes the wanted members, and passes the others to `skip`.
+struct Select<'a, F> {
+    json: Scanner<'a>,
     fields: &'a [&'a str],
-    skip: &'a mut dyn FnMut(Skipped<'de>),
+    skip: F,
 }
 
-impl Select<'_, '_> {
-    fn wants_all_of(&self, name: &str) -> bool {
-        self.fields.iter().any(|field| self.parent.map_or(Some(*field), |parent| below(field, parent)) == Some(name) && !name.contains('.'))
+impl<'a, F: FnMut(Skipped<'a>)> Select<'a, F> {
+    fn object(mut self) -> Option<Value> {
+        // A stored value starts inside its metadata.
+        let metadata = self.members(Some(METADATA))?;
+        let mut object = self.members(None)?;
+        if wants(self.fields, None, METADATA) || wants_part_of(self.fields, METADATA) {
+            object.insert(METADATA.to_owned(), metadata.into());
+        }
+        self.json.is_at_end().then(|| object.into())
     }
 
-    fn wants_part_of(&self, name: &str) -> bool {
-        self.parent.is_none() && self.fields.iter().any(|field| below(field, name).is_some())
+    /// Reads the rest of an open object.
+    fn members(&mut self, parent: Option<&'a str>) -> Option<Map<String, Value>> {
+        let mut decoded = Map::new();
+        let mut is_first = parent.is_some();
+        while self.json.has_next(b'}', &mut is_first)? {
+            let name = str::from_utf8(self.json.unescaped_string()?).ok()?;
+            self.json.eat(b':').then_some(())?;
+            if wants(self.fields, parent, name) {
+                decoded.insert(name.to_owned(), self.json.value()?);
+            } else if parent.is_none() && wants_part_of(self.fields, name) {
+                self.json.eat(b'{').then_some(())?;
+                decoded.insert(name.to_owned(), self.members(Some(name))?.into());
+            } else {
+                (self.skip)(Skipped { parent, name, json: self.json.skip_element()? });
+            }
+        }
+        Some(decoded)
     }
+}
+
+/// Whether a field covers all of a member.
+fn wants(fields: &[&str], parent: Option<&str>, name: &str) -> bool {
+    fields.iter().any(|field| match parent {
+        Some(parent) => *field == parent || below(field, parent) == Some(name),
+        None => *field == name && !name.contains('.'),
+    })
+}
+
+fn wants_part_of(fields: &[&str], name: &str) -> bool {
+    fields.iter().any(|field| below(field, name).is_some())
 }
 
 /// `nodeName` for the field `spec.nodeName` and the parent `spec`.
@@ -82,52 +97,50 @@ fn below<'a>(field: &'a str, parent: &str) -> Option<&'a str> {
     field.strip_prefix(parent)?.strip_prefix('.')
 }
 
-impl<'de> DeserializeSeed<'de> for Select<'_, 'de> {
-    type Value = Value;
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
-        deserializer.deserialize_map(self)
-    }
-}
-
-impl<'de> Visitor<'de> for Select<'_, 'de> {
-    type Value = Value;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an object")
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<Value, A::Error> {
-        let mut decoded = Map::new();
-        while let Some(name) = members.next_key::<&str>()? {
-            if self.wants_all_of(name) {
-                decoded.insert(name.to_owned(), members.next_value()?);
-            } else if self.wants_part_of(name) {
-                decoded.insert(name.to_owned(), members.next_value_seed(Select { parent: Some(name), fields: self.fields, skip: self.skip })?);
-            } else {
-                (self.skip)(Skipped { parent: self.parent, name, json: members.next_value()? });
-            }
-        }
-        Ok(Value::Object(decoded))
-    }
-}
-
-#[derive(Serialize)]
-#[serde(untagged)]
 enum Member<'a> {
-    Skipped(&'a RawValue),
+    Skipped(&'a [u8]),
     Decoded(&'a Value),
-    Mixed(BTreeMap<&'a str, Member<'a>>),
 }
 
-/// The decoded and the skipped members of one object, in the order of their names.
-fn merge<'a>(parent: Option<&str>, decoded: &'a Map<String, Value>, skipped: &[Skipped<'a>]) -> BTreeMap<&'a str, Member<'a>> {
+/// Writes the decoded and the skipped members of an open object in the order of their names, and closes it.
+fn push_members(out: &mut Vec<u8>, parent: Option<&str>, decoded: &Map<String, Value>, skipped: &[Skipped<'_>]) {
     let kept = skipped.iter().filter(|member| member.parent == parent).map(|member| (member.name, Member::Skipped(member.json)));
-    let edited = decoded.iter().map(|(name, value)| match value {
-        Value::Object(inner) if parent.is_none() => (name.as_str(), Member::Mixed(merge(Some(name), inner, skipped))),
-        value => (name.as_str(), Member::Decoded(value)),
-    });
-    kept.chain(edited).collect()
+    let members: BTreeMap<_, _> = kept.chain(decoded.iter().map(|(name, value)| (name.as_str(), Member::Decoded(value)))).collect();
+    for (name, member) in members {
+        if out.last().is_some_and(|last| *last != b'{') {
+            out.push(b',');
+        }
+        push_string(out, name);
+        out.push(b':');
+        match member {
+            Member::Skipped(json) => out.extend_from_slice(json),
+            Member::Decoded(Value::Object(inner)) if parent.is_none() => {
+                out.push(b'{');
+                push_members(out, Some(name), inner, skipped);
+            }
+            Member::Decoded(value) => push_value(out, value),
+        }
+    }
+    out.push(b'}');
+}
+
+/// Panics if decoding or editing `fields` of the stored form differs from doing so on the whole object. Returns whether the edit succeeds.
+pub fn compare(object: &Value, fields: &[&str], change: impl Fn(&mut Value) -> Option<()>) -> bool {
+    let value = stored::encode(object);
+    let Some(decoded) = decode(&value, fields) else { return false };
+    let mut expected = object.as_object().cloned().unwrap_or_default();
+    expected.retain(|name, _| fields.iter().any(|field| field.split('.').next() == Some(name.as_str())));
+    for (name, member) in expected.iter_mut().filter(|(name, _)| !fields.contains(&name.as_str())) {
+        if let Value::Object(inner) = member {
+            inner.retain(|key, _| fields.contains(&format!("{name}.{key}").as_str()));
+        }
+    }
+    assert_eq!(decoded, Value::Object(expected));
+
+    let mut changed = object.clone();
+    let edited = edit(&value, fields, &change);
+    assert_eq!(edited, change(&mut changed).map(|()| stored::encode(&changed)));
+    edited.is_some()
 }
 
 #[cfg(test)]
@@ -138,7 +151,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::stored;
 
     const FIELDS: &[&str] = &["metadata.a", "spec.b", "spec.d", "status"];
 
@@ -160,25 +172,16 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
         #[test]
-        fn decoded_fields_equal_those_of_the_whole_object(object in object()) {
-            let mut expected = object.clone();
-            expected.as_object_mut().unwrap().remove("data");
-            expected["metadata"].as_object_mut().unwrap().retain(|name, _| name == "a");
-            expected["spec"].as_object_mut().unwrap().retain(|name, _| name == "b" || name == "d");
-            prop_assert_eq!(decode(&stored::encode(&object), FIELDS), Some(expected));
-        }
-
-        #[test]
-        fn edit_stores_the_same_bytes_as_editing_the_whole_object(mut object in object(), new in value()) {
+        fn decoding_and_editing_fields_equals_doing_so_on_the_whole_object(object in object(), new in value()) {
             let change = |object: &mut Value| {
                 object["metadata"].as_object_mut().unwrap().remove("a");
                 object["spec"]["b"] = new.clone();
                 object["status"] = json!({"was": object["status"]});
                 Some(())
             };
-            let edited = edit(&stored::encode(&object), FIELDS, change);
-            change(&mut object);
-            prop_assert_eq!(edited, Some(stored::encode(&object)));
+            prop_assert!(compare(&object, FIELDS, change));
+            prop_assert!(compare(&object, &["metadata", "spec.b", "status"], change));
+            prop_assert!(compare(&object, &["data"], |_| Some(())));
         }
     }
 

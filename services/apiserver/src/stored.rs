@@ -11,7 +11,7 @@
 //!
 //! Custom resources can lie in the store in several versions, so each says in which: `"apiVersion"` is the first thing after their metadata.
 
-mod json;
+pub(crate) mod json;
 
 use std::collections::BTreeMap;
 
@@ -19,6 +19,7 @@ use bytes::Bytes;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use wheelhouse_base::Revision;
+use wheelhouse_schema::scan::Scanner;
 use wheelhouse_schema::{Schema, Wording};
 
 /// Encodes an object for the store. Its apiVersion, kind and resourceVersion are left out. An object without metadata gets an empty one.
@@ -209,28 +210,8 @@ fn read_metadata<T: serde::de::DeserializeOwned>(value: &[u8]) -> Result<T, Corr
 
 /// The length of the metadata part, its closing brace included.
 fn metadata_end(value: &[u8]) -> Option<usize> {
-    let mut depth = 1usize;
-    let mut at = 0;
-    while at < value.len() {
-        match value[at] {
-            b'"' => {
-                at += 1;
-                while *value.get(at)? != b'"' {
-                    at += if value[at] == b'\\' { 2 } else { 1 };
-                }
-            }
-            b'{' | b'[' => depth += 1,
-            b'}' | b']' => {
-                depth -= 1;
-                if depth == 0 {
-                    return Some(at + 1);
-                }
-            }
-            _ => {}
-        }
-        at += 1;
-    }
-    None
+    let mut json = Scanner::new(value);
+    json.skip_collection().map(|()| json.position())
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use memchr::memchr2;
 use wheelhouse_meta::selector::LabelSelector;
+use wheelhouse_schema::scan::Scanner;
 
 use crate::stored;
 
@@ -17,23 +18,8 @@ pub fn matches(selector: &LabelSelector, value: &[u8]) -> bool {
 /// The JSON between the braces of `metadata.labels`; empty if the object has no labels. `None` if it takes a parser to read them.
 fn find(value: &[u8]) -> Option<&str> {
     // A stored value starts inside its metadata.
-    let (mut rest, mut depth) = (value, 1_usize);
-    while depth > 0 {
-        if depth == 1
-            && let Some(labels) = rest.strip_prefix(b"\"labels\":")
-        {
-            return plain_strings(labels.strip_prefix(b"{")?);
-        }
-        let (byte, after) = rest.split_first()?;
-        rest = after;
-        match byte {
-            b'"' => rest = after_string(rest)?,
-            b'{' | b'[' => depth += 1,
-            b'}' | b']' => depth -= 1,
-            _ => {}
-        }
-    }
-    Some("")
+    let mut json = Scanner::new(value);
+    if json.seek(b"\"labels\":")? { plain_strings(json.rest().strip_prefix(b"{")?) } else { Some("") }
 }
 
 /// The rest of an object up to its closing brace, if it has only strings without escapes or braces. Valid labels do.
@@ -47,20 +33,17 @@ fn plain_strings(json: &[u8]) -> Option<&str> {
     str::from_utf8(&json[..end]).ok().filter(|_| is_plain && quotes % 4 == 0)
 }
 
-/// Skips a string whose opening quote was read.
-fn after_string(mut rest: &[u8]) -> Option<&[u8]> {
-    loop {
-        match &rest[memchr2(b'"', b'\\', rest)?..] {
-            [b'"', after @ ..] => return Some(after),
-            escape => rest = escape.get(2..)?,
-        }
-    }
-}
-
 /// The names and values in what [`find`] returned.
 fn pairs(labels: &str) -> impl Iterator<Item = (&str, &str)> {
     let mut strings = labels.split('"').skip(1).step_by(2);
     std::iter::from_fn(move || strings.next().zip(strings.next()))
+}
+
+/// Panics if scanning and parsing a stored value give different labels. Returns whether scanning is enough.
+pub fn compare(value: &[u8]) -> bool {
+    let Some(found) = find(value) else { return false };
+    assert!(pairs(found).eq(stored::labels(value).iter().map(|(name, value)| (name.as_str(), value.as_str()))), "{}", value.escape_ascii());
+    true
 }
 
 #[cfg(test)]
@@ -93,11 +76,7 @@ mod tests {
                 object["metadata"]["labels"] = json!(labels);
             }
             let value = stored::encode(&object);
-            let parsed = stored::labels(&value);
-            match find(&value) {
-                Some(found) => prop_assert!(pairs(found).eq(parsed.iter().map(|(name, value)| (name.as_str(), value.as_str())))),
-                None => prop_assert!(parsed.iter().any(|(name, value)| needs_parser(name) || needs_parser(value))),
-            }
+            prop_assert!(compare(&value) || stored::labels(&value).iter().any(|(name, value)| needs_parser(name) || needs_parser(value)));
         }
     }
 

@@ -7,6 +7,7 @@ use memchr::memmem::Finder;
 use serde_json::Value;
 
 use crate::resource::Resource;
+use crate::stored;
 
 /// The value of a field selector's requirement, as stored JSON spells it. Holds nothing if a matching object need not contain it.
 #[derive(Clone)]
@@ -26,6 +27,18 @@ impl Literal {
     }
 }
 
+/// Panics if a selectable value of the object counts as absent. Returns how many of them are searched for.
+pub fn compare(resource: &Resource, object: &Value) -> usize {
+    let value = stored::encode(object);
+    let mut searched = 0;
+    for (field, selected) in resource.kind().selectable_fields(object) {
+        let literal = Literal::new(resource, &selected);
+        assert!(!literal.is_absent_from(&value), "{field} of {object}");
+        searched += usize::from(literal.0.is_some());
+    }
+    searched
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -34,7 +47,6 @@ mod tests {
 
     use super::*;
     use crate::resource::Catalogue;
-    use crate::stored;
 
     /// An object whose strings are all set, down to `depth` levels, and differ from each other.
     fn filled(schema: &Schema, path: &str, depth: usize) -> Option<Value> {
@@ -58,12 +70,8 @@ mod tests {
             for depth in 1..=3 {
                 let mut object = filled(&resource.stored_schema, "", depth).unwrap();
                 (object["apiVersion"], object["kind"]) = (resource.stored_api_version.as_str().into(), resource.info().kind.into());
-                let value = stored::encode(&object);
-                for (field, selected) in resource.kind().selectable_fields(&object) {
-                    assert!(!Literal::new(resource, &selected).is_absent_from(&value), "{field} of {}", resource.info().kind);
-                    strings += usize::from(selected.starts_with("Some"));
-                }
-                assert!(Literal::new(resource, "node-1").is_absent_from(&value));
+                strings += compare(resource, &object);
+                assert!(Literal::new(resource, "node-1").is_absent_from(&stored::encode(&object)));
             }
         }
         assert!(strings > 20, "{strings}");

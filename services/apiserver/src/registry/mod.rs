@@ -32,7 +32,6 @@ mod finalizers;
 pub mod get;
 pub(crate) mod heartbeats;
 mod incoming;
-mod intact;
 pub mod meta;
 pub mod options;
 pub mod own_body;

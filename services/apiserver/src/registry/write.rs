@@ -23,7 +23,7 @@ use wheelhouse_mvcc::{KeyValue, Snapshot};
 use super::admission::Admitted;
 use super::transaction::{NO_LEASE, TxnExtras};
 use super::turns::Turn;
-use super::{Call, heartbeats, intact, wording};
+use super::{Call, heartbeats, wording};
 use crate::encode::{Item, read};
 use crate::request::Answer;
 use crate::resource::Resource;
@@ -249,7 +249,7 @@ impl Writer<'_> {
             Some(value) => conversion::Encoded { stored: value.clone(), shown: value.clone() },
             None => conversion::encode(self.call.server, self.resource, &change.object, &wording).await?,
         };
-        if !wording.is_empty() || !intact::is_intact(self.resource, &change.object) {
+        if !wording.is_empty() || !repair::is_intact(self.resource, &change.object) {
             repair::check(self.resource, &encoded.stored)
                 .map_err(|error| Status::bad_request(format!("the object cannot be stored because it could not be read back: {error}")))?;
         }
@@ -290,9 +290,9 @@ pub fn current(resource: &Resource, snapshot: &Snapshot, key: &[u8]) -> Answer<O
 /// Reads an object of any kind. Calls its conversion webhook and leaves out invalid stored values.
 pub async fn served(call: &Call<'_>, resource: &Resource, snapshot: &Snapshot, key: &[u8]) -> Answer<Option<Current>> {
     let Some(record) = snapshot.get(key) else { return Ok(None) };
-    if intact::applies_to(resource)
+    if repair::is_typed(resource)
         && let Ok(Some(current)) = current(resource, snapshot, key)
-        && intact::is_intact(resource, &current.object)
+        && repair::is_intact(resource, &current.object)
     {
         return Ok(Some(current));
     }

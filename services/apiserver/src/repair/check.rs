@@ -1,19 +1,104 @@
-//! Checks that JSON fits a schema without building a value.
+//! Decides whether clients can decode an object.
+//!
+//! [`Literal::fits`] has the rules for scalars, and two walks apply them. [`Check`] reads JSON without building a value. [`is_intact`] reads a value,
+//! which a write has anyway, and so spares it two parses; whatever it does not recognise is checked as text.
+//!
+//! The transcoder accepts only what [`Check`] accepts, which a fuzz target tests. It does not call the rules, because it needs each parsed time and
+//! quantity and would parse them twice.
 
 use std::fmt;
 
 use serde::Deserializer;
 use serde::de::{DeserializeSeed, Error, MapAccess, SeqAccess, Visitor};
+use serde_json::Value;
 use wheelhouse_schema::{ApiTime, Layout, Scalar, Schema, canonical_quantity};
+
+use crate::resource::Resource;
+use crate::stored;
+
+/// Well below the nesting that serde_json parses.
+const MAX_DEPTH: usize = 100;
+
+/// A scalar of JSON other than null, which fits every field.
+#[derive(Clone, Copy)]
+enum Literal<'a> {
+    Bool,
+    Integer(i64),
+    Float,
+    String(&'a str),
+}
+
+impl Literal<'_> {
+    /// Whether a typed client decodes this literal in a field of that schema. Inlined, so that each caller keeps only the rules of its literal.
+    #[inline(always)]
+    fn fits(self, schema: &Schema) -> bool {
+        let Schema::Scalar(of) = schema else { return is_untyped(schema) };
+        match (self, of) {
+            (Self::Bool, Scalar::Bool) => true,
+            (Self::Integer(number), Scalar::Int32 | Scalar::IntOrString) => i32::try_from(number).is_ok(),
+            (Self::Integer(_), Scalar::Int64) => true,
+            (Self::Integer(_) | Self::Float, Scalar::Float | Scalar::Quantity) => true,
+            // The typed structs have always written base64 themselves.
+            (Self::String(_), Scalar::String | Scalar::IntOrString | Scalar::Bytes) => true,
+            (Self::String(text), Scalar::Quantity) => canonical_quantity(text.trim()).is_ok(),
+            (Self::String(text), Scalar::Time) => ApiTime::parse(text, Layout::Seconds).is_ok(),
+            (Self::String(text), Scalar::MicroTime) => ApiTime::parse(text, Layout::Micros).is_ok(),
+            _ => is_untyped(schema),
+        }
+    }
+}
+
+#[inline]
+fn is_untyped(schema: &Schema) -> bool {
+    matches!(schema, Schema::Any | Schema::Choice(_) | Schema::Scalar(Scalar::RawObject | Scalar::FieldsV1))
+}
+
+/// Whether clients decode all of an object into Go types. Only such a kind is stored in the form that the registry works on.
+pub fn is_typed(resource: &Resource) -> bool {
+    resource.protobuf && !resource.is_custom()
+}
+
+/// True only if the stored form of `object` passes [`check`](super::check()).
+pub fn is_intact(resource: &Resource, object: &Value) -> bool {
+    is_typed(resource) && fits(object, &resource.stored_schema, 0)
+}
+
+fn fits(value: &Value, schema: &Schema, depth: usize) -> bool {
+    let below = |value: &Value, schema: Option<&Schema>| depth < MAX_DEPTH && fits(value, schema.unwrap_or(&Schema::Any), depth + 1);
+    match (value, schema) {
+        (Value::Null, _) => true,
+        (Value::Bool(_), _) => Literal::Bool.fits(schema),
+        (Value::String(text), _) => Literal::String(text).fits(schema),
+        (Value::Object(fields), Schema::Struct(_) | Schema::Map(_)) => fields.iter().all(|(name, field)| below(field, schema.child(name))),
+        (Value::Array(items), Schema::List(list)) => items.iter().all(|item| below(item, Some(&list.items))),
+        _ if is_untyped(schema) => parses(value, depth),
+        _ => value.as_i64().is_some_and(|number| Literal::Integer(number).fits(schema)),
+    }
+}
+
+/// Whether an untyped value certainly parses again. The text of a float may be out of range.
+fn parses(value: &Value, depth: usize) -> bool {
+    match value {
+        Value::Object(fields) => fields.is_empty() || (depth < MAX_DEPTH && fields.values().all(|field| parses(field, depth + 1))),
+        Value::Array(items) => depth < MAX_DEPTH && items.iter().all(|item| parses(item, depth + 1)),
+        Value::Number(number) => !number.is_f64(),
+        _ => true,
+    }
+}
+
+/// Panics if an intact object fails the check of its text. Returns whether it is intact.
+pub fn compare(resource: &Resource, object: &Value) -> bool {
+    let is_intact = is_intact(resource, object);
+    assert!(!is_intact || super::check(resource, &stored::encode(object)).is_ok(), "{object}");
+    is_intact
+}
 
 /// Accepts the values that a typed client decodes under this schema. Unknown fields may hold anything.
 #[derive(Clone, Copy)]
 pub struct Check<'a>(pub &'a Schema);
 
-impl Check<'_> {
-    fn require<E: Error>(self, fits: bool) -> Result<(), E> {
-        if fits || self.0.is_raw() || matches!(self.0, Schema::Choice(_)) { Ok(()) } else { Err(E::custom("a value does not fit its field")) }
-    }
+fn require<E: Error>(fits: bool) -> Result<(), E> {
+    if fits { Ok(()) } else { Err(E::custom("a value does not fit its field")) }
 }
 
 impl<'de> DeserializeSeed<'de> for Check<'_> {
@@ -36,46 +121,36 @@ impl<'de> Visitor<'de> for Check<'_> {
     }
 
     fn visit_bool<E: Error>(self, _: bool) -> Result<(), E> {
-        self.require(matches!(self.0, Schema::Scalar(Scalar::Bool)))
+        require(Literal::Bool.fits(self.0))
     }
 
     fn visit_i64<E: Error>(self, number: i64) -> Result<(), E> {
-        match self.0 {
-            Schema::Scalar(Scalar::Int32 | Scalar::IntOrString) => self.require(i32::try_from(number).is_ok()),
-            schema => self.require(matches!(schema, Schema::Scalar(Scalar::Int64 | Scalar::Float | Scalar::Quantity))),
-        }
+        require(Literal::Integer(number).fits(self.0))
     }
 
     fn visit_u64<E: Error>(self, number: u64) -> Result<(), E> {
-        i64::try_from(number).map_or_else(|_| self.visit_f64(number as f64), |number| self.visit_i64(number))
+        require(i64::try_from(number).map_or(Literal::Float, Literal::Integer).fits(self.0))
     }
 
     fn visit_f64<E: Error>(self, _: f64) -> Result<(), E> {
-        self.require(matches!(self.0, Schema::Scalar(Scalar::Float | Scalar::Quantity)))
+        require(Literal::Float.fits(self.0))
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<(), E> {
-        self.require(match self.0 {
-            // The typed structs have always written base64 themselves.
-            Schema::Scalar(Scalar::String | Scalar::IntOrString | Scalar::Bytes) => true,
-            Schema::Scalar(Scalar::Quantity) => canonical_quantity(text.trim()).is_ok(),
-            Schema::Scalar(Scalar::Time) => ApiTime::parse(text, Layout::Seconds).is_ok(),
-            Schema::Scalar(Scalar::MicroTime) => ApiTime::parse(text, Layout::Micros).is_ok(),
-            _ => false,
-        })
+        require(Literal::String(text).fits(self.0))
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<(), A::Error> {
         let item = Check(self.0.items().unwrap_or(&Schema::Any));
         while items.next_element_seed(item)?.is_some() {}
-        self.require(matches!(self.0, Schema::List(_)))
+        require(matches!(self.0, Schema::List(_)) || is_untyped(self.0))
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<(), A::Error> {
         while let Some(child) = entries.next_key_seed(Key(self.0))? {
             entries.next_value_seed(child)?;
         }
-        self.require(matches!(self.0, Schema::Struct(_) | Schema::Map(_)))
+        require(matches!(self.0, Schema::Struct(_) | Schema::Map(_)) || is_untyped(self.0))
     }
 }
 
@@ -99,5 +174,31 @@ impl<'a> Visitor<'_> for Key<'a> {
 
     fn visit_str<E: Error>(self, key: &str) -> Result<Check<'a>, E> {
         Ok(Check(self.0.child(key).unwrap_or(&Schema::Any)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use wheelhouse_kinds::registry::{Profile, Registry};
+    use wheelhouse_schema::sample::Sampler;
+
+    use super::*;
+    use crate::resource::Catalogue;
+
+    #[test]
+    fn intact_objects_pass_the_check_of_their_text() {
+        let catalogue = Catalogue::new(Registry::new(Profile::Tenant));
+        let mut intact = 0;
+        for (seed, resource) in (0..1500).zip(catalogue.resources().iter().cycle()) {
+            intact += usize::from(compare(resource, &Sampler::new(seed).with_defects().value(&resource.stored_schema)));
+        }
+        assert!((300..1450).contains(&intact), "{intact} samples are intact");
+    }
+
+    #[test]
+    fn a_deeply_nested_object_is_not_intact() {
+        let nested = (0..130).fold(json!(1), |inner, _| json!([inner]));
+        assert!(!fits(&nested, &Schema::Any, 0));
     }
 }

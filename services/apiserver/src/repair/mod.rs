@@ -16,12 +16,14 @@ use bytes::Bytes;
 use serde::de::DeserializeSeed;
 use serde_json::Value;
 use wheelhouse_meta::Status;
+use wheelhouse_schema::scan::{Scanner, Token};
 use wheelhouse_schema::{MAX_PROBLEMS, Schema, catalog};
 
 use crate::request::Answer;
 use crate::resource::Resource;
 use crate::stored;
 use check::Check;
+pub use check::{compare, is_intact, is_typed};
 pub use verified::Verified;
 pub(crate) use verified::{ById, RecordId};
 
@@ -66,7 +68,7 @@ pub fn readable_custom(value: &Bytes, api_version: &str, kind: &str) -> Answer<B
 
 /// The schema that clients decode into Go types: all of a built-in kind, and the metadata of any other.
 fn typed_part(resource: &Resource) -> &Schema {
-    if resource.protobuf && !resource.is_custom() { &resource.stored_schema } else { catalog().partial_object() }
+    if is_typed(resource) { &resource.stored_schema } else { catalog().partial_object() }
 }
 
 fn repair(resource: &Resource, value: &[u8]) -> Answer<Readable> {
@@ -121,33 +123,41 @@ fn retain_valid(value: &mut Value, schema: &Schema, path: &mut String, warnings:
 /// Empties the collections of a stored value that are at the deepest level, if they have collections inside.
 fn limit_nesting(value: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(value.len());
+    let mut json = Scanner::new(value);
+    let mut copied = 0;
     // A stored value starts inside the object and its metadata.
     let mut depth = 2_usize;
-    let mut in_string = false;
-    let mut escaped = false;
     let mut contents_start = 0;
-    let mut too_deep = false;
-    for &byte in value {
-        match byte {
-            _ if escaped => escaped = false,
-            b'\\' => escaped = true,
-            b'"' => in_string = !in_string,
-            b'{' | b'[' if !in_string => {
+    while let Some(token) = json.token() {
+        match token {
+            Token::Mark(b'{' | b'[') if depth == MAX_NESTING => {
+                // Skips this collection, and the rest of the one around it.
+                let Some(()) = json.skip_collection().and_then(|()| json.skip_collection()) else { break };
+                out.extend_from_slice(&value[copied..contents_start]);
+                copied = json.position() - 1;
+                depth -= 1;
+            }
+            Token::Mark(b'{' | b'[') => {
                 depth += 1;
-                too_deep |= depth > MAX_NESTING;
-                if depth == MAX_NESTING {
-                    contents_start = out.len() + 1;
-                }
+                contents_start = json.position();
             }
-            b'}' | b']' if !in_string => {
-                if depth == MAX_NESTING && std::mem::take(&mut too_deep) {
-                    out.truncate(contents_start);
-                }
-                depth = depth.saturating_sub(1);
-            }
+            Token::Mark(b'}' | b']') => depth = depth.saturating_sub(1),
             _ => {}
         }
-        out.push(byte);
     }
+    out.extend_from_slice(&value[copied..]);
     out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_deepest_collections_with_collections_inside_are_emptied() {
+        // The object and the innermost lists add two levels.
+        let nested = |lists: &str| format!(r#"}},"a":{}{lists}{}}}"#, "[".repeat(MAX_NESTING - 2), "]".repeat(MAX_NESTING - 2));
+        let limited = limit_nesting(nested(r#"[1,{"b":["]"]},2],["\"["],[[]]"#).as_bytes());
+        assert_eq!(String::from_utf8(limited).unwrap(), nested(r#"[],["\"["],[]"#));
+    }
 }

@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 
-pub(super) fn push_value(out: &mut Vec<u8>, value: &Value) {
+pub(crate) fn push_value(out: &mut Vec<u8>, value: &Value) {
     match value {
         Value::String(text) => push_string(out, text),
         Value::Object(fields) if fields.is_empty() => out.extend_from_slice(b"{}"),
@@ -30,7 +30,7 @@ pub(super) fn push_value(out: &mut Vec<u8>, value: &Value) {
     }
 }
 
-pub(super) fn push_string(out: &mut Vec<u8>, text: &str) {
+pub(crate) fn push_string(out: &mut Vec<u8>, text: &str) {
     if needs_escapes(text.as_bytes()) {
         return serde_json::to_writer(out, text).expect("a Vec takes every byte");
     }
@@ -38,6 +38,13 @@ pub(super) fn push_string(out: &mut Vec<u8>, text: &str) {
     out.push(b'"');
     out.extend_from_slice(text.as_bytes());
     out.push(b'"');
+}
+
+/// Panics unless serde_json writes the same bytes.
+pub fn compare(value: &Value) {
+    let mut out = Vec::new();
+    push_value(&mut out, value);
+    assert_eq!(str::from_utf8(&out), Ok(value.to_string().as_str()));
 }
 
 fn needs_escapes(text: &[u8]) -> bool {
@@ -63,17 +70,11 @@ mod tests {
 
     use super::*;
 
-    fn assert_same_bytes(value: &Value) {
-        let mut out = Vec::new();
-        push_value(&mut out, value);
-        assert_eq!(String::from_utf8(out).unwrap(), value.to_string());
-    }
-
     #[test]
     fn every_character_at_every_position_is_written_as_serde_json_does() {
         for character in ('\0'..='\u{a2}').chain(['\u{2028}', '😀']) {
             for (before, after) in (0..18).flat_map(|before| [0, 1, 7, 8].map(|after| (before, after))) {
-                assert_same_bytes(&json!(format!("{}{character}{}", "a".repeat(before), "z".repeat(after))));
+                compare(&json!(format!("{}{character}{}", "a".repeat(before), "z".repeat(after))));
             }
         }
     }
@@ -81,7 +82,7 @@ mod tests {
     #[test]
     fn samples_of_every_kind_are_written_as_serde_json_does() {
         for (seed, kind) in (0..).zip(catalog().kinds()) {
-            assert_same_bytes(&Sampler::new(seed).with_defects().value(&kind.schema));
+            compare(&Sampler::new(seed).with_defects().value(&kind.schema));
         }
     }
 }

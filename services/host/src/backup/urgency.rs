@@ -2,6 +2,7 @@
 
 use wheelhouse_archive::Urgency;
 use wheelhouse_mvcc::{Event, EventKind};
+use wheelhouse_schema::scan::{Scanner, Token};
 
 /// Written by the readiness probe, and by a clone in its source. Once it is archived, so are all earlier changes.
 const PROOF: &[u8] = b"/registry/core/configmaps/kube-system/wheelhouse-proof";
@@ -37,36 +38,25 @@ fn without_times(value: &[u8]) -> Vec<&[u8]> {
     let mut path: Vec<&[u8]> = vec![b"metadata", b""];
     let mut pieces = Vec::new();
     let mut start = 0;
-    let mut at = 0;
-    while let Some(byte) = value.get(at) {
-        match byte {
-            b'{' => path.push(b""),
-            b'}' => path.truncate(path.len().saturating_sub(1)),
-            b'"' => {
-                let Some(end) = closing_quote(value, at) else { break };
-                if value.get(end + 1) == Some(&b':') {
-                    path.pop();
-                    path.push(&value[at + 1..end]);
-                } else if TIMES.iter().any(|time| **time == path[..]) {
-                    pieces.push(&value[start..at]);
-                    start = end;
-                }
-                at = end;
+    let mut json = Scanner::new(value);
+    while let Some(token) = json.token() {
+        match token {
+            Token::Mark(b'{') => path.push(b""),
+            Token::Mark(b'}') => _ = path.pop(),
+            Token::String(key) if json.eat(b':') => {
+                path.pop();
+                path.push(key);
+            }
+            Token::String(time) if TIMES.iter().any(|times| **times == path[..]) => {
+                let end = json.position() - 1;
+                pieces.push(&value[start..end - time.len()]);
+                start = end;
             }
             _ => {}
         }
-        at += 1;
     }
     pieces.push(&value[start..]);
     pieces
-}
-
-fn closing_quote(json: &[u8], opening: usize) -> Option<usize> {
-    let mut at = opening + 1;
-    while *json.get(at)? != b'"' {
-        at += if json[at] == b'\\' { 2 } else { 1 };
-    }
-    Some(at)
 }
 
 #[cfg(test)]
