@@ -1,4 +1,4 @@
-//! The fuzz targets: one for each parser of untrusted input.
+//! The fuzz targets: one for each parser of untrusted input, and one for each shortcut that has a general path.
 //!
 //! `main.rs` runs a target under libFuzzer, for `make fuzz`. `tests/targets.rs` runs each on generated inputs and on the inputs in `failures/`, for
 //! `make test`. The targets are a library, so that neither compiles the property tests whose generators and checks they share.
@@ -7,6 +7,7 @@
 
 mod documents;
 mod requests;
+pub mod shortcuts;
 mod streams;
 mod tunnel;
 
@@ -32,7 +33,7 @@ use proptest::sample::Index;
 
 use crate::parsers::inputs;
 
-/// A parser, and a property that it has for every input.
+/// A parser or a shortcut, and a property that it has for every input.
 pub struct Target {
     /// The name that `make fuzz` takes.
     pub name: &'static str,
@@ -45,7 +46,7 @@ pub struct Target {
 impl Target {
     /// Returns all targets.
     pub fn all() -> impl Iterator<Item = &'static Self> {
-        [streams::TARGETS, tunnel::TARGETS, requests::TARGETS, documents::TARGETS].into_iter().flatten()
+        [streams::TARGETS, tunnel::TARGETS, requests::TARGETS, documents::TARGETS, shortcuts::TARGETS].into_iter().flatten()
     }
 
     /// Returns the target of this name, and panics if there is none.

@@ -9,8 +9,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Once;
 use std::{env, fs, panic};
 
+use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::{Config, RngSeed, TestCaseError, TestError, TestRunner};
-use wheelhouse_fuzz::Target;
+use wheelhouse_fuzz::{Target, shortcuts};
 
 const DEFAULT_SEED: u64 = 1;
 
@@ -52,12 +53,34 @@ test_targets!(
     json_patch,
     merge_patch,
     strategic_merge_patch,
-    messagepack
+    messagepack,
+    scanner,
+    stored_json,
+    plain_quantity,
+    transcoder,
+    intact,
+    labels,
+    selector_literals,
+    binding,
+    slim_feed,
+    decode_in_place,
+    managed_fields_in_place,
+    overwrite_in_place
 );
 
 #[test]
 fn every_target_has_a_test() {
     assert_eq!(Target::all().map(test_name).collect::<Vec<_>>(), TESTS);
+}
+
+#[test]
+fn the_seeds_of_each_comparison_reach_its_shortcut() {
+    for (target, compare) in shortcuts::TARGETS.iter().zip(shortcuts::COMPARISONS) {
+        let seeds = (target.seeds)();
+        let mut runner = TestRunner::deterministic();
+        let reached = (0..200).filter(|_| compare(&seeds.new_tree(&mut runner).unwrap().current()) == Some(true)).count();
+        assert!(reached >= 20, "only {reached} of 200 seeds of {} reach the shortcut", target.name);
+    }
 }
 
 #[test]
