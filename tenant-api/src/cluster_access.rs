@@ -58,8 +58,7 @@ pub async fn bundle(app: &App, cluster: &Cluster) -> Result<ClusterBundle, Probl
 /// A client of the tenant's cluster, through the endpoint, as this service.
 pub fn client(app: &App, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Client, Problem> {
     if cluster.spec.suspended && !cluster.is_ready() {
-        let detail = format!("cluster {0:?} is suspended; resume it with `wheelhouse cluster resume {0}`", cluster.name());
-        return Err(Problem::unavailable(detail).unless_resumed(cluster));
+        crate::availability::refuse_lasting_state(cluster)?;
     }
     Ok(Client::new(Arc::new(transport(app, cluster, bundle, "")?)).user_agent("wheelhouse-api"))
 }

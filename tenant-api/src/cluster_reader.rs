@@ -104,7 +104,7 @@ pub fn require_ready(cluster: &Cluster) -> Result<(), Problem> {
         return Ok(());
     }
     let detail = format!("cluster {0:?} is not ready; check its state with `wheelhouse cluster get {0}`", cluster.name());
-    Err(Problem::conflict(detail).unless_resumed(cluster))
+    Err(Problem::conflict(detail))
 }
 
 /// The error for a cluster that does not respond.

@@ -14,8 +14,8 @@ use std::time::Duration;
 use axum::Json;
 use axum::body::{Body, Bytes};
 use axum::extract::{Path, Request, State};
-use axum::http::StatusCode;
-use axum::http::header::{CONTENT_TYPE, USER_AGENT};
+use axum::http::header::CONTENT_TYPE;
+use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -23,7 +23,7 @@ use http_body_util::{BodyExt, LengthLimitError, Limited};
 use parking_lot::Mutex;
 use serde_json::json;
 use wheelhouse_base::limits::MAX_REQUEST_BYTES;
-use wheelhouse_client::Transport;
+use wheelhouse_client::Client;
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
 use wheelhouse_kinds::fleet::{self, Cluster};
 use wheelhouse_meta::Status;
@@ -31,6 +31,7 @@ use wheelhouse_pki::{IMPORTED_KEYS_ANNOTATION, ImportedKeys};
 use wheelhouse_tenant_types::{Import, ImportAttempt, ImportKeys, ImportRequest, ImportStart};
 
 use crate::auth::{Caller, sha256};
+use crate::availability;
 use crate::cluster_access::{bundle, transport};
 use crate::cluster_reader::unreachable;
 use crate::clusters;
@@ -132,19 +133,19 @@ async fn find(caller: &Caller, name: &str) -> Result<Cluster, Problem> {
         return Err(closed(&cluster));
     }
     if cluster.is_deleting() || cluster.spec.suspended {
-        return Err(Problem::conflict(format!("cluster {name:?} is suspended or being deleted")).unless_resumed(&cluster));
+        return Err(Problem::conflict(format!("cluster {name:?} is suspended or being deleted")));
     }
     Ok(cluster)
 }
 
 async fn relay(app: &App, cluster: &Cluster, step: &str, body: Bytes) -> Result<Response, Problem> {
-    // The fleet stores the bundle a moment after the cluster's creation.
-    let starting = |problem: Problem| if problem.status == StatusCode::CONFLICT { unreachable() } else { problem };
+    // The fleet stores the bundle a moment after the cluster's creation. Until then no attempt exists, so the other steps keep the 409.
+    let starting = |problem: Problem| if problem.status == StatusCode::CONFLICT && step == "start" { unreachable() } else { problem };
     let transport = transport(app, cluster, &bundle(app, cluster).await.map_err(starting)?, "")?;
-    let request = Request::post(format!("/wheelhouse/import/{step}")).header(CONTENT_TYPE, "application/json").header(USER_AGENT, "wheelhouse-api");
-    let request = request.body(body).expect("the path and the headers are constant");
+    let client = Client::new(Arc::new(transport)).user_agent("wheelhouse-api").patient(availability::TIMEOUT);
+    let path = format!("/wheelhouse/import/{step}");
     let exchange = async {
-        let (head, body) = transport.send(request).await.ok()?.into_parts();
+        let (head, body) = client.send(Method::POST, &path, Some("application/json"), body).await.ok()?.into_parts();
         Some((head.status, Limited::new(Body::new(body), MAX_REQUEST_BYTES).collect().await.ok()?.to_bytes()))
     };
     let (status, body) = tokio::time::timeout(STEP_TIMEOUT, exchange).await.ok().flatten().ok_or_else(unreachable)?;

@@ -11,6 +11,7 @@
 
 pub mod api_keys;
 pub mod auth;
+mod availability;
 mod backups;
 pub mod changes;
 pub mod cluster_access;
@@ -54,6 +55,7 @@ use crate::state::App;
 /// Every route: the REST API, the console and the Kubernetes API of accounts.
 pub fn router(app: App) -> Router {
     routes::router()
+        .route_layer(axum::middleware::from_fn_with_state(app.clone(), availability::wait_for_cluster))
         .route("/openapi.json", get(openapi::document))
         .route("/healthz", get(|| async { "ok" }))
         .route("/readyz", get(tenants::ready))

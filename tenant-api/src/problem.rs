@@ -4,8 +4,7 @@ use axum::http::{HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 use wheelhouse_client::ClientError;
-use wheelhouse_kinds::fleet::Cluster;
-use wheelhouse_tenant_types::{self as types, ProblemReason};
+use wheelhouse_tenant_types as types;
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct Problem {
@@ -17,13 +16,11 @@ pub struct Problem {
     /// Which fields of the body are wrong: `{"field": "replicas", "message": "…"}`.
     pub errors: Vec<Value>,
     pub retry_after: Option<u32>,
-    /// Set if the cause lasts until the tenant acts.
-    pub reason: Option<ProblemReason>,
 }
 
 impl Problem {
     pub fn new(status: StatusCode, kind: &'static str, title: &'static str, detail: impl Into<String>) -> Self {
-        Self { status, kind, title, detail: detail.into(), errors: Vec::new(), retry_after: None, reason: None }
+        Self { status, kind, title, detail: detail.into(), errors: Vec::new(), retry_after: None }
     }
 
     pub fn bad_request(detail: impl Into<String>) -> Self {
@@ -79,11 +76,6 @@ impl Problem {
         problem
     }
 
-    /// Marks a refusal that lasts until `cluster` is resumed, if it is suspended. Status and `type` stay, because clients match on them.
-    pub fn unless_resumed(self, cluster: &Cluster) -> Self {
-        Self { reason: (cluster.spec.suspended && !cluster.is_deleting()).then_some(ProblemReason::ClusterSuspended), ..self }
-    }
-
     /// The problem behind an answer of the system API, or of a tenant's cluster, to a request about `what`.
     pub fn from_client(what: &str, name: &str, error: &ClientError) -> Self {
         match error.code() {
@@ -111,10 +103,10 @@ impl Problem {
             },
             403 => Self::new(StatusCode::FORBIDDEN, "forbidden", "Not allowed", error.to_string()),
             429 => Self::too_many("the control plane is busy; try again", 1),
-            _ if error.is_unserved() => {
+            _ if error.is_unserved() => crate::availability::open_import(&error.to_string()).unwrap_or_else(|| {
                 tracing::warn!(error = error as &dyn std::error::Error, what, name, "control plane unavailable");
                 Self::unavailable(format!("the control plane that stores the {what} is unavailable; try again"))
-            }
+            }),
             504 | 0 if !matches!(error, ClientError::Decode { .. }) => {
                 tracing::warn!(error = error as &dyn std::error::Error, what, name, "control plane request timed out");
                 Self::unknown(format!(
@@ -142,7 +134,6 @@ impl IntoResponse for Problem {
             status: self.status.as_u16(),
             detail: self.detail.clone(),
             errors: self.errors.iter().filter_map(|error| serde_json::from_value(error.clone()).ok()).collect(),
-            reason: self.reason.clone(),
         };
         let mut response = (self.status, json!(body).to_string()).into_response();
         let headers = response.headers_mut();
@@ -174,18 +165,6 @@ mod tests {
     use wheelhouse_client::TransportError;
 
     use super::*;
-
-    #[tokio::test]
-    async fn only_a_suspended_cluster_gives_a_503_a_reason() {
-        for suspended in [false, true] {
-            let cluster: Cluster = serde_json::from_value(json!({"metadata": {}, "spec": {"suspended": suspended}})).unwrap();
-            let response = Problem::unavailable("no").unless_resumed(&cluster).into_response();
-            let body = axum::body::to_bytes(response.into_body(), 1024).await.unwrap();
-            let read: types::Problem = serde_json::from_slice(&body).unwrap();
-            assert_eq!((read.status, read.r#type.as_str()), (503, "https://wheelhouse.dev/problems/unavailable"));
-            assert_eq!(read.is_cluster_suspended(), suspended);
-        }
-    }
 
     #[test]
     fn only_what_was_not_done_may_be_tried_again() {

@@ -85,6 +85,11 @@ fn an_unfinished_import_serves_nothing(old: &OldCluster, tenant: &Tenant) {
     assert_eq!(old.client(&cluster, "kubeadm/ca", "admin").get("/api/v1/namespaces").status, 503);
     assert_eq!(old.client(&cluster, "kubeadm/ca", "node").send(&Request::new("POST", "/wheelhouse/import/start", r#"{"revision":1}"#)).status, 403);
 
+    for route in ["kubeconfigs", "backup"] {
+        let refused = tenant.api().get(format!("/v1/clusters/shop/{route}"));
+        assert!(refused.status == 409 && refused.body.contains("import is not finished"), "{route}: {refused:?}");
+    }
+
     let post = |step: &str, body: Value| tenant.api().send(&Request::new("POST", format!("/v1/clusters/shop/import/{step}"), body.to_string()));
     let [earlier, later] = [(); 2].map(|()| post("start", json!({"revision": 1})).json()["attempt"].take());
     assert_eq!(post("objects", json!({"attempt": earlier, "records": []})).status, 409);

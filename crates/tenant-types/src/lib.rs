@@ -40,7 +40,7 @@ pub use list::{ApiKeyList, ClusterList, CredentialList, Items, NodeGroupList};
 pub use node_group::{
     Blocker, Instance, InstanceState, JoinFailure, NodeGroup, NodeGroupPatch, NodeGroupRequest, NodeGroupState, Provider, Providers,
 };
-pub use problem::{FieldProblem, Problem, ProblemReason};
+pub use problem::{FieldProblem, Problem};
 pub use query::{DiffQuery, ExportQuery, PageQuery, WaitQuery};
 
 #[cfg(test)]

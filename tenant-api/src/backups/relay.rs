@@ -18,6 +18,7 @@ use wheelhouse_client::{ResponseBody, Transport, TransportError};
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_meta::Status;
 
+use crate::availability::open_import;
 use crate::cluster_access::{bundle, transport};
 use crate::cluster_reader::{require_ready, unreachable};
 use crate::problem::Problem;
@@ -80,7 +81,7 @@ fn refusal(code: StatusCode, message: String) -> Problem {
         413 => Problem::new(code, "too-large", "The selection is too large", message),
         422 => Problem::new(code, "moment-unreachable", "The moment cannot be restored", message),
         429 => Problem::too_many(message, 2),
-        503 => Problem::unavailable(message),
+        503 => open_import(&message).unwrap_or_else(|| Problem::unavailable(message)),
         504 => Problem::unknown(message),
         _ => failed(message),
     }

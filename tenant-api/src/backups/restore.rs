@@ -127,7 +127,7 @@ fn check(cluster: &Cluster, lost: bool) -> Result<(), Problem> {
     } else {
         return Ok(());
     };
-    Err(Problem::conflict(detail).unless_resumed(cluster))
+    Err(Problem::conflict(detail))
 }
 
 #[cfg(test)]

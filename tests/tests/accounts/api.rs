@@ -66,10 +66,17 @@ pub fn ordinary_input_is_accepted_and_nonsense_is_refused(api: &Https) {
 }
 
 /// The cluster `demo` must be suspended.
-pub fn a_suspended_cluster_is_named_as_the_reason(api: &Https) {
-    for (route, status) in [("node-tokens", 503), ("kubeconfigs", 503), ("usage", 409), ("backup", 409)] {
-        assert_eq!(problem(&api.get(format!("/v1/clusters/demo/{route}")), status)["reason"], "ClusterSuspended", "{route}");
+pub fn a_suspended_cluster_is_a_conflict(api: &Https) {
+    for route in ["node-tokens", "kubeconfigs", "usage", "backup"] {
+        assert_problem(&api.get(format!("/v1/clusters/demo/{route}")), 409);
     }
+}
+
+/// The cluster `demo` must be suspended.
+pub fn a_request_waits_for_a_cluster_that_resumes(api: &Https) {
+    assert_eq!(api.send(&Request::new("PATCH", "/v1/clusters/demo", r#"{"suspended":false}"#)).status, 200);
+    let token = api.send(&Request::new("POST", "/v1/clusters/demo/node-tokens", "{}"));
+    assert_eq!(token.status, 201, "{token:?}");
 }
 
 pub fn an_idempotency_key_is_bound_to_its_body(api: &Https) {

@@ -37,7 +37,8 @@ fn accounts_and_clusters_are_managed_from_the_command_line() {
     until("the fleet has suspended it", SOON, || run(&tenant, "cluster get demo")["conditions"].to_string().contains("Suspended").then_some(()));
     assert_eq!(run(&tenant, "cluster get demo")["readyReplicas"], 0);
     assert!(tenant.run(&["cluster", "events", "demo"]).err.contains("wheelhouse cluster resume demo"));
-    api::a_suspended_cluster_is_named_as_the_reason(&tenant.api());
+    api::a_suspended_cluster_is_a_conflict(&tenant.api());
+    api::a_request_waits_for_a_cluster_that_resumes(&tenant.api());
     assert_eq!(run(&tenant, "cluster resume demo --wait")["state"], "Ready");
     assert_eq!(run(&tenant, "account delete --yes")["state"], "Deleting");
     assert_eq!(tenant.run(&["whoami"]).code, 4);
