@@ -131,13 +131,9 @@ pub async fn change(caller: &Caller, name: &str, request: Patch) -> Result<Clust
     patch_spec(caller, name, json!(ClusterPatch { replicas: request.replicas, suspended: request.suspended, ..ClusterPatch::default() })).await
 }
 
-/// Appends a pod range, unless the cluster has it. Of two concurrent calls, validation refuses the one that would drop the other's range.
 pub(crate) async fn add_pod_cidr(caller: &Caller, name: &str, range: &str) -> Result<Cluster, Problem> {
-    let mut ranges = find(caller, name).await?.additional_pod_cidrs();
-    if !ranges.iter().any(|known| known == range) {
-        ranges.push(range.to_owned());
-    }
-    patch_spec(caller, name, json!({"additionalPodCIDRs": ranges})).await
+    let patch = ClusterPatch::adding_pod_cidr(find(caller, name).await?.additional_pod_cidrs(), range);
+    patch_spec(caller, name, json!(patch.map_err(|rule| Problem::invalid("additionalPodCIDRs", rule))?)).await
 }
 
 /// Merges `spec` into the cluster's spec.

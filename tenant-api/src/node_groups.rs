@@ -15,7 +15,7 @@ use wheelhouse_kinds::fleet::{self, NodeGroup};
 use wheelhouse_kinds::plan::DeleteOptions;
 pub use wheelhouse_tenant_types::NodeGroupPatch as Settings;
 use wheelhouse_tenant_types::scaling;
-use wheelhouse_tenant_types::{self as types, NodeGroupRequest};
+use wheelhouse_tenant_types::{self as types, NodeGroupRequest, parse};
 
 use crate::auth::Caller;
 use crate::changes::Wait;
@@ -41,10 +41,7 @@ impl Create {
         if name.is_empty() {
             return Err(Problem::invalid("name", "is required"));
         }
-        // A dot would make it another cluster's group.
-        if name.contains('.') {
-            return Err(Problem::invalid("name", "may contain only lowercase letters, digits and '-'"));
-        }
+        parse::node_group_name(&name).map_err(|rule| Problem::invalid("name", rule))?;
         Ok(Self { name, provider, settings })
     }
 

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-/// Whether a cluster serves and has finished its last change, while a replica is down. Waiting for all replicas would wait for a repair.
+/// [`Cluster::is_settled_but_degraded`](crate::types::Cluster::is_settled_but_degraded) without types.
 pub fn is_settled_but_degraded(cluster: &Value) -> bool {
     let conditions = cluster["conditions"].as_array().map(Vec::as_slice).unwrap_or_default();
     let has =

@@ -34,7 +34,7 @@ impl Api {
     }
 }
 
-/// Why a clone or an undeleted cluster could not load its state. Such a cluster never becomes ready.
+/// [`Cluster::load_failure`] without types.
 pub fn load_failure(cluster: &Value) -> Option<&str> {
     let failed = cluster["conditions"].as_array()?.iter().find(|condition| condition["reason"] == "RestoreFailed")?;
     Some(failed["message"].as_str().unwrap_or_default())

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::{Condition, LimitUsage, Point, RestorePhase, foreign};
+use crate::{Condition, LimitUsage, Point, RestorePhase, foreign, parse};
 
 /// A cluster to create.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -82,6 +82,18 @@ pub struct ClusterPatch {
     pub additional_pod_cidrs: Option<Vec<String>>,
 }
 
+impl ClusterPatch {
+    /// Appends a range to a cluster's additional `ranges`, unless they have it. Of two concurrent patches, the server refuses the one that would
+    /// drop the other's range.
+    pub fn adding_pod_cidr(mut ranges: Vec<String>, range: &str) -> Result<Self, String> {
+        let range = parse::trim(range);
+        if !ranges.iter().any(|known| known == range) {
+            ranges.push(parse::pod_cidr(range)?.to_owned());
+        }
+        Ok(Self { additional_pod_cidrs: Some(ranges), ..Self::default() })
+    }
+}
+
 /// A hosted Kubernetes control plane.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(default, rename_all = "camelCase")]
@@ -132,6 +144,19 @@ pub struct Cluster {
     /// Changes with every update. Pass it as `after` to wait for the next one.
     #[schema(nullable = false)]
     pub resource_version: Option<String>,
+}
+
+impl Cluster {
+    /// Whether it serves and has finished its last change, while a replica is down. Waiting for all replicas would wait for a repair.
+    pub fn is_settled_but_degraded(&self) -> bool {
+        let has = |reason: &str| self.conditions.iter().any(|found| found.reason == reason && found.observed_generation == Some(self.generation));
+        self.state == ClusterState::Ready && ["ReplicaDown", "Settled", "Placed"].into_iter().all(has)
+    }
+
+    /// Why a clone or an undeleted cluster could not load its state. Such a cluster never becomes ready.
+    pub fn load_failure(&self) -> Option<&str> {
+        Some(&self.conditions.iter().find(|condition| condition.reason == "RestoreFailed")?.message)
+    }
 }
 
 /// What a cluster is to its tenant, in one word.
@@ -241,4 +266,33 @@ pub struct Versions {
 pub struct Version {
     /// Kubernetes minor version.
     pub version: String,
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_pod_range_is_checked_and_added_once() {
+        let add = |range| ClusterPatch::adding_pod_cidr(vec!["10.1.0.0/16".into()], range).map(|patch| json!(patch)["additionalPodCIDRs"].take());
+        assert_eq!(add(" 10.2.0.0/16\r\n"), Ok(json!(["10.1.0.0/16", "10.2.0.0/16"])));
+        assert_eq!(add("10.1.0.0/16"), Ok(json!(["10.1.0.0/16"])));
+        assert_eq!(add("10.2.0.1/16"), Err("must not have host bits set".to_owned()));
+    }
+
+    #[test]
+    fn conditions_tell_a_degraded_cluster_and_a_failed_load() {
+        let cluster = |generation: i64, reasons: &[&str]| -> Cluster {
+            let time = "2026-12-01T00:00:00Z";
+            let condition =
+                |reason| json!({"type": "", "status": "", "reason": reason, "message": "why", "observedGeneration": 2, "lastTransitionTime": time});
+            let conditions: Vec<_> = reasons.iter().map(condition).collect();
+            serde_json::from_value(json!({"state": "Ready", "generation": generation, "conditions": conditions})).unwrap()
+        };
+        let degraded = ["ReplicaDown", "Settled", "Placed"];
+        assert_eq!([2, 3].map(|generation| cluster(generation, &degraded).is_settled_but_degraded()), [true, false]);
+        assert_eq!((cluster(2, &degraded).load_failure(), cluster(2, &["RestoreFailed"]).load_failure()), (None, Some("why")));
+    }
 }

@@ -122,6 +122,9 @@ fn rule_of(message: &str) -> &str {
     if message.contains("a lowercase RFC 1123 subdomain must consist of") {
         return "use only lowercase letters, digits, hyphens and dots, and start and end with a letter or digit";
     }
+    if message.contains("a lowercase RFC 1123 label must consist of") {
+        return "use only lowercase letters, digits and hyphens, and start and end with a letter or digit";
+    }
     match message.split_once(": must ") {
         Some((value, _)) if value.starts_with("Invalid value: ") => &message[value.len() + ": ".len()..],
         _ => message,

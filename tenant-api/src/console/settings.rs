@@ -128,7 +128,7 @@ pub async fn scale(State(app): State<App>, Path(name): Path<String>, form: Submi
 }
 
 pub async fn add_pod_cidr(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, PodRange>) -> Result<Response, Problem> {
-    match clusters::add_pod_cidr(&form.holder.caller, &name, form.fields.cidr.trim()).await {
+    match clusters::add_pod_cidr(&form.holder.caller, &name, &form.fields.cidr).await {
         Ok(cluster) => Ok(Redirect::to(&format!("/clusters/{}/settings?done=range-added", cluster.name())).into_response()),
         Err(problem) => shown(&app, &form.holder, &name, None, Some(&problem)).await,
     }

@@ -10,7 +10,6 @@ use wheelhouse_tenant_client::types::{
     self, CloneSource, ClusterPatch, ClusterRequest, ClusterState, Condition, Credential, CredentialRequest, NetworkRequest, NewKubeconfig,
     RestorePhase, parse,
 };
-use wheelhouse_tenant_client::{is_settled_but_degraded, load_failure};
 
 use crate::api::{self, Api, Reply};
 use crate::args::{Cluster, Connection, Output};
@@ -43,6 +42,8 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
     let api = api::connect(connection)?;
     match command {
         Cluster::Create { name, replicas, version, from, pod_cidr, service_cidr, dns, deletion_protection, wait } => {
+            let pod_cidr: Vec<String> = pod_cidr.iter().map(|text| range("--pod-cidr", text, parse::pod_cidr)).collect::<Result<_, _>>()?;
+            let service_cidr = service_cidr.map(|text| range("--service-cidr", &text, parse::service_cidr)).transpose()?;
             let network = NetworkRequest { pod_cidr: pod_cidr.first().cloned(), service_cidr, dns };
             // An older service refuses the newer fields, so they are only sent if they are set.
             let request = ClusterRequest {
@@ -112,12 +113,8 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             show(output, &cluster);
         }
         Cluster::AddPodCidr { name, cidr } => {
-            let mut ranges = api.cluster(&name).await?.value.additional_pod_cidrs;
-            let cidr = parse::trim(&cidr).to_owned();
-            if !ranges.contains(&cidr) {
-                ranges.push(cidr);
-            }
-            let cluster = api.patch_cluster(&name, &ClusterPatch { additional_pod_cidrs: Some(ranges), ..ClusterPatch::default() }).await?;
+            let patch = ClusterPatch::adding_pod_cidr(api.cluster(&name).await?.value.additional_pod_cidrs, &cidr);
+            let cluster = api.patch_cluster(&name, &patch.map_err(|rule| CliError::Failed(format!("{cidr:?} {rule}")))?).await?;
             output::result(output, &cluster, &format!("Cluster {name} has the pod ranges {}.", pod_cidrs(&cluster)));
         }
         Cluster::Suspend { name } => {
@@ -182,6 +179,14 @@ pub async fn discard(api: &Api, name: &str, issued: &NewKubeconfig) {
     let _ = api.revoke_kubeconfig(name, &issued.credential.id).await;
 }
 
+/// The value of a flag for a CIDR. An empty one selects the default.
+fn range(flag: &str, text: &str, check: fn(&str) -> Result<&str, String>) -> Result<String, CliError> {
+    match parse::trim(text) {
+        "" => Ok(String::new()),
+        text => check(text).map(str::to_owned).map_err(|rule| CliError::Failed(format!("{flag}: {text:?} {rule}"))),
+    }
+}
+
 /// `wheelhouse versions`
 pub async fn versions(connection: &Connection, output: Output) -> Result<(), CliError> {
     let versions = api::connect(connection)?.versions().await?;
@@ -192,7 +197,7 @@ pub async fn versions(connection: &Connection, output: Output) -> Result<(), Cli
 
 /// Waits until the cluster accepts writes, with every replica whose host is up.
 pub async fn ready(api: &Api, name: &str, limit: Duration) -> Result<Reply<types::Cluster>, CliError> {
-    wait_for(api, name, limit, |c| !is_restoring(c) && (has_all_replicas(c) || lacks_hosts(c) || is_settled_but_degraded(&c.json))).await
+    wait_for(api, name, limit, |c| !is_restoring(c) && (has_all_replicas(c) || lacks_hosts(c) || c.is_settled_but_degraded())).await
 }
 
 /// A deletion waits for the last upload, or has given up on it.
@@ -217,11 +222,11 @@ fn lacks_hosts(cluster: &types::Cluster) -> bool {
 async fn wait_for(api: &Api, name: &str, limit: Duration, is_done: fn(&Reply<types::Cluster>) -> bool) -> Result<Reply<types::Cluster>, CliError> {
     let mut progress = Progress::default();
     let what = format!("cluster {name} is not ready");
-    let done = |cluster: Option<&Reply<_>>| cluster.is_some_and(|cluster| is_done(cluster) || load_failure(&cluster.json).is_some());
+    let done = |cluster: Option<&Reply<types::Cluster>>| cluster.is_some_and(|cluster| is_done(cluster) || cluster.load_failure().is_some());
     let followed = api.follow_cluster(name, limit, &what, |cluster| progress.say(&format!("cluster {name}: {}", telling(cluster))), done).await;
     progress.finish(followed.is_ok());
     let cluster = followed?.unwrap_or_default();
-    match load_failure(&cluster.json) {
+    match cluster.load_failure() {
         Some(reason) => Err(CliError::Failed(format!("cannot load cluster {name}: {reason}\n  {}", backup::load_advice(&cluster)))),
         None => Ok(cluster),
     }
@@ -245,7 +250,7 @@ pub fn show(output: Output, cluster: &Reply<types::Cluster>) {
     if lacks_hosts(cluster) {
         eprintln!("warning: the cluster runs with 3 of 5 replicas because the service has too few hosts; it grows when hosts are added");
     }
-    if is_settled_but_degraded(&cluster.json) {
+    if cluster.is_settled_but_degraded() {
         eprintln!("warning: a replica of the cluster is down; it catches up or is replaced by itself");
     }
 }

@@ -6,7 +6,7 @@
 use jiff::Timestamp;
 use uuid::Uuid;
 use wheelhouse_tenant_client::types::{self, ClusterPatch, ClusterState, CredentialRequest, RestorePhase};
-use wheelhouse_tenant_client::{ApiError, Reply, is_settled_but_degraded, load_failure};
+use wheelhouse_tenant_client::{ApiError, Reply};
 
 use super::state::{Cluster, Credential};
 use crate::framework::{Context, Diagnostic, Failure, Path};
@@ -206,12 +206,12 @@ async fn patch(cx: &Context, name: &str, changes: ClusterPatch) -> Result<(), Ca
 async fn ready(cx: &Context, name: &str, clock: Clock) -> Result<types::Cluster, CallError> {
     let what = format!("cluster {name} is not ready");
     let serves = |c: &Reply<types::Cluster>| {
-        let has_replicas = c.ready_replicas as i64 == c.replicas || is_settled_but_degraded(&c.json);
+        let has_replicas = c.ready_replicas as i64 == c.replicas || c.is_settled_but_degraded();
         c.state == ClusterState::Ready && has_replicas && c.restore.as_ref().is_none_or(|restore| restore.phase != RestorePhase::Running)
     };
-    let done = |cluster: Option<&Reply<types::Cluster>>| cluster.is_some_and(|cluster| serves(cluster) || load_failure(&cluster.json).is_some());
+    let done = |cluster: Option<&Reply<types::Cluster>>| cluster.is_some_and(|cluster| serves(cluster) || cluster.load_failure().is_some());
     let answer = follow(cx, clock, |left| cx.api.follow_cluster(name, left, &what, |_| {}, &done)).await?.unwrap_or_default();
-    match load_failure(&answer.json) {
+    match answer.load_failure() {
         Some(reason) => Err(CallError::Api(ApiError::Answer(format!("Its state cannot be loaded: {reason}")))),
         None => Ok(answer.value),
     }

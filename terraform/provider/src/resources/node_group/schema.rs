@@ -4,6 +4,7 @@ use serde_json::Value as Json;
 use wheelhouse_kinds::fleet::node_group::{DEFAULT_DISK_GIB, DEFAULT_JOIN_DEADLINE_SECONDS, NodeGroupKind};
 use wheelhouse_kinds::fleet::{self, NodeGroup as Object};
 use wheelhouse_kinds::kind::{RequestContext, TypedKind};
+use wheelhouse_tenant_client::types::parse;
 
 use super::state::NodeGroup;
 use crate::framework::validate::invalid;
@@ -83,6 +84,9 @@ pub fn validate(config: &Value) -> Vec<Diagnostic> {
     if group.autoscaling == Some(true) && group.max.is_none() {
         return vec![told("max", "is required for autoscaling")];
     }
+    if let Err(rule) = parse::node_group_name(&group.name) {
+        return vec![told("name", &rule)];
+    }
     let Json::Object(mut spec) = serde_json::json!(group.request()) else { return Vec::new() };
     spec.remove("name");
     spec.insert("clusterRef".into(), group.cluster.as_str().into());
@@ -133,6 +137,7 @@ mod tests {
         assert_eq!(problems(json!({"join_deadline_seconds": 1})), ["join_deadline_seconds"]);
         assert_eq!(problems(json!({"labels": {"kubernetes.io/role": "x"}})), ["labels[\"kubernetes.io/role\"]"]);
         assert_eq!(problems(json!({"name": "Workers"})), ["name"]);
+        assert_eq!(problems(json!({"name": "a.b"})), ["name"]);
         assert_eq!(problems(json!({"machines": "local"})), ["instance_types"]);
     }
 
