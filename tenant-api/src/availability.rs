@@ -33,7 +33,10 @@ pub async fn wait_for_cluster(State(app): State<App>, request: Request, next: Ne
     let deadline = Instant::now() + TIMEOUT;
     loop {
         let response = next.clone().run(Request::from_parts(parts.clone(), Body::from(body.clone()))).await;
-        if response.status() != StatusCode::SERVICE_UNAVAILABLE || Instant::now() + PAUSE > deadline {
+        // A replica that stops can cut a request off, and only a read is known to have changed nothing then.
+        let may_repeat =
+            response.status() == StatusCode::SERVICE_UNAVAILABLE || (response.status() == StatusCode::GATEWAY_TIMEOUT && parts.method.is_safe());
+        if !may_repeat || Instant::now() + PAUSE > deadline {
             return Ok(response);
         }
         let caller = Caller::from_request_parts(&mut parts, &app).await?;

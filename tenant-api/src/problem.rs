@@ -84,6 +84,13 @@ impl Problem {
                 Self::bad_request(format!("a name or value is too long for the {what}"))
             }
             410 => Self::new(StatusCode::GONE, "expired", "The list has expired", "the `continue` token is too old; list again from the first page"),
+            // A list has no name, and only its token can ask for a revision.
+            504 if name.is_empty() && error.to_string().contains("Too large resource version") => Self::new(
+                StatusCode::GONE,
+                "expired",
+                "The list has expired",
+                "the `continue` token is not from this list; list again from the first page",
+            ),
             404 => Self::not_found(what, name),
             409 if error.is_already_exists() => Self::conflict(format!("{what} {name:?} already exists")),
             409 => Self::conflict(format!("another request changed {what} {name:?} at the same time; try again")),
@@ -163,8 +170,16 @@ pub async fn no_method(uri: Uri) -> Problem {
 mod tests {
     use axum::http::Method;
     use wheelhouse_client::TransportError;
+    use wheelhouse_meta::Status;
 
     use super::*;
+
+    #[test]
+    fn a_token_of_another_cluster_and_an_open_import_are_not_server_errors() {
+        let status = |name, status: Status| Problem::from_client("cluster", name, &ClientError::Status(Box::new(status))).status.as_u16();
+        assert_eq!(["", "demo"].map(|name| status(name, Status::resource_version_too_large(9, 1))), [410, 504]);
+        assert_eq!(status("", Status::service_unavailable("the cluster is being imported; try again shortly")), 409);
+    }
 
     #[test]
     fn only_what_was_not_done_may_be_tried_again() {
