@@ -74,7 +74,9 @@ impl CertificateFiles {
 
     fn read(&self) -> Result<(String, String), CertificateFilesError> {
         let read = |path: &PathBuf| std::fs::read_to_string(path).map_err(|source| CertificateFilesError::Read { path: path.clone(), source });
-        Ok((read(&self.certificate)?, read(&self.key)?))
+        // After a byte order mark, the PEM parser would skip the first certificate.
+        let unmarked = |text: String| text.trim_start_matches('\u{feff}').to_owned();
+        Ok((unmarked(read(&self.certificate)?), unmarked(read(&self.key)?)))
     }
 
     fn unusable(&self, source: TlsError) -> CertificateFilesError {
@@ -92,6 +94,17 @@ mod tests {
     fn pair(authority: &Authority) -> (String, String) {
         let validity = Validity::lasting(SystemClock.now(), Duration::from_secs(60));
         authority.issue_with_key(&Leaf { subject: Subject::new("x", &[]), alt_names: vec![], usage: Usage::Both, validity }).unwrap()
+    }
+
+    #[test]
+    fn files_may_start_with_a_byte_order_mark() {
+        let folder = tempfile::tempdir().unwrap();
+        let files = CertificateFiles { certificate: folder.path().join("tls.crt"), key: folder.path().join("tls.key") };
+        let authority = Authority::create("a", Validity::lasting(SystemClock.now(), Duration::from_secs(60))).unwrap();
+        let (certificate, key) = pair(&authority);
+        std::fs::write(&files.certificate, format!("\u{feff}{certificate}")).unwrap();
+        std::fs::write(&files.key, format!("\u{feff}{key}")).unwrap();
+        assert_eq!(files.load().unwrap().leaf(), CertificateSlot::from_pem(&certificate, &key).unwrap().leaf());
     }
 
     #[tokio::test(start_paused = true)]

@@ -172,7 +172,7 @@ impl Directory {
 
     pub fn text(&self, name: &str) -> Result<String, DirectoryError> {
         let path = self.path(name);
-        fs::read_to_string(&path).map_err(|source| DirectoryError::Read { path, source })
+        wheelhouse_client::text_file::read(&path).map_err(|source| DirectoryError::Read { path, source })
     }
 
     /// Writes the operator's authority and key and a fresh host key.
@@ -264,7 +264,7 @@ impl Directory {
 
     pub(crate) fn read_json<T: DeserializeOwned>(&self, name: &str) -> Result<T, DirectoryError> {
         let text = self.text(name)?;
-        let value: serde_json::Value = serde_json::from_str(text.trim_start_matches('\u{feff}')).map_err(|e| self.malformed(name, e))?;
+        let value: serde_json::Value = serde_json::from_str(&text).map_err(|e| self.malformed(name, e))?;
         if let Some(found) = value["format"].as_u64().filter(|found| *found > FORMAT) {
             return Err(DirectoryError::NewerFormat { path: self.path(name), found });
         }
