@@ -14,7 +14,7 @@ import unittest
 from pathlib import Path
 
 from package.deb import NODE_DEPENDENCIES
-from package.release import PROGRAMS
+from package.release import CHECKOUT, PROGRAMS
 
 from . import monitoring
 from .debian import cached_root, output
@@ -86,6 +86,7 @@ class Packages(unittest.TestCase):
             self.monitoring_uses_exported_metrics()
             self.completions_and_man_pages_are_installed()
             self.an_upgrade_keeps_the_configuration()
+            self.getting_started_works_as_written()
         # The second start runs on a restored copy, as in docs/operator/recovery.md.
         self.server.run(f"tar -C /var/lib -cf data.tar wheelhouse; rm -r {DATA}; tar -C /var/lib -xf data.tar")
         with self.server.daemon("up", unit_command(self.server, "wheelhouse"), READY) as printed:
@@ -95,6 +96,23 @@ class Packages(unittest.TestCase):
             self.a_client_without_tls_server_name_connects()
         self.separate_units_serve_a_cluster()
         self.removal_keeps_only_the_data()
+
+    def getting_started_works_as_written(self):
+        """The page's route for the package, which replaces `make up` and the data directory."""
+        page = (CHECKOUT / "docs/getting-started.md").read_text()
+        self.assertIn(f"`{UP}`", page)
+        start, *steps, trust = re.findall(r"^```sh\n(.*?)^```", page.replace(".wheelhouse/", f"{DATA}/up/"), re.MULTILINE | re.DOTALL)
+        self.assertEqual(start, "make up\n")
+        exports = "".join(re.findall(r"^ *export .*\n", (self.server.root / "tmp/up.log").read_text(), re.MULTILINE))
+        self.server.run("cp demo.kubeconfig before.kubeconfig")
+        # Unlike `set -e`, the trap lets the loop in the background continue after the one write that a dying host may cut off.
+        printed = "\n".join(self.server.run(f"set +e; trap exit ERR\n{exports}{step}wait") for step in steps)
+        self.assertIn("configmap/w50 created", printed)
+        self.assertIn(" Ready ", self.server.run(f"{exports}kubectl get nodes"))
+        # This machine has no browser and no certutil.
+        self.server.run(f"grep -q 'BEGIN CERTIFICATE' {trust.split()[-1]}")
+        self.server.run(f"mv before.kubeconfig demo.kubeconfig; {KUBECTL} scale deployment web --replicas=2")
+        self.server.run("wheelhouse cluster delete shop --yes --wait")
 
     def monitoring_uses_exported_metrics(self):
         folder = self.server.root / "usr/share/wheelhouse/monitoring"
