@@ -94,6 +94,6 @@ def require_root() -> None:
 
 
 def require_passed_test(printed: str) -> None:
-    """Reads the summary of `cargo test` or nextest."""
-    if not re.search(r"(test result: ok\.|tests? run:) [1-9]\d* passed", printed):
+    """Reads the summary of `cargo test`, nextest or Schemathesis."""
+    if not re.search(r"(test result: ok\.|tests? run:|generated,) [1-9]\d* passed", printed):
         raise Failed("no test ran")
