@@ -85,7 +85,7 @@ fn an_unfinished_import_serves_nothing(old: &OldCluster, tenant: &Tenant) {
     assert_eq!(old.client(&cluster, "kubeadm/ca", "admin").get("/api/v1/namespaces").status, 503);
     assert_eq!(old.client(&cluster, "kubeadm/ca", "node").send(&Request::new("POST", "/wheelhouse/import/start", r#"{"revision":1}"#)).status, 403);
 
-    for route in ["kubeconfigs", "backup"] {
+    for route in ["kubeconfigs", "node-tokens"] {
         let refused = tenant.api().get(format!("/v1/clusters/shop/{route}"));
         assert!(refused.status == 409 && refused.body.contains("import is not finished"), "{route}: {refused:?}");
     }
