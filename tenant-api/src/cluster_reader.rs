@@ -7,7 +7,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use axum::body::Bytes;
-use axum::http::header::{ACCEPT, USER_AGENT};
+use axum::http::header::{ACCEPT, RETRY_AFTER, USER_AGENT};
 use axum::http::{Request, StatusCode};
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use parking_lot::Mutex;
@@ -94,7 +94,11 @@ impl ClusterReader {
         if head.status.is_success() {
             return Ok(body);
         }
-        Err(failed(serde_json::from_slice::<Status>(&body).map_or_else(|_| format!("the cluster returned {}", head.status), |status| status.message)))
+        let message =
+            serde_json::from_slice::<Status>(&body).map_or_else(|_| format!("the cluster returned {}", head.status), |status| status.message);
+        // A restore freezes the cluster before its status says so.
+        let is_passing = head.status == StatusCode::SERVICE_UNAVAILABLE && head.headers.contains_key(RETRY_AFTER);
+        Err(if is_passing { Problem::unavailable(message) } else { failed(message) })
     }
 }
 
