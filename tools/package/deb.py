@@ -16,7 +16,8 @@ NODE_DEPENDENCIES = "containerd | containerd.io, runc, nftables, iproute2, connt
 
 FIELDS = {
     "wheelhouse": {
-        "Depends": "passwd",
+        # The client of the backup bucket does not start without the system's CAs.
+        "Depends": "passwd, ca-certificates",
         "Recommends": NODE_DEPENDENCIES,
         "Provides": "wheelhouse-node",
         "Conflicts": "wheelhouse-node",
