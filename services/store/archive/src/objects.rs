@@ -58,6 +58,8 @@ pub enum OpenError {
     Folder(String, #[source] std::io::Error),
     #[error("cannot read {0}, which AWS_CA_BUNDLE names")]
     CaBundle(String, #[source] std::io::Error),
+    #[error("the variable {0} contains a line break or another control character")]
+    ControlCharacter(String),
     #[error("failed to configure the archive's client")]
     Client(#[from] object_store::Error),
 }

@@ -10,11 +10,17 @@ pub(crate) const CHECKSUM: Checksum = Checksum::SHA256;
 
 /// Reads the `AWS_` variables as the library does, and in addition:
 ///
+/// - Blanks around a value are ignored, such as the carriage return of a file from Windows.
 /// - `AWS_CA_BUNDLE` names a file with further trusted CAs, as for the AWS CLI.
 /// - An endpoint that starts with `http://` needs no `AWS_ALLOW_HTTP`.
 /// - `AWS_CHECKSUM_ALGORITHM=none` omits the checksum, for a store that refuses it.
 pub(crate) fn from_variables(variables: impl Iterator<Item = (String, String)>) -> Result<AmazonS3Builder, OpenError> {
-    let variables: Vec<_> = variables.filter(|(name, _)| name.starts_with("AWS_")).collect();
+    let variables: Vec<_> = variables.filter(|(name, _)| name.starts_with("AWS_")).map(|(name, value)| (name, value.trim().to_owned())).collect();
+    let is_read = |name: &str| name.to_ascii_lowercase().parse::<AmazonS3ConfigKey>().is_ok();
+    // The library panics on a value that does not fit into a header.
+    if let Some((name, _)) = variables.iter().find(|(name, value)| is_read(name) && value.contains(char::is_control)) {
+        return Err(OpenError::ControlCharacter(name.clone()));
+    }
     let mut options = ClientOptions::new();
     if let Some((_, path)) = variables.iter().find(|(name, path)| name == "AWS_CA_BUNDLE" && !path.is_empty()) {
         let pem = std::fs::read(path).map_err(|error| OpenError::CaBundle(path.clone(), error))?;
@@ -61,6 +67,13 @@ mod tests {
     fn checksum_is_sent_unless_it_is_turned_off() {
         assert_eq!(setting(&[], AmazonS3ConfigKey::Checksum).as_deref(), Some("sha256"));
         assert_eq!(setting(&[("AWS_CHECKSUM_ALGORITHM", "none")], AmazonS3ConfigKey::Checksum), None);
+    }
+
+    #[test]
+    fn a_carriage_return_is_ignored_at_the_end_of_a_value_and_named_inside_it() {
+        assert_eq!(setting(&[("AWS_REGION", "eu-central-1\r")], AmazonS3ConfigKey::Region).as_deref(), Some("eu-central-1"));
+        let variables = [("AWS_ACCESS_KEY_ID".to_owned(), "a\rb".to_owned())];
+        assert!(matches!(from_variables(variables.into_iter()), Err(OpenError::ControlCharacter(name)) if name == "AWS_ACCESS_KEY_ID"));
     }
 
     #[test]
