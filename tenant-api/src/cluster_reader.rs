@@ -107,6 +107,7 @@ pub fn require_ready(cluster: &Cluster) -> Result<(), Problem> {
     if cluster.is_ready() && !cluster.spec.suspended && !cluster.is_deleting() {
         return Ok(());
     }
+    crate::availability::refuse_lasting_state(cluster)?;
     let detail = format!("cluster {0:?} is not ready; check its state with `wheelhouse cluster get {0}`", cluster.name());
     Err(Problem::conflict(detail))
 }

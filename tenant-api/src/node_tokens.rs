@@ -28,7 +28,7 @@ pub fn loopback_warning(join_command: &str) -> Option<&'static str> {
     let is_loopback = |word: &str| word.starts_with("localhost:") || word.parse::<std::net::SocketAddr>().is_ok_and(|at| at.ip().is_loopback());
     join_command.split(' ').any(is_loopback).then_some(
         "This command contains a loopback address, so it only works on the service's own machine. \
-         To join other machines, restart the service with `wheelhouse up --advertise ADDRESS` or `make up ADDRESS=…`.",
+         To join other machines, restart the service: add `--advertise ADDRESS` to your `wheelhouse up` command, or `ADDRESS=…` to `make up`.",
     )
 }
 

@@ -51,6 +51,7 @@ fn field_error(error: &FieldProblem) -> String {
     let subject = FLAGS.iter().find(|(field, _)| *field == root || *field == error.field).map_or(error.field.as_str(), |(_, flag)| flag);
     let note = match root {
         "desired" => " (--min and --max set the range)",
+        _ if error.field == "instanceTypes" && error.message.starts_with("Required") => " (for the provider ec2; --provider selects another)",
         _ if root.ends_with("Seconds") => " (in seconds)",
         _ => "",
     };
@@ -64,6 +65,8 @@ fn field_error(error: &FieldProblem) -> String {
 pub fn connection_hint(reason: &str) -> &'static str {
     if reason.contains("CaUsedAsEndEntity") {
         "the server presents a CA certificate; create its certificate with `openssl req -x509 -addext basicConstraints=CA:FALSE …`"
+    } else if reason.contains("UnrecognisedName") {
+        "this may be the clusters' endpoint; --endpoint takes the tenant API, whose default port is 7443"
     } else if reason.contains("invalid peer certificate") {
         "check that --ca is the CA of this service, and that --endpoint uses a name in its certificate"
     } else {

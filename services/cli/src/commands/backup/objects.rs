@@ -46,7 +46,7 @@ pub async fn run(api: &Api, output: Output, args: Restore) -> Result<(), CliErro
         Output::Table | Output::Wide => {
             let at = describe_point(report.at);
             if objects.is_empty() {
-                output::print_text(&format!("No objects matched at {at}.\n"));
+                output::print_text(&format!("No objects matched at {at}. Check the names, or choose a moment before the deletion.\n"));
             } else {
                 output::list(output, &listed, &COLUMNS, "Nothing differs.");
                 let verb = if args.yes { "restored" } else { "would be restored" };
