@@ -1,4 +1,4 @@
-//! Turns a record of kube-apiserver's etcd into a transaction of this store: the reverse of [`crate::export`].
+//! Turns a record of kube-apiserver's etcd into a transaction of this store: the reverse of [`crate::etcd_snapshot`].
 //!
 //! ```text
 //! /registry/minions/a   k8s\0…   --decode--> skip? --default--> validate --allocate-->   /registry/core/nodes/a   "name":"a"},…
