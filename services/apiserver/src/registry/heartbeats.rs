@@ -6,10 +6,13 @@
 //! are committed                         E             E       one entry for all
 //! ```
 //!
-//! A node renews its lease every ten seconds and nobody waits for the answer, so a renewal can wait for others, and does so twice. Handled one after
-//! the other, they find their code and the store's index in the processor's caches. Proposed at one moment, they share a log entry, a sync and its
-//! messages. Both moments follow from the clock, so that replicas on different hosts agree on them. Other leases, as leaders of applications hold
-//! them, wait for nothing.
+//! A node renews its lease every ten seconds, and a delay of 125 ms does not affect it. The API server therefore delays each renewal twice:
+//!
+//! 1. Before decoding it. Renewals then run back to back, and reuse the code and the store's index in the CPU caches.
+//! 2. Before committing it. Renewals then share one Raft entry and one disk sync.
+//!
+//! Both delays end at fixed times of the wall clock, so replicas on different hosts form the same batches. Leases in other namespaces, such as those
+//! for leader election, are not delayed.
 
 use std::time::Duration;
 
