@@ -8,6 +8,8 @@ use super::*;
 
 pub const DEFINITIONS: &str = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const MEMORY_LIMIT: &str = "WHEELHOUSE_MEMORY_LIMIT_MIB";
+/// A wait pauses between its polls, so one write in each would not fill the hosts in time.
+const WRITES_PER_POLL: usize = 32;
 
 /// A definition of 900 kB.
 fn definition(plural: &str, kind: &str) -> Request {
@@ -65,11 +67,15 @@ fn only_the_largest_cluster_gives_way_when_hosts_run_out_of_memory() {
     let demo = World::create(&service, &tenant);
     let (api, template) = (demo.kubectl.https(), large("NAME", 1));
     let mut stored = 0;
-    // A host accepts growth again whenever its memory falls a little, so this writes until the status has seen a refusal.
-    until("the large cluster may not grow", 3 * SOON, || {
+    let mut write = || {
         let answer = api.send(&Request::new("POST", CONFIG_MAPS, template.replacen("NAME", &format!("large-{stored}"), 1)));
         stored += usize::from(matches!(answer.status, 201 | 409));
-        (answer.body.contains("database space exceeded") && has_reason(&demo.cluster(), "LowMemory")).then_some(())
+        answer.body.contains("database space exceeded")
+    };
+    // A host accepts growth again whenever its memory falls a little, so this writes until the status has seen a refusal.
+    until("the large cluster may not grow", 3 * SOON, || {
+        let is_refused = (0..WRITES_PER_POLL).any(|_| write());
+        (is_refused && has_reason(&demo.cluster(), "LowMemory")).then_some(())
     });
     until("the neighbour writes", SOON, || neighbour_writes().then_some(()));
     let hosts = || service.operator().run(&["get", "hosts", "-o", "jsonpath={..type}"]).out;
