@@ -8,6 +8,7 @@
 mod catalog;
 mod decode;
 mod load;
+mod minor;
 mod normalise;
 pub mod openapi;
 pub mod protobuf;
@@ -31,6 +32,7 @@ pub mod shortcuts {
 
 pub use catalog::{Catalog, Kind, catalog};
 pub use decode::{DecodeError, Decoded, FieldValidation, MAX_DEPTH, MAX_PROBLEMS, MAX_VALUES, decode, decode_value, json_type, strict_error};
+pub use minor::{Minor, UnknownMinor};
 pub use normalise::normalise;
 pub use quantity::{BINARY_UNITS, QuantityError, canonical_quantity, decimal_unit};
 pub use syntax::json_syntax_error;

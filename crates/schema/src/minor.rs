@@ -1,0 +1,131 @@
+//! The Kubernetes minor versions that a cluster can have.
+//!
+//! A minor is data: its types, gates, kinds and roles. Code asks a [`Minor`] for a gate, and never compares it with a number.
+
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+/// An offered minor version of Kubernetes, written `v1.36`.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "&'static str")]
+pub struct Minor(u8);
+
+/// Each minor's name, and what its API server and its kubelets report. Oldest first, without gaps.
+const RELEASES: [(&str, &str); 3] = [("v1.35", "v1.35.6-wheelhouse.0"), ("v1.36", "v1.36.2-wheelhouse.0"), ("v1.37", "v1.37.0-wheelhouse.0")];
+
+impl Minor {
+    pub const COUNT: usize = RELEASES.len();
+    pub const OLDEST: Self = Self(35);
+    pub const NEWEST: Self = Self(Self::OLDEST.0 + Self::COUNT as u8 - 1);
+    /// What a new cluster gets that names no minor.
+    pub const FOR_NEW_CLUSTERS: Self = Self(36);
+    /// The minor of a cluster that has no record of one, and of every function that takes none. It never changes.
+    pub const UNRECORDED: Self = Self(36);
+
+    /// Oldest first.
+    pub fn all() -> impl DoubleEndedIterator<Item = Self> + Clone {
+        (Self::OLDEST.0..=Self::NEWEST.0).map(Self)
+    }
+
+    /// `None` if this build does not offer `1.<number>`.
+    pub fn from_number(number: u32) -> Option<Self> {
+        Self::all().find(|minor| minor.number() == number)
+    }
+
+    /// The 36 of `v1.36`, for messages and for the skew of kubelets.
+    pub const fn number(self) -> u32 {
+        self.0 as u32
+    }
+
+    /// The position in [`Minor::all`], for tables with one entry for each minor.
+    pub const fn index(self) -> usize {
+        (self.0 - Self::OLDEST.0) as usize
+    }
+
+    pub fn next(self) -> Option<Self> {
+        Self::from_number(self.number() + 1)
+    }
+
+    pub fn previous(self) -> Option<Self> {
+        Self::from_number(self.number() - 1)
+    }
+
+    /// `v1.36`
+    pub const fn name(self) -> &'static str {
+        RELEASES[self.index()].0
+    }
+
+    /// `v1.36.2-wheelhouse.0`
+    pub const fn git_version(self) -> &'static str {
+        RELEASES[self.index()].1
+    }
+}
+
+impl Default for Minor {
+    fn default() -> Self {
+        Self::UNRECORDED
+    }
+}
+
+/// A version that this build does not offer.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("Kubernetes version {0:?} is not offered; choose one of {offered}", offered = RELEASES.map(|(name, _)| name).join(", "))]
+pub struct UnknownMinor(pub String);
+
+impl FromStr for Minor {
+    type Err = UnknownMinor;
+
+    fn from_str(text: &str) -> Result<Self, UnknownMinor> {
+        Self::all().find(|minor| minor.name() == text).ok_or_else(|| UnknownMinor(text.to_owned()))
+    }
+}
+
+impl TryFrom<String> for Minor {
+    type Error = UnknownMinor;
+
+    fn try_from(text: String) -> Result<Self, UnknownMinor> {
+        text.parse()
+    }
+}
+
+impl From<Minor> for &'static str {
+    fn from(minor: Minor) -> Self {
+        minor.name()
+    }
+}
+
+impl fmt::Display for Minor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}
+
+impl fmt::Debug for Minor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_numbers_and_neighbours_agree() {
+        for minor in Minor::all() {
+            assert_eq!(minor.name(), format!("v1.{}", minor.number()));
+            assert!(minor.git_version().starts_with(&format!("{minor}.")));
+            assert_eq!(serde_json::from_value::<Minor>(serde_json::json!(minor)).unwrap(), minor);
+            assert_eq!(minor.next().and_then(Minor::previous), Some(minor).filter(|minor| *minor != Minor::NEWEST));
+        }
+        assert_eq!(Minor::OLDEST.previous(), None);
+    }
+
+    #[test]
+    fn a_version_that_is_not_offered_is_refused_with_the_choices() {
+        let error = "v1.34".parse::<Minor>().unwrap_err();
+        assert_eq!(error.to_string(), r#"Kubernetes version "v1.34" is not offered; choose one of v1.35, v1.36, v1.37"#);
+    }
+}
