@@ -32,6 +32,11 @@ impl Resources {
         Arc::new(Self { registry, custom: RwLock::default() })
     }
 
+    /// The built-in resources.
+    pub fn registry(&self) -> &Registry {
+        &self.registry
+    }
+
     pub fn find(&self, resource: &ResourceName) -> Option<Place> {
         if let Some(entry) = self.registry.stored(&resource.group, &resource.plural) {
             let info = entry.info();

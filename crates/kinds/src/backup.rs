@@ -6,11 +6,12 @@ use std::sync::LazyLock;
 use serde::Deserialize;
 use serde_json::Value;
 use wheelhouse_meta::object::{Object, ObjectMeta};
+use wheelhouse_schema::Minor;
 
 use crate::framework::backup::remove;
 pub use crate::framework::backup::{Backup, Meaning, Rank};
 use crate::reconciler::group_of;
-use crate::registry::{Profile, Registry};
+use crate::registry::Registry;
 
 const CUSTOM: Backup = Backup::intent(Rank::Custom);
 
@@ -20,7 +21,7 @@ const SNAPSHOT_CONTENT: Backup = Backup::new(Meaning::External, Rank::Custom).po
 /// By group and plural, and by group and kind. A plural has no capital letter, so the two cannot collide.
 static RULES: LazyLock<HashMap<(&str, &str), Backup>> = LazyLock::new(|| {
     let mut rules = HashMap::new();
-    for entry in Registry::new(Profile::Tenant).entries() {
+    for entry in Minor::all().flat_map(|minor| Registry::builtin(minor).entries()) {
         if let Some(backup) = entry.kind().and_then(|kind| kind.strategy().backup) {
             rules.extend([entry.info().plural, entry.info().kind].map(|name| ((entry.group, name), backup)));
         }
@@ -74,8 +75,8 @@ mod tests {
 
     #[test]
     fn every_kind_has_chosen_what_it_means_to_a_backup() {
-        let registry = Registry::new(Profile::Tenant);
-        let silent: Vec<&str> = registry.kinds().filter(|kind| kind.strategy().backup.is_none()).map(|kind| kind.info().kind).collect();
+        let kinds = Minor::all().flat_map(|minor| Registry::builtin(minor).kinds());
+        let silent: Vec<&str> = kinds.filter(|kind| kind.strategy().backup.is_none()).map(|kind| kind.info().kind).collect();
         assert!(silent.is_empty(), "set `backup` in the strategy of {silent:?}; see framework/backup.rs");
     }
 

@@ -1,14 +1,16 @@
 //! The kinds that a cluster serves, as a value.
 //!
 //! ```text
-//! Registry::new(Profile::Tenant) -- with(a custom resource's kind) --> lookup by resource or kind, iteration for discovery
+//! Registry::of(Profile::Tenant, minor) -- with(a custom resource's kind) --> lookup by resource or kind, iteration for discovery
 //! ```
 //!
 //! One [`Entry`] stands for one group, version and resource. Most name a stored kind; an object served in several versions has one entry for
 //! each, all with the same [`Kind`]; and some resources ([`Behaviour::Virtual`]) store nothing and are answered by the API server itself.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
+
+use wheelhouse_schema::Minor;
 
 pub use crate::framework::entry::{Behaviour, Entry};
 use crate::kind::{Kind, KindInfo, Typed, TypedKind};
@@ -37,14 +39,20 @@ pub struct Group {
 /// Every resource that is served, in discovery's order.
 #[derive(Clone)]
 pub struct Registry {
+    minor: Minor,
     entries: Vec<Entry>,
     by_resource: HashMap<(&'static str, &'static str, &'static str), usize>,
     by_kind: HashMap<(&'static str, &'static str, &'static str), usize>,
 }
 
 impl Registry {
-    /// The built-in kinds, and for the system's control plane the fleet's.
+    /// [`Registry::of`] for 1.36.
     pub fn new(profile: Profile) -> Self {
+        Self::of(profile, Minor::UNRECORDED)
+    }
+
+    /// The built-in kinds of `minor`, and for the system's control plane the fleet's.
+    pub fn of(profile: Profile, minor: Minor) -> Self {
         let mut entries = Vec::new();
         if profile == Profile::System {
             crate::fleet::kinds().into_iter().for_each(|kind| push_stored(&mut entries, kind));
@@ -55,7 +63,17 @@ impl Registry {
         for info in virtuals::ALL {
             entries.push(Entry { group: info.group, version: info.version, behaviour: Behaviour::Virtual(info) });
         }
-        Self::build(entries)
+        Self::build(minor, entries)
+    }
+
+    /// The tenants' registry of `minor`, for lookups. It is built at first use and shared.
+    pub fn builtin(minor: Minor) -> &'static Self {
+        static BUILT: [OnceLock<Registry>; Minor::COUNT] = [const { OnceLock::new() }; Minor::COUNT];
+        BUILT[minor.index()].get_or_init(|| Self::of(Profile::Tenant, minor))
+    }
+
+    pub fn minor(&self) -> Minor {
+        self.minor
     }
 
     /// The same registry and one more stored kind. A kind with the same group, version and resource is replaced.
@@ -65,7 +83,7 @@ impl Registry {
         let info = kind.info().clone();
         entries.retain(|e| (e.group, e.info().plural) != (info.group, info.plural) || e.version != info.version);
         push_stored(&mut entries, kind);
-        Self::build(entries)
+        Self::build(self.minor, entries)
     }
 
     /// The same registry without one stored kind.
@@ -73,10 +91,10 @@ impl Registry {
     pub fn without(self, group: &str, plural: &str) -> Self {
         let mut entries = self.entries;
         entries.retain(|e| e.info().group != group || e.info().plural != plural);
-        Self::build(entries)
+        Self::build(self.minor, entries)
     }
 
-    fn build(mut entries: Vec<Entry>) -> Self {
+    fn build(minor: Minor, mut entries: Vec<Entry>) -> Self {
         entries.sort_by(|a, b| {
             let key = |e: &Entry| (-group_priority(e.group), e.group, -version_priority(e.group, e.version), e.version, e.info().plural);
             key(a).cmp(&key(b))
@@ -85,7 +103,7 @@ impl Registry {
             let keys = entries.iter().enumerate().map(|(at, e)| ((e.group, e.version, name(e.info())), at));
             keys.collect()
         };
-        Self { by_resource: index(|i| i.plural), by_kind: index(|i| i.kind), entries }
+        Self { minor, by_resource: index(|i| i.plural), by_kind: index(|i| i.kind), entries }
     }
 
     /// By the names of a path: `("apps", "v1", "deployments")`.

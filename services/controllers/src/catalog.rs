@@ -1,20 +1,39 @@
 //! Which controllers there are, and which of them run.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use wheelhouse_kinds::core::node::reconcile::{NodeIpamController, NodeLifecycleController};
 use wheelhouse_kinds::reconciler::AnyReconciler;
 use wheelhouse_pki::AltName;
+use wheelhouse_schema::Minor;
 
 /// [`with_nodes`] for a cluster with the default pod range, whose nodes may be silent for the default time.
 pub fn all(ca: &str) -> Vec<Arc<dyn AnyReconciler>> {
-    with_nodes(ca, NodeIpamController::default(), NodeLifecycleController::default().grace, Vec::new())
+    all_of(Minor::UNRECORDED, ca)
 }
 
-/// Every cluster's controllers, in no particular order. `ca` is the PEM of the cluster's CA, `pods` allocates from its pod range, and a node that is
-/// silent for `grace` is not ready. `server_names` are those of the API server's certificate.
+/// [`of`] for 1.36.
 pub fn with_nodes(ca: &str, pods: NodeIpamController, grace: Duration, server_names: Vec<AltName>) -> Vec<Arc<dyn AnyReconciler>> {
+    of(Minor::UNRECORDED, ca, pods, grace, server_names)
+}
+
+/// [`all`] for a cluster of `minor`.
+pub fn all_of(minor: Minor, ca: &str) -> Vec<Arc<dyn AnyReconciler>> {
+    of(minor, ca, NodeIpamController::default(), NodeLifecycleController::default().grace, Vec::new())
+}
+
+/// The names of the controllers of every minor, each once.
+pub fn names() -> Vec<&'static str> {
+    let mut seen = HashSet::new();
+    Minor::all().flat_map(|minor| all_of(minor, "")).map(|controller| controller.name()).filter(|name| seen.insert(*name)).collect()
+}
+
+/// The controllers of a cluster of `minor`, in no particular order. `ca` is the PEM of the cluster's CA, `pods` allocates from its pod range, and a node that is
+/// silent for `grace` is not ready. `server_names` are those of the API server's certificate.
+pub fn of(minor: Minor, ca: &str, pods: NodeIpamController, grace: Duration, server_names: Vec<AltName>) -> Vec<Arc<dyn AnyReconciler>> {
+    let _ = minor;
     use wheelhouse_kinds::certificates::certificatesigningrequest::reconcile as csr;
     use wheelhouse_kinds::{
         admissionregistration, apiextensions, apiregistration, apps, autoscaling, batch, core, flowcontrol, networking, policy, rbac, storage,

@@ -95,13 +95,14 @@ pub struct Feed {
 
 impl Feed {
     pub fn new(store: Arc<dyn Store>, resources: Arc<Resources>, consumers: Vec<Arc<dyn Consumer>>) -> Self {
-        let published = watch::Sender::new(Arc::new(View::default()));
+        let view = View::default().in_minor(resources.registry().minor());
+        let published = watch::Sender::new(Arc::new(view.clone()));
         Self {
             store,
             resources,
             consumers,
             published,
-            view: View::default(),
+            view,
             sweeper: Sweeper::default(),
             with_events: BTreeSet::new(),
             owed: None,
@@ -124,7 +125,7 @@ impl Feed {
 
     /// Starts from what a standby has decoded.
     pub(crate) fn with_standby(self, standby: Standby) -> Self {
-        Self { view: standby.view, standby_at: standby.refreshed_at, ..self }
+        Self { view: standby.view.in_minor(self.view.minor()), standby_at: standby.refreshed_at, ..self }
     }
 
     /// Lets consumers [lag](Consumer::may_lag). `is_lagging` is true while they do.

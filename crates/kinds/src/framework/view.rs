@@ -23,6 +23,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use wheelhouse_base::Revision;
 use wheelhouse_meta::selector::LabelSelector;
+use wheelhouse_schema::Minor;
 
 use super::pod_facts::PodFacts;
 use super::selector_tree::hash;
@@ -329,6 +330,7 @@ impl Record {
 /// Every object of a cluster at one revision.
 #[derive(Clone, Default)]
 pub struct View {
+    minor: Minor,
     revision: Revision,
     tables: OrdMap<ResourceName, Table>,
     /// By the hash of the uid.
@@ -359,6 +361,17 @@ fn node_of(record: &Record) -> Option<&str> {
 }
 
 impl View {
+    /// The same objects, as those of a cluster of `minor`. The default is 1.36.
+    #[must_use]
+    pub fn in_minor(self, minor: Minor) -> Self {
+        Self { minor, ..self }
+    }
+
+    /// The minor that the cluster had when its controllers started. Reconcilers and the scheduler ask it for their gates.
+    pub fn minor(&self) -> Minor {
+        self.minor
+    }
+
     pub fn revision(&self) -> Revision {
         self.revision
     }

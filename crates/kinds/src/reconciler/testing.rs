@@ -9,9 +9,10 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
+use wheelhouse_schema::Minor;
 
 use super::Context;
-use crate::registry::{Profile, Registry};
+use crate::registry::Registry;
 use crate::view::{Key, ObjectRef, Record, ResourceName, View};
 
 /// 2026-01-01T00:10:00Z.
@@ -19,7 +20,7 @@ pub const NOW: Timestamp = Timestamp::from_secs(1_767_226_200);
 
 /// A view that is built object by object; each has the next revision.
 pub struct World {
-    registry: Registry,
+    registry: &'static Registry,
     view: View,
 }
 
@@ -31,7 +32,17 @@ impl Default for World {
 
 impl World {
     pub fn new() -> Self {
-        Self { registry: Registry::new(Profile::Tenant), view: View::default() }
+        Self::of(Minor::UNRECORDED)
+    }
+
+    pub fn of(minor: Minor) -> Self {
+        Self { registry: Registry::builtin(minor), view: View::default().in_minor(minor) }
+    }
+
+    /// The same objects after an upgrade or a rollback.
+    #[must_use]
+    pub fn in_minor(self, minor: Minor) -> Self {
+        Self { registry: Registry::builtin(minor), view: self.view.in_minor(minor) }
     }
 
     /// Adds or replaces an object. Panics on one that the registry does not know: the test is wrong.

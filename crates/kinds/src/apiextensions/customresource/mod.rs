@@ -113,15 +113,21 @@ pub fn entries_with_schemas(definition: &Value, schemas: &[Arc<VersionSchema>]) 
 
 /// Like [`entries_with_schemas`], for a cluster: a version whose names do not fit its `allowance` is left out.
 pub fn entries_within(definition: &Value, schemas: &[Arc<VersionSchema>], allowance: &Allowance) -> Vec<Entry> {
+    entries_in(wheelhouse_schema::Minor::UNRECORDED, definition, schemas, allowance)
+}
+
+/// Like [`entries_within`], for a cluster of `minor`, whose built-in resources hide the definition's.
+pub fn entries_in(minor: wheelhouse_schema::Minor, definition: &Value, schemas: &[Arc<VersionSchema>], allowance: &Allowance) -> Vec<Entry> {
     let spec = &definition["spec"];
     let versions: Vec<&Value> = spec["versions"].as_array().into_iter().flatten().collect();
     let Some(storage) = versions.iter().find(|v| v["storage"] == true).and_then(|v| v["name"].as_str()) else { return Vec::new() };
     let shared = Arc::new(Versions::read(definition, storage, schemas));
     let served = versions.iter().zip(schemas).filter(|(version, _)| version["served"] == true);
-    served.filter_map(|(version, schema)| entry(definition, version, schema, storage, &shared, allowance)).collect()
+    served.filter_map(|(version, schema)| entry(minor, definition, version, schema, storage, &shared, allowance)).collect()
 }
 
 fn entry(
+    minor: wheelhouse_schema::Minor,
     definition: &Value,
     version: &Value,
     schema: &Arc<VersionSchema>,
@@ -132,7 +138,7 @@ fn entry(
     let keep = |name: &str| allowance.keep(name);
     let (group, name) = (keep(definition["spec"]["group"].as_str()?)?, keep(version["name"].as_str()?)?);
     let kind = Arc::new(CustomResource::read(definition, version, schema, storage, shared, allowance)?);
-    if super::builtin::hides(group, name, kind.info.plural) {
+    if super::builtin::hides_in(minor, group, name, kind.info.plural) {
         return None;
     }
     // It only says that another version is the stored one: objects are converted where they leave and enter the store.

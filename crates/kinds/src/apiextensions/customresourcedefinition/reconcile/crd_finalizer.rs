@@ -49,7 +49,7 @@ impl Reconciler for CrdFinalizer {
         }
         let Some(definition) = Summary::of(record) else { return plan };
         let resource = ResourceName { group: definition.spec.group.clone().into(), plural: definition.spec.names.plural.clone().into() };
-        let overlaps = builtin::owns_storage(&resource.group, &resource.plural);
+        let overlaps = builtin::owns_storage_in(view.minor(), &resource.group, &resource.plural);
         let objects: Vec<_> = if overlaps { Vec::new() } else { view.records(&resource, None).collect() };
         let progress = if overlaps {
             ("False", "OverlappingBuiltInResource", "instances overlap with built-in resources in storage")

@@ -4,17 +4,18 @@
 //! webhook that refuses them cannot keep an imported cluster from starting. `metrics.k8s.io` gets none, because metrics-server must be able to create it.
 
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
+use std::sync::OnceLock;
 
 use k8s_openapi::kube_aggregator::pkg::apis::apiregistration::v1::{APIService, APIServiceSpec};
 use serde_json::json;
+use wheelhouse_schema::Minor;
 
 use super::super::{AUTOMANAGED, is_automanaged};
 use crate::apiextensions::customresourcedefinition::Summary;
 use crate::apiextensions::customresourcedefinition::reconcile::DEFINITIONS;
 use crate::plan::{DeleteOptions, Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
-use crate::registry::{Profile, Registry};
+use crate::registry::Registry;
 use crate::view::{Key, ObjectChange, ResourceName, View};
 
 const GROUP: &str = "apiregistration.k8s.io";
@@ -25,15 +26,18 @@ const CUSTOM_GROUP_PRIORITY: i32 = 1000;
 const CUSTOM_VERSION_PRIORITY: i32 = 100;
 
 /// By name. As in Kubernetes, the aggregator's own group is not registered.
-static BUILTIN: LazyLock<BTreeMap<String, APIServiceSpec>> = LazyLock::new(|| {
-    let mut specs = BTreeMap::new();
-    for group in Registry::new(Profile::Tenant).groups().into_iter().filter(|group| group.name != GROUP) {
-        for (version, priority) in group.versions {
-            specs.insert(format!("{version}.{}", group.name), local(group.name, version, group.priority, priority));
+fn builtin(minor: Minor) -> &'static BTreeMap<String, APIServiceSpec> {
+    static SPECS: [OnceLock<BTreeMap<String, APIServiceSpec>>; Minor::COUNT] = [const { OnceLock::new() }; Minor::COUNT];
+    SPECS[minor.index()].get_or_init(|| {
+        let mut specs = BTreeMap::new();
+        for group in Registry::builtin(minor).groups().into_iter().filter(|group| group.name != GROUP) {
+            for (version, priority) in group.versions {
+                specs.insert(format!("{version}.{}", group.name), local(group.name, version, group.priority, priority));
+            }
         }
-    }
-    specs
-});
+        specs
+    })
+}
 
 /// Keyed by the APIService.
 pub struct AutoRegisterController;
@@ -63,8 +67,12 @@ impl Reconciler for AutoRegisterController {
 }
 
 /// Every cluster has `kube-system`, so each new leader queues these keys.
-fn builtin_keys(_: &View, change: &ObjectChange) -> Vec<Key> {
-    if &*change.reference.key.name == "kube-system" { BUILTIN.keys().map(|name| Key::cluster(name.as_str())).collect() } else { Vec::new() }
+fn builtin_keys(view: &View, change: &ObjectChange) -> Vec<Key> {
+    if &*change.reference.key.name == "kube-system" {
+        builtin(view.minor()).keys().map(|name| Key::cluster(name.as_str())).collect()
+    } else {
+        Vec::new()
+    }
 }
 
 fn custom_keys(_: &View, change: &ObjectChange) -> Vec<Key> {
@@ -98,7 +106,7 @@ fn operation(key: &Key, view: &View) -> Option<Operation> {
 
 /// The value of the label, and the spec.
 fn desired(name: &str, view: &View) -> Option<(&'static str, APIServiceSpec)> {
-    if let Some(spec) = BUILTIN.get(name) {
+    if let Some(spec) = builtin(view.minor()).get(name) {
         return Some(("onstart", spec.clone()));
     }
     let (version, group) = name.split_once('.')?;
