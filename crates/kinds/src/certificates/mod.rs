@@ -1,3 +1,6 @@
 //! `certificates.k8s.io/v1`.
 
 pub mod certificatesigningrequest;
+pub mod clustertrustbundle;
+mod object;
+pub mod podcertificaterequest;
