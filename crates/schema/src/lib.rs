@@ -7,6 +7,7 @@
 
 mod catalog;
 mod decode;
+mod gate;
 mod load;
 mod minor;
 mod normalise;
@@ -32,6 +33,7 @@ pub mod shortcuts {
 
 pub use catalog::{Catalog, Kind, catalog};
 pub use decode::{DecodeError, Decoded, FieldValidation, MAX_DEPTH, MAX_PROBLEMS, MAX_VALUES, decode, decode_value, json_type, strict_error};
+pub use gate::Gate;
 pub use minor::{Minor, UnknownMinor};
 pub use normalise::normalise;
 pub use quantity::{BINARY_UNITS, QuantityError, canonical_quantity, decimal_unit};
