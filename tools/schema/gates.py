@@ -17,6 +17,8 @@ class Corrections:
     off: list[str] = field(default_factory=list)
     # New gates for behaviour that every earlier minor has too.
     always: list[str] = field(default_factory=list)
+    # Gates of our own, for what Kubernetes changed in this minor without one.
+    own: list[str] = field(default_factory=list)
 
 
 def read_history(feature_list: str) -> History:
@@ -47,8 +49,8 @@ def with_minor(gates: Gates, minor: int, history: History, corrections: Correcti
     """Adds or replaces one minor. A gate that Kubernetes has removed keeps its last default."""
     column = dict(gates.get(minor - 1) or gates.get(minor) or {})
     column |= {name: default_in(steps, minor) for name, steps in history.items()}
-    column |= dict.fromkeys(corrections.on + corrections.always, True) | dict.fromkeys(corrections.off, False)
-    history = history | {name: [(0, True)] for name in corrections.always}
+    column |= dict.fromkeys(corrections.on + corrections.always + corrections.own, True) | dict.fromkeys(corrections.off, False)
+    history = history | {name: [(0, True)] for name in corrections.always} | {name: [(minor, True)] for name in corrections.own}
     merged = {other: {name: default_in(history.get(name, []), other) for name in column} | known for other, known in gates.items()}
     return dict(sorted((merged | {minor: column}).items()))
 

@@ -1,7 +1,8 @@
 //! Kubernetes' feature gates, and which of them each minor turns on.
 //!
 //! Tenants cannot set gates, so a gate's value is its default in the cluster's minor. A gate that Kubernetes has not introduced yet is off,
-//! and one that it has removed keeps its last default.
+//! and one that it has removed keeps its last default. A few gates are our own, for changes that Kubernetes made without one;
+//! `tools/schema/minors` lists them.
 
 use std::fmt;
 
