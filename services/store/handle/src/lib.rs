@@ -58,6 +58,11 @@ pub trait Store: Send + Sync + 'static {
     /// The newest state applied on this replica (`resourceVersion=0` reads).
     fn snapshot(&self) -> Snapshot;
 
+    /// Like [`Store::snapshot`], but `None` where that would load an unloaded store.
+    fn snapshot_if_loaded(&self) -> Option<Snapshot> {
+        Some(self.snapshot())
+    }
+
     /// A state at least as new as everything acknowledged before the call (a linearizable read through ReadIndex, on any replica).
     async fn barrier(&self) -> Result<Snapshot, ReadError>;
 

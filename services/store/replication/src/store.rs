@@ -207,6 +207,10 @@ impl Store for ReplicatedStore {
         self.group.machine.hub().snapshot()
     }
 
+    fn snapshot_if_loaded(&self) -> Option<Snapshot> {
+        self.group.machine.hub().snapshot_if_loaded()
+    }
+
     async fn barrier(&self) -> Result<Snapshot, ReadError> {
         let index = read_index::index(&self.group).await?;
         if self.group.machine.has_published(index) {
