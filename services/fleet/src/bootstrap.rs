@@ -6,7 +6,9 @@ use wheelhouse_base::ClusterId;
 use wheelhouse_kinds::fleet::cluster::{ClusterSpec, DEFAULT_REPLICAS, FINALIZER, Member};
 use wheelhouse_kinds::fleet::{Cluster, GROUP, Object, SYSTEM_NAMESPACE};
 
-use crate::names::{CLUSTER_ADMINS_GROUP, HOSTS_GROUP, NODE_BOOTSTRAPPERS_GROUP, NODE_GROUP_ACCESS_NAMESPACE, NODE_GROUPS_USER, OPERATORS_GROUP, SERVICE_SETTINGS};
+use crate::names::{
+    CLUSTER_ADMINS_GROUP, HOSTS_GROUP, NODE_BOOTSTRAPPERS_GROUP, NODE_GROUP_ACCESS_NAMESPACE, NODE_GROUPS_USER, OPERATORS_GROUP, SERVICE_SETTINGS,
+};
 
 /// What a tenant may do in its namespace, through the tenant API.
 pub const TENANT_ROLE: &str = "wheelhouse:tenant";
@@ -166,6 +168,8 @@ pub fn system_cluster() -> Vec<Wanted> {
             json!([
                 {"apiGroups": [GROUP], "resources": ["tenants", "apikeys"], "verbs": all},
                 {"apiGroups": [GROUP], "resources": ["clusters", "nodegroups"], "verbs": ["get", "list", "watch"]},
+                // They list the minors that are offered.
+                {"apiGroups": [GROUP], "resources": ["hosts"], "verbs": ["get", "list"]},
                 {"apiGroups": [""], "resources": ["namespaces"], "verbs": ["get", "list", "watch", "create"]},
                 {"apiGroups": [""], "resources": ["secrets"], "verbs": ["get"]},
                 {"apiGroups": ["coordination.k8s.io"], "resources": ["leases"], "verbs": ["get"]},

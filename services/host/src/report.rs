@@ -138,6 +138,7 @@ async fn write(system: &Client, name: &str, report: &Report) -> Result<(), Clien
             conditions: old.conditions,
             restore: report.backup.restore.clone(),
             archive_problem: report.backup.archive_problem.clone(),
+            ..ReplicaStatus::default()
         },
         Told::Lost(_) => old,
         Told::Unreadable(_) => ReplicaStatus { role: Role::Unknown, ..old },

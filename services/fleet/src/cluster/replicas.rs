@@ -112,6 +112,8 @@ fn spec(subject: &Subject<'_>, member: &Member, founder: bool) -> ReplicaSpec {
         origin: cluster.spec.origin.clone(),
         restore: restores::order(cluster),
         held: cluster.spec.held,
+        upgrade: None,
+        all_prepared: false,
     }
 }
 

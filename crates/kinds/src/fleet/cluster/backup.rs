@@ -30,6 +30,9 @@ pub struct Origin {
     /// Replicas with ids up to this one belong to earlier groups of the cluster. The next one founds this group.
     #[serde(default, rename = "afterReplicaID")]
     pub after_replica_id: u64,
+    /// The minor that a clone shall have, which must not be older than that of its moment. Empty: that of its moment.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub version: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,11 +82,11 @@ pub enum RestorePhase {
 
 impl Origin {
     pub fn clone_of(source: ClusterId, at: Moment) -> Self {
-        Self { kind: OriginKind::Clone, source: Some(source), at, after_replica_id: 0 }
+        Self { kind: OriginKind::Clone, source: Some(source), at, after_replica_id: 0, version: String::new() }
     }
 
     pub fn recovery_of(source: ClusterId, at: Moment, after_replica_id: u64) -> Self {
-        Self { kind: OriginKind::Recovery, source: Some(source), at, after_replica_id }
+        Self { kind: OriginKind::Recovery, source: Some(source), at, after_replica_id, version: String::new() }
     }
 
     /// Names this origin in [`RestoreStatus::id`].
@@ -137,7 +140,7 @@ impl DeletedCluster {
     /// The Cluster to create in order to undelete it. `name` may differ from the old one.
     pub fn undeleted(&self, namespace: &str, name: &str) -> Cluster {
         let origin = Origin::recovery_of(self.id.clone(), Moment::Latest, self.spec.last_replica_id);
-        let spec = ClusterSpec { members: Vec::new(), suspended: false, origin: Some(origin), restore: None, ..self.spec.clone() };
+        let spec = ClusterSpec { members: Vec::new(), suspended: false, origin: Some(origin), restore: None, upgrade: None, ..self.spec.clone() };
         let mut cluster: Cluster = Object::new("Cluster", namespace, name, spec);
         cluster.metadata.finalizers = Some(vec![FINALIZER.to_owned()]);
         cluster
@@ -154,6 +157,9 @@ pub(super) fn validate(new: &Cluster, old: Option<&Cluster>, verdict: &mut Verdi
         }
         if origin.source.as_ref().is_some_and(ClusterId::is_system) && !new.is_system() {
             verdict.errors.push(FieldError::forbidden(&path.child("sourceID"), "must not be the system cluster"));
+        }
+        if old.is_none() && !origin.version.is_empty() && (origin.kind != OriginKind::Clone || origin.version != new.spec.version) {
+            verdict.errors.push(FieldError::forbidden(&path.child("version"), "can only be set for a clone, and must equal spec.version"));
         }
         if origin.after_replica_id > new.spec.last_replica_id {
             verdict.errors.push(FieldError::invalid(&path.child("afterReplicaID"), origin.after_replica_id, "must not exceed lastReplicaID"));
@@ -181,7 +187,13 @@ pub(super) fn validate(new: &Cluster, old: Option<&Cluster>, verdict: &mut Verdi
 }
 
 pub(in crate::fleet) fn origin_schema() -> Schema {
-    shapes::structure([("kind", shapes::string()), ("sourceID", shapes::string()), ("at", shapes::string()), ("afterReplicaID", shapes::int())])
+    shapes::structure([
+        ("kind", shapes::string()),
+        ("sourceID", shapes::string()),
+        ("at", shapes::string()),
+        ("afterReplicaID", shapes::int()),
+        ("version", shapes::string()),
+    ])
 }
 
 pub(in crate::fleet) fn restore_schema() -> Schema {

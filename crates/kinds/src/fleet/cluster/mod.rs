@@ -1,6 +1,6 @@
 //! Cluster: a hosted control plane that a tenant asked for.
 //!
-//! The tenant writes `replicas`, `version`, `suspended` and, at creation only, `network` and `issuer`. The fleet controller writes `members`:
+//! The tenant writes `replicas`, `upgrade`, `suspended` and, at creation only, `version`, `network` and `issuer`. The fleet controller writes `members`:
 //! which replica runs on which host. Members lie in the spec because they are an order, numbered by `metadata.generation`: the group's leader
 //! moves its Raft membership to them and never to those of an older generation.
 //!
@@ -11,15 +11,17 @@
 pub mod backup;
 pub mod pod_ranges;
 mod quota;
+pub mod upgrade;
 mod validate;
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use wheelhouse_base::{ClusterId, HostName, ReplicaId, Timestamp, fnv};
 use wheelhouse_schema::Schema;
 
 use self::backup::{Origin, OriginKind, Restore, RestoreStatus};
+use self::upgrade::{Minor, Upgrade, UpgradeStatus};
 use super::conditions::{self, PROGRESSING, READY};
 use super::limits::{Limits, Usage, usage_schema};
 use super::object::{Object, resource};
@@ -40,8 +42,10 @@ pub const FINALIZER: &str = "fleet.wheelhouse.dev/cluster";
 /// `"true"` allows `replicas: 1`, which no quorum protects. For development machines.
 pub const DEVELOPMENT_ANNOTATION: &str = "fleet.wheelhouse.dev/development";
 
-/// Kubernetes versions that can be asked for; the last is the default.
-pub const VERSIONS: &[&str] = &["v1.36"];
+/// Kubernetes versions that can be asked for, oldest first.
+pub const VERSIONS: &[&str] = &["v1.35", "v1.36", "v1.37"];
+/// The version of a cluster that names none.
+pub const DEFAULT_VERSION: &str = Minor::FOR_NEW_CLUSTERS.name();
 
 /// Replicas of a cluster that names no number.
 pub const DEFAULT_REPLICAS: i64 = 3;
@@ -59,7 +63,7 @@ pub struct ClusterSpec {
     /// 3 or 5; 1 with [`DEVELOPMENT_ANNOTATION`].
     #[serde(default)]
     pub replicas: i64,
-    /// One of [`VERSIONS`].
+    /// One of [`VERSIONS`]. After creation, the fleet sets it to `status.version`.
     #[serde(default)]
     pub version: String,
     /// Where its replicas run. Written by the fleet controller.
@@ -91,6 +95,9 @@ pub struct ClusterSpec {
     /// The last restore that the tenant asked for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore: Option<Restore>,
+    /// The last upgrade or rollback that the tenant asked for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upgrade: Option<Upgrade>,
     /// Nothing acts outside the cluster: no scheduler, Jobs, load balancers or webhooks. A clone is held until it is released.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub held: bool,
@@ -158,6 +165,14 @@ pub struct ClusterStatus {
     pub usage: Vec<Usage>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore: Option<RestoreStatus>,
+    /// The minor in the cluster's own store. Empty until a replica has reported it.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub version: String,
+    /// Until when the last upgrade can be rolled back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollback_until: Option<Time>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upgrade: Option<UpgradeStatus>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<Condition>,
     #[serde(default)]
@@ -226,7 +241,7 @@ impl TypedKind for ClusterKind {
         if spec.replicas == 0 {
             spec.replicas = DEFAULT_REPLICAS;
         }
-        fill(&mut spec.version, VERSIONS[VERSIONS.len() - 1]);
+        fill(&mut spec.version, DEFAULT_VERSION);
         pod_ranges::default(spec);
         fill(&mut spec.network.pod_cidr, DEFAULT_POD_CIDR);
         fill(&mut spec.network.service_cidr, DEFAULT_SERVICE_CIDR);
@@ -236,10 +251,12 @@ impl TypedKind for ClusterKind {
         fill(&mut spec.issuer, DEFAULT_ISSUER);
     }
 
-    fn prepare_create(object: &mut Cluster, _: &RequestContext<'_>) -> Verdict {
+    fn prepare_create(object: &mut Cluster, cx: &RequestContext<'_>) -> Verdict {
         object.clear_status();
         pod_ranges::keep(object, None);
-        validate::create(object)
+        let mut verdict = validate::create(object);
+        upgrade::validate(object, None, cx.now, &mut verdict);
+        verdict
     }
 
     fn prepare_update(new: &mut Cluster, old: &Cluster, cx: &RequestContext<'_>) -> Verdict {
@@ -247,7 +264,9 @@ impl TypedKind for ClusterKind {
         if cx.subresource.is_empty() {
             pod_ranges::keep(new, Some(old));
         }
-        validate::update(new, old)
+        let mut verdict = validate::update(new, old);
+        upgrade::validate(new, Some(old), cx.now, &mut verdict);
+        verdict
     }
 
     const COLUMNS: &'static [Column] = &[
@@ -320,6 +339,7 @@ pub fn schema() -> Schema {
         ("storageQuotaBytes", shapes::int()),
         ("origin", backup::origin_schema()),
         ("restore", backup::restore_schema()),
+        ("upgrade", upgrade::order_schema()),
         ("held", shapes::boolean()),
         ("deletionProtection", shapes::boolean()),
     ]);
@@ -335,6 +355,9 @@ pub fn schema() -> Schema {
         ("storedBytes", shapes::int()),
         ("usage", usage_schema()),
         ("restore", backup::restore_status_schema()),
+        ("version", shapes::string()),
+        ("rollbackUntil", shapes::time()),
+        ("upgrade", upgrade::status_schema()),
         ("storageQuotaBytes", shapes::int()),
         ("conditions", shapes::conditions()),
         ("observedGeneration", shapes::int()),

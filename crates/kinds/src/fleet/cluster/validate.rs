@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 
 use wheelhouse_meta::field::{FieldError, Path};
 
-use super::{Cluster, DEFAULT_DNS, DEVELOPMENT_ANNOTATION, Network, VERSIONS};
+use super::{Cluster, DEFAULT_DNS, DEVELOPMENT_ANNOTATION, Network};
 use crate::fleet::limits::Limits;
 use crate::kind::Verdict;
 
@@ -69,9 +69,6 @@ fn common(cluster: &Cluster) -> Verdict {
     let supported: &[&str] = if development { &["1", "3", "5"] } else { &["3", "5"] };
     if !supported.contains(&cluster.spec.replicas.to_string().as_str()) {
         verdict.errors.push(FieldError::not_supported(&spec.child("replicas"), cluster.spec.replicas, supported));
-    }
-    if !VERSIONS.contains(&cluster.spec.version.as_str()) {
-        verdict.errors.push(FieldError::not_supported(&spec.child("version"), &cluster.spec.version, VERSIONS));
     }
     members(cluster, &spec, &mut verdict);
     storage_quota(cluster, &spec.child("storageQuotaBytes"), &mut verdict);

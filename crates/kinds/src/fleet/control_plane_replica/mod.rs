@@ -14,6 +14,7 @@ use wheelhouse_meta::field::{FieldError, Path};
 use wheelhouse_schema::Schema;
 
 use super::cluster::backup::{self, Origin, Restore, RestoreStatus};
+use super::cluster::upgrade::{self, AppliedVersion, Minor, Upgrade, UpgradeStatus};
 use super::cluster::{Member, Network, member_schema, network_schema};
 use super::conditions::{self, READY};
 use super::limits::{Limits, Usage, usage_schema};
@@ -48,6 +49,7 @@ pub struct ReplicaSpec {
     pub members: Vec<Member>,
     #[serde(default)]
     pub version: String,
+    /// Read it with [`ReplicaSpec::plain_network`].
     #[serde(default)]
     pub network: Network,
     /// The Cluster's `spec.additionalPodCIDRs`.
@@ -75,6 +77,46 @@ pub struct ReplicaSpec {
     /// The Cluster's `spec.held`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub held: bool,
+    /// The Cluster's `spec.upgrade`, until it is carried out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upgrade: Option<Upgrade>,
+    /// Every member is prepared for [`ReplicaSpec::target`], so the leader may write it into the store.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all_prepared: bool,
+}
+
+/// Ends the minor in front of a guarded Service range.
+const GUARD: char = '@';
+
+impl ReplicaSpec {
+    /// The minor that the cluster has, or is about to get.
+    pub fn target(&self) -> &str {
+        self.upgrade.as_ref().map_or(&self.version, |order| &order.to)
+    }
+
+    /// The minor other than 1.36 that the cluster has or is about to get. A build that knows only 1.36 must not run such a replica.
+    pub fn other_minor(&self) -> Option<&str> {
+        [self.target(), self.version.as_str()].into_iter().find(|version| !version.is_empty() && *version != Minor::UNRECORDED.name())
+    }
+
+    /// Puts [`ReplicaSpec::other_minor`] in front of the Service range: `v1.37@10.96.0.0/16`.
+    ///
+    /// Builds that know only 1.36 ignore `version`, and their API servers drop new fields. But they all parse this range before they open a
+    /// store, so they fail to start the replica even if they have no file of it.
+    #[must_use]
+    pub fn guarded(mut self) -> Self {
+        self.network = self.plain_network();
+        if let Some(guard) = self.other_minor().map(|minor| format!("{minor}{GUARD}")) {
+            self.network.service_cidr.insert_str(0, &guard);
+        }
+        self
+    }
+
+    /// The cluster's network, without what [`ReplicaSpec::guarded`] adds.
+    pub fn plain_network(&self) -> Network {
+        let range = self.network.service_cidr.rsplit(GUARD).next().unwrap_or_default();
+        Network { service_cidr: range.to_owned(), ..self.network.clone() }
+    }
 }
 
 /// Only so that an object without a spec can be decoded and refused with field errors.
@@ -99,6 +141,8 @@ impl Default for ReplicaSpec {
             origin: None,
             restore: None,
             held: false,
+            upgrade: None,
+            all_prepared: false,
         }
     }
 }
@@ -157,6 +201,15 @@ pub struct ReplicaStatus {
     /// On the leader: the progress of `spec.restore` or `spec.origin`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore: Option<RestoreStatus>,
+    /// The minor that this replica serves. On a leader that loads its origin: the one that it is about to load.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<AppliedVersion>,
+    /// The [`ReplicaSpec::target`] that the replica's file was last written for.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub prepared: String,
+    /// On the leader: the progress of `spec.upgrade`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub upgrade: Option<UpgradeStatus>,
     /// On the leader: since when the archive is behind, and why. Empty while it keeps up.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub archive_problem: String,
@@ -292,6 +345,8 @@ pub fn schema() -> Schema {
         ("origin", backup::origin_schema()),
         ("restore", backup::restore_schema()),
         ("held", shapes::boolean()),
+        ("upgrade", upgrade::order_schema()),
+        ("allPrepared", shapes::boolean()),
     ]);
     let status = shapes::structure([
         ("conditions", shapes::conditions()),
@@ -302,6 +357,9 @@ pub fn schema() -> Schema {
         ("usage", usage_schema()),
         ("lowMemory", shapes::boolean()),
         ("restore", backup::restore_status_schema()),
+        ("version", upgrade::applied_schema()),
+        ("prepared", shapes::string()),
+        ("upgrade", upgrade::status_schema()),
         ("archiveProblem", shapes::string()),
         ("voters", shapes::atomic_list(shapes::int())),
         ("observedGeneration", shapes::int()),
@@ -355,6 +413,19 @@ mod tests {
         let cx = RequestContext { subresource: "status", ..RequestContext::default() };
         assert!(ControlPlaneReplicaKind::prepare_update(&mut new, &old, &cx).errors.is_empty());
         assert_eq!((new.spec, new.status.unwrap().role), (old.spec, Role::Leader));
+    }
+
+    #[test]
+    fn service_range_is_guarded_only_while_the_cluster_has_or_gets_another_minor() {
+        let range = |version: &str, to: Option<&str>| {
+            let upgrade = to.map(|to| Upgrade { id: "a".into(), from: version.into(), to: to.into(), force: false });
+            let network = Network { service_cidr: "v1.99@10.96.0.0/16".into(), ..Network::default() };
+            let spec = ReplicaSpec { version: version.into(), upgrade, network, ..ReplicaSpec::default() }.guarded();
+            assert_eq!(spec.plain_network().service_cidr, "10.96.0.0/16");
+            spec.network.service_cidr
+        };
+        assert_eq!([range("v1.36", None), range("", None)], ["10.96.0.0/16"; 2]);
+        assert_eq!([range("v1.37", None), range("v1.36", Some("v1.37")), range("v1.37", Some("v1.36"))], ["v1.37@10.96.0.0/16"; 3]);
     }
 
     #[test]

@@ -10,7 +10,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
-use wheelhouse_schema::Schema;
+use wheelhouse_schema::{Minor, Schema};
 
 use super::conditions::{self, READY};
 use super::object::{Object, resource};
@@ -71,6 +71,25 @@ pub struct HostStatus {
     /// Groups led from here.
     #[serde(default)]
     pub leaders: i64,
+    /// Read it with [`Host::offers`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub minors: Option<HostMinors>,
+}
+
+/// The Kubernetes minors that a host's build serves.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct HostMinors {
+    /// The process that listed them. An older build does not remove the list, but changes `status.incarnation`.
+    #[serde(default)]
+    pub incarnation: String,
+    #[serde(default)]
+    pub offered: Vec<String>,
+}
+
+impl HostMinors {
+    pub fn of_this_build(incarnation: &str) -> Self {
+        Self { incarnation: incarnation.to_owned(), offered: Minor::all().map(|minor| minor.name().to_owned()).collect() }
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -94,6 +113,12 @@ impl Host {
     /// The zone for spreading: the host's own name where none is set.
     pub fn zone(&self) -> &str {
         if self.spec.zone.is_empty() { self.name() } else { &self.spec.zone }
+    }
+
+    /// Whether the running build serves a minor such as `v1.37`. One that lists none serves 1.36 alone.
+    pub fn offers(&self, version: &str) -> bool {
+        let listed = self.status.as_ref().and_then(|status| status.minors.as_ref().filter(|minors| minors.incarnation == status.incarnation));
+        listed.map_or(version == Minor::UNRECORDED.name(), |minors| minors.offered.iter().any(|offered| offered == version))
     }
 
     pub fn evacuates(&self) -> bool {
@@ -168,6 +193,7 @@ pub fn schema() -> Schema {
         ("capacity", capacity),
         ("replicas", shapes::int()),
         ("leaders", shapes::int()),
+        ("minors", shapes::structure([("incarnation", shapes::string()), ("offered", shapes::atomic_list(shapes::string()))])),
     ]);
     shapes::object(spec, Some(status))
 }
