@@ -2,5 +2,4 @@
 
 pub mod certificatesigningrequest;
 pub mod clustertrustbundle;
-mod object;
 pub mod podcertificaterequest;

@@ -23,6 +23,7 @@ pub(crate) mod legacy_ip;
 pub(crate) mod line_difference;
 mod managed_fields;
 mod overwrite;
+pub(crate) mod own_type;
 pub mod owned;
 pub mod plan;
 pub mod pod_facts;

@@ -3,7 +3,7 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::{Deserialize, Serialize};
 
-use crate::certificates::object::resource;
+use crate::framework::own_type::resource;
 
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(default)]
@@ -12,7 +12,7 @@ pub struct ClusterTrustBundle {
     pub spec: ClusterTrustBundleSpec,
 }
 
-resource!(ClusterTrustBundle, "clustertrustbundles", k8s_openapi::ClusterResourceScope);
+resource!(ClusterTrustBundle, "certificates.k8s.io", "clustertrustbundles", k8s_openapi::ClusterResourceScope);
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]

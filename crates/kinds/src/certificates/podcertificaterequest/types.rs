@@ -6,7 +6,7 @@ use k8s_openapi::ByteString;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, ObjectMeta, Time};
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::certificates::object::resource;
+use crate::framework::own_type::resource;
 
 /// The types of condition. A request gets at most one, and its status never changes afterwards.
 pub const ISSUED: &str = "Issued";
@@ -21,7 +21,7 @@ pub struct PodCertificateRequest {
     pub status: Option<PodCertificateRequestStatus>,
 }
 
-resource!(PodCertificateRequest, "podcertificaterequests", k8s_openapi::NamespaceResourceScope, status);
+resource!(PodCertificateRequest, "certificates.k8s.io", "podcertificaterequests", k8s_openapi::NamespaceResourceScope, status);
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]

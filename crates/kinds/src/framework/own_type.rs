@@ -2,10 +2,10 @@
 
 /// Implements `Resource`, `Metadata` and `Serialize` for a struct with `metadata`, `spec` and, if it is named, an optional status.
 macro_rules! resource {
-    ($object:ident, $plural:literal, $scope:ty $(, $status:ident)?) => {
+    ($object:ident, $group:literal, $plural:literal, $scope:ty $(, $status:ident)?) => {
         impl k8s_openapi::Resource for $object {
-            const API_VERSION: &'static str = "certificates.k8s.io/v1";
-            const GROUP: &'static str = "certificates.k8s.io";
+            const API_VERSION: &'static str = concat!($group, "/v1");
+            const GROUP: &'static str = $group;
             const KIND: &'static str = stringify!($object);
             const VERSION: &'static str = "v1";
             const URL_PATH_SEGMENT: &'static str = $plural;
@@ -44,4 +44,4 @@ macro_rules! resource {
         }
     };
 }
-pub(super) use resource;
+pub(crate) use resource;
