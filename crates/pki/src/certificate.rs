@@ -78,8 +78,20 @@ impl CertificateInfo {
 /// `sha256:<hex of the SHA-256 of the SubjectPublicKeyInfo>`, as `kubeadm join --discovery-token-ca-cert-hash` takes it.
 pub fn spki_hash(certificate_der: &[u8]) -> Result<String, CertificateError> {
     let info = CertificateInfo::parse(certificate_der)?;
-    let hash = digest(&SHA256, &info.public_key_der);
-    Ok(hash.as_ref().iter().fold(String::from("sha256:"), |text, byte| text + &format!("{byte:02x}")))
+    Ok(format!("sha256:{}", sha256_hex(&info.public_key_der)))
+}
+
+/// 64 lower-case digits.
+pub fn sha256_hex(bytes: &[u8]) -> String {
+    digest(&SHA256, bytes).as_ref().iter().fold(String::new(), |text, byte| text + &format!("{byte:02x}"))
+}
+
+/// The e-mail addresses among a certificate's alternative names.
+pub fn email_addresses(certificate_der: &[u8]) -> Vec<String> {
+    let Ok((_, parsed)) = X509Certificate::from_der(certificate_der) else { return Vec::new() };
+    let Ok(Some(names)) = parsed.subject_alternative_name() else { return Vec::new() };
+    let address = |name: &GeneralName<'_>| if let GeneralName::RFC822Name(address) = name { Some((*address).to_owned()) } else { None };
+    names.value.general_names.iter().filter_map(address).collect()
 }
 
 /// Whether the key of `authority_der` signed the certificate. Nothing else is checked.

@@ -27,10 +27,11 @@ mod request;
 mod rotation;
 mod seal;
 mod signature;
+mod stub_request;
 
 pub use authority::{Authority, AuthorityError, KeyUses, Leaf, Usage};
 pub use bundle::{BundleError, ClusterBundle, SERVING_LIFE};
-pub use certificate::{CertificateError, CertificateInfo, Validity, is_signed_by, spki_hash};
+pub use certificate::{CertificateError, CertificateInfo, Validity, email_addresses, is_signed_by, sha256_hex, spki_hash};
 pub use handover::{Handover, KeyPair, SharedKey};
 pub use import::{IMPORTED_KEYS_ANNOTATION, ImportError, ImportField, ImportProblem, ImportedKeys};
 pub use key_pair::{KeyPairError, check_key_pair};
@@ -38,11 +39,12 @@ pub use keys::{EcKey, KeyError, RsaKey};
 pub use kubeconfig::{Credential, Kubeconfig, cluster_info};
 pub use loopback::{cluster_at, loopback_address};
 pub use names::{API_SERVICE_ADDRESS, server_names};
-pub use pem::{certificates_from_pem, certificates_to_pem};
+pub use pem::{PemBlock, certificates_from_pem, certificates_to_pem, pem_blocks};
 pub use request::{CertificateRequest, RequestError};
 pub use rotation::{KeyKind, SIGNING_CAS_ANNOTATION, Stage, TRUSTED_CAS_ANNOTATION};
 pub use seal::{SealError, SealingKey};
 pub use signature::detached_signature;
+pub use stub_request::{StubRequestError, check_stub_request};
 
 /// A subject as Kubernetes reads it: the common name is the user, each organisation a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
