@@ -2,4 +2,5 @@
 
 pub mod certificatesigningrequest;
 pub mod clustertrustbundle;
+pub(crate) mod names;
 pub mod podcertificaterequest;

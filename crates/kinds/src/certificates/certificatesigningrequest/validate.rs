@@ -3,10 +3,10 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use k8s_openapi::api::certificates::v1::{CertificateSigningRequest, CertificateSigningRequestCondition};
-use wheelhouse_meta::validation as names;
 use wheelhouse_pki::{CertificateInfo, CertificateRequest, certificates_from_pem};
 
 use super::strategy::conditions;
+use crate::certificates::names::signer_name;
 use crate::prelude::*;
 
 /// What a certificate may be used for, in the order that messages list it.
@@ -81,37 +81,6 @@ fn usages(usages: &[String], path: &Path<'_>, errors: &mut ErrorList) {
         if usages[..at].contains(usage) {
             errors.push(FieldError::duplicate(&path.index(at), usage));
         }
-    }
-}
-
-/// `domain/path`, where each step of the path is like a label: `kubernetes.io/kube-apiserver-client`.
-fn signer_name(name: &str, path: &Path<'_>, errors: &mut ErrorList) {
-    /// In bytes: a domain, a slash, and a namespace and a name in it.
-    const MAX: usize = 253 + 1 + 63 + 1 + 253;
-    if name.is_empty() {
-        errors.push(FieldError::required(path, ""));
-        return;
-    }
-    let Some((domain, rest)) = name.split_once('/').filter(|(_, rest)| !rest.contains('/')) else {
-        errors.push(FieldError::invalid(path, name, "must be a fully qualified domain and path of the form 'example.com/signer-name'"));
-        return;
-    };
-    if domain.len() > names::DNS_SUBDOMAIN_MAX {
-        errors.push(FieldError::too_long(path, names::DNS_SUBDOMAIN_MAX));
-    }
-    first_bad_label(domain, names::dns1123_label, path, errors);
-    if !domain.contains('.') {
-        errors.push(FieldError::invalid(path, domain, "should be a domain with at least two segments separated by dots"));
-    }
-    first_bad_label(rest, names::dns1123_subdomain, path, errors);
-    if name.len() > MAX {
-        errors.push(FieldError::too_long(path, MAX));
-    }
-}
-
-fn first_bad_label(value: &str, check: fn(&str) -> Vec<String>, path: &Path<'_>, errors: &mut ErrorList) {
-    if let Some(label) = value.split('.').find(|label| !check(label).is_empty()) {
-        errors.extend(check(label).iter().map(|problem| FieldError::invalid(path, value, format!("validating label {label:?}: {problem}"))));
     }
 }
 
