@@ -11,6 +11,7 @@ use serde_json::Value;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
 use wheelhouse_meta::gvk::GroupKind;
+use wheelhouse_schema::Gate;
 
 use crate::admission::Request;
 use crate::attributes::{Attributes, Decision, Target};
@@ -24,7 +25,7 @@ const RESOURCE: &str = "resourceclaims";
 /// Takes a validated object. Fails with 422, because Kubernetes checks this during validation.
 pub fn check(request: &Request<'_>, object: &Value, decide: &dyn Fn(&Attributes<'_>) -> Decision) -> Answer<()> {
     let is_claim_status = request.resource() == RESOURCE && request.group() == GROUP && request.subresource() == "status";
-    let Some(old) = request.old.filter(|_| is_claim_status) else { return Ok(()) };
+    let Some(old) = request.old.filter(|_| is_claim_status && request.has(Gate::DRAResourceClaimGranularStatusAuthorization)) else { return Ok(()) };
     let errors = refusals(request.attributes, &object["status"], &old["status"], decide);
     if errors.is_empty() {
         return Ok(());

@@ -6,7 +6,7 @@
 //! ```
 //!
 //! The first mode that says yes decides; if none does, the first refusal is the answer. The legacy mode asks only for the verb
-//! `impersonate` and knows no limit on what is done afterwards.
+//! `impersonate` and knows no limit on what is done afterwards. It is the only mode of a minor without `ConstrainedImpersonation`.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -14,6 +14,7 @@ use std::fmt::Write as _;
 use http::HeaderMap;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::gotext::quote;
+use wheelhouse_schema::{Gate, Minor};
 
 use crate::attributes::{Attributes, Decision, Target};
 use crate::lookups::Answer;
@@ -46,6 +47,16 @@ pub fn impersonate(
     attributes: &Attributes<'_>,
     authorize: &dyn Fn(&Attributes<'_>) -> Decision,
 ) -> Answer<Option<Impersonated>> {
+    impersonate_in(|| Minor::UNRECORDED, headers, attributes, authorize)
+}
+
+/// [`impersonate`] in a cluster of any minor. `minor` is called only for a request that impersonates.
+pub fn impersonate_in(
+    minor: impl FnOnce() -> Minor,
+    headers: &HeaderMap,
+    attributes: &Attributes<'_>,
+    authorize: &dyn Fn(&Attributes<'_>) -> Decision,
+) -> Answer<Option<Impersonated>> {
     let wanted = read_headers(headers);
     if wanted.name.is_empty() {
         if wanted == User::default() {
@@ -54,7 +65,8 @@ pub fn impersonate(
         return Err(Box::new(Status::bad_request(format!("requested {} without impersonating a user name", go_syntax(&wanted)))));
     }
     let mut refusal = None;
-    for mode in Mode::ALL {
+    let modes: &[Mode] = if minor().has(Gate::ConstrainedImpersonation) { &Mode::ALL } else { &[Mode::Legacy] };
+    for &mode in modes {
         if !mode.applies(&wanted, attributes.user) {
             continue;
         }

@@ -1,11 +1,15 @@
 //! CertificateApproval, CertificateSigning and CertificateSubjectRestriction: who decides about a CertificateSigningRequest needs a right on its signer
-//! beside the one on the object, and nobody asks for a certificate of `system:masters`.
+//! beside the one on the object, and nobody asks for a certificate of `system:masters`. The same goes for whoever writes a ClusterTrustBundle
+//! (ClusterTrustBundleAttest) or answers a PodCertificateRequest.
 //!
 //! The right is a verb on `signers`, named `<domain>/<path>` or `<domain>/*` for all of a domain's. The texts are upstream's.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
+use wheelhouse_meta::field::{FieldError, Path};
+use wheelhouse_meta::{GroupKind, Status};
+use wheelhouse_schema::Gate;
 use x509_parser::certification_request::X509CertificationRequest;
 use x509_parser::pem::Pem;
 use x509_parser::prelude::FromDer;
@@ -21,10 +25,41 @@ const CLIENT_SIGNER: &str = "kubernetes.io/kube-apiserver-client";
 
 /// `decide` answers what the user may do beside this request.
 pub fn check(request: &Request<'_>, object: &Value, decide: &dyn Fn(&Attributes<'_>) -> Decision) -> Answer<()> {
-    if request.group() != GROUP || request.resource() != RESOURCE {
+    if request.group() != GROUP {
         return Ok(());
     }
     let signer = object["spec"]["signerName"].as_str().unwrap_or_default();
+    match request.resource() {
+        RESOURCE => check_signing_request(request, object, signer, decide),
+        "clustertrustbundles" if request.has(Gate::ClusterTrustBundle) => check_bundle(request, object, signer, decide),
+        "podcertificaterequests" if request.has(Gate::PodCertificateRequest) => check_pod_request(request, object, signer, decide),
+        _ => Ok(()),
+    }
+}
+
+fn check_bundle(request: &Request<'_>, object: &Value, signer: &str, decide: &dyn Fn(&Attributes<'_>) -> Decision) -> Answer<()> {
+    // The garbage collector edits owners and finalizers, and attests nothing. Labels count, because pods select bundles by them.
+    let attested = ["/spec", "/metadata/labels", "/metadata/annotations"];
+    let is_unchanged = request.old.is_some_and(|old| attested.into_iter().all(|part| old.pointer(part) == object.pointer(part)));
+    if signer.is_empty() || is_unchanged || may(request.attributes.user, "attest", signer, decide) {
+        return Ok(());
+    }
+    Err(request.forbidden(Some(object), format!("user not permitted to attest for signerName {signer:?}")))
+}
+
+/// Fails with 422, because Kubernetes checks this during validation.
+fn check_pod_request(request: &Request<'_>, object: &Value, signer: &str, decide: &dyn Fn(&Attributes<'_>) -> Decision) -> Answer<()> {
+    let user = request.attributes.user;
+    let answers = request.subresource() == "status" && request.old.is_none_or(|old| old["status"] != object["status"]);
+    if !answers || may(user, "sign", signer, decide) {
+        return Ok(());
+    }
+    let error =
+        FieldError::forbidden(&Path::new("spec.signerName"), format!("User {:?} is not permitted to \"sign\" for signer {signer:?}", user.name));
+    Err(Box::new(Status::invalid(&GroupKind::new(GROUP, "PodCertificateRequest"), request.attributes.name(), &vec![error].into())))
+}
+
+fn check_signing_request(request: &Request<'_>, object: &Value, signer: &str, decide: &dyn Fn(&Attributes<'_>) -> Decision) -> Answer<()> {
     let (verb, doing) = match (request.operation, request.subresource()) {
         (Operation::Create, "") => return restrict_subject(request, object, signer),
         (Operation::Update, "approval") => ("approve", "approve"),

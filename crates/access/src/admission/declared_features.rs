@@ -3,13 +3,16 @@
 use serde::Deserialize;
 use serde_json::Value;
 use wheelhouse_kinds::core::node::declared_features::{missing, needed_by_update, of_node};
+use wheelhouse_schema::Gate;
 
 use super::Request;
 use super::pod::text;
 use crate::lookups::{Answer, Lookups};
 
 pub(super) fn validate(request: &Request<'_>, pod: &Value, lookups: &dyn Lookups) -> Answer<()> {
-    if !matches!((request.group(), request.resource(), request.subresource()), ("", "pods", "" | "resize")) {
+    if !matches!((request.group(), request.resource(), request.subresource()), ("", "pods", "" | "resize"))
+        || !request.has(Gate::NodeDeclaredFeatures)
+    {
         return Ok(());
     }
     let name = text(&pod["spec"], "nodeName");

@@ -15,6 +15,7 @@ mod namespace_lifecycle;
 pub mod node_groups;
 pub mod node_restriction;
 mod pod;
+mod pod_certificates;
 mod pod_resize;
 mod pod_security;
 mod policies;
@@ -38,6 +39,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::{GroupResource, Status};
+use wheelhouse_schema::Gate;
 
 use crate::attributes::{Attributes, Target};
 use crate::lookups::{Answer, Lookups};
@@ -108,6 +110,11 @@ impl<'a> Request<'a> {
         self.group() == group && self.resource() == resource && self.subresource().is_empty()
     }
 
+    /// Whether the cluster's minor turns the gate on.
+    pub fn has(&self, gate: Gate) -> bool {
+        self.server.minor().has(gate)
+    }
+
     /// A plugin's refusal: `pods "x" is forbidden: WHY`, with the name that the object will have as far as it is known.
     pub fn forbidden(&self, object: Option<&Value>, why: impl std::fmt::Display) -> Box<Status> {
         let from_object = |key: &str| object.and_then(|o| o["metadata"][key].as_str()).filter(|s| !s.is_empty());
@@ -130,7 +137,8 @@ pub fn mutate(request: &Request<'_>, object: &mut Value, lookups: &dyn Lookups) 
     runtime_class::mutate(request, object, lookups)?;
     ingress_class::mutate(request, object, lookups);
     topology_labels::mutate(request, object, lookups);
-    policies::mutate(request, object, lookups)
+    // Policies are still stored for a moment after a rollback.
+    if request.has(Gate::MutatingAdmissionPolicy) { policies::mutate(request, object, lookups) } else { Ok(()) }
 }
 
 /// Whether [`mutate`] can fail after it has changed the object. Only then does a caller need a copy to try again.

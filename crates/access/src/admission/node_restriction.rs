@@ -5,8 +5,10 @@
 
 use serde_json::Value;
 use wheelhouse_meta::{GroupResource, Status};
+use wheelhouse_schema::Gate;
 
 use super::pod::{is_mirror, text};
+use super::pod_certificates::{self, projected_sources};
 use super::{Operation, Request};
 use crate::attributes::{Attributes, Target};
 use crate::authorizer::node::{is_node, node_name};
@@ -49,6 +51,9 @@ pub fn validate(request: &Request<'_>, object: Option<&Value>, lookups: &dyn Loo
         ("", "serviceaccounts", "token") => check.token(),
         ("coordination.k8s.io", "leases", _) => check.lease(),
         ("storage.k8s.io", "csinodes", _) => check.csi_node(),
+        ("certificates.k8s.io", "podcertificaterequests", _) if request.has(Gate::PodCertificateRequest) => {
+            pod_certificates::validate(request, object, lookups, node)
+        }
         _ => Ok(()),
     }
 }
@@ -126,6 +131,11 @@ impl Check<'_> {
         }
         let mut found = None;
         crate::authorizer::node::each_reference(pod, &mut |kind, _| found = Some(kind));
+        for (field, kind) in [("clusterTrustBundle", "clustertrustbundles"), ("podCertificate", "podcertificates")] {
+            if projected_sources(pod).any(|source| source[field].is_object()) {
+                found = Some(kind);
+            }
+        }
         match found {
             Some(kind) => self.refuse(format!("node {:?} can not create pods that reference {kind}", self.node)),
             None => Ok(()),
@@ -267,9 +277,7 @@ impl Check<'_> {
         let [audience] = asked[..] else {
             return if asked.is_empty() { Ok(()) } else { self.refuse("node may only request 0 or 1 audiences") };
         };
-        let volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
-        let sources = volumes.flat_map(|volume| volume["projected"]["sources"].as_array().into_iter().flatten());
-        if sources.into_iter().any(|source| source["serviceAccountToken"]["audience"] == audience) {
+        if projected_sources(pod).any(|source| source["serviceAccountToken"]["audience"] == audience) {
             return Ok(());
         }
         let volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();

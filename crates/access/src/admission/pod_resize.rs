@@ -2,13 +2,14 @@
 
 use serde_json::Value;
 use wheelhouse_meta::quantity::Quantity;
+use wheelhouse_schema::Gate;
 
 use super::pod::text;
 use super::{Request, resources};
 use crate::lookups::{Answer, Lookups};
 
 pub(super) fn validate(request: &Request<'_>, pod: &Value, lookups: &dyn Lookups) -> Answer<()> {
-    if (request.group(), request.resource(), request.subresource()) != ("", "pods", "resize") {
+    if (request.group(), request.resource(), request.subresource()) != ("", "pods", "resize") || !request.has(Gate::PodResizeValidator) {
         return Ok(());
     }
     let name = text(&pod["spec"], "nodeName");

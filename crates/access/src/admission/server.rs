@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde_json::Value;
-use wheelhouse_schema::Schema;
+use wheelhouse_schema::{Minor, Schema};
 
 use crate::attributes::{Attributes, Decision};
 
@@ -24,6 +24,11 @@ pub enum Matched {
 }
 
 pub trait Server: Sync {
+    /// The cluster's minor when the request began.
+    fn minor(&self) -> Minor {
+        Minor::UNRECORDED
+    }
+
     /// Whether somebody may do something.
     fn authorize(&self, attributes: &Attributes<'_>) -> Decision;
 

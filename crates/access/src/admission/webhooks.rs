@@ -5,7 +5,7 @@
 //! ```
 //!
 //! Rules: <https://kubernetes.io/docs/reference/access-authn-authz/extensible-admission-controllers/>. The configurations themselves, and policies, are
-//! never asked about, so that a broken hook can be repaired.
+//! never asked about, so that a broken hook can be repaired. With `ExcludeAdmissionWebhookVirtualResources`, neither are reviews.
 
 use std::collections::BTreeMap;
 
@@ -15,9 +15,10 @@ use serde_json::{Value, json};
 use wheelhouse_cel::Budget;
 use wheelhouse_kinds::admissionregistration::review_versions;
 use wheelhouse_meta::{GroupResource, Status};
+use wheelhouse_schema::Gate;
 
 use super::pod::text;
-use super::policies::{Environment, Failure, conditions, conditions_hold, describe, matching};
+use super::policies::{Environment, Failure, conditions, conditions_hold, describe, is_review, matching};
 use super::server::Matched;
 use super::{Notes, Request};
 use crate::lookups::Lookups;
@@ -99,7 +100,7 @@ impl Hook {
     pub fn matches(&self, request: &Request<'_>, object: Option<&Value>, lookups: &dyn Lookups) -> Option<Matched> {
         // Unlike a binding's, a hook's missing rules are about nothing.
         let has_rules = self.webhook["rules"].as_array().is_some_and(|rules| !rules.is_empty());
-        if request.group() == GROUP || !has_rules {
+        if request.group() == GROUP || !has_rules || (is_review(request) && request.has(Gate::ExcludeAdmissionWebhookVirtualResources)) {
             return None;
         }
         let resources = json!({

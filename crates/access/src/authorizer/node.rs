@@ -12,6 +12,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::LazyLock;
 
 use serde_json::Value;
+use wheelhouse_schema::{Gate, Minor};
 
 use crate::attributes::{Attributes, Decision, Target};
 use crate::lookups::Lookups;
@@ -174,11 +175,16 @@ fn each(list: &Value, mut call: impl FnMut(&Value)) {
 
 /// The Node authorizer's word on a node's request.
 pub fn authorize(nodes: Nodes<'_>, attributes: &Attributes<'_>) -> Decision {
+    authorize_in(Minor::UNRECORDED, nodes, attributes)
+}
+
+/// [`authorize`] in a cluster of any minor.
+pub fn authorize_in(minor: Minor, nodes: Nodes<'_>, attributes: &Attributes<'_>) -> Decision {
     let node = attributes.user.name.strip_prefix(USER_PREFIX).unwrap_or_default();
     if node.is_empty() {
         return no_opinion(format!("unknown node for user {}", wheelhouse_meta::gotext::quote(&attributes.user.name)));
     }
-    let Target::Resource { group, resource, subresource, namespace, name, .. } = attributes.target else { return by_rules(attributes) };
+    let Target::Resource { group, resource, subresource, namespace, name, .. } = attributes.target else { return by_rules(minor, attributes) };
     let asked = Asked { nodes, node, verb: attributes.verb, subresource, namespace, name };
     match (group, resource) {
         ("", "secrets") => asked.read(Kind::Secret),
@@ -194,17 +200,18 @@ pub fn authorize(nodes: Nodes<'_>, attributes: &Attributes<'_>) -> Decision {
         ("storage.k8s.io", "csinodes") => asked.csi_node(),
         ("", "nodes") => asked.own_node(),
         ("", "pods") => asked.pod(attributes),
-        _ => by_rules(attributes),
+        ("certificates.k8s.io", "podcertificaterequests") if minor.has(Gate::PodCertificateRequest) => asked.pod_certificate_request(attributes),
+        _ => by_rules(minor, attributes),
     }
 }
 
 /// Resources that are not told apart by node: the rules of `system:node` decide.
-fn by_rules(attributes: &Attributes<'_>) -> Decision {
-    static RULES: LazyLock<Vec<Rule>> = LazyLock::new(|| {
-        let role = crate::bootstrap::objects().iter().find(|o| o.namespace.is_empty() && o.name == "system:node" && o.body["kind"] == "ClusterRole");
-        role.map(|role| crate::bootstrap::rules_of(&role.body)).unwrap_or_default()
+fn by_rules(minor: Minor, attributes: &Attributes<'_>) -> Decision {
+    static RULES: LazyLock<Vec<Vec<Rule>>> = LazyLock::new(|| {
+        let role = |minor| crate::bootstrap::objects_of(minor).find(|o| o.name == "system:node" && o.body["kind"] == "ClusterRole");
+        Minor::all().map(|minor| role(minor).map(|role| crate::bootstrap::rules_of(&role.body)).unwrap_or_default()).collect()
     });
-    if RULES.iter().any(|rule| rule.allows(attributes)) { allow() } else { no_opinion("") }
+    if RULES[minor.index()].iter().any(|rule| rule.allows(attributes)) { allow() } else { no_opinion("") }
 }
 
 fn allow() -> Decision {
@@ -348,6 +355,23 @@ impl Asked<'_> {
             _ => no_opinion(
                 "only the following verbs are allowed for a ResourceSlice: get, watch, list, create, update, patch, delete, deletecollection",
             ),
+        }
+    }
+
+    fn pod_certificate_request(&self, attributes: &Attributes<'_>) -> Decision {
+        if !self.subresource.is_empty() {
+            return no_opinion("nodes may not access the status subresource of PodCertificateRequests");
+        }
+        match self.verb {
+            // NodeRestriction checks the pod and the node in the body.
+            "create" => allow(),
+            "get" => self.related(|| {
+                let request = self.nodes.lookups.get("certificates.k8s.io", "podcertificaterequests", self.namespace, self.name);
+                request.is_some_and(|request| request["spec"]["nodeName"] == self.node)
+            }),
+            "list" | "watch" if self.selects_own(attributes) => allow(),
+            "list" | "watch" => no_opinion("can only list/watch podcertificaterequests with nodeName field selector"),
+            verb => no_opinion(format!("nodes may not {verb} podcertificaterequests")),
         }
     }
 

@@ -4,22 +4,27 @@
 //! policy.json --objects--> what should be        existing objects --plan--> creates, updates, replacements
 //! ```
 //!
-//! The objects are upstream's of 1.36, as a server of that version lists them. Clusters that nodes join have more (`own.json`), as they would have after
+//! The objects are upstream's of 1.36, as a server of that version lists them; [`objects_of`] has those of each minor.
+//! Clusters that nodes join have more (`own.json`), as they would have after
 //! kubeadm and a network plugin. A node's network parts act as the node: they are bound to the role that upstream gives `kube-proxy`, and to one like
 //! a plugin's own, which reads all pods, since the peers of network policies are found by the labels and addresses of pods anywhere. A role lets nodes
 //! read the one ConfigMap that says what the cluster's networks are, and one lets everybody read `cluster-info`. The API server's own certificate may
 //! do at kubelets what upstream's role for that allows.
 //!
 //! A cluster's administrator may add to all of them: a start only adds rules and subjects that are missing and never takes any away, and an object
-//! annotated `rbac.authorization.kubernetes.io/autoupdate: "false"` is left alone.
+//! annotated `rbac.authorization.kubernetes.io/autoupdate: "false"` is left alone. So what an upgrade adds stays after a rollback.
 
 pub mod aggregation;
+mod minors;
 
 use std::sync::LazyLock;
 
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
+use wheelhouse_schema::Minor;
 
+pub(crate) use self::minors::role_histories;
+pub use self::minors::{objects_of, policy_text};
 use crate::lookups::Lookups;
 use crate::rbac::policy::{GROUP, PolicyKind};
 use crate::rbac::rule::{Rule, uncovered};
@@ -57,7 +62,7 @@ pub struct Operation {
     pub object: PolicyObject,
 }
 
-/// Everything a new cluster gets, cluster-scoped objects first. Shared by all clusters of the process.
+/// Everything a new 1.36 cluster gets, cluster-scoped objects first. Shared by all clusters of the process.
 pub fn objects() -> &'static [PolicyObject] {
     static OBJECTS: LazyLock<Vec<PolicyObject>> = LazyLock::new(|| {
         let parse = |text| serde_json::from_str::<Vec<Map<String, Value>>>(text).expect("the policy is part of the program and is read in a test");
@@ -102,7 +107,12 @@ fn read(mut entry: Map<String, Value>, is_upstreams: bool) -> PolicyObject {
 
 /// What a start has to do, given what is stored. `nodes`: whether nodes join the cluster.
 pub fn plan(stored: &dyn Lookups, nodes: bool) -> Vec<Operation> {
-    let wanted = objects().iter().filter(|object| object.is_upstreams || nodes);
+    plan_in(Minor::UNRECORDED, stored, nodes)
+}
+
+/// [`plan`] for a cluster that has `minor`, or is about to be upgraded to it.
+pub fn plan_in(minor: Minor, stored: &dyn Lookups, nodes: bool) -> Vec<Operation> {
+    let wanted = objects_of(minor).filter(|object| object.is_upstreams || nodes);
     wanted.filter_map(|wanted| plan_one(wanted, stored.get(GROUP, wanted.kind.resource(), &wanted.namespace, &wanted.name))).collect()
 }
 

@@ -45,6 +45,32 @@ fn an_empty_cluster_gets_everything_and_a_full_one_nothing() {
     );
 }
 
+#[test]
+fn each_minor_has_its_own_policy_and_every_binding_finds_its_role() {
+    for (minor, count) in Minor::all().zip([147, 149, 157]) {
+        assert_eq!(objects_of(minor).count(), count, "{minor}");
+        for binding in objects_of(minor).filter(|object| object.body["roleRef"].is_object()) {
+            let role = &binding.body["roleRef"];
+            assert!(objects_of(minor).any(|object| role["name"] == object.name && role["kind"] == object.body["kind"]), "{}", binding.name);
+        }
+    }
+    assert!(objects_of(Minor::UNRECORDED).eq(objects()));
+    assert_eq!(policy_text(Minor::UNRECORDED, true), TEXTS.concat());
+    assert_eq!(policy_text(Minor::UNRECORDED, false), TEXTS[0]);
+}
+
+#[test]
+fn an_upgrade_adds_to_the_policy_and_a_rollback_changes_nothing() {
+    for (from, to) in Minor::all().zip(Minor::all().skip(1)) {
+        let before = stored(objects_of(from).map(|object| object.body.clone()));
+        let upgrade = plan_in(to, &before, true);
+        assert!(!upgrade.is_empty() && upgrade.iter().all(|operation| operation.change != Change::Replace), "{to}");
+        let after = upgrade.into_iter().fold(before, |world, step| world.with(GROUP, step.object.kind.resource(), step.object.body));
+        assert_eq!(plan_in(to, &after, true), []);
+        assert_eq!(plan_in(from, &after, true), []);
+    }
+}
+
 /// Edits one stored object and answers what the plan does about it.
 fn after(name: &str, kind: &str, edit: impl Fn(&mut Value)) -> Vec<Operation> {
     let mut objects = all();

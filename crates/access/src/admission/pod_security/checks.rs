@@ -3,12 +3,10 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use wheelhouse_schema::Minor;
 
 use super::policy::{Level, Standard, Version};
 use crate::admission::pod::text;
-
-/// The newest release whose rules are written here.
-const LATEST: u32 = 36;
 
 const DEFAULT_CAPABILITIES: [&str; 13] = [
     "AUDIT_WRITE",
@@ -27,7 +25,7 @@ const DEFAULT_CAPABILITIES: [&str; 13] = [
 ];
 
 /// Sysctls that touch the pod alone, with the release that came to allow them.
-const SAFE_SYSCTLS: [(&str, u32); 12] = [
+const SAFE_SYSCTLS: [(&str, u32); 14] = [
     ("kernel.shm_rmid_forced", 0),
     ("net.ipv4.ip_local_port_range", 0),
     ("net.ipv4.ip_local_reserved_ports", 27),
@@ -37,7 +35,9 @@ const SAFE_SYSCTLS: [(&str, u32); 12] = [
     ("net.ipv4.tcp_keepalive_intvl", 29),
     ("net.ipv4.tcp_keepalive_probes", 29),
     ("net.ipv4.tcp_keepalive_time", 29),
+    ("net.ipv4.tcp_notsent_lowat", 37),
     ("net.ipv4.tcp_rmem", 32),
+    ("net.ipv4.tcp_slow_start_after_idle", 37),
     ("net.ipv4.tcp_syncookies", 0),
     ("net.ipv4.tcp_wmem", 32),
 ];
@@ -71,11 +71,11 @@ impl Violations {
     }
 }
 
-/// Runs the standard's checks against a pod or a pod template.
-pub(super) fn evaluate(standard: Standard, metadata: &Value, spec: &Value) -> Violations {
+/// Runs the standard's checks against a pod or a pod template. A cluster knows no rules newer than `latest`, its own minor.
+pub(super) fn evaluate(standard: Standard, latest: Minor, metadata: &Value, spec: &Value) -> Violations {
     let minor = match standard.version {
-        Version::Latest => LATEST,
-        Version::Minor(minor) => minor.min(LATEST),
+        Version::Latest => latest.number(),
+        Version::Minor(minor) => minor.min(latest.number()),
     };
     let pod = Pod { metadata, spec, minor };
     let restricted = standard.level == Level::Restricted;

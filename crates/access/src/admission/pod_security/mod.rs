@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 use wheelhouse_meta::{GroupKind, Status};
+use wheelhouse_schema::Minor;
 
 use super::pod::{containers, text};
 use super::{Notes, Operation, Request};
@@ -60,15 +61,15 @@ fn namespace(request: &Request<'_>, object: &Value, lookups: &dyn Lookups, notes
     if request.old.is_none() || standard == before || standard.level == Level::Privileged || relaxed {
         return Ok(());
     }
-    notes.warnings.extend(existing(name, standard, &lookups.list("", "pods", name)));
+    notes.warnings.extend(existing(name, standard, request.server.minor(), &lookups.list("", "pods", name)));
     Ok(())
 }
 
 /// One line for each kind of violation, with the first pod that has it.
-fn existing(namespace: &str, standard: Standard, pods: &[Value]) -> Vec<String> {
+fn existing(namespace: &str, standard: Standard, latest: Minor, pods: &[Value]) -> Vec<String> {
     let mut found: BTreeMap<String, (&str, usize)> = BTreeMap::new();
     for pod in pods.iter().take(MAX_EXISTING_PODS) {
-        let violations = evaluate(standard, &pod["metadata"], &pod["spec"]);
+        let violations = evaluate(standard, latest, &pod["metadata"], &pod["spec"]);
         if !violations.is_empty() {
             found.entry(violations.reasons()).or_insert((text(&pod["metadata"], "name"), 0)).1 += 1;
         }
@@ -103,13 +104,14 @@ fn pod(request: &Request<'_>, object: &Value, lookups: &dyn Lookups, notes: &mut
         return Ok(());
     }
     let (metadata, spec) = (&object["metadata"], &object["spec"]);
-    let violations = evaluate(policy.enforce, metadata, spec);
+    let latest = request.server.minor();
+    let violations = evaluate(policy.enforce, latest, metadata, spec);
     notes.annotate("pod-security.kubernetes.io/enforce-policy", policy.enforce.to_string());
     if violations.is_empty() {
-        report(policy, metadata, spec, true, notes);
+        report(policy, latest, metadata, spec, true, notes);
         return Ok(());
     }
-    report(policy, metadata, spec, false, notes);
+    report(policy, latest, metadata, spec, false, notes);
     Err(request.forbidden(Some(object), format!("violates PodSecurity \"{}\": {}", policy.enforce, violations.details())))
 }
 
@@ -128,7 +130,7 @@ fn controller(request: &Request<'_>, object: &Value, lookups: &dyn Lookups, note
     }
     let (policy, errors) = policy_of(request, lookups);
     if !policy.is_silent() || !errors.is_empty() {
-        report(policy, &template["metadata"], &template["spec"], true, notes);
+        report(policy, request.server.minor(), &template["metadata"], &template["spec"], true, notes);
     }
     Ok(())
 }
@@ -139,13 +141,13 @@ fn policy_of(request: &Request<'_>, lookups: &dyn Lookups) -> (Policy, wheelhous
 }
 
 /// The modes that refuse nothing.
-fn report(policy: Policy, metadata: &Value, spec: &Value, warn: bool, notes: &mut Notes) {
+fn report(policy: Policy, latest: Minor, metadata: &Value, spec: &Value, warn: bool, notes: &mut Notes) {
     let would = |standard: Standard, violations: &Violations| format!("would violate PodSecurity \"{standard}\": {}", violations.details());
-    let audited = evaluate(policy.audit, metadata, spec);
+    let audited = evaluate(policy.audit, latest, metadata, spec);
     if !audited.is_empty() {
         notes.annotate("pod-security.kubernetes.io/audit-violations", would(policy.audit, &audited));
     }
-    let warned = if warn { evaluate(policy.warn, metadata, spec) } else { Violations::default() };
+    let warned = if warn { evaluate(policy.warn, latest, metadata, spec) } else { Violations::default() };
     if !warned.is_empty() {
         notes.warnings.push(would(policy.warn, &warned));
     }

@@ -125,8 +125,18 @@ struct Concerned {
 fn is_exempt(request: &Request<'_>) -> bool {
     matches!(
         (request.group(), request.resource()),
-        (GROUP, "validatingadmissionpolicies" | "validatingadmissionpolicybindings" | "mutatingadmissionpolicies" | "mutatingadmissionpolicybindings")
-            | ("authentication.k8s.io", "tokenreviews" | "selfsubjectreviews")
+        (
+            GROUP,
+            "validatingadmissionpolicies" | "validatingadmissionpolicybindings" | "mutatingadmissionpolicies" | "mutatingadmissionpolicybindings"
+        )
+    ) || is_review(request)
+}
+
+/// Whether the request asks who somebody is or what they may do. Nothing is stored.
+pub(super) fn is_review(request: &Request<'_>) -> bool {
+    matches!(
+        (request.group(), request.resource()),
+        ("authentication.k8s.io", "tokenreviews" | "selfsubjectreviews")
             | ("authorization.k8s.io", "subjectaccessreviews" | "localsubjectaccessreviews" | "selfsubjectaccessreviews" | "selfsubjectrulesreviews")
     )
 }
