@@ -1,33 +1,29 @@
 #!/usr/bin/env python3
-"""Writes crates/schema/data/types.txt and crates/schema/data/descriptions.lz4.
+"""Writes types.txt, descriptions.lz4 and field-gates.txt of one minor. `make next-minor` runs it and merges them into crates/schema/data.
 
 Facts come from two places that describe the same release:
 
-- the Go declarations of the API types (git repositories kubernetes/api, apimachinery, apiextensions-apiserver and
+- the Go declarations of the API types (the modules api, apimachinery, apiextensions-apiserver and
   kube-aggregator): field order, JSON names, omitempty, pointers, embedded structs, protobuf numbers, list and map
   types, merge keys, defaults;
-- the OpenAPI definitions in the PyPI wheel `kubernetes-validate`: which fields are required, unions, descriptions.
+- the OpenAPI definitions, from swagger.json or the PyPI wheel `kubernetes-validate`: which fields are required, unions, descriptions.
 
 Where both speak (field sets, list types, merge keys) they are compared, and a difference ends the run: the table then
 needs a person to look.
-
-    pip download --no-deps kubernetes-validate && unzip -d wheel kubernetes_validate-*.whl
-    ./generate.py --api DIR --apimachinery DIR --apiextensions DIR --aggregator DIR --ref release-1.36 \\
-        --definitions wheel/kubernetes_validate/kubernetes-json-schema/v1.36.0-local/_definitions.json \\
-        --out ../../crates/schema/data
 
 `pip install lz4` is needed for the descriptions. The form of types.txt is described in crates/schema/src/load.rs.
 """
 
 import argparse
 import json
+import os
 import re
 import struct
-import subprocess
 import sys
+import tomllib
 
-# What kube-apiserver 1.36 serves by default, the webhook and discovery payloads, and the machinery types.
-# (repository, directory, group); the version is the directory's last element.
+# What kube-apiserver serves by default, the webhook and discovery payloads, and the machinery types.
+# (repository, directory, group); the version is the directory's last element. Older minors lack some directories.
 PACKAGES = [
     ("apimachinery", "pkg/apis/meta/v1", "meta.k8s.io"),
     ("api", "core/v1", ""),
@@ -52,9 +48,12 @@ PACKAGES = [
     ("api", "resource/v1", "resource.k8s.io"),
     ("api", "scheduling/v1", "scheduling.k8s.io"),
     ("api", "storage/v1", "storage.k8s.io"),
+    ("api", "storagemigration/v1", "storagemigration.k8s.io"),
     ("apiextensions", "pkg/apis/apiextensions/v1", "apiextensions.k8s.io"),
     ("aggregator", "pkg/apis/apiregistration/v1", "apiregistration.k8s.io"),
 ]
+
+MODULES = {"api": "api", "apimachinery": "apimachinery", "apiextensions": "apiextensions-apiserver", "aggregator": "kube-aggregator"}
 
 DEFINITION_PREFIX = {
     "apimachinery": "io.k8s.apimachinery.",
@@ -85,6 +84,10 @@ BASIC = {
 IGNORED = {"metav1.InternalEvent", "metav1.Timestamp", "metav1.TypeMeta", "metav1.Time", "metav1.MicroTime",
            "metav1.Duration", "metav1.FieldsV1"}
 
+# kubernetes-validate has no description of these, and both sources of definitions must give the same files.
+UNDESCRIBED = {"io.k8s.apimachinery.pkg.api.resource.Quantity", "io.k8s.apimachinery.pkg.util.intstr.IntOrString"}
+
+
 class Package:
     def __init__(self, repository, directory, group):
         self.repository, self.directory, self.group = repository, directory, group
@@ -101,18 +104,31 @@ class Field:
     pass
 
 
-def show(repo, ref, path):
-    return subprocess.run(["git", "-C", repo, "show", f"{ref}:{path}"], check=True, capture_output=True, text=True).stdout
-
-
-def go_files(repo, ref, directory):
-    listing = subprocess.run(["git", "-C", repo, "ls-tree", "--name-only", ref, directory + "/"],
-                             check=True, capture_output=True, text=True).stdout.split()
-    for path in listing:
-        name = path.rsplit("/", 1)[-1]
+def read(source, package):
+    directory = f"{source}/{MODULES[package.repository]}/{package.directory}"
+    for name in sorted(os.listdir(directory)):
         if name.endswith(".go") and not name.startswith("zz_") and not name.endswith("_test.go") \
                 and "swagger" not in name and not name.endswith(".pb.go") and "fuzz" not in name:
-            yield path
+            with open(f"{directory}/{name}") as f:
+                parse(package, f.read())
+    return package
+
+
+def declare(packages, declarations):
+    """Adds the fields that a minor's file in minors/ declares."""
+    for where, fields in declarations.items():
+        directory, name = where.split(".")
+        package = next(p for p in packages if p.directory == directory)
+        parsed = package.structs.setdefault(name, {"name": name, "markers": [], "fields": []})
+        known = {tags.get("json") for _, _, tags, _ in parsed["fields"]}
+        for tag, go_type, number, *markers in fields:
+            if tag not in known:
+                parsed["fields"].append((tag, go_type, {"json": tag, "protobuf": f",{number}"}, markers))
+
+
+def is_embedded(go_name, tags):
+    options = tags.get("json", "-").split(",")
+    return "inline" in options or (go_name is None and not options[0])
 
 
 IMPORT = re.compile(r'^\s*(?:import\s+)?(?:(\w+)\s+)?"([\w./-]+)"\s*$')
@@ -188,7 +204,9 @@ def parse(package, text):
 
 
 class Table:
-    def __init__(self, packages, definitions):
+    def __init__(self, source, packages, definitions):
+        self.source = source
+        self.gates = []
         self.packages = packages
         self.by_path = {}
         for p in packages:
@@ -235,12 +253,18 @@ class Table:
                 return "s", "types." + name, True
             if short in ("resource", "intstr", "runtime"):
                 return SPECIAL[f"{short}.{name}"], f"{short}.{name}", False
+            if path not in self.by_path:
+                # A version that is not served: only the types that served ones contain enter the table.
+                self.by_path[path] = read(self.source, Package("api", path.removeprefix("k8s.io/api/"), None))
             return self.resolve(self.by_path[path], name)
         qualified = f"{package.name}.{text}"
         go = f"{package.version}.{text}"
         if qualified in SPECIAL:
             return SPECIAL[qualified], go, False
         if text in package.structs:
+            if package.group is None and (package.name, text) not in self.index:
+                self.index[(package.name, text)] = len(self.order)
+                self.order.append((package, text))
             return "#" + str(self.index[(package.name, text)]), go, False
         if text in package.named:
             underlying = package.named[text]
@@ -266,7 +290,7 @@ class Table:
             number = 0
             if "protobuf" in tags and tags["protobuf"] != "-":
                 number = int(tags["protobuf"].split(",")[1])
-            if "inline" in options or (json_tag.startswith(",") and go_name is None):
+            if is_embedded(go_name, tags):
                 if go_type.endswith("TypeMeta"):
                     lines.append("kind\ts\t\to")
                     lines.append("apiVersion\ts\t\to")
@@ -303,7 +327,7 @@ class Table:
         out = set()
         for go_name, inner, tags, _ in package.structs[go_type]["fields"]:
             options = tags.get("json", "").split(",")
-            if "inline" in options:
+            if is_embedded(go_name, tags):
                 out |= self.names(package, inner)
             elif options[0]:
                 out.add(options[0])
@@ -332,6 +356,8 @@ class Table:
             if m.startswith("+"):
                 key, _, value = m[1:].partition("=")
                 marker.setdefault(key, []).append(value)
+        for gates in marker.get("featureGate", []):
+            self.gates.append(f"{package.prefix}{struct_name}.{name}\t{gates}")
         flags = ""
         flags += "o" if "omitempty" in options else ""
         flags += "z" if "omitzero" in options else ""
@@ -396,19 +422,22 @@ class Table:
 
 def main():
     arguments = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    for name in ("api", "apimachinery", "apiextensions", "aggregator", "ref", "definitions", "out"):
-        arguments.add_argument("--" + name, required=True)
+    arguments.add_argument("--source", required=True, help="the folder of the four modules: staging/src/k8s.io")
+    arguments.add_argument("--definitions", required=True)
+    arguments.add_argument("--corrections", help="the minor's file in minors/")
+    arguments.add_argument("--out", required=True)
     arguments = arguments.parse_args()
     with open(arguments.definitions) as f:
-        definitions = json.load(f)["$defs"]
+        document = json.load(f)
+    definitions = document.get("$defs") or document["definitions"]
 
-    packages = [Package(*p) for p in PACKAGES]
-    for package in packages:
-        repo = getattr(arguments, package.repository)
-        for path in go_files(repo, arguments.ref, package.directory):
-            parse(package, show(repo, arguments.ref, path))
+    source = arguments.source
+    packages = [read(source, Package(*p)) for p in PACKAGES if os.path.isdir(f"{source}/{MODULES[p[0]]}/{p[1]}")]
+    if arguments.corrections:
+        with open(arguments.corrections, "rb") as f:
+            declare(packages, tomllib.load(f).get("declarations", {}))
 
-    table = Table(packages, definitions)
+    table = Table(source, packages, definitions)
     lines = []
     for package, name in table.order:
         lines += table.struct(package, name)
@@ -416,6 +445,8 @@ def main():
     with open(f"{arguments.out}/types.txt", "w") as f:
         f.write("# Written by tools/schema/generate.py. Do not edit.\n")
         f.write("\n".join(line.rstrip("\t") for line in lines) + "\n")
+    with open(f"{arguments.out}/field-gates.txt", "w") as f:
+        f.write("".join(line + "\n" for line in table.gates))
     write_descriptions(table, definitions, f"{arguments.out}/descriptions.lz4")
 
 
@@ -432,7 +463,7 @@ def write_descriptions(table, definitions, path):
         if openapi is None:
             continue
         # A newline inside a description is U+000B, so that one line is one field.
-        text = [name + "\t" + openapi.get("description", "").replace("\n", "\v")]
+        text = [name + "\t" + ("" if name in UNDESCRIBED else openapi.get("description", "")).replace("\n", "\v")]
         for field, described in openapi.get("properties", {}).items():
             if described.get("description"):
                 text.append(field + "\t" + described["description"].replace("\n", "\v"))

@@ -1,4 +1,7 @@
-//! The built-in types of the served Kubernetes version, loaded once per process on first use and shared by every cluster.
+//! The built-in types of all offered minors, loaded once per process on first use and shared by every cluster.
+//!
+//! A struct that differs between minors, itself or below, has a row for each form; the rest is shared. Only the lookup of a kind or a
+//! definition depends on the minor. The [`Schema`] that it returns leads to that minor's rows.
 
 use std::borrow::Cow;
 use std::sync::OnceLock;
@@ -6,11 +9,15 @@ use std::sync::OnceLock;
 // Only the table adds keys, so a request cannot make them collide.
 use rustc_hash::FxHashMap as HashMap;
 
+use crate::Minor;
+use crate::load::Members;
 use crate::types::{Name, Schema, Struct, StructRef};
 
-/// Every built-in type, and which kind of which group and version it is.
+/// Every built-in type of one minor, and which kind of which group and version it is.
 pub struct Catalog {
-    structs: Vec<Struct>,
+    minor: Minor,
+    /// How many of the table's first rows it takes to cover the minor.
+    rows: usize,
     by_definition: HashMap<&'static str, u16>,
     kinds: Vec<Kind>,
     by_kind: HashMap<(&'static str, &'static str, &'static str), u16>,
@@ -25,22 +32,51 @@ pub struct Kind {
     pub schema: Schema,
 }
 
-static CATALOG: OnceLock<Catalog> = OnceLock::new();
+struct Table {
+    rows: Vec<Struct>,
+    catalogs: [Catalog; Minor::COUNT],
+}
 
-/// The shared table; the first call builds it.
+static TABLE: OnceLock<Table> = OnceLock::new();
+
+#[inline]
+fn table() -> &'static Table {
+    TABLE.get_or_init(|| {
+        let (rows, minors) = crate::load::load();
+        Table { catalogs: minors.map(|members| Catalog::new(&rows, members)), rows }
+    })
+}
+
+/// The structs of all minors, by the index that [`StructRef::Builtin`] holds.
+#[inline]
+pub(crate) fn rows() -> &'static [Struct] {
+    &table().rows
+}
+
+/// The types of v1.36.
 pub fn catalog() -> &'static Catalog {
-    CATALOG.get_or_init(Catalog::load)
+    catalog_of(Minor::UNRECORDED)
+}
+
+/// The types of one minor; the first call builds the table.
+#[inline]
+pub fn catalog_of(minor: Minor) -> &'static Catalog {
+    &table().catalogs[minor.index()]
 }
 
 /// Machinery kinds that upstream registers in every group and version.
 const EVERYWHERE: [&str; 7] = ["DeleteOptions", "CreateOptions", "UpdateOptions", "PatchOptions", "GetOptions", "ListOptions", "WatchEvent"];
 
 impl Catalog {
-    fn load() -> Catalog {
-        let (structs, kinds) = crate::load::load();
-        let by_definition = structs.iter().enumerate().map(|(at, s)| (borrowed(&s.definition), at as u16)).collect();
+    fn new(rows: &[Struct], Members { minor, structs, kinds }: Members) -> Catalog {
+        let by_definition = structs.iter().map(|at| (borrowed(&rows[usize::from(*at)].definition), *at)).collect();
         let by_kind = kinds.iter().enumerate().map(|(at, k)| ((k.group, k.version, k.kind), at as u16)).collect();
-        Catalog { structs, by_definition, kinds, by_kind }
+        let rows = structs.iter().max().map_or(0, |last| usize::from(*last) + 1);
+        Catalog { minor, rows, by_definition, kinds, by_kind }
+    }
+
+    pub fn minor(&self) -> Minor {
+        self.minor
     }
 
     /// The schema of a kind, lists (`PodList`) included. The core group is `""`. Machinery kinds are found in
@@ -80,12 +116,10 @@ impl Catalog {
         &self.kinds
     }
 
+    /// The table up to this minor's last struct, by the index that [`StructRef::Builtin`] holds. The structs of v1.36 come first, so
+    /// only another minor's slice includes some that are not its own.
     pub fn structs(&self) -> &[Struct] {
-        &self.structs
-    }
-
-    pub(crate) fn by_index(&self, index: u16) -> &Struct {
-        &self.structs[index as usize]
+        &rows()[..self.rows]
     }
 }
 
@@ -172,6 +206,60 @@ mod tests {
         let props = version.child("schema").unwrap().child("openAPIV3Schema").unwrap();
         let nested = props.child("properties").unwrap().child("a").unwrap().child("not").unwrap();
         assert!(matches!(nested.child("type"), Some(Schema::Scalar(Scalar::String))));
+    }
+
+    fn row(minor: Minor, definition: &str) -> Option<u16> {
+        catalog_of(minor).by_definition.get(definition).copied()
+    }
+
+    #[test]
+    fn a_kind_leads_to_the_fields_of_its_minor() {
+        let known = |field: &str| -> Vec<u32> {
+            let has = |minor: &Minor| {
+                let spec = catalog_of(*minor).kind("apps", "v1", "Deployment").unwrap().schema.child("spec").unwrap();
+                spec.child("template").unwrap().child("spec").unwrap().child(field).is_some()
+            };
+            Minor::all().filter(has).map(Minor::number).collect()
+        };
+        assert_eq!(known("workloadRef"), [35]);
+        assert_eq!(known("schedulingGroup"), [36, 37]);
+        assert_eq!(known("evictionResponders"), [37]);
+    }
+
+    #[test]
+    fn a_new_kind_exists_where_its_gate_is_on() {
+        use crate::Gate;
+        for (group, kind, gate) in [
+            ("admissionregistration.k8s.io", "MutatingAdmissionPolicy", Gate::MutatingAdmissionPolicy),
+            ("certificates.k8s.io", "ClusterTrustBundle", Gate::ClusterTrustBundle),
+            ("certificates.k8s.io", "PodCertificateRequest", Gate::PodCertificateRequest),
+            ("resource.k8s.io", "DeviceTaintRule", Gate::DRADeviceTaintRules),
+            ("storagemigration.k8s.io", "StorageVersionMigration", Gate::StorageVersionMigrator),
+        ] {
+            assert!(Minor::all().all(|minor| catalog_of(minor).kind(group, "v1", kind).is_some() == minor.has(gate)), "{kind}");
+        }
+    }
+
+    /// Decoding and protobuf look these up without a minor.
+    #[test]
+    fn the_types_that_every_object_may_hold_are_shared_by_all_minors() {
+        let partial = "io.k8s.apimachinery.pkg.apis.meta.v1.PartialObjectMetadata";
+        for definition in [partial, crate::types::JSON_SCHEMA_PROPS, "io.k8s.api.core.v1.ObjectReference"] {
+            let shared = row(Minor::UNRECORDED, definition).unwrap();
+            assert!(Minor::all().all(|minor| row(minor, definition) == Some(shared)), "{definition}");
+        }
+    }
+
+    #[test]
+    fn a_minors_structs_hold_only_structs_of_that_minor() {
+        for minor in Minor::all() {
+            for at in catalog_of(minor).by_definition.values() {
+                for held in rows()[usize::from(*at)].fields.iter().filter_map(|field| field.schema.row_within()) {
+                    assert_eq!(row(minor, &rows()[held].definition).map(usize::from), Some(held), "{minor}");
+                }
+            }
+        }
+        assert_eq!(catalog().structs().len(), catalog().by_definition.len());
     }
 
     /// What the number of types and the size of the text say about the build; a jump needs a look.

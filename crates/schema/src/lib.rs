@@ -1,6 +1,6 @@
 //! Kubernetes API types as data.
 //!
-//! One generated table ([`catalog`]) holds every v1.36 type: fields, what Go omits when empty, list types, map keys, merge
+//! One generated table ([`catalog_of`]) holds the types of all offered minors: fields, what Go omits when empty, list types, map keys, merge
 //! keys, protobuf numbers. What is generic in an API server runs on it: decoding with field validation ([`decode`]),
 //! the canonical form ([`normalise`]), protobuf ([`protobuf`]), OpenAPI, and in other crates merge and apply. Custom
 //! resources build the same [`Schema`] at run time.
@@ -8,6 +8,7 @@
 mod catalog;
 mod decode;
 mod gate;
+pub mod gated;
 mod load;
 mod minor;
 mod normalise;
@@ -31,7 +32,7 @@ pub mod shortcuts {
     pub use crate::quantity::text::compare as plain_quantity;
 }
 
-pub use catalog::{Catalog, Kind, catalog};
+pub use catalog::{Catalog, Kind, catalog, catalog_of};
 pub use decode::{DecodeError, Decoded, FieldValidation, MAX_DEPTH, MAX_PROBLEMS, MAX_VALUES, decode, decode_value, json_type, strict_error};
 pub use gate::Gate;
 pub use minor::{Minor, UnknownMinor};

@@ -1,12 +1,14 @@
 //! Reads the generated table.
 //!
-//! `data/types.txt` has one line per struct, field and kind, columns parted by tabs:
+//! `data/types.txt` holds v1.36, and `data/minors.txt` continues it with the other minors. They have one line per struct, field and kind,
+//! columns parted by tabs:
 //!
 //! ```text
 //! S <go name> <definition> <flags> [unions]      a struct; its fields follow
 //! <json name> <type> <protobuf number> <flags> [keys=a,b] [merge=a] [go=v1.Protocol] [enum=A,B] [default=JSON]
 //! + <type> <protobuf number>                     an embedded struct, flattened in JSON
 //! K <group> <version> <kind> <struct>            a top-level kind
+//! M <minor> <first>-<last>,...                   the structs of another minor; its kinds follow
 //! ```
 //!
 //! Types: `*` pointer, `[` list, `{` map with string keys, `w[` a named list, `#N` the N-th struct, else one letter or two
@@ -17,10 +19,19 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use crate::Minor;
 use crate::catalog::Kind;
 use crate::types::{Choice, Field, List, ListKind, Map, PatchStrategy, Presence, Scalar, Schema, Slot, Struct, StructRef};
 
 pub(crate) const TYPES: &str = include_str!("../data/types.txt");
+pub(crate) const MINORS: &str = include_str!("../data/minors.txt");
+
+/// What belongs to one minor.
+pub(crate) struct Members {
+    pub minor: Minor,
+    pub structs: Vec<u16>,
+    pub kinds: Vec<Kind>,
+}
 
 /// A struct as the table has it: embedded structs not yet flattened.
 struct Raw {
@@ -34,17 +45,19 @@ enum Entry {
 }
 
 /// The table is checked by the tests of this crate, so a malformed line is a defect of the build and panics at first use.
-pub(crate) fn load() -> (Vec<Struct>, Vec<Kind>) {
-    let mut raw: Vec<Raw> = Vec::with_capacity(800);
-    let mut kinds = Vec::with_capacity(200);
+pub(crate) fn load() -> (Vec<Struct>, [Members; Minor::COUNT]) {
+    let mut raw: Vec<Raw> = Vec::with_capacity(1024);
+    let own_structs = TYPES.matches("\nS\t").count() as u16;
+    let mut minors = vec![Members { minor: Minor::UNRECORDED, structs: (0..own_structs).collect(), kinds: Vec::new() }];
     // Fields that take an atomic struct apart: the struct they are in, their name, the struct they hold.
     let mut granular = Vec::new();
-    for line in TYPES.lines() {
+    for line in TYPES.lines().chain(MINORS.lines()) {
         let mut columns = line.split('\t');
         let first = columns.next().expect("split gives at least one column");
         match first {
             "S" => raw.push(Raw { head: struct_head(columns), entries: Vec::new() }),
-            "K" => kinds.push(kind(columns)),
+            "K" => minors.last_mut().expect("the list begins with v1.36").kinds.push(kind(columns)),
+            "M" => minors.push(members(columns)),
             "+" => {
                 let index = columns.next().and_then(|t| t.strip_prefix('#')).and_then(|n| n.parse().ok());
                 let index = index.expect("an embedded struct is given by its number");
@@ -70,7 +83,8 @@ pub(crate) fn load() -> (Vec<Struct>, Vec<Kind>) {
         let field = fields.iter_mut().find(|f| f.name == field).expect("the field was read above");
         field.schema = Schema::Struct(StructRef::Owned(Arc::new(copy)));
     }
-    (structs, kinds)
+    minors.sort_by_key(|members| members.minor);
+    (structs, minors.try_into().unwrap_or_else(|_| panic!("the table must hold each offered minor")))
 }
 
 fn last(raw: &mut [Raw]) -> &mut Raw {
@@ -90,6 +104,13 @@ fn struct_head(mut columns: Columns<'static>) -> Struct {
         atomic: flags.contains('A'),
         ..Struct::default()
     }
+}
+
+fn members(mut columns: Columns<'static>) -> Members {
+    let minor = columns.next().and_then(|name| name.parse().ok()).expect("the table holds only offered minors");
+    let ranges = columns.next().expect("a minor lists its structs").split(',').map(|range| range.split_once('-').expect("a range has two ends"));
+    let row = |text: &str| text.parse::<u16>().expect("a struct's number");
+    Members { minor, structs: ranges.flat_map(|(first, last)| row(first)..=row(last)).collect(), kinds: Vec::new() }
 }
 
 fn kind(mut columns: Columns<'static>) -> Kind {

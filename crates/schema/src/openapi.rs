@@ -34,6 +34,7 @@ use serde_json::{Value, json};
 
 pub use paths::returns_deleted;
 
+use crate::Minor;
 use crate::types::Schema;
 
 /// The extension that lists a custom resource's selectable fields. Set at the root of [`Resource::props`], it appears on the kind and its list.
@@ -88,6 +89,7 @@ pub struct Document {
 /// All documents of one set of resources.
 #[derive(Debug)]
 pub struct Documents {
+    minor: Minor,
     version: String,
     resources: Vec<Resource>,
     /// By the path below `/openapi/v3/`: `api/v1`, `apis/apps`, `apis/apps/v1`.
@@ -136,8 +138,17 @@ enum Content {
 }
 
 impl Documents {
-    /// `version` is the server's, `v1.36.2`; documents show its first two numbers.
+    /// With the types of v1.36. `version` is the server's, `v1.36.2`; documents show its first two numbers.
     pub fn new(version: &str, resources: Vec<Resource>) -> Documents {
+        Self::with_version(Minor::UNRECORDED, version, resources)
+    }
+
+    /// With the types, descriptions and version of `minor`.
+    pub fn of(minor: Minor, resources: Vec<Resource>) -> Documents {
+        Self::with_version(minor, minor.name(), resources)
+    }
+
+    fn with_version(minor: Minor, version: &str, resources: Vec<Resource>) -> Documents {
         let mut contents = BTreeMap::new();
         contents.insert("api".to_owned(), Content::CoreVersions);
         contents.insert("apis".to_owned(), Content::Groups);
@@ -149,7 +160,7 @@ impl Documents {
             contents.insert(group_version_path(&group, &version), Content::GroupVersion { group, version });
         }
         let version = short_version(version);
-        let base = hash::Base::new(&version);
+        let base = hash::Base::new(minor, &version);
         let v3 = contents
             .into_iter()
             .map(|(path, content)| {
@@ -157,7 +168,16 @@ impl Documents {
                 (path, Slot { content, hash, document: OnceLock::new() })
             })
             .collect();
-        Documents { version, resources, v3, index: OnceLock::new(), v2: OnceLock::new(), v2_protobuf: OnceLock::new(), addition: OnceLock::new() }
+        Documents {
+            minor,
+            version,
+            resources,
+            v3,
+            index: OnceLock::new(),
+            v2: OnceLock::new(),
+            v2_protobuf: OnceLock::new(),
+            addition: OnceLock::new(),
+        }
     }
 
     /// `/openapi/v3`: every document's address with its hash.
@@ -179,7 +199,7 @@ impl Documents {
     pub fn v3(&self, path: &str) -> Option<&Document> {
         let slot = self.v3.get(path)?;
         Some(slot.document.get_or_init(|| {
-            let value = v3::render(&self.version, &self.resources, &slot.content);
+            let value = v3::render(self.minor, &self.version, &self.resources, &slot.content);
             document(&value, Some(slot.hash.clone()))
         }))
     }
@@ -191,7 +211,7 @@ impl Documents {
 
     fn v2_parts(&self) -> &V2 {
         self.v2.get_or_init(|| {
-            let value = v2::render(&self.version, &self.resources);
+            let value = v2::render(self.minor, &self.version, &self.resources);
             let definitions = value["definitions"].as_object().into_iter().flatten().map(|(name, _)| name.clone()).collect();
             V2 { document: document(&value, None), definitions }
         })
@@ -205,7 +225,7 @@ impl Documents {
     /// The same as [`V2_PROTOBUF_CONTENT_TYPE`].
     pub fn v2_protobuf(&self) -> &Document {
         self.v2_protobuf.get_or_init(|| {
-            let body = v2_protobuf::encode(&v2::render(&self.version, &self.resources));
+            let body = v2_protobuf::encode(&v2::render(self.minor, &self.version, &self.resources));
             Document { hash: hash::of_bytes(&body), json: body.into() }
         })
     }
@@ -239,7 +259,7 @@ impl Documents {
     /// What these kinds, which a cluster defined, add to `base`.
     pub fn addition(&self, base: &Documents) -> &Addition {
         self.addition.get_or_init(|| {
-            let value = v2::render(&self.version, &self.resources);
+            let value = v2::render(self.minor, &self.version, &self.resources);
             Addition::new(value, |path| !matches!(path, "/api/" | "/apis/"), base)
         })
     }

@@ -251,6 +251,16 @@ impl Schema {
         }
     }
 
+    /// The table's row of the built-in struct that this is, or that this list or map holds.
+    pub(crate) fn row_within(&self) -> Option<usize> {
+        match self {
+            Schema::Struct(StructRef::Builtin(index)) => Some(usize::from(*index)),
+            Schema::List(list) => list.items.row_within(),
+            Schema::Map(map) => map.values.row_within(),
+            _ => None,
+        }
+    }
+
     /// Any JSON stands here, kept as it is.
     pub fn is_raw(&self) -> bool {
         matches!(self, Schema::Any | Schema::Scalar(Scalar::RawObject | Scalar::FieldsV1))
@@ -327,7 +337,7 @@ impl Deref for StructRef {
 
     fn deref(&self) -> &Struct {
         match self {
-            StructRef::Builtin(index) => crate::catalog().by_index(*index),
+            StructRef::Builtin(index) => &crate::catalog::rows()[usize::from(*index)],
             StructRef::Owned(owned) => owned,
         }
     }

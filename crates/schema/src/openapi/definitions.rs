@@ -7,6 +7,7 @@ use serde_json::{Map, Value, json};
 use super::descriptions::{Block, Descriptions};
 use super::{Resource, SELECTABLE_FIELDS};
 use crate::types::{Choice, Field, ListKind, PatchStrategy, Presence, Scalar, Schema, Struct, StructRef};
+use crate::{Minor, catalog_of};
 
 /// Which OpenAPI the definitions are for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,34 +48,15 @@ const OR_STRINGS: &str = "io.k8s.apiextensions-apiserver.pkg.apis.apiextensions.
 pub(super) const DELETE_OPTIONS: &str = "io.k8s.apimachinery.pkg.apis.meta.v1.DeleteOptions";
 const WATCH_EVENT: &str = "io.k8s.apimachinery.pkg.apis.meta.v1.WatchEvent";
 
-/// Every group and version that upstream's own kinds ever had in 1.36's scheme. Documents of custom resources say that all of them have the machinery's kinds.
-const ALL_VERSIONS: &[(&str, &[&str])] = &[
-    ("", &["v1"]),
-    ("admissionregistration.k8s.io", &["v1", "v1alpha1", "v1beta1"]),
-    ("apps", &["v1", "v1beta1", "v1beta2"]),
-    ("authentication.k8s.io", &["v1", "v1alpha1", "v1beta1"]),
-    ("authorization.k8s.io", &["v1", "v1beta1"]),
-    ("autoscaling", &["v1", "v2"]),
-    ("batch", &["v1", "v1beta1"]),
-    ("certificates.k8s.io", &["v1", "v1alpha1", "v1beta1"]),
-    ("coordination.k8s.io", &["v1", "v1alpha2", "v1beta1"]),
-    ("discovery.k8s.io", &["v1", "v1beta1"]),
-    ("events.k8s.io", &["v1", "v1beta1"]),
-    ("extensions", &["v1beta1"]),
-    ("flowcontrol.apiserver.k8s.io", &["v1", "v1beta1", "v1beta2", "v1beta3"]),
-    ("internal.apiserver.k8s.io", &["v1alpha1"]),
-    ("networking.k8s.io", &["v1", "v1beta1"]),
-    ("node.k8s.io", &["v1", "v1alpha1", "v1beta1"]),
-    ("policy", &["v1", "v1beta1"]),
-    ("rbac.authorization.k8s.io", &["v1", "v1alpha1", "v1beta1"]),
-    ("resource.k8s.io", &["v1", "v1alpha3", "v1beta1", "v1beta2"]),
-    ("scheduling.k8s.io", &["v1", "v1alpha2", "v1beta1"]),
-    ("storage.k8s.io", &["v1", "v1alpha1", "v1beta1"]),
-    ("storagemigration.k8s.io", &["v1beta1"]),
-];
+/// Every group and version in the scheme of a minor's client-go. Documents of custom resources say that all of them have the machinery's kinds.
+fn all_versions(minor: Minor) -> impl Iterator<Item = (&'static str, &'static str)> {
+    let listed = include_str!("../../data/group-versions.txt").lines().filter_map(move |line| line.strip_prefix(minor.name()));
+    listed.flat_map(str::split_whitespace).filter_map(|name| name.split_once('/'))
+}
 
 /// Collects the definitions that are referred to, and those they refer to.
 pub(super) struct Definitions<'a> {
+    minor: Minor,
     dialect: Dialect,
     resources: &'a [Resource],
     /// The versions that DeleteOptions and WatchEvent belong to in this document.
@@ -84,8 +66,8 @@ pub(super) struct Definitions<'a> {
 }
 
 impl<'a> Definitions<'a> {
-    pub(super) fn new(dialect: Dialect, resources: &'a [Resource], versions: Vec<(String, String)>) -> Definitions<'a> {
-        Definitions { dialect, resources, versions, found: BTreeMap::new(), waiting: Vec::new() }
+    pub(super) fn new(minor: Minor, dialect: Dialect, resources: &'a [Resource], versions: Vec<(String, String)>) -> Definitions<'a> {
+        Definitions { minor, dialect, resources, versions, found: BTreeMap::new(), waiting: Vec::new() }
     }
 
     /// A reference to a definition, which will be part of the result.
@@ -98,7 +80,7 @@ impl<'a> Definitions<'a> {
     }
 
     pub(super) fn finish(mut self) -> BTreeMap<String, Value> {
-        let descriptions = Descriptions::unpack();
+        let descriptions = Descriptions::unpack(self.minor);
         let descriptions = descriptions.by_definition();
         while let Some(name) = self.waiting.pop() {
             let rendered = self.render(&name, &descriptions);
@@ -111,12 +93,12 @@ impl<'a> Definitions<'a> {
         let block = descriptions.get(name);
         let mut rendered = match special(name, self.dialect) {
             Some(special) => special,
-            None => match crate::catalog().definition(name) {
+            None => match catalog_of(self.minor).definition(name) {
                 Some(Schema::Struct(of)) => self.structure(&of, block),
                 _ => {
                     let mut custom = self.custom(name);
                     describe_header(&mut custom, descriptions.get(DESCRIBED));
-                    let resource = self.resources.iter().find(|resource| custom_kind(resource, name).is_some());
+                    let resource = self.resources.iter().find(|resource| custom_kind(self.minor, resource, name).is_some());
                     if let Some(fields) = resource.and_then(|resource| resource.props.as_ref()?.get(SELECTABLE_FIELDS)) {
                         custom.insert(SELECTABLE_FIELDS.to_owned(), fields.clone());
                     }
@@ -139,15 +121,15 @@ impl<'a> Definitions<'a> {
         if name == DELETE_OPTIONS || name == WATCH_EVENT {
             let kind = name.rsplit('.').next().unwrap_or_default();
             if self.resources.iter().any(Resource::is_custom) {
-                return ALL_VERSIONS.iter().flat_map(|(group, versions)| versions.iter().map(|version| one(group, version, kind))).collect();
+                return all_versions(self.minor).map(|(group, version)| one(group, version, kind)).collect();
             }
             return self.versions.iter().map(|(group, version)| one(group, version, kind)).collect();
         }
-        if let Some(custom) = self.resources.iter().find_map(|r| custom_kind(r, name)) {
+        if let Some(custom) = self.resources.iter().find_map(|r| custom_kind(self.minor, r, name)) {
             return vec![one(&custom.0, &custom.1, &custom.2)];
         }
         let of_definition = |kind: &&crate::Kind| kind.schema.as_struct().is_some_and(|of| of.definition == name);
-        let kinds = crate::catalog().kinds().iter().filter(of_definition);
+        let kinds = catalog_of(self.minor).kinds().iter().filter(of_definition);
         // Machinery kinds are those of the core version to clients.
         kinds.map(|k| one(if k.group == "meta.k8s.io" { "" } else { k.group }, k.version, k.kind)).collect()
     }
@@ -156,7 +138,7 @@ impl<'a> Definitions<'a> {
     fn custom(&mut self, name: &str) -> Map<String, Value> {
         let resources = self.resources;
         for resource in resources {
-            let definition = super::paths::definition(&resource.group, &resource.version, &resource.kind);
+            let definition = super::paths::definition(self.minor, &resource.group, &resource.version, &resource.kind);
             if let (true, Some(Value::Object(props))) = (definition == name, &resource.props) {
                 return self.declared(props);
             }
@@ -435,11 +417,11 @@ fn without_v3(props: &mut Map<String, Value>) {
     }
 }
 
-fn custom_kind(resource: &Resource, name: &str) -> Option<(String, String, String)> {
+fn custom_kind(minor: Minor, resource: &Resource, name: &str) -> Option<(String, String, String)> {
     if resource.schema.is_none() && resource.props.is_none() {
         return None;
     }
-    let definition = super::paths::definition(&resource.group, &resource.version, &resource.kind);
+    let definition = super::paths::definition(minor, &resource.group, &resource.version, &resource.kind);
     let suffix = name.strip_prefix(definition.as_str())?;
     let list = match suffix {
         "" => false,

@@ -3,8 +3,12 @@
 
 use std::collections::HashMap;
 
+use crate::Minor;
+
 /// Length of the text (four bytes, little endian) and one lz4 block, written by tools/schema/generate.py.
 pub(super) const PACKED: &[u8] = include_bytes!("../../data/descriptions.lz4");
+/// The same for the blocks that differ in another minor than v1.36. Each begins with its minor and a space.
+pub(super) const PACKED_MINORS: &[u8] = include_bytes!("../../data/minors.lz4");
 
 /// The text: one block per definition, parted by NUL; in a block `name TAB description` and a line `field TAB
 /// description` each, where U+000B stands for a line's end.
@@ -19,16 +23,28 @@ pub(super) struct Block<'a> {
 }
 
 impl Descriptions {
-    pub(super) fn unpack() -> Descriptions {
-        let (length, packed) = PACKED.split_first_chunk::<4>().expect("the file begins with a length: a test reads it");
-        let length = u32::from_le_bytes(*length) as usize;
-        let bytes = lz4_flex::block::decompress(packed, length).expect("the file is part of the build: a test reads it");
-        Descriptions { text: String::from_utf8(bytes).expect("the generator writes UTF-8: a test reads it") }
+    pub(super) fn unpack(minor: Minor) -> Descriptions {
+        let mut text = decompress(PACKED);
+        if minor != Minor::UNRECORDED {
+            // A later block replaces an earlier one of the same definition.
+            for block in decompress(PACKED_MINORS).split('\0').filter_map(|block| block.strip_prefix(minor.name())) {
+                text.push('\0');
+                text.push_str(block.trim_start());
+            }
+        }
+        Descriptions { text }
     }
 
     pub(super) fn by_definition(&self) -> HashMap<&str, Block<'_>> {
         self.text.split('\0').filter_map(block).collect()
     }
+}
+
+fn decompress(file: &[u8]) -> String {
+    let (length, packed) = file.split_first_chunk::<4>().expect("the file begins with a length: a test reads it");
+    let length = u32::from_le_bytes(*length) as usize;
+    let bytes = lz4_flex::block::decompress(packed, length).expect("the file is part of the build: a test reads it");
+    String::from_utf8(bytes).expect("the generator writes UTF-8: a test reads it")
 }
 
 fn block(text: &str) -> Option<(&str, Block<'_>)> {
@@ -53,7 +69,7 @@ mod tests {
 
     #[test]
     fn fields_and_types_are_described() {
-        let all = Descriptions::unpack();
+        let all = Descriptions::unpack(Minor::UNRECORDED);
         let all = all.by_definition();
         let event = &all["io.k8s.apimachinery.pkg.apis.meta.v1.WatchEvent"];
         assert!(event.field("object").unwrap().starts_with("Object is:\n * If Type is Added"), "lines are kept");

@@ -3,6 +3,7 @@
 use wheelhouse_base::fnv;
 
 use super::{Content, Resource};
+use crate::Minor;
 
 /// FNV-1a with 64 bits, twice with different starts. It only has to tell versions of our own documents apart.
 #[derive(Clone)]
@@ -37,13 +38,17 @@ pub(super) fn of_bytes(bytes: &[u8]) -> String {
 pub(super) struct Base(Hasher);
 
 impl Base {
-    pub(super) fn new(version: &str) -> Base {
+    pub(super) fn new(minor: Minor, version: &str) -> Base {
         let mut hasher = Hasher::new();
         hasher.update(version.as_bytes());
         hasher.update(env!("CARGO_PKG_VERSION").as_bytes());
         hasher.update(crate::load::TYPES.as_bytes());
         hasher.update(super::descriptions::PACKED);
         hasher.update(super::fleet::DESCRIPTIONS.as_bytes());
+        if minor != Minor::UNRECORDED {
+            hasher.update(crate::load::MINORS.as_bytes());
+            hasher.update(super::descriptions::PACKED_MINORS);
+        }
         Base(hasher)
     }
 

@@ -31,19 +31,19 @@ impl Documents {
     /// Renders a custom resource for `/openapi/v3/apis/<group>/<version>`.
     pub fn v3_part(&self, resource: Resource) -> V3Part {
         let content = Content::GroupVersion { group: resource.group.clone(), version: resource.version.clone() };
-        let document = v3::render(&self.version, &[resource], &content);
+        let document = v3::render(self.minor, &self.version, &[resource], &content);
         V3Part { info: document["info"].to_string(), paths: members(&document["paths"]), schemas: members(&document["components"]["schemas"]) }
     }
 
     /// Renders `/openapi/v3/apis/<group>` for a group of custom resources.
     pub fn v3_group(&self, group: &str) -> Bytes {
-        v3::render(&self.version, &[], &Content::Group(group.to_owned())).to_string().into()
+        v3::render(self.minor, &self.version, &[], &Content::Group(group.to_owned())).to_string().into()
     }
 
     /// Renders what a custom resource adds to `/openapi/v2`. As in Kubernetes, the discovery paths of its group are not described.
     pub fn v2_part(&self, resource: Resource) -> Addition {
         let discovery = format!("/{}/", group_version_path(&resource.group, &resource.version));
-        Addition::new(v2::render(&self.version, &[resource]), |path| path.starts_with(&discovery) && path != discovery, self)
+        Addition::new(v2::render(self.minor, &self.version, &[resource]), |path| path.starts_with(&discovery) && path != discovery, self)
     }
 }
 

@@ -2,13 +2,14 @@
 
 use super::operations::{self, Answer, Body, LIST, LOG, Operation, PRETTY, Parameter, Path, WRITE, path};
 use super::{Resource, Subresource};
+use crate::{Minor, catalog_of};
 
 const STATUS: &str = "io.k8s.apimachinery.pkg.apis.meta.v1.Status";
 const WATCH_EVENT: &str = "io.k8s.apimachinery.pkg.apis.meta.v1.WatchEvent";
 const DELETE_OPTIONS: &str = "io.k8s.apimachinery.pkg.apis.meta.v1.DeleteOptions";
 
 /// Resources whose DELETE answers with the object instead of a Status, by group and plural.
-const RETURNS_DELETED: [(&str, &str); 16] = [
+const RETURNS_DELETED: [(&str, &str); 17] = [
     ("", "persistentvolumeclaims"),
     ("", "persistentvolumes"),
     ("", "pods"),
@@ -17,6 +18,7 @@ const RETURNS_DELETED: [(&str, &str); 16] = [
     ("", "serviceaccounts"),
     ("", "services"),
     ("resource.k8s.io", "deviceclasses"),
+    ("resource.k8s.io", "devicetaintrules"),
     ("resource.k8s.io", "resourceclaims"),
     ("resource.k8s.io", "resourceclaimtemplates"),
     ("resource.k8s.io", "resourceslices"),
@@ -33,8 +35,8 @@ pub fn returns_deleted(group: &str, plural: &str) -> bool {
 }
 
 /// The OpenAPI definition of a kind. One that is not in the catalog is named by its group, reversed.
-pub(super) fn definition(group: &str, version: &str, kind: &str) -> String {
-    if let Some(of) = crate::catalog().kind(group, version, kind).and_then(|k| k.schema.as_struct()) {
+pub(super) fn definition(minor: Minor, group: &str, version: &str, kind: &str) -> String {
+    if let Some(of) = catalog_of(minor).kind(group, version, kind).and_then(|k| k.schema.as_struct()) {
         return of.definition.to_string();
     }
     let reversed: Vec<&str> = group.rsplit('.').collect();
@@ -60,8 +62,8 @@ pub(super) fn capitalised(word: &str) -> String {
 }
 
 /// Every path of a resource.
-pub(super) fn of_resource(resource: &Resource) -> Vec<Path> {
-    let builder = Builder::new(resource);
+pub(super) fn of_resource(minor: Minor, resource: &Resource) -> Vec<Path> {
+    let builder = Builder::new(minor, resource);
     let mut paths = vec![builder.collection(), builder.item()];
     if resource.namespaced {
         paths.push(builder.all_namespaces());
@@ -71,10 +73,16 @@ pub(super) fn of_resource(resource: &Resource) -> Vec<Path> {
         paths.extend(builder.watches());
     }
     paths.retain(|path| !path.operations.is_empty());
+    if catalog_of(minor).kind("", "v1", "ListOptions").is_some_and(|options| options.schema.field("shardSelector").is_none()) {
+        for operation in paths.iter_mut().flat_map(|path| &mut path.operations) {
+            operation.parameters.retain(|parameter| parameter.name != "shardSelector");
+        }
+    }
     paths
 }
 
 struct Builder<'a> {
+    minor: Minor,
     resource: &'a Resource,
     /// `/apis/apps/v1`
     root: String,
@@ -86,14 +94,15 @@ struct Builder<'a> {
 }
 
 impl<'a> Builder<'a> {
-    fn new(resource: &'a Resource) -> Builder<'a> {
+    fn new(minor: Minor, resource: &'a Resource) -> Builder<'a> {
         let Resource { group, version, kind, namespaced, .. } = resource;
         Builder {
+            minor,
             resource,
             root: format!("/{}", super::group_version_path(group, version)),
             prefix: format!("{}{}", group_words(group), capitalised(version)),
             noun: format!("{}{kind}", if *namespaced { "Namespaced" } else { "" }),
-            definition: definition(group, version, kind),
+            definition: definition(minor, group, version, kind),
         }
     }
 
@@ -243,7 +252,7 @@ impl<'a> Builder<'a> {
             }
             return paths;
         }
-        let definition = definition(&sub.group, &sub.version, &sub.kind);
+        let definition = definition(self.minor, &sub.group, &sub.version, &sub.kind);
         let noun = format!("{}{}", self.noun, capitalised(&sub.name));
         let scope = self.scope(&[path("name"), PRETTY]);
         let build = |method, action, word: &str, parameters: &[Parameter]| {

@@ -215,7 +215,7 @@ fn custom_kinds_are_added_to_the_swagger_document() {
     let alone: Value = serde_json::from_slice(&base.v2().json).unwrap();
     let count = |document: &Value, key: &str| document[key].as_object().unwrap().len();
     assert!(count(&whole, "paths") > count(&alone, "paths") && count(&whole, "definitions") > count(&alone, "definitions"));
-    let name = super::paths::definition(&custom().group, &custom().version, &custom().kind);
+    let name = super::paths::definition(Minor::UNRECORDED, &custom().group, &custom().version, &custom().kind);
     assert_eq!(whole["definitions"][&name]["x-kubernetes-group-version-kind"][0]["kind"], custom().kind);
     let described = whole["definitions"][&name]["properties"]["apiVersion"]["description"].as_str();
     assert!(described.is_some_and(|text| text.starts_with("APIVersion defines the versioned schema")), "{described:?}");
@@ -230,7 +230,7 @@ fn swagger_says_nothing_where_anything_may_stand() {
     let resource = |props: Value| Resource { props: Some(props), ..custom() };
     let definition = |props: Value| -> Value {
         let document: Value = serde_json::from_slice(&Documents::new("v1.36.2", vec![resource(props)]).v2().json).unwrap();
-        document["definitions"][&super::paths::definition(&custom().group, &custom().version, &custom().kind)].clone()
+        document["definitions"][&super::paths::definition(Minor::UNRECORDED, &custom().group, &custom().version, &custom().kind)].clone()
     };
     let open =
         definition(serde_json::json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true, "properties": {"a": {"type": "string"}}}));
@@ -246,4 +246,33 @@ fn swagger_says_nothing_where_anything_may_stand() {
     assert_eq!(nullable["properties"]["e"], serde_json::json!({"x-kubernetes-preserve-unknown-fields": true}));
     assert_eq!(nullable["properties"]["f"], serde_json::json!({"type": "array", "items": {}}));
     assert_eq!(nullable["properties"]["d"], serde_json::json!({"x-kubernetes-int-or-string": true}));
+}
+
+#[test]
+fn a_minors_documents_have_its_version_fields_and_descriptions() {
+    let mut hashes = HashSet::new();
+    for (number, own_field) in [(35, "workloadRef"), (36, "schedulingGroup"), (37, "evictionResponders")] {
+        let documents = Documents::of(Minor::from_number(number).unwrap(), vec![pod()]);
+        let document = parsed(documents.v3("api/v1").unwrap());
+        assert_eq!(document["info"]["version"], format!("1.{number}"));
+        let fields = &document["components"]["schemas"]["io.k8s.api.core.v1.PodSpec"]["properties"];
+        assert!(fields[own_field]["description"].is_string(), "{own_field}");
+        assert_eq!(document["paths"].to_string().contains("shardSelector"), number > 35);
+        assert!(hashes.insert(documents.v3_hash("api/v1").unwrap().to_owned()));
+    }
+}
+
+#[test]
+fn documents_without_a_minor_are_those_of_1_36() {
+    let (plain, of_minor) = (Documents::new("v1.36.2", vec![budget()]), Documents::of(Minor::UNRECORDED, vec![budget()]));
+    assert_eq!(plain.index().json, of_minor.index().json);
+    assert_eq!(plain.v2().json, of_minor.v2().json);
+}
+
+#[test]
+fn a_new_kind_is_described_from_the_table_of_its_minor() {
+    let documents = Documents::of(Minor::from_number(37).unwrap(), vec![resource("resource.k8s.io", "DeviceTaintRule", "devicetaintrules")]);
+    let rule = &parsed(documents.v2())["definitions"]["io.k8s.api.resource.v1.DeviceTaintRule"];
+    assert_eq!(rule["x-kubernetes-group-version-kind"], json!([{"group": "resource.k8s.io", "kind": "DeviceTaintRule", "version": "v1"}]));
+    assert!(rule["description"].is_string());
 }

@@ -9,15 +9,16 @@ use super::operations::{Answer, Body, Operation, Parameter, Path, common};
 use super::paths::{self, group_words};
 use super::v3::{discovery, lower_first, patch_types, reason};
 use super::{Resource, group_version_path};
+use crate::Minor;
 
 const OBJECT_TYPES: [&str; 3] = ["application/json", "application/yaml", "application/vnd.kubernetes.protobuf"];
 const WATCH_TYPES: [&str; 2] = ["application/json;stream=watch", "application/vnd.kubernetes.protobuf;stream=watch"];
 
-pub(super) fn render(version: &str, resources: &[Resource]) -> Value {
+pub(super) fn render(minor: Minor, version: &str, resources: &[Resource]) -> Value {
     let group_versions: BTreeSet<(&str, &str)> = resources.iter().map(|r| (r.group.as_str(), r.version.as_str())).collect();
     let mut versions = vec![(String::new(), "v1".to_owned())];
     versions.extend(group_versions.iter().filter(|(group, _)| !group.is_empty()).map(|(g, v)| (g.to_string(), v.to_string())));
-    let mut definitions = Definitions::new(Dialect::V2, resources, versions);
+    let mut definitions = Definitions::new(minor, Dialect::V2, resources, versions);
     let mut all = Map::new();
     let mut add = |path: Path, tag: &str, definitions: &mut Definitions<'_>| {
         all.insert(path.path.clone(), item(&path, tag, definitions));
@@ -34,7 +35,7 @@ pub(super) fn render(version: &str, resources: &[Resource]) -> Value {
         let id = format!("get{words}{}APIResources", paths::capitalised(version));
         add(discovery(&format!("/{}/", group_version_path(group, version)), &id, "APIResourceList"), &tag, &mut definitions);
         for resource in resources.iter().filter(|r| r.group == group && r.version == version) {
-            paths::of_resource(resource).into_iter().for_each(|path| add(path, &tag, &mut definitions));
+            paths::of_resource(minor, resource).into_iter().for_each(|path| add(path, &tag, &mut definitions));
         }
     }
     json!({

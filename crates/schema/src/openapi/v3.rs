@@ -6,21 +6,22 @@ use super::definitions::{Definitions, Dialect};
 use super::operations::{Answer, Body, Operation, Parameter, Path, common};
 use super::paths::{self, group_words};
 use super::{Content, Resource, group_version_path};
+use crate::Minor;
 
 const META: &str = "io.k8s.apimachinery.pkg.apis.meta.v1";
 const OBJECT_TYPES: [&str; 3] = ["application/json", "application/vnd.kubernetes.protobuf", "application/yaml"];
 const CUSTOM_TYPES: [&str; 2] = ["application/json", "application/yaml"];
 const WATCH_TYPES: [&str; 2] = ["application/json;stream=watch", "application/vnd.kubernetes.protobuf;stream=watch"];
 
-pub(super) fn render(version: &str, resources: &[Resource], content: &Content) -> Value {
-    let (paths, tag) = described(resources, content);
+pub(super) fn render(minor: Minor, version: &str, resources: &[Resource], content: &Content) -> Value {
+    let (paths, tag) = described(minor, resources, content);
     let mut versions = vec![(String::new(), "v1".to_owned())];
     if let Content::GroupVersion { group, version } = content
         && !group.is_empty()
     {
         versions.push((group.clone(), version.clone()));
     }
-    let mut definitions = Definitions::new(Dialect::V3, resources, versions);
+    let mut definitions = Definitions::new(minor, Dialect::V3, resources, versions);
     let custom = matches!(content, Content::GroupVersion { group, version } if here(resources, group, version).any(Resource::is_custom));
     let paths: Map<String, Value> = paths.into_iter().map(|p| (p.path.clone(), item(&p, &tag, custom, &mut definitions))).collect();
     if custom {
@@ -44,7 +45,7 @@ pub(super) fn render(version: &str, resources: &[Resource], content: &Content) -
 }
 
 /// A document's paths and the tag of its operations.
-fn described(resources: &[Resource], content: &Content) -> (Vec<Path>, String) {
+fn described(minor: Minor, resources: &[Resource], content: &Content) -> (Vec<Path>, String) {
     match content {
         Content::CoreVersions => (vec![discovery("/api/", "getCoreAPIVersions", "APIVersions")], "core".to_owned()),
         Content::Groups => (vec![discovery("/apis/", "getAPIVersions", "APIGroupList")], "apis".to_owned()),
@@ -61,7 +62,7 @@ fn described(resources: &[Resource], content: &Content) -> (Vec<Path>, String) {
             if !here(resources, group, version).any(Resource::is_custom) {
                 all.push(discovery(&root, &id, "APIResourceList"));
             }
-            all.extend(here(resources, group, version).flat_map(paths::of_resource));
+            all.extend(here(resources, group, version).flat_map(|resource| paths::of_resource(minor, resource)));
             (all, format!("{}_{version}", lower_first(&words)))
         }
     }

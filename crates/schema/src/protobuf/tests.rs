@@ -134,7 +134,7 @@ fn zero_values_follow_gos_rules() {
 
 #[test]
 fn zeros_of_every_struct_read_like_absent_fields() {
-    for index in 0..catalog().structs().len() {
+    for index in 0..crate::catalog::rows().len() {
         let schema = Schema::Struct(crate::StructRef::Builtin(index as u16));
         let Ok(zeros) = encode(&json!({}), &schema) else { continue };
         assert_eq!(decode(&zeros, &schema), decode(b"", &schema), "{schema:?}");

@@ -12,7 +12,7 @@ use crate::scan::{Scanner, Text};
 use crate::types::{Schema, Slot, Struct, StructRef};
 
 /// By index in the table. `None` for a struct that has no message.
-static PLANS: LazyLock<Vec<OnceLock<Option<Box<Plan>>>>> = LazyLock::new(|| catalog().structs().iter().map(|_| OnceLock::new()).collect());
+static PLANS: LazyLock<Vec<OnceLock<Option<Box<Plan>>>>> = LazyLock::new(|| catalog::rows().iter().map(|_| OnceLock::new()).collect());
 
 #[derive(Default)]
 pub struct Plan {
@@ -48,7 +48,7 @@ impl Plan {
     pub fn of(schema: &Schema) -> Option<&'static Self> {
         match schema {
             Schema::Struct(StructRef::Builtin(index)) => {
-                PLANS[usize::from(*index)].get_or_init(|| Self::new(catalog().by_index(*index)).map(Box::new)).as_deref()
+                PLANS[usize::from(*index)].get_or_init(|| Self::new(&catalog::rows()[usize::from(*index)]).map(Box::new)).as_deref()
             }
             // The table copies a struct to change how it merges, which leaves its message as it is.
             Schema::Struct(StructRef::Owned(copy)) => Self::of(&catalog().definition(&copy.definition)?),

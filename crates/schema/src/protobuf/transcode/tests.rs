@@ -116,7 +116,7 @@ fn valid_objects_of_every_kind_are_accepted_and_match_the_encoder() {
 #[test]
 fn every_struct_with_a_message_is_accepted_and_matches_the_encoder() {
     let mut random = Random(2);
-    for index in 0..catalog().structs().len() {
+    for index in 0..crate::catalog::rows().len() {
         let schema = Schema::Struct(StructRef::Builtin(index as u16));
         for _ in 0..8 {
             let value = random.value(&schema, 0);
