@@ -35,12 +35,16 @@ use wheelhouse_base::{ClusterId, HostName};
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
 use wheelhouse_kinds::fleet::host::HostAddresses;
 use wheelhouse_pki::{Authority, ClusterBundle, SealingKey, SharedKey};
+use wheelhouse_schema::Minor;
 
 use crate::inventory::{ACTIVE, QUARANTINED};
 use crate::plan::Place;
 
 /// The newest `format` of the JSON files that this build reads. A file without the field has format 1.
 const FORMAT: u64 = 1;
+
+/// The `format` of a replica's file that has a `minor`. Only a build that offers that minor reads it.
+const FORMAT_WITH_MINOR: u64 = 2;
 
 #[derive(Debug, thiserror::Error)]
 pub enum DirectoryError {
@@ -60,6 +64,8 @@ pub enum DirectoryError {
     Malformed { path: PathBuf, reason: String },
     #[error("{path} was written by a newer build (format {found}, this build reads {FORMAT}); upgrade this host")]
     NewerFormat { path: PathBuf, found: u64 },
+    #[error("{path} was written by a newer build, for Kubernetes {minor}; upgrade this host")]
+    NewerMinor { path: PathBuf, minor: String },
     #[error("{0} already contains a host; choose another data directory")]
     Occupied(PathBuf),
     #[error("{0} is used by another process")]
@@ -99,6 +105,9 @@ pub struct ReplicaFile {
     /// Whether the store was opened here before: if so and its data is not there, it is lost and not new.
     #[serde(default)]
     pub opened: bool,
+    /// A minor other than 1.36 that the store has, is about to get, or can be rolled back to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    minor: Option<String>,
     /// The bundle under the host's key, base64.
     bundle: String,
     /// `format`, and fields that a newer build added. A rewrite keeps them.
@@ -218,7 +227,9 @@ impl Directory {
 
     pub fn write_replica(&self, name: &str, replica: &ReplicaFile) -> Result<(), DirectoryError> {
         let mut replica = replica.clone();
-        replica.other.insert("format".to_owned(), FORMAT.into());
+        replica.minor = replica.spec.other_minor().map(str::to_owned).or(replica.minor);
+        let format = if replica.minor.is_some() { FORMAT_WITH_MINOR } else { FORMAT };
+        replica.other.insert("format".to_owned(), format.into());
         self.write_json(&format!("{ACTIVE}/{name}.json"), &replica)
     }
 
@@ -265,8 +276,12 @@ impl Directory {
     pub(crate) fn read_json<T: DeserializeOwned>(&self, name: &str) -> Result<T, DirectoryError> {
         let text = self.text(name)?;
         let value: serde_json::Value = serde_json::from_str(&text).map_err(|e| self.malformed(name, e))?;
-        if let Some(found) = value["format"].as_u64().filter(|found| *found > FORMAT) {
-            return Err(DirectoryError::NewerFormat { path: self.path(name), found });
+        match (value["format"].as_u64(), value["minor"].as_str()) {
+            (Some(FORMAT_WITH_MINOR), Some(minor)) => {
+                minor.parse::<Minor>().map_err(|_| DirectoryError::NewerMinor { path: self.path(name), minor: minor.to_owned() })?;
+            }
+            (Some(found), _) if found > FORMAT => return Err(DirectoryError::NewerFormat { path: self.path(name), found }),
+            _ => {}
         }
         serde_json::from_value(value).map_err(|e| self.malformed(name, e))
     }
@@ -297,7 +312,7 @@ impl Directory {
 
 impl ReplicaFile {
     pub fn new(spec: ReplicaSpec, uid: String, bundle: &ClusterBundle, keys: &HostKeys) -> Result<Self, wheelhouse_pki::BundleError> {
-        Ok(Self { spec, uid, opened: false, bundle: STANDARD.encode(bundle.wrap(&keys.host)?), other: serde_json::Map::new() })
+        Ok(Self { spec, uid, opened: false, minor: None, bundle: STANDARD.encode(bundle.wrap(&keys.host)?), other: serde_json::Map::new() })
     }
 
     /// The same replica under new orders.
@@ -309,6 +324,12 @@ impl ReplicaFile {
     /// The same replica with rotated keys.
     pub fn with_bundle(&self, bundle: &ClusterBundle, keys: &HostKeys) -> Result<Self, wheelhouse_pki::BundleError> {
         Ok(Self { bundle: STANDARD.encode(bundle.wrap(&keys.host)?), ..self.clone() })
+    }
+
+    /// The file for a store that needs `minor`, or only 1.36. `None` if this one is right.
+    pub(crate) fn for_store(&self, minor: Option<Minor>) -> Option<Self> {
+        let wanted = self.spec.other_minor().or(minor.map(|minor| minor.name()));
+        (self.minor.as_deref() != wanted).then(|| Self { minor: wanted.map(str::to_owned), ..self.clone() })
     }
 
     /// The same replica, whose data is here from now on.

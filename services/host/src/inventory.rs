@@ -148,6 +148,35 @@ mod tests {
     }
 
     #[test]
+    fn file_has_the_newer_format_from_the_order_until_the_store_needs_only_1_36() {
+        let (_temp, directory) = with_one_replica();
+        let read = || directory.replicas().unwrap()[NAME].clone();
+        let format_of = |file: &ReplicaFile| {
+            directory.write_replica(NAME, file).unwrap();
+            directory.read_json::<Value>("replicas/system-r1.json").unwrap()["format"].as_u64().unwrap()
+        };
+        let ordered = |upgrade: Value| {
+            let spec = ReplicaSpec { version: "v1.36".into(), upgrade: serde_json::from_value(upgrade).unwrap(), ..read().spec };
+            read().with_orders(spec, "u".into())
+        };
+        assert_eq!(format_of(&ordered(Value::Null)), 1);
+        assert_eq!(format_of(&ordered(json!({"id": "a", "from": "v1.36", "to": "v1.37"}))), 2);
+        assert_eq!(read().for_store(None), None);
+        assert_eq!(format_of(&ordered(Value::Null)), 2, "the order may have been carried out before it was dropped");
+        assert_eq!(read().for_store("v1.37".parse().ok()), None);
+        assert_eq!(format_of(&read().for_store(None).unwrap()), 1);
+    }
+
+    #[test]
+    fn replica_of_a_minor_that_this_build_lacks_is_unreadable() {
+        let (_temp, directory) = with_one_replica();
+        let file = directory.replicas().unwrap()[NAME].clone();
+        directory.write_replica(NAME, &file.with_orders(ReplicaSpec { version: "v1.99".into(), ..file.spec.clone() }, "u".into())).unwrap();
+        let inventory = directory.inventory(SystemTime::now()).unwrap();
+        assert!(inventory[NAME].file.as_ref().unwrap_err().contains("for Kubernetes v1.99; upgrade this host"));
+    }
+
+    #[test]
     fn quarantine_counts_from_the_move_and_can_be_undone() {
         let (_temp, directory) = with_one_replica();
         let place = |now| directory.inventory(now).unwrap()[NAME].place;

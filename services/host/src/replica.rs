@@ -328,7 +328,7 @@ pub(crate) fn data_key(bundle: &ClusterBundle) -> DataKey {
 }
 
 fn service_network(spec: &ReplicaSpec) -> Result<ServiceNetwork, ReplicaError> {
-    let text = &spec.network.service_cidr;
+    let text = &spec.plain_network().service_cidr;
     let malformed = || ReplicaError::Network(text.clone());
     let (base, prefix) = text.split_once('/').ok_or_else(malformed)?;
     let base: Ipv4Addr = base.parse().map_err(|_| malformed())?;

@@ -41,7 +41,7 @@ impl Escrowed {
         let spec = ClusterSpec {
             replicas: DEFAULT_REPLICAS,
             version: replica.version.clone(),
-            network: replica.network.clone(),
+            network: replica.plain_network(),
             additional_pod_cidrs: Some(replica.additional_pod_cidrs.clone()).filter(|ranges| !ranges.is_empty()),
             issuer: replica.issuer.clone(),
             storage_quota_bytes: replica.storage_quota_bytes,

@@ -134,7 +134,7 @@ impl Checker<'_> {
         let (catalog, files) = (archive.catalog().await?, bucket.key_files(id, recipient).await?);
         if files.for_others > 0 || (files.for_recipient == 0 && catalog.end().is_some()) {
             let cluster_ref = ClusterRef { namespace: owner.namespace.clone(), name: owner.name.clone() };
-            let spec = ClusterSpec { members: Vec::new(), origin: None, restore: None, ..spec.clone() };
+            let spec = ClusterSpec { members: Vec::new(), origin: None, restore: None, upgrade: None, ..spec.clone() };
             let escrowed = Escrowed { bundle, cluster_ref, spec, service: None, founded: catalog.founding() };
             bucket.escrow(id, recipient, &keys::encode(&escrowed), SystemClock.now()).await?;
         }

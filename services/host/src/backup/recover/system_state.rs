@@ -116,6 +116,8 @@ fn refound(cluster: &mut Cluster, id: &ClusterId, host: &HostName) {
     let spec = &mut cluster.spec;
     spec.last_replica_id += SKIPPED_REPLICA_IDS;
     (spec.origin, spec.restore) = (Some(Origin::recovery_of(id.clone(), Moment::Latest, spec.last_replica_id)), None);
+    // It may be long done, and even undone. The cluster's own archive has its minor.
+    spec.upgrade = None;
     spec.members.clear();
     if id.is_system() {
         spec.last_replica_id += 1;
@@ -214,6 +216,14 @@ mod tests {
     use wheelhouse_pki::RsaKey;
 
     use super::*;
+
+    #[test]
+    fn recovered_cluster_has_no_order_that_could_roll_it_back() {
+        let spec = json!({"version": "v1.37", "upgrade": {"id": "a", "from": "v1.37", "to": "v1.36", "force": true}});
+        let mut shop: Cluster = Object::new("Cluster", "tenant-a", "shop", serde_json::from_value(spec).unwrap());
+        refound(&mut shop, &ClusterId::from_random(1), &"host-a".parse().unwrap());
+        assert_eq!((shop.spec.version.as_str(), shop.pending_upgrade()), ("v1.37", None));
+    }
 
     #[test]
     fn recovery_keeps_the_pod_ranges_of_the_archive_that_is_ahead() {
