@@ -20,6 +20,7 @@ mod replicas;
 mod restores;
 mod status;
 mod system_size;
+mod upgrades;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -38,6 +39,7 @@ use wheelhouse_kinds::view::{Key, ObjectChange, View};
 
 use self::custody::Custody;
 pub use self::restores::{NO_ARCHIVE, OWN_BUCKET, restore_patch};
+pub use self::upgrades::{PREPARE_TIMEOUT, upgrade_patch};
 use crate::facts;
 use crate::host::Patience;
 use crate::names::{CLUSTER_LABEL, CLUSTERS, CONFIG_MAPS, HOSTS, REPLICAS, ROLE_BINDINGS, ROLES, SECRETS, SERVICE_SETTINGS, TENANTS, bundle_name, host_user};
@@ -72,6 +74,7 @@ pub type Memories = BTreeMap<Key, Memory>;
 pub struct Memory {
     attempts: u64,
     retry_at: Option<Timestamp>,
+    upgrade: upgrades::Waiting,
 }
 
 /// One cluster and what belongs to it.
@@ -146,6 +149,8 @@ impl Reconciler for ClusterReconciler {
             subject.grant_keys(&mut plan);
             replicas::bring_about(&subject, &mut plan);
         }
+        // After every write that names the Cluster's resourceVersion.
+        plan.operations.extend(upgrades::follow_record(&subject));
         // Alone, because a write of a replica's spec would make it conflict.
         if plan.operations.is_empty() {
             plan.operations = health::expire(&subject);
@@ -179,7 +184,7 @@ impl Subject<'_> {
             starts_small: self.cluster.is_system(),
             gone_after: self.settings.patience.gone_after,
         };
-        place(wanted, &facts::hosts(self.view), self.now)
+        place(wanted, &facts::hosts_for(self.view, &upgrades::needed_minors(self).collect::<Vec<_>>()), self.now)
     }
 
     /// Writes the finalizer and the members. True when both are as they should be, so that replicas may be made of them.

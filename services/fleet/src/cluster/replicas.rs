@@ -12,7 +12,7 @@ use wheelhouse_kinds::fleet::{ControlPlaneReplica, Object, SYSTEM_NAMESPACE};
 use wheelhouse_kinds::plan::{DeleteOptions, Operation, PatchStrategy, Plan};
 use wheelhouse_kinds::view::{Key, View};
 
-use super::{REPLACE_FAULTED_AFTER, Subject, founding, restores};
+use super::{REPLACE_FAULTED_AFTER, Subject, founding, restores, upgrades};
 use crate::facts;
 use crate::names::{CLUSTER_LABEL, REPLICAS};
 
@@ -93,6 +93,7 @@ fn is_moving(subject: &Subject<'_>) -> bool {
 
 fn spec(subject: &Subject<'_>, member: &Member, founder: bool) -> ReplicaSpec {
     let cluster = &subject.cluster;
+    let (upgrade, all_prepared) = upgrades::for_replicas(subject);
     ReplicaSpec {
         cluster_ref: ClusterRef { namespace: cluster.namespace().to_owned(), name: cluster.name().to_owned() },
         cluster_id: subject.id.clone(),
@@ -112,9 +113,10 @@ fn spec(subject: &Subject<'_>, member: &Member, founder: bool) -> ReplicaSpec {
         origin: cluster.spec.origin.clone(),
         restore: restores::order(cluster),
         held: cluster.spec.held,
-        upgrade: None,
-        all_prepared: false,
+        upgrade,
+        all_prepared,
     }
+    .guarded()
 }
 
 fn create(subject: &Subject<'_>, member: &Member) -> Operation {
@@ -150,6 +152,9 @@ fn update(subject: &Subject<'_>, replica: &ControlPlaneReplica) -> Option<Operat
             "version": wanted.version,
             "restore": wanted.restore,
             "held": wanted.held.then_some(true),
+            "network": wanted.network,
+            "upgrade": wanted.upgrade.map(|order| json!({"id": order.id, "from": order.from, "to": order.to, "force": order.force.then_some(true)})),
+            "allPrepared": wanted.all_prepared.then_some(true),
         },
     });
     Some(patch_replica(replica, patch))

@@ -56,7 +56,7 @@ pub(super) fn refound(subject: &Subject<'_>) -> Vec<Operation> {
             "status",
             json!({"metadata": {"resourceVersion": cluster.metadata.resource_version}, "status": {"proven": null, "members": null}}),
         ),
-        subject.patch_cluster("", json!({"metadata": metadata, "spec": {"origin": origin, "members": null}})),
+        subject.patch_cluster("", json!({"metadata": metadata, "spec": {"origin": origin, "members": null, "upgrade": null}})),
     ]
 }
 

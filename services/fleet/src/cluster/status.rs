@@ -9,7 +9,7 @@ use wheelhouse_kinds::plan::{Effect, EffectKind, EventNote, EventType, Operation
 use wheelhouse_kinds::reconciler::Context;
 use wheelhouse_kinds::view::Key;
 
-use super::{Memory, RETRY, Subject, health, limits, replicas, restores};
+use super::{Memory, RETRY, Subject, health, limits, replicas, restores, upgrades};
 use crate::placement::Placement;
 
 /// Computes the status, asks for a proof where one is due, and writes the status if it changed.
@@ -44,6 +44,7 @@ pub(super) fn report(subject: &Subject<'_>, placement: &Placement, cx: &Context<
         restore: restores::progress(subject),
         ..old.clone()
     };
+    upgrades::report(subject, &mut status, &mut memory.upgrade, plan);
     let term = leader.and_then(|r| r.status.as_ref()).map(|s| s.term);
     let readiness = readiness(subject, &mut status, term, cx, memory, plan);
     let (progressing, placed) = (progress(subject, &status), placed(placement));
@@ -69,11 +70,12 @@ pub(super) fn report(subject: &Subject<'_>, placement: &Placement, cx: &Context<
 
 /// The status as a merge patch: what became empty is left out of the JSON and must be named to go.
 fn with_nulls(status: &ClusterStatus) -> Value {
-    let mut patch = json!({"members": null, "leader": null, "proven": null, "usage": null});
+    let mut patch = json!({"members": null, "leader": null, "proven": null, "usage": null, "rollbackUntil": null});
     if let (Some(patch), Ok(Value::Object(status))) = (patch.as_object_mut(), serde_json::to_value(status)) {
         patch.extend(status);
     }
     patch["restore"] = restores::restore_patch(status.restore.as_ref());
+    patch["upgrade"] = upgrades::upgrade_patch(status.upgrade.as_ref());
     patch
 }
 

@@ -359,3 +359,4 @@ fn suspended_cluster_runs_its_stores_only_while_a_replica_moves() {
 
 mod hosts;
 mod restores;
+mod upgrades;
