@@ -193,7 +193,7 @@ fn builtin() -> Vec<Arc<dyn Kind>> {
         typed::<core::secret::SecretKind>(),
         typed::<core::service::ServiceKind>(),
         typed::<core::serviceaccount::ServiceAccountKind>(),
-        Arc::new(apiextensions::customresourcedefinition::DetachedSchemas),
+        Arc::new(apiextensions::customresourcedefinition::DetachedSchemas::of(wheelhouse_schema::Minor::UNRECORDED)),
         typed::<admissionregistration::mutatingadmissionpolicy::MutatingAdmissionPolicyKind>(),
         typed::<admissionregistration::mutatingadmissionpolicybinding::MutatingAdmissionPolicyBindingKind>(),
         typed::<admissionregistration::mutatingwebhookconfiguration::MutatingWebhookConfigurationKind>(),

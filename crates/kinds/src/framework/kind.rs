@@ -10,19 +10,22 @@
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
+use std::sync::OnceLock;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
-use wheelhouse_schema::{Schema, catalog};
+use wheelhouse_schema::{Gate, Minor, Schema, catalog, catalog_of, gated};
 
 pub use super::info::{Action, KindInfo, Scope, Subresource, Verb};
+pub use super::later_fields::LaterField;
+use super::later_fields::LaterFields;
 use super::managed_fields::{self, ManagedFields};
 use super::scale::ScalePaths;
 use super::strategy::Strategy;
-use super::{conversion, overwrite, ratchet, semantic, typed, warnings};
+use super::{conversion, gates, overwrite, ratchet, semantic, typed, warnings};
 
 /// What may stand as `metadata.name`, and with a trailing dash removed as `metadata.generateName`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -94,6 +97,8 @@ pub struct RequestContext<'a> {
     pub version: &'a str,
     /// The object as it came, set by [`Typed`] for the few rules that tell an unset list or struct from an empty one.
     pub raw: Option<&'a Value>,
+    /// The minor that the kind was built for, set by [`Typed`].
+    pub minor: Minor,
 }
 
 /// Errors refuse the write (422); warnings go into `Warning` headers, but only if nothing else refuses the write either.
@@ -101,6 +106,8 @@ pub struct RequestContext<'a> {
 pub struct Verdict {
     pub errors: ErrorList,
     pub warnings: Vec<String>,
+    /// The gates by which the next minor would refuse this write. Empty if this minor refuses it.
+    pub refused_next: Vec<Gate>,
 }
 
 /// A kind as the generic registry sees it. All methods are pure.
@@ -120,6 +127,18 @@ pub trait Kind: Send + Sync + 'static {
     fn schema(&self) -> Option<Schema> {
         let info = self.info();
         catalog().kind(info.group, info.version, info.kind).map(|kind| kind.schema.clone())
+    }
+
+    /// The gate without which the kind is not served.
+    fn gate(&self) -> Option<Gate> {
+        None
+    }
+
+    /// What a stored object uses that the older `minor` lacks: fields and values, each with its gate and its dotted path. The status and
+    /// values that are only defaults do not count.
+    fn gates_in_use(&self, object: &Value, minor: Minor) -> Vec<(Gate, String)> {
+        let schema = if self.is_custom() { None } else { self.schema() };
+        schema.map(|schema| gates::fields_in_use(object, &schema, minor)).unwrap_or_default()
     }
 
     /// Served beside [`KindInfo::version`]; empty for nearly every kind.
@@ -242,6 +261,19 @@ pub trait TypedKind: Send + Sync + 'static {
     /// JSON pointers of required structs whose absence must outlive the typed struct, which has no way to be without them.
     const NULLABLE: &'static [&'static str] = &[];
     const OTHER_VERSIONS: &'static [OtherVersion] = &[];
+    /// See [`Kind::gate`].
+    const GATE: Option<Gate> = None;
+    /// Status fields that some minor has and [`TypedKind::Object`] lacks. They are kept as they came.
+    const LATER_FIELDS: &'static [LaterField] = &[];
+    /// The gates with which [`TypedKind::default_in`] sets more than before. Stored objects are not defaulted when they are read, so while one
+    /// of these is on, an update is compared with the defaulted stored object.
+    const DEFAULTING_GATES: &'static [Gate] = &[];
+
+    /// For a kind whose [`TypedKind::STRATEGY`] depends on a gate.
+    fn strategy_in(minor: Minor) -> &'static Strategy {
+        let _ = minor;
+        &Self::STRATEGY
+    }
 
     /// See [`Kind::schema`]; `None` takes it from the table of built-in types.
     fn schema() -> Option<Schema> {
@@ -250,6 +282,19 @@ pub trait TypedKind: Send + Sync + 'static {
 
     fn default(object: &mut Self::Object) {
         let _ = object;
+    }
+
+    /// Replaces [`TypedKind::default`] for a kind whose defaults depend on a gate.
+    fn default_in(object: &mut Self::Object, minor: Minor) {
+        let _ = minor;
+        Self::default(object);
+    }
+
+    /// Errors about values that a gate allows or forbids, each tagged with that gate. Rules that apply neither to `minor` nor to the next
+    /// may be skipped. Unlike the errors of the other hooks, these also tell [`Kind::gates_in_use`] what stands in the way of a rollback.
+    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+        let _ = (object, minor);
+        ErrorList::new()
     }
 
     fn prepare_create(object: &mut Self::Object, cx: &RequestContext<'_>) -> Verdict;
@@ -277,6 +322,12 @@ pub trait TypedKind: Send + Sync + 'static {
 
     const SELECTABLE: &'static [&'static str] = &[];
 
+    /// For a kind whose [`TypedKind::SELECTABLE`] depends on a gate.
+    fn selectable_in(minor: Minor) -> &'static [&'static str] {
+        let _ = minor;
+        Self::SELECTABLE
+    }
+
     fn selectable_fields(object: &Self::Object) -> Vec<(&'static str, String)> {
         let _ = object;
         Vec::new()
@@ -300,20 +351,64 @@ pub trait TypedKind: Send + Sync + 'static {
 
 /// Adapts a [`TypedKind`] to [`Kind`]. The value must already be pruned to the kind's schema, so a conversion cannot fail for shape; where it
 /// does (a value the typed struct refuses), the error is reported as an internal field error and never panics.
-pub struct Typed<T>(PhantomData<fn() -> T>);
+pub struct Typed<T> {
+    minor: Minor,
+    schemas: OnceLock<Schemas>,
+    kind: PhantomData<fn() -> T>,
+}
+
+/// Both are `None` for a kind that is not one of Kubernetes.
+#[derive(Clone, Copy)]
+struct Schemas {
+    served: Option<&'static Schema>,
+    /// The one that the typed struct follows: that of `k8s-openapi`'s version, if it has the kind.
+    of_struct: Option<&'static Schema>,
+}
 
 impl<T: TypedKind> Typed<T> {
-    /// Not `Default`, whose method would be mistaken for [`Kind::default`].
+    /// The kind as 1.36 has it. Not `Default`, whose method would be mistaken for [`Kind::default`].
     #[allow(clippy::new_without_default, reason = "see above")]
     pub const fn new() -> Self {
-        Self(PhantomData)
+        Self::of(Minor::UNRECORDED)
+    }
+
+    pub const fn of(minor: Minor) -> Self {
+        Self { minor, schemas: OnceLock::new(), kind: PhantomData }
+    }
+
+    fn schemas(&self) -> Schemas {
+        *self.schemas.get_or_init(|| {
+            let [served, of_struct] =
+                [catalog_of(self.minor), catalog()].map(|types| types.kind(T::INFO.group, T::INFO.version, T::INFO.kind).map(|kind| &kind.schema));
+            Schemas { served, of_struct: of_struct.or(served) }
+        })
+    }
+
+    fn drop_disabled(&self, new: &mut Value, old: Option<&Value>) {
+        if let Some(schema) = self.schemas().served {
+            gated::drop_disabled(new, old, schema, self.minor);
+        }
+    }
+
+    /// Whether objects that an older minor has stored may lack defaults.
+    fn has_later_defaults(&self) -> bool {
+        T::DEFAULTING_GATES.iter().any(|gate| self.minor.has(*gate))
+    }
+
+    fn defaulted(&self, object: &Value) -> Value {
+        let mut object = object.clone();
+        self.default(&mut object);
+        object
+    }
+
+    fn spec_differs(new: &Value, old: &Value) -> bool {
+        let old = &*semantic::comparable(&T::INFO, new, old, "");
+        let typed = if T::SPEC_CHANGED_BY_VALUE { None } else { Self::read_stored(new).ok().zip(Self::read_stored(old).ok()) };
+        typed.and_then(|(new, old)| T::spec_changed(&new, &old)).unwrap_or_else(|| differs_outside_metadata_and_status(new, old))
     }
 
     fn read(object: &Value) -> Result<T::Object, Verdict> {
-        typed::from_value(object).map_err(|error| {
-            let errors = vec![FieldError::internal(&Path::root(), error)].into();
-            Verdict { errors, warnings: Vec::new() }
-        })
+        typed::from_value(object).map_err(|error| Verdict::from(ErrorList::from(vec![FieldError::internal(&Path::root(), error)])))
     }
 
     /// Like [`Self::read`], but may leave out the managed fields.
@@ -322,8 +417,13 @@ impl<T: TypedKind> Typed<T> {
     }
 
     /// Reads the struct, runs `hook` on it, and writes it back. `hook` also receives the object as it came.
-    fn edit<R>(object: &mut Value, stage: typed::Stage, hook: impl FnOnce(&mut T::Object, &Value) -> Result<R, Verdict>) -> Result<R, Verdict> {
-        let schema = catalog().kind(T::INFO.group, T::INFO.version, T::INFO.kind).map(|kind| &kind.schema);
+    fn edit<R>(
+        &self,
+        object: &mut Value,
+        stage: typed::Stage,
+        hook: impl FnOnce(&mut T::Object, &Value) -> Result<R, Verdict>,
+    ) -> Result<R, Verdict> {
+        let schema = self.schemas().of_struct;
         let managed = ManagedFields::detach(object);
         let result = Self::read(object).and_then(|mut typed| {
             let result = hook(&mut typed, object)?;
@@ -341,7 +441,7 @@ impl<T: TypedKind> Kind for Typed<T> {
     }
 
     fn strategy(&self) -> &Strategy {
-        &T::STRATEGY
+        T::strategy_in(self.minor)
     }
 
     fn name_rule(&self) -> NameRule {
@@ -349,7 +449,24 @@ impl<T: TypedKind> Kind for Typed<T> {
     }
 
     fn schema(&self) -> Option<Schema> {
-        T::schema().or_else(|| catalog().kind(T::INFO.group, T::INFO.version, T::INFO.kind).map(|kind| kind.schema.clone()))
+        T::schema().or_else(|| self.schemas().served.cloned())
+    }
+
+    fn gate(&self) -> Option<Gate> {
+        T::GATE
+    }
+
+    fn gates_in_use(&self, object: &Value, minor: Minor) -> Vec<(Gate, String)> {
+        let mut used = self.schemas().served.map(|schema| gates::fields_in_use(object, schema, minor)).unwrap_or_default();
+        if !used.is_empty() && self.has_later_defaults() {
+            let mut without = object.clone();
+            Self::of(minor).drop_disabled(&mut without, None);
+            self.default(&mut without);
+            let is_default = |pointer: &str| object.pointer(pointer).is_some_and(|value| without.pointer(pointer) == Some(value));
+            used.retain(|(gate, path)| !(T::DEFAULTING_GATES.contains(gate) && is_default(&format!("/{}", path.replace('.', "/")))));
+        }
+        used.extend(gates::values_in_use::<T>(object, minor));
+        used
     }
 
     fn other_versions(&self) -> &[OtherVersion] {
@@ -357,39 +474,64 @@ impl<T: TypedKind> Kind for Typed<T> {
     }
 
     fn default(&self, object: &mut Value) {
+        let later = LaterFields::read(object, T::LATER_FIELDS);
         // A body that the struct refuses is reported by the preparation that follows.
-        let _ = Self::edit(object, typed::Stage::Defaulted, |typed, _| {
-            T::default(typed);
+        let _ = self.edit(object, typed::Stage::Defaulted, |typed, _| {
+            T::default_in(typed, self.minor);
             Ok(())
         });
+        later.restore(object);
     }
 
     fn prepare_create(&self, object: &mut Value, cx: &RequestContext<'_>) -> Verdict {
+        let cx = &RequestContext { minor: self.minor, ..*cx };
+        self.drop_disabled(object, None);
         semantic::canonicalize(&T::INFO, object, &Value::Null);
-        match Self::edit(object, typed::Stage::Stored, |typed, raw| Ok(T::prepare_create(typed, &RequestContext { raw: Some(raw), ..*cx }))) {
-            Ok(verdict) => warnings::add(verdict.silenced(), &T::STRATEGY, object, None, cx.subresource),
-            Err(unreadable) => unreadable,
-        }
+        let later = LaterFields::read(object, T::LATER_FIELDS);
+        let prepare = |typed: &mut T::Object, raw: &Value| Ok(T::prepare_create(typed, &RequestContext { raw: Some(raw), ..*cx }));
+        let mut verdict = match self.edit(object, typed::Stage::Stored, prepare) {
+            Ok(verdict) => verdict,
+            Err(unreadable) => return unreadable,
+        };
+        later.restore(object);
+        gates::add_rules::<T>(&mut verdict.errors, object, None, self.minor);
+        warnings::add(gates::settle(verdict, self.minor), self.strategy(), object, None, cx)
     }
 
     fn prepare_update(&self, new: &mut Value, old: &Value, cx: &RequestContext<'_>) -> Verdict {
+        let cx = &RequestContext { minor: self.minor, ..*cx };
+        self.drop_disabled(new, Some(old));
         semantic::canonicalize(&T::INFO, new, old);
         let stored = semantic::comparable(&T::INFO, new, old, cx.subresource);
+        let writes_status = cx.subresource == "status";
+        let later = LaterFields::read(if writes_status { &*new } else { old }, T::LATER_FIELDS);
         let prepare = |typed: &mut T::Object, raw: &Value| {
-            Ok(T::prepare_update(typed, &Self::read_stored(&stored)?, &RequestContext { raw: Some(raw), ..*cx }))
+            let mut old = Self::read_stored(&stored)?;
+            if self.has_later_defaults() && !writes_status {
+                T::default_in(typed, self.minor);
+                T::default_in(&mut old, self.minor);
+            }
+            Ok(T::prepare_update(typed, &old, &RequestContext { raw: Some(raw), ..*cx }))
         };
-        let verdict = match Self::edit(new, typed::Stage::Stored, prepare) {
+        let mut verdict = match self.edit(new, typed::Stage::Stored, prepare) {
             Ok(verdict) => ratchet::tolerate_stored::<T>(verdict, &stored, cx),
             Err(unreadable) => return unreadable,
         };
-        warnings::add(verdict.silenced(), &T::STRATEGY, new, Some(&stored), cx.subresource)
+        later.restore(new);
+        if !writes_status {
+            gates::add_rules::<T>(&mut verdict.errors, new, Some(old), self.minor);
+        }
+        warnings::add(gates::settle(verdict, self.minor), self.strategy(), new, Some(&stored), cx)
     }
 
     fn validate_stored(&self, object: &Value, cx: &RequestContext<'_>) -> ErrorList {
-        match (Self::read_stored(object), Self::read_stored(object)) {
-            (Ok(mut unchanged), Ok(old)) => T::prepare_update(&mut unchanged, &old, &RequestContext { raw: Some(object), ..*cx }).errors,
-            (Err(unreadable), _) | (_, Err(unreadable)) => unreadable.errors,
-        }
+        let cx = RequestContext { raw: Some(object), minor: self.minor, ..*cx };
+        let mut verdict = match (Self::read_stored(object), Self::read_stored(object)) {
+            (Ok(mut unchanged), Ok(old)) => T::prepare_update(&mut unchanged, &old, &cx),
+            (Err(unreadable), _) | (_, Err(unreadable)) => unreadable,
+        };
+        gates::add_rules::<T>(&mut verdict.errors, object, None, self.minor);
+        gates::settle(verdict, self.minor).errors
     }
 
     fn keeps_managed_fields(&self) -> bool {
@@ -401,9 +543,7 @@ impl<T: TypedKind> Kind for Typed<T> {
     }
 
     fn spec_changed(&self, new: &Value, old: &Value) -> bool {
-        let old = &*semantic::comparable(&T::INFO, new, old, "");
-        let typed = if T::SPEC_CHANGED_BY_VALUE { None } else { Self::read_stored(new).ok().zip(Self::read_stored(old).ok()) };
-        typed.and_then(|(new, old)| T::spec_changed(&new, &old)).unwrap_or_else(|| differs_outside_metadata_and_status(new, old))
+        Self::spec_differs(new, old) && (!self.has_later_defaults() || Self::spec_differs(&self.defaulted(new), &self.defaulted(old)))
     }
 
     fn columns(&self) -> &[Column] {
@@ -424,7 +564,7 @@ impl<T: TypedKind> Kind for Typed<T> {
     }
 
     fn selectable_names(&self) -> &[&'static str] {
-        T::SELECTABLE
+        T::selectable_in(self.minor)
     }
 
     fn annotations_from_fields(&self) -> &[&'static str] {
@@ -444,17 +584,13 @@ fn differs_outside_metadata_and_status(new: &Value, old: &Value) -> bool {
 }
 
 impl Verdict {
-    /// Upstream looks for warnings only once nothing is wrong.
-    fn silenced(mut self) -> Self {
-        if !self.errors.is_empty() {
-            self.warnings.clear();
-        }
-        self
+    pub fn new(errors: ErrorList, warnings: Vec<String>) -> Self {
+        Self { errors, warnings, refused_next: Vec::new() }
     }
 }
 
 impl From<ErrorList> for Verdict {
     fn from(errors: ErrorList) -> Self {
-        Self { errors, warnings: Vec::new() }
+        Self::new(errors, Vec::new())
     }
 }

@@ -3,6 +3,7 @@
 pub(crate) use serde_json::Value;
 pub(crate) use wheelhouse_base::Timestamp;
 pub(crate) use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, Path};
+pub(crate) use wheelhouse_schema::{Gate, Minor};
 
 pub(crate) use super::backup::{Backup, Meaning, Rank, generated_if_controlled};
 pub(crate) use super::status::{Part, restore_other_part};

@@ -113,14 +113,13 @@ fn round_up(list: &mut Value, stored: &Value) {
     }
 }
 
-/// Drops pod fields whose feature gate is off in Kubernetes 1.36, unless the stored object uses them, and sets the default of `EnvFiles`.
+/// Drops pod fields whose feature gate is off in every minor, unless the stored object uses them, and sets the default of `EnvFiles`.
 fn apply_feature_gates(type_name: &str, fields: &mut Map<String, Value>, stored: &Value) {
     let only_stop_signal = |lifecycle: &Value| lifecycle.as_object().is_some_and(|fields| fields.keys().eq(["stopSignal"]));
     let disabled: &[&str] = match type_name {
         "PodSpec" => &["schedulingGroup"],
         "Container" | "EphemeralContainer" if fields.get("lifecycle").is_some_and(only_stop_signal) => &["lifecycle"],
         "Lifecycle" => &["stopSignal"],
-        "VolumeProjection" => &["clusterTrustBundle", "podCertificate"],
         _ => &[],
     };
     for name in disabled.iter().filter(|name| stored[**name].is_null()) {

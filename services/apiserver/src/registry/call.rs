@@ -101,7 +101,7 @@ impl<'a> Call<'a> {
             subresource: self.subresource(),
             group: entry.group,
             version: entry.version,
-            raw: None,
+            ..RequestContext::default()
         }
     }
 

@@ -19,6 +19,7 @@ impl TypedKind for MutatingAdmissionPolicyKind {
         unconditional_update: false,
         ..KindInfo::cluster(GROUP, "v1", "MutatingAdmissionPolicy", "mutatingadmissionpolicies", "mutatingadmissionpolicy")
     };
+    const GATE: Option<Gate> = Some(Gate::MutatingAdmissionPolicy);
     const STRATEGY: Strategy = Strategy {
         metadata_on_update: MetadataCheck::Create,
         warnings: Some(warnings::reserved_suffix),

@@ -17,6 +17,7 @@ impl TypedKind for MutatingAdmissionPolicyBindingKind {
         unconditional_update: false,
         ..KindInfo::cluster(GROUP, "v1", "MutatingAdmissionPolicyBinding", "mutatingadmissionpolicybindings", "mutatingadmissionpolicybinding")
     };
+    const GATE: Option<Gate> = Some(Gate::MutatingAdmissionPolicy);
     const STRATEGY: Strategy = Strategy {
         metadata_on_update: MetadataCheck::Create,
         warnings: Some(warnings::reserved_suffix),

@@ -29,7 +29,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
-use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, FieldErrorKind};
+use wheelhouse_meta::field::{BadValue, ErrorList, FieldErrorKind};
 use wheelhouse_schema::{FieldValidation, Schema, decode_value, normalise};
 
 use columns::Columns;
@@ -216,14 +216,14 @@ impl CustomResource {
         let unnamed = old.is_none() && object["metadata"]["name"].is_null();
         if unnamed || errors.iter().any(|error| BLOCKING.contains(&error.kind)) {
             if !self.schema.rules().is_empty() {
-                errors.push(FieldError { kind: FieldErrorKind::Invalid, field: "<nil>".into(), bad_value: BadValue::Null, detail: UNCHECKED.into() });
+                errors.push(validate::error(FieldErrorKind::Invalid, "", BadValue::Null, UNCHECKED.into()));
             }
             return ErrorList::from(errors).into();
         }
         let mut findings = self.schema.rules().check(object, old);
         errors.extend(findings.errors);
         findings.warnings.extend(extensions::finalizer_warnings(object, old));
-        Verdict { errors: errors.into(), warnings: findings.warnings }
+        Verdict::new(errors.into(), findings.warnings)
     }
 }
 

@@ -7,18 +7,20 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
-use wheelhouse_schema::normalise;
+use wheelhouse_schema::{Minor, Schema, gated, normalise};
 
 use super::{CustomResourceDefinitionKind, Definition};
 use crate::framework::strategy::Strategy;
 use crate::kind::{Column, Kind, KindInfo, RequestContext, Typed, TypedKind, Verdict};
 use crate::typed;
 
-const TYPED: Typed<CustomResourceDefinitionKind> = Typed::new();
 const SCHEMA: &str = "/schema/openAPIV3Schema";
 
 /// Behaves as `Typed<CustomResourceDefinitionKind>` does.
-pub struct DetachedSchemas;
+pub struct DetachedSchemas {
+    minor: Minor,
+    typed: Typed<CustomResourceDefinitionKind>,
+}
 
 impl Kind for DetachedSchemas {
     fn info(&self) -> &KindInfo {
@@ -26,27 +28,32 @@ impl Kind for DetachedSchemas {
     }
 
     fn strategy(&self) -> &Strategy {
-        &CustomResourceDefinitionKind::STRATEGY
+        self.typed.strategy()
+    }
+
+    fn schema(&self) -> Option<Schema> {
+        self.typed.schema()
     }
 
     fn default(&self, object: &mut Value) {
         if let (Some(spec), Some(schema)) = (object.get_mut("spec"), self.schema().as_ref().and_then(|schema| schema.child("spec"))) {
             normalise(spec, schema);
         }
-        with_schemas_detached(object, |outline, _| TYPED.default(outline));
+        with_schemas_detached(object, |outline, _| self.typed.default(outline));
     }
 
     fn prepare_create(&self, object: &mut Value, _: &RequestContext<'_>) -> Verdict {
-        self.prepare(object, super::prepare_create).unwrap_or_else(internal_error)
+        self.prepare(object, None, super::prepare_create).unwrap_or_else(internal_error)
     }
 
     fn prepare_update(&self, new: &mut Value, old: &Value, cx: &RequestContext<'_>) -> Verdict {
         if cx.subresource == "status" && new["spec"] != old["spec"] {
             new["spec"] = old["spec"].clone();
         }
-        let verdict = typed::from_value(&outline(old)).and_then(|object| {
+        let stored = outline(old);
+        let verdict = typed::from_value(&stored).and_then(|object| {
             let old = Definition { object: &object, schemas: &schemas(old) };
-            self.prepare(new, |new, schemas| super::prepare_update(new, schemas, old, cx))
+            self.prepare(new, Some(&stored), |new, schemas| super::prepare_update(new, schemas, old, cx))
         });
         verdict.unwrap_or_else(internal_error)
     }
@@ -56,18 +63,29 @@ impl Kind for DetachedSchemas {
     }
 
     fn row(&self, object: &Value, now: Timestamp) -> Vec<Value> {
-        TYPED.row(&outline(object), now)
+        self.typed.row(&outline(object), now)
     }
 }
 
 impl DetachedSchemas {
-    fn prepare(&self, object: &mut Value, hook: impl FnOnce(&mut CustomResourceDefinition, &[&Value]) -> Verdict) -> serde_json::Result<Verdict> {
+    pub const fn of(minor: Minor) -> Self {
+        Self { minor, typed: Typed::of(minor) }
+    }
+
+    /// `old` is the outline of the stored definition.
+    fn prepare(
+        &self,
+        object: &mut Value,
+        old: Option<&Value>,
+        hook: impl FnOnce(&mut CustomResourceDefinition, &[&Value]) -> Verdict,
+    ) -> serde_json::Result<Verdict> {
         with_schemas_detached(object, |outline, schemas| {
             let mut typed = typed::from_value(outline)?;
             let verdict = hook(&mut typed, schemas);
             *outline = serde_json::to_value(&typed)?;
             if let Some(schema) = self.schema() {
                 normalise(outline, &schema);
+                gated::drop_disabled(outline, old, &schema, self.minor);
             }
             Ok(verdict)
         })

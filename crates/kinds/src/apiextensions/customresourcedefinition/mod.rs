@@ -95,7 +95,7 @@ struct Definition<'a> {
 fn prepare_create(object: &mut CustomResourceDefinition, schemas: &[&Value]) -> Verdict {
     object.status = Some(CustomResourceDefinitionStatus { accepted_names: Some(no_names()), ..CustomResourceDefinitionStatus::default() });
     keep_stored_versions(object);
-    Verdict { errors: validate::create(Definition { object, schemas }), warnings: schemas::format_warnings(schemas, &[]) }
+    Verdict::new(validate::create(Definition { object, schemas }), schemas::format_warnings(schemas, &[]))
 }
 
 fn prepare_update(new: &mut CustomResourceDefinition, schemas: &[&Value], old: Definition<'_>, cx: &RequestContext<'_>) -> Verdict {
@@ -106,7 +106,7 @@ fn prepare_update(new: &mut CustomResourceDefinition, schemas: &[&Value], old: D
         return validate::accepted_names(new).into();
     }
     keep_stored_versions(new);
-    Verdict { errors: validate::update(Definition { object: new, schemas }, old), warnings: schemas::format_warnings(schemas, old.schemas) }
+    Verdict::new(validate::update(Definition { object: new, schemas }, old), schemas::format_warnings(schemas, old.schemas))
 }
 
 /// What an object shows whose names nobody has looked at yet.

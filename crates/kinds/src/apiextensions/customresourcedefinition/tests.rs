@@ -11,16 +11,16 @@ fn definition(props: Value) -> Value {
         "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "things.example.com"},
         "spec": {"group": "example.com", "scope": "Cluster", "names": names, "versions": [version("v1"), version("v2")]},
     });
-    DetachedSchemas.default(&mut definition);
+    DetachedSchemas::of(Minor::UNRECORDED).default(&mut definition);
     definition
 }
 
 fn create(props: Value) -> Verdict {
-    DetachedSchemas.prepare_create(&mut definition(props), &RequestContext::default())
+    DetachedSchemas::of(Minor::UNRECORDED).prepare_create(&mut definition(props), &RequestContext::default())
 }
 
 fn update(old: &Value, new: Value) -> Verdict {
-    DetachedSchemas.prepare_update(&mut definition(new), &definition(old.clone()), &RequestContext::default())
+    DetachedSchemas::of(Minor::UNRECORDED).prepare_update(&mut definition(new), &definition(old.clone()), &RequestContext::default())
 }
 
 #[test]
@@ -80,7 +80,8 @@ fn status_write_changes_labels_but_not_the_spec() {
     let old = definition(json!({"type": "string"}));
     let mut new = definition(json!({"type": "integer"}));
     new["metadata"]["labels"] = json!({"a": "b"});
-    let verdict = DetachedSchemas.prepare_update(&mut new, &old, &RequestContext { subresource: "status", ..RequestContext::default() });
+    let verdict =
+        DetachedSchemas::of(Minor::UNRECORDED).prepare_update(&mut new, &old, &RequestContext { subresource: "status", ..RequestContext::default() });
     assert!(verdict.errors.is_empty());
     assert_eq!(new["spec"], old["spec"]);
     assert_eq!(new["metadata"]["labels"], json!({"a": "b"}));
@@ -90,7 +91,7 @@ fn status_write_changes_labels_but_not_the_spec() {
 fn detached_schemas_are_stored_as_the_typed_struct_stores_them() {
     let mut detached = definition(json!({"type": "array", "nullable": false, "items": {"type": "number", "maximum": 9.0, "enum": [], "title": ""}}));
     let mut typed = detached.clone();
-    assert!(DetachedSchemas.prepare_create(&mut detached, &RequestContext::default()).errors.is_empty());
+    assert!(DetachedSchemas::of(Minor::UNRECORDED).prepare_create(&mut detached, &RequestContext::default()).errors.is_empty());
     assert!(Typed::<CustomResourceDefinitionKind>::new().prepare_create(&mut typed, &RequestContext::default()).errors.is_empty());
     assert_eq!(detached, typed);
 }

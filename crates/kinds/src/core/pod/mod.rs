@@ -89,7 +89,7 @@ impl TypedKind for PodKind {
         let warnings = annotations::copy_app_armor_to_fields(object);
         let mut errors = ErrorList::new();
         validate::pod_create(object, &mut errors);
-        Verdict { errors, warnings }
+        Verdict::new(errors, warnings)
     }
 
     fn prepare_update(new: &mut Pod, old: &Pod, cx: &RequestContext<'_>) -> Verdict {

@@ -5,11 +5,28 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
 use super::{annotations, defaults, validate};
 use wheelhouse_meta::validation as names;
+use wheelhouse_schema::{catalog_of, gated};
 
+use crate::framework::{semantic, typed};
 use crate::prelude::*;
 
 pub fn apply_defaults(template: &mut PodTemplateSpec) {
     defaults::pod_spec(template.spec.get_or_insert_default());
+}
+
+/// Whether two templates, as JSON, produce the same pods in `minor`.
+///
+/// Stored templates are never migrated. One of the two may lack a default that came later, or have a field that `minor` drops from new objects.
+/// Neither may start a rollout.
+pub fn same(left: &Value, right: &Value, minor: Minor) -> bool {
+    let as_written_now = |stored: &Value| {
+        let mut template: PodTemplateSpec = typed::from_value(stored).ok()?;
+        apply_defaults(&mut template);
+        let mut template = serde_json::to_value(template).ok()?;
+        gated::drop_disabled(&mut template, None, &catalog_of(minor).definition("io.k8s.api.core.v1.PodTemplateSpec")?, minor);
+        Some(template)
+    };
+    left == right || as_written_now(left).zip(as_written_now(right)).is_some_and(|(left, right)| semantic::same_template(&left, &right))
 }
 
 /// `path` is the template's.

@@ -5,8 +5,9 @@ mod field;
 use std::fmt::Display;
 
 use serde_json::Value;
+use wheelhouse_schema::Minor;
 
-use super::kind::Verdict;
+use super::kind::{RequestContext, Verdict};
 use super::strategy::Strategy;
 pub use field::Field;
 
@@ -17,25 +18,33 @@ const MAX_WARNINGS: usize = 128;
 pub type WarningsHook = fn(object: &Field<'_>, old: Option<&Value>, out: &mut Warnings);
 
 /// Adds the kind's warnings, unless the verdict rejects the write.
-pub(crate) fn add(verdict: Verdict, strategy: &Strategy, new: &Value, old: Option<&Value>, subresource: &str) -> Verdict {
-    let hook = if subresource == "status" { strategy.status_warnings } else { strategy.warnings };
+pub(crate) fn add(verdict: Verdict, strategy: &Strategy, new: &Value, old: Option<&Value>, cx: &RequestContext<'_>) -> Verdict {
+    let hook = if cx.subresource == "status" { strategy.status_warnings } else { strategy.warnings };
     let Some(hook) = hook.filter(|_| verdict.errors.is_empty()) else { return verdict };
-    let mut out = Warnings(verdict.warnings);
+    let mut out = Warnings { list: verdict.warnings, minor: cx.minor };
     hook(&Field::root(new), old, &mut out);
-    Verdict { warnings: out.0, ..verdict }
+    Verdict { warnings: out.list, ..verdict }
 }
 
 /// A bounded list of warnings.
-pub struct Warnings(Vec<String>);
+pub struct Warnings {
+    list: Vec<String>,
+    minor: Minor,
+}
 
 impl Warnings {
+    /// The cluster's minor, for warnings that depend on a gate.
+    pub fn minor(&self) -> Minor {
+        self.minor
+    }
+
     pub fn is_full(&self) -> bool {
-        self.0.len() >= MAX_WARNINGS
+        self.list.len() >= MAX_WARNINGS
     }
 
     pub fn push(&mut self, message: impl Display) {
         if !self.is_full() {
-            self.0.push(message.to_string());
+            self.list.push(message.to_string());
         }
     }
 
