@@ -20,10 +20,7 @@ pub fn settle(mut verdict: Verdict, minor: Minor) -> Verdict {
     }
     let (refused, waived): (Vec<_>, Vec<_>) = verdict.errors.into_iter().partition(|error| error.applies.to(minor));
     verdict.errors = refused.into();
-    if !verdict.errors.is_empty() {
-        // Kubernetes looks for warnings only once nothing is wrong.
-        verdict.warnings.clear();
-    } else if let Some(next) = minor.next() {
+    if let Some(next) = minor.next().filter(|_| verdict.errors.is_empty()) {
         verdict.refused_next = waived.iter().filter(|error| error.applies.to(next)).filter_map(|error| error.applies.gate()).collect();
         verdict.refused_next.sort_unstable();
         verdict.refused_next.dedup();

@@ -11,6 +11,7 @@ use wheelhouse_meta::validation as meta;
 
 use super::{lists, names, taints};
 use crate::core::pod::defaults::or_text;
+use crate::framework::warnings::Field;
 use crate::prelude::*;
 
 /// Lengths of lists.
@@ -19,6 +20,9 @@ const MAX_SUBREQUESTS: usize = 8;
 const MAX_CONSTRAINTS: usize = 32;
 pub const MAX_SELECTORS: usize = 32;
 pub const MAX_CONFIGURATIONS: usize = 32;
+const MAX_ALL_SELECTORS: usize = MAX_REQUESTS * MAX_SUBREQUESTS * MAX_SELECTORS;
+
+const SHAREABLE: &str = "allowMultipleAllocations";
 
 /// What one selector may cost by estimate; upstream's limit.
 const MAX_SELECTOR_COST: u64 = 1_000_000;
@@ -126,7 +130,7 @@ pub fn selectors(selectors: &[DeviceSelector], path: &Path<'_>, errors: &mut Err
         Some(cel) => {
             let here = path.child("cel");
             let path = here.child("expression");
-            match check(&cel.expression, &device()) {
+            match check(&cel.expression, &device(true)) {
                 Err(why) => errors.push(FieldError::invalid(&path, &cel.expression, format!("compilation failed: {why}"))),
                 Ok(checked) if !matches!(checked.result, Type::Bool | Type::Dyn) => {
                     let why = format!("must evaluate to bool or the unknown type, not {}", checked.result);
@@ -139,8 +143,30 @@ pub fn selectors(selectors: &[DeviceSelector], path: &Path<'_>, errors: &mut Err
     });
 }
 
+/// The `gated_rules` of an object whose [`DeviceClaim`] is at the dotted `path`.
+pub fn gated_rules(object: &Value, path: &str, minor: Minor) -> ErrorList {
+    let owners = ["requests[].exactly", "requests[].firstAvailable[]"];
+    owners.into_iter().flat_map(|owner| gated_selectors(object, &format!("{path}.{owner}"), minor)).collect()
+}
+
+/// Selectors can ask whether a device may be shared only with `DRAConsumableCapacity`. The pattern `owner` matches what has the selectors.
+pub fn gated_selectors(object: &Value, owner: &str, minor: Minor) -> ErrorList {
+    const GATE: Gate = Gate::DRAConsumableCapacity;
+    if minor.has(GATE) {
+        return ErrorList::new();
+    }
+    // Objects with more or longer selectors are refused anyway, and must not cost more to compile.
+    let expressions = Field::root(object).select(&format!("{owner}.selectors[].cel.expression")).into_iter().take(MAX_ALL_SELECTORS);
+    let suspects = expressions.filter(|field| field.text().len() <= MAX_EXPRESSION && field.text().contains(SHAREABLE));
+    let refusal = |field: Field<'_>| {
+        let why = check(field.text(), &device(false)).err()?;
+        Some(FieldError::invalid(&Path::new(&field.path), field.text(), format!("compilation failed: {why}")).only_without(GATE))
+    };
+    suspects.filter_map(refusal).collect()
+}
+
 /// What a selector's expression may look at: <https://kubernetes.io/docs/reference/kubernetes-api/workload-resources/device-class-v1/>.
-fn device() -> Environment {
+fn device(with_shareable: bool) -> Environment {
     let by_domain = |of: Type| {
         let inner = Type::Map(Arc::new(Type::String(Size(MAX_ATTRIBUTE_NAME))), Arc::new(of), Size(MAX_ATTRIBUTES));
         Type::Map(Arc::new(Type::String(Size(MAX_DOMAIN))), Arc::new(inner), Size(MAX_ATTRIBUTES))
@@ -149,8 +175,9 @@ fn device() -> Environment {
         ("driver", Type::String(Size(MAX_DOMAIN))),
         ("attributes", by_domain(Type::Bounded(Arc::new(Type::Dyn), Size(MAX_ATTRIBUTE_VALUE)))),
         ("capacity", by_domain(Type::Named("kubernetes.Quantity"))),
-        ("allowMultipleAllocations", Type::Bool),
+        (SHAREABLE, Type::Bool),
     ];
+    let fields = fields.into_iter().filter(|(name, _)| with_shareable || *name != SHAREABLE);
     Environment::default().with("device", Type::object("kubernetes.DRADevice", fields)).with_bind()
 }
 

@@ -1,4 +1,4 @@
-//! The `Warning` headers that Kubernetes 1.36 sends for valid built-in objects (KEP-1693).
+//! The `Warning` headers that Kubernetes sends for valid built-in objects (KEP-1693).
 //!
 //! Most warnings are one of a few checks (deprecated node label, non-canonical IP, fractional bytes) at some field path. The checks work on
 //! JSON, so that kinds share them, and run on the object as it will be stored. A kind selects its check with `Strategy::warnings`.
@@ -13,6 +13,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 use wheelhouse_meta::gotext::quote;
+use wheelhouse_schema::Gate;
 
 use crate::framework::warnings::{Field, Warnings};
 
@@ -65,10 +66,9 @@ pub fn resource_slice(object: &Field<'_>, _: Option<&Value>, out: &mut Warnings)
 }
 
 pub fn reserved_suffix(object: &Field<'_>, _: Option<&Value>, out: &mut Warnings) {
-    const MESSAGE: &str =
-        r#"names ending with ".static.k8s.io" are reserved for static manifest-based configurations and cannot be managed via the API"#;
-    let name = object.get("metadata.name");
-    if name.text().ends_with(".static.k8s.io") {
-        out.if_set(&name, MESSAGE);
+    if out.minor().has(Gate::StaticSuffixWarning) {
+        for error in crate::admissionregistration::reserved_name(object.value) {
+            out.push(format_args!("{}: {}", error.field, error.detail));
+        }
     }
 }

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use serde_json::Value;
 use wheelhouse_meta::validation::{parse_cidr, parse_ip};
+use wheelhouse_schema::Gate;
 
 use super::{Field, Warnings};
 
@@ -26,7 +27,7 @@ pub fn service(object: &Field<'_>, _: Option<&Value>, out: &mut Warnings) {
         out.push(format_args!("spec.{name} is ignored for headless services"));
     }
     ips(&spec, "externalIPs[]", out);
-    if external_ips && !headless && !external_name {
+    if external_ips && !headless && !external_name && out.minor().has(Gate::ServiceExternalIPsWarning) {
         out.push("spec.externalIPs is deprecated and may no longer be implemented in some clusters");
     }
     ips(&spec, "loadBalancerIP", out);

@@ -33,6 +33,10 @@ impl TypedKind for MutatingAdmissionPolicyKind {
         spec.match_constraints.iter_mut().for_each(rules::default_match);
     }
 
+    fn gated_rules(object: &Value, _: Minor) -> ErrorList {
+        super::reserved_name(object)
+    }
+
     fn prepare_create(object: &mut MutatingAdmissionPolicy, _: &RequestContext<'_>) -> Verdict {
         validate::policy(object).into()
     }

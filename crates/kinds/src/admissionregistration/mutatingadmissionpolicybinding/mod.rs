@@ -31,6 +31,10 @@ impl TypedKind for MutatingAdmissionPolicyBindingKind {
         }
     }
 
+    fn gated_rules(object: &Value, _: Minor) -> ErrorList {
+        super::reserved_name(object)
+    }
+
     fn prepare_create(object: &mut MutatingAdmissionPolicyBinding, _: &RequestContext<'_>) -> Verdict {
         validate(object).into()
     }

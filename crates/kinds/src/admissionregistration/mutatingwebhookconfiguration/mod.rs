@@ -28,6 +28,10 @@ impl TypedKind for MutatingWebhookConfigurationKind {
         object.webhooks.iter_mut().flatten().for_each(webhook::default_mutating);
     }
 
+    fn gated_rules(object: &Value, _: Minor) -> ErrorList {
+        super::reserved_name(object)
+    }
+
     fn prepare_create(object: &mut MutatingWebhookConfiguration, cx: &RequestContext<'_>) -> Verdict {
         webhook::verdict(validate(object), cx)
     }

@@ -36,6 +36,10 @@ impl TypedKind for ValidatingAdmissionPolicyKind {
         spec.match_constraints.iter_mut().for_each(rules::default_match);
     }
 
+    fn gated_rules(object: &Value, _: Minor) -> ErrorList {
+        super::reserved_name(object)
+    }
+
     fn prepare_create(object: &mut ValidatingAdmissionPolicy, _: &RequestContext<'_>) -> Verdict {
         object.status = Some(ValidatingAdmissionPolicyStatus::default());
         validate::policy(object).into()

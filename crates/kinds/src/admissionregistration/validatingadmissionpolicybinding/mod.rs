@@ -32,6 +32,10 @@ impl TypedKind for ValidatingAdmissionPolicyBindingKind {
         }
     }
 
+    fn gated_rules(object: &Value, _: Minor) -> ErrorList {
+        super::reserved_name(object)
+    }
+
     fn prepare_create(object: &mut ValidatingAdmissionPolicyBinding, _: &RequestContext<'_>) -> Verdict {
         validate(object).into()
     }

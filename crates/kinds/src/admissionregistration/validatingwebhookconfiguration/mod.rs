@@ -28,6 +28,10 @@ impl TypedKind for ValidatingWebhookConfigurationKind {
         object.webhooks.iter_mut().flatten().for_each(webhook::default_validating);
     }
 
+    fn gated_rules(object: &Value, _: Minor) -> ErrorList {
+        super::reserved_name(object)
+    }
+
     fn prepare_create(object: &mut ValidatingWebhookConfiguration, cx: &RequestContext<'_>) -> Verdict {
         webhook::verdict(validate(object), cx)
     }

@@ -30,7 +30,7 @@ use std::sync::Arc;
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::field::{BadValue, ErrorList, FieldErrorKind};
-use wheelhouse_schema::{FieldValidation, Schema, decode_value, normalise};
+use wheelhouse_schema::{FieldValidation, Gate, Minor, Schema, decode_value, normalise};
 
 use columns::Columns;
 pub use json_path::JsonPath;
@@ -39,6 +39,7 @@ pub use version_schema::VersionSchema;
 use super::names::Allowance;
 pub use crate::framework::conversion;
 use crate::framework::entry::{Behaviour, Entry};
+use crate::framework::gates;
 pub use crate::framework::scale::ScalePaths;
 use crate::framework::strategy::{self, Strategy};
 use crate::kind::{Column, Kind, KindInfo, OtherVersion, RequestContext, Scope, Subresource, Verb, Verdict};
@@ -70,6 +71,7 @@ pub struct CustomResource {
     scale: Option<ScalePaths>,
     deprecation: Option<String>,
     has_status: bool,
+    minor: Minor,
 }
 
 /// What objects can lie in the store as, and how they get from one version to another. All served versions share it.
@@ -113,11 +115,11 @@ pub fn entries_with_schemas(definition: &Value, schemas: &[Arc<VersionSchema>]) 
 
 /// Like [`entries_with_schemas`], for a cluster: a version whose names do not fit its `allowance` is left out.
 pub fn entries_within(definition: &Value, schemas: &[Arc<VersionSchema>], allowance: &Allowance) -> Vec<Entry> {
-    entries_in(wheelhouse_schema::Minor::UNRECORDED, definition, schemas, allowance)
+    entries_in(Minor::UNRECORDED, definition, schemas, allowance)
 }
 
 /// Like [`entries_within`], for a cluster of `minor`, whose built-in resources hide the definition's.
-pub fn entries_in(minor: wheelhouse_schema::Minor, definition: &Value, schemas: &[Arc<VersionSchema>], allowance: &Allowance) -> Vec<Entry> {
+pub fn entries_in(minor: Minor, definition: &Value, schemas: &[Arc<VersionSchema>], allowance: &Allowance) -> Vec<Entry> {
     let spec = &definition["spec"];
     let versions: Vec<&Value> = spec["versions"].as_array().into_iter().flatten().collect();
     let Some(storage) = versions.iter().find(|v| v["storage"] == true).and_then(|v| v["name"].as_str()) else { return Vec::new() };
@@ -127,7 +129,7 @@ pub fn entries_in(minor: wheelhouse_schema::Minor, definition: &Value, schemas: 
 }
 
 fn entry(
-    minor: wheelhouse_schema::Minor,
+    minor: Minor,
     definition: &Value,
     version: &Value,
     schema: &Arc<VersionSchema>,
@@ -137,7 +139,7 @@ fn entry(
 ) -> Option<Entry> {
     let keep = |name: &str| allowance.keep(name);
     let (group, name) = (keep(definition["spec"]["group"].as_str()?)?, keep(version["name"].as_str()?)?);
-    let kind = Arc::new(CustomResource::read(definition, version, schema, storage, shared, allowance)?);
+    let kind = Arc::new(CustomResource::read(minor, definition, version, schema, storage, shared, allowance)?);
     if super::builtin::hides_in(minor, group, name, kind.info.plural) {
         return None;
     }
@@ -156,6 +158,7 @@ fn entry(
 
 impl CustomResource {
     fn read(
+        minor: Minor,
         definition: &Value,
         version: &Value,
         schema: &Arc<VersionSchema>,
@@ -199,6 +202,7 @@ impl CustomResource {
             scale,
             deprecation: deprecation(definition, version, kind),
             has_status: status.is_object(),
+            minor,
             info,
         })
     }
@@ -295,7 +299,8 @@ impl Kind for CustomResource {
     }
 
     fn strategy(&self) -> &Strategy {
-        &Strategy { reset_fields: &[("status", strategy::METADATA_AND_SPEC)], ..Strategy::DEFAULT }
+        const METADATA_RESET: Strategy = Strategy { reset_fields: &[("status", strategy::METADATA_AND_SPEC)], ..Strategy::DEFAULT };
+        if self.minor.has(Gate::StatusMetadataOwnership) { &METADATA_RESET } else { &Strategy::DEFAULT }
     }
 
     fn schema(&self) -> Option<Schema> {
@@ -314,7 +319,7 @@ impl Kind for CustomResource {
         {
             fields.remove("status");
         }
-        self.check(object, None, "")
+        gates::settle(self.check(object, None, ""), self.minor)
     }
 
     fn prepare_update(&self, new: &mut Value, old: &Value, cx: &RequestContext<'_>) -> Verdict {
@@ -330,7 +335,7 @@ impl Kind for CustomResource {
                 None => fields.remove("status"),
             };
         }
-        self.check(new, Some(old), cx.subresource)
+        gates::settle(self.check(new, Some(old), cx.subresource), self.minor)
     }
 
     fn spec_changed(&self, new: &Value, old: &Value) -> bool {

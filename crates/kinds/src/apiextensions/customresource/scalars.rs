@@ -5,6 +5,7 @@ use std::cmp::Ordering;
 use serde_json::Value;
 use wheelhouse_meta::field::{FieldError, FieldErrorKind};
 use wheelhouse_meta::{gotext, strfmt};
+use wheelhouse_schema::Gate;
 
 use super::validate::error;
 
@@ -82,6 +83,8 @@ fn check_range(path: &str, value: &Value, props: &Value) -> Option<FieldError> {
     };
     (!fits).then(|| {
         let format = format.map_or("(default format)".to_owned(), |format| format!("with format {format}"));
-        error(FieldErrorKind::Invalid, "", "".into(), format!("Checked value must be of type {kind} {format} in {path}"))
+        let error = error(FieldErrorKind::Invalid, "", "".into(), format!("Checked value must be of type {kind} {format} in {path}"));
+        let fits_without_format = kind == "number" || value.is_i64();
+        if fits_without_format { error.only_with(Gate::CRDNumericFormats) } else { error }
     })
 }

@@ -7,9 +7,9 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
-use wheelhouse_schema::{Minor, Schema, gated, normalise};
+use wheelhouse_schema::{Gate, Minor, Schema, gated, normalise};
 
-use super::{CustomResourceDefinitionKind, Definition};
+use super::{CustomResourceDefinitionKind, Definition, columns};
 use crate::framework::strategy::Strategy;
 use crate::kind::{Column, Kind, KindInfo, RequestContext, Typed, TypedKind, Verdict};
 use crate::typed;
@@ -43,7 +43,7 @@ impl Kind for DetachedSchemas {
     }
 
     fn prepare_create(&self, object: &mut Value, _: &RequestContext<'_>) -> Verdict {
-        self.prepare(object, None, super::prepare_create).unwrap_or_else(internal_error)
+        self.prepare(object, None, |object, schemas| super::prepare_create(object, schemas, self.minor)).unwrap_or_else(internal_error)
     }
 
     fn prepare_update(&self, new: &mut Value, old: &Value, cx: &RequestContext<'_>) -> Verdict {
@@ -52,17 +52,20 @@ impl Kind for DetachedSchemas {
         }
         let stored = outline(old);
         let verdict = typed::from_value(&stored).and_then(|object| {
-            let old = Definition { object: &object, schemas: &schemas(old) };
+            let old = Definition { object: &object, schemas: &schemas(old), minor: self.minor };
             self.prepare(new, Some(&stored), |new, schemas| super::prepare_update(new, schemas, old, cx))
         });
         verdict.unwrap_or_else(internal_error)
     }
 
     fn columns(&self) -> &[Column] {
-        CustomResourceDefinitionKind::COLUMNS
+        if self.minor.has(Gate::CRDTableColumns) { columns::COLUMNS } else { CustomResourceDefinitionKind::COLUMNS }
     }
 
     fn row(&self, object: &Value, now: Timestamp) -> Vec<Value> {
+        if self.minor.has(Gate::CRDTableColumns) {
+            return columns::row(object);
+        }
         self.typed.row(&outline(object), now)
     }
 }

@@ -7,6 +7,7 @@
 //! What it defines is served once its names are accepted, from the store's own state and on every replica.
 
 mod approval;
+mod columns;
 mod default_values;
 mod defaults;
 mod detached;
@@ -28,6 +29,7 @@ use serde_json::json;
 use wheelhouse_meta::time::rfc3339;
 
 use crate::framework::deletion::{Container, Deletion, Propagation};
+use crate::framework::gates;
 use crate::prelude::*;
 pub(crate) use detached::DetachedSchemas;
 pub use summary::{Summary, SummarySpec, SummaryVersion};
@@ -56,18 +58,23 @@ impl TypedKind for CustomResourceDefinitionKind {
         ..Strategy::DEFAULT
     };
 
+    fn strategy_in(minor: Minor) -> &'static Strategy {
+        const METADATA_RESET: Strategy = Strategy { reset_fields: &[("status", METADATA_AND_SPEC)], ..CustomResourceDefinitionKind::STRATEGY };
+        if minor.has(Gate::StatusMetadataOwnership) { &Self::STRATEGY } else { &METADATA_RESET }
+    }
+
     fn default(object: &mut CustomResourceDefinition) {
         defaults::apply(object);
     }
 
-    fn prepare_create(object: &mut CustomResourceDefinition, _: &RequestContext<'_>) -> Verdict {
+    fn prepare_create(object: &mut CustomResourceDefinition, cx: &RequestContext<'_>) -> Verdict {
         let json = json!(object);
-        prepare_create(object, &detached::schemas(&json))
+        prepare_create(object, &detached::schemas(&json), cx.minor)
     }
 
     fn prepare_update(new: &mut CustomResourceDefinition, old: &CustomResourceDefinition, cx: &RequestContext<'_>) -> Verdict {
         let (new_json, old_json) = (json!(new), json!(old));
-        prepare_update(new, &detached::schemas(&new_json), Definition { object: old, schemas: &detached::schemas(&old_json) }, cx)
+        prepare_update(new, &detached::schemas(&new_json), Definition { object: old, schemas: &detached::schemas(&old_json), minor: cx.minor }, cx)
     }
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::CREATED_AT];
@@ -90,12 +97,14 @@ struct Definition<'a> {
     object: &'a CustomResourceDefinition,
     /// The `openAPIV3Schema` of each version, in canonical form; null where it is missing.
     schemas: &'a [&'a Value],
+    /// The cluster's.
+    minor: Minor,
 }
 
-fn prepare_create(object: &mut CustomResourceDefinition, schemas: &[&Value]) -> Verdict {
+fn prepare_create(object: &mut CustomResourceDefinition, schemas: &[&Value], minor: Minor) -> Verdict {
     object.status = Some(CustomResourceDefinitionStatus { accepted_names: Some(no_names()), ..CustomResourceDefinitionStatus::default() });
     keep_stored_versions(object);
-    Verdict::new(validate::create(Definition { object, schemas }), schemas::format_warnings(schemas, &[]))
+    gates::settle(Verdict::new(validate::create(Definition { object, schemas, minor }), schemas::warnings(schemas, &[], minor)), minor)
 }
 
 fn prepare_update(new: &mut CustomResourceDefinition, schemas: &[&Value], old: Definition<'_>, cx: &RequestContext<'_>) -> Verdict {
@@ -106,7 +115,8 @@ fn prepare_update(new: &mut CustomResourceDefinition, schemas: &[&Value], old: D
         return validate::accepted_names(new).into();
     }
     keep_stored_versions(new);
-    Verdict::new(validate::update(Definition { object: new, schemas }, old), schemas::format_warnings(schemas, old.schemas))
+    let errors = validate::update(Definition { object: new, schemas, ..old }, old);
+    gates::settle(Verdict::new(errors, schemas::warnings(schemas, old.schemas, old.minor)), old.minor)
 }
 
 /// What an object shows whose names nobody has looked at yet.

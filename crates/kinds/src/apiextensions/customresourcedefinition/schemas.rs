@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
 use wheelhouse_meta::gotext::quote;
+use wheelhouse_schema::{Gate, Minor};
 
 use super::{default_values, keywords, structural};
 use crate::apiextensions::customresource::patterns::Patterns;
@@ -17,7 +18,7 @@ const MAX_DEPTH: usize = 100;
 pub const JUNCTORS: [&str; 3] = ["allOf", "anyOf", "oneOf"];
 
 /// `stored` is the version's schema before an update. Errors that it has as well are tolerated, so that a stored definition can be changed.
-pub fn check(props: &Value, stored: Option<&Value>, patterns: &Patterns, path: &Path<'_>) -> Vec<FieldError> {
+pub fn check(props: &Value, stored: Option<&Value>, patterns: &Patterns, path: &Path<'_>, minor: Minor) -> Vec<FieldError> {
     if stored == Some(props) {
         return Vec::new();
     }
@@ -33,27 +34,43 @@ pub fn check(props: &Value, stored: Option<&Value>, patterns: &Patterns, path: &
         errors = new_errors(props, stored, |props| default_values::check(props, patterns, path));
     }
     errors.extend(keyword_errors);
-    if !errors.is_empty() {
+    if errors.iter().any(|error| error.applies.to(minor)) {
         return errors;
     }
-    new_errors(props, stored, |props| {
+    errors.extend(new_errors(props, stored, |props| {
         let mut errors = ErrorList::new();
-        rules::compile(props, path, &mut errors);
+        rules::compile_in(minor, props, path, &mut errors);
         errors.into_iter().collect()
-    })
+    }));
+    errors
 }
 
-/// Warns of each format that will not be enforced, unless the stored schemas have it too.
-pub fn format_warnings(schemas: &[&Value], stored: &[&Value]) -> Vec<String> {
+/// Warns of what will not be enforced, unless the stored schemas have it too.
+pub fn warnings(schemas: &[&Value], stored: &[&Value], minor: Minor) -> Vec<String> {
     if schemas == stored {
         return Vec::new();
     }
-    unknown_formats(schemas).difference(&unknown_formats(stored)).map(|format| format!("unrecognized format {}", quote(format))).collect()
+    let (formats, stored_formats) = (unknown_formats(schemas, minor), unknown_formats(stored, minor));
+    let mut warnings: Vec<String> = formats.difference(&stored_formats).map(|format| format!("unrecognized format {}", quote(format))).collect();
+    if minor.has(Gate::CRDSetItemsWarning) {
+        for items in compound_set_items(schemas).difference(&compound_set_items(stored)) {
+            warnings.push(format!(
+                r#"x-kubernetes-list-type: set for items of type "{items}" is not supported by server-side apply or CEL validation rules"#
+            ));
+        }
+    }
+    warnings
 }
 
-fn unknown_formats<'a>(schemas: &[&'a Value]) -> BTreeSet<&'a str> {
-    let all = schemas.iter().flat_map(|props| descendants(props));
+fn unknown_formats<'a>(schemas: &[&'a Value], minor: Minor) -> BTreeSet<&'a str> {
+    let all = schemas.iter().flat_map(|props| descendants(props)).filter(|props| minor.has(Gate::CRDNumericFormats) || props["type"] == "string");
     all.filter(|props| scalars::known_format(props).is_none()).filter_map(|props| props["format"].as_str()).collect()
+}
+
+/// The types of the items of sets, where they are not scalars.
+fn compound_set_items<'a>(schemas: &[&'a Value]) -> BTreeSet<&'a str> {
+    let sets = schemas.iter().flat_map(|props| descendants(props)).filter(|props| props["x-kubernetes-list-type"] == "set");
+    sets.filter_map(|props| props["items"]["type"].as_str()).filter(|items| matches!(*items, "object" | "array")).collect()
 }
 
 /// A schema and all schemas inside it.

@@ -156,7 +156,7 @@ mod tests {
             let rule = json!([{"rule": "self.startsWith('a')", "message": "wants an a"}]);
             let props = json!({"type": "object", "properties": {
                 "x": {"type": "string", "maxLength": 9, "default": default, "x-kubernetes-validations": rule}}});
-            let errors = schemas::check(&props, None, &Patterns::default(), &Path::new("s"));
+            let errors = schemas::check(&props, None, &Patterns::default(), &Path::new("s"), wheelhouse_schema::Minor::UNRECORDED);
             errors.iter().map(|e| format!("{}: {}", e.field, e.body())).collect::<Vec<_>>()
         };
         assert!(faults(json!("abc")).is_empty());
@@ -169,7 +169,7 @@ mod tests {
     fn what_is_in_a_set_counts_as_a_whole() {
         let faults = |items: Value| {
             let props = json!({"type": "object", "properties": {"a": {"type": "array", "x-kubernetes-list-type": "set", "items": items}}});
-            let errors = schemas::check(&props, None, &Patterns::default(), &Path::new("s"));
+            let errors = schemas::check(&props, None, &Patterns::default(), &Path::new("s"), wheelhouse_schema::Minor::UNRECORDED);
             errors.iter().map(ToString::to_string).collect::<Vec<_>>()
         };
         let why = "Invalid value: null: must be atomic as item of a list with x-kubernetes-list-type=set";

@@ -87,7 +87,7 @@ fn check_schemas(new: Definition<'_>, old: Option<Definition<'_>>) -> Vec<FieldE
             Vec::from_iter(keywords::check_root_with_status(props, &path).filter(|_| has_status))
         }));
         if at == 0 || !is_common {
-            errors.extend(schemas::check(props, stored.map(|(_, props)| props), &patterns, &path));
+            errors.extend(schemas::check(props, stored.map(|(_, props)| props), &patterns, &path, new.minor));
         }
     }
     errors

@@ -42,6 +42,10 @@ impl TypedKind for DaemonSetKind {
         object.metadata.annotations.get_or_insert_default().entry(TEMPLATE_GENERATION.to_owned()).or_insert_with(|| "0".to_owned());
     }
 
+    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+        crate::core::pod::gated::template(object, "spec.template", minor)
+    }
+
     fn prepare_create(object: &mut DaemonSet, cx: &RequestContext<'_>) -> Verdict {
         object.status = Some(DaemonSetStatus::default());
         set_template_generation(object, 1);

@@ -37,6 +37,10 @@ impl TypedKind for DeploymentKind {
         defaults::apply(object);
     }
 
+    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+        crate::core::pod::gated::template(object, "spec.template", minor)
+    }
+
     fn prepare_create(object: &mut Deployment, cx: &RequestContext<'_>) -> Verdict {
         object.status = Some(DeploymentStatus::default());
         validate::create(object, cx).into()

@@ -38,6 +38,10 @@ impl TypedKind for ReplicaSetKind {
         spec.replicas.get_or_insert(1);
     }
 
+    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+        crate::core::pod::gated::template(object, "spec.template", minor)
+    }
+
     fn prepare_create(object: &mut ReplicaSet, cx: &RequestContext<'_>) -> Verdict {
         object.status = Some(ReplicaSetStatus::default());
         validate::create(object, cx).into()

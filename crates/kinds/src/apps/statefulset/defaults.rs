@@ -1,6 +1,7 @@
 //! Defaults of a StatefulSet.
 
 use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use crate::core::pod::defaults::or_text;
 use crate::core::pod::template;
@@ -25,5 +26,14 @@ pub fn apply(object: &mut StatefulSet) {
     for claim in spec.volume_claim_templates.iter_mut().flatten() {
         or_text(&mut claim.status.get_or_insert_default().phase, "Pending");
         claim.spec.get_or_insert_default().volume_mode.get_or_insert_with(|| "Filesystem".to_owned());
+    }
+}
+
+/// Every minor stores and obeys the field. Its gate only adds this default.
+pub fn max_unavailable(object: &mut StatefulSet) {
+    let strategy = object.spec.as_mut().and_then(|spec| spec.update_strategy.as_mut());
+    let strategy = strategy.filter(|strategy| strategy.type_.as_deref() == Some("RollingUpdate"));
+    if let Some(rolling) = strategy.and_then(|strategy| strategy.rolling_update.as_mut()) {
+        rolling.max_unavailable.get_or_insert(IntOrString::Int(1));
     }
 }

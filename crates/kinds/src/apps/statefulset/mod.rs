@@ -32,8 +32,21 @@ impl TypedKind for StatefulSetKind {
 
     const NULLABLE: &'static [&'static str] = &[workload::SELECTOR];
 
+    const DEFAULTING_GATES: &'static [Gate] = &[Gate::MaxUnavailableStatefulSet];
+
     fn default(object: &mut StatefulSet) {
         defaults::apply(object);
+    }
+
+    fn default_in(object: &mut StatefulSet, minor: Minor) {
+        defaults::apply(object);
+        if minor.has(Gate::MaxUnavailableStatefulSet) {
+            defaults::max_unavailable(object);
+        }
+    }
+
+    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+        crate::core::pod::gated::template(object, "spec.template", minor)
     }
 
     fn prepare_create(object: &mut StatefulSet, cx: &RequestContext<'_>) -> Verdict {

@@ -10,6 +10,7 @@ pub mod reconcile;
 
 use k8s_openapi::api::autoscaling::v2::{HorizontalPodAutoscaler, HorizontalPodAutoscalerStatus};
 
+use crate::kind::LaterField;
 use crate::prelude::*;
 
 pub struct HorizontalPodAutoscalerKind;
@@ -26,19 +27,32 @@ impl TypedKind for HorizontalPodAutoscalerKind {
     const STRATEGY: Strategy = Strategy { backup: Some(Backup::intent(Rank::Workload)), ..Strategy::DEFAULT };
 
     const OTHER_VERSIONS: &'static [OtherVersion] = &[versions::V1];
+    const LATER_FIELDS: &'static [LaterField] = &[("/status/conditions", "observedGeneration")];
 
     fn default(object: &mut HorizontalPodAutoscaler) {
         defaults::apply(object);
     }
 
-    fn prepare_create(object: &mut HorizontalPodAutoscaler, _: &RequestContext<'_>) -> Verdict {
+    fn gated_rules(object: &Value, _: Minor) -> ErrorList {
+        (object["spec"]["minReplicas"] == 0).then(|| validate::too_few_replicas(0).only_without(Gate::HPAScaleToZero)).into_iter().collect()
+    }
+
+    fn prepare_create(object: &mut HorizontalPodAutoscaler, cx: &RequestContext<'_>) -> Verdict {
+        if cx.minor.has(Gate::HPAGeneration) {
+            object.metadata.generation = Some(1);
+        }
         object.status = Some(HorizontalPodAutoscalerStatus::default());
         validate::autoscaler(object).into()
     }
 
     fn prepare_update(new: &mut HorizontalPodAutoscaler, old: &HorizontalPodAutoscaler, cx: &RequestContext<'_>) -> Verdict {
         match restore_other_part!(new, old, cx) {
-            Part::Spec => validate::autoscaler(new).into(),
+            Part::Spec => {
+                if cx.minor.has(Gate::HPAGeneration) && new.spec != old.spec {
+                    new.metadata.generation = Some(old.metadata.generation.unwrap_or(0).saturating_add(1));
+                }
+                validate::autoscaler(new).into()
+            }
             Part::Status => validate::status(new).into(),
         }
     }

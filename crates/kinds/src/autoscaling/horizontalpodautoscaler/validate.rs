@@ -16,9 +16,8 @@ pub fn autoscaler(object: &HorizontalPodAutoscaler) -> ErrorList {
     let mut errors = ErrorList::new();
     let path = Path::new("spec");
     let spec = &object.spec;
-    if let Some(min) = spec.min_replicas.filter(|m| *m < 1) {
-        errors.push(FieldError::invalid(&path.child("minReplicas"), min, "must be greater than or equal to 1"));
-    }
+    // Zero depends on a gate, so it is among the kind's `gated_rules`.
+    errors.extend(spec.min_replicas.filter(|min| *min < 0).map(too_few_replicas));
     let max = path.child("maxReplicas");
     if spec.max_replicas == 0 {
         errors.push(FieldError::required(&max, "must be set and greater than 0"));
@@ -46,6 +45,10 @@ pub fn autoscaler(object: &HorizontalPodAutoscaler) -> ErrorList {
         }
     }
     errors
+}
+
+pub fn too_few_replicas(min: i32) -> FieldError {
+    FieldError::invalid(&Path::new("spec.minReplicas"), min, "must be greater than or equal to 1")
 }
 
 /// A reference to an object that is scaled or measured.

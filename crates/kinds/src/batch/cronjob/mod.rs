@@ -41,6 +41,10 @@ impl TypedKind for CronJobKind {
         super::job::defaults::nested(spec.job_template.spec.get_or_insert_default());
     }
 
+    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+        crate::core::pod::gated::template(object, "spec.jobTemplate.spec.template", minor)
+    }
+
     fn prepare_create(object: &mut CronJob, _: &RequestContext<'_>) -> Verdict {
         object.status = Some(CronJobStatus::default());
         validate::create(object).into()

@@ -46,6 +46,10 @@ impl TypedKind for JobKind {
         defaults::apply(object);
     }
 
+    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+        crate::core::pod::gated::template(object, "spec.template", minor)
+    }
+
     fn prepare_create(object: &mut Job, _: &RequestContext<'_>) -> Verdict {
         strategy::create(object);
         validate::create(object).into()
@@ -53,7 +57,7 @@ impl TypedKind for JobKind {
 
     fn prepare_update(new: &mut Job, old: &Job, cx: &RequestContext<'_>) -> Verdict {
         match restore_other_part!(new, old, cx) {
-            Part::Spec => validate::update(new, old).into(),
+            Part::Spec => validate::update_in(new, old, cx.minor).into(),
             Part::Status => status::validate_update(new, old).into(),
         }
     }

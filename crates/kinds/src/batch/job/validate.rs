@@ -187,6 +187,11 @@ fn managed_by(manager: &str, path: &Path<'_>, errors: &mut ErrorList) {
 }
 
 pub fn update(new_job: &Job, old_job: &Job) -> ErrorList {
+    update_in(new_job, old_job, Minor::UNRECORDED)
+}
+
+/// [`update`] in a given minor.
+pub fn update_in(new_job: &Job, old_job: &Job, minor: Minor) -> ErrorList {
     let path = Path::new("spec");
     let (new, old) = (new_job.spec.clone().unwrap_or_default(), old_job.spec.clone().unwrap_or_default());
     // Upstream validates the new object once for itself and once more as part of the update, and clients see both.
@@ -196,7 +201,7 @@ pub fn update(new_job: &Job, old_job: &Job) -> ErrorList {
     if new.selector != old.selector {
         errors.push(FieldError::immutable(&path.child("selector"), validation::ordered(&new.selector, validation::LABEL_SELECTOR)));
     }
-    template_update::validate(new_job, old_job, &mut errors);
+    template_update::validate(new_job, old_job, minor, &mut errors);
     if new.completion_mode != old.completion_mode {
         errors.push(FieldError::immutable(&path.child("completionMode"), new.completion_mode.clone()));
     }

@@ -41,6 +41,8 @@ impl TypedKind for NodeKind {
         ..Strategy::DEFAULT
     };
 
+    const LATER_FIELDS: &'static [crate::kind::LaterField] = &[("/status/nodeInfo", "runningInUserNamespace")];
+
     fn default(object: &mut Node) {
         if let Some(status) = object.status.as_mut()
             && status.allocatable.as_ref().is_none_or(|allocatable| allocatable.is_empty())

@@ -56,11 +56,14 @@ fn user(container: &ContainerStatus, spec: &PodSpec, path: &Path<'_>, errors: &m
         errors.push(FieldError::forbidden(path, "cannot be set for a windows pod"));
         return;
     }
-    let mut check = |id: i64, path: &Path<'_>| errors.extend(names::user_or_group_id(id).into_iter().map(|why| FieldError::invalid(path, id, why)));
-    check(user.uid, &path.child("uid"));
-    check(user.gid, &path.child("gid"));
+    let check =
+        |id: i64, path: &Path<'_>| -> ErrorList { names::user_or_group_id(id).into_iter().map(|why| FieldError::invalid(path, id, why)).collect() };
+    for error in check(user.uid, &path.child("uid")) {
+        errors.push(if u32::try_from(user.uid).is_ok() { error.only_without(Gate::UnsignedContainerUserID) } else { error });
+    }
+    errors.extend(check(user.gid, &path.child("gid")));
     for (index, group) in items(&user.supplemental_groups).iter().enumerate() {
-        check(*group, &path.child("supplementalGroups").index(index));
+        errors.extend(check(*group, &path.child("supplementalGroups").index(index)));
     }
 }
 

@@ -4,6 +4,7 @@ use k8s_openapi::api::core::v1::{
     Container, ContainerPort, EnvVar, EphemeralContainer, HTTPGetAction, LifecycleHandler, ObjectFieldSelector, Pod, PodIP, PodSpec, Probe, Volume,
 };
 use k8s_openapi::api::core::v1::{EmptyDirVolumeSource, Lifecycle};
+use wheelhouse_schema::{Gate, Minor};
 
 use crate::validation::text;
 
@@ -29,6 +30,11 @@ fn or_number(field: &mut Option<i32>, default: i32) {
 
 /// What a Pod gets beyond [`pod_spec`].
 pub fn pod(object: &mut Pod) {
+    pod_in(object, Minor::UNRECORDED);
+}
+
+/// [`pod`] in a given minor.
+pub fn pod_in(object: &mut Pod, minor: Minor) {
     // The single address and the list are one field in two shapes; the single one wins.
     if let Some(status) = object.status.as_mut() {
         let single = text(&status.pod_ip).to_owned();
@@ -56,7 +62,9 @@ pub fn pod(object: &mut Pod) {
             container.ports.iter_mut().flatten().for_each(same_host_port);
         }
     }
-    super::pod_resources::apply_defaults(spec);
+    if !minor.has(Gate::PodLevelResourcesFixDefaulting) {
+        super::pod_resources::apply_defaults(spec);
+    }
 }
 
 fn same_host_port(port: &mut ContainerPort) {

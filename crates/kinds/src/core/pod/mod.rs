@@ -11,6 +11,7 @@ mod columns;
 mod container_status;
 pub mod defaults;
 pub mod eviction;
+pub(crate) mod gated;
 mod label_keys;
 pub(crate) mod node_affinity;
 mod pod_resources;
@@ -84,6 +85,14 @@ impl TypedKind for PodKind {
         defaults::pod(object);
     }
 
+    fn default_in(object: &mut Pod, minor: Minor) {
+        defaults::pod_in(object, minor);
+    }
+
+    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+        gated::pod(object, minor)
+    }
+
     fn prepare_create(object: &mut Pod, cx: &RequestContext<'_>) -> Verdict {
         strategy::create(object, cx);
         let warnings = annotations::copy_app_armor_to_fields(object);
@@ -93,11 +102,11 @@ impl TypedKind for PodKind {
     }
 
     fn prepare_update(new: &mut Pod, old: &Pod, cx: &RequestContext<'_>) -> Verdict {
-        strategy::update(new, old, cx.subresource);
+        strategy::update(new, old, cx);
         match cx.subresource {
             "status" => status::validate(new, old),
             "ephemeralcontainers" => update::ephemeral_containers(new, old),
-            "resize" => resize::validate(new, old),
+            "resize" => resize::validate(new, old, cx.minor),
             _ => update::pod(new, old),
         }
         .into()

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::api::core::v1::{Container, PodSpec};
+use k8s_openapi::api::core::v1::{Container, PodSpec, ResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity as ApiQuantity;
 use wheelhouse_meta::Quantity;
 
@@ -13,26 +13,61 @@ use crate::prelude::*;
 
 type ResourceList = BTreeMap<String, ApiQuantity>;
 
-/// Derives missing hugepage limits from the containers, and missing requests from the containers or else from the pod's limits.
+/// Whether the pod as a whole has a request or a limit.
+pub fn are_set(spec: &PodSpec) -> bool {
+    spec.resources.iter().flat_map(|pod| [&pod.limits, &pod.requests]).flatten().any(|list| !list.is_empty())
+}
+
+/// Derives missing hugepage limits from the containers. If the pod then has limits, it also derives missing requests.
 pub fn apply_defaults(spec: &mut PodSpec) {
     let Some(mut pod) = spec.resources.clone().filter(|pod| pod.limits.is_some() || pod.requests.is_some()) else { return };
-    let pod_limits = pod.limits.get_or_insert_default();
-    let pod_requests = pod.requests.get_or_insert_default();
+    default_huge_pages(&mut pod, spec);
+    if pod.limits.as_ref().is_some_and(|limits| !limits.is_empty()) {
+        default_requests(&mut pod, spec);
+        spec.resources = Some(pod);
+    }
+}
+
+/// The defaults with `PodLevelResourcesFixDefaulting`. They run after admission, so that injected containers count, and only on create and resize.
+pub fn complete(spec: &mut PodSpec) {
+    let Some(mut pod) = spec.resources.clone().filter(|_| are_set(spec)) else { return };
+    default_huge_pages(&mut pod, spec);
+    default_requests(&mut pod, spec);
+    default_limits(&mut pod, spec);
+    spec.resources = Some(pod);
+}
+
+fn default_huge_pages(pod: &mut ResourceRequirements, spec: &PodSpec) {
     for (name, total) in aggregate(spec, limits) {
-        if is_huge_pages(name) && !pod_requests.contains_key(name) {
-            pod_limits.entry(name.to_owned()).or_insert_with(|| ApiQuantity(total.canonical()));
+        if is_huge_pages(name) && pod.requests.as_ref().is_none_or(|requests| !requests.contains_key(name)) {
+            pod.limits.get_or_insert_default().entry(name.to_owned()).or_insert_with(|| ApiQuantity(total.canonical()));
         }
     }
-    if pod_limits.is_empty() {
-        return;
-    }
+}
+
+/// From the containers, or else from the pod's limits.
+fn default_requests(pod: &mut ResourceRequirements, spec: &PodSpec) {
+    let pod_requests = pod.requests.get_or_insert_default();
     for (name, total) in aggregate(spec, requests).into_iter().filter(|(name, _)| matches!(*name, "cpu" | "memory")) {
         pod_requests.entry(name.to_owned()).or_insert_with(|| ApiQuantity(total.canonical()));
     }
-    for (name, limit) in pod_limits.iter().filter(|(name, _)| is_supported(name)) {
+    for (name, limit) in pod.limits.iter().flatten().filter(|(name, _)| is_supported(name)) {
         pod_requests.entry(name.clone()).or_insert_with(|| limit.clone());
     }
-    spec.resources = Some(pod);
+}
+
+/// A requested resource that every container limits gets their total as its limit, but at least the request.
+fn default_limits(pod: &mut ResourceRequirements, spec: &PodSpec) {
+    let totals = aggregate(spec, limits);
+    for (name, request) in pod.requests.iter().flatten().filter(|(name, _)| is_supported(name)) {
+        let mut containers = spec.containers.iter().chain(items(&spec.init_containers));
+        if containers.all(|container| limits(container).is_some_and(|list| list.contains_key(name)))
+            && let Some(total) = totals.get(name.as_str())
+        {
+            let limit = if quantity(request) > *total { request.clone() } else { ApiQuantity(total.canonical()) };
+            pod.limits.get_or_insert_default().entry(name.clone()).or_insert(limit);
+        }
+    }
 }
 
 /// Undoes the defaults for a pod that was stored without them, because its resources are immutable.

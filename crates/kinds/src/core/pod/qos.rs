@@ -2,7 +2,9 @@
 
 use k8s_openapi::api::core::v1::PodSpec;
 use wheelhouse_meta::Quantity;
+use wheelhouse_schema::{Gate, Minor};
 
+use super::pod_resources;
 use super::validate::quantity;
 use crate::validation::items;
 
@@ -13,9 +15,15 @@ type Sums = Vec<(&'static str, Quantity)>;
 
 /// `Guaranteed` when every container limits CPU and memory and requests as much, `BestEffort` when nothing is said, else `Burstable`.
 pub fn qos_class(spec: &PodSpec) -> &'static str {
+    qos_class_in(spec, Minor::UNRECORDED)
+}
+
+/// [`qos_class`] in a given minor. A pod keeps the class in its status for life.
+pub fn qos_class_in(spec: &PodSpec, minor: Minor) -> &'static str {
+    let of_pod = spec.resources.as_ref().filter(|_| !minor.has(Gate::PodLevelResourcesFixKubeletQOSClass) || pod_resources::are_set(spec));
     let containers = || spec.containers.iter().chain(items(&spec.init_containers)).map(|c| c.resources.as_ref());
 
-    let all: Vec<_> = if let Some(resources) = &spec.resources { vec![Some(resources)] } else { containers().collect() };
+    let all: Vec<_> = if let Some(resources) = of_pod { vec![Some(resources)] } else { containers().collect() };
     let amount = |at: Option<&std::collections::BTreeMap<String, _>>, name: &str| at.and_then(|m| m.get(name)).map(quantity).filter(|q| q.sign() > 0);
     let (mut anything, mut guaranteed) = (false, true);
     let (mut requests, mut limits) = (Sums::new(), Sums::new());

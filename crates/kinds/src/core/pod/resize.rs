@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use k8s_openapi::api::core::v1::{Container, Pod, PodSpec, ResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 
-use super::{qos_class, update, validate};
+use super::qos::qos_class_in;
+use super::validate::containers::is_sidecar;
+use super::{pod_resources, update, validate};
 use crate::prelude::*;
 
 type Amounts = Option<BTreeMap<String, Quantity>>;
@@ -14,7 +16,7 @@ const OTHERS: &str = "only cpu and memory resources are mutable";
 
 /// Resources and resize policies come through, everything else stays as it was. A request that adds, removes or renames containers comes
 /// through too, for the validation to refuse.
-pub fn prepare(new: &mut Pod, old: &Pod) {
+pub fn prepare(new: &mut Pod, old: &Pod, minor: Minor) {
     let wanted = new.spec.take().unwrap_or_default();
     let version = new.metadata.resource_version.clone();
     *new = old.clone();
@@ -22,7 +24,12 @@ pub fn prepare(new: &mut Pod, old: &Pod) {
     let Some(spec) = new.spec.as_mut() else { return };
     spec.containers = merged(wanted.containers, &spec.containers);
     spec.init_containers = wanted.init_containers.map(|containers| merged(containers, items(&spec.init_containers)));
-    spec.resources = wanted.resources;
+    if minor.has(Gate::InPlacePodLevelResourcesVerticalScaling) {
+        spec.resources = wanted.resources;
+    }
+    if minor.has(Gate::PodLevelResourcesFixDefaulting) {
+        pod_resources::complete(spec);
+    }
 }
 
 fn merged(wanted: Vec<Container>, old: &[Container]) -> Vec<Container> {
@@ -37,7 +44,7 @@ fn names(containers: &[Container]) -> impl Iterator<Item = &str> {
     containers.iter().map(|c| c.name.as_str())
 }
 
-pub fn validate(new: &Pod, old: &Pod) -> ErrorList {
+pub fn validate(new: &Pod, old: &Pod, minor: Minor) -> ErrorList {
     let mut errors = ErrorList::new();
     if update::is_static(old) {
         errors.push(FieldError::forbidden(&validate::EMPTY_PATH, "static pods cannot be resized"));
@@ -50,9 +57,14 @@ pub fn validate(new: &Pod, old: &Pod) -> ErrorList {
     validate::pod(new, &mut errors);
     let (Some(new_spec), Some(old_spec)) = (&new.spec, &old.spec) else { return errors };
     let path = Path::new("spec");
-    let class = old.status.as_ref().map(|s| text(&s.qos_class)).filter(|class| !class.is_empty()).unwrap_or_else(|| qos_class(old_spec));
-    if class != qos_class(new_spec) {
+    let class = old.status.as_ref().map(|s| text(&s.qos_class)).filter(|class| !class.is_empty()).unwrap_or_else(|| qos_class_in(old_spec, minor));
+    if class != qos_class_in(new_spec, minor) {
         errors.push(FieldError::invalid(&path, class, "Pod QOS Class may not change as a result of resizing"));
+    }
+    if pod_resources::are_set(old_spec) && !minor.has(Gate::InPlacePodLevelResourcesVerticalScaling) {
+        let why = "resize of pods with pod-level resources is forbidden when InPlacePodLevelResourcesVerticalScalingEnabled feature gate is disabled";
+        errors.push(FieldError::forbidden(&validate::EMPTY_PATH, why));
+        return errors;
     }
     of_pod(new_spec, old_spec, &path, &mut errors);
     let (new_init, old_init) = (items(&new_spec.init_containers), items(&old_spec.init_containers));
@@ -61,7 +73,8 @@ pub fn validate(new: &Pod, old: &Pod) -> ErrorList {
         return errors;
     }
     let (containers, init_containers) = (path.child("containers"), path.child("initContainers"));
-    for (at, (new, old)) in new_init.iter().zip(old_init).enumerate() {
+    let resizable = |init: &Container| is_sidecar(init) || minor.has(Gate::InPlacePodVerticalScalingInitContainers);
+    for (at, (new, old)) in new_init.iter().zip(old_init).enumerate().filter(|(_, (_, old))| resizable(old)) {
         removed(new.resources.as_ref(), old.resources.as_ref(), &init_containers.index(at), &mut errors);
     }
     for (at, (new, old)) in new_spec.containers.iter().zip(&old_spec.containers).enumerate() {
@@ -73,6 +86,10 @@ pub fn validate(new: &Pod, old: &Pod) -> ErrorList {
         }
     }
     for (at, (new, old)) in new_init.iter().zip(old_init).enumerate() {
+        if new != old && !resizable(old) {
+            errors.push(FieldError::forbidden(&path, "resources for non-sidecar init containers are immutable"));
+            continue;
+        }
         let path = init_containers.index(at);
         if others_changed(new, old) {
             errors.push(FieldError::forbidden(&path, "only cpu and memory resources for init or sidecar containers are mutable"));

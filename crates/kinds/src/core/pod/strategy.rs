@@ -2,7 +2,8 @@
 
 use k8s_openapi::api::core::v1::{Pod, PodCondition, PodStatus};
 
-use super::{label_keys, pod_resources, qos_class, resize};
+use super::qos::qos_class_in;
+use super::{label_keys, pod_resources, resize};
 use crate::prelude::*;
 
 pub fn create(object: &mut Pod, cx: &RequestContext<'_>) {
@@ -10,7 +11,11 @@ pub fn create(object: &mut Pod, cx: &RequestContext<'_>) {
     let spec = object.spec.get_or_insert_default();
     // Upstream takes a negative period for the shortest one.
     spec.termination_grace_period_seconds = spec.termination_grace_period_seconds.map(|seconds| if seconds < 0 { 1 } else { seconds });
-    let mut status = PodStatus { phase: Some("Pending".to_owned()), qos_class: Some(qos_class(spec).to_owned()), ..PodStatus::default() };
+    if cx.minor.has(Gate::PodLevelResourcesFixDefaulting) {
+        pod_resources::complete(spec);
+    }
+    let mut status =
+        PodStatus { phase: Some("Pending".to_owned()), qos_class: Some(qos_class_in(spec, cx.minor).to_owned()), ..PodStatus::default() };
     if !items(&spec.scheduling_gates).is_empty() {
         status.conditions = Some(vec![PodCondition {
             type_: "PodScheduled".to_owned(),
@@ -24,14 +29,19 @@ pub fn create(object: &mut Pod, cx: &RequestContext<'_>) {
     object.status = Some(status);
 }
 
-pub fn update(new: &mut Pod, old: &Pod, subresource: &str) {
+pub fn update(new: &mut Pod, old: &Pod, cx: &RequestContext<'_>) {
     if let (Some(spec), Some(stored)) = (&mut new.spec, &old.spec) {
-        pod_resources::keep_stored(spec, stored);
+        if !cx.minor.has(Gate::PodLevelResourcesFixDefaulting) {
+            pod_resources::keep_stored(spec, stored);
+        } else if spec.resources.is_none() {
+            // The client may not know the field.
+            spec.resources.clone_from(&stored.resources);
+        }
         if spec.termination_grace_period_seconds.is_some_and(|seconds| seconds < 0) {
             spec.termination_grace_period_seconds = Some(1);
         }
     }
-    match subresource {
+    match cx.subresource {
         "status" => {
             new.spec.clone_from(&old.spec);
             new.metadata.deletion_timestamp.clone_from(&old.metadata.deletion_timestamp);
@@ -41,6 +51,9 @@ pub fn update(new: &mut Pod, old: &Pod, subresource: &str) {
                 status.qos_class = old.status.as_ref().and_then(|s| s.qos_class.clone());
             }
             keep_observed(status, old.status.as_ref());
+            if let Some(old) = old.status.as_ref().filter(|_| cx.minor.has(Gate::PreserveDRAPodStatus)) {
+                keep_claims(status, old);
+            }
         }
         "ephemeralcontainers" => {
             let added = new.spec.as_mut().and_then(|s| s.ephemeral_containers.take());
@@ -51,8 +64,18 @@ pub fn update(new: &mut Pod, old: &Pod, subresource: &str) {
                 spec.ephemeral_containers = added;
             }
         }
-        "resize" => resize::prepare(new, old),
+        "resize" => resize::prepare(new, old, cx.minor),
         _ => new.status.clone_from(&old.status),
+    }
+}
+
+/// A client that does not know the pod's claims does not take them away.
+fn keep_claims(new: &mut PodStatus, old: &PodStatus) {
+    if new.resource_claim_statuses.is_none() {
+        new.resource_claim_statuses.clone_from(&old.resource_claim_statuses);
+    }
+    if new.extended_resource_claim_status.is_none() {
+        new.extended_resource_claim_status.clone_from(&old.extended_resource_claim_status);
     }
 }
 

@@ -20,6 +20,10 @@ impl TypedKind for PodTemplateKind {
         template::apply_defaults(object.template.get_or_insert_default());
     }
 
+    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+        crate::core::pod::gated::template(object, "template", minor)
+    }
+
     fn prepare_create(object: &mut PodTemplate, _: &RequestContext<'_>) -> Verdict {
         validate(object).into()
     }

@@ -50,6 +50,10 @@ impl TypedKind for ReplicationControllerKind {
         }
     }
 
+    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+        crate::core::pod::gated::template(object, "spec.template", minor)
+    }
+
     fn prepare_create(object: &mut ReplicationController, _: &RequestContext<'_>) -> Verdict {
         object.status = Some(ReplicationControllerStatus::default());
         validate::controller(object).into()

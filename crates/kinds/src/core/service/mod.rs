@@ -7,6 +7,7 @@ mod backup;
 mod columns;
 mod defaults;
 pub mod families;
+pub(crate) mod lenient;
 pub mod ranges;
 pub mod reconcile;
 mod strategy;
@@ -14,6 +15,7 @@ mod validate;
 
 use k8s_openapi::api::core::v1::{Service, ServiceSpec};
 
+use crate::framework::warnings::Field;
 use crate::kind::Verb;
 use crate::prelude::*;
 use crate::warnings;
@@ -88,17 +90,26 @@ impl TypedKind for ServiceKind {
         defaults::apply(object);
     }
 
-    fn prepare_create(object: &mut Service, _: &RequestContext<'_>) -> Verdict {
-        strategy::create(object);
-        validate::create(object).into()
+    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+        if minor.has(Gate::RelaxedServiceNameValidation) {
+            return ErrorList::new();
+        }
+        lenient::names_with_digit(["metadata.generateName", "metadata.name"].map(|path| Field::root(object).get(path)))
+    }
+
+    fn prepare_create(object: &mut Service, cx: &RequestContext<'_>) -> Verdict {
+        lenient::with_canonical_ips(object, cx.minor, |object| {
+            strategy::create(object);
+            validate::create(object)
+        })
     }
 
     fn prepare_update(new: &mut Service, old: &Service, cx: &RequestContext<'_>) -> Verdict {
         match restore_other_part!(new, old, cx) {
-            Part::Spec => {
+            Part::Spec => lenient::with_canonical_ips(new, cx.minor, |new| {
                 strategy::update(new, old);
-                validate::update(new, old).into()
-            }
+                validate::update(new, old)
+            }),
             Part::Status => validate::status(new).into(),
         }
     }

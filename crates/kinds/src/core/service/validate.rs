@@ -51,12 +51,7 @@ fn other_fields(object: &Service) -> ErrorList {
     let external = path.child("externalIPs");
     for (at, ip) in items(&spec.external_ips).iter().enumerate() {
         let path = external.index(at);
-        let problems = legacy_ip::ip(ip, &path);
-        if problems.is_empty() {
-            ordinary_ip(ip, &path, &mut errors);
-        } else {
-            errors.extend(problems);
-        }
+        legacy_ip::and_then(legacy_ip::ip(ip, &path), &mut errors, |errors| ordinary_ip(ip, &path, errors));
     }
     one_of(type_, TYPES, &path.child("type"), &mut errors);
     distinct_ports(&spec, &ports_path, &mut errors);

@@ -105,14 +105,12 @@ fn address(value: &str, type_: &str, list: &Path<'_>, index: usize, errors: &mut
         "IPv6" => names::ip_strict(value, &path),
         _ => return,
     };
-    if !problems.is_empty() {
-        errors.extend(problems);
-        return;
-    }
-    if value.contains(':') != (type_ == "IPv6") {
-        errors.push(FieldError::invalid(list, value, format!("must be an {type_} address")));
-    }
-    ordinary_ip(value, &path, errors);
+    legacy_ip::and_then(problems, errors, |errors| {
+        if names::parse_ip(value).is_some_and(|ip| ip.is_ipv6()) != (type_ == "IPv6") {
+            errors.push(FieldError::invalid(list, value, format!("must be an {type_} address")));
+        }
+        ordinary_ip(value, &path, errors);
+    });
 }
 
 fn port<'a>(port: &'a EndpointPort, taken: &mut Vec<&'a str>, path: &Path<'_>, errors: &mut ErrorList) {

@@ -17,10 +17,13 @@ const MAX_WARNINGS: usize = 128;
 /// Checks the object as it will be stored. `old` is `None` for a create.
 pub type WarningsHook = fn(object: &Field<'_>, old: Option<&Value>, out: &mut Warnings);
 
-/// Adds the kind's warnings, unless the verdict rejects the write.
+/// Adds the kind's warnings. A rejected write gets none at all, as in Kubernetes.
 pub(crate) fn add(verdict: Verdict, strategy: &Strategy, new: &Value, old: Option<&Value>, cx: &RequestContext<'_>) -> Verdict {
     let hook = if cx.subresource == "status" { strategy.status_warnings } else { strategy.warnings };
-    let Some(hook) = hook.filter(|_| verdict.errors.is_empty()) else { return verdict };
+    if !verdict.errors.is_empty() {
+        return Verdict { warnings: Vec::new(), ..verdict };
+    }
+    let Some(hook) = hook else { return verdict };
     let mut out = Warnings { list: verdict.warnings, minor: cx.minor };
     hook(&Field::root(new), old, &mut out);
     Verdict { warnings: out.list, ..verdict }

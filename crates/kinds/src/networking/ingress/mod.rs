@@ -7,6 +7,8 @@ pub use validate::reference;
 
 use k8s_openapi::api::networking::v1::{Ingress, IngressStatus};
 
+use crate::core::service::lenient;
+use crate::framework::warnings::Field;
 use crate::prelude::*;
 use crate::warnings;
 
@@ -32,6 +34,14 @@ impl TypedKind for IngressKind {
         backup: Some(Backup::intent(Rank::Configuration)),
         ..Strategy::DEFAULT
     };
+
+    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+        if minor.has(Gate::RelaxedServiceNameValidation) {
+            return ErrorList::new();
+        }
+        let patterns = ["spec.defaultBackend.service.name", "spec.rules[].http.paths[].backend.service.name"];
+        lenient::names_with_digit(patterns.into_iter().flat_map(|pattern| Field::root(object).select(pattern)))
+    }
 
     fn prepare_create(object: &mut Ingress, cx: &RequestContext<'_>) -> Verdict {
         object.status = Some(IngressStatus::default());

@@ -23,12 +23,22 @@ impl TypedKind for ServiceCIDRKind {
         ..Strategy::DEFAULT
     };
 
-    fn prepare_create(object: &mut ServiceCIDR, _: &RequestContext<'_>) -> Verdict {
-        object.status = Some(ServiceCIDRStatus::default());
+    fn strategy_in(minor: Minor) -> &'static Strategy {
+        const NOTHING_RESET: Strategy = Strategy { reset_fields: &[("", &[]), ("status", &[])], ..ServiceCIDRKind::STRATEGY };
+        if minor.has(Gate::ServiceCIDRStatusFieldWiping) { &Self::STRATEGY } else { &NOTHING_RESET }
+    }
+
+    fn prepare_create(object: &mut ServiceCIDR, cx: &RequestContext<'_>) -> Verdict {
+        if cx.minor.has(Gate::ServiceCIDRStatusFieldWiping) || object.status.is_none() {
+            object.status = Some(ServiceCIDRStatus::default());
+        }
         validate::create(object).into()
     }
 
     fn prepare_update(new: &mut ServiceCIDR, old: &ServiceCIDR, cx: &RequestContext<'_>) -> Verdict {
+        if cx.subresource.is_empty() && !cx.minor.has(Gate::ServiceCIDRStatusFieldWiping) {
+            return validate::update(new, old).into();
+        }
         match restore_other_part!(new, old, cx) {
             Part::Spec => validate::update(new, old).into(),
             Part::Status => {

@@ -32,6 +32,10 @@ impl TypedKind for ResourceClaimKind {
         validate::default_tolerations(object);
     }
 
+    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+        claim::gated_rules(object, "spec.devices", minor)
+    }
+
     fn prepare_create(object: &mut ResourceClaim, _: &RequestContext<'_>) -> Verdict {
         object.status = Some(ResourceClaimStatus::default());
         let mut errors = ErrorList::new();

@@ -25,6 +25,10 @@ impl TypedKind for ResourceClaimTemplateKind {
         claim::apply_defaults(object.spec.spec.devices.get_or_insert_default());
     }
 
+    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+        claim::gated_rules(object, "spec.spec.devices", minor)
+    }
+
     fn prepare_create(object: &mut ResourceClaimTemplate, _: &RequestContext<'_>) -> Verdict {
         let mut errors = ErrorList::new();
         let path = Path::new("spec");

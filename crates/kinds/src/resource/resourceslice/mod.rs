@@ -43,8 +43,13 @@ impl TypedKind for ResourceSliceKind {
 
     const SELECTABLE: &'static [&'static str] = &["spec.nodeName", "spec.driver"];
 
+    fn selectable_in(minor: Minor) -> &'static [&'static str] {
+        if minor.has(Gate::ResourceSlicePoolSelector) { &["spec.nodeName", "spec.driver", "spec.pool.name"] } else { Self::SELECTABLE }
+    }
+
     fn selectable_fields(object: &ResourceSlice) -> Vec<(&'static str, String)> {
-        vec![("spec.nodeName", text(&object.spec.node_name).to_owned()), ("spec.driver", object.spec.driver.clone())]
+        let spec = &object.spec;
+        vec![("spec.nodeName", text(&spec.node_name).to_owned()), ("spec.driver", spec.driver.clone()), ("spec.pool.name", spec.pool.name.clone())]
     }
 }
 

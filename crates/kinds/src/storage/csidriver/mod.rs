@@ -19,6 +19,7 @@ impl TypedKind for CSIDriverKind {
         KindInfo { unconditional_update: false, ..KindInfo::cluster("storage.k8s.io", "v1", "CSIDriver", "csidrivers", "csidriver") };
     const STRATEGY: Strategy =
         Strategy { warnings: Some(warnings::storage::csi_driver), backup: Some(Backup::intent(Rank::Cluster)), ..Strategy::DEFAULT };
+    const DEFAULTING_GATES: &'static [Gate] = &[Gate::VolumeLimitScaling];
 
     fn default(object: &mut CSIDriver) {
         let spec = &mut object.spec;
@@ -30,6 +31,13 @@ impl TypedKind for CSIDriverKind {
         spec.fs_group_policy.get_or_insert_with(|| "ReadWriteOnceWithFSType".to_owned());
         if items(&spec.volume_lifecycle_modes).is_empty() {
             spec.volume_lifecycle_modes = Some(vec!["Persistent".to_owned()]);
+        }
+    }
+
+    fn default_in(object: &mut CSIDriver, minor: Minor) {
+        Self::default(object);
+        if minor.has(Gate::VolumeLimitScaling) {
+            object.spec.prevent_pod_scheduling_if_missing.get_or_insert(false);
         }
     }
 

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use wheelhouse_cel::check::{Checked, Environment, Type, check, check_stored};
 use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, Path};
 use wheelhouse_meta::gotext::escape_html;
+use wheelhouse_schema::Minor;
 
 use super::types::{Declaration, limit};
 use super::{Node, Reason, Rule, Rules, field_path};
@@ -26,7 +27,12 @@ const REASONS: [(&str, Reason); 4] = [
 /// Compiles the rules of a whole schema. `path` is where the definition has it. A rule with a type or cost error is reported and
 /// still compiled, so that it stays in force in a stored definition.
 pub fn compile(props: &Value, path: &Path<'_>, errors: &mut ErrorList) -> Rules {
-    let mut compiler = Compiler { total: 0, costs: Vec::new() };
+    compile_in(Minor::UNRECORDED, props, path, errors)
+}
+
+/// [`compile`] with the cost estimates of a given minor. The rules themselves are the same in all.
+pub fn compile_in(minor: Minor, props: &Value, path: &Path<'_>, errors: &mut ErrorList) -> Rules {
+    let mut compiler = Compiler { minor, total: 0, costs: Vec::new() };
     let place = Place { is_root: true, cardinality: Some(1), fixed: None };
     let node = compiler.node(props, None, path, &place, errors);
     if compiler.total > MAX_SCHEMA_COST {
@@ -52,6 +58,7 @@ struct Place<'p> {
 }
 
 struct Compiler {
+    minor: Minor,
     total: u64,
     costs: Vec<(u64, String)>,
 }
@@ -68,7 +75,7 @@ impl Compiler {
     ) -> Option<Node> {
         let mut node = Node::default();
         let rules = props[RULES].as_array().map(Vec::as_slice).unwrap_or_default();
-        let own = if declared.is_none() && !rules.is_empty() { Declaration::new(props, place.is_root) } else { None };
+        let own = if declared.is_none() && !rules.is_empty() { Declaration::new_in(self.minor, props, place.is_root) } else { None };
         let declared = declared.or(own.as_ref());
         if !rules.is_empty() {
             let path = path.child(RULES);

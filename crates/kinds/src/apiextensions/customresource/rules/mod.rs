@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 use wheelhouse_cel::Program;
 
-pub use compile::compile;
+pub use compile::{compile, compile_in};
 
 /// The CEL type of a custom resource with this `openAPIV3Schema`.
 pub(crate) fn root_type(props: &serde_json::Value) -> Option<wheelhouse_cel::check::Type> {

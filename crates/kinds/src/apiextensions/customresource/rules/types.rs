@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde_json::Value;
 use wheelhouse_cel::check::{ObjectType, Size, Type};
 use wheelhouse_cel::names;
+use wheelhouse_schema::{Gate, Minor};
 
 use super::shape::Shape;
 
@@ -17,6 +18,9 @@ const MAX_CONTENT: u64 = MAX_REQUEST - 2;
 
 /// Bytes that one character may take.
 const MAX_CHARACTER: u64 = 4;
+
+/// Characters of an object's name.
+const MAX_NAME: u64 = 253;
 
 /// A part of a schema as rules see it. It is built for the outermost part that has rules, and shared with the rules below.
 pub struct Declaration<'s> {
@@ -33,13 +37,17 @@ pub struct Declaration<'s> {
 impl<'s> Declaration<'s> {
     /// `None` for a schema without a type, which rules cannot see.
     pub fn new(props: &'s Value, is_root: bool) -> Option<Self> {
+        Self::new_in(Minor::UNRECORDED, props, is_root)
+    }
+
+    pub fn new_in(minor: Minor, props: &'s Value, is_root: bool) -> Option<Self> {
         if props["x-kubernetes-int-or-string"] == true {
             return Some(Self::leaf(Type::Bounded(Arc::new(Type::Dyn), Size(max_length(props).unwrap_or(MAX_CONTENT))), 1, None));
         }
         match props["type"].as_str()? {
-            "array" => Self::list(props),
-            "object" if props["additionalProperties"].is_object() => Self::map(props),
-            "object" => Some(Self::object(props, is_root || props["x-kubernetes-embedded-resource"] == true)),
+            "array" => Self::list(minor, props),
+            "object" if props["additionalProperties"].is_object() => Self::map(minor, props),
+            "object" => Some(Self::object(minor, props, is_root || props["x-kubernetes-embedded-resource"] == true)),
             "string" => Some(Self::string(props)),
             "boolean" => Some(Self::leaf(Type::Bool, 4, None)),
             "number" => Some(Self::leaf(Type::Double, 1, Some(Shape::Double))),
@@ -69,8 +77,8 @@ impl<'s> Declaration<'s> {
         }
     }
 
-    fn list(props: &'s Value) -> Option<Self> {
-        let items = Self::new(&props["items"], false)?;
+    fn list(minor: Minor, props: &'s Value) -> Option<Self> {
+        let items = Self::new_in(minor, &props["items"], false)?;
         let size = limit(props, "maxItems").unwrap_or(MAX_CONTENT / (items.min_bytes + 1));
         let shape = match props["x-kubernetes-list-type"].as_str() {
             Some("set" | "map") => {
@@ -83,8 +91,8 @@ impl<'s> Declaration<'s> {
         Some(Self { elements: Some(Box::new(items)), ..list })
     }
 
-    fn map(props: &'s Value) -> Option<Self> {
-        let values = Self::new(&props["additionalProperties"], false)?;
+    fn map(minor: Minor, props: &'s Value) -> Option<Self> {
+        let values = Self::new_in(minor, &props["additionalProperties"], false)?;
         // A key with its quotes, the colon and the comma.
         let size = limit(props, "maxProperties").unwrap_or(MAX_CONTENT / (values.min_bytes + 6));
         // A schema cannot limit the length of keys, and Kubernetes counts them as empty.
@@ -93,13 +101,18 @@ impl<'s> Declaration<'s> {
         Some(Self { elements: Some(Box::new(values)), ..map })
     }
 
-    fn object(props: &'s Value, is_resource: bool) -> Self {
+    fn object(minor: Minor, props: &'s Value, is_resource: bool) -> Self {
         let declared = || props["properties"].as_object().into_iter().flatten();
-        let properties: BTreeMap<_, _> = declared().filter_map(|(name, field)| Some((name.as_str(), Self::new(field, false)?))).collect();
+        let properties: BTreeMap<_, _> = declared().filter_map(|(name, field)| Some((name.as_str(), Self::new_in(minor, field, false)?))).collect();
         let mut fields: BTreeMap<_, _> = properties.iter().filter_map(|(name, field)| Some((names::escape(name)?, field.of.clone()))).collect();
         if is_resource && !declares_resource_fields(&props["properties"]) {
             let text = || Type::String(Size(MAX_CONTENT));
-            let metadata = Type::object("object", [("name", text()), ("generateName", text())]);
+            let name = |field: &'static str, most: u64| {
+                let own = limit(&props["properties"]["metadata"]["properties"][field], "maxLength");
+                let bounded = Type::String(Size(own.unwrap_or(most).min(most) * MAX_CHARACTER));
+                (field, if minor.has(Gate::CRDMetadataNameCost) { bounded } else { text() })
+            };
+            let metadata = Type::object("object", [name("name", MAX_NAME), name("generateName", MAX_NAME - 1)]);
             fields.extend([("apiVersion".to_owned(), text()), ("kind".to_owned(), text()), ("metadata".to_owned(), metadata)]);
         }
         let required = strings(&props["required"]).filter(|name| props["properties"][*name]["default"].is_null());

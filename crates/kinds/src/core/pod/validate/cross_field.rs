@@ -28,11 +28,14 @@ pub fn containers(spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) {
     }
     for (index, container) in items(&spec.init_containers).iter().enumerate().filter(|(_, container)| !is_sidecar(container)) {
         for (at, policy) in items(&container.resize_policy).iter().enumerate().filter(|(_, policy)| policy.restart_policy == "RestartContainer") {
-            errors.push(FieldError::invalid(
-                &path.child("initContainers").index(index).child("resizePolicy").index(at).child("restartPolicy"),
-                &policy.restart_policy,
-                "must not be set to 'RestartContainer' for non-sidecar initContainers",
-            ));
+            errors.push(
+                FieldError::invalid(
+                    &path.child("initContainers").index(index).child("resizePolicy").index(at).child("restartPolicy"),
+                    &policy.restart_policy,
+                    "must not be set to 'RestartContainer' for non-sidecar initContainers",
+                )
+                .only_with(Gate::InitContainerResizePolicyValidation),
+            );
         }
     }
 }

@@ -1,5 +1,6 @@
 //! What a pod's spec must be, for pods and for the templates of every workload.
 
+mod certificates;
 pub mod containers;
 mod cross_field;
 mod env;

@@ -7,7 +7,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use wheelhouse_meta::validation as names;
 
 use super::env;
-use super::{optional_name, quantity, volume_plugins};
+use super::{certificates, optional_name, quantity, volume_plugins};
 use crate::core::pod::template;
 use crate::prelude::*;
 
@@ -321,9 +321,27 @@ fn projected_source<'a>(source: &'a VolumeProjection, path: &Path<'_>, volume: &
     if let Some(bundle) = &source.cluster_trust_bundle {
         let here = path.child("clusterTrustBundle");
         count += 1;
+        certificates::trust_bundle(bundle, &here, errors);
         require(&bundle.path, &here.child("path"), errors);
         local_non_reserved_path(&bundle.path, &here.child("path"), errors);
         take(&bundle.path, &bundle.path, errors);
+    }
+    if let Some(certificate) = &source.pod_certificate {
+        let here = path.child("podCertificate");
+        count += 1;
+        certificates::pod_certificate(certificate, &here, errors);
+        let files = [
+            ("credentialBundlePath", text(&certificate.credential_bundle_path)),
+            ("keyPath", text(&certificate.key_path)),
+            ("certificateChainPath", text(&certificate.certificate_chain_path)),
+        ];
+        for (field, file) in files {
+            local_non_reserved_path(file, &here.child(field), errors);
+            take(file, file, errors);
+        }
+        if files.iter().all(|(_, file)| file.is_empty()) {
+            errors.push(FieldError::required(&here, "specify at least one of credentialBundlePath, keyPath, and certificateChainPath"));
+        }
     }
     if count > 1 {
         errors.push(FieldError::forbidden(path, "may not specify more than 1 volume type per source"));
