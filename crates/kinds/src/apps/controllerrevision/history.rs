@@ -11,9 +11,9 @@ use serde_json::{Value, json};
 use wheelhouse_base::fnv;
 use wheelhouse_meta::selector::LabelSelector;
 
+use crate::core::pod;
 use crate::owned::{Claim, claim, controller_reference, safe_encode, suffixed_name};
 use crate::plan::Operation;
-use crate::semantic;
 use crate::validation::text;
 use crate::view::{Key, ResourceName, View};
 
@@ -95,7 +95,7 @@ impl<'a> History<'a> {
     fn present<K: k8s_openapi::Resource>(&self, view: &View, template: &PodTemplateSpec, hash_label: &str, collisions: i32) -> Present {
         let data = data_of(template);
         let next = self.revisions.last().map_or(0, |last| last.revision) + 1;
-        let same = |kept: &Value| semantic::same_template(&kept["spec"]["template"], &data["spec"]["template"]);
+        let same = |kept: &Value| pod::template::same(&kept["spec"]["template"], &data["spec"]["template"], view.minor());
         let equal = self.revisions.iter().rev().find(|revision| revision.data.as_ref().is_some_and(|kept| same(&kept.0)));
         if let Some(equal) = equal {
             if equal.revision + 1 == next {

@@ -26,6 +26,10 @@ pub fn same(left: &Value, right: &Value, minor: Minor) -> bool {
         gated::drop_disabled(&mut template, None, &catalog_of(minor).definition("io.k8s.api.core.v1.PodTemplateSpec")?, minor);
         Some(template)
     };
+    // Most revisions differ in this, and are not decoded.
+    if left["spec"]["containers"][0]["image"] != right["spec"]["containers"][0]["image"] {
+        return false;
+    }
     left == right || as_written_now(left).zip(as_written_now(right)).is_some_and(|(left, right)| semantic::same_template(&left, &right))
 }
 

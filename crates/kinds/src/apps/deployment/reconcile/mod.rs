@@ -86,7 +86,7 @@ impl Reconciler for DeploymentController {
             plan.operations.truncate(MAX_OPERATIONS);
             return plan;
         }
-        let rollout = Rollout::sort_out(&deployment, owned);
+        let rollout = Rollout::sort_out(&deployment, owned, view);
         if deployment.metadata.deletion_timestamp.is_none() {
             self.step(&rollout, view, cx, &mut plan);
         } else if let Some(new) = &rollout.new {
@@ -160,11 +160,11 @@ fn stop_old(rollout: &Rollout<'_>, view: &View, plan: &mut Plan) -> bool {
 }
 
 impl<'a> Rollout<'a> {
-    fn sort_out(deployment: &'a Deployment, mut owned: Vec<Arc<ReplicaSet>>) -> Self {
+    fn sort_out(deployment: &'a Deployment, mut owned: Vec<Arc<ReplicaSet>>, view: &View) -> Self {
         let created = |set: &ReplicaSet| (set.metadata.creation_timestamp.as_ref().map(|time| time.0), set.metadata.name.clone());
         owned.sort_by_key(|set| created(set));
         // Stored ReplicaSets may differ only in how they spell a quantity. The highest revision runs the pods; the oldest wins a tie.
-        let matching = owned.iter().enumerate().filter(|(_, set)| sets::same_template(deployment, set));
+        let matching = owned.iter().enumerate().filter(|(_, set)| sets::same_template(deployment, set, view.minor()));
         let current = matching.rev().max_by_key(|(_, set)| sets::revision(set)).map(|(at, _)| at);
         let new = current.map(|at| owned.remove(at));
         let replicas = deployment.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(1);

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use k8s_openapi::api::apps::v1::{Deployment, ReplicaSet};
 use serde_json::{Value, json};
 use wheelhouse_base::fnv;
+use wheelhouse_schema::Minor;
 
 use super::{REPLICA_SETS, Rollout, note, patch_set, rolling};
+use crate::core::pod::template;
 use crate::owned::{controller_reference, safe_encode, suffixed_name};
 use crate::plan::{DeleteOptions, EventType, Operation, Plan};
 use crate::reconciler::Context;
-use crate::semantic;
 use crate::view::{Key, View};
 
 pub const HASH_LABEL: &str = "pod-template-hash";
@@ -50,7 +51,7 @@ fn template(deployment: &Deployment) -> Value {
 }
 
 /// Whether the set's template is the Deployment's, its hash label aside.
-pub fn same_template(deployment: &Deployment, set: &ReplicaSet) -> bool {
+pub fn same_template(deployment: &Deployment, set: &ReplicaSet, minor: Minor) -> bool {
     let of_set = set.spec.as_ref().and_then(|spec| spec.template.as_ref());
     let mut of_set = serde_json::to_value(of_set).expect("a pod template is plain data");
     if let Some(labels) = of_set.pointer_mut("/metadata/labels").and_then(Value::as_object_mut) {
@@ -60,7 +61,7 @@ pub fn same_template(deployment: &Deployment, set: &ReplicaSet) -> bool {
     if let Some(labels) = of_deployment.pointer_mut("/metadata/labels").and_then(Value::as_object_mut) {
         labels.remove(HASH_LABEL);
     }
-    semantic::same_template(&of_set, &of_deployment)
+    template::same(&of_set, &of_deployment, minor)
 }
 
 /// FNV-1a over the template's canonical JSON and the collision count, in upstream's alphabet.
