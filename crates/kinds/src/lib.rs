@@ -28,6 +28,7 @@ pub mod resource;
 mod rule_tests;
 pub mod scheduling;
 pub mod storage;
+pub mod storagemigration;
 pub mod virtuals;
 mod warnings;
 

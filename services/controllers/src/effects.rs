@@ -3,6 +3,7 @@
 mod certificates;
 mod discovery;
 mod owner;
+mod rewrite;
 mod scale;
 
 pub use certificates::CertificateEffects;
@@ -54,6 +55,7 @@ impl EffectHandler for ApiEffects {
             EffectKind::LookUpOwner => return with_timeout(owner::look_up(&self.client, &effect.input)).await.map(|state| json!(state)),
             EffectKind::ReadScale => return with_timeout(scale::read(&self.client, &effect.input)).await,
             EffectKind::UpdateScale => return with_timeout(scale::update(&self.client, &effect.input)).await,
+            EffectKind::RewriteObjects => return rewrite::page(&self.client, &effect.input).await.map(|page| json!(page)),
             _ => return self.others.run(effect).await,
         };
         let answer: Result<Value, _> = self.client.read(path).await;

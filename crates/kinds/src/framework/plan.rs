@@ -155,6 +155,8 @@ pub enum EffectKind {
     ReadScale,
     /// Updates a scale subresource, retrying on conflicts. Input: `path`, `replicas`. Returns the new Scale.
     UpdateScale,
+    /// Sends an empty patch to each object of one page of a list. Input: `group`, `resource`, and the `continue` token, empty at first.
+    RewriteObjects,
 }
 
 fn key_of(meta: &ObjectMeta) -> Key {

@@ -11,6 +11,7 @@ mod names;
 mod taints;
 
 pub mod deviceclass;
+pub mod devicetaintrule;
 pub mod resourceclaim;
 pub mod resourceclaimtemplate;
 pub mod resourceslice;

@@ -27,7 +27,10 @@ pub struct Mapping {
     name: String,
     kind: String,
     pub namespaced: bool,
+    verbs: Option<Vec<String>>,
 }
+
+type Matcher<'a> = &'a (dyn Fn(&Mapping) -> bool + Sync);
 
 #[derive(Deserialize)]
 struct ResourceList {
@@ -37,34 +40,59 @@ struct ResourceList {
 impl Mapping {
     /// Finds the kind in exactly this version. Like client-go's RESTMapper, it also accepts the kind in lower case.
     pub async fn in_version(client: &Client, group: &str, version: &str, kind: &str) -> Result<Self, LookupError> {
+        Self::find(client, group, version, &|resource: &Self| resource.has_kind(kind)).await?.ok_or_else(|| no_match(group, kind))
+    }
+
+    /// Finds the kind in the most preferred version of the group that serves it.
+    pub async fn in_group(client: &Client, group: &str, kind: &str) -> Result<Self, LookupError> {
+        Self::find_preferred(client, group, &|resource: &Self| resource.has_kind(kind)).await?.ok_or_else(|| no_match(group, kind))
+    }
+
+    /// Finds a resource by its plural, in the most preferred version of the group that serves it.
+    pub async fn of_resource(client: &Client, group: &str, plural: &str) -> Result<Option<Self>, LookupError> {
+        Self::find_preferred(client, group, &|resource: &Self| resource.name == plural).await
+    }
+
+    async fn find(client: &Client, group: &str, version: &str, matches: Matcher<'_>) -> Result<Option<Self>, LookupError> {
         let prefix =
             if group.is_empty() { format!("/api/{}", segment(version)?) } else { format!("/apis/{}/{}", segment(group)?, segment(version)?) };
         let resources = match client.read::<ResourceList>(&prefix).await {
             Err(error) if error.is_not_found() => None,
             list => list?.resources,
         };
-        let matches = |resource: &Self| !resource.name.contains('/') && (resource.kind == kind || resource.kind.to_lowercase() == kind);
-        resources.into_iter().flatten().find(matches).map(|resource| Self { prefix, ..resource }).ok_or_else(|| no_match(group, kind))
+        let found = resources.into_iter().flatten().find(|resource| !resource.name.contains('/') && matches(resource));
+        Ok(found.map(|resource| Self { prefix, ..resource }))
     }
 
-    /// Finds the kind in the most preferred version of the group that serves it.
-    pub async fn in_group(client: &Client, group: &str, kind: &str) -> Result<Self, LookupError> {
+    async fn find_preferred(client: &Client, group: &str, matches: Matcher<'_>) -> Result<Option<Self>, LookupError> {
         if group.is_empty() {
-            return Self::in_version(client, group, "v1", kind).await;
+            return Self::find(client, group, "v1", matches).await;
         }
         let document = match client.read::<Value>(&format!("/apis/{}", segment(group)?)).await {
             Err(error) if error.is_not_found() => Value::Null,
             document => document?,
         };
-        let mut failure = no_match(group, kind);
+        let mut outcome = Ok(None);
         for version in document["versions"].as_array().map(Vec::as_slice).unwrap_or_default() {
-            match Self::in_version(client, group, version["version"].as_str().unwrap_or_default(), kind).await {
-                Ok(mapping) => return Ok(mapping),
-                Err(LookupError::NoMatch { .. }) => {}
-                Err(error) => failure = error,
+            match Self::find(client, group, version["version"].as_str().unwrap_or_default(), matches).await {
+                Ok(Some(mapping)) => return Ok(Some(mapping)),
+                Ok(None) => {}
+                Err(error) => outcome = Err(error),
             }
         }
-        Err(failure)
+        outcome
+    }
+
+    fn has_kind(&self, kind: &str) -> bool {
+        self.kind == kind || self.kind.to_lowercase() == kind
+    }
+
+    pub fn version(&self) -> &str {
+        self.prefix.rsplit('/').next().unwrap_or_default()
+    }
+
+    pub fn supports(&self, verb: &str) -> bool {
+        self.verbs.iter().flatten().any(|supported| supported == verb)
     }
 
     /// The path of an object. An empty namespace addresses a cluster-scoped one.
