@@ -10,6 +10,7 @@
 mod claim;
 mod pod;
 pub mod references;
+mod rule_status;
 pub mod taints;
 
 use std::collections::BTreeSet;

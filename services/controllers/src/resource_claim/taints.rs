@@ -1,8 +1,9 @@
 //! `device-taint-eviction-controller`: deletes pods whose devices have a `NoExecute` taint that their claim does not tolerate.
 //!
-//! A toleration's time counts from the taint's `timeAdded`, so a change of leader does not extend it.
+//! A toleration's time counts from the taint's `timeAdded`, so a change of leader does not extend it. Taints come from ResourceSlices and
+//! from DeviceTaintRules. A key with a namespace is a claim; one without is a rule, whose status is written.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,13 +14,15 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::core::pod::state;
 use wheelhouse_kinds::plan::{EventNote, EventType, Operation, PatchStrategy, Plan};
 use wheelhouse_kinds::reconciler::{Context, Reconciler, Trigger};
+use wheelhouse_kinds::resource::devicetaintrule::DeviceTaintRule;
 use wheelhouse_kinds::time::{api_time, timestamp};
 use wheelhouse_kinds::validation::{items, text};
 use wheelhouse_kinds::view::{Key, ObjectChange, Record, ResourceName, View};
 
-use super::{CLAIMS, PODS, references};
+use super::{CLAIMS, PODS, references, rule_status};
 
 const SLICES: ResourceName = ResourceName::new("resource.k8s.io", "resourceslices");
+pub(super) const RULES: ResourceName = ResourceName::new("resource.k8s.io", "devicetaintrules");
 
 /// Longer tolerations are cut to this, a hundred years, so that the sum with a timestamp cannot overflow.
 const MAX_TOLERATION_SECONDS: i64 = 100 * 365 * 24 * 3600;
@@ -27,7 +30,8 @@ const MAX_TOLERATION_SECONDS: i64 = 100 * 365 * 24 * 3600;
 pub struct DeviceTaintEvictionController;
 
 impl Reconciler for DeviceTaintEvictionController {
-    type Memory = ();
+    /// How many pods each rule has evicted, by its name. A new leader counts from zero.
+    type Memory = BTreeMap<Key, usize>;
 
     fn name(&self) -> &'static str {
         "device-taint-eviction-controller"
@@ -38,18 +42,31 @@ impl Reconciler for DeviceTaintEvictionController {
             Trigger::itself(CLAIMS),
             Trigger { resource: SLICES, keys: claims_in_tainted_pool },
             Trigger { resource: PODS, keys: claims_of_bound_pod },
+            Trigger::itself(RULES),
+            Trigger { resource: RULES, keys: claims_under_rule },
+            Trigger { resource: CLAIMS, keys: rule_status::rules_of_claim },
+            Trigger { resource: PODS, keys: rule_status::rules_of_pod },
         ]
     }
 
-    fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, _: &mut ()) -> Plan {
+    fn reconcile(&self, key: &Key, view: &View, cx: &Context<'_>, evicted: &mut Self::Memory) -> Plan {
+        if key.namespace.is_empty() {
+            return rule_status::reconcile(key, view, cx.now, evicted);
+        }
         let mut plan = Plan::default();
         let claim = view.get::<ResourceClaim>(&key.namespace, &key.name).filter(|claim| !references::consumers(claim).is_empty());
         let Some(claim) = claim else { return plan };
-        let results = references::allocation(&claim).map(references::results).unwrap_or_default();
-        match eviction_time(results, view) {
+        let results = results_of(&claim);
+        let rules = evicting_rules(view).filter_map(|rule| Some((time_under_rule(&rule, results)?, rule)));
+        let rules: Vec<(Timestamp, Arc<DeviceTaintRule>)> = rules.collect();
+        match eviction_time(results, view).into_iter().chain(rules.iter().map(|(due, _)| *due)).min() {
             Some(due) if due > cx.now => plan.requeue_no_later_than(due),
             Some(_) => running_pods(&claim, view).for_each(|pod| evict(&pod, cx.now, &mut plan)),
             None => {}
+        }
+        // Each eviction has one event. A retry repeats evictions that are counted.
+        for (_, rule) in rules.iter().filter(|(due, _)| *due <= cx.now && cx.failure.is_none()) {
+            *evicted.entry(Key::cluster(text(&rule.metadata.name))).or_default() += plan.events.len();
         }
         plan
     }
@@ -81,14 +98,42 @@ fn claims_in_tainted_pool(view: &View, change: &ObjectChange) -> Vec<Key> {
     view.records(&CLAIMS, None).filter(|record| record.typed().is_some_and(is_affected)).map(|record| record.key.clone()).collect()
 }
 
+/// A rule whose spec is new triggers the claims that it would evict.
+fn claims_under_rule(view: &View, change: &ObjectChange) -> Vec<Key> {
+    let [old, new] = [&change.old, &change.new].map(|record| record.as_deref().and_then(Record::typed::<DeviceTaintRule>));
+    let Some(rule) = new.filter(|new| is_no_execute(&new.spec.taint) && old.is_none_or(|old| old.spec != new.spec)) else { return Vec::new() };
+    let is_affected = |claim: Arc<ResourceClaim>| time_under_rule(&rule, results_of(&claim)).is_some();
+    view.records(&CLAIMS, None).filter(|record| record.typed().is_some_and(is_affected)).map(|record| record.key.clone()).collect()
+}
+
+pub(super) fn evicting_rules(view: &View) -> impl Iterator<Item = Arc<DeviceTaintRule>> {
+    view.list::<DeviceTaintRule>(None).filter(|rule| is_no_execute(&rule.spec.taint))
+}
+
+pub(super) fn results_of(claim: &ResourceClaim) -> &[DeviceRequestAllocationResult] {
+    references::allocation(claim).map(references::results).unwrap_or_default()
+}
+
+/// When the rule's taint stops being tolerated on these devices, if its effect is or were `NoExecute`.
+pub(super) fn time_under_rule(rule: &DeviceTaintRule, results: &[DeviceRequestAllocationResult]) -> Option<Timestamp> {
+    let mut selected = results.iter().filter(|result| rule.selects(&result.driver, &result.pool, &result.device)).peekable();
+    selected.peek()?;
+    let taint = DeviceTaint { effect: "NoExecute".to_owned(), ..rule.spec.taint.clone() };
+    selected.filter_map(|result| tolerated_until(&taint, items(&result.tolerations))).min()
+}
+
 /// A pod is reserved before it is bound, so the binding needs a trigger of its own.
 fn claims_of_bound_pod(_: &View, change: &ObjectChange) -> Vec<Key> {
     let was_bound = change.old.as_ref().is_some_and(|pod| !pod.pod().node.is_empty());
     let bound = change.new.as_deref().filter(|pod| !was_bound && !pod.pod().node.is_empty() && pod.pod().has_resource_claims);
-    let Some(pod) = bound.and_then(Record::typed::<Pod>) else { return Vec::new() };
+    bound.map(claims_of_pod).unwrap_or_default()
+}
+
+pub(super) fn claims_of_pod(record: &Record) -> Vec<Key> {
+    let Some(pod) = record.typed::<Pod>() else { return Vec::new() };
     let extended = pod.status.as_ref().and_then(|status| status.extended_resource_claim_status.as_ref());
     let names = references::names(&pod).chain(extended.map(|status| status.resource_claim_name.as_str()));
-    names.map(|name| Key::new(change.reference.key.namespace.clone(), name)).collect()
+    names.map(|name| Key::new(record.key.namespace.clone(), name)).collect()
 }
 
 fn is_in_pool(result: &DeviceRequestAllocationResult, slice: &ResourceSlice) -> bool {
@@ -119,7 +164,7 @@ fn tolerated_until(taint: &DeviceTaint, tolerations: &[DeviceToleration]) -> Opt
     Some(added.plus(Duration::from_secs(shortest.clamp(0, MAX_TOLERATION_SECONDS).unsigned_abs())))
 }
 
-fn running_pods(claim: &ResourceClaim, view: &View) -> impl Iterator<Item = Arc<Pod>> {
+pub(super) fn running_pods(claim: &ResourceClaim, view: &View) -> impl Iterator<Item = Arc<Pod>> {
     let consumers = references::consumers(claim).iter().filter(|consumer| references::is_pod(consumer));
     let pods = consumers.filter_map(move |consumer| {
         view.get::<Pod>(text(&claim.metadata.namespace), &consumer.name).filter(|pod| text(&pod.metadata.uid) == consumer.uid)

@@ -1,6 +1,9 @@
+use std::collections::BTreeMap;
+
 use serde_json::{Value, json};
 use wheelhouse_kinds::reconciler::testing::Cluster;
 use wheelhouse_kinds::time::api_time;
+use wheelhouse_schema::Minor;
 
 use super::*;
 
@@ -171,7 +174,7 @@ fn taint_device(cluster: &mut Cluster, slice: &str, generation: i64, effect: &st
 }
 
 fn is_evicted(cluster: &mut Cluster) -> bool {
-    cluster.settle(&DeviceTaintEvictionController, &Key::new(NAMESPACE, "c"), &mut ());
+    cluster.settle(&DeviceTaintEvictionController, &Key::new(NAMESPACE, "c"), &mut BTreeMap::new());
     cluster.get(&PODS, NAMESPACE, "a")["metadata"]["deletionTimestamp"].is_string()
 }
 
@@ -199,4 +202,36 @@ fn tolerated_taints_and_those_of_old_generations_do_not_evict() {
     assert!(!is_evicted(&mut cluster));
     taint_device(&mut cluster, "newest", 3, "NoExecute");
     assert!(is_evicted(&mut cluster));
+}
+
+#[test]
+fn a_rule_previews_its_eviction_and_then_counts_tolerations_from_the_change_of_its_effect() {
+    let toleration = json!({"key": "example.com/broken", "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 30});
+    let mut cluster = shared_claim(&["a", "b"], &[FINALIZER], json!([toleration])).in_minor(Minor::NEWEST);
+    taint_device(&mut cluster, "old", 1, "None");
+    taint_device(&mut cluster, "new", 2, "None");
+    let spec = json!({"deviceSelector": {"pool": "p"}, "taint": {"key": "example.com/broken", "effect": "None"}});
+    cluster.create(json!({"apiVersion": "resource.k8s.io/v1", "kind": "DeviceTaintRule", "metadata": {"name": "r"}, "spec": spec}));
+    let settle = |cluster: &mut Cluster, evicted: &mut BTreeMap<Key, usize>| {
+        for key in [Key::new(NAMESPACE, "c"), Key::cluster("r")] {
+            cluster.settle(&DeviceTaintEvictionController, &key, evicted);
+        }
+        let rule = cluster.get(&taints::RULES, "", "r");
+        ["status", "reason", "message"].map(|field| rule["status"]["conditions"][0][field].as_str().unwrap().to_owned()).join(": ")
+    };
+    let mut evicted = BTreeMap::new();
+    let preview = "False: NoEffect: 1 published device selected. 1 allocated device selected. 2 pods would be evicted in 1 namespace if";
+    assert!(settle(&mut cluster, &mut evicted).starts_with(preview));
+
+    cluster.wait(60);
+    let now = json!(api_time(cluster.now));
+    cluster
+        .edit(&taints::RULES, "", "r", |rule| rule["spec"]["taint"] = json!({"key": "example.com/broken", "effect": "NoExecute", "timeAdded": now}));
+    assert_eq!(settle(&mut cluster, &mut evicted), "True: PodsPendingEviction: 2 pods need to be evicted in 1 namespace.");
+    cluster.wait(30);
+    let completed = "False: Completed: 2 pods evicted since starting the controller.";
+    assert_eq!(settle(&mut cluster, &mut evicted), completed);
+    assert!(cluster.get(&PODS, NAMESPACE, "b")["metadata"]["deletionTimestamp"].is_string());
+    cluster.wait(60);
+    assert_eq!(settle(&mut cluster, &mut BTreeMap::new()), completed, "a new leader keeps the count");
 }

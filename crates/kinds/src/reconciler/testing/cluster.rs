@@ -37,6 +37,12 @@ impl Default for Cluster {
 }
 
 impl Cluster {
+    /// The same cluster after an upgrade or a rollback.
+    #[must_use]
+    pub fn in_minor(self, minor: wheelhouse_schema::Minor) -> Self {
+        Self { world: self.world.in_minor(minor), ..self }
+    }
+
     pub fn view(&self) -> &View {
         self.world.view()
     }
