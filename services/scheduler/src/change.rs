@@ -22,7 +22,7 @@ pub enum Change {
     NamespaceLabels,
     /// A claim, a volume, a class of storage, or what is attached where.
     Storage,
-    /// A ResourceSlice changed, or devices became free.
+    /// A ResourceSlice or a DeviceTaintRule changed, or devices became free.
     Devices,
     DeviceClass,
     ResourceClaim(Key),

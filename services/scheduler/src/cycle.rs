@@ -9,6 +9,8 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use wheelhouse_schema::Gate;
+
 use crate::diagnosis::Diagnosis;
 use crate::plugins::volume_binding::VolumeStep;
 use crate::plugins::{
@@ -58,7 +60,7 @@ pub fn decide(pod: &PodInfo, snapshot: &mut Snapshot, cursor: &mut Cursor, seed:
     let best = match fitting.as_slice() {
         [only] => *only,
         several => {
-            let totals = score(pod, &soft, require_all, snapshot, &order, several);
+            let totals = score(pod, &filters, &soft, require_all, snapshot, &order, several);
             let most = totals.iter().copied().max().unwrap_or(0);
             let ties: Vec<NodeId> = several.iter().zip(&totals).filter(|(_, total)| **total == most).map(|(id, _)| *id).collect();
             ties[usize::try_from(seed % ties.len() as u64).unwrap_or(0)]
@@ -226,7 +228,7 @@ impl Filters {
             inter_pod_affinity::filter(affinity, id)?;
         }
         dynamic_resources::filter(pod, snapshot, id)?;
-        if is_settled { Ok(()) } else { node_declared_features::filter(pod, snapshot.facts(id)) }
+        if is_settled || !snapshot.has(Gate::NodeDeclaredFeatures) { Ok(()) } else { node_declared_features::filter(pod, snapshot.facts(id)) }
     }
 
     /// A filter that is added here needs its condition in [`room`].
@@ -265,7 +267,15 @@ impl Filters {
 }
 
 /// The weighted sum of all scores, per node.
-fn score(pod: &PodInfo, soft: &[Spread], require_all: bool, snapshot: &mut Snapshot, order: &[NodeId], nodes: &[NodeId]) -> Vec<i64> {
+fn score(
+    pod: &PodInfo,
+    filters: &Filters,
+    soft: &[Spread],
+    require_all: bool,
+    snapshot: &mut Snapshot,
+    order: &[NodeId],
+    nodes: &[NodeId],
+) -> Vec<i64> {
     if snapshot.has_nominations() {
         // A promised pod's check may have prepared for filters alone.
         prepare(pod, soft, snapshot);
@@ -281,6 +291,7 @@ fn score(pod: &PodInfo, soft: &[Spread], require_all: bool, snapshot: &mut Snaps
     add(node_affinity::WEIGHT, node_affinity::score(pod, snapshot, nodes));
     add(node_resources_fit::WEIGHT, Some(node_resources_fit::score(pod, snapshot, nodes)));
     add(node_resources_balanced_allocation::WEIGHT, node_resources_balanced_allocation::score(pod, snapshot, nodes));
+    add(volume_binding::WEIGHT, filters.storage.as_ref().and_then(|state| volume_binding::score(state, snapshot, nodes)));
     add(pod_topology_spread::WEIGHT, pod_topology_spread::score(pod, soft, require_all, snapshot, order, nodes));
     add(inter_pod_affinity::WEIGHT, inter_pod_affinity::score(pod, snapshot, nodes));
     add(dynamic_resources::WEIGHT, dynamic_resources::score(snapshot, nodes));

@@ -58,7 +58,7 @@ const MAX_EVENTS: usize = 1_000;
 const MAX_EVENTS_UNDER_WAY: usize = MAX_BINDINGS;
 
 /// Resources that the engine reads.
-const RESOURCES: [(&str, &str); 18] = [
+const RESOURCES: [(&str, &str); 19] = [
     ("", "pods"),
     ("", "nodes"),
     ("", "namespaces"),
@@ -77,6 +77,7 @@ const RESOURCES: [(&str, &str); 18] = [
     ("resource.k8s.io", "deviceclasses"),
     ("resource.k8s.io", "resourceslices"),
     ("resource.k8s.io", "resourceclaims"),
+    ("resource.k8s.io", "devicetaintrules"),
 ];
 
 /// The default scheduler of one cluster for the length of one leadership.
@@ -188,6 +189,7 @@ impl Scheduler {
         if views.wait_for(|view| view.revision() > 0).await.is_err() {
             return;
         }
+        let minor = views.borrow().minor();
         drop(views);
         // The view is published first, and a standby's engine is out of date until then.
         while !self.has_listed.load(Ordering::Acquire) {
@@ -200,7 +202,7 @@ impl Scheduler {
         recorders.spawn(inherit(record_events(recorder, waiting)));
         let seed = u64::try_from(self.clock.now().as_micros()).unwrap_or(1);
         let (bindings, claiming, storing, reports) = (JoinSet::new(), JoinSet::new(), JoinSet::new(), JoinSet::new());
-        let engine = self.standby.lock().take().map_or_else(|| Engine::new(seed), |engine| *engine);
+        let engine = self.standby.lock().take().map_or_else(|| Engine::new(seed), |engine| *engine).in_minor(minor);
         let mut running = Running { engine, bindings, bound: HashMap::new(), claiming, storing, reports, events };
         let mut reported_queues = None;
         loop {

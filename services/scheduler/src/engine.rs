@@ -9,6 +9,7 @@ use wheelhouse_kinds::core::pod::state;
 use wheelhouse_kinds::owned;
 use wheelhouse_kinds::view::{Key, ObjectChange, Record};
 use wheelhouse_meta::selector::LabelSelector;
+use wheelhouse_schema::Minor;
 
 use crate::bound_pod;
 use crate::change::Change;
@@ -61,6 +62,13 @@ impl Engine {
     /// `seed` decides between equally good nodes.
     pub fn new(seed: u64) -> Self {
         Self { random: seed | 1, is_sparing: true, ..Self::default() }
+    }
+
+    /// The same engine with the gates of `minor`. The default is 1.36.
+    #[must_use]
+    pub fn in_minor(mut self, minor: Minor) -> Self {
+        self.snapshot.set_minor(minor);
+        self
     }
 
     /// Takes in a change of any object; those that do not matter are ignored.
@@ -118,6 +126,11 @@ impl Engine {
             ("resource.k8s.io", "resourceslices") => {
                 self.snapshot.devices.inventory.set_slice(&key.name, new.and_then(Record::typed));
                 self.queue.cluster_changed(&Change::Devices, now);
+            }
+            ("resource.k8s.io", "devicetaintrules") => {
+                if self.snapshot.devices.rules.set(&key.name, new.and_then(Record::typed)) {
+                    self.queue.cluster_changed(&Change::Devices, now);
+                }
             }
             ("resource.k8s.io", "resourceclaims") => {
                 let freed = self.snapshot.devices.claims.set(key, new.and_then(Record::typed));

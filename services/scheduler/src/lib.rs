@@ -1,4 +1,4 @@
-//! The default scheduler: finds a node for every pod that has none, as upstream's kube-scheduler 1.36 does with its default profile.
+//! The default scheduler: finds a node for every pod that has none, as kube-scheduler of the cluster's minor does with its default profile.
 //!
 //! ```text
 //! Feed -> driver (Scheduler) -> engine: snapshot + queue -> cycle (filters, scores) -> binding | condition, event, preemption
@@ -8,7 +8,7 @@
 //! which RBAC and admission see as those of `system:kube-scheduler`. It runs where the leader is; a new leader builds everything from its view, or
 //! continues with the engine that it kept up to date as a follower.
 //!
-//! Not here: features that nodes declare, and pods that are placed as a group. A pod that uses them is placed by its other requirements.
+//! Not here: pods that are placed as a group. Such a pod is placed by its other requirements.
 
 pub mod binder;
 mod bound_pod;

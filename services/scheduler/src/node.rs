@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Node, Taint, Toleration};
-use wheelhouse_kinds::core::node::declared_features;
 use wheelhouse_meta::quantity::Quantity;
 
+use crate::plugins::node_declared_features;
 use crate::pod::{HostPort, PodInfo};
 use crate::resources::Resources;
 
@@ -42,7 +42,7 @@ impl NodeFacts {
             allocatable: Resources::from_list(allocatable),
             allowed_pods: pods.map_or(0, |pods| usize::try_from(pods.value()).unwrap_or(0)),
             images,
-            features: declared_features::of_node(node),
+            features: node_declared_features::offered_by(node),
         }
     }
 

@@ -6,16 +6,15 @@ use std::sync::Arc;
 use k8s_openapi::api::core::v1::{Pod, PodSpec, Toleration, TopologySpreadConstraint};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use wheelhouse_base::{Revision, Timestamp};
-use wheelhouse_kinds::core::node::declared_features;
 use wheelhouse_kinds::core::pod::state;
 use wheelhouse_kinds::owned;
 use wheelhouse_kinds::time::timestamp;
 use wheelhouse_kinds::view::{Key, Record};
 use wheelhouse_meta::selector::{LabelSelector, Operator, Requirement};
 
-use crate::plugins::dynamic_resources;
 use crate::plugins::volume_binding::PodClaim;
 use crate::plugins::volume_restrictions::{self, Disk};
+use crate::plugins::{dynamic_resources, node_declared_features};
 use crate::resources::{Resources, pod_requests};
 use crate::terms::{NodeTerm, PodMatcher, PodTerm, RequiredNodes};
 
@@ -124,7 +123,7 @@ impl PodInfo {
             soft_spread: spread(spec, &pod, &namespace, "ScheduleAnyway"),
             claims: claims(spec, &key.name),
             disks: volume_restrictions::disks(spec),
-            features: declared_features::needed_by_pod(spec),
+            features: node_declared_features::needed_by(spec),
             key,
             pod,
         }

@@ -16,8 +16,10 @@ use k8s_openapi::api::core::v1::{Node, Pod};
 use serde::Serialize;
 use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::resource::devicetaintrule::DeviceTaintRule;
 use wheelhouse_kinds::validation::text;
 use wheelhouse_kinds::view::{Key, ObjectChange, Record, ResourceName};
+use wheelhouse_schema::Minor;
 
 use crate::cycle::{self, Decision};
 use crate::engine::Engine;
@@ -54,8 +56,12 @@ pub const INPUTS: &[Input] = {
         Input::of::<resource::DeviceClass>(),
         Input::of::<resource::ResourceSlice>(),
         Input::of::<resource::ResourceClaim>(),
+        TAINT_RULES,
     ]
 };
+
+/// The one input that older minors do not serve.
+pub const TAINT_RULES: Input = Input::of::<DeviceTaintRule>();
 
 impl Input {
     const fn of<T: k8s_openapi::Resource>() -> Self {
@@ -87,9 +93,15 @@ pub struct Move {
 }
 
 /// A copy of a cluster in which pods can be placed and nodes added or drained.
-#[derive(Default)]
 pub struct Simulation {
     engine: Engine,
+}
+
+impl Default for Simulation {
+    /// With the newest gates, which suit every minor: a cluster stores no field or kind that its own filters ignore.
+    fn default() -> Self {
+        Self { engine: Engine::default().in_minor(Minor::NEWEST) }
+    }
 }
 
 impl Simulation {
@@ -122,13 +134,13 @@ impl Simulation {
         snapshot.order().iter().map(|id| snapshot.node(*id).name.clone()).collect()
     }
 
-    /// Adds a node that does not exist yet. It gets the volume limits and the node-local devices
+    /// Adds a node that does not exist yet. It gets the CSI drivers, volume limits and node-local devices
     /// of the node `like`.
     pub fn add_node(&mut self, node: &Node, like: Option<&str>) {
         let name = node.metadata.name.as_deref().unwrap_or_default();
         self.engine.snapshot.set_node(name, Some(Arc::new(NodeFacts::parse(name, node))));
+        self.engine.snapshot.storage.add_template(name, like);
         if let Some(like) = like {
-            self.copy_volume_limits(like, name);
             self.copy_devices(like, name);
         }
     }
@@ -143,14 +155,6 @@ impl Simulation {
             slice.spec.node_name = Some(to.to_owned());
             inventory.set_slice(&name, Some(Arc::new(slice)));
         }
-    }
-
-    fn copy_volume_limits(&mut self, from: &str, to: &str) {
-        let Some(limits) = self.engine.snapshot.storage.volume_limits(from) else { return };
-        let driver = |(name, count)| json!({"name": name, "nodeID": to, "allocatable": {"count": count}});
-        let drivers: Vec<Value> = limits.iter().map(driver).collect();
-        let csi_node = json!({"metadata": {"name": to}, "spec": {"drivers": drivers}});
-        self.load(&Input::of::<k8s_openapi::api::storage::v1::CSINode>(), &csi_node);
     }
 
     /// Removes a node with its pods and devices.

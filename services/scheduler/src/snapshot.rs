@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use wheelhouse_kinds::owned;
 use wheelhouse_kinds::view::Key;
 use wheelhouse_meta::selector::{LabelSelector, Requirement};
+use wheelhouse_schema::{Gate, Minor};
 
 use crate::by_label::{BySelector, PodsByLabel};
 use crate::index::{Demands, Eligible, NodeCounts, Tallies, Topology, adjust};
@@ -52,6 +53,7 @@ fn is_indexed_alike(old: &PodInfo, new: &PodInfo) -> bool {
 
 #[derive(Default)]
 pub struct Snapshot {
+    minor: Minor,
     pub storage: Storage,
     pub devices: Devices,
     nodes: Vec<NodeInfo>,
@@ -88,6 +90,16 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
+    pub fn set_minor(&mut self, minor: Minor) {
+        self.minor = minor;
+        self.devices.inventory.set_minor(minor);
+    }
+
+    /// Whether the gate is on in the cluster's minor.
+    pub fn has(&self, gate: Gate) -> bool {
+        self.minor.has(gate)
+    }
+
     pub fn node(&self, id: NodeId) -> &NodeInfo {
         &self.nodes[id]
     }

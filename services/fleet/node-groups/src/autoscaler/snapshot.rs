@@ -14,7 +14,7 @@ use wheelhouse_client::{Client, ClientError, ListOptions};
 use wheelhouse_kinds::core::pod::state;
 use wheelhouse_kinds::typed;
 use wheelhouse_kinds::validation::{items, text};
-use wheelhouse_scheduler::simulation::{INPUTS, Input, Simulation};
+use wheelhouse_scheduler::simulation::{INPUTS, Input, Simulation, TAINT_RULES};
 
 use crate::world::volume_hosts;
 
@@ -73,7 +73,10 @@ impl Listed {
         let mut budget = MAX_BYTES;
         for input in INPUTS.iter().copied().chain([DAEMON_SETS, BUDGETS]) {
             let selector = if input == PODS { BOUND_PODS } else { "" };
-            self.extend(client, input, selector, &mut budget, |_| true).await?;
+            match self.extend(client, input, selector, &mut budget, |_| true).await {
+                Err(ListError::Request(_, error)) if input == TAINT_RULES && error.is_not_found() => {}
+                listed => listed?,
+            }
         }
         Ok(self)
     }

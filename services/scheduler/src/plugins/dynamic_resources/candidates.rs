@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use k8s_openapi::api::resource::v1::DeviceAttribute;
+use k8s_openapi::api::resource::v1::{DeviceAttribute, DeviceTaint};
 use wheelhouse_controllers::resource_claim::taints::tolerates;
 use wheelhouse_kinds::validation::items;
 use wheelhouse_meta::quantity::Quantity;
+use wheelhouse_schema::Gate;
 
 use super::capacity::{self, amount};
 use super::claims::Usage;
@@ -34,6 +35,8 @@ pub(super) struct Offer<'a> {
     pub(super) pool: usize,
     /// By other claims.
     pub(super) usage: Option<&'a Usage>,
+    /// From rules, and from its slice.
+    taints: Vec<&'a DeviceTaint>,
 }
 
 /// One alternative of a request on this node.
@@ -69,7 +72,13 @@ impl<'a> Offers<'a> {
             offers.counters.push(counters_left(pool, devices, meter)?);
             for &group in of_pool {
                 meter.charge(group.devices.len() * LOOKUP)?;
-                offers.all.extend(group.devices.iter().map(|device| Offer { group, device, pool: index, usage: devices.claims.usage(&device.id) }));
+                for device in &group.devices {
+                    let mut taints = devices.rules.of(device, meter)?;
+                    if devices.has(Gate::DRADeviceTaints) {
+                        taints.extend(items(&device.spec().taints));
+                    }
+                    offers.all.push(Offer { group, device, pool: index, usage: devices.claims.usage(&device.id), taints });
+                }
             }
         }
         Ok(offers)
@@ -120,7 +129,7 @@ impl Offer<'_> {
         if is_taken && !alternative.admin_access {
             return Ok(false);
         }
-        let taints = items(&self.device.spec().taints);
+        let taints = &self.taints;
         meter.charge(taints.len() * (1 + 2 * alternative.tolerations.len()))?;
         let mut repelling = taints.iter().filter(|taint| matches!(taint.effect.as_str(), "NoSchedule" | "NoExecute"));
         Ok(repelling.all(|taint| alternative.tolerations.iter().any(|toleration| tolerates(toleration, taint))))

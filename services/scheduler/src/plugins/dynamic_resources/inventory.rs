@@ -10,6 +10,7 @@ use k8s_openapi::api::core::v1::NodeSelector;
 use k8s_openapi::api::resource::v1::{self as api, DeviceAttribute, ResourceSlice};
 use wheelhouse_kinds::validation::{items, text};
 use wheelhouse_meta::quantity::Quantity;
+use wheelhouse_schema::{Gate, Minor};
 
 use super::Failure;
 use super::capacity::amount;
@@ -22,6 +23,7 @@ type PoolId = (String, String);
 
 #[derive(Default)]
 pub struct Inventory {
+    pub(super) minor: Minor,
     /// Which pool each slice is in.
     pool_of: HashMap<String, PoolId>,
     slices: BTreeMap<PoolId, BTreeMap<String, Slice>>,
@@ -69,6 +71,7 @@ pub(super) struct Device {
     pub(super) serial: u64,
     pub(super) slice: Arc<ResourceSlice>,
     index: usize,
+    is_shareable: bool,
     /// What it consumes, by index into [`Pool::counters`].
     pub(super) counters: Vec<(usize, Quantity)>,
 }
@@ -78,6 +81,11 @@ pub(super) fn device_id(driver: &str, pool: &str, device: &str) -> String {
 }
 
 impl Inventory {
+    pub fn set_minor(&mut self, minor: Minor) {
+        self.minor = minor;
+        self.stale.extend(self.slices.keys().cloned());
+    }
+
     pub fn set_slice(&mut self, name: &str, slice: Option<Arc<ResourceSlice>>) {
         if let Some(pool) = self.pool_of.remove(name) {
             let slices = self.slices.entry(pool.clone()).or_default();
@@ -112,7 +120,7 @@ impl Inventory {
         }
         for id in std::mem::take(&mut self.stale) {
             match self.slices.get(&id) {
-                Some(slices) => self.groups.insert(id, build_pool(slices)),
+                Some(slices) => self.groups.insert(id, build_pool(slices, self.minor)),
                 None => self.groups.remove(&id),
             };
         }
@@ -144,9 +152,14 @@ impl Inventory {
     }
 }
 
-fn build_pool(slices: &BTreeMap<String, Slice>) -> Vec<Arc<Group>> {
+/// Slices and devices that need a gate which is off are left out. Only a forced rollback leaves such.
+fn build_pool(slices: &BTreeMap<String, Slice>, minor: Minor) -> Vec<Arc<Group>> {
+    let has_partitions = minor.has(Gate::DRAPartitionableDevices);
+    let is_usable =
+        |spec: &api::ResourceSliceSpec| has_partitions || (spec.per_device_node_selection.is_none() && items(&spec.shared_counters).is_empty());
     let generation = slices.values().map(|slice| slice.object.spec.pool.generation).max();
-    let current: Vec<&Slice> = slices.values().filter(|slice| Some(slice.object.spec.pool.generation) == generation).collect();
+    let current: Vec<&Slice> =
+        slices.values().filter(|slice| Some(slice.object.spec.pool.generation) == generation && is_usable(&slice.object.spec)).collect();
     let mut pool = Pool { defect: None, counters: Vec::new(), partitions: Vec::new(), has_binding_conditions: false };
     let mut counters: HashMap<&str, HashMap<&str, usize>> = HashMap::new();
     for set in current.iter().flat_map(|slice| items(&slice.object.spec.shared_counters)) {
@@ -162,6 +175,12 @@ fn build_pool(slices: &BTreeMap<String, Slice>) -> Vec<Arc<Group>> {
         let spec = &slice.object.spec;
         let mut devices = Vec::new();
         for (index, device) in items(&spec.devices).iter().enumerate() {
+            if (!has_partitions && !items(&device.consumes_counters).is_empty())
+                || (!minor.has(Gate::DRADeviceBindingConditions) && !items(&device.binding_conditions).is_empty())
+            {
+                continue;
+            }
+            let is_shareable = minor.has(Gate::DRAConsumableCapacity) && device.allow_multiple_allocations == Some(true);
             let consumed = consumed_counters(device, &counters);
             if consumed.is_none() || !names.insert(&device.name) {
                 pool.defect = Some(Failure::InvalidPool);
@@ -169,7 +188,7 @@ fn build_pool(slices: &BTreeMap<String, Slice>) -> Vec<Arc<Group>> {
             pool.has_binding_conditions |= !items(&device.binding_conditions).is_empty();
             let id = device_id(&spec.driver, &spec.pool.name, &device.name);
             let serial = slice.serial + index as u64;
-            devices.push(Arc::new(Device { id, serial, slice: slice.object.clone(), index, counters: consumed.unwrap_or_default() }));
+            devices.push(Arc::new(Device { id, serial, slice: slice.object.clone(), index, is_shareable, counters: consumed.unwrap_or_default() }));
         }
         pool.partitions.extend(devices.iter().filter(|device| !device.counters.is_empty()).cloned());
         if spec.per_device_node_selection == Some(true) {
@@ -224,7 +243,7 @@ impl Device {
 
     /// Whether several requests may get a share of it (KEP-5075).
     pub(super) fn is_shareable(&self) -> bool {
-        self.spec().allow_multiple_allocations == Some(true)
+        self.is_shareable
     }
 
     /// An attribute by its qualified name. A device may leave out the domain of its own driver.

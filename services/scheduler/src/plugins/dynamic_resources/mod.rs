@@ -20,6 +20,7 @@ mod meter;
 mod request;
 mod search;
 mod selectors;
+mod taint_rules;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -31,9 +32,11 @@ use parking_lot::Mutex;
 use wheelhouse_controllers::resource_claim::references::{self, Resolved};
 use wheelhouse_kinds::validation::text;
 use wheelhouse_kinds::view::Key;
+use wheelhouse_schema::Gate;
 
 pub use claims::{Claims, same_devices};
 pub use inventory::Inventory;
+pub use taint_rules::TaintRules;
 
 use crate::change::Change;
 use crate::node::NodeFacts;
@@ -60,6 +63,7 @@ const MAX_ALTERNATIVES: usize = 8;
 pub struct Devices {
     pub claims: Claims,
     pub inventory: Inventory,
+    pub rules: TaintRules,
     classes: BTreeMap<String, Arc<DeviceClass>>,
     selectors: Mutex<SelectorCache>,
     /// Of the pod that is being scheduled, if it needs devices.
@@ -153,6 +157,10 @@ impl Devices {
         };
     }
 
+    fn has(&self, gate: Gate) -> bool {
+        self.inventory.minor.has(gate)
+    }
+
     /// Without a class, no device is ever searched for.
     pub fn has_classes(&self) -> bool {
         !self.classes.is_empty()
@@ -189,7 +197,7 @@ impl Devices {
     }
 
     fn prepare(&self, pod: &PodInfo) -> Result<Option<Attempt>, Failure> {
-        let extended = extended::classes(pod, self)?;
+        let extended = if self.has(Gate::DRAExtendedResource) { extended::classes(pod, self)? } else { BTreeMap::new() };
         let mut meter = Meter::default();
         let (mut allocated, mut unallocated) = (Vec::new(), Vec::new());
         for claim in self.claims_of(pod).map_err(Failure::Refused)? {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use k8s_openapi::api::resource::v1::{DeviceClass, DeviceRequest, DeviceSelector, DeviceSubRequest, DeviceToleration, ResourceClaim};
 use wheelhouse_kinds::validation::{items, text};
 use wheelhouse_meta::quantity::Quantity;
+use wheelhouse_schema::Gate;
 
 use super::capacity::amount;
 use super::meter::{LOOKUP, Meter};
@@ -102,6 +103,7 @@ fn alternatives(claim: &ResourceClaim, request: &DeviceRequest, devices: &Device
 impl Alternative {
     fn parse(claim: &ResourceClaim, name: String, request: &DeviceSubRequest, devices: &Devices, meter: &mut Meter) -> Result<Self, Failure> {
         let capacity = request.capacity.iter().flat_map(|capacity| capacity.requests.iter().flatten());
+        let capacity = capacity.filter(|_| devices.has(Gate::DRAConsumableCapacity));
         meter.charge_attempt(PARSE_STEPS + capacity.clone().count() * 4 * LOOKUP)?;
         let class_name = &request.device_class_name;
         let class = devices.classes.get(class_name);

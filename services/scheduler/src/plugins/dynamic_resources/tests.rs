@@ -2,6 +2,7 @@ use k8s_openapi::api::core::v1::Pod;
 use serde_json::{Value, json};
 use wheelhouse_base::{Revision, Timestamp};
 use wheelhouse_kinds::view::ObjectChange;
+use wheelhouse_schema::Minor;
 
 use super::*;
 use crate::engine::{Engine, Report, Step};
@@ -294,6 +295,42 @@ fn tainted_devices_need_a_toleration() {
     assert_eq!(cluster.names(one(json!({}))), "informs");
     assert_eq!(cluster.names(one(json!({"tolerations": [{"key": "k", "value": "other"}]}))), NONE_LEFT);
     assert_eq!(cluster.names(one(json!({"tolerations": [{"key": "k", "operator": "Exists"}]}))), "repels");
+}
+
+#[test]
+fn a_rule_taints_the_devices_that_it_selects_until_it_changes() {
+    let rule = |selector: Value, effect: &str| json!({"metadata": {"name": "r"}, "spec": {"deviceSelector": selector, "taint": {"key": "k", "effect": effect}}});
+    let mut cluster = Cluster::with_devices(json!(plain(3)));
+    cluster.put("DeviceTaintRule", rule(json!({"driver": DRIVER, "device": "d0"}), "NoSchedule"));
+    assert_eq!(cluster.names(one(json!({}))), "d1");
+    cluster.put("DeviceTaintRule", rule(json!({}), "NoExecute"));
+    assert_eq!(cluster.names(one(json!({}))), NONE_LEFT);
+    assert_eq!(cluster.names(one(json!({"tolerations": [{"key": "k", "operator": "Exists"}]}))), "d0");
+
+    cluster.put("ResourceClaim", claim("waiting", one(json!({}))));
+    cluster.put("Pod", pod("waiting", &["waiting"]));
+    assert!(cluster.step().is_err());
+    cluster.put("DeviceTaintRule", rule(json!({}), "NoExecute"));
+    assert!(cluster.is_idle(), "a write of the status frees nothing");
+    cluster.put("DeviceTaintRule", rule(json!({}), "None"));
+    assert!(cluster.step().is_ok());
+}
+
+#[test]
+fn without_their_gates_taints_and_sharing_are_ignored_and_prepared_devices_left_out() {
+    let mut cluster = Cluster::with_devices(json!([
+        {"name": "prepared", "bindingConditions": ["a"], "bindingFailureConditions": ["b"]},
+        {"name": "partition", "consumesCounters": [{"counterSet": "card", "counters": {}}]},
+        {"name": "tainted", "allowMultipleAllocations": true, "taints": [{"key": "k", "effect": "NoSchedule"}]},
+    ]));
+    cluster.engine.snapshot.set_minor(Minor::OLDEST);
+    assert_eq!(cluster.names(one(json!({}))), "tainted");
+    assert_eq!(cluster.names(one(json!({}))), NONE_LEFT);
+
+    cluster.slice("more", json!({"devices": plain(1)}));
+    let container = json!({"name": "c", "resources": {"requests": {"deviceclass.resource.kubernetes.io/gpu": "1"}}});
+    cluster.put("Pod", pod_value("p", json!({"spec": {"containers": [container]}})));
+    assert!(cluster.step().unwrap_err().message.contains("2 Insufficient deviceclass.resource.kubernetes.io/gpu"));
 }
 
 #[test]

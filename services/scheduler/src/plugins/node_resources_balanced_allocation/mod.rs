@@ -3,6 +3,8 @@
 //! Since 1.36 the score is the change in balance that the pod makes, on a scale from 50 to 100, not the balance that it leaves. A pod that asks for nothing
 //! changes none, so it is not asked about.
 
+use wheelhouse_schema::Gate;
+
 use crate::plugins::MAX_SCORE;
 use crate::pod::PodInfo;
 use crate::room::Room;
@@ -14,9 +16,13 @@ pub fn score(pod: &PodInfo, snapshot: &Snapshot, nodes: &[NodeId]) -> Option<Vec
     if pod.requests.milli_cpu == 0 && pod.requests.memory == 0 {
         return None;
     }
+    let scores_change = snapshot.has(Gate::BalancedAllocationDelta);
     let one = |id: &NodeId| {
         let Room { requested: (milli_cpu, memory), allocatable, .. } = *snapshot.room(*id);
         let with = balance(milli_cpu + pod.requests.milli_cpu, memory + pod.requests.memory, allocatable);
+        if !scores_change {
+            return with;
+        }
         let without = balance(milli_cpu, memory, allocatable);
         MAX_SCORE / 2 + (MAX_SCORE / 2 + with - without) / 2
     };
@@ -50,5 +56,7 @@ mod tests {
         // 0.5/0 becomes 0.5/0.5 on the first, 0/0.5 becomes 0/1 on the second.
         assert_eq!(score(&pod_with("p", "0", "2Gi"), &world.snapshot, &nodes), Some(vec![87, 62]));
         assert_eq!(score(&pod("p", json!({})), &world.snapshot, &nodes), None);
+        world.snapshot.set_minor(wheelhouse_schema::Minor::OLDEST);
+        assert_eq!(score(&pod_with("p", "0", "2Gi"), &world.snapshot, &nodes), Some(vec![100, 50]));
     }
 }

@@ -1,8 +1,11 @@
 //! A CSI driver attaches only so many volumes to a node, as its CSINode says.
 //!
-//! Volumes of the node's pods count, and those that are attached still though no pod there has them any more.
+//! Volumes of the node's pods count, and those that are attached still though no pod there has them any more. A driver may also ask that its pods
+//! wait for a node on which it is installed.
 
 use std::collections::BTreeSet;
+
+use wheelhouse_schema::Gate;
 
 use crate::change::Change;
 use crate::plugins::volume_binding::CsiVolume;
@@ -15,8 +18,15 @@ pub fn filter(pod: &PodInfo, snapshot: &Snapshot, id: NodeId) -> Result<(), Reje
         return Ok(());
     }
     let (node, storage) = (snapshot.node(id), &snapshot.storage);
-    let Some(limits) = storage.volume_limits(&node.name) else { return Ok(()) };
     let volumes = |pod: &PodInfo| pod.claims.iter().filter_map(|claim| storage.csi_volume(&claim.key(pod))).collect::<Vec<CsiVolume>>();
+    if storage.has_required_drivers()
+        && snapshot.has(Gate::VolumeLimitScaling)
+        && let Some(volume) = volumes(pod).iter().find(|volume| storage.is_missing(&volume.driver, &node.name))
+    {
+        let reason = format!("{} CSI driver is not installed on the node", volume.driver);
+        return Err(Rejection { plugin: Plugin::NodeVolumeLimits, reasons: vec![reason.into()], resolvable: true });
+    }
+    let Some(limits) = storage.volume_limits(&node.name) else { return Ok(()) };
     let mut attached: BTreeSet<CsiVolume> = storage.attached(&node.name).collect();
     attached.extend(node.pods.iter().flat_map(|other| volumes(other)));
     let wanted: BTreeSet<CsiVolume> = volumes(pod).into_iter().filter(|volume| !attached.contains(volume)).collect();

@@ -7,6 +7,7 @@
 //!
 //! The texts are upstream's.
 
+mod score;
 mod storage;
 
 use std::borrow::Cow;
@@ -18,6 +19,7 @@ use wheelhouse_kinds::core::persistentvolume::matching::{self, OnNode, Search, c
 use wheelhouse_kinds::view::Key;
 use wheelhouse_meta::Quantity;
 
+pub use score::{WEIGHT, score};
 pub use storage::{CsiVolume, Storage};
 
 use crate::change::Change;
@@ -307,6 +309,48 @@ mod tests {
                 "capacity": "1Ti", "maximumVolumeSize": largest, "nodeTopology": {"matchLabels": {"zone": "east"}}});
             world.snapshot.storage.set_capacity(&Key::new("kube-system", "east"), Some(Arc::new(serde_json::from_value(capacity).unwrap())));
             assert_eq!(told(&mut world, &pod), expected);
+        }
+    }
+
+    #[test]
+    fn the_node_with_the_most_free_storage_wins_where_capacity_is_scored() {
+        let mut world = world("csi.example.com");
+        let pod = with_claim("c");
+        world.snapshot.storage.set_claim(&Key::new("default", "c"), Some(claim("c", json!({}), "")));
+        let driver = json!({"metadata": {}, "spec": {"storageCapacity": true}});
+        world.snapshot.storage.set_driver("csi.example.com", Some(Arc::new(serde_json::from_value(driver).unwrap())));
+        for (node, free) in [("a", "2Gi"), ("b", "10Gi")] {
+            world.node(node, json!({"metadata": {"labels": {"node": node}}}));
+            let capacity = json!({"metadata": {}, "storageClassName": "local", "capacity": free, "nodeTopology": {"matchLabels": {"node": node}}});
+            world.snapshot.storage.set_capacity(&Key::new("kube-system", node), Some(Arc::new(serde_json::from_value(capacity).unwrap())));
+        }
+        let nodes = world.snapshot.order();
+        let scores = |world: &World| score(&state(&pod, &world.snapshot.storage).unwrap().unwrap(), &world.snapshot, &nodes);
+        assert_eq!(scores(&world), None);
+        assert_eq!(told(&mut world, &pod), "a");
+        world.snapshot.set_minor(wheelhouse_schema::Minor::NEWEST);
+        assert_eq!(scores(&world), Some(vec![50, 90]));
+        assert_eq!(told(&mut world, &pod), "b");
+        world.snapshot.storage.set_volume("v", Some(volume("v", "b")));
+        assert_eq!(scores(&world), Some(vec![50, 0]), "the claim would fill the volume");
+    }
+
+    #[test]
+    fn a_driver_can_keep_its_pods_off_nodes_where_it_is_missing() {
+        let mut world = world("csi.example.com");
+        let pod = with_claim("c");
+        world.snapshot.storage.set_claim(&Key::new("default", "c"), Some(claim("c", json!({}), "")));
+        let driver = json!({"metadata": {}, "spec": {"preventPodSchedulingIfMissing": true}});
+        world.snapshot.storage.set_driver("csi.example.com", Some(Arc::new(serde_json::from_value(driver).unwrap())));
+        assert_eq!(told(&mut world, &pod), "a");
+        world.snapshot.set_minor(wheelhouse_schema::Minor::NEWEST);
+        assert_eq!(told(&mut world, &pod), "0/2 nodes are available: 2 csi.example.com CSI driver is not installed on the node.");
+        let node = json!({"metadata": {}, "spec": {"drivers": [{"name": "csi.example.com", "nodeID": "b"}]}});
+        world.snapshot.storage.set_csi_node("b", Some(Arc::new(serde_json::from_value(node).unwrap())));
+        assert_eq!(told(&mut world, &pod), "b");
+        for (model, is_missing) in [(Some("a"), true), (Some("b"), false), (None, false)] {
+            world.snapshot.storage.add_template("new", model);
+            assert_eq!(world.snapshot.storage.is_missing("csi.example.com", "new"), is_missing);
         }
     }
 

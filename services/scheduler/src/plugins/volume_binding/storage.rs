@@ -25,6 +25,8 @@ struct Capacity {
     class: String,
     nodes: LabelSelector,
     largest: Quantity,
+    /// Bytes that are free in all, if the driver reports them.
+    free: Option<i64>,
 }
 
 #[derive(Default)]
@@ -40,7 +42,11 @@ pub struct Storage {
     attachments: BTreeMap<String, (String, String)>,
     /// Drivers that publish CSIStorageCapacity objects.
     tracks_capacity: BTreeSet<String>,
-    capacities: HashMap<Key, Capacity>,
+    capacities: BTreeMap<Key, Capacity>,
+    /// Drivers with `preventPodSchedulingIfMissing`.
+    required_drivers: BTreeSet<String>,
+    /// By node: the drivers of its CSINode. `None` for a template node, which is expected to get all.
+    installed: HashMap<String, Option<Vec<String>>>,
 }
 
 impl Storage {
@@ -74,9 +80,34 @@ impl Storage {
 
     pub fn set_csi_node(&mut self, name: &str, node: Option<Arc<CSINode>>) {
         let drivers = node.iter().flat_map(|node| &node.spec.drivers);
+        let installed: Vec<String> = drivers.clone().map(|driver| driver.name.clone()).collect();
+        if installed.is_empty() {
+            self.installed.remove(name);
+        } else {
+            self.installed.insert(name.to_owned(), Some(installed));
+        }
         let limits = drivers.filter_map(|driver| Some((driver.name.clone(), usize::try_from(driver.allocatable.as_ref()?.count?).ok()?)));
         let limits: BTreeMap<String, usize> = limits.collect();
         if limits.is_empty() { drop(self.limits.remove(name)) } else { drop(self.limits.insert(name.to_owned(), limits)) }
+    }
+
+    /// Gives a node that does not exist yet the drivers and limits of `model`, or without one every driver.
+    pub fn add_template(&mut self, name: &str, model: Option<&str>) {
+        let installed = model.map(|model| self.installed.get(model).cloned().flatten().unwrap_or_default());
+        self.installed.insert(name.to_owned(), installed);
+        if let Some(limits) = model.and_then(|model| self.limits.get(model)).cloned() {
+            self.limits.insert(name.to_owned(), limits);
+        }
+    }
+
+    pub fn has_required_drivers(&self) -> bool {
+        !self.required_drivers.is_empty()
+    }
+
+    /// Whether the driver keeps its pods off nodes where it is not installed, and this is such a node.
+    pub fn is_missing(&self, driver: &str, node: &str) -> bool {
+        let has_driver = |drivers: &Option<Vec<String>>| drivers.as_ref().is_none_or(|drivers| drivers.iter().any(|name| name == driver));
+        self.required_drivers.contains(driver) && !self.installed.get(node).is_some_and(has_driver)
     }
 
     pub fn set_attachment(&mut self, name: &str, attachment: Option<Arc<VolumeAttachment>>) {
@@ -88,17 +119,24 @@ impl Storage {
     }
 
     pub fn set_driver(&mut self, name: &str, driver: Option<Arc<CSIDriver>>) {
-        if driver.is_some_and(|driver| driver.spec.storage_capacity == Some(true)) {
-            self.tracks_capacity.insert(name.to_owned());
-        } else {
-            self.tracks_capacity.remove(name);
+        let spec = driver.as_ref().map(|driver| &driver.spec);
+        for (drivers, is_set) in [
+            (&mut self.tracks_capacity, spec.and_then(|spec| spec.storage_capacity)),
+            (&mut self.required_drivers, spec.and_then(|spec| spec.prevent_pod_scheduling_if_missing)),
+        ] {
+            if is_set == Some(true) {
+                drivers.insert(name.to_owned());
+            } else {
+                drivers.remove(name);
+            }
         }
     }
 
     pub fn set_capacity(&mut self, key: &Key, capacity: Option<Arc<CSIStorageCapacity>>) {
         let capacity = capacity.and_then(|object| {
             let largest = Quantity::parse(&object.maximum_volume_size.as_ref().or(object.capacity.as_ref())?.0).ok()?;
-            Some(Capacity { class: object.storage_class_name.clone(), nodes: owned::selector(Some(object.node_topology.as_ref()?)), largest })
+            let free = object.capacity.as_ref().and_then(|free| Quantity::parse(&free.0).ok()).map(|free| free.value());
+            Some(Capacity { class: object.storage_class_name.clone(), nodes: owned::selector(Some(object.node_topology.as_ref()?)), largest, free })
         });
         match capacity {
             Some(capacity) => drop(self.capacities.insert(key.clone(), capacity)),
@@ -108,9 +146,18 @@ impl Storage {
 
     /// Whether the class's driver can create a volume of this size for a node with these labels. True for drivers that publish no capacity.
     pub fn has_capacity(&self, class: &StorageClass, size: &Quantity, labels: &BTreeMap<String, String>) -> bool {
+        !self.tracks_capacity.contains(&class.provisioner) || self.pool_for(class, size, labels).is_some()
+    }
+
+    /// The free bytes of the pool that would hold such a volume. `None` for drivers that publish no capacity.
+    pub fn free_bytes(&self, class: &StorageClass, size: &Quantity, labels: &BTreeMap<String, String>) -> Option<i64> {
+        self.tracks_capacity.get(&class.provisioner)?;
+        self.pool_for(class, size, labels)?.free
+    }
+
+    fn pool_for(&self, class: &StorageClass, size: &Quantity, labels: &BTreeMap<String, String>) -> Option<&Capacity> {
         let mut of_class = self.capacities.values().filter(|capacity| Some(&capacity.class) == class.metadata.name.as_ref());
-        !self.tracks_capacity.contains(&class.provisioner)
-            || of_class.any(|capacity| capacity.largest >= *size && owned::matches(&capacity.nodes, Some(labels)))
+        of_class.find(|capacity| capacity.largest >= *size && owned::matches(&capacity.nodes, Some(labels)))
     }
 
     /// `None` for a node without limits.
