@@ -22,12 +22,14 @@ use std::time::Duration;
 use k8s_openapi::api::autoscaling::v2::{HorizontalPodAutoscaler, HorizontalPodAutoscalerStatus, MetricStatus};
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::selector::LabelSelector;
+use wheelhouse_schema::{Gate, Minor};
 
 use crate::plan::{EffectKind, EventNote, EventType, Operation, Plan};
 use crate::reconciler::{Context, Reconciler, Trigger};
 use crate::time::api_time;
 use crate::validation::items;
 use crate::view::{Key, ResourceName, View};
+use conditions::Generations;
 use limits::History;
 use target::Target;
 
@@ -43,6 +45,8 @@ pub struct HorizontalPodAutoscalerController;
 pub struct Memory {
     /// When the metrics are to be read next.
     due: Timestamp,
+    /// Of the spec that the last sync started with.
+    generation: Option<i64>,
     history: History,
     /// The target's last known pod selector, for detecting autoscalers that overlap.
     selector: Option<LabelSelector>,
@@ -53,6 +57,7 @@ pub struct Memory {
 struct Pending {
     autoscaler: Arc<HorizontalPodAutoscaler>,
     status: HorizontalPodAutoscalerStatus,
+    generations: Generations,
     step: Step,
 }
 
@@ -66,6 +71,8 @@ enum Step {
 struct Sync<'a> {
     autoscaler: &'a HorizontalPodAutoscaler,
     status: HorizontalPodAutoscalerStatus,
+    generations: Generations,
+    minor: Minor,
     now: Timestamp,
 }
 
@@ -103,14 +110,20 @@ impl Reconciler for HorizontalPodAutoscalerController {
         };
         // Taken out of the map so that the sync can read the other autoscalers' selectors.
         let mut own = memory.remove(key).unwrap_or_default();
+        let has_generations = view.minor().has(Gate::HPAGeneration);
+        let stored =
+            || view.record(&AUTOSCALERS, key).filter(|_| has_generations).map(|record| conditions::generations_of(record)).unwrap_or_default();
+        let is_edited = has_generations && own.generation != autoscaler.metadata.generation;
         match own.pending.take().filter(|pending| !cx.effects.is_empty() && pending.autoscaler.metadata.uid == autoscaler.metadata.uid) {
-            None if own.due > cx.now => plan.requeue_no_later_than(own.due),
+            None if own.due > cx.now && !is_edited => plan.requeue_no_later_than(own.due),
             None => {
                 plan.effects.push(Target::read(&autoscaler));
-                own.pending = Some(Pending { status: autoscaler.status.clone().unwrap_or_default(), autoscaler, step: Step::ReadingScale });
+                own.generation = autoscaler.metadata.generation;
+                let status = autoscaler.status.clone().unwrap_or_default();
+                own.pending = Some(Pending { status, generations: stored(), autoscaler, step: Step::ReadingScale });
             }
-            Some(Pending { autoscaler: started, status, step }) => {
-                let mut sync = Sync { autoscaler: &started, status, now: cx.now };
+            Some(Pending { autoscaler: started, status, generations, step }) => {
+                let mut sync = Sync { autoscaler: &started, status, generations, minor: view.minor(), now: cx.now };
                 let next = match step {
                     Step::ReadingScale => sync.on_scale(key, view, cx, &mut own, memory, &mut plan),
                     Step::ReadingMetrics(target) => sync.run(&target, view, cx, &mut own, &mut plan),
@@ -120,8 +133,14 @@ impl Reconciler for HorizontalPodAutoscalerController {
                     }
                 };
                 match next {
-                    Some(step) => own.pending = Some(Pending { status: sync.status, autoscaler: started.clone(), step }),
-                    None => sync.finish(&autoscaler, &mut own, &mut plan),
+                    Some(step) => {
+                        // Written before the scale: a leader that died between the two would leave the target at zero for good.
+                        if matches!(&step, Step::Scaling { decision, .. } if decision.replicas == 0) && sync.has_scaled_to_zero() {
+                            plan.operations.push(sync.write(&autoscaler));
+                        }
+                        own.pending = Some(Pending { status: sync.status, generations: sync.generations, autoscaler: started.clone(), step });
+                    }
+                    None => sync.finish(&autoscaler, &stored(), &mut own, &mut plan),
                 }
             }
         }
@@ -155,7 +174,7 @@ impl Sync<'_> {
         };
         self.condition("AbleToScale", "True", "SucceededGetScale", "the HPA controller was able to get the target's current scale");
         self.status.current_replicas = Some(target.replicas);
-        if target.is_scaled(self.autoscaler) {
+        if self.follows_metrics(target.replicas) {
             memory.selector = target.selector.clone().ok();
             if let Err(error) = selector::check(key, &target, others, view) {
                 self.report_selector(&error, plan);
@@ -169,6 +188,15 @@ impl Sync<'_> {
         self.run(&target, view, cx, memory, plan)
     }
 
+    /// Whether the size follows the metrics: not when a user has set it to zero, or outside its bounds.
+    fn follows_metrics(&self, current: i32) -> bool {
+        let spec = &self.autoscaler.spec;
+        if current == 0 && self.minor.has(Gate::HPAScaleToZero) {
+            return self.has_scaled_to_zero();
+        }
+        (spec.min_replicas.unwrap_or(1)..=spec.max_replicas).contains(&current)
+    }
+
     /// Decides the size, and starts the update if it differs from the current one.
     fn run(&mut self, target: &Target, view: &View, cx: &Context<'_>, memory: &mut Memory, plan: &mut Plan) -> Option<Step> {
         let spec = &self.autoscaler.spec;
@@ -176,21 +204,30 @@ impl Sync<'_> {
         let current = target.replicas;
         memory.history.begin(current, self.now);
         self.status.current_metrics = None;
-        let decision = if current == 0 && least != 0 {
+        let decision = if current == 0 && !self.follows_metrics(current) {
             self.condition("ScalingActive", "False", "ScalingDisabled", "scaling is disabled since the replica count of the target is zero");
             Decision { replicas: 0, reason: String::new() }
         } else if current > most {
             Decision { replicas: most, reason: "Current number of replicas above Spec.MaxReplicas".into() }
-        } else if current < least {
+        } else if current < least && current != 0 {
             Decision { replicas: least, reason: "Current number of replicas below Spec.MinReplicas".into() }
         } else {
             let (wanted, metric) = self.by_metrics(target, view, cx, plan)?;
             let reason = if wanted < current { "All metrics below target".to_owned() } else { format!("{metric} above target") };
-            Decision { replicas: limits::apply(self, current, wanted, &mut memory.history), reason }
+            match limits::apply(self, current, wanted, &mut memory.history) {
+                // Up from zero after `minReplicas` was raised, whatever the metrics and the rate limits say.
+                replicas if current < least && wanted.min(replicas) < least => {
+                    Decision { replicas: least, reason: "Current number of replicas below Spec.MinReplicas".into() }
+                }
+                replicas => Decision { replicas, reason },
+            }
         };
         if decision.replicas == current {
             self.status.desired_replicas = current;
             return None;
+        }
+        if decision.replicas == 0 {
+            self.note_size(0);
         }
         plan.effects.push(target.update(decision.replicas));
         Some(Step::Scaling { from: current, decision })
@@ -204,11 +241,13 @@ impl Sync<'_> {
             plan.events.push(self.note(EventType::Warning, "FailedRescale", format!("{summary}; error: {error}")));
             let message = format!("the HPA controller was unable to update the target scale: {error}");
             self.condition("AbleToScale", "False", "FailedUpdateScale", &message);
+            // A failed update to zero may have happened all the same, so `ScaledToZero` stays.
             return;
         }
         plan.events.push(self.note(EventType::Normal, "SuccessfulRescale", summary));
         let message = format!("the HPA controller was able to update the target scale to {}", decision.replicas);
         self.condition("AbleToScale", "True", "SucceededRescale", &message);
+        self.note_size(decision.replicas);
         self.status.desired_replicas = decision.replicas;
         self.status.last_scale_time = Some(api_time(self.now));
         history.scaled(decision.replicas - from, self.now);
@@ -251,13 +290,23 @@ impl Sync<'_> {
         Some((replicas, name))
     }
 
-    fn finish(mut self, latest: &HorizontalPodAutoscaler, memory: &mut Memory, plan: &mut Plan) {
+    fn finish(mut self, latest: &HorizontalPodAutoscaler, stored: &Generations, memory: &mut Memory, plan: &mut Plan) {
         memory.due = self.now.plus(PERIOD);
         plan.requeue_no_later_than(memory.due);
         self.status.observed_generation = self.autoscaler.metadata.generation;
-        if latest.status.as_ref() != Some(&self.status) {
-            plan.operations.push(Operation::status(latest, &self.status));
+        if latest.status.as_ref() != Some(&self.status) || *stored != self.generations {
+            plan.operations.push(self.write(latest));
         }
+    }
+
+    fn write(&self, latest: &HorizontalPodAutoscaler) -> Operation {
+        let mut status = serde_json::json!(self.status);
+        for condition in status.get_mut("conditions").and_then(serde_json::Value::as_array_mut).into_iter().flatten() {
+            if let Some(generation) = condition["type"].as_str().and_then(|kind| self.generations.get(kind)) {
+                condition["observedGeneration"] = (*generation).into();
+            }
+        }
+        Operation::status(latest, &status)
     }
 
     fn note(&self, kind_of_event: EventType, reason: &str, message: String) -> EventNote {

@@ -56,12 +56,6 @@ impl Target {
         Effect { kind: EffectKind::UpdateScale, id: String::new(), input: json!({"path": self.path, "replicas": replicas}) }
     }
 
-    /// Whether the size follows the metrics: not when it is switched off, or outside its bounds.
-    pub fn is_scaled(&self, autoscaler: &HorizontalPodAutoscaler) -> bool {
-        let least = autoscaler.spec.min_replicas.unwrap_or(1);
-        (least..=autoscaler.spec.max_replicas).contains(&self.replicas)
-    }
-
     pub fn pods(&self, view: &View) -> Vec<Arc<Pod>> {
         let Ok(selector) = &self.selector else { return Vec::new() };
         view.selected(&ResourceName::of::<Pod>(), &self.namespace, selector).into_iter().filter_map(|pod| pod.typed()).collect()

@@ -273,3 +273,56 @@ fn growth_continues_to_the_highest_recent_recommendation_without_a_behavior() {
     run.size(4);
     assert_eq!(size(&run.decide(&[500])), Some(8));
 }
+
+impl Run {
+    /// A 1.37 autoscaler that may scale to zero, by the length of a queue.
+    fn on_a_queue(replicas: i64) -> Self {
+        let metric = json!({"type": "External", "external": {"metric": {"name": "queue"}, "target": {"type": "AverageValue", "averageValue": "10"}}});
+        let run = Self::new(replicas, json!({"minReplicas": 0, "metrics": [metric], "behavior": {"scaleDown": {"stabilizationWindowSeconds": 0}}}));
+        Self { world: run.world.in_minor(Minor::NEWEST), ..run }
+    }
+
+    fn edit(&mut self, change: Value) {
+        let mut autoscaler = self.world.view().record(&AUTOSCALERS, &Key::new("a", "h")).unwrap().value();
+        wheelhouse_meta::patch::merge_value(&mut autoscaler, change);
+        self.world.put(autoscaler);
+    }
+}
+
+fn queue(length: &str) -> Result<Value, String> {
+    Ok(json!({"items": [{"value": length}]}))
+}
+
+#[test]
+fn a_target_comes_back_from_zero_although_the_leader_died_while_scaling_it_down() {
+    for (least, length, expected) in [(0, "25", 3), (2, "0", 2)] {
+        let mut run = Run::on_a_queue(1);
+        run.call(&Outcomes::new());
+        let scaling = run.step(&Outcomes::from([((EffectKind::ReadMetrics, "0".into()), queue("0"))]));
+        assert_eq!((size(&scaling), reason(&scaling, "ScaledToZero")), (Some(0), "True ScaledToZero".to_owned()));
+
+        run.edit(json!({"spec": {"minReplicas": least}, "status": status(&scaling)}));
+        run.size(0);
+        run.memory.clear();
+        let plan = run.answer(queue(length));
+        assert_eq!((size(&plan), reason(&plan, "ScaledToZero")), (Some(expected), "False NotScaledToZero".to_owned()));
+    }
+}
+
+#[test]
+fn a_target_that_a_user_has_set_to_zero_stays_there() {
+    let plan = Run::on_a_queue(0).call(&Outcomes::new());
+    assert_eq!((size(&plan), reason(&plan, "ScalingActive")), (None, "False ScalingDisabled".to_owned()));
+}
+
+#[test]
+fn a_new_generation_is_synced_at_once_and_named_in_the_conditions() {
+    let mut run = Run::on_a_queue(0);
+    let first = status(&run.call(&Outcomes::new()));
+    assert_eq!(first["conditions"][0]["observedGeneration"], 1);
+    run.edit(json!({"status": first}));
+    assert!(run.step(&Outcomes::new()).effects.is_empty(), "a write of the status waits for the period");
+    run.edit(json!({"metadata": {"generation": 2}}));
+    let second = status(&run.call(&Outcomes::new()));
+    assert_eq!([&second["observedGeneration"], &second["conditions"][1]["observedGeneration"]], [2, 2]);
+}

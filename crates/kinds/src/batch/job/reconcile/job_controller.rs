@@ -16,6 +16,7 @@ use std::time::Duration;
 use k8s_openapi::api::batch::v1::{Job, JobCondition, JobSpec, JobStatus};
 use k8s_openapi::api::core::v1::Pod;
 use wheelhouse_base::Timestamp;
+use wheelhouse_schema::{Gate, Minor};
 
 use super::backoff::{Backoff, finished_at, until};
 use super::indexes::Indexes;
@@ -48,6 +49,7 @@ pub struct Sync<'a> {
     pub pods: Vec<Arc<Pod>>,
     pub active: Vec<Arc<Pod>>,
     pub now: Timestamp,
+    minor: Minor,
     /// Succeeded pods, or indexes, those not yet in the counts with them.
     pub succeeded: i32,
     pub failed: i32,
@@ -119,7 +121,7 @@ impl Reconciler for JobController {
             plan.operations.truncate(MAX_OPERATIONS);
             return plan;
         }
-        Sync::sort_out(job, spec, owned, cx.now).run(view, cx, memory.entry(key.clone()).or_default(), &mut plan);
+        Sync::sort_out(job, spec, owned, cx.now, view.minor()).run(view, cx, memory.entry(key.clone()).or_default(), &mut plan);
         // Last, since nothing that becomes of them brings this key back.
         release_orphans(view, key, &mut plan);
         plan
@@ -164,10 +166,10 @@ pub fn is_terminating(pod: &Pod) -> bool {
 }
 
 impl<'a> Sync<'a> {
-    fn sort_out(job: &'a Job, spec: &'a JobSpec, pods: Vec<Arc<Pod>>, now: Timestamp) -> Self {
+    fn sort_out(job: &'a Job, spec: &'a JobSpec, pods: Vec<Arc<Pod>>, now: Timestamp, minor: Minor) -> Self {
         let active = pods.iter().filter(|pod| state::is_active(pod)).cloned().collect();
         let status = job.status.clone().unwrap_or_default();
-        Self { job, spec, status, pods, active, now, succeeded: 0, failed: 0, indexed: None, finish: None }
+        Self { job, spec, status, pods, active, now, minor, succeeded: 0, failed: 0, indexed: None, finish: None }
     }
 
     /// Failed, or with `podReplacementPolicy: TerminatingOrFailed` on its way out.
@@ -368,7 +370,9 @@ impl<'a> Sync<'a> {
         if self.is_suspended() {
             if tracking::set_condition(&mut self.status, "Suspended", "True", "JobSuspended", "Job suspended", self.now) {
                 plan.events.push(self.note(EventType::Normal, "Suspended", "Job suspended"));
-                self.status.start_time = None;
+                if self.minor.has(Gate::MutableSchedulingDirectivesForSuspendedJobs) {
+                    self.status.start_time = None;
+                }
             }
         } else if items(&self.status.conditions).iter().any(|condition| condition.type_ == "Suspended")
             && tracking::set_condition(&mut self.status, "Suspended", "False", "JobResumed", "Job resumed", self.now)

@@ -352,3 +352,16 @@ fn a_job_that_is_being_deleted_still_completes() {
     run.all("Succeeded", 0);
     assert_eq!(run.conditions(), ["SuccessCriteriaMet=CompletionsReached", "Complete=CompletionsReached"]);
 }
+
+#[test]
+fn suspension_clears_the_start_time_only_with_mutable_scheduling_directives() {
+    for minor in Minor::all() {
+        let mut run = Run::new(json!({}));
+        run.cluster = run.cluster.in_minor(minor);
+        run.settle();
+        run.cluster.edit(&JOBS, "a", "j", |job| job["spec"]["suspend"] = json!(true));
+        run.settle();
+        let is_cleared = run.cluster.get(&JOBS, "a", "j")["status"]["startTime"].is_null();
+        assert_eq!(is_cleared, minor.has(Gate::MutableSchedulingDirectivesForSuspendedJobs), "{minor}");
+    }
+}
