@@ -28,7 +28,7 @@ use wheelhouse_kinds::plan::{DeleteOptions, EventNote};
 use wheelhouse_kinds::time::api_time;
 
 use crate::well_known::{EXCLUDE_FROM_LOAD_BALANCERS_LABEL, UNINITIALIZED_TAINT};
-use crate::world::{BudgetSeen, ClusterSeen, DRAIN_ANNOTATION, NodeSeen, PodSeen, volume_hosts};
+use crate::world::{Agent, BudgetSeen, ClusterSeen, DRAIN_ANNOTATION, NodeSeen, PodSeen, minor_number, volume_hosts};
 
 /// Where the fleet keeps the credentials.
 pub const ACCESS_NAMESPACE: &str = "wheelhouse-node-groups";
@@ -147,11 +147,14 @@ impl ThroughEndpoint {
     async fn see(&self, group: &str, busy: bool) -> Result<ClusterSeen, ClientError> {
         let selector = ListOptions { label_selector: format!("{NODE_LABEL}={group}"), ..ListOptions::default() };
         let nodes: Vec<Node> = self.all("", "nodes", selector).await?;
-        let nodes: Vec<NodeSeen> = nodes.iter().map(NodeSeen::of).collect();
+        let version: Value = self.client.read("/version").await.unwrap_or_default();
+        let minor = version["gitVersion"].as_str().and_then(minor_number);
+        let nodes: Vec<NodeSeen> =
+            nodes.iter().map(|node| NodeSeen { agent: minor.and_then(|minor| Agent::of(node, minor)), ..NodeSeen::of(node) }).collect();
         // During an upgrade, the cluster's role may not allow this yet.
         let volumes: Option<Vec<PersistentVolume>> = self.all("", "persistentvolumes", ListOptions::default()).await.ok();
         let volume_hosts = volumes.as_deref().map(volume_hosts);
-        if !busy && nodes.iter().all(|node| node.drain.is_none()) {
+        if !busy && nodes.iter().all(|node| node.drain.is_none() && !node.agent.is_some_and(Agent::is_old)) {
             return Ok(ClusterSeen::Seen { nodes, pods: Vec::new(), budgets: Vec::new(), volume_hosts });
         }
         let budgets: Vec<PodDisruptionBudget> = self.all("policy", "poddisruptionbudgets", ListOptions::default()).await?;

@@ -15,6 +15,8 @@ use crate::well_known::{EXCLUDE_FROM_LOAD_BALANCERS_LABEL, UNINITIALIZED_TAINT};
 
 /// On a node that is to go: when that was decided and why, `<seconds since 1970> <reason>`. It outlives the controller, so that a drain goes on.
 pub const DRAIN_ANNOTATION: &str = "wheelhouse.dev/drain";
+/// Written by a node's agent: the newest minor that it knows, such as `v1.37`. An agent without it knows only the one that it reports.
+const NEWEST_ANNOTATION: &str = "wheelhouse.dev/newest-version";
 
 /// A machine, as its provider sees it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,6 +85,16 @@ pub struct NodeSeen {
     /// It may be a target of a cloud's load balancers.
     pub in_cloud: bool,
     pub excluded_from_load_balancers: bool,
+    /// `None` for a stock kubelet, or if either version is unknown.
+    pub agent: Option<Agent>,
+}
+
+/// A node's agent and its cluster, as minors: the 36 of v1.36.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Agent {
+    /// The newest that the agent knows. It may report a lower one for a minute after an upgrade.
+    pub newest: u32,
+    pub cluster: u32,
 }
 
 /// A pod on one of the group's nodes that has to move before the node may go.
@@ -230,8 +242,27 @@ impl NodeSeen {
             unschedulable: node.spec.as_ref().and_then(|spec| spec.unschedulable).unwrap_or(false),
             created: node.metadata.creation_timestamp.as_ref().map_or(0, |t| t.0.as_second()),
             drain,
+            agent: None,
         }
     }
+}
+
+impl Agent {
+    pub fn of(node: &Node, cluster: u32) -> Option<Self> {
+        let reported = &node.status.as_ref()?.node_info.as_ref()?.kubelet_version;
+        let announced = node.metadata.annotations.as_ref().and_then(|all| minor_number(all.get(NEWEST_ANNOTATION)?));
+        let newest = minor_number(reported).max(announced).filter(|_| reported.contains("-wheelhouse."))?;
+        Some(Self { newest, cluster })
+    }
+
+    pub fn is_old(self) -> bool {
+        self.newest < self.cluster
+    }
+}
+
+/// The 36 of `v1.36` or `v1.36.2-wheelhouse.0`.
+pub fn minor_number(version: &str) -> Option<u32> {
+    version.strip_prefix("v1.")?.split('.').next()?.parse().ok()
 }
 
 impl PodSeen {

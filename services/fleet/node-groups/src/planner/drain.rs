@@ -41,10 +41,11 @@ impl<'w> Round<'w, '_> {
         let removals = scaling::removals(self.world.group);
         for at in 0..self.machines.len() {
             let machine = &self.machines[at];
-            let (Some((_, since)), false) = (machine.going.clone(), machine.ending) else { continue };
-            // An autoscaler chose it, and a volume may have been provisioned on it since.
+            let (Some((why, since)), false) = (machine.going.clone(), machine.ending) else { continue };
+            // An autoscaler or a rolling replacement chose it, and a volume may have been provisioned on it since.
             let instance = machine.instance;
-            if removals.contains(instance.id.as_str()) && !self.deleting() && self.keeps_for_volumes(&instance.node) {
+            let is_replaced = why == reason::REPLACING || machine.notice.is_some_and(|notice| notice.survives && notice.what == why);
+            if (is_replaced || removals.contains(instance.id.as_str())) && !self.deleting() && self.keeps_for_volumes(&instance.node) {
                 continue;
             }
             let machine = &self.machines[at];

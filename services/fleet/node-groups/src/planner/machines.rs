@@ -188,7 +188,8 @@ impl Round<'_, '_> {
         candidates.sort_by_key(|at| {
             let machine = &self.machines[*at];
             let holds_volumes = self.world.cluster.holds_volumes(&machine.instance.node);
-            (machine.updated, machine.ready(), holds_volumes, pods(&machine.instance.node), -machine.instance.ordinal)
+            // A machine that was left outdated for its data must not be the first to go.
+            (machine.updated || holds_volumes == Some(true), machine.ready(), holds_volumes, pods(&machine.instance.node), -machine.instance.ordinal)
         });
         for at in candidates.into_iter().take(usize::try_from(surplus).unwrap_or(0)) {
             self.send_away(at, reason::SCALING_DOWN);
@@ -196,6 +197,8 @@ impl Round<'_, '_> {
     }
 
     /// Machines that are not as the spec wants them, as many at once as may be away. Those that are no ready node serve nobody: they go first and at once.
+    ///
+    /// One that holds a volume stays. If its provider takes it away, `decide_who_goes` drains it shortly before.
     pub(super) fn choose_outdated(&mut self) {
         if !self.cluster_is_seen() || self.wanted() == 0 || self.machines.iter().any(|machine| machine.power != Power::On) {
             return;
@@ -205,6 +208,10 @@ impl Round<'_, '_> {
         let mut outdated: Vec<_> = (0..self.machines.len()).filter(|at| self.machines[*at].going.is_none() && !self.machines[*at].updated).collect();
         outdated.sort_by_key(|at| (self.machines[*at].ready(), self.machines[*at].instance.ordinal));
         for at in outdated {
+            let instance = self.machines[at].instance;
+            if self.keeps_for_volumes(&instance.node) {
+                continue;
+            }
             let why = self.machines[at].notice.map_or(reason::REPLACING.to_owned(), |notice| notice.what.clone());
             if !self.machines[at].ready() {
                 self.send_away(at, &why);

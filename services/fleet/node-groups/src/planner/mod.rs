@@ -10,6 +10,7 @@
 //! A group never has more machines than `spec.max`, those that are being drained included. A replacement therefore begins with a drain unless there is
 //! room below `max`; then the new machine comes while the old one empties.
 
+mod agents;
 mod cloud_node;
 mod drain;
 mod launch;
@@ -69,6 +70,7 @@ pub fn plan(world: &World<'_>, memory: &mut Memory) -> Plan {
         round.resume();
         round.decide_who_goes();
         round.repair();
+        round.judge_agents();
         round.choose_surplus();
         round.choose_outdated();
         round.drain();

@@ -14,7 +14,7 @@ use crate::action::Action;
 /// Why such a machine is terminated.
 const NOT_READY: &str = "NotReady";
 /// The reason of the blocker for a machine that is kept because of its data.
-const HOLDS_VOLUMES: &str = "NodeHoldsVolumes";
+pub(super) const HOLDS_VOLUMES: &str = "NodeHoldsVolumes";
 
 impl Round<'_, '_> {
     pub(super) fn repair(&mut self) {
@@ -72,7 +72,7 @@ impl Round<'_, '_> {
     }
 
     /// Whether every wanted machine exists and has joined, and none is leaving.
-    fn is_complete(&self) -> bool {
+    pub(super) fn is_complete(&self) -> bool {
         self.serving_count() >= self.wanted() && self.machines.iter().all(|machine| machine.joined && machine.going.is_none())
     }
 }

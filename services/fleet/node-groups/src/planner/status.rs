@@ -3,6 +3,7 @@
 use wheelhouse_kinds::fleet::conditions::{self, PROGRESSING, READY, Reading, reason::SETTLED};
 use wheelhouse_kinds::fleet::node_group::{InstanceStatus, reason};
 
+use super::agents::AGENT_TOO_OLD;
 use super::machines::Power;
 use super::{Round, count};
 use crate::world::{ClusterSeen, Instance, Phase};
@@ -13,7 +14,7 @@ const MAX_BLOCKERS: usize = 10;
 impl Round<'_, '_> {
     pub(super) fn report(&mut self) {
         let ready = count(self.serving().filter(|machine| machine.ready()));
-        let updated = count(self.machines.iter().filter(|machine| machine.updated && machine.going.is_none()));
+        let updated = count(self.machines.iter().filter(|machine| machine.updated && !machine.has_old_agent() && machine.going.is_none()));
         let wanted = self.wanted();
         // A cluster that does not answer says nothing about its nodes: what was known last stays.
         if !matches!(self.world.cluster, ClusterSeen::Unreachable(_)) {
@@ -85,7 +86,8 @@ impl Round<'_, '_> {
                 Phase::Pending => "Pending",
                 _ => "Joining",
             };
-            show(machine.instance, state, machine.updated, why)
+            let is_old = machine.has_old_agent();
+            show(machine.instance, state, machine.updated && !is_old, if is_old && why.is_empty() { AGENT_TOO_OLD } else { why })
         });
         let ending = self.world.instances.unwrap_or_default().iter().filter(|instance| instance.phase == Phase::Ending).map(|instance| {
             let why = known(&instance.id).map_or("", |known| known.reason.as_str());
