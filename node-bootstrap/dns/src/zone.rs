@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use k8s_openapi::api::core::v1::Service;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
+use wheelhouse_meta::validation::parse_ip;
 
 const SERVICE_NAME: &str = "kubernetes.io/service-name";
 
@@ -86,7 +87,7 @@ impl Endpoint {
             let label = endpoint.hostname.clone().filter(|hostname| !hostname.is_empty());
             let ports = &ports;
             endpoint.addresses.iter().filter_map(move |text| {
-                let address: IpAddr = text.parse().ok()?;
+                let address = parse_ip(text)?;
                 Some(Self { address, label: label.clone().unwrap_or_else(|| dashed(&address)), ports: ports.clone() })
             })
         });

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use k8s_openapi::api::core::v1::{Node, Service};
 use k8s_openapi::api::discovery::v1::{EndpointConditions, EndpointSlice};
+use wheelhouse_meta::validation::parse_ip;
 
 /// A service with this label is another proxy's.
 const OTHER_PROXY: &str = "service.kubernetes.io/service-proxy-name";
@@ -126,7 +127,7 @@ impl ServiceFacts {
             name: Self::name_of(service),
             ports: ports.collect(),
             cluster_ips,
-            external_ips: spec.external_ips.iter().flatten().filter_map(|ip| ip.parse().ok()).collect(),
+            external_ips: spec.external_ips.iter().flatten().filter_map(|ip| parse_ip(ip)).collect(),
             load_balancer_ips: if kind == "LoadBalancer" { load_balancer_ips(service) } else { Vec::new() },
             is_announced: conditions.any(|condition| condition.type_ == ADDRESS_ASSIGNED && condition.status == "True"),
             source_ranges: if kind == "LoadBalancer" { spec.load_balancer_source_ranges.clone().unwrap_or_default() } else { Vec::new() },
@@ -144,7 +145,7 @@ impl ServiceFacts {
 fn load_balancer_ips(service: &Service) -> Vec<IpAddr> {
     let ingress = service.status.as_ref().and_then(|status| status.load_balancer.as_ref()?.ingress.as_ref());
     let unchanged = ingress.into_iter().flatten().filter(|entry| entry.ip_mode.as_deref() != Some("Proxy"));
-    unchanged.filter_map(|entry| entry.ip.as_deref()?.parse().ok()).collect()
+    unchanged.filter_map(|entry| parse_ip(entry.ip.as_deref()?)).collect()
 }
 
 /// One slice of one service's endpoints.
@@ -199,7 +200,7 @@ impl SliceFacts {
             let hints = endpoint.hints.as_ref();
             Some(EndpointFacts {
                 // The API fixes that all addresses of an endpoint are interchangeable and that only the first is used.
-                address: endpoint.addresses.first()?.parse().ok()?,
+                address: parse_ip(endpoint.addresses.first()?)?,
                 node: endpoint.node_name.clone(),
                 is_ready,
                 is_serving: conditions.serving.unwrap_or(is_ready),
@@ -229,6 +230,12 @@ impl NodeFacts {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_address_with_leading_zeros_is_decimal() {
+        let slice = serde_json::json!({"metadata": {}, "addressType": "IPv4", "endpoints": [{"addresses": ["010.244.0.02"]}]});
+        assert_eq!(SliceFacts::of(&serde_json::from_value(slice).unwrap()).endpoints[0].address, IpAddr::from([10, 244, 0, 2]));
+    }
 
     #[test]
     fn a_slice_with_the_headless_label_has_no_endpoints() {

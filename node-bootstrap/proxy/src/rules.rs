@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 
 use wheelhouse_base::fnv;
+use wheelhouse_meta::validation::parse_cidr;
 use wheelhouse_net::{Chain, Cidr, Family, Feature, Features, Ruleset, Set};
 
 use crate::chains::{LOCAL_BIT, LOCAL_SLOTS, MASQUERADE_BIT, Pool, SharedChain, affinity_key};
@@ -341,8 +342,12 @@ fn fnv1a(bytes: &[u8]) -> u32 {
 
 /// The ranges of one family as networks, without those that lie within another: intervals of a set must not overlap. What is no network is left out.
 fn disjoint(ranges: &[String], family: Family) -> Vec<Cidr> {
-    let networks: BTreeSet<Cidr> =
-        ranges.iter().filter_map(|range| range.trim().parse().ok()).filter(|network: &Cidr| network.family() == family).collect();
+    // Kubernetes 1.35 accepts leading zeros.
+    let parsed = ranges.iter().filter_map(|range| parse_cidr(range.trim()));
+    let networks: BTreeSet<Cidr> = parsed
+        .filter_map(|(network, length)| format!("{network}/{length}").parse().ok())
+        .filter(|network: &Cidr| network.family() == family)
+        .collect();
     let covers = |outer: &Cidr, inner: &Cidr| outer.length() < inner.length() && outer.contains(&inner.first());
     networks.iter().filter(|inner| !networks.iter().any(|outer| covers(outer, inner))).copied().collect()
 }
@@ -362,7 +367,7 @@ mod tests {
 
     #[test]
     fn overlapping_source_ranges_become_disjoint_networks() {
-        let ranges = ["10.1.2.3/8", "10.5.0.0/16", "192.168.1.1/32", "fd00::/8", "nonsense", "1.1.1.1/40"].map(String::from);
+        let ranges = ["10.1.2.3/8", "10.5.0.0/16", "192.168.001.001/32", "fd00::/8", "nonsense", "1.1.1.1/40"].map(String::from);
         let texts = |ranges: &[String], family| disjoint(ranges, family).iter().map(Cidr::to_string).collect::<Vec<_>>();
         assert_eq!(texts(&ranges, Family::V4), ["10.0.0.0/8", "192.168.1.1/32"]);
         assert_eq!(texts(&ranges, Family::V6), ["fd00::/8"]);

@@ -113,7 +113,9 @@ fn port_mappings(pod: &Pod) -> Vec<PortMapping> {
                 Some("SCTP") => Protocol::Sctp,
                 _ => Protocol::Tcp,
             };
-            let host_ip = port.host_ip.clone().unwrap_or_default();
+            // Kubernetes 1.35 accepts leading zeros, and CNI plugins do not.
+            let host_ip =
+                wheelhouse_meta::validation::parse_ip(meta(&port.host_ip)).map_or_else(|| meta(&port.host_ip).to_owned(), |ip| ip.to_string());
             Some(PortMapping { protocol: protocol as i32, container_port: port.container_port, host_port, host_ip })
         })
         .collect()
