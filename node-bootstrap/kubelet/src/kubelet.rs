@@ -19,6 +19,7 @@ use crate::cri::Runtime;
 use crate::managers::{Context, Managers};
 use crate::node::heartbeat::Heartbeat;
 use crate::node::housekeeping::Housekeeping;
+use crate::node::minor::ClusterMinor;
 use crate::node::{derived, machine};
 use crate::plugins::Plugins;
 use crate::pods::{ApiPods, Command, Executor, ExecutorParts, Manager, Services, Shared, files};
@@ -66,6 +67,7 @@ pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Ar
     let instruments = runtime.instruments.clone();
     let pressure = Arc::new(Mutex::default());
     let (held_sender, held) = watch::channel(None);
+    let minor = Arc::new(ClusterMinor::default());
     let mut heartbeat = Heartbeat {
         config: Arc::clone(&config),
         client: client.clone(),
@@ -77,8 +79,10 @@ pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Ar
         held,
         managers: Managers::default(),
         status_changed: Arc::default(),
+        minor: Arc::clone(&minor),
     };
-    let facts = Arc::new(ArcSwap::from_pointee(heartbeat.node_facts()));
+    let facts = Arc::clone(&minor.facts);
+    facts.store(Arc::new(heartbeat.node_facts()));
     let services = Arc::new(Services::default());
     let (events, recording) = EventRecorder::new(client.clone(), "kubelet", Arc::clone(&clock)).queue();
     let shared = Arc::new(Shared::default());
@@ -105,7 +109,7 @@ pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Ar
         config: Arc::clone(&config),
         client: client.clone(),
         runtime: runtime.clone(),
-        prober: Prober::new(runtime.clone(), crate::probes::accept_any()),
+        prober: Prober::new(runtime.clone(), crate::probes::accept_any()).on_node(Arc::clone(&facts)),
         events,
         clock: Arc::clone(&clock),
         facts: Arc::clone(&facts),
@@ -129,7 +133,7 @@ pub fn start(config: KubeletConfig, client: Client, api_address: &str, clock: Ar
     let mirrored = (api.clone(), files.clone());
     let registered = Arc::new(ArcSwap::from_pointee(None));
     let images = Arc::clone(&executor.images);
-    let manager = Manager { executor, shared: Arc::clone(&shared), api, files, commands: received, pressure: Arc::clone(&pressure) };
+    let manager = Manager { executor, shared: Arc::clone(&shared), api, files, commands: received, pressure: Arc::clone(&pressure), minor };
 
     let stop = || tasks.stop_signal();
     let mut stopped = stop();

@@ -75,7 +75,7 @@ pub fn of(pod: &Pod, runtime: &PodRuntime, memory: &Memory, around: &Surrounding
         resources: if changes.pod { old.resources.clone() } else { spec.resources.clone() },
         allocated_resources: spec.resources.as_ref().map(|_| crate::node::admit::requests(spec)),
         observed_generation: pod.metadata.generation,
-        qos_class: Some(wheelhouse_kinds::core::pod::qos::qos_class(spec).to_owned()),
+        qos_class: Some(crate::spec::qos(pod).to_owned()),
         start_time: old.start_time.clone().or_else(|| Some(api_time(memory.first_seen))),
         host_ip: host.first().map(|host| host.ip.clone()),
         host_ips: (!host.is_empty()).then_some(host),

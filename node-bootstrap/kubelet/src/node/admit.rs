@@ -5,13 +5,12 @@ use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Container, Pod, PodSpec};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
-use wheelhouse_kinds::core::pod::qos::qos_class;
 
 use super::object::Pressure;
 use crate::cri::Profile;
 use crate::cri::api::SupplementalGroupsPolicy;
 use crate::spec::resources::request;
-use crate::spec::{NodeFacts, security, sysctls};
+use crate::spec::{NodeFacts, qos, security, sysctls};
 
 /// A refusal as the pod's status shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,9 +33,10 @@ pub struct Host<'a> {
 pub fn check(pod: &Pod, others: &[Arc<Pod>], host: &Host<'_>) -> Result<(), Refused> {
     let Some(spec) = &pod.spec else { return Ok(()) };
     let Host { facts: node, max_pods, .. } = *host;
-    pressed(spec, host.pressure)?;
+    pressed(spec, qos(pod), host.pressure)?;
     super::features::check(spec)?;
-    sysctls::check(spec, &node.settings.allowed_unsafe_sysctls).map_err(|message| Refused { reason: "SysctlForbidden".into(), message })?;
+    sysctls::check(spec, &node.settings.allowed_unsafe_sysctls, node.minor)
+        .map_err(|message| Refused { reason: "SysctlForbidden".into(), message })?;
     if !node.app_armor && wants_app_armor(spec) {
         return Err(Refused { reason: "AppArmor".into(), message: "Cannot enforce AppArmor: AppArmor is not enabled on the host".into() });
     }
@@ -66,14 +66,14 @@ pub fn check(pod: &Pod, others: &[Arc<Pod>], host: &Host<'_>) -> Result<(), Refu
 }
 
 /// What is short of memory takes no pod that asked for none; what is short of disk takes none at all.
-fn pressed(spec: &PodSpec, pressure: &Pressure) -> Result<(), Refused> {
+fn pressed(spec: &PodSpec, class: &str, pressure: &Pressure) -> Result<(), Refused> {
     let tolerates = |key: &str| {
         spec.tolerations.iter().flatten().any(|toleration| {
             let key_fits = toleration.key.as_deref().is_none_or(|own| own.is_empty() || own == key);
             key_fits && toleration.operator.as_deref() == Some("Exists") && toleration.effect.as_deref().is_none_or(|effect| effect == "NoSchedule")
         })
     };
-    let memory = pressure.memory && qos_class(spec) == "BestEffort" && !tolerates("node.kubernetes.io/memory-pressure");
+    let memory = pressure.memory && class == "BestEffort" && !tolerates("node.kubernetes.io/memory-pressure");
     let held = [(memory, "MemoryPressure"), (pressure.disk, "DiskPressure"), (pressure.pids, "PIDPressure")];
     let names: Vec<&str> = held.into_iter().filter(|(held, _)| *held).map(|(_, name)| name).collect();
     if names.is_empty() || spec.priority.is_some_and(|priority| priority >= CRITICAL) {

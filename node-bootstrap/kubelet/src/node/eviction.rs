@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Pod;
 use wheelhouse_base::Timestamp;
-use wheelhouse_kinds::core::pod::qos::qos_class;
 
 use super::machine::{Memory, Space};
 use super::object::{MEMORY_RESERVE, Pressure};
@@ -157,7 +156,7 @@ fn requested(pod: &Pod, resource: Resource) -> i64 {
 
 /// What the pod's status says.
 pub fn message(resource: Resource, pod: &Pod, used: u64) -> String {
-    let class = pod.spec.as_ref().map_or("BestEffort", qos_class);
+    let class = crate::spec::qos(pod);
     let asked = requested(pod, resource);
     let unit = if resource.is_inodes() { "inodes" } else { "bytes" };
     format!("The node was low on resource: {name}. The pod ({class}) was using {used} {unit}, request is {asked}.", name = resource.name())

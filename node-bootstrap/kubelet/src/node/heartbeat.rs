@@ -3,6 +3,7 @@
 //! The lease says that the node lives; the status is written when it changed, when the API holds another one, and every five minutes. Until the node
 //! is ready its state is looked at twice a second, so that joining takes seconds.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::Path;
 use std::sync::Arc;
@@ -22,6 +23,7 @@ use wheelhouse_runtime::Stop;
 
 use super::csi;
 use super::machine::{self, Machine};
+use super::minor::ClusterMinor;
 use super::object::{self, Facts, Pressure};
 use crate::config::{KubeletConfig, LEASE_EVERY};
 use crate::cri::{Profile, Runtime, RuntimeState};
@@ -54,10 +56,16 @@ pub struct Heartbeat {
     pub held: watch::Receiver<Option<NodeStatus>>,
     pub managers: Managers,
     pub status_changed: Arc<Notify>,
+    pub minor: Arc<ClusterMinor>,
 }
 
-async fn answered<T>(asking: impl Future<Output = Result<T, ClientError>>) -> Result<T, ClientError> {
+pub(crate) async fn answered<T>(asking: impl Future<Output = Result<T, ClientError>>) -> Result<T, ClientError> {
     tokio::time::timeout(ANSWER, asking).await.unwrap_or_else(|_| Err(TransportError::Timeout(ANSWER).into()))
+}
+
+/// The entries of `wanted` that `known` lacks, or has with another value.
+fn missing(wanted: Option<BTreeMap<String, String>>, known: Option<&BTreeMap<String, String>>) -> BTreeMap<String, String> {
+    wanted.into_iter().flatten().filter(|(key, value)| known.and_then(|known| known.get(key)) != Some(value)).collect()
 }
 
 /// Until the next look is due, a manager has news, or the API is seen to hold something else than was written.
@@ -102,6 +110,7 @@ impl Heartbeat {
             swap_controller: crate::pods::cgroup::has_swap_controller(),
             settings: self.config.containers.clone(),
             runtime: Profile::default(),
+            minor: self.minor.get(),
         }
     }
 
@@ -121,7 +130,14 @@ impl Heartbeat {
         };
         tracing::info!(node = self.config.node_name, "registered the node");
         registered.store(Arc::new(Some(node.clone())));
-        tokio::join!(self.renew(stop.clone(), &registered), self.report(stop, node, &registered));
+        let (renewing, mut following) = (self.renew(stop.clone(), &registered), stop.clone());
+        let reporting = async {
+            // First, so that a restarted agent never reports a version that the cluster does not have.
+            if following.or(self.minor.read(&self.client)).await.is_some() {
+                tokio::join!(self.report(stop, node, &registered), following.or(self.minor.follow(&self.client, &self.status_changed)));
+            }
+        };
+        tokio::join!(renewing, reporting);
     }
 
     async fn register(&self) -> Result<Node, ClientError> {
@@ -134,19 +150,12 @@ impl Heartbeat {
                 other => other,
             };
         };
-        let missing: Value = wanted
-            .metadata
-            .labels
-            .iter()
-            .flatten()
-            .filter(|(key, value)| known.metadata.labels.as_ref().and_then(|labels| labels.get(*key)) != Some(*value))
-            .map(|(key, value)| (key.clone(), Value::from(value.as_str())))
-            .collect::<serde_json::Map<_, _>>()
-            .into();
-        if missing.as_object().is_some_and(serde_json::Map::is_empty) {
+        let labels = missing(wanted.metadata.labels, known.metadata.labels.as_ref());
+        let annotations = missing(wanted.metadata.annotations, known.metadata.annotations.as_ref());
+        if labels.is_empty() && annotations.is_empty() {
             return Ok(known);
         }
-        nodes.patch(&self.config.node_name, "", PatchKind::Strategic, "", &json!({"metadata": {"labels": missing}})).await
+        nodes.patch(&self.config.node_name, "", PatchKind::Strategic, "", &json!({"metadata": {"labels": labels, "annotations": annotations}})).await
     }
 
     async fn renew(&self, mut stop: Stop, registered: &ArcSwap<Option<Node>>) {
@@ -226,7 +235,11 @@ impl Heartbeat {
                 continue;
             }
             let nodes = self.client.api("", "v1", "nodes", "");
-            let patch = json!({"status": status});
+            let mut patch = json!({"status": status});
+            if status.declared_features.is_none() {
+                // A merge would keep those from before a rollback.
+                patch["status"]["declaredFeatures"] = Value::Null;
+            }
             match answered(nodes.patch::<Node>(&self.config.node_name, "status", PatchKind::Strategic, "", &patch)).await {
                 Ok(now_known) => {
                     if now_known.metadata.uid != node.metadata.uid {
@@ -272,6 +285,7 @@ impl Heartbeat {
             unready: &unready,
             pressure: &pressure,
             images: &images,
+            minor: self.minor.get(),
             now: self.clock.now(),
         };
         let mut status = object::status(&facts, old);
@@ -293,7 +307,7 @@ mod tests {
     struct Api {
         start: Instant,
         requests: Mutex<Vec<(f64, Method, String)>>,
-        objects: Mutex<std::collections::BTreeMap<String, Value>>,
+        objects: Mutex<BTreeMap<String, Value>>,
         /// No answer in this span.
         away: std::ops::Range<f64>,
     }
@@ -382,6 +396,7 @@ mod tests {
             held,
             managers: Managers::default(),
             status_changed: Arc::default(),
+            minor: Arc::default(),
         };
         let (handle, stop) = wheelhouse_runtime::shutdown::stop_pair();
         let running = tokio::spawn(heartbeat.run(stop, Arc::default()));

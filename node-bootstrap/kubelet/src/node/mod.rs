@@ -10,5 +10,6 @@ pub mod heartbeat;
 pub mod housekeeping;
 pub mod local_storage;
 pub mod machine;
+pub mod minor;
 pub mod object;
 pub mod resize_queue;

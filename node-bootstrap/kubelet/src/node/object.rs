@@ -11,15 +11,15 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::time::api_time;
+use wheelhouse_schema::Minor;
 
 use super::machine::{Machine, Space};
+use super::minor::NEWEST_ANNOTATION;
 use crate::config::KubeletConfig;
 use crate::cri::{Handler, Image, Profile};
 use crate::spec::memory::HugePages;
 use crate::spec::settings::Reserved;
 
-/// The version that the node reports: the API's, so that nobody takes it for skewed.
-pub const VERSION: &str = "v1.36.2-wheelhouse.0";
 /// Below this much available memory pods are evicted, so they are not promised it; upstream's `memory.available<100Mi`.
 pub const MEMORY_RESERVE: u64 = 100 << 20;
 /// Upstream's `nodefs.available<10%`, as a divisor.
@@ -46,6 +46,7 @@ pub struct Facts<'a> {
     pub unready: &'a [String],
     pub pressure: &'a Pressure,
     pub images: &'a [Image],
+    pub minor: Minor,
     pub now: Timestamp,
 }
 
@@ -83,8 +84,9 @@ pub fn node(config: &KubeletConfig, machine: &Machine) -> Node {
     }
     labels.insert("kubernetes.io/hostname".to_owned(), config.node_name.clone());
     labels.extend(config.labels.iter().cloned());
+    let annotations = Some([(NEWEST_ANNOTATION.to_owned(), Minor::NEWEST.to_string())].into());
     Node {
-        metadata: ObjectMeta { name: Some(config.node_name.clone()), labels: Some(labels), ..ObjectMeta::default() },
+        metadata: ObjectMeta { name: Some(config.node_name.clone()), labels: Some(labels), annotations, ..ObjectMeta::default() },
         spec: Some(NodeSpec { taints: (!config.taints.is_empty()).then(|| config.taints.clone()), ..NodeSpec::default() }),
         status: None,
     }
@@ -119,7 +121,7 @@ pub fn status(facts: &Facts<'_>, old: Option<&NodeStatus>) -> NodeStatus {
             container_runtime_version: format!("{}://{}", if runtime.name.is_empty() { "containerd" } else { &runtime.name }, runtime.version),
             kernel_version: machine.kernel.clone(),
             kube_proxy_version: String::new(),
-            kubelet_version: VERSION.to_owned(),
+            kubelet_version: facts.minor.git_version().to_owned(),
             machine_id: machine.machine_id.clone(),
             operating_system: "linux".to_owned(),
             os_image: machine.os_image.clone(),
@@ -129,7 +131,7 @@ pub fn status(facts: &Facts<'_>, old: Option<&NodeStatus>) -> NodeStatus {
         images: Some(images(facts.images)),
         runtime_handlers: (!runtime.handlers.is_empty()).then(|| handlers(&runtime.handlers)),
         features: Some(NodeFeatures { supplemental_groups_policy: Some(runtime.supplemental_groups_policy) }),
-        declared_features: Some(super::features::DECLARED.map(str::to_owned).into()),
+        declared_features: super::features::declared(facts.minor),
         ..NodeStatus::default()
     }
 }
@@ -264,6 +266,7 @@ pub(crate) mod tests {
             unready,
             pressure: &pressed,
             images: &[],
+            minor: Minor::default(),
             now: Timestamp::from_secs(seconds),
         };
         let first = status(&facts(&[], 100), None);

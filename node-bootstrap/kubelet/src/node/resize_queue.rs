@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::Pod;
 use wheelhouse_base::Timestamp;
-use wheelhouse_kinds::core::pod::qos::qos_class;
 use wheelhouse_kinds::core::pod::state::is_active;
 
 use super::admit;
@@ -43,7 +42,7 @@ impl ResizeQueue {
 /// Lower goes first.
 fn rank(pod: &Pod, since: Timestamp) -> (Reverse<i32>, bool, Timestamp) {
     let spec = pod.spec.as_ref();
-    (Reverse(spec.and_then(|spec| spec.priority).unwrap_or(0)), spec.is_none_or(|spec| qos_class(spec) != "Guaranteed"), since)
+    (Reverse(spec.and_then(|spec| spec.priority).unwrap_or(0)), crate::spec::qos(pod) != "Guaranteed", since)
 }
 
 #[cfg(test)]

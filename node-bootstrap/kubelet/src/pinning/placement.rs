@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::api::core::v1::{Container, Pod};
 use serde::{Deserialize, Serialize};
-use wheelhouse_kinds::core::pod::qos_class;
 
 use super::topology::{Amounts, MEMORY, Topology};
 use super::{IdSet, PinningSettings, Policy};
@@ -165,7 +164,7 @@ impl Capacity {
 pub fn is_eligible(pod: &Pod) -> bool {
     pod.spec.as_ref().is_some_and(|spec| {
         let mut pod_level = spec.resources.iter().flat_map(|resources| resources.requests.iter().chain(&resources.limits));
-        pod_level.all(BTreeMap::is_empty) && qos_class(spec) == "Guaranteed"
+        pod_level.all(BTreeMap::is_empty) && crate::spec::qos(pod) == "Guaranteed"
     })
 }
 

@@ -16,6 +16,7 @@ use wheelhouse_client::events::EventQueue;
 use wheelhouse_kinds::plan::{EventNote, EventType};
 use wheelhouse_kinds::view::Key;
 
+use super::certificates::Certificates;
 use super::cgroup;
 use super::id_ranges::IdRanges;
 use super::images;
@@ -62,6 +63,7 @@ pub struct Executor {
     pub services: Arc<Services>,
     pub managers: Managers,
     pub(super) references: ReferenceReader,
+    pub(super) certificates: Certificates,
     /// All pods refresh their volumes at whole periods after this, so that they can share reads.
     pub(super) started: tokio::time::Instant,
     pub images: Arc<Images>,
@@ -94,7 +96,7 @@ pub(super) fn refusal(reason: &'static str) -> impl Fn(String) -> Refusal {
     move |message| Refusal { reason: reason.to_owned(), message }
 }
 
-fn text(error: impl std::error::Error) -> String {
+pub(super) fn text(error: impl std::error::Error) -> String {
     let mut out = error.to_string();
     let mut source = error.source();
     while let Some(inner) = source {
@@ -105,6 +107,19 @@ fn text(error: impl std::error::Error) -> String {
         source = inner.source();
     }
     out
+}
+
+pub(super) fn pod_event(pod: &Pod, kind_of_event: EventType, reason: &str, message: String) -> EventNote {
+    let m = &pod.metadata;
+    EventNote {
+        api_version: "v1".into(),
+        kind: "Pod".into(),
+        key: Key::new(meta(&m.namespace), meta(&m.name)),
+        uid: meta(&m.uid).to_owned(),
+        kind_of_event,
+        reason: reason.to_owned(),
+        message,
+    }
 }
 
 /// What an executor is made of.
@@ -124,6 +139,7 @@ impl Executor {
     pub fn new(parts: Parts) -> Self {
         let Parts { config, client, runtime, prober, events, clock, facts, services, managers } = parts;
         let references = ReferenceReader::new(client.clone());
+        let certificates = Certificates::new(client.clone(), &config.node_name, Arc::clone(&clock), events.clone());
         let images = Arc::new(Images::new(&config.root, &config.images));
         let terminating = watch::Sender::default();
         let (starts, sandboxes) = (Semaphore::new(STARTS), Semaphore::new(SANDBOXES));
@@ -140,6 +156,7 @@ impl Executor {
             services,
             managers,
             references,
+            certificates,
             started: tokio::time::Instant::now(),
             images,
             terminating,
@@ -201,16 +218,7 @@ impl Executor {
 
     /// Recorded whenever the API takes it: a pod's life does not wait for that.
     fn event(&self, pod: &Pod, kind_of_event: EventType, reason: &str, message: String) {
-        let m = &pod.metadata;
-        self.events.push(EventNote {
-            api_version: "v1".into(),
-            kind: "Pod".into(),
-            key: Key::new(meta(&m.namespace), meta(&m.name)),
-            uid: meta(&m.uid).to_owned(),
-            kind_of_event,
-            reason: reason.to_owned(),
-            message,
-        });
+        self.events.push(pod_event(pod, kind_of_event, reason, message));
     }
 
     async fn prepare(&self, pod: &Pod, runtime: &PodRuntime) -> Result<(), Refusal> {
@@ -228,6 +236,7 @@ impl Executor {
             return Err(refusal("FailedCreatePodContainer")(format!("unable to ensure pod container exists: {cause}")));
         }
         drop(timer);
+        self.certificates.await_answers(meta(&pod.metadata.uid)).await;
         let (references, tokens) = self.pod_references(pod, Freshness::Current).await.map_err(&failed)?;
         self.managers.prepare(pod).await.map_err(retried("FailedMount"))?;
         let claimed = self.claimed(pod, is_running).await.map_err(&failed)?;
@@ -252,8 +261,9 @@ impl Executor {
     }
 
     async fn pod_references(&self, pod: &Pod, freshness: Freshness) -> Result<(References, Tokens), String> {
-        let references = self.references.read(pod, freshness).await.map_err(text)?;
+        let mut references = self.references.read(pod, freshness).await.map_err(text)?;
         let tokens = self.references.tokens(pod, self.clock.now()).await;
+        references.certificates.extend(self.certificates.files(meta(&pod.metadata.uid)));
         Ok((references, tokens.into_iter().map(|(wish, token)| (wish, token.map_err(text))).collect()))
     }
 
@@ -537,6 +547,7 @@ impl Executor {
 
     async fn clean_up(&self, pod: &Pod) -> Result<(), Refusal> {
         let failed = |error: std::io::Error| refusal("FailedCleanUp")(error.to_string());
+        self.certificates.forget(meta(&pod.metadata.uid));
         for volume in pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten()).filter(|volume| volume.image.is_some()) {
             // What is left of it is taken off below, and containerd forgets its part after a day.
             let _ = mounts::remove_image(&self.config.socket, &image_place(&self.folder(pod), &volume.name)).await;
@@ -552,6 +563,7 @@ impl Executor {
     /// Leaves nothing of a pod on the node: for one whose object is gone.
     pub async fn erase(&self, pod: &Pod, runtime: &PodRuntime) {
         self.terminating.send_if_modified(|pods| pods.remove(meta(&pod.metadata.uid)));
+        self.certificates.forget(meta(&pod.metadata.uid));
         for sandbox in &runtime.sandboxes {
             // Takes its containers with it.
             if let Err(error) = self.runtime.remove_sandbox(&sandbox.id).await {

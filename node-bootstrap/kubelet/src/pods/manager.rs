@@ -13,6 +13,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 use wheelhouse_base::Timestamp;
 use wheelhouse_runtime::Stop;
 
@@ -20,9 +21,10 @@ use super::executor::Executor;
 use super::worker::{Desired, Signals, Worker};
 use crate::cri::{PodIdentity, Relist};
 use crate::lifecycle::Why;
-use crate::node::admit;
+use crate::node::minor::ClusterMinor;
 use crate::node::object::Pressure;
 use crate::node::resize_queue::ResizeQueue;
+use crate::node::{admit, features};
 use crate::observed::PodRuntime;
 use crate::probes::Kind;
 use crate::spec::{NodeFacts, labels, meta};
@@ -161,6 +163,12 @@ pub fn is_static(pod: &Pod) -> bool {
     annotation(pod, labels::STATIC_SOURCE) == Some("file")
 }
 
+/// Whether the node has yet to admit the pod.
+fn is_new(pod: &Pod) -> bool {
+    let started = pod.status.as_ref().is_some_and(|status| status.start_time.is_some());
+    !started && !is_static(pod) && pod.metadata.deletion_timestamp.is_none()
+}
+
 fn is_mirror(pod: &Pod) -> bool {
     annotation(pod, labels::MIRROR).is_some()
 }
@@ -186,6 +194,7 @@ pub struct Manager {
     pub commands: mpsc::Receiver<Command>,
     /// What the node is short of.
     pub pressure: Arc<Mutex<Pressure>>,
+    pub minor: Arc<ClusterMinor>,
 }
 
 /// What the loop keeps.
@@ -194,6 +203,8 @@ struct Running {
     workers: BTreeMap<String, Handle>,
     tasks: JoinSet<String>,
     relist: Option<Relist>,
+    /// By uid: new pods that need a gate that is off, and when each was first seen. They wait until the cluster's minor is read again.
+    undecided: BTreeMap<String, Instant>,
 }
 
 impl Running {
@@ -264,6 +275,7 @@ impl Manager {
         // Oldest first, so that on a full node those that were there keep their place.
         let mut order: Vec<&Arc<Pod>> = wanted.values().copied().collect();
         order.sort_by_key(|pod| (pod.metadata.creation_timestamp.clone(), pod.metadata.name.clone()));
+        let undecided = std::mem::take(&mut running.undecided);
         for pod in order {
             let uid = meta(&pod.metadata.uid);
             match running.workers.get(uid) {
@@ -278,6 +290,12 @@ impl Manager {
                     });
                 }
                 None => {
+                    // The cluster may have been upgraded a moment ago, and a refusal is final.
+                    let seen = undecided.get(uid).copied().unwrap_or_else(Instant::now);
+                    if is_new(pod) && features::needs_disabled_gate(pod, self.minor.get()) && !self.minor.confirm(seen) {
+                        running.undecided.insert(uid.to_owned(), seen);
+                        continue;
+                    }
                     let end = self.refusal(pod);
                     self.spawn(running, Desired { pod: Arc::clone(pod), removed: false, end });
                 }
@@ -297,15 +315,14 @@ impl Manager {
             tracing::info!(namespace = identity.namespace, name = identity.name, uid = identity.uid, "removing an orphaned pod");
             self.spawn(running, Desired { pod: Arc::new(leftover(&identity)), removed: true, end: None });
         }
-        if running.relist.is_some() {
+        if running.relist.is_some() && running.undecided.is_empty() {
             self.shared.complete.store(true, Ordering::Relaxed);
         }
     }
 
     /// Why this node does not take the pod, if it does not.
     fn refusal(&self, pod: &Pod) -> Option<(Why, Option<Duration>)> {
-        let started = pod.status.as_ref().is_some_and(|status| status.start_time.is_some());
-        if started || is_static(pod) || pod.metadata.deletion_timestamp.is_some() {
+        if !is_new(pod) {
             return None;
         }
         let others: Vec<Arc<Pod>> =

@@ -1,6 +1,7 @@
 //! Pods on this node: who is to run, and one worker for each.
 
 mod back_off;
+mod certificates;
 pub mod cgroup;
 mod executor;
 pub mod files;
@@ -16,6 +17,7 @@ mod services;
 mod slices;
 #[cfg(test)]
 mod stop_tests;
+mod trust_bundles;
 pub mod usage;
 mod worker;
 

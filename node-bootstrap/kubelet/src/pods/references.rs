@@ -14,9 +14,10 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Client, ClientError};
 
 use super::remembered::{Freshness, Place, Remembered};
+use super::trust_bundles;
 use crate::spec::{References, meta};
 use crate::volumes::claims::{self, Claimed};
-use crate::volumes::payload::{TOKEN_SECONDS, TokenWish, token_wishes};
+use crate::volumes::payload::{TOKEN_SECONDS, TokenWish, projections, token_wishes};
 
 /// Upstream renews a token after a day at the latest.
 const TOKEN_KEPT: Duration = Duration::from_secs(24 * 3600);
@@ -60,6 +61,11 @@ impl ReferenceReader {
             if let Some(secret) = self.objects.find_with::<Secret>(uid, &Place::new("", "secrets", namespace, &name), freshness).await? {
                 references.secrets.insert(name, secret);
             }
+        }
+        let bundles: Vec<_> = projections(pod).filter_map(|(id, source)| Some((id, source.cluster_trust_bundle.as_ref()?))).collect();
+        for (id, source) in bundles {
+            // A failure stays with its volume, so that the pod's other volumes still get their tokens.
+            references.certificates.insert(id, trust_bundles::read(&self.objects, uid, source, freshness).await);
         }
         Ok(references)
     }

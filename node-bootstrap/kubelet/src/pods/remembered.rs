@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 use tokio::time::Instant;
-use wheelhouse_client::{Client, ClientError};
+use wheelhouse_client::{Client, ClientError, ListOptions};
 
 /// How long an answer is waited for where an older one is known.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -38,11 +38,13 @@ pub(super) struct Place {
     pub(super) plural: &'static str,
     pub(super) namespace: String,
     pub(super) name: String,
+    /// Stands for the list of the matching objects, instead of one by name.
+    pub(super) field_selector: Option<String>,
 }
 
 impl Place {
     pub(super) fn new(group: &'static str, plural: &'static str, namespace: &str, name: &str) -> Self {
-        Self { group, plural, namespace: namespace.to_owned(), name: name.to_owned() }
+        Self { group, plural, namespace: namespace.to_owned(), name: name.to_owned(), field_selector: None }
     }
 }
 
@@ -118,7 +120,10 @@ impl Remembered {
             return Err(None);
         }
         let api = self.client.api(place.group, "v1", place.plural, &place.namespace);
-        let asking = api.find::<Box<RawValue>>(&place.name);
+        let asking = async {
+            let Some(field_selector) = place.field_selector.clone() else { return api.find::<Box<RawValue>>(&place.name).await };
+            api.list::<Box<RawValue>>(&ListOptions { field_selector, ..ListOptions::default() }).await.map(Some)
+        };
         let answer = if is_known { tokio::time::timeout(PATIENCE, asking).await.map_err(|_| None) } else { Ok(asking.await) };
         let answer = answer.and_then(|answer| answer.map_err(|error| Some(error).filter(|error| !is_known || !error.is_unavailable())));
         *self.away.lock() = matches!(answer, Err(None)).then(Instant::now);

@@ -18,6 +18,7 @@ use tracing::Instrument;
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::{ClientError, PatchKind};
 use wheelhouse_kinds::plan::{DeleteOptions, EventType};
+use wheelhouse_schema::Gate;
 
 use super::back_off;
 use super::executor::{Executor, pod_ip};
@@ -25,7 +26,7 @@ use super::manager::Shared;
 use super::remembered::Freshness;
 use crate::lifecycle::resize::{self, Allocated};
 use crate::lifecycle::{self, Action, Decision, Ending, Memory, Outcome, ProbeFacts, Stage, Why, conditions, status};
-use crate::node::admit;
+use crate::node::{admit, features};
 use crate::observed::{PodRuntime, State};
 use crate::probes::{self, Count, Kind, ProbeError, Target};
 use crate::spec::meta;
@@ -157,6 +158,10 @@ impl Worker {
         refresh.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
         refresh.tick().await;
         self.adopt();
+        let issued = Arc::new(Notify::new());
+        if self.memory.ending.is_none() {
+            self.executor.certificates.track(&self.desired.pod, &self.executor.config.pod_folder(&self.uid), &issued);
+        }
         loop {
             let mut wake = None;
             if self.stale && !self.look().await {
@@ -207,6 +212,7 @@ impl Worker {
                 Some(written) = self.writes.join_next() => self.note_write(written.ok()),
                 Some(verdict) = self.verdicts.1.recv() => self.judge(&verdict),
                 _ = refresh.tick() => self.refresh(Freshness::Shared),
+                () = issued.notified() => self.refresh(Freshness::Shared),
                 Some(_) = self.refreshing.join_next() => {
                     if std::mem::take(&mut self.refresh_again) {
                         self.refresh(Freshness::Current);
@@ -473,6 +479,7 @@ impl Worker {
         let around = status::Surroundings { host_ips: &facts.ips, profile: &facts.runtime, now, stage, resize_pending };
         let mut computed = status::of(&self.pod, &self.runtime, &self.memory, &around);
         self.executor.managers.report_pod(&self.pod, &mut computed);
+        features::drop_disabled(&mut computed, facts.minor);
         let name = format!("{}_{}({})", meta(&self.pod.metadata.name), meta(&self.pod.metadata.namespace), self.uid);
         for (kind, message) in back_off::begun(self.pod.status.as_ref(), &computed, &name) {
             self.executor.note(&self.pod, kind, "BackOff", message);
@@ -590,6 +597,11 @@ async fn patch_status(executor: &Executor, pod: &Pod, status: &PodStatus, gone: 
         if own[field].is_null() {
             own[field] = Value::Null;
         }
+    }
+    if !executor.facts.load().minor.has(Gate::InPlacePodLevelResourcesVerticalScaling) {
+        // Left over from before a rollback.
+        own["resources"] = Value::Null;
+        own["allocatedResources"] = Value::Null;
     }
     for list in ["podIPs", "hostIPs"] {
         if let Some(list) = own[list].as_array_mut() {

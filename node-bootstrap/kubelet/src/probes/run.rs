@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use arc_swap::ArcSwap;
 use bytes::Bytes;
 use http_body_util::{BodyExt, Empty, Limited};
 use hyper_util::rt::TokioIo;
@@ -14,6 +15,7 @@ use rustls::pki_types::ServerName;
 use tokio::net::TcpStream;
 
 use crate::cri::{CriError, Runtime};
+use crate::spec::NodeFacts;
 use crate::spec::env::Environment;
 
 /// Of an answer's body; upstream's limit.
@@ -93,12 +95,18 @@ pub enum ProbeError {
 pub struct Prober {
     runtime: Runtime,
     tls: Arc<rustls::ClientConfig>,
+    facts: Arc<ArcSwap<NodeFacts>>,
 }
 
 impl Prober {
     /// `tls` accepts any certificate: a probe asks whether somebody answers, not who.
     pub fn new(runtime: Runtime, tls: Arc<rustls::ClientConfig>) -> Self {
-        Self { runtime, tls }
+        Self { runtime, tls, facts: Arc::default() }
+    }
+
+    /// Names this node's minor in the user agent.
+    pub fn on_node(self, facts: Arc<ArcSwap<NodeFacts>>) -> Self {
+        Self { facts, ..self }
     }
 
     /// Success, possibly with a warning, or why not.
@@ -189,7 +197,7 @@ impl Prober {
             request = request.header("accept", "*/*");
         }
         if !named("user-agent") {
-            request = request.header("user-agent", format!("{agent}/1.36"));
+            request = request.header("user-agent", format!("{agent}/1.{}", self.facts.load().minor.number()));
         }
         // An empty one is how a probe says that it sends none.
         for header in headers.iter().filter(|header| !(header.value.is_empty() && header.name.eq_ignore_ascii_case("accept"))) {

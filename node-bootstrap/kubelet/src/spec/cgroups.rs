@@ -8,7 +8,6 @@
 //! The names are the kubelet's, because monitoring agents parse them.
 
 use k8s_openapi::api::core::v1::Pod;
-use wheelhouse_kinds::core::pod::qos::qos_class;
 
 use super::settings::CgroupDriver;
 use super::{NodeFacts, meta};
@@ -24,7 +23,7 @@ pub fn class(class: &str, node: &NodeFacts) -> String {
 }
 
 pub fn pod(pod: &Pod, node: &NodeFacts) -> String {
-    pod_in_class(pod, pod.spec.as_ref().map_or("BestEffort", qos_class), node)
+    pod_in_class(pod, super::qos(pod), node)
 }
 
 /// Guaranteed pods are children of the root itself.

@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 
 use k8s_openapi::api::core::v1::{Container, Pod, PodSpec};
-use wheelhouse_kinds::core::pod::qos::qos_class;
 
 use super::resources::{limit, peak, request};
 use super::settings::SwapBehavior;
@@ -65,7 +64,7 @@ pub fn oom_score(pod: &Pod, container: &Container, node: &NodeFacts) -> i64 {
     if is_critical(pod) && spec.priority_class_name.as_deref() == Some("system-node-critical") {
         return GUARANTEED_OOM;
     }
-    match qos_class(spec) {
+    match super::qos(pod) {
         "Guaranteed" => GUARANTEED_OOM,
         "BestEffort" => BEST_EFFORT_OOM,
         _ => {
@@ -89,7 +88,7 @@ fn unassigned_share(spec: &PodSpec) -> i64 {
 /// The bytes of swap that a container may use (KEP-2400).
 pub fn swap_limit(pod: &Pod, container: &Container, node: &NodeFacts) -> i64 {
     let is_enabled = node.settings.swap_behavior == SwapBehavior::LimitedSwap && node.swap_controller;
-    let is_burstable = pod.spec.as_ref().is_some_and(|spec| qos_class(spec) == "Burstable");
+    let is_burstable = super::qos(pod) == "Burstable";
     let bytes = requested(container);
     let is_fixed = limit(container.resources.as_ref(), "memory").is_some_and(|limit| limit.value() == bytes);
     if !is_enabled || !is_burstable || is_fixed || is_critical(pod) || bytes > node.memory_capacity {

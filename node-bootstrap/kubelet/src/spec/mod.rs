@@ -18,6 +18,8 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret};
+use wheelhouse_kinds::core::pod::qos::qos_class;
+use wheelhouse_schema::Minor;
 
 use crate::cri::Profile;
 use memory::HugePages;
@@ -28,6 +30,21 @@ use settings::{CgroupDriver, ContainerSettings};
 pub struct References {
     pub config_maps: BTreeMap<String, ConfigMap>,
     pub secrets: BTreeMap<String, Secret>,
+    /// What each `clusterTrustBundle` and `podCertificate` source holds, or why it holds nothing.
+    pub certificates: BTreeMap<SourceId, Result<SourceFiles, String>>,
+}
+
+/// The name of a projected volume, and the index of one of its sources.
+pub type SourceId = (String, usize);
+
+/// Paths and their contents. `Debug` prints only the paths, because a content may be a private key.
+#[derive(Clone)]
+pub struct SourceFiles(pub Vec<(String, String)>);
+
+impl std::fmt::Debug for SourceFiles {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_list().entries(self.0.iter().map(|(path, _)| path)).finish()
+    }
 }
 
 /// What the node gives to every pod.
@@ -64,6 +81,8 @@ pub struct NodeFacts {
     pub settings: ContainerSettings,
     /// Known before the first action of any pod.
     pub runtime: Profile,
+    /// Follows the cluster's.
+    pub minor: Minor,
 }
 
 impl NodeFacts {
@@ -104,6 +123,12 @@ pub struct ConfigError(pub String);
 
 pub(crate) fn meta(value: &Option<String>) -> &str {
     value.as_deref().unwrap_or_default()
+}
+
+/// The pod's QoS class. The API server chose it by the rules of the minor that it had then, so an upgrade moves no pod to another cgroup.
+pub fn qos(pod: &Pod) -> &str {
+    let chosen = pod.status.as_ref().and_then(|status| status.qos_class.as_deref());
+    chosen.or_else(|| pod.spec.as_ref().map(qos_class)).unwrap_or("BestEffort")
 }
 
 /// `name_namespace(uid)`, as logs and messages name a pod.

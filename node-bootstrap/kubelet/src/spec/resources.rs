@@ -1,7 +1,6 @@
 //! Resources as cgroup settings.
 
 use k8s_openapi::api::core::v1::{Container, Pod, PodSpec, ResourceRequirements};
-use wheelhouse_kinds::core::pod::qos::qos_class;
 use wheelhouse_meta::Quantity;
 
 use super::{NodeFacts, cgroups, memory};
@@ -180,7 +179,7 @@ pub(super) fn peak(spec: &PodSpec, value: impl Fn(&Container) -> Option<i64>) ->
 /// The CPU shares of the Burstable class: the sum of its active pods' shares.
 pub fn burstable_shares<'a>(pods: impl Iterator<Item = &'a Pod>) -> i64 {
     let active = pods.filter(|pod| !matches!(wheelhouse_kinds::core::pod::state::phase(pod), "Succeeded" | "Failed"));
-    let burstable = active.filter(|pod| pod.spec.as_ref().is_some_and(|spec| qos_class(spec) == "Burstable"));
+    let burstable = active.filter(|pod| super::qos(pod) == "Burstable");
     burstable.map(|pod| pod_limits(pod).shares).sum::<i64>().clamp(MIN_SHARES, MAX_SHARES)
 }
 

@@ -1,6 +1,7 @@
 //! Which sysctls a pod may set: the safe ones, and the unsafe ones that the node allows.
 
 use k8s_openapi::api::core::v1::PodSpec;
+use wheelhouse_schema::{Gate, Minor};
 
 /// Kubernetes' safe set: these cannot affect other pods or the node.
 const SAFE: &[&str] = &[
@@ -17,6 +18,8 @@ const SAFE: &[&str] = &[
     "net.ipv4.tcp_syncookies",
     "net.ipv4.tcp_wmem",
 ];
+/// Safe with [`Gate::SafeTcpSysctls`].
+const TCP_TUNING: &[&str] = &["net.ipv4.tcp_notsent_lowat", "net.ipv4.tcp_slow_start_after_idle"];
 const IPC_PREFIXES: &[&str] = &["kernel.shm", "kernel.msg", "fs.mqueue."];
 
 enum Namespace {
@@ -57,12 +60,19 @@ pub fn parse_pattern(pattern: &str) -> Result<String, String> {
     Ok(pattern)
 }
 
+/// Whether the pod sets a sysctl that is safe only in newer minors.
+pub fn uses_tcp_tuning(spec: &PodSpec) -> bool {
+    let mut sysctls = spec.security_context.iter().flat_map(|context| context.sysctls.iter().flatten());
+    sysctls.any(|sysctl| TCP_TUNING.contains(&normalize(&sysctl.name).as_str()))
+}
+
 /// Returns the kubelet's message for the first sysctl that the pod may not set.
-pub fn check(spec: &PodSpec, allowed_unsafe: &[String]) -> Result<(), String> {
+pub fn check(spec: &PodSpec, allowed_unsafe: &[String], minor: Minor) -> Result<(), String> {
     for sysctl in spec.security_context.iter().flat_map(|context| context.sysctls.iter().flatten()) {
         let name = normalize(&sysctl.name);
         let covers = |pattern: &String| pattern.strip_suffix('*').map_or(*pattern == name, |prefix| name.starts_with(prefix));
-        let is_allowed = SAFE.contains(&name.as_str()) || allowed_unsafe.iter().any(covers);
+        let is_safe = SAFE.contains(&name.as_str()) || (minor.has(Gate::SafeTcpSysctls) && TCP_TUNING.contains(&name.as_str()));
+        let is_allowed = is_safe || allowed_unsafe.iter().any(covers);
         let cause = match namespace(&name).filter(|_| is_allowed) {
             None => "not allowlisted",
             Some(Namespace::Net) if spec.host_network == Some(true) => "not allowed with host net enabled",
@@ -85,12 +95,20 @@ mod tests {
         let allowed = ["net/core/somaxconn", "fs.mqueue.*"].map(|pattern| parse_pattern(pattern).unwrap());
         let verdict = |name: &str, host_ipc: bool| {
             let spec = json!({"hostIPC": host_ipc, "containers": [], "securityContext": {"sysctls": [{"name": name, "value": "1"}]}});
-            check(&serde_json::from_value(spec).unwrap(), &allowed)
+            check(&serde_json::from_value(spec).unwrap(), &allowed, Minor::default())
         };
         assert_eq!(verdict("net.core.somaxconn", true), Ok(()));
         assert_eq!(verdict("fs/mqueue/msg_max", false), Ok(()));
         assert!(verdict("fs.mqueue.msg_max", true).unwrap_err().ends_with("host ipc enabled"));
         assert!(verdict("net.core.somaxconn2", false).unwrap_err().ends_with("not allowlisted"));
+    }
+
+    #[test]
+    fn tcp_tuning_is_safe_only_with_its_gate() {
+        let spec = json!({"containers": [], "securityContext": {"sysctls": [{"name": "net/ipv4/tcp_notsent_lowat", "value": "1"}]}});
+        let spec: PodSpec = serde_json::from_value(spec).unwrap();
+        assert!(uses_tcp_tuning(&spec));
+        assert_eq!(["v1.36", "v1.37"].map(|name| check(&spec, &[], name.parse().unwrap()).is_ok()), [false, true]);
     }
 
     #[test]

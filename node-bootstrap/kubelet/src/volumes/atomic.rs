@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io;
-use std::os::unix::fs::{PermissionsExt, chown, symlink};
+use std::io::{self, Write};
+use std::os::unix::fs::{OpenOptionsExt, PermissionsExt, chown, symlink};
 use std::path::{Path, PathBuf};
 
 use super::payload::Payload;
@@ -32,7 +32,8 @@ pub fn write(folder: &Path, payload: &Payload, group: Option<u32>, stamp: &str) 
                 own(&parent, 0o755, group)?;
             }
         }
-        fs::write(&at, &file.bytes)?;
+        // Closed to others until it has its owner and mode: it may hold a private key.
+        fs::File::options().write(true).create(true).truncate(true).mode(0o600).open(&at)?.write_all(&file.bytes)?;
         if file.owner.is_some() {
             chown(&at, file.owner, None)?;
         }

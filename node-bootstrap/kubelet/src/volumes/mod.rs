@@ -22,4 +22,4 @@ mod prepare;
 pub mod sub_path;
 mod unsupported;
 
-pub use prepare::{VolumeError, Volumes, image_place, part_place, remove_orphan, tear_down, unmount_sub_paths};
+pub use prepare::{VolumeError, Volumes, image_place, part_place, projected_place, remove_orphan, tear_down, unmount_sub_paths};

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::api::core::v1::{DownwardAPIVolumeFile, KeyToPath, Pod, ServiceAccountTokenProjection, Volume};
+use k8s_openapi::api::core::v1::{DownwardAPIVolumeFile, KeyToPath, Pod, ServiceAccountTokenProjection, Volume, VolumeProjection};
 
 use crate::lifecycle::all_containers;
-use crate::spec::{ConfigError, NodeFacts, References, fields, meta};
+use crate::spec::{ConfigError, NodeFacts, References, SourceId, fields, meta};
 
 /// The API's default of `defaultMode`.
 const DEFAULT_MODE: u32 = 0o644;
@@ -49,9 +49,22 @@ pub fn is_payload(volume: &Volume) -> bool {
 
 /// The tokens that a pod's projected volumes hold.
 pub fn token_wishes(pod: &Pod) -> Vec<TokenWish> {
+    projections(pod).filter_map(|(_, source)| source.service_account_token.as_ref()).map(wish).collect()
+}
+
+/// The sources of all projected volumes of the pod.
+pub fn projections(pod: &Pod) -> impl Iterator<Item = (SourceId, &VolumeProjection)> {
     let volumes = pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten());
-    let sources = volumes.flat_map(|volume| volume.projected.iter()).flat_map(|projected| projected.sources.iter().flatten());
-    sources.filter_map(|source| source.service_account_token.as_ref()).map(wish).collect()
+    volumes.flat_map(|volume| sources(volume).enumerate().map(move |(index, source)| ((volume.name.clone(), index), source)))
+}
+
+/// Whether the volume holds a private key that the kubelet generated.
+pub fn has_key(volume: &Volume) -> bool {
+    sources(volume).any(|source| source.pod_certificate.is_some())
+}
+
+fn sources(volume: &Volume) -> impl Iterator<Item = &VolumeProjection> {
+    volume.projected.iter().flat_map(|projected| projected.sources.iter().flatten())
 }
 
 fn wish(projection: &ServiceAccountTokenProjection) -> TokenWish {
@@ -72,7 +85,7 @@ pub fn files(volume: &Volume, inputs: &Inputs<'_>) -> Result<Payload, ConfigErro
     }
     if let Some(projected) = &volume.projected {
         let mode = mode(projected.default_mode);
-        for source in projected.sources.iter().flatten() {
+        for (index, source) in sources(volume).enumerate() {
             if let Some(s) = &source.config_map {
                 config_map(&mut payload, inputs, &s.name, &s.items, s.optional, mode)?;
             }
@@ -85,22 +98,30 @@ pub fn files(volume: &Volume, inputs: &Inputs<'_>) -> Result<Payload, ConfigErro
             if let Some(s) = &source.service_account_token {
                 let token = inputs.tokens.get(&wish(s)).ok_or_else(|| ConfigError("failed to fetch token".into()))?;
                 let token = token.as_ref().map_err(|error| ConfigError(format!("failed to fetch token: {error}")))?;
-                // The container's user must be able to read it, others need not.
-                let group = inputs.pod.spec.as_ref().and_then(|spec| spec.security_context.as_ref()).and_then(|context| context.fs_group);
-                let owner = common_user(inputs.pod);
-                let mode = match (group, owner) {
-                    (Some(_), _) => 0o640,
-                    (None, Some(_)) => 0o600,
-                    (None, None) => mode,
-                };
-                payload.insert(checked(&s.path)?, File { bytes: token.clone().into_bytes(), mode, owner });
+                payload.insert(checked(&s.path)?, credential(inputs.pod, token, mode));
             }
             if source.cluster_trust_bundle.is_some() || source.pod_certificate.is_some() {
-                return Err(ConfigError("projected volumes of trust bundles and pod certificates are not supported by this node".into()));
+                let files = inputs.references.certificates.get(&(volume.name.clone(), index));
+                let files = files.ok_or_else(|| ConfigError("no credentials yet".into()))?.as_ref().map_err(|error| ConfigError(error.clone()))?;
+                for (path, content) in &files.0 {
+                    payload.insert(checked(path)?, credential(inputs.pod, content, mode));
+                }
             }
         }
     }
     Ok(payload)
+}
+
+/// A token, key or certificate. The container's user must be able to read it, others need not.
+fn credential(pod: &Pod, content: &str, default_mode: u32) -> File {
+    let group = pod.spec.as_ref().and_then(|spec| spec.security_context.as_ref()).and_then(|context| context.fs_group);
+    let owner = common_user(pod);
+    let mode = match (group, owner) {
+        (Some(_), _) => 0o640,
+        (None, Some(_)) => 0o600,
+        (None, None) => default_mode,
+    };
+    File { bytes: content.as_bytes().to_vec(), mode, owner }
 }
 
 /// The effective `runAsUser`, if all containers of the pod have the same one.

@@ -82,7 +82,7 @@ impl Volumes<'_> {
         } else if volume.downward_api.is_some() {
             "kubernetes.io~downward-api"
         } else if volume.projected.is_some() {
-            "kubernetes.io~projected"
+            return projected_place(&self.folder, &volume.name);
         } else {
             "kubernetes.io~empty-dir"
         };
@@ -179,9 +179,19 @@ impl Volumes<'_> {
 
     fn write(&self, volume: &Volume, place: &Path) -> Result<(), VolumeError> {
         let files = payload::files(volume, &self.inputs).map_err(|source| VolumeError::Content { volume: volume.name.clone(), source })?;
+        // A refresh may overlap with the pod's tear-down, or follow an unmount by someone else.
+        if payload::has_key(volume) && !mounts::is_mount_point(place) {
+            let message = "the volume's tmpfs is not mounted, and a private key is never written to disk".to_owned();
+            return Err(VolumeError::Unusable { volume: volume.name.clone(), message });
+        }
         let stamp = self.now.as_micros().to_string();
         atomic::write(place, &files, self.group(), &stamp).map(drop).map_err(|source| VolumeError::Disk { volume: volume.name.clone(), source })
     }
+}
+
+/// Where a projected volume is mounted.
+pub fn projected_place(folder: &Path, volume: &str) -> PathBuf {
+    folder.join("volumes/kubernetes.io~projected").join(volume)
 }
 
 /// Where an image is mounted that is a volume.
@@ -322,7 +332,7 @@ mod tests {
     use wheelhouse_base::{Clock, SystemClock};
 
     use super::*;
-    use crate::spec::{NodeFacts, References};
+    use crate::spec::{NodeFacts, References, SourceFiles};
 
     #[tokio::test]
     async fn files_at_the_mount_point_of_a_local_device_survive_a_tear_down() {
@@ -337,6 +347,21 @@ mod tests {
         fs::remove_file(device.join("rows")).unwrap();
         tear_down(folder.path()).await.unwrap();
         assert!(!folder.path().join("volumes").exists());
+    }
+
+    #[test]
+    fn a_private_key_is_not_written_without_its_tmpfs() {
+        let folder = tempfile::tempdir().unwrap();
+        let sources = json!([{"podCertificate": {"signerName": "a.example/s", "keyType": "ED25519", "keyPath": "key"}}]);
+        let pod: Pod =
+            from_value(json!({"metadata": {}, "spec": {"containers": [], "volumes": [{"name": "v", "projected": {"sources": sources}}]}})).unwrap();
+        let files = SourceFiles(vec![("key".to_owned(), "secret".to_owned())]);
+        let references = References { certificates: [(("v".to_owned(), 0), Ok(files))].into(), ..References::default() };
+        let (node, tokens, claimed) = (NodeFacts::default(), BTreeMap::new(), BTreeMap::new());
+        let inputs = Inputs { pod: &pod, node: &node, ips: &[], references: &references, tokens: &tokens };
+        let volumes = Volumes { folder: folder.path().to_owned(), inputs, claimed: &claimed, first: false, now: SystemClock.now() };
+        assert!(volumes.refresh().unwrap_err().to_string().ends_with("never written to disk"));
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
     }
 
     #[test]
