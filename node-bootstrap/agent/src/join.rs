@@ -17,6 +17,7 @@ use crate::kubelet_dir::{self, KubeletDirError};
 use crate::layout::{Layout, LayoutError, NodeFile};
 use crate::processes;
 use crate::run::{self, RunError};
+use crate::stock::skew::{self, SkewError};
 use crate::transport::{IdentityError, NodeTransport, anonymous};
 use crate::trust::{self, TrustError};
 use crate::warnings;
@@ -51,6 +52,8 @@ pub enum JoinError {
     #[error("failed to get the Node")]
     Ask(#[source] ClientError),
     #[error(transparent)]
+    Skew(#[from] SkewError),
+    #[error(transparent)]
     Run(#[from] RunError),
     #[error(transparent)]
     Providers(#[from] wheelhouse_kubelet::images::ProviderConfigError),
@@ -63,7 +66,9 @@ impl JoinError {
     fn may_pass(&self) -> bool {
         match self {
             JoinError::Trust(TrustError::Connect { .. }) => true,
-            JoinError::Ask(error) | JoinError::Credential(CredentialError::Ask(error)) => error.is_unavailable(),
+            JoinError::Ask(error) | JoinError::Credential(CredentialError::Ask(error)) | JoinError::Skew(SkewError::Version(error)) => {
+                error.is_unavailable()
+            }
             _ => false,
         }
     }
@@ -97,7 +102,9 @@ pub async fn join(flags: &Join) -> Result<(), JoinError> {
     if file.network.builtin_cni {
         crate::cni_dirs::check_builtin(&layout).map_err(JoinError::Flags)?;
     } else if file.runtime_socket.is_some() && !file.foreign_cni {
-        eprintln!("warning: --runtime-endpoint turns the built-in pod network off; pass --builtin-cni, or install a CNI plugin and pass --foreign-cni");
+        eprintln!(
+            "warning: --runtime-endpoint turns the built-in pod network off; pass --builtin-cni, or install a CNI plugin and pass --foreign-cni"
+        );
     }
     let kubelet_dir = kubelet_dir::choose(&layout, flags.node.kubelet_dir.as_deref())?;
     enrol_in_time(&layout, &file, flags).await?;
@@ -133,15 +140,25 @@ async fn enrol_in_time(layout: &Layout, file: &NodeFile, flags: &Join) -> Result
 /// Trust and the first certificate.
 async fn enrol(layout: &Layout, file: &NodeFile, flags: &Join) -> Result<(), JoinError> {
     let now = SystemClock.now();
+    let target = Target { address: file.endpoint.clone(), server_name: file.server_name.clone() };
     let usable = layout.text(&layout.client()).is_ok_and(|pem| credentials::is_usable(&pem, &file.node_name, now));
     if usable && layout.read().is_ok() && layout.text(&layout.ca()).is_ok() && !missed_rotation(layout, file, flags).await {
+        if file.stock {
+            let client = Client::new(NodeTransport::new(target, layout.text(&layout.ca())?, &layout.text(&layout.client())?)?);
+            // A node that has joined starts without the API.
+            if let Err(error @ (SkewError::Newer { .. } | SkewError::Older { .. })) = skew::check(&client).await {
+                return Err(error.into());
+            }
+        }
         return Ok(());
     }
     let ca = trust::find(&file.endpoint, &file.server_name, &flags.ca_cert_hash, now).await?;
-    let target = Target { address: file.endpoint.clone(), server_name: file.server_name.clone() };
     let client = anonymous(target.clone(), &ca)?.bearer(&flags.token).ok_or_else(|| JoinError::TokenForm(String::new()))?;
     if let Some(skew) = clock::skew(&client).await {
         eprintln!("warning: {skew}");
+    }
+    if file.stock {
+        skew::check(&client).await?;
     }
     let identity = credentials::obtain(&client, &file.node_name, &Purpose::Client).await?;
     let client = Client::new(NodeTransport::new(target, ca.clone(), &identity)?);

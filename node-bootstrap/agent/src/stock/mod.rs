@@ -11,6 +11,7 @@
 //! Configuration files are JSON, which is YAML as well.
 
 pub mod host_dns;
+pub mod skew;
 mod supervise;
 
 use std::io;
