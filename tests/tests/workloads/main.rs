@@ -1,6 +1,7 @@
 //! What production workloads need from nodes: volumes, private images, load balancers and isolation from each other. Needs root.
 #![cfg(test)]
 
+mod certificate_volumes;
 mod crashes;
 mod disk_full;
 mod load_balancer;
@@ -14,6 +15,7 @@ mod settings;
 mod shutdown;
 mod storage;
 mod supervision;
+mod versions;
 mod watches;
 
 use std::fs;
