@@ -161,6 +161,7 @@ gates! {
     MaxUnavailableStatefulSet = [false, false, true],
     MemoryManager = [true, true, true],
     MemoryQoS = [false, false, true],
+    MetricsAPIV1 = [false, false, true],
     MultiCIDRServiceAllocator = [true, true, true],
     MutableCSINodeAllocatableCount = [true, true, true],
     MutablePodResourcesForSuspendedJobs = [false, true, true],
