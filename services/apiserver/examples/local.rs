@@ -1,7 +1,7 @@
 //! One API server over a store in memory, on a TLS port, with a generated CA and an administrator's kubeconfig.
 //!
 //! ```text
-//! cargo run --example local -- --listen 127.0.0.1:16443 --kubeconfig /tmp/local.kubeconfig [--controllers a,b,-c] [--pod-port PORT]
+//! cargo run --example local -- --listen 127.0.0.1:16443 --kubeconfig /tmp/local.kubeconfig [--version v1.36] [--controllers a,b,-c] [--pod-port PORT]
 //! ```
 //!
 //! It is for playing recorded answers and for trying `kubectl` by hand; the product's process is the host.
@@ -17,7 +17,9 @@ use tokio_rustls::TlsAcceptor;
 use wheelhouse_access::token::{Issuer, SigningKey};
 use wheelhouse_apiserver::nodes::tunnels::DialError;
 use wheelhouse_apiserver::nodes::{NodeAccess, Peers, Stream};
-use wheelhouse_apiserver::{ApiServer, Catalogue, Config, ConnectionInfo, Credentials, InProcess, Security, Shared, bootstrap, serve_connection};
+use wheelhouse_apiserver::{
+    ApiServer, Catalogue, Config, ConnectionInfo, Credentials, InProcess, Security, Shared, bootstrap, serve_connection, version,
+};
 use wheelhouse_base::{Clock, ClusterId, SystemClock};
 use wheelhouse_client::{Client, Identity, PatchKind};
 use wheelhouse_controllers::effects::NoEffects;
@@ -28,6 +30,7 @@ use wheelhouse_mvcc::{Command, Fence};
 use wheelhouse_pki::{AltName, ClusterBundle, Credential, Kubeconfig, RsaKey, Subject, certificates_from_pem};
 use wheelhouse_runtime::Tasks;
 use wheelhouse_runtime::tls::{CertificateSlot, api_server_config, client_config};
+use wheelhouse_schema::Minor;
 use wheelhouse_store::{MemoryStore, Store};
 
 /// What the recordings' server ran.
@@ -44,6 +47,7 @@ async fn main() -> anyhow::Result<()> {
     };
     let listen: SocketAddr = flag("--listen", "127.0.0.1:16443").parse().context("--listen")?;
     let kubeconfig = flag("--kubeconfig", "local.kubeconfig");
+    let minor: Minor = flag("--version", Minor::FOR_NEW_CLUSTERS.name()).parse().context("--version")?;
     tracing_subscriber::fmt().with_env_filter(tracing_subscriber::EnvFilter::from_default_env()).init();
 
     let now = SystemClock.now();
@@ -58,15 +62,16 @@ async fn main() -> anyhow::Result<()> {
     let clock: Arc<dyn Clock> = Arc::new(SystemClock);
     let credentials = Credentials::new(certificates_from_pem(&bundle.ca_certificate), issuer);
     let security = Security::new(store.clone(), clock.clone(), credentials);
-    let registry = Registry::new(Profile::Tenant);
+    let registry = Registry::of(Profile::Tenant, minor);
     let shared = Shared::new(Catalogue::new(registry.clone()));
     let config = Config { client_ca_pem: bundle.ca_certificate.clone(), ..Config::default() };
     let server = ApiServer::new(config, store.clone(), shared, security);
+    version::found(&server, minor).await?;
     bootstrap::run(&server).await?;
     // The recordings come from a server whose first revisions are compacted.
     store.commit(Command::Compact { revision: store.snapshot().revision() - 1 }).await?;
 
-    let known = catalog::all(&bundle.ca_certificate);
+    let known = catalog::all_of(minor, &bundle.ca_certificate);
     let names: Vec<&str> = known.iter().map(|reconciler| reconciler.name()).collect();
     let selection = Selection::parse(&flag("--controllers", CONTROLLERS), &names)?;
     let term = store.leadership().borrow().term;

@@ -37,6 +37,7 @@ use crate::discovery::extra::{ExtraGroup, ExtraGroups};
 use crate::nodes::reach::{self, ProxyBody, is_fine, no_body, strip_credentials, strip_hop_by_hop};
 use crate::request::Answer;
 use crate::request::path::RequestInfo;
+use crate::resource::Catalogue;
 use crate::respond::Reply;
 use crate::security::derived::Derived;
 use crate::server::{ApiServer, Streaming};
@@ -138,13 +139,13 @@ impl Backend {
 }
 
 /// The server behind this one that a path belongs to, be it one of its own or of its description.
-pub fn backend(server: &ApiServer, info: &RequestInfo) -> Option<Backend> {
+pub fn backend(server: &ApiServer, catalogue: &Catalogue, info: &RequestInfo) -> Option<Backend> {
     server.nodes().access()?;
     let path = info.path.strip_prefix("/openapi/v3").unwrap_or(&info.path);
     let mut parts = path.strip_prefix("/apis/")?.split('/');
     let (group, version) = (parts.next()?, parts.next().filter(|version| !version.is_empty())?);
     let found = server.backends().current(&**server.store()).by_version.get(&(group.to_owned(), version.to_owned())).cloned()?;
-    let is_own = server.catalogue.serves(group, version) || server.custom().discovery(&format!("/apis/{group}/{version}")).is_some();
+    let is_own = catalogue.serves(group, version) || server.custom(catalogue.minor()).discovery(&format!("/apis/{group}/{version}")).is_some();
     (!is_own).then_some(found)
 }
 
@@ -268,7 +269,7 @@ fn others(server: &ApiServer) -> Vec<Backend> {
         return Vec::new();
     }
     let mut backends: Vec<Backend> = server.backends().current(&**server.store()).by_version.values().cloned().collect();
-    backends.retain(|backend| !server.catalogue.serves(&backend.group, &backend.version));
+    backends.retain(|backend| server.catalogue().is_ok_and(|own| !own.serves(&backend.group, &backend.version)));
     backends.sort_by_key(|backend| (std::cmp::Reverse(backend.priority), backend.group.clone(), backend.version.clone()));
     backends
 }

@@ -15,13 +15,14 @@ use bytes::Bytes;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
 use serde_json::{Value, json};
-use wheelhouse_access::bootstrap::{Change, Operation, TEXTS, plan};
+use wheelhouse_access::bootstrap::{Change, Operation, plan_in, policy_text};
 use wheelhouse_client::{Client, ClientError, Identity};
 use wheelhouse_kinds::core::service::ranges::DEFAULT_RANGE;
 use wheelhouse_meta::GroupResource;
 use wheelhouse_meta::time::rfc3339;
 use wheelhouse_mvcc::{Snapshot, Txn};
 use wheelhouse_pki::cluster_info;
+use wheelhouse_schema::Minor;
 
 pub use self::pod_ranges::publish_pod_ranges;
 use crate::config::Config;
@@ -75,13 +76,13 @@ pub fn is_done(snapshot: &Snapshot) -> bool {
 
 /// Makes what is missing.
 pub async fn run(server: &Arc<ApiServer>) -> Result<(), BootstrapError> {
-    let client = Client::new(Arc::new(InProcess(Arc::clone(server)))).user_agent("kube-apiserver").identity(Identity::loopback());
-    let bootstrap = Bootstrap { server, client };
+    let bootstrap = Bootstrap::new(server);
     for name in NAMESPACES {
         let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}});
         bootstrap.ensure("", "v1", "namespaces", "", &namespace).await?;
     }
-    bootstrap.policy().await?;
+    // With an unreadable record, the requests above have failed.
+    bootstrap.policy(server.minor().unwrap_or_default()).await?;
     for (name, value, description) in SYSTEM_PRIORITIES {
         let class = json!({
             "apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": name}, "value": value, "description": description,
@@ -97,12 +98,21 @@ pub async fn run(server: &Arc<ApiServer>) -> Result<(), BootstrapError> {
     bootstrap.kubernetes_service().await
 }
 
+/// Adds the roles and bindings of a minor that the cluster is about to have.
+pub(crate) async fn add_policy(server: &Arc<ApiServer>, minor: Minor) -> Result<(), BootstrapError> {
+    Bootstrap::new(server).policy(minor).await
+}
+
 struct Bootstrap<'a> {
     server: &'a ApiServer,
     client: Client,
 }
 
-impl Bootstrap<'_> {
+impl<'a> Bootstrap<'a> {
+    fn new(server: &'a Arc<ApiServer>) -> Self {
+        Self { server, client: Client::new(Arc::new(InProcess(Arc::clone(server)))).user_agent("kube-apiserver").identity(Identity::loopback()) }
+    }
+
     fn serves(&self, group: &str, version: &str, plural: &str) -> bool {
         self.server.catalogue.find(group, version, plural).is_some()
     }
@@ -126,14 +136,14 @@ impl Bootstrap<'_> {
     }
 
     /// Roles and bindings of the bootstrap policy.
-    async fn policy(&self) -> Result<(), BootstrapError> {
+    async fn policy(&self, minor: Minor) -> Result<(), BootstrapError> {
         let nodes = self.server.config.node_network.is_some();
-        let version = policy_version(nodes);
+        let version = Bytes::from(digest(policy_text(minor, nodes).as_bytes()));
         let noted = self.server.storage.local().get(POLICY_VERSION).map(|record| record.value.clone());
         if noted.as_ref() == Some(&version) {
             return Ok(());
         }
-        let operations = plan(&self.server.security.lookups(), nodes);
+        let operations = plan_in(minor, &self.server.security.lookups(), nodes);
         let changes: Vec<_> = operations.into_iter().map(|operation| self.change_policy(operation).boxed()).collect();
         let mut changes = futures::stream::iter(changes).buffer_unordered(POLICY_WRITES).boxed();
         while let Some(change) = changes.next().await {
@@ -325,12 +335,6 @@ impl Bootstrap<'_> {
         });
         self.ensure("discovery.k8s.io", "v1", "endpointslices", "default", &slice).await
     }
-}
-
-/// Tells one policy from the next.
-fn policy_version(nodes: bool) -> Bytes {
-    let texts = &TEXTS[..if nodes { 2 } else { 1 }];
-    digest(texts.concat().as_bytes()).into()
 }
 
 /// Whether everything that is wanted is there as wanted; defaults may have been added to it.

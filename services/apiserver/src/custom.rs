@@ -24,6 +24,7 @@ use wheelhouse_kinds::apiextensions::customresource::version_order;
 use wheelhouse_kinds::apiextensions::names::Allowance;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::KeyValue;
+use wheelhouse_schema::Minor;
 
 use crate::registry::Call;
 use crate::request::Answer;
@@ -40,6 +41,8 @@ pub struct CustomResources {
     definitions: Arc<BTreeMap<Arc<str>, Arc<Stored>>>,
     cache: Arc<Cache>,
     names: Arc<Allowance>,
+    /// Whose built-in kinds hide custom ones.
+    minor: Minor,
 }
 
 impl Derived for CustomResources {
@@ -69,7 +72,7 @@ impl Derived for CustomResources {
 pub fn check_create(call: &Call<'_>, name: &str) -> Answer<()> {
     let resource = call.resource();
     let info = resource.info();
-    if resource.is_custom() && call.server.custom().definition(info.group, info.plural).is_none_or(|definition| definition.terminating) {
+    if resource.is_custom() && call.server.custom(call.minor()).definition(info.group, info.plural).is_none_or(|definition| definition.terminating) {
         return Err(Status::forbidden(&resource.group_resource, name, "create not allowed while custom resource definition is terminating").into());
     }
     Ok(())
@@ -80,13 +83,18 @@ impl CustomResources {
         Self { cache, ..Self::default() }
     }
 
+    /// The same definitions as a minor serves them.
+    pub fn in_minor(&self, minor: Minor) -> Self {
+        Self { minor, ..self.clone() }
+    }
+
     fn insert(&mut self, name: &str, value: Bytes) {
         let stored = Stored::new(value, self.definitions.get(name).map(Arc::as_ref));
         Arc::make_mut(&mut self.definitions).insert(name.into(), Arc::new(stored));
     }
 
     fn definition(&self, group: &str, plural: &str) -> Option<&Definition> {
-        self.definitions.get(format!("{plural}.{group}").as_str())?.definition(&self.cache, &self.names)
+        self.definitions.get(format!("{plural}.{group}").as_str())?.definition(self.minor, &self.cache, &self.names)
     }
 
     /// Where the definition of a resource lies in the store.
@@ -120,7 +128,10 @@ impl CustomResources {
     }
 
     fn served(&self) -> impl Iterator<Item = &ServedVersion> {
-        self.definitions.values().filter_map(|stored| stored.definition(&self.cache, &self.names)).flat_map(|definition| &definition.versions)
+        self.definitions
+            .values()
+            .filter_map(|stored| stored.definition(self.minor, &self.cache, &self.names))
+            .flat_map(|definition| &definition.versions)
     }
 
     /// The groups by name, each with its versions, the preferred first, and their resources by name.

@@ -92,6 +92,6 @@ async fn start_watch(call: &Call<'_>) -> Answer<Reply> {
     let info = call.resource().info();
     let definition = call.resource().kind().is_custom().then(|| CustomResources::definition_key(info.plural, info.group));
     let is_in_process = call.streaming.is_none_or(|streaming| streaming.is_in_process);
-    let cx = WatchContext { server: call.server, sent, definition, is_in_process };
+    let cx = WatchContext { server: call.server, sent, definition, is_in_process, accepts_gzip: crate::compress::accepts_gzip(call.headers) };
     watch(cx, form, call.namespace(), options).await
 }

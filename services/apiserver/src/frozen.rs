@@ -21,6 +21,7 @@ use wheelhouse_store::Store;
 use crate::request::Answer;
 use crate::server::RETRY_AFTER_REFUSAL;
 use crate::storage::with_retry;
+use crate::version;
 
 /// The marker's key. A restore and an import each define their own value.
 pub const KEY: &str = "/wheelhouse/frozen";
@@ -54,24 +55,32 @@ pub(crate) fn unless_frozen(txn: Txn) -> Txn {
 /// Tells a replica's watches whether the cluster was frozen since they began.
 ///
 /// The current state cannot tell: a slow watch may reach the events of a frozen period after the marker is gone. The first watch that meets a new
-/// revision searches the new history for the marker, and the others only load two numbers.
+/// revision searches the new history for the marker, and the others only load two numbers. The same search finds a change of the cluster's
+/// minor, so that watches pay nothing more for that.
 #[derive(Default)]
 pub(crate) struct Freezes {
     searched: AtomicU64,
     /// The last revision up to `searched` that had the marker or removed it.
     last: AtomicU64,
+    /// The later of `last` and the last write of the [version's record](version::KEY).
+    interruption: AtomicU64,
     searching: Mutex<()>,
 }
 
 impl Freezes {
     /// Whether a frozen period is known to reach past `start`. The answer covers at least the history up to `reached`.
     pub fn since(&self, start: Revision, reached: Revision, store: impl FnOnce() -> Option<Arc<dyn Store>>) -> bool {
+        self.last_interruption(reached, store) > start && self.last.load(Ordering::Acquire) > start
+    }
+
+    /// The last revision that was frozen or changed the minor. The answer covers at least the history up to `reached`.
+    pub fn last_interruption(&self, reached: Revision, store: impl FnOnce() -> Option<Arc<dyn Store>>) -> Revision {
         if self.searched.load(Ordering::Acquire) < reached
             && let Some(store) = store()
         {
             self.search(&store.snapshot());
         }
-        self.last.load(Ordering::Acquire) > start
+        self.interruption.load(Ordering::Acquire)
     }
 
     fn search(&self, state: &Snapshot) {
@@ -81,10 +90,22 @@ impl Freezes {
             return;
         }
         // No watch can deliver what was compacted.
-        let batches = state.history_since(searched.max(state.history_start().saturating_sub(1))).into_iter().flatten();
-        let marked = batches.filter(|batch| batch.events.iter().any(|event| event.kv.key == KEY)).map(|batch| batch.revision);
-        let last = if is_frozen(state) { Some(state.revision()) } else { marked.last() };
-        self.last.fetch_max(last.unwrap_or(0), Ordering::Release);
+        let from = searched.max(state.history_start().saturating_sub(1));
+        // Without a gap and without such an event, both keys are as they were at the last search.
+        let mut may_differ = from > searched || self.last.load(Ordering::Relaxed) == searched;
+        let mut last = 0;
+        for batch in state.history_since(from).into_iter().flatten() {
+            for event in batch.events.iter().filter(|event| event.kv.key == KEY || event.kv.key == version::KEY) {
+                may_differ = true;
+                last = if event.kv.key == KEY { batch.revision } else { last };
+            }
+        }
+        if may_differ {
+            let last = if is_frozen(state) { state.revision() } else { last };
+            let switched = state.get(version::KEY.as_bytes()).map_or(0, |record| record.mod_revision);
+            self.last.fetch_max(last, Ordering::Release);
+            self.interruption.fetch_max(last.max(switched), Ordering::Release);
+        }
         self.searched.store(state.revision(), Ordering::Release);
     }
 }

@@ -13,7 +13,7 @@
 //! ```
 //!
 //! Objects are `serde_json::Value`s on their way in and bytes at rest ([`stored`]); a read in the stored version copies bytes. What the
-//! server knows about kinds comes from the [`resource::Catalogue`], which all clusters of a process share.
+//! server knows about kinds comes from the [`resource::Catalogue`], which all clusters of one minor share ([`version`]).
 
 mod abort;
 mod aggregation;
@@ -63,6 +63,7 @@ mod subresources;
 mod transit;
 mod unstored;
 pub mod usage_history;
+pub mod version;
 mod warnings;
 mod watch;
 mod webhooks;

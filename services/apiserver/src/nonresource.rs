@@ -4,6 +4,7 @@ use http::header::HeaderValue;
 use http::{Method, StatusCode, header, request};
 use serde_json::json;
 use wheelhouse_meta::Status;
+use wheelhouse_schema::{Gate, Minor};
 
 use crate::aggregation;
 use crate::discovery::extra::ExtraGroups;
@@ -21,27 +22,27 @@ const ISSUER_CACHE: &str = "public, max-age=3600";
 const PROMETHEUS: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 /// Answers a path outside the API groups.
-pub async fn serve(server: &ApiServer, parts: &request::Parts, info: &RequestInfo, query: &Query) -> Answer<Reply> {
+pub async fn serve(server: &ApiServer, minor: Minor, parts: &request::Parts, info: &RequestInfo, query: &Query) -> Answer<Reply> {
     let (method, headers, path) = (&parts.method, &parts.headers, info.path.as_str());
-    let documents = &server.shared.documents;
     if let Some(checked) = health::Endpoint::of(path) {
         return Ok(health::answer(server, checked, query).await);
     }
+    let documents = server.shared.documents_of(minor);
     if !matches!(*method, Method::GET | Method::HEAD) {
-        return if known(server, path).await { Err(Status::method_not_allowed().into()) } else { Ok(page_not_found()) };
+        return if known(server, minor, path).await { Err(Status::method_not_allowed().into()) } else { Ok(page_not_found()) };
     }
     match path {
         "/" => {
             let mut paths = documents.paths.clone();
-            paths.extend(server.custom().paths());
-            paths.extend(server.extra_groups().await.paths());
+            paths.extend(server.custom(minor).paths());
+            paths.extend(server.extra_groups(minor).await.paths());
             paths.sort();
             let body = json!({"paths": paths});
             return Ok(Reply::ok(media::JSON, body.to_string()));
         }
-        "/version" | "/version/" => return Ok(discovery::version()),
-        "/statusz" => return crate::zpages::statusz(server, headers),
-        "/flagz" => return crate::zpages::flagz(server, headers),
+        "/version" | "/version/" => return Ok(discovery::version(minor)),
+        "/statusz" if minor.has(Gate::ComponentStatusz) => return crate::zpages::statusz(server, minor, headers),
+        "/flagz" if minor.has(Gate::ComponentFlagz) => return crate::zpages::flagz(server, headers),
         "/metrics" => {
             server.observe();
             return Ok(Reply::ok(PROMETHEUS, server.metrics.render()));
@@ -61,21 +62,21 @@ pub async fn serve(server: &ApiServer, parts: &request::Parts, info: &RequestInf
         "/openapi/v3" => Others { index: aggregation::openapi::index(server).await, ..Others::default() },
         _ => Others::default(),
     };
-    if let Some(reply) = documents.openapi(path, query, headers, &server.custom(), &others).await {
+    if let Some(reply) = documents.openapi(path, query, headers, &server.custom(minor), &others).await {
         return Ok(reply);
     }
-    let extra = if path.starts_with("/apis") { server.extra_groups().await } else { ExtraGroups::default() };
-    if let Some(reply) = documents.discovery(path, headers, &server.custom(), &extra)? {
+    let extra = if path.starts_with("/apis") { server.extra_groups(minor).await } else { ExtraGroups::default() };
+    if let Some(reply) = documents.discovery(path, headers, &server.custom(minor), &extra)? {
         return Ok(reply);
     }
     Ok(page_not_found())
 }
 
-async fn known(server: &ApiServer, path: &str) -> bool {
+async fn known(server: &ApiServer, minor: Minor, path: &str) -> bool {
     path == "/"
-        || server.custom().discovery(path.trim_end_matches('/')).is_some()
-        || server.extra_groups().await.discovery(path.trim_end_matches('/')).is_some()
-        || server.shared.documents.paths.iter().any(|known| known == path.trim_end_matches('/'))
+        || server.custom(minor).discovery(path.trim_end_matches('/')).is_some()
+        || server.extra_groups(minor).await.discovery(path.trim_end_matches('/')).is_some()
+        || server.shared.documents_of(minor).paths.iter().any(|known| known == path.trim_end_matches('/'))
 }
 
 fn issuer(content_type: &'static str, body: String) -> Reply {

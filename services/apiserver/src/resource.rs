@@ -1,6 +1,6 @@
 //! One served resource and the router over all of them.
 //!
-//! A [`Catalogue`] is built once per [`Registry`] and shared by every cluster of the process: it holds no state of a cluster.
+//! A [`Catalogue`] is built once per [`Registry`] and shared by every cluster of its minor: it holds no state of a cluster.
 
 use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
@@ -15,7 +15,7 @@ use wheelhouse_kinds::registry::{Entry, Registry};
 use wheelhouse_kinds::{Kind, KindInfo, Scope, Subresource, Verb};
 use wheelhouse_meta::Status;
 use wheelhouse_meta::gvk::{GroupKind, GroupResource};
-use wheelhouse_schema::{Schema, Wording};
+use wheelhouse_schema::{Minor, Schema, Wording, catalog_of};
 
 use crate::request::Answer;
 use crate::request::path::RequestInfo;
@@ -24,9 +24,14 @@ use crate::stored;
 /// Where the store keeps objects and what belongs to them.
 pub const ROOT: &str = "/registry/";
 
+/// Each minor's resources have indexes of their own, so nothing that was cached for one minor is found under another.
+const INDEXES_PER_MINOR: usize = 1 << 16;
+
 /// A resource under one group and version, with everything that is derived from it.
 pub struct Resource {
-    /// Position in the catalogue: a small number that names it in caches and metrics.
+    /// The minor that serves it.
+    pub minor: Minor,
+    /// Names it in caches. No other resource of any minor has the same.
     pub index: usize,
     /// Resources that are one object in several versions share it.
     pub storage_index: usize,
@@ -56,25 +61,26 @@ pub struct Resource {
 
 impl Resource {
     /// A custom resource's version. `index` is one that no other resource of the cluster has had, `storage_index` the same for all versions.
-    pub fn custom(index: usize, storage_index: usize, entry: &Entry) -> Self {
-        Self { storage_index, ..Self::new(index, entry) }
+    pub fn custom(minor: Minor, index: usize, storage_index: usize, entry: &Entry) -> Self {
+        Self { storage_index, ..Self::new(minor, index, entry) }
     }
 
     pub(crate) fn with_list_kind(self, list_kind: Option<String>) -> Self {
         Self { list_kind, ..self }
     }
 
-    fn new(index: usize, entry: &Entry) -> Self {
+    fn new(minor: Minor, index: usize, entry: &Entry) -> Self {
         let info = entry.info();
         let schema = |group: &str, version: &str| {
-            let found = wheelhouse_schema::catalog().kind(group, version, info.kind);
+            let found = catalog_of(minor).kind(group, version, info.kind);
             // A kind outside the table (the fleet's, later a custom resource) brings its own.
             let own = || entry.kind().and_then(|kind| kind.schema()).unwrap_or(Schema::Any);
             found.map_or_else(own, |kind| kind.schema.clone())
         };
-        let protobuf = wheelhouse_schema::catalog().kind(entry.group, entry.version, info.kind).is_some();
+        let protobuf = catalog_of(minor).kind(entry.group, entry.version, info.kind).is_some();
         let stored_schema = schema(info.group, info.version);
         Self {
+            minor,
             index,
             storage_index: index,
             api_version: api_version(entry.group, entry.version),
@@ -236,7 +242,7 @@ pub(crate) fn api_version(group: &str, version: &str) -> String {
 pub struct Catalogue {
     pub registry: Registry,
     resources: Vec<Arc<Resource>>,
-    /// Indexes of the resources, by their plural.
+    /// Positions in `resources`, by plural.
     by_plural: FxHashMap<&'static str, Vec<usize>>,
 }
 
@@ -256,7 +262,9 @@ pub enum Target {
 
 impl Catalogue {
     pub fn new(registry: Registry) -> Self {
-        let mut resources: Vec<Resource> = registry.entries().iter().enumerate().map(|(index, entry)| Resource::new(index, entry)).collect();
+        let minor = registry.minor();
+        let first = minor.index() * INDEXES_PER_MINOR;
+        let mut resources: Vec<Resource> = (first..).zip(registry.entries()).map(|(index, entry)| Resource::new(minor, index, entry)).collect();
         let stored: HashMap<(&str, &str), usize> = registry
             .entries()
             .iter()
@@ -267,17 +275,26 @@ impl Catalogue {
         for resource in &mut resources {
             let info = resource.entry.info();
             if let Some(index) = stored.get(&(info.group, info.plural)) {
-                resource.storage_index = *index;
+                resource.storage_index = first + index;
             }
         }
         let resources: Vec<Arc<Resource>> = resources.into_iter().map(Arc::new).collect();
         let mut by_plural: FxHashMap<_, Vec<_>> = FxHashMap::default();
-        resources.iter().for_each(|r| by_plural.entry(r.info().plural).or_default().push(r.index));
+        resources.iter().for_each(|r| by_plural.entry(r.info().plural).or_default().push(r.index - first));
         Self { by_plural, resources, registry }
+    }
+
+    pub fn minor(&self) -> Minor {
+        self.registry.minor()
     }
 
     pub fn resources(&self) -> &[Arc<Resource>] {
         &self.resources
+    }
+
+    /// Each stored kind once, in its stored version.
+    pub(crate) fn stored_kinds(&self) -> impl Iterator<Item = &Resource> {
+        self.resources.iter().map(Arc::as_ref).filter(|resource| resource.is_stored() && resource.other_version().is_none())
     }
 
     pub fn find(&self, group: &str, version: &str, plural: &str) -> Option<&Arc<Resource>> {

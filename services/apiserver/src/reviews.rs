@@ -40,6 +40,7 @@ pub async fn token(call: &Call<'_>) -> Answer<(Reply, Admitted)> {
     let options = WriteOptions::parse(call, OptionsKind::Create)?;
     let body_type = BodyType::required(call);
     let mut body = body_type.decode(call, options.validation, None)?;
+    wheelhouse_schema::gated::drop_disabled(&mut body, None, body_type.schema, call.minor());
     set_default(&mut body["spec"]["expirationSeconds"], DEFAULT_EXPIRATION);
     let mut empty = serde_json::json!({"metadata": {}});
     wheelhouse_schema::normalise(&mut empty, body_type.schema);

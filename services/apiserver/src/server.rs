@@ -5,7 +5,7 @@
 //!         -> router: discovery, health, OpenAPI | registry: get list watch create update patch delete -> answer
 //! ```
 //!
-//! Nothing is global: one process holds hundreds of these, which share a [`Catalogue`] and nothing else. A panic is the failure of one request.
+//! Nothing is global: one process holds hundreds of these, which share a [`Catalogue`] for each minor and nothing else. A panic is the failure of one request.
 
 use std::future::Future;
 use std::panic::AssertUnwindSafe;
@@ -26,6 +26,7 @@ use wheelhouse_access::rbac::forbidden;
 use wheelhouse_access::{Decision, User, authn};
 use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_client::Identity;
+use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_meta::Status;
 use wheelhouse_meta::duration::GoDuration;
 use wheelhouse_mvcc::Fence;
@@ -33,6 +34,7 @@ use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::budget::{Account, Charge};
 use wheelhouse_runtime::cpu::{CpuPool, CpuShare};
 use wheelhouse_runtime::trace_context::{self, TRACEPARENT};
+use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 
 use crate::aggregation::{self, Answers, Backends};
@@ -40,10 +42,10 @@ use crate::body::Body;
 use crate::config::Config;
 use crate::connection::Origin;
 use crate::conversion;
-use crate::custom::CustomResources;
+use crate::custom::{self, CustomResources};
 use crate::definition_limit::DefinitionLimit;
 use crate::discovery::Documents;
-use crate::discovery::extra::{ExtraGroup, ExtraGroups, METRICS_GROUP, METRICS_VERSION};
+use crate::discovery::extra::{ExtraGroup, ExtraGroups, METRICS_GROUP, metrics_versions};
 use crate::flow::node_load::NodeLoad;
 use crate::flow::{Class, FlowControl, Permit};
 use crate::leases::TtlLeases;
@@ -57,11 +59,12 @@ use crate::request::Answer;
 use crate::request::media;
 use crate::request::path::{RequestInfo, is_mutating};
 use crate::request::query::Query;
-use crate::resource::Catalogue;
+use crate::resource::{Catalogue, Resource};
 use crate::respond::{Reply, status_response};
 use crate::security::derived::View;
 use crate::security::{AuditTrail, Exchange, Security};
 use crate::storage::Storage;
+use crate::version::{self, Refusals, Served, Unreadable};
 use crate::watch::cache::EventCache;
 use crate::webhooks::Webhooks;
 use crate::{backup, dispatch, frozen, health, heavy, nonresource, transit};
@@ -79,23 +82,49 @@ const DRAIN_TIME: Duration = Duration::from_secs(1);
 
 /// What every cluster of a process shares: resources, discovery, OpenAPI and CPU slots.
 pub struct Shared {
+    /// The one that it was made with.
     pub catalogue: Arc<Catalogue>,
-    pub documents: Documents,
+    catalogues: [OnceLock<Arc<Catalogue>>; Minor::COUNT],
+    documents: [OnceLock<Documents>; Minor::COUNT],
+    /// The schemas and OpenAPI parts of custom resources.
+    custom: Arc<custom::Cache>,
     cpu: CpuPool,
 }
 
 impl Shared {
-    /// Builds every document once.
+    /// Builds the documents of the catalogue's minor. Any other minor gets a tenant's kinds, at its first use.
     pub fn new(catalogue: Catalogue) -> Arc<Self> {
-        let documents = Documents::new(&catalogue);
-        Arc::new(Self { catalogue: Arc::new(catalogue), documents, cpu: CpuPool::default() })
+        let (catalogues, documents, custom, cpu) = Default::default();
+        let shared = Self { catalogue: Arc::new(catalogue), catalogues, documents, custom, cpu };
+        shared.documents_of(shared.catalogue.minor());
+        Arc::new(shared)
+    }
+
+    pub fn catalogue_of(&self, minor: Minor) -> &Arc<Catalogue> {
+        if minor == self.catalogue.minor() {
+            return &self.catalogue;
+        }
+        self.catalogues[minor.index()].get_or_init(|| Arc::new(Catalogue::new(Registry::of(Profile::Tenant, minor))))
+    }
+
+    pub(crate) fn documents_of(&self, minor: Minor) -> &Documents {
+        self.documents[minor.index()].get_or_init(|| Documents::new(self.catalogue_of(minor)))
+    }
+
+    /// The stored kinds that `to` has and `from` lacks.
+    pub(crate) fn kinds_added(&self, from: Minor, to: Minor) -> Vec<&Resource> {
+        let from = self.catalogue_of(from);
+        self.catalogue_of(to).stored_kinds().filter(|new| from.stored(new.info().group, new.info().plural).is_none()).collect()
     }
 }
 
 pub struct ApiServer {
     pub config: Config,
+    /// Only for the keys of kinds that every minor has. Objects are read and written with [`ApiServer::catalogue()`].
     pub catalogue: Arc<Catalogue>,
     pub(crate) shared: Arc<Shared>,
+    served: Served,
+    pub(crate) refusals: Refusals,
     pub(crate) storage: Storage,
     pub(crate) security: Security,
     custom: View<CustomResources>,
@@ -148,8 +177,10 @@ impl ApiServer {
             unlimited: Account::new(usize::MAX),
             config,
             catalogue: Arc::clone(&shared.catalogue),
-            custom: View::starting_from(CustomResources::new(Arc::clone(&shared.documents.custom))),
+            custom: View::starting_from(CustomResources::new(Arc::clone(&shared.custom))),
             shared,
+            served: Served::default(),
+            refusals: Refusals::default(),
             storage: Storage::new(store),
             security,
             webhooks: View::new(),
@@ -173,6 +204,26 @@ impl ApiServer {
         })
     }
 
+    /// The minor of the record that this replica has applied. Does not load an unloaded store.
+    pub fn minor(&self) -> Result<Minor, Unreadable> {
+        self.served.minor(&**self.store())
+    }
+
+    /// The kinds of [`minor`](Self::minor).
+    pub fn catalogue(&self) -> Result<&Arc<Catalogue>, Unreadable> {
+        Ok(self.shared.catalogue_of(self.minor()?))
+    }
+
+    pub fn shared(&self) -> &Arc<Shared> {
+        &self.shared
+    }
+
+    /// Announces the target of an upgrade or a rollback, or its end. Until this replica has applied that minor, each request first catches up
+    /// with the leader, so that none is served under the old minor after the switch.
+    pub fn expect_minor(&self, minor: Option<Minor>) {
+        self.served.expect(minor);
+    }
+
     /// The keys that sign and verify service-account tokens.
     pub fn token_issuer(&self) -> wheelhouse_access::token::Issuer {
         self.security.token_issuer()
@@ -190,6 +241,8 @@ impl ApiServer {
 
     /// Frees what this server has derived from the store. Requests derive it again, so this is safe at any time.
     pub fn clear_caches(&self) {
+        // The store may be unloaded next, and the minor is remembered for that time.
+        let _ = self.minor();
         self.security.clear_caches();
         self.flow.clear_cache();
         self.custom.clear();
@@ -260,11 +313,11 @@ impl ApiServer {
     }
 
     /// Groups beside the built-in and the cluster's own.
-    pub(crate) async fn extra_groups(&self) -> ExtraGroups {
+    pub(crate) async fn extra_groups(&self, minor: Minor) -> ExtraGroups {
         let mut groups = aggregation::groups(self).await;
         // Whoever brings a metrics server of their own means it.
         if self.nodes.access().is_some() && !groups.0.iter().any(|group| group.name == METRICS_GROUP) {
-            groups.0.push(ExtraGroup::metrics());
+            groups.0.push(ExtraGroup::metrics(minor));
         }
         groups
     }
@@ -278,8 +331,8 @@ impl ApiServer {
     }
 
     /// A snapshot of the kinds that the cluster defined.
-    pub(crate) fn custom(&self) -> CustomResources {
-        self.custom.current(&**self.store()).clone()
+    pub(crate) fn custom(&self, minor: Minor) -> CustomResources {
+        self.custom.current(&**self.store()).in_minor(minor)
     }
 
     pub fn store(&self) -> &Arc<dyn Store> {
@@ -317,8 +370,23 @@ impl ApiServer {
         let trail = AuditTrail::default();
         let class = OnceLock::new();
         let received = self.clock.now();
-        let incoming = Incoming { origin: &origin, parts: &parts, query: &query, info: &info, warnings: &warnings, trail: &trail, class: &class };
-        let resource = self.catalogue.find(&info.group, &info.version, &info.resource);
+        let mut minor = self.minor();
+        if minor.is_ok_and(|applied| self.served.may_lag(applied)) && health::Endpoint::of(&info.path).is_none() {
+            minor = Box::pin(self.served.catch_up(&**self.store())).await;
+        }
+        let catalogue: &Catalogue = minor.map_or(&self.catalogue, |minor| self.shared.catalogue_of(minor));
+        let incoming = Incoming {
+            origin: &origin,
+            parts: &parts,
+            query: &query,
+            info: &info,
+            warnings: &warnings,
+            trail: &trail,
+            class: &class,
+            minor,
+            catalogue,
+        };
+        let resource = catalogue.find(&info.group, &info.version, &info.resource);
         let known = resource.is_some_and(|resource| info.subresource.is_empty() || resource.subresource(&info.subresource).is_some());
         if matches!(info.verb.as_str(), "update" | "patch") && resource.is_some_and(|resource| heartbeats::applies_to(resource, &info.namespace)) {
             Box::pin(heartbeats::wait_to_handle(&*self.clock)).await;
@@ -396,6 +464,7 @@ impl ApiServer {
         B::Error: std::error::Error + Send + Sync + 'static,
     {
         let info = incoming.info;
+        incoming.minor?;
         let is_exempt = frozen::is_exempt(&info.path);
         let check = || if is_exempt { Ok(()) } else { frozen::check(&self.storage.local()) };
         // Liveness is public, and the policy that says so may be missing from a frozen state.
@@ -441,7 +510,7 @@ impl ApiServer {
             crate::import::authorize(&authenticated)?;
             let work = async {
                 let (bytes, _charge) = transit::read_body(incoming.parts, body, &self.transit).await?;
-                crate::import::serve(self, &incoming.parts.method, &incoming.info.path, &bytes).await
+                crate::import::serve(self, incoming.catalogue, &incoming.parts.method, &incoming.info.path, &bytes).await
             };
             // Boxed, so that the futures of all other requests do not grow.
             return Box::pin(within(self.config.limits.request_timeout, work)).await;
@@ -504,7 +573,7 @@ impl ApiServer {
         let group = if info.group.is_empty() { "core" } else { &info.group };
         let namespace = Some(info.object_namespace()).filter(|namespace| !namespace.is_empty()).map(|namespace| format!("{namespace}/"));
         let custom = || format!("/registry/{group}/{}/{}", info.resource, namespace.unwrap_or_default());
-        let known = self.catalogue.find(&info.group, &info.version, &info.resource);
+        let known = incoming.catalogue.find(&info.group, &info.version, &info.resource);
         let prefix = known.map_or_else(custom, |resource| resource.key_prefix(info.object_namespace()));
         let snapshot = self.storage.local();
         let end = wheelhouse_mvcc::command::prefix_end(prefix.as_bytes());
@@ -542,7 +611,9 @@ impl ApiServer {
         self.observe_requests();
         let snapshot = self.storage.local();
         self.metrics.store_revision(snapshot.revision());
-        for resource in self.catalogue.resources().iter().filter(|resource| resource.is_stored() && resource.other_version().is_none()) {
+        let Ok(record) = version::Record::of(&snapshot) else { return };
+        // After a rollback, the gauges of the vanished kinds follow the sweep.
+        for resource in self.shared.catalogue_of(record.previous.unwrap_or(record.minor).max(record.minor)).stored_kinds() {
             let prefix = resource.key_prefix("");
             let end = wheelhouse_mvcc::command::prefix_end(prefix.as_bytes());
             self.metrics.storage_objects(&resource.group_resource.to_string(), snapshot.count(prefix.as_bytes(), Some(&end)));
@@ -555,7 +626,7 @@ impl ApiServer {
     }
 
     fn timeout(&self, incoming: &Incoming<'_>) -> Answer<Duration> {
-        let most = if backup::is_route(&incoming.info.path) { backup::TIMEOUT } else { self.config.limits.request_timeout };
+        let most = if is_for_admins(incoming.info) { backup::TIMEOUT } else { self.config.limits.request_timeout };
         let Some(text) = incoming.query.first("timeout").filter(|text| !text.is_empty()) else { return Ok(most) };
         let asked =
             GoDuration::parse(text).map_err(|error| Status::bad_request(format!("invalid timeout specified in the request URL - {error}")))?;
@@ -588,7 +659,7 @@ impl ApiServer {
 
     /// Whether the user may do what the request asks.
     fn authorize(&self, incoming: &Incoming<'_>, user: &User) -> Answer<()> {
-        let attributes = if backup::is_route(&incoming.info.path) { backup::attributes(user) } else { incoming.info.attributes(user) };
+        let attributes = if is_for_admins(incoming.info) { backup::attributes(user) } else { incoming.info.attributes(user) };
         let decision = self.security.authorize(&attributes);
         self.metrics.authorized(decision.allowed());
         incoming.trail.decided(&decision);
@@ -601,19 +672,19 @@ impl ApiServer {
     async fn serve(self: &Arc<Self>, incoming: &Incoming<'_>, user: &User, body: &Bytes, streaming: Option<&Streaming>) -> Answer<Reply> {
         // Pinned here, so that this large future is not stored a second time.
         let work = std::pin::pin!(self.route(incoming, user, body, streaming));
-        let reason = heavy::reason(&self.catalogue, incoming.info, body.len(), || heavy::has_definitions(&self.storage.local()));
-        match reason.or_else(|| heavy::changes_large_object(&self.catalogue, incoming.info, &self.storage).then_some("large_object")) {
+        let reason = heavy::reason(incoming.catalogue, incoming.info, body.len(), || heavy::has_definitions(&self.storage.local()));
+        match reason.or_else(|| heavy::changes_large_object(incoming.catalogue, incoming.info, &self.storage).then_some("large_object")) {
             Some(reason) => self.cpu.run(reason, work).await,
             None => work.await,
         }
     }
 
     async fn route(self: &Arc<Self>, incoming: &Incoming<'_>, user: &User, body: &Bytes, streaming: Option<&Streaming>) -> Answer<Reply> {
-        let (info, parts) = (incoming.info, incoming.parts);
+        let (info, parts, catalogue) = (incoming.info, incoming.parts, incoming.catalogue);
         if info.path.starts_with("//") {
             return Ok(nonresource::page_not_found());
         }
-        if let Some(backend) = aggregation::backend(self, info) {
+        if let Some(backend) = aggregation::backend(self, catalogue, info) {
             if let Some(reply) = Box::pin(aggregation::openapi::missing(self, &backend, &info.path, &parts.headers)).await {
                 return Ok(reply);
             }
@@ -626,22 +697,25 @@ impl ApiServer {
             }
             if backup::is_route(&info.path) {
                 let Incoming { origin, query, warnings, trail, .. } = *incoming;
-                let request = backup::Request { server: self, user, origin, query, body, warnings, trail };
+                let request = backup::Request { server: self, catalogue, user, origin, query, body, warnings, trail };
                 return Box::pin(backup::serve(request, &parts.method, &info.path)).await;
             }
-            return Box::pin(nonresource::serve(self, parts, info, incoming.query)).await;
+            if version::routes::is_route(&info.path) {
+                return Box::pin(version::routes::serve(self, &parts.method, &info.path, incoming.query)).await;
+            }
+            return Box::pin(nonresource::serve(self, catalogue.minor(), parts, info, incoming.query)).await;
         }
-        if (info.group.as_str(), info.version.as_str()) == (METRICS_GROUP, METRICS_VERSION) && self.nodes.access().is_some() {
+        if info.group == METRICS_GROUP && metrics_versions(catalogue.minor()).contains(&info.version.as_str()) && self.nodes.access().is_some() {
             return Box::pin(metrics_api::answer(self, &parts.method, info, incoming.query)).await;
         }
-        let route = if self.catalogue.serves(&info.group, &info.version) {
-            self.catalogue.route(info, &parts.method)?
+        let route = if catalogue.serves(&info.group, &info.version) {
+            catalogue.route(info, &parts.method)?
         } else {
-            let routed = self.custom().route(info, &parts.method);
+            let routed = self.custom(catalogue.minor()).route(info, &parts.method);
             match routed {
                 Some(route) => route?,
                 // Where a group is known, its router answers; where not, nobody's does.
-                None if self.catalogue.knows(&info.group) => return Err(Status::path_not_found().into()),
+                None if catalogue.knows(&info.group) => return Err(Status::path_not_found().into()),
                 None => return Ok(nonresource::page_not_found()),
             }
         };
@@ -675,6 +749,9 @@ struct Incoming<'a> {
     trail: &'a AuditTrail,
     /// Where flow control puts it, once that is known.
     class: &'a OnceLock<Class>,
+    /// As the request began. It keeps this minor and its catalogue until it ends.
+    minor: Result<Minor, Unreadable>,
+    catalogue: &'a Catalogue,
 }
 
 /// What a stream has beside its head.
@@ -686,6 +763,11 @@ pub struct Streaming {
     /// Counts the stream while it is held.
     pub permit: Arc<Charge>,
     pub(crate) is_in_process: bool,
+}
+
+/// Whether the path is one of this server's own routes, which read the whole cluster.
+fn is_for_admins(info: &RequestInfo) -> bool {
+    !info.is_resource && (backup::is_route(&info.path) || version::routes::is_route(&info.path))
 }
 
 fn is_review(info: &RequestInfo) -> bool {

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use http::HeaderMap;
 use serde_json::{Value, json};
 use wheelhouse_meta::time::rfc3339;
+use wheelhouse_schema::Minor;
 
-use crate::discovery::GIT_VERSION;
 use crate::encode::encode_value;
 use crate::request::{Answer, media};
 use crate::respond::Reply;
@@ -18,10 +18,10 @@ const WARNING: &str =
 const DEBUG_PATHS: [&str; 7] = ["/flagz", "/healthz", "/livez", "/metrics", "/readyz", "/statusz", "/version"];
 
 /// The version and uptime of this replica.
-pub fn statusz(server: &ApiServer, headers: &HeaderMap) -> Answer<Reply> {
+pub fn statusz(server: &ApiServer, minor: Minor, headers: &HeaderMap) -> Answer<Reply> {
     let started = rfc3339(server.started);
     let uptime = server.clock.now().since(server.started).as_secs();
-    let binary = GIT_VERSION.trim_start_matches('v');
+    let binary = minor.git_version().trim_start_matches('v');
     let emulation = binary.split('.').take(2).collect::<Vec<_>>().join(".");
     let lines = [
         format!("Started: {started}"),

@@ -34,6 +34,7 @@ use crate::connection::Origin;
 use crate::nonresource::page_not_found;
 use crate::request::query::Query;
 use crate::request::{Answer, media};
+use crate::resource::Catalogue;
 use crate::respond::Reply;
 use crate::security::AuditTrail;
 use crate::server::{ApiServer, RETRY_AFTER_REFUSAL};
@@ -51,6 +52,8 @@ const REVISION: &str = "wheelhouse.dev/backup-revision";
 /// An authorized request to one of the routes.
 pub(crate) struct Request<'a> {
     pub server: &'a Arc<ApiServer>,
+    /// Of the minor that the request began with.
+    pub catalogue: &'a Catalogue,
     pub user: &'a User,
     pub origin: &'a Origin,
     pub query: &'a Query,

@@ -18,7 +18,7 @@ use crate::etcd_snapshot::is_credential;
 use crate::request::Answer;
 use crate::security::Derived;
 use crate::server::ApiServer;
-use crate::{repair, stored, transit};
+use crate::{repair, stored, transit, version};
 
 /// What a request holds for each object besides its record: a place in a list, and its uid and owners while the list is sorted.
 const BYTES_PER_OBJECT: usize = 256;
@@ -35,25 +35,35 @@ pub struct State {
 impl State {
     pub async fn current(server: &ApiServer, selection: &Selection) -> Answer<Self> {
         let snapshot = server.storage.linearizable().await?.without_history();
-        let builtin = Types::builtin(&server.catalogue);
+        let builtin = Types::builtin(server.shared.catalogue_of(version::minor_of(&snapshot)?));
         let types = if selection.needs_definitions(&builtin) { builtin.with_definitions(&snapshot) } else { builtin };
         Ok(Self { point: Point { revision: snapshot.revision(), time: server.clock.now() }, snapshot, types, charge: None })
     }
 
     /// Reads the selection, and the keys under `extra`, from the archive.
     ///
-    /// The prefixes of custom resources follow from the definitions of that moment. Those of `now` are nearly always the same, so one read suffices.
+    /// The kinds follow from the minor and the definitions of that moment. Those of `now` are nearly always the same, so one read suffices.
     pub async fn recall(server: &ApiServer, moment: Moment, selection: &Selection, now: &Types, extra: Option<Bytes>) -> Answer<Self> {
         let disabled = || RecallError::Unreachable("this service has no archive, so past states cannot be read".to_owned());
         let past = server.past().ok_or_else(disabled)?;
-        let builtin = Types::builtin(&server.catalogue);
+        let builtin = Types::builtin(server.catalogue()?);
+        // A record is never deleted, so a cluster without one has never had one.
+        let record = server.storage.local().get(version::KEY.as_bytes()).map(|record| record.key.clone());
         let definitions = selection.needs_definitions(&builtin).then(|| Bytes::from_static(CustomResources::PREFIX.as_bytes()));
         let prefixes = |types: &Types| -> BTreeSet<Bytes> {
-            selection.ranges(types).into_iter().map(|(_, range)| range.start).chain(definitions.clone()).chain(extra.clone()).collect()
+            selection
+                .ranges(types)
+                .into_iter()
+                .map(|(_, range)| range.start)
+                .chain(definitions.clone())
+                .chain(extra.clone())
+                .chain(record.clone())
+                .collect()
         };
 
         let guessed = prefixes(now);
         let mut recalled = past.recall(moment, &Vec::from_iter(guessed.iter().cloned())).await?;
+        let builtin = Types::builtin(server.shared.catalogue_of(version::minor_of(&recalled.state)?));
         let types = if definitions.is_some() { builtin.with_definitions(&recalled.state) } else { builtin };
         let needed = prefixes(&types);
         if !needed.is_subset(&guessed) {

@@ -20,7 +20,7 @@ pub async fn pod(call: &Call<'_>) -> Answer<(Snapshot, Value)> {
 
 /// Any object by its stored kind; `None` if it is not there or its kind is not served.
 pub fn object(call: &Call<'_>, snapshot: &Snapshot, group: &str, plural: &str, namespace: &str, name: &str) -> Answer<Option<Value>> {
-    let Some(resource) = call.server.catalogue.stored(group, plural) else { return Ok(None) };
+    let Some(resource) = call.catalogue().stored(group, plural) else { return Ok(None) };
     Ok(current(resource, snapshot, &resource.key(namespace, name))?.map(|current| current.object))
 }
 

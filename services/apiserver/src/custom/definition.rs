@@ -11,9 +11,10 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
-use wheelhouse_kinds::apiextensions::customresource::{VersionSchema, entries_within};
+use wheelhouse_kinds::apiextensions::customresource::{VersionSchema, entries_in};
 use wheelhouse_kinds::apiextensions::names::Allowance;
 use wheelhouse_kinds::registry::Entry;
+use wheelhouse_schema::Minor;
 
 use super::cache::Cache;
 use super::openapi::Description;
@@ -24,25 +25,26 @@ use crate::stored;
 /// One revision of a definition. Creating it parses nothing.
 pub struct Stored {
     value: Bytes,
-    parsed: OnceLock<Option<Arc<Definition>>>,
+    /// For each minor.
+    parsed: [OnceLock<Option<Arc<Definition>>>; Minor::COUNT],
     /// Keeps the shared schemas of an earlier revision alive until this one is parsed, so that a status write compiles nothing.
     earlier: Mutex<Option<Arc<Definition>>>,
 }
 
 impl Stored {
     pub fn new(value: Bytes, replaced: Option<&Self>) -> Self {
-        let earlier = replaced.and_then(|replaced| replaced.parsed.get().cloned().unwrap_or_else(|| replaced.earlier.lock().clone()));
-        Self { value, parsed: OnceLock::new(), earlier: Mutex::new(earlier) }
+        let earlier = replaced.and_then(|old| old.parsed.iter().find_map(OnceLock::get).cloned().unwrap_or_else(|| old.earlier.lock().clone()));
+        Self { value, parsed: Default::default(), earlier: Mutex::new(earlier) }
     }
 
     /// `None` if the definition is not established or cannot be read.
-    pub fn definition(&self, cache: &Cache, names: &Allowance) -> Option<&Definition> {
+    pub fn definition(&self, minor: Minor, cache: &Cache, names: &Allowance) -> Option<&Definition> {
         let parse = || {
-            let definition = Definition::parse(&self.value, cache, names);
+            let definition = Definition::parse(minor, &self.value, cache, names);
             let _earlier = self.earlier.lock().take();
             definition.map(Arc::new)
         };
-        self.parsed.get_or_init(parse).as_deref()
+        self.parsed[minor.index()].get_or_init(parse).as_deref()
     }
 }
 
@@ -56,6 +58,7 @@ pub struct ServedVersion {
     pub entry: Entry,
     pub description: Arc<Description>,
     list_kind: Option<String>,
+    minor: Minor,
     index: usize,
     storage_index: usize,
     resource: OnceLock<Arc<Resource>>,
@@ -64,12 +67,14 @@ pub struct ServedVersion {
 impl ServedVersion {
     /// Compiles the schema, unless a version or cluster with the same schema already has.
     pub fn resource(&self) -> &Arc<Resource> {
-        self.resource.get_or_init(|| Arc::new(Resource::custom(self.index, self.storage_index, &self.entry).with_list_kind(self.list_kind.clone())))
+        self.resource.get_or_init(|| {
+            Arc::new(Resource::custom(self.minor, self.index, self.storage_index, &self.entry).with_list_kind(self.list_kind.clone()))
+        })
     }
 }
 
 impl Definition {
-    fn parse(value: &[u8], cache: &Cache, names: &Allowance) -> Option<Self> {
+    fn parse(minor: Minor, value: &[u8], cache: &Cache, names: &Allowance) -> Option<Self> {
         let mut text = Vec::new();
         stored::push_item(&mut text, 0, value);
         let parsed = serde_json::from_slice(&text).inspect_err(|error| tracing::error!(%error, "failed to read a stored CustomResourceDefinition"));
@@ -84,11 +89,12 @@ impl Definition {
         let storage_index = cache.reserve_indexes(schemas.len());
         // Entries come in the order of their versions.
         let mut declared = spec.versions.iter().enumerate();
-        let versions = entries_within(&json!({"spec": spec, "status": status}), &schemas, names).into_iter().filter_map(|entry| {
+        let versions = entries_in(minor, &json!({"spec": spec, "status": status}), &schemas, names).into_iter().filter_map(|entry| {
             let (at, version) = declared.find(|(_, version)| version.name == entry.version)?;
             Some(ServedVersion {
-                description: Description::shared(&entry, &schemas[at], &digests[at], version.selectable_fields(), cache),
+                description: Description::shared(minor, &entry, &schemas[at], &digests[at], version.selectable_fields(), cache),
                 list_kind: status["acceptedNames"]["listKind"].as_str().map(str::to_owned),
+                minor,
                 index: storage_index + at,
                 storage_index,
                 resource: OnceLock::new(),

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use serde_json::{Value, json};
 use wheelhouse_kinds::apiextensions::customresource::VersionSchema;
 use wheelhouse_kinds::registry::Entry;
+use wheelhouse_schema::Minor;
 use wheelhouse_schema::openapi::{Addition, Document, Documents, Resource, SELECTABLE_FIELDS, V3Part};
 
 use super::CustomResources;
@@ -28,11 +29,19 @@ pub struct Description {
 }
 
 impl Description {
-    pub fn shared(entry: &Entry, schema: &Arc<VersionSchema>, schema_digest: &str, selectable: Vec<String>, cache: &Cache) -> Arc<Self> {
+    pub fn shared(
+        minor: Minor,
+        entry: &Entry,
+        schema: &Arc<VersionSchema>,
+        schema_digest: &str,
+        selectable: Vec<String>,
+        cache: &Cache,
+    ) -> Arc<Self> {
         let names = openapi_names(entry);
         let digest = digest(format!("{schema_digest}{names:?}{selectable:?}").as_bytes());
         let description = Self { names, schema: Arc::clone(schema), selectable, digest: digest.clone(), v2: OnceLock::new(), v3: OnceLock::new() };
-        cache.descriptions.share(&digest, description)
+        // A part is rendered with the built-in types of one minor.
+        cache.descriptions.share(&format!("{minor} {digest}"), description)
     }
 
     /// Lets other tasks run before it renders, because one request may render hundreds of parts.

@@ -42,7 +42,7 @@ fn resource(cluster: &CustomResources) -> Arc<Resource> {
 async fn discovery_and_openapi_compile_nothing() {
     let cache = Arc::default();
     let cluster = cluster(&cache, "a");
-    let builtin = Documents::new(discovery::GIT_VERSION, Vec::new());
+    let builtin = Documents::of(Minor::UNRECORDED, Vec::new());
     assert_eq!(cluster.aggregated().len(), 1);
     assert!(cluster.discovery("/apis/example.com/v1").is_some());
     assert!(cluster.openapi_v3(PATH, &builtin, |_| false).await.is_some());
@@ -58,7 +58,7 @@ async fn clusters_share_a_schema_until_the_last_one_deletes_it() {
     let [mut first, mut second, other] = ["a", "a", "b"].map(|title| cluster(&cache, title));
     assert!(std::ptr::eq(resource(&first).kind().props().unwrap(), resource(&second).kind().props().unwrap()));
     assert_eq!(resource(&other).kind().props(), Some(&props("b")));
-    let builtin = Documents::new(discovery::GIT_VERSION, Vec::new());
+    let builtin = Documents::of(Minor::UNRECORDED, Vec::new());
     assert!(std::ptr::eq(first.openapi_v2(&builtin).await[0], second.openapi_v2(&builtin).await[0]));
     assert_ne!(first.openapi_index(&builtin), other.openapi_index(&builtin));
     let schema = shared_schema(&cache, "a");

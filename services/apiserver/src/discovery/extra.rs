@@ -1,10 +1,15 @@
 //! Groups that are neither built in nor defined by the cluster: what this server tells of nodes, and what servers behind it serve.
 
 use serde_json::{Value, json};
+use wheelhouse_schema::{Gate, Minor};
 
 /// `metrics.k8s.io`, as upstream's metrics server describes it.
 pub const METRICS_GROUP: &str = "metrics.k8s.io";
-pub const METRICS_VERSION: &str = "v1beta1";
+
+/// The preferred one first. They have the same fields.
+pub fn metrics_versions(minor: Minor) -> &'static [&'static str] {
+    if minor.has(Gate::MetricsAPIV1) { &["v1", "v1beta1"] } else { &["v1beta1"] }
+}
 
 /// Versions of a group, the preferred first, each with its resources as `APIResource`s; `None` where its server does not answer.
 #[derive(Clone, Debug, PartialEq)]
@@ -19,10 +24,11 @@ pub struct ExtraGroups(pub Vec<ExtraGroup>);
 
 impl ExtraGroup {
     /// What this server itself tells of nodes and pods.
-    pub fn metrics() -> Self {
+    pub fn metrics(minor: Minor) -> Self {
         let resource = |name: &str, kind: &str, namespaced: bool| json!({"name": name, "singularName": "", "namespaced": namespaced, "kind": kind, "verbs": ["get", "list"]});
         let resources = vec![resource("nodes", "NodeMetrics", false), resource("pods", "PodMetrics", true)];
-        Self { name: METRICS_GROUP.to_owned(), versions: vec![(METRICS_VERSION.to_owned(), Some(resources))] }
+        let versions = metrics_versions(minor).iter().map(|version| ((*version).to_owned(), Some(resources.clone()))).collect();
+        Self { name: METRICS_GROUP.to_owned(), versions }
     }
 
     fn describe(&self) -> Value {
@@ -112,12 +118,15 @@ mod tests {
 
     #[test]
     fn one_description_serves_both_forms_of_discovery() {
-        let groups = ExtraGroups(vec![ExtraGroup::metrics()]);
+        let groups = ExtraGroups(vec![ExtraGroup::metrics(Minor::UNRECORDED)]);
         assert_eq!(groups.discovery("/apis/metrics.k8s.io").unwrap()["preferredVersion"]["groupVersion"], "metrics.k8s.io/v1beta1");
         assert_eq!(groups.discovery("/apis/metrics.k8s.io/v1beta1").unwrap()["resources"][1]["kind"], "PodMetrics");
         assert!(groups.discovery("/apis/metrics.k8s.io/v1").is_none() && groups.discovery("/apis/other").is_none());
         assert_eq!(groups.aggregated()[0]["versions"][0]["resources"][0]["responseKind"]["kind"], "NodeMetrics");
         assert_eq!(groups.paths(), ["/apis/metrics.k8s.io", "/apis/metrics.k8s.io/v1beta1"]);
+        let newest = ExtraGroups(vec![ExtraGroup::metrics(Minor::NEWEST)]);
+        assert_eq!(newest.discovery("/apis/metrics.k8s.io").unwrap()["preferredVersion"]["version"], "v1");
+        assert!(newest.discovery("/apis/metrics.k8s.io/v1beta1").is_some());
         let nested = aggregate(&[
             json!({"name": "a/status", "kind": "A", "verbs": ["get"]}),
             json!({"name": "a", "kind": "A", "namespaced": true, "verbs": []}),

@@ -5,7 +5,6 @@ pub mod extra;
 pub mod legacy;
 
 use std::borrow::Cow;
-use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -16,10 +15,10 @@ use http::{StatusCode, header};
 use serde_json::{Value, json};
 use wheelhouse_kinds::Scope;
 use wheelhouse_kinds::registry::Entry;
-use wheelhouse_schema::openapi;
+use wheelhouse_schema::{Gate, Minor, catalog_of, openapi};
 
 use crate::body::Body;
-use crate::custom::{self, CustomResources};
+use crate::custom::CustomResources;
 use crate::discovery::extra::ExtraGroups;
 use crate::encode::encode_value;
 use crate::request::media::{self, Encoding, JSON, PROTOBUF};
@@ -27,17 +26,12 @@ use crate::request::{Answer, query::Query};
 use crate::resource::{Catalogue, Resource};
 use crate::respond::Reply;
 
-/// The served version. The last number is ours.
-pub const GIT_VERSION: &str = "v1.36.2-wheelhouse.0";
-
 pub struct Documents {
     /// `/api`, `/apis`, `/api/v1`, `/apis/<g>` and `/apis/<g>/<v>`.
     legacy: Vec<(String, Value)>,
     aggregated_core: Aggregated,
     aggregated_groups: Aggregated,
     openapi: openapi::Documents,
-    /// The schemas and OpenAPI parts of custom resources.
-    pub(crate) custom: Arc<custom::Cache>,
     /// Every path that `/` lists.
     pub paths: Vec<String>,
 }
@@ -57,7 +51,6 @@ impl Documents {
         paths.extend(
             [
                 "/.well-known/openid-configuration",
-                "/flagz",
                 "/healthz",
                 "/livez",
                 "/metrics",
@@ -66,17 +59,18 @@ impl Documents {
                 "/openapi/v3",
                 "/openid/v1/jwks",
                 "/readyz",
-                "/statusz",
                 "/version",
             ]
             .map(str::to_owned),
         );
+        let minor = catalogue.minor();
+        let zpages = [("/flagz", Gate::ComponentFlagz), ("/statusz", Gate::ComponentStatusz)];
+        paths.extend(zpages.into_iter().filter(|(_, gate)| minor.has(*gate)).map(|(path, _)| path.to_owned()));
         paths.sort();
         Self {
             aggregated_core: Aggregated::new(aggregated::core(catalogue)),
             aggregated_groups: Aggregated::new(aggregated::groups(catalogue)),
-            openapi: openapi::Documents::new(GIT_VERSION, openapi_resources(catalogue)),
-            custom: Arc::default(),
+            openapi: openapi::Documents::of(minor, openapi_resources(catalogue)),
             legacy,
             paths,
         }
@@ -261,7 +255,7 @@ fn openapi_resources(catalogue: &Catalogue) -> Vec<openapi::Resource> {
 /// A resource as OpenAPI describes it.
 fn openapi_resource(r: &Resource) -> openapi::Resource {
     // A kind that is in the table is described from there.
-    let kind = r.entry.kind().filter(|_| wheelhouse_schema::catalog().kind(r.entry.group, r.entry.version, r.info().kind).is_none());
+    let kind = r.entry.kind().filter(|_| catalog_of(r.minor).kind(r.entry.group, r.entry.version, r.info().kind).is_none());
     openapi::Resource { schema: kind.and_then(|kind| kind.schema()), props: kind.and_then(|kind| kind.props()).cloned(), ..openapi_names(&r.entry) }
 }
 
@@ -318,10 +312,11 @@ fn add_groups(groups: &mut Vec<Value>, more: Vec<Value>, name: &str) {
 }
 
 /// The answer of `/version`.
-pub fn version() -> Reply {
+pub fn version(minor: Minor) -> Reply {
+    let (number, compatible) = (minor.number().to_string(), (minor.number() - 1).to_string());
     let body = json!({
-        "major": "1", "minor": "36", "emulationMajor": "1", "emulationMinor": "36", "minCompatibilityMajor": "1", "minCompatibilityMinor": "35",
-        "gitVersion": GIT_VERSION, "gitCommit": "", "gitTreeState": "clean", "buildDate": "2026-11-30T00:00:00Z",
+        "major": "1", "minor": number, "emulationMajor": "1", "emulationMinor": number, "minCompatibilityMajor": "1", "minCompatibilityMinor": compatible,
+        "gitVersion": minor.git_version(), "gitCommit": "", "gitTreeState": "clean", "buildDate": "2026-11-30T00:00:00Z",
         "goVersion": "", "compiler": "rustc", "platform": "linux/amd64",
     });
     Reply::ok(Encoding::Json.media_type(), body.to_string())

@@ -11,7 +11,7 @@
 //! | Left out | Because |
 //! |---|---|
 //! | Node ports in `/registry/ranges/` | kube-apiserver keeps one bitmap there, which it rebuilds from the Services |
-//! | Quota ledgers, write receipts, the policy's version, usage history | Only this server reads them. A ResourceQuota has its usage in its status |
+//! | Quota ledgers, write receipts, the policy's version, usage history, the cluster's minor | Only this server reads them. A ResourceQuota has its usage in its status |
 //! | The Secrets that keep kubeconfigs valid | kube-apiserver ignores them, and a revoked kubeconfig must not return with a restore |
 //! | Custom resources without a definition | Their kind is unknown |
 //! | Values that are not JSON | Lists skip them too, and one would fail kube-apiserver's list |
@@ -56,6 +56,7 @@ enum Lazy {
 }
 
 impl Export {
+    /// `catalogue` must be that of the state's minor. The objects of kinds that it lacks are left out.
     pub fn new(catalogue: &Catalogue, state: &Snapshot) -> Self {
         let stored = catalogue.resources().iter().filter(|resource| resource.is_stored() && resource.other_version().is_none());
         let definitions = state.records(&KeyRange::prefix(CustomResources::PREFIX));

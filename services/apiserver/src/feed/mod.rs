@@ -46,9 +46,9 @@ use encoder::{Encoder, Refusal};
 use log::{Batch, Log};
 use subscriber::{Start, Subscriber};
 
-/// The running feeds of a replica, by the resource's index.
+/// The running feeds of a replica, by the resource's plural. Slim objects are the same in every minor, so a feed outlasts an upgrade.
 #[derive(Default)]
-pub struct Feeds(Mutex<FxHashMap<usize, Weak<Feed>>>);
+pub struct Feeds(Mutex<FxHashMap<&'static str, Weak<Feed>>>);
 
 /// What the subscribers of one resource share.
 struct Feed {
@@ -113,7 +113,7 @@ impl Feeds {
     /// The resource's feed. A new one starts after `revision`.
     fn open(&self, server: &ApiServer, resource: &Arc<Resource>, fields: &'static Fields, revision: Revision) -> Arc<Feed> {
         let mut feeds = self.0.lock();
-        if let Some(feed) = feeds.get(&resource.index).and_then(Weak::upgrade).filter(|feed| feed.batches.has_changed().is_ok()) {
+        if let Some(feed) = feeds.get(resource.info().plural).and_then(Weak::upgrade).filter(|feed| feed.batches.has_changed().is_ok()) {
             return feed;
         }
         let cutter = Cutter {
@@ -135,7 +135,7 @@ impl Feeds {
             joined: AtomicUsize::new(0),
         });
         tokio::spawn(inherit(cutter.run()));
-        feeds.insert(resource.index, Arc::downgrade(&feed));
+        feeds.insert(resource.info().plural, Arc::downgrade(&feed));
         feed
     }
 }

@@ -4,6 +4,7 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::framework::service_network::ServiceNetwork;
 use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_mvcc::{Command, State};
+use wheelhouse_schema::Minor;
 
 use super::Report;
 use super::translate::{Target, Translator};
@@ -21,8 +22,13 @@ pub struct DryRun {
 }
 
 impl DryRun {
+    /// For a cluster of 1.36.
     pub fn new(services: ServiceNetwork, now: Timestamp) -> Self {
-        let catalogue = Catalogue::new(Registry::new(Profile::Tenant));
+        Self::of(Minor::UNRECORDED, services, now)
+    }
+
+    pub fn of(minor: Minor, services: ServiceNetwork, now: Timestamp) -> Self {
+        let catalogue = Catalogue::new(Registry::of(Profile::Tenant, minor));
         Self { catalogue, services, definition_limit: DefinitionLimit::new(Limits::default().definition_bytes), now, state: State::new() }
     }
 
@@ -97,6 +103,19 @@ mod tests {
         let deployment = import("deployments/a/b", "apps/v1", "Deployment", json!({"spec": {"replicas": -1}}));
         for (report, field) in [(policy("10.1.2.3/33"), "ipBlock.cidr"), (cron_job("never"), "spec.schedule"), (deployment, "spec.replicas")] {
             assert!(report.invalid.values().any(|message| message.contains(field)), "{field}: {:?}", report.invalid);
+        }
+    }
+
+    #[test]
+    fn a_beta_object_is_imported_only_into_a_minor_that_has_its_kind() {
+        let rule = json!({
+            "apiVersion": "resource.k8s.io/v1alpha3", "kind": "DeviceTaintRule", "metadata": {"name": "a", "uid": "u"},
+            "spec": {"deviceSelector": {"driver": "gpu.example.com"}, "taint": {"key": "example.com/broken", "effect": "NoSchedule"}},
+        });
+        for (minor, imported) in [(Minor::UNRECORDED, 0), (Minor::NEWEST, 1)] {
+            let mut import = DryRun::of(minor, ServiceNetwork::default(), Timestamp::from_secs(1));
+            let report = import.add([("/registry/devicetaintrules/a", rule.to_string().as_bytes())]);
+            assert_eq!((report.imported, report.skipped.len()), (imported, 1 - imported), "{minor}: {:?}", report.invalid);
         }
     }
 

@@ -33,13 +33,14 @@ use wheelhouse_mvcc::{Command, DeleteRange, KeyRange, Op, Snapshot, Txn};
 use wheelhouse_store::{CommitError, Store};
 
 use crate::request::{Answer, media};
-use crate::resource::ROOT;
+use crate::resource::{Catalogue, ROOT};
 use crate::respond::Reply;
 use crate::server::ApiServer;
 use crate::{frozen, storage};
 use translate::{Outcome, Record, Target, Translator};
 
 pub use dry_run::DryRun;
+pub(crate) use validate::errors_as_new;
 
 const PATH: &str = "/wheelhouse/import/";
 
@@ -47,7 +48,7 @@ const PATH: &str = "/wheelhouse/import/";
 const ADMINS_GROUP: &str = "wheelhouse:cluster-admins";
 
 /// Every cluster has this key and cannot delete it.
-const DEFAULT_NAMESPACE: &str = "/registry/core/namespaces/default";
+pub(crate) const DEFAULT_NAMESPACE: &str = "/registry/core/namespaces/default";
 
 /// The source may have run on after the snapshot, and its clients remember those resource versions. This covers 49 days at 1,000 writes a second.
 const REVISION_GAP: Revision = 1 << 32;
@@ -138,14 +139,14 @@ pub(crate) fn authorize(user: &User) -> Answer<()> {
 }
 
 /// Answers an [authorized](authorize) request. Fails with 410 unless an import is open, and with 409 if a newer attempt has started.
-pub(crate) async fn serve(server: &ApiServer, method: &Method, path: &str, body: &Bytes) -> Answer<Reply> {
+pub(crate) async fn serve(server: &ApiServer, catalogue: &Catalogue, method: &Method, path: &str, body: &Bytes) -> Answer<Reply> {
     if method != Method::POST {
         return Err(Status::method_not_allowed().into());
     }
     let import = Import::current(server).await?;
     let answer = match path.strip_prefix(PATH) {
         Some("start") => json!({"attempt": import.start(parse(body)?).await?}),
-        Some("objects") => json!(import.write(server.cpu().compute("import", || parse(body)).await?).await?),
+        Some("objects") => json!(import.write(catalogue, server.cpu().compute("import", || parse(body)).await?).await?),
         Some("finish") => import.finish(parse(body)?).await.map(|()| json!({}))?,
         _ => return Err(Status::path_not_found().into()),
     };
@@ -193,14 +194,14 @@ impl<'a> Import<'a> {
     }
 
     /// Sending a batch again has the same result.
-    async fn write(&self, batch: Batch) -> Answer<Report> {
+    async fn write(&self, catalogue: &Catalogue, batch: Batch) -> Answer<Report> {
         self.require(&batch.attempt)?;
         if batch.records.len() > MAX_RECORDS {
             return Err(Status::request_entity_too_large(format!("limit is {MAX_RECORDS} records")).into());
         }
         let server = self.server;
         let services = &server.config.services;
-        let target = Target { catalogue: &server.catalogue, services, definition_limit: server.definition_limit(), now: server.clock.now() };
+        let target = Target { catalogue, services, definition_limit: server.definition_limit(), now: server.clock.now() };
         let mut translator = Translator::new(target, &self.state);
         let mut report = Report::default();
         let mut txns = Vec::new();

@@ -50,6 +50,9 @@ fn of_control_plane(resource: &Resource, object: &Value) -> Option<&'static str>
         ("apiservices", ..) if label("kube-aggregator.kubernetes.io/automanaged").is_string() && object["spec"]["service"].is_null() => {
             Some("APIServices that the old API servers registered for themselves")
         }
+        ("podcertificaterequests", ..) if object["spec"]["stubPKCS10Request"].as_str().is_none_or(str::is_empty) => {
+            Some("PodCertificateRequests of kubelets before 1.36, which have no form in v1")
+        }
         // Without this binding, the leader runs the whole bootstrap before it starts the controllers.
         ("clusterrolebindings", _, ADMINS_GROUP) => Some(RECREATED),
         _ => None,

@@ -126,7 +126,7 @@ impl<'a> Translator<'a> {
 
         let key = resource.key(object.namespace(), object.name());
         let value = stored::encode_worded(&object, &wording, &resource.stored_schema);
-        repair::check(resource, &value).map_err(|error| error.to_string())?;
+        let value = repair::prune(resource, &value).map_err(|error| error.to_string())?.unwrap_or(value);
         if COMPILED_GROUPS.contains(&resource.info().group) && self.state.get(&key).is_none() {
             self.target.definition_limit.check(resource, &key, self.compiled_bytes + value.len(), self.state).map_err(message)?;
             self.compiled_bytes += value.len();

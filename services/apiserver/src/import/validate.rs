@@ -33,6 +33,15 @@ pub fn check(resource: &Resource, object: &Value, now: Timestamp) -> Result<(), 
     if errors.is_empty() { Ok(()) } else { Err(Status::invalid(&resource.group_kind, object.name(), &errors).message) }
 }
 
+/// Every error that a create of the stored object would get.
+pub fn errors_as_new(resource: &Resource, object: &Value, now: Timestamp) -> ErrorList {
+    let info = resource.info();
+    let request = RequestContext { now, group: info.group, version: info.version, ..RequestContext::default() };
+    let mut errors = meta::check_new(resource, object);
+    errors.extend(resource.kind().prepare_create(&mut as_created(resource, object.clone()), &request).errors);
+    errors
+}
+
 /// The allocator's own kinds have always been strict.
 fn is_legacy_address(resource: &Resource, error: &FieldError) -> bool {
     !matches!(resource.info().plural, "ipaddresses" | "servicecidrs") && LEGACY_ADDRESS.iter().any(|start| error.detail.starts_with(start))

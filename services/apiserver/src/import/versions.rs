@@ -15,15 +15,20 @@ const COMPATIBLE: &[(&str, &str)] = &[
     ("admissionregistration.k8s.io/v1beta1", "ValidatingAdmissionPolicyBinding"),
     ("apiregistration.k8s.io/v1beta1", ""),
     ("batch/v1beta1", "CronJob"),
+    ("certificates.k8s.io/v1alpha1", "ClusterTrustBundle"),
+    ("certificates.k8s.io/v1beta1", "ClusterTrustBundle"),
+    ("certificates.k8s.io/v1beta1", "PodCertificateRequest"),
     ("coordination.k8s.io/v1beta1", "Lease"),
     ("flowcontrol.apiserver.k8s.io/v1beta2", ""),
     ("flowcontrol.apiserver.k8s.io/v1beta3", ""),
     ("networking.k8s.io/v1beta1", "IPAddress"),
     ("networking.k8s.io/v1beta1", "ServiceCIDR"),
+    ("resource.k8s.io/v1alpha3", "DeviceTaintRule"),
     ("resource.k8s.io/v1beta1", "DeviceClass"),
     ("resource.k8s.io/v1beta2", ""),
     ("storage.k8s.io/v1beta1", "CSIStorageCapacity"),
     ("storage.k8s.io/v1beta1", "VolumeAttributesClass"),
+    ("storagemigration.k8s.io/v1beta1", "StorageVersionMigration"),
 ];
 
 pub fn is_compatible(api_version: &str, kind: &str) -> bool {

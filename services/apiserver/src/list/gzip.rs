@@ -12,6 +12,8 @@ const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255];
 /// An empty stored block that is marked as the last (RFC 1951, section 3.2.4).
 const FINAL_BLOCK: [u8; 5] = [1, 0, 0, 0xff, 0xff];
 
+const EMPTY_BLOCK: [u8; 5] = [0, 0, 0, 0xff, 0xff];
+
 /// Room for the blocks' own bytes, beyond what the data needs.
 const BLOCK_OVERHEAD: usize = 64;
 
@@ -61,6 +63,14 @@ impl Member {
     pub fn append(&mut self, part: &Part) -> Bytes {
         self.0.combine(&part.crc);
         part.deflated.clone()
+    }
+
+    /// `plain` is short, and is not compressed. An empty block follows it, because Go's reader returns data only at such a block.
+    pub fn append_stored(&mut self, plain: &[u8]) -> Bytes {
+        let mut out = Vec::with_capacity(plain.len() + 2 * EMPTY_BLOCK.len());
+        self.store(&mut out, plain);
+        out.extend_from_slice(&EMPTY_BLOCK);
+        out.into()
     }
 
     /// `tail` is short, and is not compressed.

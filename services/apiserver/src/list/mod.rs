@@ -13,7 +13,7 @@
 
 mod cache;
 mod cursor;
-mod gzip;
+pub mod gzip;
 mod json;
 pub mod labels;
 pub mod literal;

@@ -1,4 +1,4 @@
-//! `metrics.k8s.io/v1beta1`: what `kubectl top` reads, from kubelets through their tunnels.
+//! `metrics.k8s.io`: what `kubectl top` reads, from kubelets through their tunnels.
 //!
 //! Upstream leaves this to a server of its own, which scrapes every kubelet every 15 s. Here an answer is made when it is asked for; a node that is not
 //! connected, or does not answer in time, is left out of a list, as one that was not scraped is upstream.
@@ -14,7 +14,7 @@ use wheelhouse_mvcc::Snapshot;
 
 use super::Kubelet;
 use super::usage::{Cpu, Memory, NodeStats, PodStats, Summary};
-use crate::discovery::extra::{METRICS_GROUP, METRICS_VERSION};
+use crate::discovery::extra::METRICS_GROUP;
 use crate::request::path::RequestInfo;
 use crate::request::query::Query;
 use crate::request::{Answer, media};
@@ -44,7 +44,7 @@ pub async fn answer(server: &ApiServer, method: &Method, info: &RequestInfo, que
     let asked = Asked { server, snapshot: &snapshot, namespace: info.object_namespace(), selector: &selector, info };
     let mut items = if resource == "nodes" { asked.nodes().await } else { asked.pods().await };
     let kind = if resource == "nodes" { "NodeMetrics" } else { "PodMetrics" };
-    let api_version = format!("{METRICS_GROUP}/{METRICS_VERSION}");
+    let api_version = format!("{METRICS_GROUP}/{}", info.version);
     let value = if info.path_name().is_empty() {
         items.sort_by_cached_key(name_of);
         json!({"kind": format!("{kind}List"), "apiVersion": api_version, "metadata": {}, "items": items})

@@ -43,7 +43,7 @@ pub async fn publish(call: &Call<'_>, ledger: &[u8], revision: Revision) {
 }
 
 async fn try_publish(call: &Call<'_>, ledger: &[u8], mut revision: Revision) -> Answer<()> {
-    let Some(quotas) = call.server.catalogue.stored("", "resourcequotas") else { return Ok(()) };
+    let Some(quotas) = call.catalogue().stored("", "resourcequotas") else { return Ok(()) };
     let storage = &call.server.storage;
     let range = KeyRange::prefix(quotas.key_prefix(call.namespace()));
     for _ in 0..ATTEMPTS {

@@ -9,6 +9,7 @@ use wheelhouse_access::{Attributes, User};
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::{RequestContext, Requester};
 use wheelhouse_mvcc::Fence;
+use wheelhouse_schema::Minor;
 
 use super::cluster_hooks::ClusterHooks;
 use super::fields::FieldManager;
@@ -20,7 +21,7 @@ use crate::request::media::{self, Media};
 use crate::request::path::RequestInfo;
 use crate::request::query::Query;
 use crate::request::{Answer, decode};
-use crate::resource::{Resource, Route};
+use crate::resource::{Catalogue, Resource, Route};
 use crate::security::AuditTrail;
 use crate::server::{ApiServer, Streaming};
 
@@ -51,6 +52,16 @@ pub struct Call<'a> {
 impl<'a> Call<'a> {
     pub fn resource(&self) -> &'a Arc<Resource> {
         &self.route.resource
+    }
+
+    /// The minor that the request began with.
+    pub fn minor(&self) -> Minor {
+        self.resource().minor
+    }
+
+    /// The built-in kinds of that minor.
+    pub fn catalogue(&self) -> &'a Catalogue {
+        self.server.shared.catalogue_of(self.minor())
     }
 
     /// Empty for cluster-scoped objects.
@@ -101,6 +112,7 @@ impl<'a> Call<'a> {
             subresource: self.subresource(),
             group: entry.group,
             version: entry.version,
+            minor: self.minor(),
             ..RequestContext::default()
         }
     }
@@ -125,7 +137,8 @@ impl<'a> Call<'a> {
     }
 
     pub(super) fn validator(&self, dry_run: bool) -> Validator<'_> {
-        Validator { resource: self.resource(), request: self.context(), cluster: self.cluster_hooks(dry_run), storage: &self.server.storage }
+        let (request, cluster) = (self.context(), self.cluster_hooks(dry_run));
+        Validator { resource: self.resource(), request, cluster, server: self.server, headers: self.headers }
     }
 
     pub(super) fn cluster_hooks(&self, dry_run: bool) -> ClusterHooks<'_> {

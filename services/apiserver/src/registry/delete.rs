@@ -19,7 +19,7 @@ use super::admission::Admitted;
 use super::delete_options::DeleteOptions;
 use super::transaction::TxnExtras;
 use super::write::{Decision, Effect, ObjectRef, Written, guaranteed_update};
-use super::{Call, object_reply, preconditions, termination};
+use super::{Call, corrupt, object_reply, preconditions, termination};
 use crate::encode::Form;
 use crate::request::Answer;
 use crate::respond::{Reply, encode_status};
@@ -29,6 +29,9 @@ use crate::stored;
 pub async fn delete(call: &Call<'_>) -> Answer<Reply> {
     let form = call.form()?;
     let options = DeleteOptions::parse(call)?;
+    if options.only_if_corrupt {
+        return Box::pin(corrupt::delete(call, &form, options.dry_run)).await;
+    }
     call.warn(orphan_warning(call.resource().strategy(), &options));
     let written = remove(call, call.name(), &options).await?;
     reply(&form, call.name(), &written, &options)

@@ -4,9 +4,9 @@ use serde_json::{Map, Value};
 use wheelhouse_kinds::framework::deletion::Propagation;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::gvk::GroupKind;
-use wheelhouse_schema::FieldValidation;
+use wheelhouse_schema::{FieldValidation, Gate};
 
-use super::Call;
+use super::{Call, corrupt};
 use crate::request::media::{self, Encoding};
 use crate::request::{Answer, decode};
 
@@ -20,12 +20,16 @@ pub struct DeleteOptions {
     /// From `propagationPolicy` or the deprecated `orphanDependents`.
     pub propagation: Option<Propagation>,
     pub dry_run: bool,
+    /// Delete an object that cannot be decoded, and no other.
+    pub only_if_corrupt: bool,
 }
 
 impl DeleteOptions {
     /// From the body, or from the query when there is none.
     pub fn parse(call: &Call<'_>) -> Answer<Self> {
-        Self::from_object(&options_object(call)?)
+        let options = options_object(call)?;
+        let parsed = Self::from_object(&options)?;
+        Ok(Self { only_if_corrupt: corrupt::is_asked(call, &options)?, ..parsed })
     }
 
     /// Validates decoded options. Null gives the defaults.
@@ -48,6 +52,7 @@ impl DeleteOptions {
             orphan_dependents,
             propagation,
             dry_run: options["dryRun"].as_array().is_some_and(|values| !values.is_empty()),
+            only_if_corrupt: false,
         })
     }
 
@@ -61,6 +66,9 @@ impl DeleteOptions {
         }
         if let Some(policy) = call.query.first("propagationPolicy").filter(|policy| !policy.is_empty()) {
             options.insert("propagationPolicy".into(), policy.into());
+        }
+        if call.minor().has(Gate::AllowUnsafeMalformedObjectDeletion) && call.query.flag(corrupt::OPTION) {
+            options.insert(corrupt::OPTION.into(), true.into());
         }
         let dry_run: Vec<&str> = call.query.all("dryRun").filter(|value| !value.is_empty()).collect();
         if !dry_run.is_empty() {

@@ -102,7 +102,8 @@ struct ServedVersions<'a> {
 
 impl<'a> ServedVersions<'a> {
     fn of(server: &'a ApiServer, resource: &'a Resource) -> Self {
-        let others = if resource.is_custom() { server.custom().versions(resource.info().group, resource.info().plural) } else { Vec::new() };
+        let others =
+            if resource.is_custom() { server.custom(resource.minor).versions(resource.info().group, resource.info().plural) } else { Vec::new() };
         Self { server, resource, others, converted: conversion::Memo::default() }
     }
 
@@ -126,7 +127,7 @@ impl<'a> ServedVersions<'a> {
         if let Some(other) = self.others.iter().find(|other| other.entry.group == group && other.entry.version == version) {
             return Some(other);
         }
-        let found = self.server.catalogue.find(group, version, resource.info().plural)?;
+        let found = self.server.shared.catalogue_of(resource.minor).find(group, version, resource.info().plural)?;
         (found.storage_index == resource.storage_index).then_some(found.as_ref())
     }
 }

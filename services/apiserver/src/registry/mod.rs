@@ -24,6 +24,7 @@ mod call;
 mod changes;
 mod cluster_hooks;
 pub mod collection;
+mod corrupt;
 pub mod create;
 pub mod delete;
 pub mod delete_options;

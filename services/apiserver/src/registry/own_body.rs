@@ -28,7 +28,7 @@ impl BodyType {
             _ => (resource.entry.group, resource.entry.version, resource.info().kind),
         };
         let api_version = if group.is_empty() { version.to_owned() } else { format!("{group}/{version}") };
-        let schema = wheelhouse_schema::catalog().kind(group, version, kind).map_or(&Schema::Any, |kind| &kind.schema);
+        let schema = wheelhouse_schema::catalog_of(resource.minor).kind(group, version, kind).map_or(&Schema::Any, |kind| &kind.schema);
         Some(Self { api_version, kind, schema })
     }
 

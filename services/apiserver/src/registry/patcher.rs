@@ -7,7 +7,7 @@ use wheelhouse_meta::gotext;
 use wheelhouse_meta::gvk::{GroupKind, GroupVersion};
 use wheelhouse_meta::object::Object;
 use wheelhouse_meta::patch::{PatchError, json_patch, merge_patch, strategic_merge_patch};
-use wheelhouse_schema::{FieldValidation, Schema, catalog, strict_error};
+use wheelhouse_schema::{FieldValidation, Schema, catalog_of, strict_error};
 
 use super::Call;
 use crate::request::decode::{self, Expected};
@@ -132,7 +132,7 @@ fn check_built_in_type(call: &Call<'_>, patched: &Value, expected: Expected<'_>)
         return Ok(());
     }
     let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
-    match catalog().kind(group, version, kind) {
+    match catalog_of(call.minor()).kind(group, version, kind) {
         None => Err(decode::unregistered(api_version, kind)),
         // Kubernetes accepts any version of the same kind.
         Some(_) if kind == expected.kind => Ok(()),

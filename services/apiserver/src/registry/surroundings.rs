@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use wheelhouse_access::admission::Operation;
 use wheelhouse_access::admission::server::{Matched, Place, Server};
 use wheelhouse_access::{Attributes, Decision};
-use wheelhouse_schema::Schema;
+use wheelhouse_schema::{Minor, Schema};
 
 use super::own_body::BodyType;
 use super::{Call, delete_options, incoming};
@@ -43,9 +43,9 @@ impl<'a> Surroundings<'a> {
         self.others.get_or_init(|| {
             let (resource, server) = (self.call.resource(), self.call.server);
             let all = if resource.is_custom() {
-                server.custom().versions(resource.info().group, resource.info().plural)
+                server.custom(resource.minor).versions(resource.info().group, resource.info().plural)
             } else {
-                server.catalogue.resources().iter().filter(|other| other.storage_index == resource.storage_index).cloned().collect()
+                self.call.catalogue().resources().iter().filter(|other| other.storage_index == resource.storage_index).cloned().collect()
             };
             let others: Vec<Arc<Resource>> = all.into_iter().filter(|other| other.index != resource.index).collect();
             let place = |other: &Arc<Resource>| {
@@ -117,6 +117,10 @@ impl Server for Surroundings<'_> {
         self.call.server.security.authorize(attributes)
     }
 
+    fn minor(&self) -> Minor {
+        self.call.minor()
+    }
+
     fn others(&self) -> &[Place] {
         &self.served().1
     }
@@ -163,10 +167,10 @@ impl Server for Surroundings<'_> {
     }
 
     fn resource_of_kind(&self, group: &str, version: &str, kind: &str) -> Option<(String, bool)> {
-        if let Some(resource) = self.call.server.catalogue.by_kind(group, version, kind) {
+        if let Some(resource) = self.call.catalogue().by_kind(group, version, kind) {
             return Some((resource.info().plural.to_owned(), resource.namespaced()));
         }
-        let served = self.call.server.custom().discovery(&format!("/apis/{group}/{version}"))?;
+        let served = self.call.server.custom(self.call.minor()).discovery(&format!("/apis/{group}/{version}"))?;
         served["resources"].as_array()?.iter().filter(|resource| resource["kind"] == kind).find_map(|resource| {
             let plural = resource["name"].as_str().filter(|name| !name.contains('/'))?;
             Some((plural.to_owned(), resource["namespaced"] == true))

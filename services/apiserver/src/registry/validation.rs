@@ -1,23 +1,30 @@
 //! The validation phase. The kind resets what the request may not write and validates the rest; the registry validates the metadata.
 
+use std::sync::Arc;
+
+use http::HeaderMap;
+use http::header::USER_AGENT;
 use serde_json::Value;
 use wheelhouse_kinds::{RequestContext, Verdict};
 use wheelhouse_meta::Status;
 use wheelhouse_meta::field::ErrorList;
 use wheelhouse_meta::object::Object;
+use wheelhouse_schema::Gate;
 
 use super::cluster_hooks::ClusterHooks;
 use super::incoming::AsSent;
 use super::{changes, meta};
 use crate::request::Answer;
 use crate::resource::Resource;
-use crate::storage::Storage;
+use crate::server::ApiServer;
+use crate::version::{Refusals, Sender};
 
 pub struct Validator<'a> {
     pub resource: &'a Resource,
     pub request: RequestContext<'a>,
     pub cluster: ClusterHooks<'a>,
-    pub storage: &'a Storage,
+    pub server: &'a Arc<ApiServer>,
+    pub headers: &'a HeaderMap,
 }
 
 impl Validator<'_> {
@@ -29,10 +36,11 @@ impl Validator<'_> {
             object.metadata_mut().insert("labels".into(), Value::Object(labels));
         }
         let mut errors = meta::check_new(self.resource, object);
-        errors.extend(self.cluster.validate(object, None, self.storage));
+        errors.extend(self.cluster.validate(object, None, &self.server.storage));
         errors.extend(sent.restore_values(verdict.errors));
         self.reject_if_any(object, &errors)?;
         self.reject_if_any(object, &meta::check_own_name(self.resource, object))?;
+        self.count_refusals(object, &verdict.refused_next);
         Ok(verdict.warnings)
     }
 
@@ -47,13 +55,27 @@ impl Validator<'_> {
             None => None,
         };
         let mut errors = meta::check_update(self.resource, self.request.subresource, new, old);
-        errors.extend(self.cluster.validate(new, Some(old), self.storage));
+        errors.extend(self.cluster.validate(new, Some(old), &self.server.storage));
         // An object that an older build stored may be invalid by now. That must not block its deletion.
         if self.resource.is_custom() || !changes::only_removes_finalizers(new, old) {
             errors.extend(sent.restore_values(verdict.errors));
         }
         self.reject_if_any(new, &errors)?;
+        self.count_refusals(new, &verdict.refused_next);
         Ok(verdict.warnings)
+    }
+
+    /// Notes a valid write that the next minor would refuse because of `rules`, for the upgrade's check.
+    fn count_refusals(&self, object: &Value, rules: &[Gate]) {
+        if rules.is_empty() || self.cluster.dry_run {
+            return;
+        }
+        let Some(next) = self.resource.minor.next() else { return };
+        let separator = if object.namespace().is_empty() { "" } else { "/" };
+        let object = format!("{} {}{separator}{}", self.resource.info().kind, object.namespace(), object.name());
+        let agent = self.headers.get(USER_AGENT).and_then(|agent| agent.to_str().ok()).unwrap_or_default();
+        let user = self.request.user.map_or("", |user| user.name);
+        Refusals::count(self.server, Sender { user, agent, object: &object, id: self.request.seed }, next, rules);
     }
 
     fn prepare(&self, new: &mut Value, old: Option<&Value>) -> Verdict {
@@ -62,7 +84,7 @@ impl Validator<'_> {
             None => self.resource.kind().prepare_create(new, &self.request),
         };
         let verdict = prepare(new);
-        if !verdict.errors.is_empty() && self.request.subresource.is_empty() && self.cluster.preview_allocation(new, old, self.storage) {
+        if !verdict.errors.is_empty() && self.request.subresource.is_empty() && self.cluster.preview_allocation(new, old, &self.server.storage) {
             return prepare(new);
         }
         verdict

@@ -250,8 +250,10 @@ impl Writer<'_> {
             None => conversion::encode(self.call.server, self.resource, &change.object, &wording).await?,
         };
         if !wording.is_empty() || !repair::is_intact(self.resource, &change.object) {
-            repair::check(self.resource, &encoded.stored)
-                .map_err(|error| Status::bad_request(format!("the object cannot be stored because it could not be read back: {error}")))?;
+            let unreadable = |error| Status::bad_request(format!("the object cannot be stored because it could not be read back: {error}"));
+            if let Some(pruned) = repair::prune(self.resource, &encoded.stored).map_err(unreadable)? {
+                return Ok((Some(pruned.clone()), pruned));
+            }
         }
         Ok((Some(encoded.stored), encoded.shown))
     }

@@ -11,7 +11,7 @@ use std::fmt;
 use serde::Deserializer;
 use serde::de::{DeserializeSeed, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
-use wheelhouse_schema::{ApiTime, Layout, Scalar, Schema, canonical_quantity};
+use wheelhouse_schema::{ApiTime, Layout, Minor, Scalar, Schema, canonical_quantity, catalog_of};
 
 use crate::resource::Resource;
 use crate::stored;
@@ -58,6 +58,14 @@ pub fn is_typed(resource: &Resource) -> bool {
     resource.protobuf && !resource.is_custom()
 }
 
+/// Whether a field that a built-in struct lacks belongs to the same struct in another minor.
+#[inline(never)]
+pub fn is_of_another_minor(schema: &Schema, field: &str) -> bool {
+    // That is the schema of every custom resource, whose own fields would each cost three lookups.
+    let Some(owner) = schema.as_struct().filter(|owner| !owner.definition.ends_with("PartialObjectMetadata")) else { return false };
+    Minor::all().any(|minor| catalog_of(minor).definition(&owner.definition).is_some_and(|same| same.field(field).is_some()))
+}
+
 /// True only if the stored form of `object` passes [`check`](super::check()).
 pub fn is_intact(resource: &Resource, object: &Value) -> bool {
     is_typed(resource) && fits(object, &resource.stored_schema, 0)
@@ -69,7 +77,10 @@ fn fits(value: &Value, schema: &Schema, depth: usize) -> bool {
         (Value::Null, _) => true,
         (Value::Bool(_), _) => Literal::Bool.fits(schema),
         (Value::String(text), _) => Literal::String(text).fits(schema),
-        (Value::Object(fields), Schema::Struct(_) | Schema::Map(_)) => fields.iter().all(|(name, field)| below(field, schema.child(name))),
+        (Value::Object(fields), Schema::Struct(_) | Schema::Map(_)) => fields.iter().all(|(name, field)| match schema.child(name) {
+            None if is_of_another_minor(schema, name) => false,
+            child => below(field, child),
+        }),
         (Value::Array(items), Schema::List(list)) => items.iter().all(|item| below(item, Some(&list.items))),
         _ if is_untyped(schema) => parses(value, depth),
         _ => value.as_i64().is_some_and(|number| Literal::Integer(number).fits(schema)),
@@ -93,7 +104,7 @@ pub fn compare(resource: &Resource, object: &Value) -> bool {
     is_intact
 }
 
-/// Accepts the values that a typed client decodes under this schema. Unknown fields may hold anything.
+/// Accepts the values that a typed client decodes under this schema. Another minor's fields are refused, and other unknown fields may hold anything.
 #[derive(Clone, Copy)]
 pub struct Check<'a>(pub &'a Schema);
 
@@ -173,7 +184,10 @@ impl<'a> Visitor<'_> for Key<'a> {
     }
 
     fn visit_str<E: Error>(self, key: &str) -> Result<Check<'a>, E> {
-        Ok(Check(self.0.child(key).unwrap_or(&Schema::Any)))
+        match self.0.child(key) {
+            Some(child) => Ok(Check(child)),
+            None => require(!is_of_another_minor(self.0, key)).map(|()| Check(&Schema::Any)),
+        }
     }
 }
 

@@ -6,6 +6,8 @@
 //!
 //! An invalid value is dropped and not set to zero, because a quota of zero would block a namespace. Records are repaired on read and not
 //! migrated once, because an older host can still write them during an upgrade.
+//!
+//! The fields of other minors are dropped in the same way, without a warning. A rollback leaves them in the status of objects.
 
 mod check;
 mod verified;
@@ -22,7 +24,7 @@ use wheelhouse_schema::{MAX_PROBLEMS, Schema, catalog};
 use crate::request::Answer;
 use crate::resource::Resource;
 use crate::stored;
-use check::Check;
+use check::{Check, is_of_another_minor};
 pub use check::{compare, is_intact, is_typed};
 pub use verified::Verified;
 pub(crate) use verified::{ById, RecordId};
@@ -33,7 +35,7 @@ const MAX_NESTING: usize = 127;
 /// A stored value that every client can decode.
 pub struct Readable {
     pub value: Bytes,
-    /// Describes what was dropped. Empty if the record is intact.
+    /// Describes the invalid values that were dropped.
     pub warnings: Vec<String>,
 }
 
@@ -48,6 +50,13 @@ fn check_as(schema: &Schema, value: &[u8]) -> Result<(), serde_json::Error> {
     let mut deserializer = serde_json::Deserializer::from_slice(&json);
     Check(schema).deserialize(&mut deserializer)?;
     deserializer.end()
+}
+
+/// Like [`check()`], but a value whose only flaw is a field of another minor is returned without it.
+pub fn prune(resource: &Resource, value: &[u8]) -> Result<Option<Bytes>, serde_json::Error> {
+    let Err(error) = check(resource, value) else { return Ok(None) };
+    let is_pruned = |repaired: &Readable| is_typed(resource) && repaired.warnings.is_empty() && check(resource, &repaired.value).is_ok();
+    repair(resource, value).ok().filter(is_pruned).map(|pruned| Some(pruned.value)).ok_or(error)
 }
 
 /// Returns a stored value, repaired if necessary. Fails only if it is not JSON.
@@ -81,7 +90,9 @@ fn repair(resource: &Resource, value: &[u8]) -> Answer<Readable> {
     retain_valid(&mut object, typed_part(resource), &mut String::new(), &mut warnings);
     let value = if !resource.is_custom() {
         // Otherwise the next update would default a dropped field, and be refused if the field is immutable.
-        resource.kind().default(&mut object);
+        if !warnings.is_empty() {
+            resource.kind().default(&mut object);
+        }
         stored::encode_worded(&object, &resource.wording(&shallow), &resource.stored_schema)
     } else if stored::is_whole(value) {
         stored::encode_whole(&object)
@@ -98,7 +109,7 @@ fn retain_valid(value: &mut Value, schema: &Schema, path: &mut String, warnings:
         (Value::Object(fields), Schema::Struct(_) | Schema::Map(_)) => fields.retain(|key, field| {
             path.truncate(parent);
             let _ = write!(path, ".{key}");
-            schema.child(key).is_none_or(|schema| retain_valid(field, schema, path, warnings))
+            schema.child(key).map_or_else(|| !is_of_another_minor(schema, key), |schema| retain_valid(field, schema, path, warnings))
         }),
         (Value::Array(items), Schema::List(list)) => {
             let mut index = 0;

@@ -29,7 +29,7 @@ pub async fn bind(call: &Call<'_>) -> Answer<(Reply, Admitted)> {
     };
     let (binding, admitted) = own_body::admit(call, sent, options.dry_run, check).await?;
     let binding = &binding;
-    let pods = call.server.catalogue.stored("", "pods").ok_or_else(Status::path_not_found)?;
+    let pods = call.catalogue().stored("", "pods").ok_or_else(Status::path_not_found)?;
     let target = ObjectRef { resource: pods, namespace: call.namespace(), name: binding.name() };
     // The usual binding edits the stored bytes. Refusals, retries and resource version preconditions take the whole pod.
     let edit = |stored: &[u8]| {

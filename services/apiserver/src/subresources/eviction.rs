@@ -55,7 +55,7 @@ fn decide(call: &Call<'_>, admitted: Admitted, options: &DeleteOptions, current:
     preconditions::check_delete(call.resource(), &pod, options)?;
     let mut decision = delete::decide(call, admitted, &pod, options, snapshot)?;
     if let Decision::Commit(change, _) = &mut decision {
-        change.extras.extend(charge_budget(&call.server.catalogue, &pod, snapshot, call.now)?);
+        change.extras.extend(charge_budget(call.catalogue(), &pod, snapshot, call.now)?);
         eviction::mark_disrupted(change.object_mut(), call.now);
     }
     Ok(decision)

@@ -11,9 +11,11 @@
 //! Events that are ready together leave as one piece, which is one frame of HTTP/2. The store wakes a crowd of watches in rounds, and busy watches
 //! [pause](pace) between deliveries, so under load most events are.
 //!
-//! A watch of custom resources has a second cursor, on their definition: it ends when what the definition says changes, or when it goes.
+//! A watch of custom resources has a second cursor, on their definition: it ends when what the definition says changes, or when it goes. A watch of
+//! a kind that some minor lacks has one on the version's record, and ends when the kind vanishes. Any other takes the new minor's catalogue.
 
 pub mod cache;
+mod gzip;
 pub mod pace;
 
 use std::collections::VecDeque;
@@ -31,6 +33,7 @@ use wheelhouse_meta::Status;
 use wheelhouse_mvcc::{Event, EventKind, KeyRange, KeyValue, Snapshot};
 use wheelhouse_runtime::budget::{Account, Charge};
 use wheelhouse_runtime::metrics::Counter;
+use wheelhouse_schema::{Gate, Minor};
 use wheelhouse_store::{Changes, Store, Watch as Cursor, WatchError};
 
 use crate::body::Body;
@@ -42,9 +45,10 @@ use crate::repair;
 use crate::request::Answer;
 use crate::request::media::{Encoding, View};
 use crate::respond::{Reply, encode_status};
-use crate::server::ApiServer;
+use crate::server::{ApiServer, Shared};
 use crate::storage::{Pinned, Records, Storage};
-use crate::{stored, transit};
+use crate::version::{self, Vanishing};
+use crate::{compress, stored, transit};
 
 use cache::EventKey;
 use pace::Pacer;
@@ -79,6 +83,7 @@ pub struct WatchContext<'a> {
     pub definition: Option<Bytes>,
     /// A watch from inside the process never pauses: its deliveries are cheap.
     pub is_in_process: bool,
+    pub accepts_gzip: bool,
 }
 
 /// Answers a watch. `namespace` is empty for all namespaces.
@@ -91,8 +96,13 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
     // Of the definition, only what happens from now on counts.
     let definition = match cx.definition {
         Some(key) => storage.store().watch(KeyRange::key(key), storage.local().revision()).ok(),
-        None => None,
+        None => {
+            let gate = form.resource.kind().gate().filter(|gate| !Minor::all().all(|minor| minor.has(*gate)));
+            gate.map(|gate| Vanishing::watch(&**storage.store(), gate)).transpose()?
+        }
     };
+    let is_list = options.send_initial_events == Some(true) && options.allow_bookmarks;
+    let is_compressed = is_list && cx.accepts_gzip && form.resource.minor.has(Gate::WatchListCompression);
     let encoding = form.media.encoding;
     let content_type = match encoding {
         Encoding::Protobuf => "application/vnd.kubernetes.protobuf;stream=watch",
@@ -110,11 +120,14 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
     let mut state = State {
         shared: events.frames.open(storage_index),
         attributes: options.selection.reads_value().then(|| events.attributes.open(storage_index)),
+        selected_as: form.resource.index,
         converting: conversion::is_needed(&form.resource).then(|| Arc::clone(cx.server)),
         form,
         selection: options.selection,
         store: Arc::downgrade(storage.store()),
         freezes: Arc::clone(&storage.freezes),
+        interruption: 0,
+        minors: Arc::clone(&cx.server.shared),
         cursor: None,
         definition,
         is_redefined: false,
@@ -159,7 +172,12 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
         let piece = state.next_piece().await?;
         Some((piece, state))
     });
-    Ok(Reply::ok(content_type, Body::stream(stream)))
+    if !is_compressed {
+        return Ok(Reply::ok(content_type, Body::stream(stream)));
+    }
+    let mut reply = Reply::ok(content_type, Body::stream(gzip::compressed(stream)));
+    reply.headers.extend(compress::HEADERS);
+    Ok(reply)
 }
 
 /// How long a watch or a feed stays open.
@@ -218,10 +236,15 @@ struct State {
     shared: cache::Frames,
     /// For a watch whose selectors decode objects.
     attributes: Option<cache::SharedAttributes>,
+    /// The index of the selection's resource. It stays that of the first minor, which may have other selectable fields than the next.
+    selected_as: usize,
     /// Who asks the webhook, where objects have to be converted.
     converting: Option<Arc<ApiServer>>,
     store: Weak<dyn Store>,
     freezes: Arc<Freezes>,
+    /// The last freeze or change of minor that this watch has dealt with.
+    interruption: Revision,
+    minors: Arc<Shared>,
     cursor: Option<Box<dyn Cursor>>,
     definition: Option<Box<dyn Cursor>>,
     is_redefined: bool,
@@ -377,7 +400,7 @@ impl State {
             biased;
             () = &mut self.drained => self.finished = true,
             changes = next_changes(&mut **cursor, pause) => match changes {
-                Ok(changes) if self.freezes.since(self.after, changes.revision, || self.store.upgrade()) => self.expire_frozen(),
+                Ok(changes) if !self.may_deliver(changes.revision) => {}
                 Ok(changes) => match &self.converting {
                     None => {
                         changes.events.iter().for_each(|event| self.show(event));
@@ -411,10 +434,9 @@ impl State {
                 break;
             }
             let visited = cursor.visit_next(&mut |event| {
-                if !self.finished && self.freezes.since(self.after, event.kv.mod_revision, || self.store.upgrade()) {
-                    self.expire_frozen();
+                if !self.finished && self.may_deliver(event.kv.mod_revision) {
+                    self.show(event);
                 }
-                self.show(event);
             });
             match visited {
                 Ok(true) => {}
@@ -425,10 +447,37 @@ impl State {
         self.cursor = Some(cursor);
     }
 
+    /// Prepares for the events of `revision`. Returns false if that has ended the watch.
+    #[inline]
+    fn may_deliver(&mut self, revision: Revision) -> bool {
+        let interruption = self.freezes.last_interruption(revision, || self.store.upgrade());
+        interruption <= self.interruption || self.survives(interruption)
+    }
+
+    /// Ends the watch after a freeze, and otherwise takes the catalogue of the cluster's minor.
+    #[cold]
+    fn survives(&mut self, interruption: Revision) -> bool {
+        self.interruption = interruption;
+        if self.freezes.since(self.after, 0, || None) {
+            self.expire_frozen();
+            return false;
+        }
+        let Some(Ok(minor)) = self.store.upgrade().map(|store| version::minor_of(&store.snapshot())) else {
+            self.finished = true;
+            return false;
+        };
+        let old = &self.form.resource;
+        // A kind that has vanished keeps its schema for the last events.
+        if let Some(new) = self.minors.catalogue_of(minor).find(old.entry.group, old.entry.version, old.info().plural).filter(|_| !old.is_custom()) {
+            self.form.resource = Arc::clone(new);
+        }
+        true
+    }
+
     /// Whether the watch selects a record. Each kubelet selects pods by a field, and all of them share one decoding.
     fn selects(&self, record: &KeyValue) -> bool {
         let Some(shared) = &self.attributes else { return self.selection.matches_record(record) };
-        let key = (self.form.resource.index, record.mod_revision);
+        let key = (self.selected_as, record.mod_revision);
         let attributes = shared.get(&key, &record.key).unwrap_or_else(|| {
             let attributes = Arc::<Attributes>::default();
             // Decoded labels take a few times their stored size, and are a small part of most objects.

@@ -11,11 +11,12 @@ use http_body_util::{BodyExt, BodyStream, Full};
 use serde_json::Value;
 use wheelhouse_access::token::{Issuer, SigningKey};
 use wheelhouse_apiserver::body::Body;
-use wheelhouse_apiserver::{ApiServer, Catalogue, Config, ConnectionInfo, Credentials, Limits, Origin, Security, Shared, bootstrap};
-use wheelhouse_base::SystemClock;
+use wheelhouse_apiserver::{ApiServer, Catalogue, Config, ConnectionInfo, Credentials, Limits, Origin, Security, Shared, bootstrap, version};
+use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::Identity;
 use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_pki::EcKey;
+use wheelhouse_schema::Minor;
 use wheelhouse_store::{MemoryStore, Store};
 
 pub struct Harness {
@@ -62,6 +63,25 @@ impl Harness {
         Self::with_limits(Limits::default()).await
     }
 
+    /// A new cluster of a minor.
+    pub async fn of(minor: Minor) -> Self {
+        Self::at(minor, Arc::new(SystemClock)).await
+    }
+
+    /// The same on another clock.
+    pub async fn at(minor: Minor, clock: Arc<dyn Clock>) -> Self {
+        let h = Self::replica(Arc::new(MemoryStore::default()), Limits::default(), Registry::new(Profile::Tenant), clock);
+        version::found(&h.server, minor).await.unwrap();
+        bootstrap::run(&h.server).await.unwrap();
+        h
+    }
+
+    /// Upgrades or rolls back by one minor, with force.
+    pub async fn switch(&self, to: Minor) {
+        let order = format!("at-{}", self.store.snapshot().revision());
+        version::switch(&self.server, &order, self.server.minor().unwrap(), to, true, None).await.unwrap();
+    }
+
     pub async fn with_limits(limits: Limits) -> Self {
         Self::with(limits, Registry::new(Profile::Tenant)).await
     }
@@ -71,16 +91,22 @@ impl Harness {
     }
 
     pub async fn over(store: Arc<dyn Store>, limits: Limits, registry: Registry) -> Self {
+        let h = Self::replica(store, limits, registry, Arc::new(SystemClock));
+        bootstrap::run(&h.server).await.unwrap();
+        h
+    }
+
+    /// A server that writes nothing at its start.
+    pub fn replica(store: Arc<dyn Store>, limits: Limits, registry: Registry, clock: Arc<dyn Clock>) -> Self {
         let issuer = Issuer {
             url: "https://kubernetes.default.svc".into(),
             audiences: vec!["https://kubernetes.default.svc".into()],
             signing: SigningKey::from_pem(EcKey::generate().unwrap().to_pem().as_bytes()).unwrap(),
             retired: Vec::new(),
         };
-        let security = Security::new(store.clone(), Arc::new(SystemClock), Credentials::new(Vec::new(), issuer));
+        let security = Security::new(store.clone(), clock.clone(), Credentials::new(Vec::new(), issuer));
         let shared = Shared::new(Catalogue::new(registry));
-        let server = ApiServer::new(Config { limits, ..Config::default() }, store.clone(), shared, security);
-        bootstrap::run(&server).await.unwrap();
+        let server = ApiServer::with_clock(Config { limits, ..Config::default() }, store.clone(), shared, security, clock);
         Self { server, store }
     }
 

@@ -31,6 +31,7 @@ use super::state::{State, Stored};
 use super::types::Types;
 use super::{Request, json_reply};
 use crate::request::Answer;
+use crate::resource::Catalogue;
 use crate::respond::Reply;
 use writer::Writer;
 
@@ -114,8 +115,8 @@ impl Outcome {
 pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
     let server = request.server;
     let options: Options = serde_json::from_slice(request.body).map_err(|error| Status::bad_request(format!("invalid restore request: {error}")))?;
-    let selection = select(&options, &Types::builtin(&server.catalogue))?;
-    let types_now = Types::builtin(&server.catalogue).with_definitions(&server.storage.linearizable().await?);
+    let selection = select(&options, &Types::builtin(request.catalogue))?;
+    let types_now = Types::builtin(request.catalogue).with_definitions(&server.storage.linearizable().await?);
     let namespaces = types_now.find("", "namespaces").map(|of| Bytes::from(of.key("", selection.namespace())));
     let then = State::recall(server, options.at, &selection, &types_now, namespaces).await?;
     selection.check(&[&then.types, &types_now])?;
@@ -129,6 +130,7 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
     let newer = created_since(&selection, &types_now, &then.snapshot, &now);
     let mut restorer = Restorer {
         writer: Writer::new(request, options.dry_run, now.revision()),
+        catalogue: request.catalogue,
         replace: options.replace,
         began: now.revision(),
         types: types_now.with_definitions(&then.snapshot),
@@ -182,6 +184,8 @@ fn missing_containers(objects: &[Stored], then: &State, now: &Snapshot) -> Vec<S
 /// One restore in progress.
 struct Restorer<'a> {
     writer: Writer<'a>,
+    /// Of the present.
+    catalogue: &'a Catalogue,
     replace: bool,
     /// The revision before its first write.
     began: Revision,

@@ -53,6 +53,11 @@ impl Restorer<'_> {
             return Ok(Outcome { action: Action::Create, notes: Vec::new(), awaits_owner: false });
         }
         let resource = self.resource(stored)?;
+        // The write would drop these fields without a word.
+        let newer = stored.of.builtin.as_ref().filter(|then| then.minor > resource.minor);
+        if let Some(message) = newer.and_then(|then| crate::version::gates_in_use(then, &past, resource.minor)) {
+            return Err(Status::plain(message).into());
+        }
         past["apiVersion"] = resource.api_version.as_str().into();
         let live = Stored::find(&stored.of, &snapshot, stored.namespace(), stored.name());
         let is_placeholder = live.as_ref().is_some_and(|live| self.is_placeholder(live));
@@ -86,10 +91,12 @@ impl Restorer<'_> {
 
     /// The version that the object was stored in. Any served version will do if they differ only by name.
     fn resource(&self, stored: &Stored) -> Answer<Arc<Resource>> {
-        if let Some(builtin) = &stored.of.builtin {
-            return Ok(Arc::clone(builtin));
+        let minor = self.catalogue.minor();
+        if stored.of.builtin.is_some() {
+            let lacking = || Status::plain(format!("{minor} does not serve {}; upgrade the cluster first", stored.of.kind)).into();
+            return self.catalogue.stored(&stored.of.group, &stored.of.plural).cloned().ok_or_else(lacking);
         }
-        let served = self.writer.server().custom().versions(&stored.of.group, &stored.of.plural);
+        let served = self.writer.server().custom(minor).versions(&stored.of.group, &stored.of.plural);
         let same = served.iter().find(|resource| resource.api_version == stored.api_version());
         let found = same.or_else(|| served.iter().find(|resource| !conversion::is_needed(resource)));
         let unserved = || Status::plain(format!("the cluster does not serve {} in {}; restore its definition", stored.of.kind, stored.api_version()));
