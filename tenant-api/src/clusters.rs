@@ -22,6 +22,7 @@ use crate::openapi::types::check_types;
 use crate::pages::{Items, Page, Sent, body, page};
 use crate::problem::Problem;
 use crate::state::App;
+use crate::{upgrades, versions};
 
 /// How often a conditional write is tried. Controllers update a new cluster's status several times in its first second.
 pub(crate) const WRITE_ATTEMPTS: usize = 8;
@@ -43,11 +44,12 @@ pub struct Patch {
 }
 
 /// Asks for a cluster.
-pub async fn make(caller: &Caller, request: Create, idempotency: &Idempotency) -> Result<Cluster, Problem> {
-    make_empty(caller, request, false, idempotency).await
+pub async fn make(app: &App, caller: &Caller, request: Create, idempotency: &Idempotency) -> Result<Cluster, Problem> {
+    make_empty(app, caller, request, false, idempotency).await
 }
 
-async fn make_empty(caller: &Caller, request: Create, protected: bool, idempotency: &Idempotency) -> Result<Cluster, Problem> {
+async fn make_empty(app: &App, caller: &Caller, request: Create, protected: bool, idempotency: &Idempotency) -> Result<Cluster, Problem> {
+    versions::require_for_new_cluster(app, request.version.as_deref()).await?;
     let mut spec = if protected { json!({"deletionProtection": true}) } else { json!({}) };
     let version = request.version.as_deref().map(parse::version);
     let given = [("replicas", request.replicas.map(Value::from)), ("version", version.map(Value::from)), ("network", request.network)];
@@ -87,7 +89,7 @@ pub async fn create(
     let idempotency = Idempotency::of_request(&headers, &sent.bytes)?;
     let cluster = match from {
         Some(from) => clone::make(&app, &caller, request, &from, protected, &idempotency).await?,
-        None => make_empty(&caller, request, protected, &idempotency).await?,
+        None => make_empty(&app, &caller, request, protected, &idempotency).await?,
     };
     Ok((StatusCode::ACCEPTED, Json(public(&app, &cluster))))
 }
@@ -200,6 +202,9 @@ pub fn public(app: &App, cluster: &Cluster) -> PublicCluster {
         replicas: cluster.spec.replicas,
         ready_replicas: ready_replicas(cluster),
         version: cluster.spec.version.clone(),
+        version_state: cluster.minor().map(|minor| versions::describe(minor, app.today()).state).unwrap_or_default(),
+        upgrade: upgrades::progress(cluster),
+        rollback_until: status.rollback_until.filter(|until| until.0 >= app.now()).map(|until| until.0.to_string()),
         network: Network { pod_cidr, service_cidr, dns },
         additional_pod_cidrs: cluster.additional_pod_cidrs(),
         suspended: cluster.spec.suspended,

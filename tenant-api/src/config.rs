@@ -50,6 +50,9 @@ pub struct Config {
     /// Addresses or CIDRs of load balancers. Their connections must start with a PROXY protocol v2 header, which names the client.
     #[arg(long, value_name = "CIDR", value_delimiter = ',')]
     pub proxy_protocol_from: Vec<ProxyNetwork>,
+    /// Decide which Kubernetes versions are deprecated or expired as of this date instead of today, for example to keep an expired one open.
+    #[arg(long, value_name = "YYYY-MM-DD", env = "WHEELHOUSE_VERSIONS_AS_OF")]
+    pub versions_as_of: Option<jiff::civil::Date>,
     /// Write logs as JSON lines.
     #[arg(long)]
     pub json_logs: bool,

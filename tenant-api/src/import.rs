@@ -28,7 +28,7 @@ use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
 use wheelhouse_kinds::fleet::{self, Cluster};
 use wheelhouse_meta::Status;
 use wheelhouse_pki::{IMPORTED_KEYS_ANNOTATION, ImportedKeys};
-use wheelhouse_tenant_types::{Import, ImportAttempt, ImportKeys, ImportRequest, ImportStart};
+use wheelhouse_tenant_types::{Import, ImportAttempt, ImportKeys, ImportRequest, ImportStart, parse};
 
 use crate::auth::{Caller, sha256};
 use crate::availability;
@@ -39,6 +39,7 @@ use crate::operator_key;
 use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::state::App;
+use crate::versions;
 
 /// The hash of the request that created the cluster. The same request gets the same cluster, so that an interrupted import can be run again.
 const REQUEST_ANNOTATION: &str = "fleet.wheelhouse.dev/import-request";
@@ -47,7 +48,10 @@ const REQUEST_ANNOTATION: &str = "fleet.wheelhouse.dev/import-request";
 const STEP_TIMEOUT: Duration = Duration::from_secs(28);
 
 pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<ImportRequest>) -> Result<(StatusCode, Json<Import>), Problem> {
-    let request = sent.read()?;
+    let mut request = sent.read()?;
+    // The hash leaves the version out, so that a client that sends one can repeat the import of a client that did not.
+    let version = request.version.take().as_deref().map(parse::version).unwrap_or_default();
+    versions::require_for_new_cluster(&app, Some(&version)).await?;
     let hash = sha256(&json!(request).to_string());
     // Zero values get the defaults of a Cluster.
     let mut object = json!({
@@ -57,7 +61,7 @@ pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<ImportReq
         },
         "spec": {
             "replicas": request.replicas.unwrap_or_default(), "network": request.network.unwrap_or_default(),
-            "issuer": request.issuer.unwrap_or_default(), "origin": {"kind": OriginKind::Import},
+            "issuer": request.issuer.unwrap_or_default(), "origin": {"kind": OriginKind::Import}, "version": version,
         },
     });
     if let Some(ranges) = request.additional_pod_cidrs {
@@ -75,6 +79,13 @@ pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<ImportReq
             Err(_) => return Err(clusters::quota(&caller, &error).unwrap_or_else(|| Problem::from_client("cluster", &request.name, &error))),
         },
     };
+    // An earlier attempt may have had an older snapshot. A newer version than asked for takes the objects too.
+    if parse::minor(&cluster.spec.version) < parse::minor(&version).or(parse::minor(fleet::cluster::DEFAULT_VERSION)) {
+        let (name, has) = (&request.name, &cluster.spec.version);
+        return Err(Problem::conflict(format!(
+            "the import {name:?} was begun with the older Kubernetes {has}; delete the cluster, and import again"
+        )));
+    }
     let server = app.kubeconfig_server.server(&cluster.cluster_id(), &app.base_domain, &app.endpoint).await;
     Ok((
         StatusCode::ACCEPTED,

@@ -44,6 +44,7 @@ mod routes;
 pub mod serve;
 pub mod state;
 pub mod tenants;
+mod upgrades;
 mod usage;
 pub mod versions;
 

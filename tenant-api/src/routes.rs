@@ -10,7 +10,7 @@ use crate::backups::{clone, deleted, past, restore};
 use crate::openapi::route::{Route, delete, get, patch, post};
 use crate::problem::Problem;
 use crate::state::App;
-use crate::{api_keys, clusters, import, kubeconfigs, node_groups, node_tokens, providers, tenants, usage, versions};
+use crate::{api_keys, clusters, import, kubeconfigs, node_groups, node_tokens, providers, tenants, upgrades, usage, versions};
 
 /// In the order of the reference page. A route's key, query, body and response come from its handler's signature.
 #[rustfmt::skip]
@@ -24,7 +24,7 @@ pub(crate) fn all() -> Vec<Route> {
         get("/v1/api-keys", api_keys::list).named("listApiKeys", "List API keys"),
         delete("/v1/api-keys/{id}", 204, api_keys::revoke).named("revokeApiKey", "Revoke an API key, unless it is the last one"),
 
-        get("/v1/versions", versions::list).named("listVersions", "List the supported Kubernetes versions"),
+        get("/v1/versions", versions::list).named("listVersions", "List the offered Kubernetes versions"),
         get("/v1/providers", providers::list).named("listProviders", "List the available node group providers"),
 
         post("/v1/clusters", 202, clusters::create).named("createCluster", "Create or clone a cluster"),
@@ -33,6 +33,10 @@ pub(crate) fn all() -> Vec<Route> {
         patch("/v1/clusters/{name}", clusters::patch).named("updateCluster", "Scale, protect, suspend or resume, or add pod ranges"),
         delete("/v1/clusters/{name}", 202, clusters::delete).named("deleteCluster", "Delete a cluster and everything in it"),
         get("/v1/clusters/{name}/usage", usage::get).named("getClusterUsage", "Get CPU, memory and requests for the last day"),
+        post("/v1/clusters/{name}/upgrade", 202, upgrades::upgrade).named("upgradeCluster", "Upgrade to the next Kubernetes version")
+            .body_is_optional().or_200("A dry run, or the cluster has the version already"),
+        post("/v1/clusters/{name}/rollback", 202, upgrades::rollback).named("rollBackCluster", "Undo an upgrade of the last 7 days")
+            .body_is_optional().or_200("A dry run, or the cluster has the version already"),
 
         get("/v1/clusters/{name}/backup", past::get).named("getBackup", "Get the periods that can be restored"),
         get("/v1/clusters/{name}/backup/export", past::export).named("exportCluster", "Export objects as they were")

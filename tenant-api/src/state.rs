@@ -33,6 +33,7 @@ pub struct Parts {
     pub kubeconfig_server: crate::kubeconfig_server::ServerStyle,
     pub base_domain: String,
     pub invitation: Option<String>,
+    versions_as_of: Option<jiff::civil::Date>,
     /// By address, and by account if the key is known.
     pub requests: Buckets<(IpAddr, Option<String>)>,
     pub(crate) known_keys: KnownKeys,
@@ -74,6 +75,7 @@ impl App {
             kubeconfig_server: config.kubeconfig_server,
             base_domain: config.base_domain.clone(),
             invitation: config.invitation.clone(),
+            versions_as_of: config.versions_as_of,
             requests: Buckets::new(rate, rate * 10.0),
             known_keys: KnownKeys::default(),
             signups: Buckets::new(signups / 3600.0, signups),
@@ -83,6 +85,11 @@ impl App {
             uploads: Uploads::default(),
             clock: Arc::new(SystemClock),
         }))
+    }
+
+    /// The date that decides the states of Kubernetes versions.
+    pub(crate) fn today(&self) -> jiff::civil::Date {
+        self.versions_as_of.unwrap_or_else(|| jiff::tz::Offset::UTC.to_datetime(self.now()).date())
     }
 
     /// For what is shown.

@@ -1,13 +1,118 @@
-//! Which Kubernetes versions a cluster may have.
+//! Which Kubernetes versions a cluster may have, and where each is in its life.
 
 use axum::Json;
-use wheelhouse_kinds::fleet::cluster::VERSIONS;
-use wheelhouse_tenant_types::{Version, Versions};
+use axum::extract::State;
+use jiff::ToSpan;
+use jiff::civil::{Date, date};
+use wheelhouse_client::ListOptions;
+use wheelhouse_kinds::fleet::cluster::upgrade::{self, Refusal};
+use wheelhouse_kinds::fleet::{GROUP, Host, VERSION};
+use wheelhouse_schema::Minor;
+use wheelhouse_tenant_types::{Version, VersionState, Versions, parse};
 
 use crate::auth::Caller;
+use crate::problem::Problem;
+use crate::state::App;
 
-/// The oldest first; the last is what a cluster gets that names none.
-pub async fn list(_: Caller) -> Json<Versions> {
-    let items = VERSIONS.iter().map(|version| Version { version: (*version).to_owned() }).collect();
-    Json(Versions { items, default: VERSIONS[VERSIONS.len() - 1].to_owned() })
+/// For each minor: the month in which Kubernetes released it, and whether Wheelhouse has passed its conformance suite.
+const RELEASES: [(Date, bool); Minor::COUNT] = [(date(2025, 12, 1), true), (date(2026, 4, 1), true), (date(2026, 8, 1), false)];
+
+/// Kubernetes patches a minor for this many months after the month of its release.
+const SUPPORTED_MONTHS: i32 = 14;
+const DEPRECATED_MONTHS: i32 = 12;
+
+/// `GET /v1/versions`
+pub async fn list(State(app): State<App>, _: Caller) -> Result<Json<Versions>, Problem> {
+    Ok(Json(Versions { items: described(&app).await?, default: Minor::FOR_NEW_CLUSTERS.to_string() }))
+}
+
+/// The offered versions, oldest first.
+pub(crate) async fn described(app: &App) -> Result<Vec<Version>, Problem> {
+    Ok(offered(app).await?.into_iter().map(|minor| describe(minor, app.today())).collect())
+}
+
+/// The minors that all hosts serve.
+pub(crate) async fn offered(app: &App) -> Result<Vec<Minor>, Problem> {
+    match app.system.api(GROUP, VERSION, "hosts", "").items::<Host>(&ListOptions::default()).await {
+        Ok(hosts) => Ok(upgrade::offered(&hosts)),
+        // The hosts are of an older build, which neither lists minors nor grants this read.
+        Err(error) if error.code() == 403 => Ok(vec![Minor::UNRECORDED]),
+        Err(error) => Err(Problem::from_client("list of versions", "", &error)),
+    }
+}
+
+pub(crate) fn describe(minor: Minor, today: Date) -> Version {
+    let (released, is_conformant) = RELEASES[minor.index()];
+    let deprecated = released.saturating_add((SUPPORTED_MONTHS + 1).months());
+    let expires = deprecated.saturating_add(DEPRECATED_MONTHS.months());
+    // A build that runs for years must still create clusters, so its default does not expire.
+    let state = if today >= expires && minor != Minor::FOR_NEW_CLUSTERS {
+        VersionState::Expired
+    } else if today >= deprecated {
+        VersionState::Deprecated
+    } else if is_conformant {
+        VersionState::Supported
+    } else {
+        VersionState::Preview
+    };
+    let released_in = released.strftime("%Y-%m").to_string();
+    Version { version: minor.to_string(), state, released_in, deprecated_on: deprecated.to_string(), expires_on: expires.to_string() }
+}
+
+/// Parses the version in the request's `field`. The `v` is optional.
+pub(crate) fn minor(field: &str, text: &str) -> Result<Minor, Problem> {
+    parse::version(text).parse::<Minor>().map_err(|error| Problem::invalid(field, error.to_string()))
+}
+
+/// Fails with 422 unless a new cluster may have the version. An empty one stands for the default.
+pub(crate) async fn require_for_new_cluster(app: &App, version: Option<&str>) -> Result<(), Problem> {
+    let Some(version) = version.filter(|version| !parse::trim(version).is_empty()) else { return Ok(()) };
+    let described = describe(minor("version", version)?, app.today());
+    if described.state == VersionState::Expired {
+        let message =
+            format!("Kubernetes {} expired on {} and takes no new clusters; choose a newer version", described.version, described.expires_on);
+        return Err(Problem::invalid("version", message));
+    }
+    require_offered(app, version).await
+}
+
+/// Fails with 422 unless all hosts serve the version. Enough for a cluster that continues another one, whose version may have expired.
+pub(crate) async fn require_offered(app: &App, version: &str) -> Result<(), Problem> {
+    let minor = minor("version", version)?;
+    if minor == Minor::UNRECORDED || offered(app).await?.contains(&minor) {
+        return Ok(());
+    }
+    Err(Problem::invalid("version", Refusal::NotOffered(minor).to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn state(version: &str, today: &str) -> &'static str {
+        describe(version.parse().unwrap(), today.parse().unwrap()).state.as_str()
+    }
+
+    #[test]
+    fn a_version_is_supported_for_14_months_and_deprecated_for_12() {
+        let expected =
+            json!({"version": "v1.35", "state": "supported", "releasedIn": "2025-12", "deprecatedOn": "2027-03-01", "expiresOn": "2028-03-01"});
+        assert_eq!(json!(describe(minor("version", " 1.35").unwrap(), date(2027, 2, 28))), expected);
+        assert_eq!(["2027-03-01", "2028-02-29", "2028-03-01"].map(|today| state("v1.35", today)), ["deprecated", "deprecated", "expired"]);
+    }
+
+    #[test]
+    fn a_preview_ages_too_and_the_default_never_expires() {
+        assert_eq!(["2026-12-01", "2040-01-01"].map(|today| state("v1.37", today)), ["preview", "expired"]);
+        assert_eq!(state(Minor::FOR_NEW_CLUSTERS.name(), "2040-01-01"), "deprecated");
+    }
+
+    #[test]
+    fn an_unknown_version_names_its_field_and_the_choices() {
+        for text in ["v1.34", "1.36.2", "latest", ""] {
+            assert!(minor("to", text).is_err_and(|problem| problem.detail.starts_with("to: ") && problem.detail.contains("v1.36")), "{text}");
+        }
+    }
 }

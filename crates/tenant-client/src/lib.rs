@@ -15,6 +15,7 @@ mod profile;
 mod reply;
 mod restore;
 mod routes;
+mod upgrade;
 mod url;
 
 pub use api::Api;

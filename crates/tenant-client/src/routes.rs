@@ -9,7 +9,7 @@ use wheelhouse_tenant_types::{
     ApiKey, ApiKeyRequest, Backup, Cluster, ClusterPatch, ClusterRequest, Credential, CredentialRequest, DeletedCluster, DiffQuery, ExportQuery,
     Import, ImportAttempt, ImportBatch, ImportReport, ImportRequest, ImportStart, NewApiKey, NewKubeconfig, NewNodeToken, NewTenant, NodeGroup,
     NodeGroupPatch, NodeGroupRequest, NodeTokenRequest, Providers, RestoreObjectsRequest, RestoreRequest, RestoredObjects, SignUp, Tenant,
-    UndeleteRequest, Usage, Versions,
+    UndeleteRequest, UpgradeRequest, UpgradeResult, Usage, Versions,
 };
 
 use crate::url::{item, with_query};
@@ -123,6 +123,16 @@ impl Api {
         done: impl Fn(Option<&Reply<Cluster>>) -> bool,
     ) -> Result<Option<Reply<Cluster>>, ApiError> {
         self.read_until(&of_cluster(name, "")?, limit, what, progress, done).await
+    }
+
+    /// Checks and orders an upgrade. [`Api::follow_upgrade`] waits for it.
+    pub async fn upgrade(&self, cluster: &str, request: &UpgradeRequest) -> One<UpgradeResult> {
+        self.create(&of_cluster(cluster, "/upgrade")?, request).await
+    }
+
+    /// Checks and orders a rollback. [`Api::follow_upgrade`] waits for it.
+    pub async fn rollback(&self, cluster: &str, request: &UpgradeRequest) -> One<UpgradeResult> {
+        self.create(&of_cluster(cluster, "/rollback")?, request).await
     }
 
     pub async fn usage(&self, cluster: &str) -> One<Usage> {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::{Condition, LimitUsage, Point, RestorePhase, foreign, parse};
+use crate::{Condition, LimitUsage, Point, RestorePhase, Upgrade, VersionState, foreign, parse};
 
 /// A cluster to create.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -16,7 +16,7 @@ pub struct ClusterRequest {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<foreign::Replicas>)]
     pub replicas: Option<i64>,
-    /// Kubernetes version. Defaults to the newest.
+    /// Kubernetes version. Defaults to the `default` of `/v1/versions`, and for a clone to that of its moment.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<foreign::KubernetesVersion>)]
     pub version: Option<String>,
@@ -28,7 +28,7 @@ pub struct ClusterRequest {
     #[serde(rename = "additionalPodCIDRs", skip_serializing_if = "Option::is_none")]
     #[schema(max_items = 16)]
     pub additional_pod_cidrs: Option<Vec<String>>,
-    /// Clones a cluster of the account. The clone has its `version` and `network`, and is held.
+    /// Clones a cluster of the account. The clone has its `network`, and is held.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub from: Option<CloneSource>,
     /// Refuses to delete the cluster, and its account, until this is turned off.
@@ -113,6 +113,13 @@ pub struct Cluster {
     pub ready_replicas: usize,
     /// Kubernetes version.
     pub version: String,
+    /// Where that version is in its life.
+    pub version_state: VersionState,
+    /// The last upgrade or rollback.
+    pub upgrade: Option<Upgrade>,
+    /// The last upgrade can be rolled back until this time.
+    #[schema(format = DateTime)]
+    pub rollback_until: Option<String>,
     /// Address ranges.
     pub network: Network,
     /// IPv4 CIDRs for pods, used in order once `network.podCIDR` is full.
@@ -252,7 +259,7 @@ pub struct UsageSample {
     pub memory_allocatable_mib: Option<u32>,
 }
 
-/// The supported Kubernetes versions.
+/// The offered Kubernetes versions.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Versions {
     /// Oldest first.
@@ -261,11 +268,26 @@ pub struct Versions {
     pub default: String,
 }
 
-/// A supported version.
+/// An offered version.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct Version {
     /// Kubernetes minor version.
     pub version: String,
+    /// A `preview` has not passed its conformance suite. An `expired` version takes no new clusters.
+    #[serde(default)]
+    pub state: VersionState,
+    /// The month in which Kubernetes released it, such as `2026-04`.
+    #[serde(default)]
+    pub released_in: String,
+    /// The first day on which it is deprecated, in UTC.
+    #[serde(default)]
+    #[schema(format = Date)]
+    pub deprecated_on: String,
+    /// The first day on which it is expired, in UTC.
+    #[serde(default)]
+    #[schema(format = Date)]
+    pub expires_on: String,
 }
 
 #[cfg(test)]

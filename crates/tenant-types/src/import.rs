@@ -28,6 +28,10 @@ pub struct ImportRequest {
     pub issuer: Option<String>,
     /// Without them, the cluster gets new keys.
     pub keys: Option<ImportKeys>,
+    /// Kubernetes version, no older than the source's. Defaults to that of a new cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<foreign::KubernetesVersion>)]
+    pub version: Option<String>,
 }
 
 /// The keys of the cluster to import, as PEM.

@@ -18,6 +18,7 @@ pub mod parse;
 mod problem;
 mod query;
 pub mod scaling;
+mod upgrade;
 mod words;
 
 pub use k8s_openapi::api::core::v1::Taint;
@@ -42,6 +43,7 @@ pub use node_group::{
 };
 pub use problem::{FieldProblem, Problem};
 pub use query::{DiffQuery, ExportQuery, PageQuery, WaitQuery};
+pub use upgrade::{Finding, Severity, Upgrade, UpgradePhase, UpgradeRequest, UpgradeResult, VersionState};
 
 #[cfg(test)]
 mod tests {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::{Parser, Subcommand, ValueEnum};
 
-use crate::commands::{account, backup, key, profile, tenant, up};
+use crate::commands::{account, backup, key, profile, tenant, up, upgrade};
 
 const GLOBAL: &str = "Global options";
 
@@ -79,7 +79,7 @@ pub enum Command {
         #[command(subcommand)]
         command: profile::Command,
     },
-    /// List the available Kubernetes versions.
+    /// List the offered Kubernetes versions, with their states and dates.
     Versions,
     /// Manage clusters.
     Cluster {
@@ -160,11 +160,11 @@ pub enum Cluster {
         /// Control-plane replicas: 3 or 5. With fewer than 5 hosts, the cluster starts with 3.
         #[arg(long, default_value_t = 3)]
         replicas: u8,
-        /// Kubernetes version, such as 1.36. Defaults to the newest; see `wheelhouse versions`.
+        /// Kubernetes version, such as 1.36. `wheelhouse versions` shows the default. A clone defaults to its source's at TIME, and may be newer.
         #[arg(long)]
         version: Option<String>,
         /// Clone this cluster as it is now, or as it was at TIME. The clone is held until `cluster release`.
-        #[arg(long, value_name = "CLUSTER[@TIME]", value_parser = backup::args::Source::parse, conflicts_with = "version")]
+        #[arg(long, value_name = "CLUSTER[@TIME]", value_parser = backup::args::Source::parse)]
         from: Option<backup::args::Source>,
         /// IPv4 ranges for pods, in the order of use. Each node gets a /24. The defaults hold 5,376 nodes.
         #[arg(long, value_name = "CIDR[,CIDR]", value_delimiter = ',', conflicts_with = "from")]
@@ -221,6 +221,10 @@ pub enum Cluster {
         #[command(flatten)]
         wait: Wait,
     },
+    /// Upgrade a cluster to the next Kubernetes version, without downtime. It can be rolled back for 7 days.
+    Upgrade(upgrade::Upgrade),
+    /// Return a cluster to the Kubernetes version that it had before an upgrade in the last 7 days.
+    Rollback(upgrade::Rollback),
     /// Add a range for pods, which nodes use once the others are full. It cannot be removed.
     AddPodCidr {
         /// Name of the cluster.

@@ -30,6 +30,7 @@ const FLAGS: &[(&str, &str)] = &[
     ("spot", "--spot"),
     ("subnets", "--subnets"),
     ("taints", "--taints"),
+    ("to", "--to"),
     ("ttlSeconds", "--ttl"),
     ("version", "--version"),
 ];

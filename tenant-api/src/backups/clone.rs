@@ -8,7 +8,6 @@ use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_kinds::fleet::cluster::ClusterSpec;
 use wheelhouse_kinds::fleet::cluster::backup::Origin;
 pub use wheelhouse_tenant_types::CloneSource as Source;
-use wheelhouse_tenant_types::parse;
 
 use super::{past_moment, require_archive, require_not_deleting};
 use crate::auth::Caller;
@@ -16,6 +15,7 @@ use crate::clusters::{self, Create, PublicCluster, find, public};
 use crate::idempotency::Idempotency;
 use crate::problem::Problem;
 use crate::state::App;
+use crate::versions;
 
 /// Creates a held clone. A suspended source is fine, because the clone reads only the archive.
 pub async fn make(
@@ -37,16 +37,20 @@ pub async fn make(
     let source = find(caller, &from.cluster).await?;
     require_not_deleting(&source)?;
     let spec = ClusterSpec { deletion_protection: protected, ..spec(&source, at, &request)? };
+    versions::require_offered(app, &spec.version).await?;
     require_archive(app, &source).await?;
     clusters::submit(caller, &request.name, json!(spec), idempotency).await
 }
 
-/// The stored objects contain addresses and versions, so a request may repeat the source's settings but not change them.
+/// The stored objects contain addresses, so a request may repeat the source's network but not change it. Only the archive knows the version
+/// of an earlier moment: the fleet corrects `version` to it, or fails a clone that asks for an older one.
 fn spec(source: &Cluster, at: Moment, request: &Create) -> Result<ClusterSpec, Problem> {
     let ClusterSpec { version, network, issuer, limits, storage_quota_bytes, .. } = source.spec.clone();
-    if request.version.as_ref().is_some_and(|asked| parse::version(asked) != version) {
-        return Err(Problem::invalid("version", format!("a clone has the version of its source, {version}")));
+    let minor = request.version.as_deref().filter(|asked| !asked.is_empty()).map(|asked| versions::minor("version", asked)).transpose()?;
+    if at == Moment::Latest && minor.is_some() && minor < source.minor() {
+        return Err(Problem::invalid("version", format!("a clone cannot be older than its source, which has {version}")));
     }
+    let asked_version = minor.map(|minor| minor.to_string());
     let inherited = json!(network);
     let repeats =
         |asked: &Value| asked.as_object().is_some_and(|asked| asked.iter().all(|(name, value)| value.is_null() || inherited[name] == *value));
@@ -60,9 +64,9 @@ fn spec(source: &Cluster, at: Moment, request: &Create) -> Result<ClusterSpec, P
     Ok(ClusterSpec {
         additional_pod_cidrs: request.additional_pod_cidrs.clone().or((!inherited.is_empty()).then_some(inherited)),
         replicas: request.replicas.unwrap_or_default(),
-        origin: Some(Origin::clone_of(source.cluster_id(), at)),
+        origin: Some(Origin { version: asked_version.clone().unwrap_or_default(), ..Origin::clone_of(source.cluster_id(), at) }),
         held: true,
-        version,
+        version: asked_version.unwrap_or(version),
         network,
         issuer,
         limits,
@@ -111,6 +115,17 @@ mod tests {
             spec(&source, Moment::Latest, &request).ok().and_then(|spec| spec.additional_pod_cidrs).map(|ranges| ranges.len())
         };
         assert_eq!([Value::Null, json!(["10.1.0.0/16", "10.2.0.0/16"]), json!(["10.2.0.0/16"])].map(ranges), [Some(1), Some(2), None]);
+    }
+
+    #[test]
+    fn clone_may_be_newer_than_its_source_and_older_only_at_an_earlier_moment() {
+        let versions = |at, asked: &str| {
+            let spec = spec(&source(), at, &Create { version: Some(asked.into()), ..Create::default() }).ok()?;
+            Some(format!("{} {}", spec.version, spec.origin?.version))
+        };
+        assert_eq!(versions(Moment::Latest, "1.37").as_deref(), Some("v1.37 v1.37"));
+        assert_eq!(versions(Moment::Revision(7), "v1.35").as_deref(), Some("v1.35 v1.35"));
+        assert_eq!([versions(Moment::Latest, "v1.35"), versions(Moment::Latest, "v2")], [None, None]);
     }
 
     #[test]

@@ -73,6 +73,7 @@ pub async fn bring_back(app: &App, caller: &Caller, id: &str, name: Option<&str>
     let deleted = record.as_ref().and_then(DeletedCluster::read).filter(|deleted| deleted.id == id && app.clock.now() < deleted.expires_at());
     let deleted = deleted.ok_or_else(|| Problem::not_found(WHAT, id.as_str()))?;
     let name = name.unwrap_or(&deleted.name);
+    crate::versions::require_offered(app, &deleted.spec.version).await?;
     claim::acquire(app, caller, &id, name).await?;
     let created = create(caller, &deleted, name, idempotency).await;
     // After a timeout the Cluster may still appear.

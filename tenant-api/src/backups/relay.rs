@@ -48,7 +48,10 @@ pub async fn send(app: &App, cluster: &Cluster, method: Method, path: &str, body
         require_ready(cluster)?;
     }
     let permit = app.relay_permits.limited_to(cluster.namespace(), MAX_REQUESTS).try_acquire_owned().map_err(|_| {
-        Problem::too_many(format!("this account already runs {MAX_REQUESTS} exports, diffs or restores of objects; wait for one to finish"), 2)
+        Problem::too_many(
+            format!("this account already runs {MAX_REQUESTS} exports, diffs, checks or restores of objects; wait for one to finish"),
+            2,
+        )
     })?;
     let transport = transport(app, cluster, &bundle(app, cluster).await?, "")?;
     let writes = method != Method::GET;

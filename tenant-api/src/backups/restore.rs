@@ -115,6 +115,8 @@ fn check(cluster: &Cluster, lost: bool) -> Result<(), Problem> {
         format!("cluster {name:?} is suspended and cannot be restored in place; resume it with `wheelhouse cluster resume {name}`, or clone it")
     } else if is_running && (has_quorum || !lost) {
         format!("another restore of cluster {name:?} is running; wait for it to finish")
+    } else if !lost && cluster.pending_upgrade().is_some() {
+        format!("an upgrade or a rollback of cluster {name:?} is running; wait for it to finish")
     } else if lost && has_quorum && !has_failed_to_load {
         format!("cluster {name:?} has not lost its quorum; restore it without `lost`")
     } else if lost && !has_archived_condition(cluster) {
@@ -172,6 +174,7 @@ mod tests {
         assert_eq!(allowed(&cluster(json!({}), "Proven", Value::Null)), [true, false]);
         assert_eq!(allowed(&cluster(json!({"suspended": true}), "Suspended", Value::Null)), [false, false]);
         assert_eq!(allowed(&cluster(json!({"restore": {"id": "b"}}), "Proven", Value::Null)), [false, false]);
+        assert_eq!(allowed(&cluster(json!({"upgrade": {"id": "c", "from": "v1.36", "to": "v1.37"}}), "Proven", Value::Null)), [false, false]);
         let mut lost = cluster(json!({}), "NoQuorum", Value::Null);
         assert_eq!(allowed(&lost), [false, true]);
         lost.status.as_mut().expect("a status").conditions.pop();

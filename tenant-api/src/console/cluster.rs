@@ -99,7 +99,7 @@ fn facts(cluster: &PublicCluster) -> Markup {
             dt { "Endpoint" } dd { code { (cluster.endpoint) } }
             dt { "Server name" } dd { code { (cluster.server_name) } }
             dt { "ID" } dd { code { (cluster.id) } }
-            dt { "Version" } dd { (cluster.version) }
+            dt { "Version" } dd { a href={ "/clusters/" (cluster.name) "/version" } { (super::version::label(&cluster.version, cluster.version_state)) } }
             dt { "Replicas" } dd { (cluster.ready_replicas) " of " (cluster.replicas) " ready" }
             dt { "Pod CIDR" } dd { (pod_cidrs(cluster)) }
             dt { "Service CIDR" } dd { code { (cluster.network.service_cidr) } }

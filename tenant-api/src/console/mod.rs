@@ -46,6 +46,7 @@ mod sign_up;
 mod stream;
 mod suspend;
 mod usage;
+mod version;
 mod workloads;
 mod yaml;
 
@@ -74,6 +75,7 @@ pub fn router() -> Router<App> {
         .route("/clusters/{name}/logs", get(logs::page))
         .route("/clusters/{name}/settings", get(settings::page))
         .route("/clusters/{name}/scale", post(settings::scale))
+        .route("/clusters/{name}/version", get(version::page).post(version::submit))
         .route("/clusters/{name}/pod-cidrs", post(settings::add_pod_cidr))
         .route("/clusters/{name}/suspend", get(suspend::page).post(settings::suspend))
         .route("/clusters/{name}/delete", get(delete_cluster::page).post(delete_cluster::submit))

@@ -6,15 +6,16 @@ use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::{Value, json};
-use wheelhouse_kinds::fleet::cluster::{DEFAULT_DNS, DEFAULT_POD_CIDR, DEFAULT_REPLICAS, DEFAULT_SERVICE_CIDR, VERSIONS};
+use wheelhouse_kinds::fleet::cluster::{DEFAULT_DNS, DEFAULT_POD_CIDR, DEFAULT_REPLICAS, DEFAULT_SERVICE_CIDR, DEFAULT_VERSION};
+use wheelhouse_tenant_types::{Version, VersionState};
 
 use super::form::{Submitted, token};
 use super::layout::{Account, Shell, page_with};
 use super::parts::{Field, choice, error_of, field, hidden, replicas, trouble};
 use super::session::Session;
-use crate::clusters;
 use crate::problem::Problem;
 use crate::state::App;
+use crate::{clusters, versions};
 
 #[derive(Default, Deserialize)]
 pub struct NewCluster {
@@ -34,7 +35,7 @@ pub struct NewCluster {
 
 const FIELDS: [&str; 6] = ["name", "replicas", "version", "network.podCIDR", "network.serviceCIDR", "network.dns"];
 
-fn view(token: &str, fields: &NewCluster, problem: Option<&Problem>) -> Markup {
+fn view(token: &str, offered: &[Version], fields: &NewCluster, problem: Option<&Problem>) -> Markup {
     let name = Field {
         name: "name",
         label: "Name",
@@ -45,7 +46,10 @@ fn view(token: &str, fields: &NewCluster, problem: Option<&Problem>) -> Markup {
         ..Field::default()
     };
     let network = |name, label, value, placeholder| Field { name, label, value, placeholder: Some(placeholder), ..Field::default() };
-    let versions: Vec<_> = VERSIONS.iter().rev().map(|version| (*version, *version)).collect();
+    let open = offered.iter().rev().filter(|item| item.state != VersionState::Expired);
+    let labels: Vec<_> = open.map(|item| (item.version.as_str(), super::version::label(&item.version, item.state))).collect();
+    let versions: Vec<_> = labels.iter().map(|(version, label)| (*version, label.as_str())).collect();
+    let version = if fields.version.is_empty() { DEFAULT_VERSION } else { &fields.version };
     let network_wrong = FIELDS[3..].iter().any(|name| error_of(problem, name).is_some());
     html! {
         nav.crumbs aria-label="Breadcrumb" { a href="/clusters" { "Clusters" } span aria-hidden="true" { "/" } span { "New" } }
@@ -55,7 +59,7 @@ fn view(token: &str, fields: &NewCluster, problem: Option<&Problem>) -> Markup {
             (trouble(problem, &FIELDS))
             (field(&name, problem))
             (replicas(fields.replicas.parse().unwrap_or(DEFAULT_REPLICAS), problem))
-            (choice("version", "Kubernetes version", &versions, &fields.version, problem))
+            (choice("version", "Kubernetes version", &versions, version, problem))
             details.more open[network_wrong] {
                 summary { "Network" }
                 p.hint { "You cannot change these later, but you can add pod ranges. Leave them empty to use the defaults." }
@@ -85,21 +89,22 @@ impl NewCluster {
     }
 }
 
-fn shown(status: StatusCode, app: &App, session: &Session, fields: &NewCluster, problem: Option<&Problem>) -> Response {
+async fn shown(status: StatusCode, app: &App, session: &Session, fields: &NewCluster, problem: Option<&Problem>) -> Result<Response, Problem> {
+    let offered = versions::described(app).await?;
     let account = Account::of(session, token(app, session));
-    let body = view(&account.token, fields, problem);
-    page_with(status, &Shell { title: "Create a cluster", account: Some(&account), section: "/clusters", live: None, body }, [])
+    let body = view(&account.token, &offered, fields, problem);
+    Ok(page_with(status, &Shell { title: "Create a cluster", account: Some(&account), section: "/clusters", live: None, body }, []))
 }
 
-pub async fn page(State(app): State<App>, session: Session) -> Response {
-    shown(StatusCode::OK, &app, &session, &NewCluster::default(), None)
+pub async fn page(State(app): State<App>, session: Session) -> Result<Response, Problem> {
+    shown(StatusCode::OK, &app, &session, &NewCluster::default(), None).await
 }
 
-pub async fn submit(State(app): State<App>, form: Submitted<Session, NewCluster>) -> Response {
+pub async fn submit(State(app): State<App>, form: Submitted<Session, NewCluster>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, once } = form;
-    match clusters::make(&session.caller, fields.request(), &once.idempotency()).await {
-        Ok(cluster) => Redirect::to(&format!("/clusters/{}", cluster.name())).into_response(),
-        Err(problem) => shown(problem.status, &app, &session, &fields, Some(&problem)),
+    match clusters::make(&app, &session.caller, fields.request(), &once.idempotency()).await {
+        Ok(cluster) => Ok(Redirect::to(&format!("/clusters/{}", cluster.name())).into_response()),
+        Err(problem) => shown(problem.status, &app, &session, &fields, Some(&problem)).await,
     }
 }
 
@@ -117,10 +122,18 @@ mod tests {
     }
 
     #[test]
+    fn the_default_version_is_selected_a_preview_is_marked_and_an_expired_one_is_left_out() {
+        let offered = [("v1.35", VersionState::Expired), ("v1.36", VersionState::Supported), ("v1.37", VersionState::Preview)];
+        let offered = offered.map(|(version, state)| Version { version: version.into(), state, ..Version::default() });
+        let text = view("t", &offered, &NewCluster::default(), None).into_string();
+        assert!(text.contains(r#"value="v1.36" selected"#) && text.contains(">v1.37 (preview)<") && !text.contains("v1.35"), "{text}");
+    }
+
+    #[test]
     fn a_wrong_network_is_not_hidden() {
         let problem = Problem::invalid("network.podCIDR", "must be a CIDR");
-        let text = view("t", &NewCluster::default(), Some(&problem)).into_string();
+        let text = view("t", &[], &NewCluster::default(), Some(&problem)).into_string();
         assert!(text.contains("<details class=\"more\" open>") && text.contains("must be a CIDR"), "{text}");
-        assert!(!view("t", &NewCluster::default(), None).into_string().contains(" open>"));
+        assert!(!view("t", &[], &NewCluster::default(), None).into_string().contains(" open>"));
     }
 }

@@ -59,6 +59,11 @@ fn view(token: &str, cluster: &PublicCluster, code: Option<&str>, problem: Optio
                 button.primary type="submit" { "Change replicas" }
             }
         }
+        section.card.form aria-labelledby="kubernetes-title" {
+            h2 id="kubernetes-title" { "Kubernetes version" }
+            p { "This cluster runs " (super::version::label(&cluster.version, cluster.version_state)) "." }
+            p { a.button href={ (base) "/version" } { "Upgrade or roll back…" } }
+        }
         section.card.form aria-labelledby="ranges-title" {
             h2 id="ranges-title" { "Pod ranges" }
             p { "Each node gets a /24 from the first of these that has room: " (pod_cidrs(cluster)) "." }

@@ -155,6 +155,7 @@ pub async fn of_cluster(
             let cluster = public(&app, &newest);
             let mut fragments = cluster::fragments(&cluster);
             fragments.extend(backups::fragment(&cluster));
+            fragments.extend(super::version::fragment(&cluster));
             fragments.extend((first.spec.held && !cluster.held).then(|| ("held", Markup::default())));
             Show::Fragments(fragments)
         }

@@ -13,6 +13,7 @@ mod discovery;
 mod read;
 mod rules;
 mod status;
+mod version;
 mod view;
 mod watch;
 mod write;
@@ -113,6 +114,7 @@ impl FromRequestParts<App> for Account {
 
 /// A request for objects of one kind.
 struct Call {
+    app: App,
     caller: Caller,
     key: KeyId,
     kind: Kind,
@@ -147,7 +149,7 @@ impl FromRequestParts<App> for Call {
             return Err(Failure::no_route());
         }
         let content_type = header(parts, CONTENT_TYPE).split(';').next().unwrap_or_default().trim().to_owned();
-        Ok(Self { caller, key, kind, name, query, format: Format::of(header(parts, ACCEPT)), content_type })
+        Ok(Self { app: app.clone(), caller, key, kind, name, query, format: Format::of(header(parts, ACCEPT)), content_type })
     }
 }
 

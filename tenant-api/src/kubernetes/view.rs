@@ -89,7 +89,12 @@ pub fn public(kind: Kind, stored: &Value) -> Value {
         Kind::Cluster => {
             spec["suspended"] = (spec["suspended"] == true).into();
             spec["deletionProtection"] = (spec["deletionProtection"] == true).into();
-            status["readyReplicas"] = Cluster::deserialize(stored).map_or(0, |cluster| crate::clusters::ready_replicas(&cluster)).into();
+            let cluster = Cluster::deserialize(stored).unwrap_or_default();
+            status["readyReplicas"] = crate::clusters::ready_replicas(&cluster).into();
+            if let Some(order) = crate::upgrades::progress(&cluster) {
+                spec["version"] = super::version::desired(&cluster).into();
+                status["upgrade"] = json!(order);
+            }
         }
         Kind::NodeGroup => {
             spec["spot"] = (spec["spot"] == true).into();

@@ -14,8 +14,8 @@ use wheelhouse_meta::patch::{json_patch, merge_patch};
 use super::status::Failure;
 use super::view::{Kind, public, select};
 use super::{Call, rules};
-use crate::deletion_protection;
 use crate::limits::MAX_BODY_BYTES;
+use crate::{deletion_protection, versions};
 
 const JSON: &str = "application/json";
 const APPLY: &str = "application/apply-patch+yaml";
@@ -116,9 +116,16 @@ async fn patch_view(call: &Call, patch: &[u8]) -> Result<Written, Failure> {
 }
 
 async fn update(call: &Call, sent: &Value, current: &Value) -> Result<Written, Failure> {
-    let mut object = rules::replacement(call.kind, sent, current)?;
+    let mut sent = sent.clone();
+    let upgrade = super::version::take(call, &mut sent, current).await?;
+    let mut object = rules::replacement(call.kind, &sent, current)?;
     pin_version(call, &mut object, current)?;
-    send(call, Method::PUT, &call.url(&PARAMETERS), &object).await
+    with_upgrade(call, send(call, Method::PUT, &call.url(&PARAMETERS), &object).await?, upgrade).await
+}
+
+async fn with_upgrade(call: &Call, (code, written): Written, upgrade: Option<super::version::Pending>) -> Result<Written, Failure> {
+    let Some(upgrade) = upgrade else { return Ok((code, written)) };
+    Ok((code, upgrade.order(call, written, is_dry_run(call)).await?))
 }
 
 async fn apply(call: &Call, sent: &Value) -> Result<Written, Failure> {
@@ -136,17 +143,21 @@ async fn apply(call: &Call, sent: &Value) -> Result<Written, Failure> {
         }
         current => current?,
     };
-    let mut object = rules::admit(call.kind, sent, &current)?;
+    let mut sent = sent.clone();
+    let upgrade = super::version::take(call, &mut sent, &current).await?;
+    let mut object = rules::admit(call.kind, &sent, &current)?;
     pin_version(call, &mut object, &current)?;
     let dry_run = send(call, Method::PATCH, &format!("{url}dryRun=All"), &object).await?;
     rules::check_applied(call.kind, &dry_run.1, &current)?;
     let is_unchanged = public(call.kind, &dry_run.1) == public(call.kind, &current);
-    if is_dry_run(call) || is_unchanged { Ok(dry_run) } else { send(call, Method::PATCH, &url, &object).await }
+    let written = if is_dry_run(call) || is_unchanged { dry_run } else { send(call, Method::PATCH, &url, &object).await? };
+    with_upgrade(call, written, upgrade).await
 }
 
 /// The service's part of a new object, as the REST API sets it.
 async fn initial(call: &Call, sent: &Value) -> Result<Value, Failure> {
     if call.kind == Kind::Cluster {
+        versions::require_for_new_cluster(&call.app, sent["spec"]["version"].as_str()).await?;
         return Ok(json!({"metadata": {"finalizers": [fleet::cluster::FINALIZER]}}));
     }
     let first: Value = call.caller.node_groups().list(&ListOptions { limit: 1, ..ListOptions::default() }).await?;

@@ -41,7 +41,10 @@ fn reference(document: &Value) -> String {
             parameter_rows.push(row(name, &parameter["schema"], &note, &parameter["description"]));
         }
         let body = |of: &Value| type_name(&of["content"]["application/json"]["schema"]);
-        let (status, response) = described["responses"].as_object().unwrap().iter().find(|(status, _)| *status != "default").unwrap();
+        let response = &described["responses"][operation.status.to_string()];
+        let statuses: Vec<&str> =
+            described["responses"].as_object().unwrap().keys().map(String::as_str).filter(|status| *status != "default").collect();
+        let status = statuses.join(" or ");
         let request = format!("`{} {}`", operation.method.to_uppercase(), operation.path);
         let cells = [
             request,

@@ -11,7 +11,8 @@ use super::render;
 pub fn cluster_object() -> Value {
     let mut spec = fields("ClusterRequest", "additionalPodCIDRs replicas version network deletionProtection");
     spec["suspended"] = field("ClusterPatch", "suspended");
-    let mut status = fields("Cluster", "usage readyReplicas endpoint serverName conditions");
+    spec["version"]["description"] = "Kubernetes version. Set the next one to upgrade. If omitted, the cluster keeps its version.".into();
+    let mut status = fields("Cluster", "usage readyReplicas endpoint serverName conditions version upgrade rollbackUntil");
     status["clusterID"] = field("Cluster", "id");
     status["observedGeneration"] = field("NodeGroup", "observedGeneration");
     object("A hosted Kubernetes control plane.", &spec, &status)

@@ -95,6 +95,13 @@ impl Route {
         self
     }
 
+    /// Adds a 200 with the same body, for the case in `description`.
+    pub fn or_200(mut self, description: &str) -> Self {
+        let content = self.operation["responses"][self.status.to_string()]["content"].clone();
+        self.operation["responses"]["200"] = json!({"description": description, "content": content});
+        self
+    }
+
     /// Marks a POST that can be repeated without an `Idempotency-Key`.
     pub fn creates_nothing(mut self) -> Self {
         self.parameters().retain(|parameter| parameter["in"] != "header");

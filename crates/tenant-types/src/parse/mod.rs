@@ -58,6 +58,13 @@ pub fn version(text: &str) -> String {
     if text.starts_with(|first: char| first.is_ascii_digit()) { format!("v{text}") } else { text.to_owned() }
 }
 
+/// The 36 of `v1.36` or `1.36`, whether or not that version is offered.
+pub fn minor(text: &str) -> Option<u32> {
+    let text = version(text);
+    let digits = text.strip_prefix("v1.")?;
+    digits.parse().ok().filter(|number: &u32| number.to_string() == digits)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -83,5 +90,6 @@ mod tests {
     #[test]
     fn the_v_of_a_version_is_optional() {
         assert_eq!(["1.36", "v1.36", " 1.36\r\n", "", "latest"].map(version), ["v1.36", "v1.36", "v1.36", "", "latest"]);
+        assert_eq!(["1.36", " v1.9", "v1.36.2", "v1.+36", "v1.036", "v2.1"].map(minor), [Some(36), Some(9), None, None, None, None]);
     }
 }

@@ -13,7 +13,7 @@ use wheelhouse_tenant_client::types::{
 
 use crate::api::{self, Api, Reply};
 use crate::args::{Cluster, Connection, Output};
-use crate::commands::{backup, etcd, events};
+use crate::commands::{backup, etcd, events, upgrade};
 use crate::error::CliError;
 use crate::kubeconfig;
 use crate::output::{self, Progress, since, text};
@@ -65,6 +65,8 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             }
         }
         Cluster::Import(import) => super::import::run(&api, output, import).await?,
+        Cluster::Upgrade(args) => upgrade::upgrade(&api, output, args).await?,
+        Cluster::Rollback(args) => upgrade::rollback(&api, output, args).await?,
         Cluster::Backup(command) => backup::run(&api, output, command).await?,
         Cluster::List { deleted: true } => backup::deleted::list(&api, output).await?,
         Cluster::List { deleted: false } => {
@@ -82,6 +84,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
                 output::print_text(&format!("\nEndpoint: {} (TLS server name {})\n", cluster.endpoint, cluster.server_name));
                 output::print_text(&format!("Pod ranges: {}\n", pod_cidrs(&cluster)));
                 output::print_text(&backup::summary(&cluster));
+                output::print_text(&upgrade::summary(&cluster));
                 conditions(&cluster.conditions);
             }
         }
@@ -190,8 +193,16 @@ fn range(flag: &str, text: &str, check: fn(&str) -> Result<&str, String>) -> Res
 /// `wheelhouse versions`
 pub async fn versions(connection: &Connection, output: Output) -> Result<(), CliError> {
     let versions = api::connect(connection)?.versions().await?;
-    let rows: Vec<Value> = versions.items.iter().map(|item| json!({"version": item.version, "default": item.version == versions.default})).collect();
-    output::list(output, &rows, &[("VERSION", |v| text(v, "version")), ("DEFAULT", |v| text(v, "default"))], "");
+    let mut rows = versions.json["items"].as_array().cloned().unwrap_or_default();
+    rows.iter_mut().zip(&versions.items).for_each(|(row, item)| row["default"] = (item.version == versions.default).into());
+    let columns: [output::Column<Value>; 5] = [
+        ("VERSION", |v| text(v, "version")),
+        ("DEFAULT", |v| text(v, "default")),
+        ("STATE", |v| text(v, "state")),
+        ("DEPRECATED", |v| text(v, "deprecatedOn")),
+        ("EXPIRES", |v| text(v, "expiresOn")),
+    ];
+    output::list(output, &rows, &columns, "");
     Ok(())
 }
 
@@ -250,6 +261,7 @@ pub fn show(output: Output, cluster: &Reply<types::Cluster>) {
     if lacks_hosts(cluster) {
         eprintln!("warning: the cluster runs with 3 of 5 replicas because the service has too few hosts; it grows when hosts are added");
     }
+    upgrade::warn_of_state(cluster);
     if cluster.is_settled_but_degraded() {
         eprintln!("warning: a replica of the cluster is down; it catches up or is replaced by itself");
     }

@@ -19,3 +19,4 @@ pub mod profile;
 pub mod signup;
 pub mod tenant;
 pub mod up;
+pub mod upgrade;

@@ -7,6 +7,7 @@ use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_kinds::fleet::API_VERSION;
 use wheelhouse_kinds::fleet::cluster::ClusterKind;
 use wheelhouse_kinds::{Kind, RequestContext, Typed};
+use wheelhouse_schema::Minor;
 use wheelhouse_tenant_client::types::ImportReport;
 
 use super::settings::Settings;
@@ -15,13 +16,13 @@ use super::upload;
 use crate::error::CliError;
 
 /// What an import would report. Fails if the service would refuse the cluster's settings.
-pub fn run(name: &str, replicas: u8, settings: &Settings, source: &Source) -> Result<ImportReport, CliError> {
+pub fn run(name: &str, replicas: u8, minor: Minor, settings: &Settings, source: &Source) -> Result<ImportReport, CliError> {
     let spec = settings.with_pod_ranges(json!({"replicas": replicas, "network": settings.network, "issuer": settings.issuer}));
     check_cluster(json!({"apiVersion": API_VERSION, "kind": "Cluster", "metadata": {"name": name}, "spec": spec}))?;
     let range = &settings.network.service_cidr;
     let services = service_network(range).ok_or_else(|| CliError::Failed(format!("{range} is not an IPv4 range")))?;
 
-    let mut cluster = DryRun::new(services, SystemClock.now());
+    let mut cluster = DryRun::of(minor, services, SystemClock.now());
     let (mut report, batches) = upload::plan(source);
     for batch in batches {
         let added = cluster.add(batch.iter().map(|(key, value)| (key.as_str(), &value[..])));

@@ -13,13 +13,15 @@ mod keys;
 mod settings;
 mod source;
 mod upload;
+mod version;
 
 use std::fmt::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use serde_json::json;
-use wheelhouse_tenant_client::types::{self, ImportReport, ImportRequest};
+use wheelhouse_schema::Minor;
+use wheelhouse_tenant_client::types::{self, ImportReport, ImportRequest, VersionState};
 
 use crate::api::Api;
 use crate::args::Output;
@@ -53,6 +55,9 @@ pub struct Import {
     /// Control-plane replicas: 3 or 5.
     #[arg(long, default_value_t = 3)]
     replicas: u8,
+    /// Kubernetes version of the new cluster, such as 1.36. Defaults to the snapshot's, or to the oldest offered one if the snapshot is older.
+    #[arg(long, value_name = "VERSION")]
+    to: Option<String>,
     /// Leave out objects that are invalid in this Kubernetes version, instead of stopping.
     #[arg(long)]
     skip_invalid: bool,
@@ -64,22 +69,27 @@ pub struct Import {
 }
 
 pub async fn run(api: &Api, output: Output, import: Import) -> Result<(), CliError> {
-    let Import { name, etcd_snapshot, pki, encryption_config, replicas, skip_invalid, dry_run, overrides } = import;
+    let Import { name, etcd_snapshot, pki, encryption_config, replicas, to, skip_invalid, dry_run, overrides } = import;
     let decryptor = encryption_config.as_deref().map(Decryptor::read).transpose()?;
     let source = Source::read(&etcd_snapshot, decryptor.as_ref())?;
     let keys = pki.as_deref().map(|folder| keys::read(folder, &source)).transpose()?;
     let settings = overrides.complete(&source)?;
+    let source_minor = version::of(&source);
     if dry_run {
-        let report = dry_run::run(&name, replicas, &settings, &source)?;
+        let chosen = version::choose(source_minor, to.as_deref(), &Minor::all().map(Minor::name).collect::<Vec<_>>())?;
+        let minor = chosen.and_then(|version| version.parse().ok()).unwrap_or(Minor::FOR_NEW_CLUSTERS);
+        let report = dry_run::run(&name, replicas, minor, &settings, &source)?;
         check_objects(&report, skip_invalid)?;
         let import = json!({"imported": report.imported, "skipped": report.skipped, "invalid": report.invalid, "issuer": settings.issuer});
-        let result = settings.with_pod_ranges(json!({"name": name, "dryRun": true, "network": settings.network, "import": import}));
-        let summary =
-            format!("Cluster {name} would have {} imported objects.\n{}\nNothing was created.", report.imported, details(&settings, &report));
+        let result = settings.with_pod_ranges(json!({"name": name, "dryRun": true, "version": minor, "network": settings.network, "import": import}));
+        let details = details(minor.name(), &settings, &report);
+        let summary = format!("Cluster {name} would have {} imported objects.\n{details}\nNothing was created.", report.imported);
         output::result(output, &result, &summary);
         return Ok(());
     }
 
+    let versions = api.versions().await?;
+    let offered: Vec<&str> = versions.items.iter().filter(|item| item.state != VersionState::Expired).map(|item| item.version.as_str()).collect();
     let request = ImportRequest {
         name: name.clone(),
         replicas: Some(replicas.into()),
@@ -88,6 +98,8 @@ pub async fn run(api: &Api, output: Output, import: Import) -> Result<(), CliErr
         additional_pod_cidrs: Some(settings.additional_pod_cidrs.clone()).filter(|ranges| !ranges.is_empty()),
         issuer: Some(settings.issuer.clone()),
         keys,
+        // An older service refuses the field, and offers only its default.
+        version: version::choose(source_minor, to.as_deref(), &offered)?.filter(|version| *version != versions.default),
     };
     let created = api.create_import(&request).await?;
     let upload = Upload::start(api, &name, source.revision).await.map_err(|error| unfinished(&name, error))?;
@@ -130,10 +142,10 @@ fn invalid_objects(report: &ImportReport) -> String {
 }
 
 /// The settings that were used, and the records that were left out.
-fn details(settings: &Settings, report: &ImportReport) -> String {
+fn details(version: &str, settings: &Settings, report: &ImportReport) -> String {
     let types::Network { pod_cidr, service_cidr, dns } = &settings.network;
     let pods = [std::slice::from_ref(pod_cidr), &settings.additional_pod_cidrs].concat().join(", ");
-    let mut details = format!("Services {service_cidr}, pods {pods}, DNS {dns}, issuer {}\n\nSkipped:\n", settings.issuer);
+    let mut details = format!("Kubernetes {version}\nServices {service_cidr}, pods {pods}, DNS {dns}, issuer {}\n\nSkipped:\n", settings.issuer);
     for (reason, count) in &report.skipped {
         let _ = writeln!(details, "{count:>7}  {}", printable(reason));
     }
@@ -145,7 +157,8 @@ fn details(settings: &Settings, report: &ImportReport) -> String {
 
 fn summary(import: &types::Import, settings: &Settings, report: &ImportReport, kept_keys: bool) -> String {
     let name = &import.cluster.name;
-    let mut summary = format!("Cluster {name} is ready, with {} imported objects.\n{}", report.imported, details(settings, report));
+    let mut summary =
+        format!("Cluster {name} is ready, with {} imported objects.\n{}", report.imported, details(&import.cluster.version, settings, report));
     if !kept_keys {
         return format!(
             "{summary}\nThe cluster has new keys, so it refuses old kubeconfigs, nodes and tokens.\nNext: wheelhouse cluster kubeconfig {name} --save"

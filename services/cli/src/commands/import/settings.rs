@@ -151,7 +151,7 @@ mod tests {
     fn complete(overrides: Overrides, objects: &[(&str, Value)]) -> Result<String, String> {
         let records = objects.iter().map(|(path, object)| (format!("/registry/{path}"), object.to_string().into())).collect();
         let Settings { network, issuer, .. } =
-            overrides.complete(&Source { revision: 1, records, foreign_keys: 0 }).map_err(|error| error.to_string())?;
+            overrides.complete(&Source { revision: 1, records, foreign_keys: 0, recorded_minor: None }).map_err(|error| error.to_string())?;
         Ok(format!("{} {} {} {issuer}", network.service_cidr, network.pod_cidr, network.dns))
     }
 
@@ -170,7 +170,7 @@ mod tests {
         let map = json!({"data": {"podCIDRs": "10.244.0.0/16", "allPodCIDRs": "10.244.0.0/16,10.1.0.0/16"}});
         let records = std::iter::once(("/registry/configmaps/kube-system/wheelhouse-network".to_owned(), map.to_string().into())).collect();
         let overrides = Overrides { service_cidr: "10.96.0.0/16".parse().ok(), ..Overrides::default() };
-        let settings = overrides.complete(&Source { revision: 1, records, foreign_keys: 0 }).unwrap();
+        let settings = overrides.complete(&Source { revision: 1, records, foreign_keys: 0, recorded_minor: None }).unwrap();
         assert_eq!(settings.with_pod_ranges(json!({})), json!({"additionalPodCIDRs": ["10.1.0.0/16"]}));
     }
 

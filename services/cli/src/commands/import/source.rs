@@ -6,9 +6,11 @@ use std::path::Path;
 use bytes::Bytes;
 use serde_json::Value;
 use serde_json::value::RawValue;
+use wheelhouse_apiserver::version::KEY as VERSION_KEY;
 use wheelhouse_base::Revision;
 use wheelhouse_etcd_file::Contents;
 use wheelhouse_schema::{catalog, protobuf};
+use wheelhouse_tenant_client::types::parse;
 
 use super::encryption::{Decryptor, Encrypted};
 use crate::error::CliError;
@@ -30,6 +32,8 @@ pub struct Source {
     pub records: BTreeMap<String, Bytes>,
     /// The number of other keys. They stay on this machine: k3s keeps its CAs there.
     pub foreign_keys: usize,
+    /// The minor number in the version record of a Wheelhouse cluster.
+    pub recorded_minor: Option<u32>,
 }
 
 impl Source {
@@ -43,8 +47,12 @@ impl Source {
             return Err((*advice).to_owned());
         }
         let Contents { revision, records, has_checksum } = Contents::read(file).map_err(|error| error.to_string())?;
-        let mut source = Self { revision, records: BTreeMap::new(), foreign_keys: 0 };
+        let mut source = Self { revision, records: BTreeMap::new(), foreign_keys: 0, recorded_minor: None };
         for (key, value) in records {
+            if key == VERSION_KEY.as_bytes() {
+                // Read as text, because a newer build may have written a version that this one does not know.
+                source.recorded_minor = serde_json::from_slice::<Value>(&value).ok().and_then(|record| parse::minor(record["minor"].as_str()?));
+            }
             let Some(key) = String::from_utf8(key.into()).ok().filter(|key| key.starts_with(ROOT)) else {
                 source.foreign_keys += 1;
                 continue;

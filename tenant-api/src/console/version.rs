@@ -1,0 +1,226 @@
+//! A cluster's Kubernetes version: its state, the check, the upgrade and the rollback.
+//!
+//! The page runs a check only when a link asks for one, because a check reads the whole cluster. Its form names the version that was checked.
+
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::{Markup, html};
+use serde::Deserialize;
+use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_tenant_types::{Finding, Severity, UpgradePhase, UpgradeRequest, UpgradeResult, Version, VersionState};
+
+use super::cluster::shell;
+use super::form::{Submitted, token};
+use super::layout::{Account, cluster_head, page_with};
+use super::parts::{Field, field, hidden, prose, shortened, time, trouble};
+use super::session::Session;
+use super::stream::Fragment;
+use crate::clusters::{PublicCluster, find, public};
+use crate::idempotency::Idempotency;
+use crate::problem::Problem;
+use crate::state::App;
+use crate::upgrades::{self, Way};
+use crate::versions;
+
+#[derive(Deserialize)]
+pub struct Asked {
+    check: Option<Way>,
+}
+
+#[derive(Deserialize)]
+pub struct Order {
+    way: Option<Way>,
+    #[serde(default)]
+    to: String,
+    #[serde(default)]
+    force: bool,
+    #[serde(default)]
+    confirmation: String,
+}
+
+pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(asked): Query<Asked>) -> Result<Response, Problem> {
+    shown(&app, &session, find(&session.caller, &name).await?, asked.check, None).await
+}
+
+pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Order>) -> Result<Response, Problem> {
+    let Submitted { holder: session, fields: Order { way, to, force, confirmation }, once } = form;
+    let cluster = find(&session.caller, &name).await?;
+    let way = way.ok_or_else(|| Problem::invalid("way", "must be upgrade or rollback"))?;
+    let ordered = if force && confirmation.trim() != cluster.name() {
+        Err(Problem::invalid("confirmation", format!("must be the cluster's name, {}", cluster.name())))
+    } else {
+        let request = UpgradeRequest { to: Some(to), force, dry_run: false };
+        upgrades::run(&app, &session.caller, cluster.clone(), way, &request, &once.idempotency()).await
+    };
+    match ordered {
+        Ok(_) => Ok(Redirect::to(&format!("/clusters/{}/version", cluster.name())).into_response()),
+        Err(problem) => shown(&app, &session, cluster, Some(way), Some(problem)).await,
+    }
+}
+
+async fn shown(app: &App, session: &Session, stored: Cluster, way: Option<Way>, mut problem: Option<Problem>) -> Result<Response, Problem> {
+    let cluster = public(app, &stored);
+    let offered = versions::described(app).await?;
+    let mut check = None;
+    if let Some(way) = way {
+        let request = UpgradeRequest { dry_run: true, ..UpgradeRequest::default() };
+        match upgrades::run(app, &session.caller, stored, way, &request, &Idempotency::default()).await {
+            Ok(result) => check = Some((way, result)),
+            Err(refusal) => problem = problem.or(Some(refusal)),
+        }
+    }
+    let account = Account::of(session, token(app, session));
+    let fields: &[&str] = if check.as_ref().is_some_and(|(_, result)| result.blocked) { &["confirmation"] } else { &[] };
+    let body = html! {
+        (cluster_head(&cluster, "/settings"))
+        (trouble(problem.as_ref(), fields))
+        @if let Some((way, result)) = &check { (check_view(&account.token, *way, result, problem.as_ref())) }
+        div id="version-status" role="status" { (status(&cluster)) }
+        (table(&offered))
+    };
+    Ok(page_with(problem.map_or(StatusCode::OK, |problem| problem.status), &shell(&account, &cluster, body), []))
+}
+
+/// A version with its state, unless that is simply supported.
+pub fn label(version: &str, state: VersionState) -> String {
+    if state == VersionState::Supported { version.to_owned() } else { format!("{version} ({state})") }
+}
+
+/// What is in the element `version-status`.
+pub fn fragment(cluster: &PublicCluster) -> Option<Fragment> {
+    cluster.upgrade.as_ref().map(|_| ("version-status", status(cluster)))
+}
+
+fn status(cluster: &PublicCluster) -> Markup {
+    let path = format!("/clusters/{}/version", cluster.name);
+    let is_running = cluster.upgrade.as_ref().is_some_and(|order| order.phase == UpgradePhase::Running);
+    html! {
+        section.card.outcome aria-labelledby="version-title" {
+            h2 id="version-title" { "Kubernetes " (label(&cluster.version, cluster.version_state)) }
+            @if let Some(order) = &cluster.upgrade {
+                @let class = match order.phase { UpgradePhase::Succeeded => "good", UpgradePhase::Failed => "bad", _ => "busy" };
+                p { "Last " (order.noun()) ": " (order.from) " to " (order.to) " " span.pill.(class) { (order.phase.as_str()) } }
+                @if !order.message.is_empty() { p.message { (prose(&shortened(&order.message))) } }
+            }
+            @if let Some(until) = &cluster.rollback_until { p { "You can roll back until " (time(until)) "." } }
+            @if !is_running {
+                div.buttons {
+                    a.button href={ (path) "?check=upgrade" } { "Check an upgrade…" }
+                    @if cluster.rollback_until.is_some() { a.button href={ (path) "?check=rollback" } { "Check a rollback…" } }
+                }
+            }
+        }
+    }
+}
+
+fn check_view(token: &str, way: Way, result: &UpgradeResult, problem: Option<&Problem>) -> Markup {
+    let (name, to) = (&result.cluster.name, &result.to);
+    let (verb, value) = if way == Way::Upgrade { ("Upgrade", "upgrade") } else { ("Roll back", "rollback") };
+    let can_order = !result.findings.iter().any(|finding| finding.severity == Severity::AlwaysBlocks);
+    let prompt = format!("Type {name} to go ahead despite the findings");
+    let confirmation = Field { name: "confirmation", label: &prompt, required: true, pattern: Some(name), ..Field::default() };
+    html! {
+        form.card.outcome.grave[result.blocked] method="post" action={ "/clusters/" (name) "/version" } {
+            h2 { (verb) " from " (result.from) " to " (to) "?" }
+            @if result.findings.is_empty() { p { "The check found nothing in the way." } } @else { (findings(&result.findings)) }
+            @if way == Way::Upgrade {
+                p { "The Kubernetes API keeps serving, and pods keep running. You can roll back for 7 days." }
+                p.hint { "If Terraform manages this cluster, update the provider first: 0.2.0 and older replace a cluster whose version has changed." }
+            }
+            @if !can_order {
+                p { b { "Resolve the findings that always block, and check again." } }
+            } @else {
+                @if result.deletes_objects { p { b { "This deletes the objects whose kinds " (to) " does not have." } } }
+                (hidden(token))
+                input type="hidden" name="way" value=(value);
+                input type="hidden" name="to" value=(to);
+                input type="hidden" name="force" value=(result.blocked);
+                @if result.blocked { (field(&confirmation, problem)) }
+            }
+            div.buttons {
+                @if can_order { button.danger[result.blocked].primary[!result.blocked] type="submit" { (verb) " to " (to) } }
+                a.button href={ "/clusters/" (name) "/version" } { "Cancel" }
+            }
+        }
+    }
+}
+
+fn findings(findings: &[Finding]) -> Markup {
+    html! {
+        div.scroll tabindex="0" role="group" aria-label="Table of findings" {
+            table {
+                thead { tr { th scope="col" { "Result" } th scope="col" { "Object" } th scope="col" { "Finding" } } }
+                tbody {
+                    @for finding in findings {
+                        @let (class, word) = match finding.severity {
+                            Severity::Warning => ("off", "Warning"),
+                            Severity::AlwaysBlocks => ("bad", "Always blocks"),
+                            _ => ("bad", "Blocks"),
+                        };
+                        tr {
+                            td { span.pill.(class) { (word) } }
+                            td data-label="Object" { code { (shortened(&finding.object)) } }
+                            td data-label="Finding" { (shortened(&finding.message)) }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn table(offered: &[Version]) -> Markup {
+    html! {
+        section aria-labelledby="offered-title" {
+            h2 id="offered-title" { "Offered versions" }
+            div.scroll tabindex="0" role="group" aria-label="Table of versions" {
+                table {
+                    thead { tr { th scope="col" { "Version" } th scope="col" { "State" } th scope="col" { "Deprecated on" } th scope="col" { "Expires on" } } }
+                    tbody {
+                        @for version in offered.iter().rev() {
+                            tr {
+                                td { (version.version) }
+                                td data-label="State" { (version.state.as_str()) }
+                                td data-label="Deprecated on" { (version.deprecated_on) }
+                                td data-label="Expires on" { (version.expires_on) }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn checked(severity: Severity) -> String {
+        let blocked = severity != Severity::Warning;
+        let findings = vec![Finding { severity, object: "<b>".into(), ..Finding::default() }];
+        let result = UpgradeResult { to: "v1.35".into(), blocked, deletes_objects: blocked, findings, ..UpgradeResult::default() };
+        check_view("t", Way::Rollback, &result, None).into_string()
+    }
+
+    #[test]
+    fn only_findings_that_block_ask_for_the_name_and_force_the_order() {
+        let [warns, blocks, always] = [Severity::Warning, Severity::Blocks, Severity::AlwaysBlocks].map(checked);
+        assert!(warns.contains(r#"name="force" value="false""#) && !warns.contains("confirmation") && warns.contains("&lt;b&gt;"), "{warns}");
+        assert!(blocks.contains(r#"name="force" value="true""#) && blocks.contains("confirmation") && blocks.contains("This deletes"), "{blocks}");
+        assert!(!always.contains("<button") && !always.contains("<input"), "{always}");
+    }
+
+    #[test]
+    fn a_rollback_is_offered_within_its_window_and_nothing_while_an_order_runs() {
+        let links = |phase: &str, until: Option<&str>| {
+            let cluster = json!({"upgrade": {"id": "a", "from": "v1.36", "to": "v1.37", "phase": phase}, "rollbackUntil": until});
+            status(&serde_json::from_value(cluster).unwrap()).into_string().matches("?check=").count()
+        };
+        let until = Some("2026-12-08T00:00:00Z");
+        assert_eq!([links("Succeeded", until), links("Succeeded", None), links("Running", until)], [2, 1, 0]);
+    }
+}
