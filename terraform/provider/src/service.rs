@@ -190,7 +190,8 @@ pub fn explain(cx: &Context, summary: &str, error: CallError) -> Vec<Diagnostic>
             .errors
             .iter()
             .map(|field| {
-                let path = Path::of_field(&field.field);
+                // An upgrade's `to` is the cluster's `version`.
+                let path = Path::of_field(if field.field == "to" { "version" } else { &field.field });
                 Diagnostic { detail: format!("{path}: {}.", field.message), ..invalid(path, "") }
             })
             .collect(),

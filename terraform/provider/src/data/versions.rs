@@ -2,6 +2,7 @@
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
+use wheelhouse_tenant_client::types::VersionState::{self, Deprecated, Preview, Supported};
 
 use crate::framework::{Attribute, Context, DataSource, Failure, Kind, Schema};
 use crate::service::{SHORT, explain, patiently};
@@ -11,6 +12,8 @@ pub struct VersionsData;
 #[derive(Default, Serialize, Deserialize)]
 pub struct Versions {
     pub versions: Option<Vec<String>>,
+    pub deprecated: Option<Vec<String>>,
+    pub previews: Option<Vec<String>>,
     pub default: Option<String>,
 }
 
@@ -23,7 +26,9 @@ impl DataSource for VersionsData {
         Schema::new(
             "Lists the supported Kubernetes versions.",
             vec![
-                Attribute::new("versions", Kind::Texts, "Supported versions, oldest first.").computed(),
+                Attribute::new("versions", Kind::Texts, "Supported and deprecated versions, oldest first.").computed(),
+                Attribute::new("deprecated", Kind::Texts, "The deprecated ones of `versions`.").computed(),
+                Attribute::new("previews", Kind::Texts, "Further versions that have not passed their conformance suite.").computed(),
                 Attribute::text("default", "Default version for new clusters.").computed(),
             ],
         )
@@ -32,6 +37,15 @@ impl DataSource for VersionsData {
     async fn read(cx: &Context, _: Versions) -> Result<Versions, Failure<Versions>> {
         let answer = patiently(cx, SHORT, || cx.api.versions()).await;
         let answer = answer.map_err(|error| explain(cx, "Failed to list Kubernetes versions", error))?;
-        Ok(Versions { versions: Some(answer.items.iter().map(|item| item.version.clone()).collect()), default: Some(answer.value.default) })
+        let of = |states: &[VersionState]| -> Option<Vec<String>> {
+            Some(answer.items.iter().filter(|item| states.contains(&item.state)).map(|item| item.version.clone()).collect())
+        };
+        // A configuration that takes the last of `versions` must not be moved to a preview.
+        Ok(Versions {
+            versions: of(&[Supported, Deprecated]),
+            deprecated: of(&[Deprecated]),
+            previews: of(&[Preview]),
+            default: Some(answer.default.clone()),
+        })
     }
 }

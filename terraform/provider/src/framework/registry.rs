@@ -80,6 +80,7 @@ pub struct Outcome {
 pub trait AnyResource: Send + Sync {
     fn validate(&self, config: &Value) -> Vec<Diagnostic>;
     fn plan(&self, change: &mut Change);
+    async fn review(&self, cx: &Context, change: &Change) -> Vec<Diagnostic>;
     /// Creates, updates or deletes, as the two states ask for.
     async fn apply(&self, cx: &Context, prior: &Value, planned: &Value) -> Outcome;
     async fn read(&self, cx: &Context, state: &Value) -> Outcome;
@@ -109,6 +110,10 @@ impl<R: Resource> AnyResource for Erased<R> {
 
     fn plan(&self, change: &mut Change) {
         R::plan(change);
+    }
+
+    async fn review(&self, cx: &Context, change: &Change) -> Vec<Diagnostic> {
+        R::review(cx, change).await
     }
 
     async fn apply(&self, cx: &Context, prior: &Value, planned: &Value) -> Outcome {

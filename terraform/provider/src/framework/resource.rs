@@ -29,6 +29,11 @@ pub trait Resource: Send + Sync + 'static {
     /// Goes on from the plan that the general rules made. Never called for a deletion. Pure.
     fn plan(_change: &mut Change) {}
 
+    /// Asks the service whether a finished plan can be applied. Never called for a deletion, nor while the provider's settings are unknown.
+    async fn review(_cx: &Context, _change: &Change) -> Vec<Diagnostic> {
+        Vec::new()
+    }
+
     /// Makes it. What the plan left open is `None` or empty in `wanted`. Repeating it after an unknown outcome makes nothing twice.
     async fn create(cx: &Context, wanted: Self::State) -> Result<Self::State, Failure<Self::State>>;
 

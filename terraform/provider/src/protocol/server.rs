@@ -116,6 +116,13 @@ impl Server {
         Ok(change)
     }
 
+    async fn reviewed(&self, type_name: &str, change: &plan::Change) -> Vec<Diagnostic> {
+        match (self.resource(type_name), self.context(&[])) {
+            (Ok(entry), Ok(cx)) if !change.is_deletion() => entry.steps.review(&cx, change).await,
+            _ => Vec::new(),
+        }
+    }
+
     async fn applied(&self, request: &pb::apply_resource_change::Request) -> Result<(Value, Vec<Diagnostic>), Diagnostic> {
         let entry = self.resource(&request.type_name)?;
         let (prior, planned) = (value(request.prior_state.as_ref())?, value(request.planned_state.as_ref())?);
@@ -328,6 +335,7 @@ impl Provider for Server {
         let request = request.into_inner();
         Ok(Response::new(match self.planned(&request) {
             Ok(change) => {
+                let found = diagnostics(self.reviewed(&request.type_name, &change).await);
                 // The idempotency key of the creation. Terraform plans again during the apply, and only 1.16 and later pass the first plan's key back.
                 let creation = match (change.is_creation(), request.planned_private.is_empty()) {
                     (true, true) => Uuid::new_v4().to_string().into_bytes(),
@@ -338,6 +346,7 @@ impl Provider for Server {
                     planned_state: encode(&change.planned),
                     requires_replace: change.replace.iter().map(path).collect(),
                     planned_private: creation,
+                    diagnostics: found,
                     planned_identity: self.identity(&request.type_name, &change.prior),
                     ..Default::default()
                 }

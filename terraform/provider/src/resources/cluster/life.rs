@@ -9,6 +9,7 @@ use wheelhouse_tenant_client::types::{self, ClusterPatch, ClusterState, Credenti
 use wheelhouse_tenant_client::{ApiError, Reply};
 
 use super::state::{Cluster, Credential};
+use super::version::Step;
 use crate::framework::{Context, Diagnostic, Failure, Path};
 use crate::service::{self, CallError, Clock, LONG, Patience, SHORT, explain, follow, is_fresh, patiently};
 
@@ -159,8 +160,11 @@ pub async fn update(cx: &Context, prior: Cluster, wanted: Cluster) -> Result<Clu
     }
     if restarts && runs {
         let answer = ready(cx, &cluster.name, clock).await.map_err(|error| failed(error, Cluster { replicas: cluster.replicas, ..prior.clone() }))?;
-        // The list stays as it was planned, which is null for an older state that was not refreshed.
-        cluster = Cluster { additional_pod_cidrs: wanted.additional_pod_cidrs.clone(), ..cluster.seen(&answer) };
+        // The list stays as it was planned, which is null for an older state that was not refreshed. So does the version.
+        cluster = Cluster { additional_pod_cidrs: wanted.additional_pod_cidrs.clone(), version: wanted.version.clone(), ..cluster.seen(&answer) };
+    }
+    if let Some(step) = Step::between(prior.version.as_deref(), wanted.version.as_deref()) {
+        step.take(cx, &cluster.name, clock).await.map_err(|error| failed(error, Cluster { replicas: cluster.replicas, ..prior.clone() }))?;
     }
     if cluster.credential.kubeconfig.is_none() && runs {
         let issued = issue(cx, &cluster, &Uuid::new_v4().to_string()).await;

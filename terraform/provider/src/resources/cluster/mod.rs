@@ -1,7 +1,7 @@
 //! `wheelhouse_cluster`: a hosted control plane, with a credential for it.
 //!
 //! The name is the identity towards the API, the id towards Terraform: a cluster of the same name with another id is somebody's new one, and is
-//! neither taken over nor deleted. Replicas, additional pod ranges, deletion protection, suspension and the hold change in place, everything else
+//! neither taken over nor deleted. The version, replicas, additional pod ranges, deletion protection, suspension and the hold change in place, everything else
 //! that is configured asks for a new cluster.
 //!
 //! The credential is a kubeconfig of its own, renewed by reading when two thirds of its life are over: renewing in a plan would leave the providers
@@ -10,9 +10,10 @@
 mod life;
 mod schema;
 mod state;
+mod version;
 
 use async_trait::async_trait;
-use wheelhouse_tenant_client::types::{ClusterState, parse};
+use wheelhouse_tenant_client::types::ClusterState;
 
 use crate::framework::{Change, Context, Diagnostic, Failure, Path, Resource, Schema, Value};
 use crate::service::list;
@@ -43,15 +44,16 @@ impl Resource for ClusterResource {
         if change.prior.get("kubeconfig_ttl").is_null() {
             change.replace.retain(|path| *path != Path::attribute("from"));
         }
-        if change.prior.get("version").text().map(parse::version) == change.planned.get("version").text().map(parse::version) {
-            change.replace.retain(|path| *path != Path::attribute("version"));
-        }
         // A suspended cluster cannot issue a credential.
         let stays_suspended = [&change.prior, &change.planned].iter().all(|state| *state.get("suspended") == Value::Bool(true));
         if change.is_creation() || stays_suspended || !(change.prior.get("kubeconfig").is_null() || change.changes("kubeconfig_ttl")) {
             return;
         }
         change.forget(&schema::CREDENTIAL);
+    }
+
+    async fn review(cx: &Context, change: &Change) -> Vec<Diagnostic> {
+        version::review(cx, change).await
     }
 
     async fn create(cx: &Context, wanted: Cluster) -> Result<Cluster, Failure<Cluster>> {
@@ -83,14 +85,21 @@ mod tests {
     /// Of a cluster without a credential.
     fn plan(before: (&str, bool), after: (&str, bool)) -> Change {
         let state = |(version, suspended): (&str, bool)| Value::map([("version", version.into()), ("suspended", suspended.into())]);
-        let mut change = Change { prior: state(before), config: Value::Null, planned: state(after), replace: vec![Path::attribute("version")] };
+        let mut change = Change { prior: state(before), config: Value::Null, planned: state(after), replace: Vec::new() };
         ClusterResource::plan(&mut change);
         change
     }
 
     #[test]
-    fn another_spelling_of_the_version_replaces_nothing() {
-        assert_eq!(["1.36", "1.37"].map(|version| plan(("v1.36", false), (version, false)).replace.len()), [0, 1]);
+    fn no_version_replaces_the_cluster_and_an_unset_one_stays() {
+        let state = |version: &Value| schema::schema().complete(Value::map([("id", "c-1".into()), ("version", version.clone())]));
+        for version in ["1.36".into(), "v1.37".into(), "v1.35".into(), "v1.99".into(), Value::Unknown, Value::Null] {
+            let config = Value::map([("version", version.clone())]);
+            let mut change = crate::framework::plan::change(&schema::schema(), state(&"v1.36".into()), state(&version), config);
+            ClusterResource::plan(&mut change);
+            assert!(change.replace.is_empty() && !change.changes("id"), "{version:?}");
+            assert_eq!(change.changes("version"), !version.is_null(), "{version:?}");
+        }
     }
 
     #[test]

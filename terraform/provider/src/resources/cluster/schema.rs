@@ -24,6 +24,9 @@ const CREDENTIAL_LIFE: (Duration, Duration) = (Duration::from_secs(60), Duration
 /// For every attribute that names a cluster: the name becomes part of request paths.
 pub const CLUSTER_NAME: Check = Check::Rule(Rule { name: "name", problem: name_problem });
 
+const VERSION: &str = "Kubernetes version, such as `v1.36` or `1.36`; see the `wheelhouse_versions` data source. The next version upgrades the cluster \
+    in place, and the previous one rolls it back within 7 days. If omitted, the current version stays.";
+
 const ADDITIONAL_POD_CIDRS: &str = "CIDRs for pod IPs, used in order once `network.pod_cidr` is full. You can only append, which updates the cluster in \
     place. A new cluster without `network.pod_cidr` defaults to `10.248.0.0/14` and `10.112.0.0/12`.";
 
@@ -33,19 +36,18 @@ pub fn schema() -> Schema {
         vec![
             Attribute::text("name", "Name of the cluster, unique within the account.").required().replaces().check(CLUSTER_NAME),
             Attribute::number("replicas", "Number of control plane replicas: 3 or 5.").default(DEFAULT_REPLICAS).check(Check::Numbers(&[3, 5])),
-            Attribute::text(
-                "version",
-                "Kubernetes version, such as `v1.36` or `1.36`. The `wheelhouse_versions` data source lists the supported ones.",
-            )
-            .optional_computed()
-            .replaces()
-            .check(Check::Rule(Rule { name: "version", problem: version_problem })),
+            Attribute::text("version", VERSION).optional_computed().check(Check::Rule(Rule { name: "version", problem: version_problem })),
             Attribute::new("network", Kind::Object(network()), "Pod and Service networks.").optional_computed().replaces(),
             Attribute::new("additional_pod_cidrs", Kind::Texts, ADDITIONAL_POD_CIDRS).optional_computed(),
             Attribute::text("kubeconfig_ttl", "Lifetime of the kubeconfig, from `1m` to `365d`. A refresh renews it when a third is left.")
                 .default("30d")
                 .check(Check::Duration(CREDENTIAL_LIFE.0, CREDENTIAL_LIFE.1)),
-            Attribute::new("from", Kind::Object(source()), "Creates the cluster as a clone, with the source's `version` and `network`.").replaces(),
+            Attribute::new(
+                "from",
+                Kind::Object(source()),
+                "Creates the cluster as a clone, with the source's `network`, and its `version` or a newer one.",
+            )
+            .replaces(),
             Attribute::new("held", Kind::Bool, "A clone is held until you set this to `false`: it starts no workloads and calls no webhooks.")
                 .optional_computed(),
             Attribute::new("deletion_protection", Kind::Bool, "Refuses deletion until you apply `false`. If omitted, the current setting stays.")
@@ -96,7 +98,7 @@ pub fn validate_clone(config: &Value) -> Vec<Diagnostic> {
         Value::Null if *config.get("held") == Value::Bool(true) => vec![invalid(Path::attribute("held"), "can only be true for a clone; set `from`")],
         Value::Map(_) => {
             let conflict = |name| invalid(Path::attribute(name), "cannot be set with `from`, because a clone takes it from its source");
-            ["version", "network"].into_iter().filter(is_set).map(conflict).collect()
+            ["network"].into_iter().filter(is_set).map(conflict).collect()
         }
         _ => Vec::new(),
     }
