@@ -248,6 +248,11 @@ async function story(browser) {
 
   await page.goto("/clusters/demo/settings");
   await look(page, "settings");
+  await page.getByRole("link", { name: "Upgrade or roll back…" }).click();
+  await page.getByRole("link", { name: "Check an upgrade…" }).click();
+  await page.getByRole("heading", { name: "Upgrade from v1.36 to v1.37?" }).waitFor();
+  await look(page, "version");
+  await page.goto("/clusters/demo/settings");
   await page.getByRole("link", { name: "Suspend cluster…" }).click();
   await page.getByRole("button", { name: "Suspend cluster" }).waitFor();
   await look(page, "suspend");

@@ -46,7 +46,7 @@ def start(programs: Path, work: Path, port: int) -> Iterator[Api]:
     for name in ("wheelhouse-host", "wheelhouse-endpoint", "wheelhouse-api"):
         (work / name).symlink_to(programs / name)
     ports = [f"--endpoint-listen=127.0.0.1:{port}", f"--api-listen=127.0.0.1:{port + 1}", f"--host-port={port + 10}"]
-    environment = os.environ | {"HOME": str(work), "WHEELHOUSE_DISK_RESERVE_MIB": "64"}
+    environment = os.environ | {"HOME": str(work), "WHEELHOUSE_DISK_RESERVE_MIB": "64", "WHEELHOUSE_VERSIONS_AS_OF": "2026-12-01"}
     log = work / "up.log"
     command = [str(work / "wheelhouse"), "up", f"--data-dir={work}/data", *ports]
     with log.open("w") as file, subprocess.Popen(command, env=environment, stdout=file, stderr=file) as up:

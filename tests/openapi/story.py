@@ -48,6 +48,10 @@ def play(api: Api) -> None:
     assert token.token in token.join_command
     call("revoke_node_token", 204, "shop", token.id)
 
+    check = call("upgrade_cluster", 200, "shop", body=models.UpgradeRequest(dry_run=True))
+    assert (check.to, check.blocked) == (call("list_versions", 200).items[-1].version, False)
+    assert "no upgrade" in call("roll_back_cluster", 409, "shop").detail
+
     problem = call("create_cluster", 422, body=models.ClusterRequest(name="Not a name"))
     assert [error.field for error in problem.errors] == ["name"]
     assert call("update_cluster", 200, "shop", body=models.ClusterPatch(deletion_protection=True)).deletion_protection

@@ -238,7 +238,9 @@ impl Service {
     }
 
     pub(crate) fn environment(&self) -> impl Iterator<Item = (&'static str, String)> {
-        [("WHEELHOUSE_DISK_RESERVE_MIB", DISK_RESERVE_MIB.to_owned())].into_iter().chain(self.options.environment.iter().cloned())
+        // With the date fixed, no Kubernetes version expires under the tests.
+        let fixed = [("WHEELHOUSE_DISK_RESERVE_MIB", DISK_RESERVE_MIB.to_owned()), ("WHEELHOUSE_VERSIONS_AS_OF", "2026-12-01".to_owned())];
+        fixed.into_iter().chain(self.options.environment.iter().cloned())
     }
 
     pub fn data(&self) -> PathBuf {

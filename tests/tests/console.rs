@@ -114,6 +114,38 @@ fn the_console_keeps_people_apart_and_forms_honest() {
 }
 
 #[test]
+fn the_version_page_checks_upgrades_once_and_rolls_back() {
+    let service = Service::start();
+    let tenant = service.tenant("first");
+    let api = tenant.api();
+    let mut browser = Browser::signed_in(&api);
+    assert_eq!(browser.submit("/new-cluster", "/new-cluster", &[("name", "alpha"), ("version", "v1.35")]).status, 303);
+    tenant.run(&["cluster", "get", "alpha", "--wait"]).ok();
+    let path = "/clusters/alpha/version";
+    let reaches = |version: &str| {
+        until("the order has ended", SOON, || {
+            let cluster = api.get("/v1/clusters/alpha").json();
+            (cluster["version"] == version && cluster["upgrade"]["phase"] == "Succeeded").then_some(())
+        });
+    };
+    let refused = browser.get(&format!("{path}?check=rollback"));
+    assert!(refused.status == 409 && refused.body.contains("no upgrade to roll back"), "{refused:?}");
+
+    let check = browser.get(&format!("{path}?check=upgrade"));
+    assert!(check.body.contains("Upgrade from v1.35 to v1.36?"), "{check:?}");
+    let token = token_in(&check).expect("a form");
+    for _ in 0..2 {
+        assert_eq!(browser.post(path, &token, &[("way", "upgrade"), ("to", "v1.36"), ("force", "false")]).header("location"), path);
+        reaches("v1.36");
+    }
+    assert!(browser.get(path).body.contains("You can roll back until"));
+    let page = format!("{path}?check=rollback");
+    assert_eq!(browser.submit(&page, path, &[("way", "rollback"), ("to", "v1.35"), ("force", "true")]).status, 422, "force needs the name");
+    assert_eq!(browser.submit(&page, path, &[("way", "rollback"), ("to", "v1.35")]).header("location"), path);
+    reaches("v1.35");
+}
+
+#[test]
 fn the_settings_form_appends_a_pod_range_once_and_explains_a_refusal() {
     let service = Service::start();
     let tenant = service.tenant("first");

@@ -39,6 +39,8 @@ const ROUTES: &[(&str, &str, &str, Stranger)] = &[
     ("get", "/v1/clusters/{name}/backup/diff", "", NotFound),
     ("post", "/v1/clusters/{name}/backup/restore-objects", r#"{"at":"latest","namespace":"default"}"#, NotFound),
     ("post", "/v1/clusters/{name}/restore", r#"{"at":"latest"}"#, NotFound),
+    ("post", "/v1/clusters/{name}/upgrade", r#"{"force":true}"#, NotFound),
+    ("post", "/v1/clusters/{name}/rollback", r#"{"dryRun":true}"#, NotFound),
     ("post", "/v1/clusters/{name}/release", "", NotFound),
     ("get", "/v1/deleted-clusters", "", OwnOnly(200)),
     ("post", "/v1/deleted-clusters/{id}/undelete", r#"{"name":"taken"}"#, NotFound),
@@ -206,7 +208,8 @@ impl World {
     /// A row's path with the first tenant's names and ids.
     fn path(&self, path: &str) -> String {
         let id = [("/api-keys/", &self.api_key), ("/kubeconfigs/", &self.kubeconfig), ("/node-tokens/", &self.node_token)];
-        let id = id.into_iter().chain([("/deleted-clusters/", &self.cluster_id)]).find(|(part, _)| path.contains(part)).map_or("", |(_, id)| id.as_str());
+        let id =
+            id.into_iter().chain([("/deleted-clusters/", &self.cluster_id)]).find(|(part, _)| path.contains(part)).map_or("", |(_, id)| id.as_str());
         path.replace("{name}", "alpha").replace("{group}", "workers").replace("{id}", id)
     }
 

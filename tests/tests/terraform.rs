@@ -415,7 +415,7 @@ fn every_attribute_out_of_range_is_told_where_it_is() {
         ("timeout", ("name = \"a\"\n  timeouts = { create = \"soon\" }", "timeouts.create must be a duration")),
         ("age", ("name = \"a\"\n  from = { cluster = \"b\", at = \"10m\" }", "from.at must be a time like")),
         ("held", ("name = \"a\"\n  held = true", "held can only be true for a clone")),
-        ("clone", ("name = \"a\"\n  from = { cluster = \"b\" }\n  version = \"v1.36\"", "version cannot be set with `from`")),
+        ("clone", ("name = \"a\"\n  from = { cluster = \"b\" }\n  network = { dns = \"10.96.0.53\" }", "network cannot be set with `from`")),
         ("pods", ("name = \"a\"\n  network = { pod_cidr = \"10.0.0.0/30\" }", "network.pod_cidr:")),
         ("dns", ("name = \"a\"\n  network = { dns = \"192.0.2.1\" }", "network.dns:")),
     ]);

@@ -2,6 +2,7 @@
 
 mod backups;
 mod guards;
+mod versions;
 
 use std::time::Duration;
 

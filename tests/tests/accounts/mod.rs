@@ -4,6 +4,7 @@ mod api;
 mod backups;
 mod cli;
 mod up;
+mod versions;
 
 use serde_json::{Value, json};
 use wheelhouse_tests::{Service, Tenant, until};

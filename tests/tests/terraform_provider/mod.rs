@@ -5,3 +5,4 @@ pub mod children;
 mod edge_values;
 mod plugin;
 mod releases;
+mod versions;
