@@ -38,6 +38,7 @@ use wheelhouse_access::{Answer, Attributes, Decision, User, admission, authorize
 use wheelhouse_base::Clock;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::{KeyRange, Snapshot};
+use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 
 pub use audit_log::{AuditLog, AuditSink, audit_log};
@@ -168,7 +169,7 @@ impl Security {
 
     /// The user that the request acts as, if its headers name one. `attributes` carry the authenticated user.
     pub fn impersonate(&self, attributes: &Attributes<'_>, headers: &HeaderMap) -> Answer<Option<Impersonated>> {
-        impersonation::impersonate(headers, attributes, &|check| self.authorize(check))
+        impersonation::impersonate_in(|| minor_of(&self.store.snapshot()), headers, attributes, &|check| self.authorize(check))
     }
 
     /// Decides by the newest state this replica has applied.
@@ -308,6 +309,11 @@ impl Security {
         let state = self.store.barrier().await.map_err(|error| Box::new(Status::service_unavailable(error.to_string())))?;
         crate::frozen::check(&state).map(|()| state)
     }
+}
+
+/// The server refuses every request while the version record is unreadable, so no decision rests on the fallback.
+fn minor_of(state: &Snapshot) -> Minor {
+    crate::version::minor_of(state).unwrap_or(Minor::OLDEST)
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@ impl TypedKind for ClusterTrustBundleKind {
         unconditional_update: false,
         ..KindInfo::cluster("certificates.k8s.io", "v1", "ClusterTrustBundle", "clustertrustbundles", "clustertrustbundle")
     };
+    const GATE: Option<Gate> = Some(Gate::ClusterTrustBundle);
     const STRATEGY: Strategy = Strategy {
         backup: Some(Backup::intent(Rank::Cluster).except(|bundle| reconcile::is_published(&bundle.name).then_some(Meaning::Identity))),
         ..Strategy::DEFAULT

@@ -28,6 +28,7 @@ impl TypedKind for PodCertificateRequestKind {
         unconditional_update: false,
         ..KindInfo::namespaced("certificates.k8s.io", "v1", "PodCertificateRequest", "podcertificaterequests", "podcertificaterequest")
     };
+    const GATE: Option<Gate> = Some(Gate::PodCertificateRequest);
     const STRATEGY: Strategy =
         Strategy { backup: Some(Backup::new(Meaning::External, Rank::Configuration).except(made_by_kubelet)), ..Strategy::DEFAULT };
 
