@@ -4,20 +4,26 @@
 
 use std::collections::BTreeSet;
 use std::process::Command;
+use std::sync::Arc;
 use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::server::WebPkiClientVerifier;
+use rustls::{ClientConfig, ClientConnection, Connection, RootCertStore, ServerConfig, ServerConnection};
 use serde_json::{Value, json};
 use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_kinds::time::api_time;
-use wheelhouse_pki::{Authority, Leaf, PodKey, Subject, Usage, Validity};
-use wheelhouse_pki::{certificates_from_pem, certificates_to_pem, check_key_pair, check_stub_request, is_signed_by};
+use wheelhouse_pki::{AltName, Authority, Leaf, PodKey, Subject, Usage, Validity};
+use wheelhouse_pki::{certificates_from_pem, certificates_to_pem, check_key_pair, check_stub_request};
 use wheelhouse_tests::{Vm, until};
 
 use crate::workloads::{Cluster, TIMEOUT, mount, pod};
 
 const SIGNER: &str = "example.com/one";
+const HOST: &str = "pod.example.com";
 const DAY: u64 = 86_400;
 
 fn authority(name: &str) -> Authority {
@@ -131,8 +137,7 @@ pub fn certificates_are_issued_and_outlive_the_agent(cluster: &Cluster, node: &m
     let bundles = PodKey::TYPES.map(|key_type| read(cluster, "certified", &format!("/data/{key_type}")));
     for bundle in bundles.into_iter().chain([format!("{first}{chain}")]) {
         assert!(bundle.starts_with("-----BEGIN PRIVATE KEY-----"));
-        check_key_pair(bundle.as_bytes(), bundle.as_bytes()).unwrap();
-        assert!(is_signed_by(&certificates_from_pem(&bundle)[0], ca.certificate_der()));
+        mutual_tls(&ca, &bundle, &format!("{first}{chain}"));
     }
     assert_eq!(cluster.run("exec certified -- busybox stat -L -c %u:%a /data/tls/key"), "1000:600\n");
     // `-xdev` leaves out the volume's tmpfs, and nothing that is on the machine's disk.
@@ -161,6 +166,32 @@ pub fn files_outlive_their_kinds(cluster: &Cluster, roll_back: impl FnOnce()) {
     assert_eq!(files(), before);
 }
 
+/// Completes a handshake in memory in which each side verifies the other's credential bundle.
+fn mutual_tls(ca: &Authority, server: &str, client: &str) {
+    let chain = |bundle: &str| certificates_from_pem(bundle).into_iter().map(CertificateDer::from).collect::<Vec<_>>();
+    let key = |bundle: &str| PrivateKeyDer::from_pem_slice(bundle.as_bytes()).unwrap();
+    let mut roots = RootCertStore::empty();
+    roots.add(ca.certificate_der().into()).unwrap();
+    let verifier = WebPkiClientVerifier::builder(Arc::new(roots.clone())).build().unwrap();
+    let server = ServerConfig::builder().with_client_cert_verifier(verifier).with_single_cert(chain(server), key(server)).unwrap();
+    let client = ClientConfig::builder().with_root_certificates(roots).with_client_auth_cert(chain(client), key(client)).unwrap();
+    let mut sender = Connection::from(ClientConnection::new(Arc::new(client), HOST.try_into().unwrap()).unwrap());
+    let mut receiver = Connection::from(ServerConnection::new(Arc::new(server)).unwrap());
+    while sender.wants_write() {
+        let mut flight = Vec::new();
+        while sender.wants_write() {
+            sender.write_tls(&mut flight).unwrap();
+        }
+        let mut unread = flight.as_slice();
+        while !unread.is_empty() {
+            receiver.read_tls(&mut unread).unwrap();
+            receiver.process_new_packets().unwrap();
+        }
+        std::mem::swap(&mut sender, &mut receiver);
+    }
+    assert!([sender, receiver].iter().all(|side| !side.is_handshaking() && side.peer_certificates().is_some()));
+}
+
 /// Waits until the pod has `count` requests without an answer.
 fn pending(cluster: &Cluster, pod: &str, count: usize) -> Vec<Value> {
     until(&format!("pod {pod} has {count} pending requests"), TIMEOUT, || {
@@ -177,7 +208,9 @@ fn issue(cluster: &Cluster, ca: &Authority, request: &Value) {
     let life = Duration::from_secs(spec["maxExpirationSeconds"].as_u64().unwrap());
     let not_before = Timestamp::from_secs(SystemClock.now().as_secs());
     let validity = Validity { not_before, not_after: not_before.plus(life) };
-    let leaf = ca.issue(&Leaf { subject: Subject::new("pod", &[]), alt_names: Vec::new(), usage: Usage::Both, validity }, &public_key).unwrap();
+    let leaf = ca
+        .issue(&Leaf { subject: Subject::new("pod", &[]), alt_names: vec![AltName::Dns(HOST.into())], usage: Usage::Both, validity }, &public_key)
+        .unwrap();
     let status = json!({"certificateChain": certificates_to_pem([leaf.as_slice()]), "notBefore": api_time(not_before),
         "beginRefreshAt": api_time(not_before.plus(life / 2)), "notAfter": api_time(validity.not_after)});
     answer(cluster, request, "Issued", status);
