@@ -32,7 +32,7 @@ pub mod storagemigration;
 pub mod virtuals;
 mod warnings;
 
-use framework::{conditions, domain_names, internal, legacy_ip, line_difference, prelude, protection, semantic, status_metadata};
+use framework::{conditions, domain_names, internal, legacy_ip, line_difference, prelude, protection, status_metadata};
 pub use framework::{kind, owned, plan, scale, subresource, table, time, typed, validation, view};
 pub use kind::{
     Action, Column, Kind, KindInfo, NameRule, OtherVersion, RequestContext, Requester, Scope, Subresource, Typed, TypedKind, Verb, Verdict,

@@ -57,7 +57,7 @@ impl Registry {
         if profile == Profile::System {
             crate::fleet::kinds().into_iter().for_each(|kind| push_stored(&mut entries, kind));
         }
-        for kind in builtin() {
+        for kind in builtin(minor).into_iter().filter(|kind| kind.gate().is_none_or(|gate| minor.has(gate))) {
             push_stored(&mut entries, kind);
         }
         for info in virtuals::ALL {
@@ -167,15 +167,15 @@ fn push_stored(entries: &mut Vec<Entry>, kind: Arc<dyn Kind>) {
     entries.push(Entry { group, version, behaviour: Behaviour::Stored { kind, other: None } });
 }
 
-fn typed<T: TypedKind>() -> Arc<dyn Kind> {
-    Arc::new(Typed::<T>::new())
+fn typed<T: TypedKind>(minor: Minor) -> Arc<dyn Kind> {
+    Arc::new(Typed::<T>::of(minor))
 }
 
-/// The list of kinds: one line for each folder.
-fn builtin() -> Vec<Arc<dyn Kind>> {
+/// The kinds of all minors, as `minor` has them: one line for each folder.
+fn builtin(minor: Minor) -> Vec<Arc<dyn Kind>> {
     use crate::{
         admissionregistration, apiextensions, apiregistration, apps, autoscaling, batch, certificates, coordination, core, discovery, flowcontrol,
-        networking, node, policy, rbac, resource, scheduling, storage,
+        networking, node, policy, rbac, resource, scheduling, storage, storagemigration,
     };
     vec![
         typed::<core::configmap::ConfigMapKind>(minor),
@@ -193,7 +193,7 @@ fn builtin() -> Vec<Arc<dyn Kind>> {
         typed::<core::secret::SecretKind>(minor),
         typed::<core::service::ServiceKind>(minor),
         typed::<core::serviceaccount::ServiceAccountKind>(minor),
-        Arc::new(apiextensions::customresourcedefinition::DetachedSchemas::of(wheelhouse_schema::Minor::UNRECORDED)),
+        Arc::new(apiextensions::customresourcedefinition::DetachedSchemas::of(minor)),
         typed::<admissionregistration::mutatingadmissionpolicy::MutatingAdmissionPolicyKind>(minor),
         typed::<admissionregistration::mutatingadmissionpolicybinding::MutatingAdmissionPolicyBindingKind>(minor),
         typed::<admissionregistration::mutatingwebhookconfiguration::MutatingWebhookConfigurationKind>(minor),
@@ -210,6 +210,8 @@ fn builtin() -> Vec<Arc<dyn Kind>> {
         typed::<batch::cronjob::CronJobKind>(minor),
         typed::<batch::job::JobKind>(minor),
         typed::<certificates::certificatesigningrequest::CertificateSigningRequestKind>(minor),
+        typed::<certificates::clustertrustbundle::ClusterTrustBundleKind>(minor),
+        typed::<certificates::podcertificaterequest::PodCertificateRequestKind>(minor),
         typed::<coordination::lease::LeaseKind>(minor),
         typed::<discovery::endpointslice::EndpointSliceKind>(minor),
         typed::<flowcontrol::flowschema::FlowSchemaKind>(minor),
@@ -226,6 +228,7 @@ fn builtin() -> Vec<Arc<dyn Kind>> {
         typed::<rbac::role::RoleKind>(minor),
         typed::<rbac::rolebinding::RoleBindingKind>(minor),
         typed::<resource::deviceclass::DeviceClassKind>(minor),
+        typed::<resource::devicetaintrule::DeviceTaintRuleKind>(minor),
         typed::<resource::resourceclaim::ResourceClaimKind>(minor),
         typed::<resource::resourceclaimtemplate::ResourceClaimTemplateKind>(minor),
         typed::<resource::resourceslice::ResourceSliceKind>(minor),
@@ -236,6 +239,7 @@ fn builtin() -> Vec<Arc<dyn Kind>> {
         typed::<storage::storageclass::StorageClassKind>(minor),
         typed::<storage::volumeattachment::VolumeAttachmentKind>(minor),
         typed::<storage::volumeattributesclass::VolumeAttributesClassKind>(minor),
+        typed::<storagemigration::storageversionmigration::StorageVersionMigrationKind>(minor),
     ]
 }
 
@@ -262,6 +266,7 @@ fn group_priority(group: &str) -> i32 {
         "node.k8s.io" => 16_300,
         "discovery.k8s.io" | "resource.k8s.io" => 16_200,
         "flowcontrol.apiserver.k8s.io" => 16_100,
+        "storagemigration.k8s.io" => 15_800,
         _ => CUSTOM,
     }
 }
@@ -327,6 +332,27 @@ mod tests {
         };
         let expected: Vec<&str> = recorded.iter().filter(of_served).copied().collect();
         assert_eq!(mine, expected);
+    }
+
+    #[test]
+    fn each_minor_adds_its_kinds_and_drops_none() {
+        let kinds = |minor| Registry::builtin(minor).kinds().map(|kind| kind.info().kind).collect::<Vec<_>>();
+        let mut added = Vec::new();
+        for (older, newer) in Minor::all().zip(Minor::all().skip(1)) {
+            let (old, new) = (kinds(older), kinds(newer));
+            assert!(old.iter().all(|kind| new.contains(kind)));
+            added.extend(new.iter().filter(|kind| !old.contains(kind)).map(|kind| format!("{newer} {kind}")));
+        }
+        let expected = [
+            "v1.36 MutatingAdmissionPolicy",
+            "v1.36 MutatingAdmissionPolicyBinding",
+            "v1.37 ClusterTrustBundle",
+            "v1.37 PodCertificateRequest",
+            "v1.37 DeviceTaintRule",
+            "v1.37 StorageVersionMigration",
+        ];
+        assert_eq!(added, expected);
+        assert!(Minor::all().flat_map(|minor| Registry::builtin(minor).kinds()).all(|kind| kind.schema().is_some()));
     }
 
     #[test]

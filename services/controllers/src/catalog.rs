@@ -7,7 +7,7 @@ use std::time::Duration;
 use wheelhouse_kinds::core::node::reconcile::{NodeIpamController, NodeLifecycleController};
 use wheelhouse_kinds::reconciler::AnyReconciler;
 use wheelhouse_pki::AltName;
-use wheelhouse_schema::Minor;
+use wheelhouse_schema::{Gate, Minor};
 
 /// [`with_nodes`] for a cluster with the default pod range, whose nodes may be silent for the default time.
 pub fn all(ca: &str) -> Vec<Arc<dyn AnyReconciler>> {
@@ -33,12 +33,19 @@ pub fn names() -> Vec<&'static str> {
 /// The controllers of a cluster of `minor`, in no particular order. `ca` is the PEM of the cluster's CA, `pods` allocates from its pod range, and a node that is
 /// silent for `grace` is not ready. `server_names` are those of the API server's certificate.
 pub fn of(minor: Minor, ca: &str, pods: NodeIpamController, grace: Duration, server_names: Vec<AltName>) -> Vec<Arc<dyn AnyReconciler>> {
-    let _ = minor;
     use wheelhouse_kinds::certificates::certificatesigningrequest::reconcile as csr;
+    use wheelhouse_kinds::certificates::{clustertrustbundle, podcertificaterequest};
+    use wheelhouse_kinds::storagemigration::storageversionmigration;
     use wheelhouse_kinds::{
         admissionregistration, apiextensions, apiregistration, apps, autoscaling, batch, core, flowcontrol, networking, policy, rbac, storage,
     };
-    vec![
+    let gated: [(Gate, Arc<dyn AnyReconciler>); 4] = [
+        (Gate::DRADeviceTaints, Arc::new(crate::resource_claim::DeviceTaintEvictionController)),
+        (Gate::ClusterTrustBundle, Arc::new(clustertrustbundle::reconcile::TrustBundlePublisher { ca: ca.to_owned() })),
+        (Gate::PodCertificateRequest, Arc::new(podcertificaterequest::reconcile::CleanerController)),
+        (Gate::StorageVersionMigrator, Arc::new(storageversionmigration::reconcile::MigrationController)),
+    ];
+    let mut controllers: Vec<Arc<dyn AnyReconciler>> = vec![
         Arc::new(admissionregistration::validatingadmissionpolicy::reconcile::PolicyStatusController),
         Arc::new(apiregistration::apiservice::reconcile::AutoRegisterController),
         Arc::new(apiregistration::apiservice::reconcile::AvailableController),
@@ -85,14 +92,15 @@ pub fn of(minor: Minor, ca: &str, pods: NodeIpamController, grace: Duration, ser
         Arc::new(crate::attach::AttachDetachController),
         Arc::new(crate::load_balancer::LoadBalancerController),
         Arc::new(crate::resource_claim::ResourceClaimController),
-        Arc::new(crate::resource_claim::DeviceTaintEvictionController),
         Arc::new(crate::garbage_collector::GarbageCollector),
         Arc::new(csr::Approver { server_names }),
         Arc::new(csr::SigningController),
         Arc::new(csr::CleanerController),
         Arc::new(crate::resource_quota::ResourceQuotaController),
         Arc::new(rbac::clusterrole::reconcile::ClusterRoleAggregation),
-    ]
+    ];
+    controllers.extend(gated.into_iter().filter(|(gate, _)| minor.has(*gate)).map(|(_, controller)| controller));
+    controllers
 }
 
 /// Upstream's `--controllers`: names to run, `-name` to leave out, `*` for all that are on by default.

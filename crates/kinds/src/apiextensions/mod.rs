@@ -1,6 +1,6 @@
 //! `apiextensions.k8s.io/v1`: definitions of further kinds, and the kinds that they define.
 
-mod builtin;
+pub mod builtin;
 pub mod customresource;
 pub mod customresourcedefinition;
 pub mod names;

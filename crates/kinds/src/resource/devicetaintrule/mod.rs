@@ -4,8 +4,6 @@
 
 mod types;
 
-use wheelhouse_schema::Gate;
-
 pub use types::{DeviceTaintRule, DeviceTaintRuleSpec, DeviceTaintRuleStatus, DeviceTaintSelector};
 
 use super::{GROUP, names, taints};

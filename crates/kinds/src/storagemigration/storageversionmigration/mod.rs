@@ -4,8 +4,6 @@ pub mod reconcile;
 mod types;
 mod validate;
 
-use wheelhouse_schema::Gate;
-
 pub use types::{GroupResource, StorageVersionMigration, StorageVersionMigrationSpec, StorageVersionMigrationStatus};
 
 use crate::prelude::*;

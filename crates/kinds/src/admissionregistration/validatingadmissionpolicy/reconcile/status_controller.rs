@@ -106,7 +106,7 @@ fn targets(policy: &ValidatingAdmissionPolicy, view: &View) -> Vec<Target> {
                     if resolved.contains(&(group, version, resource)) {
                         continue;
                     }
-                    let builtin = types::of_resource(group, version, resource).map(|(kind, of)| (kind.to_owned(), of));
+                    let builtin = types::of_resource(view.minor(), group, version, resource).map(|(kind, of)| (kind.to_owned(), of));
                     let Some((kind, of)) = builtin.or_else(|| types::of_custom_resource(view, group, version, resource)) else { continue };
                     resolved.insert((group, version, resource));
                     let version = if group.is_empty() { version.clone() } else { format!("{group}/{version}") };

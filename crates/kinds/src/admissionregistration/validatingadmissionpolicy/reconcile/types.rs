@@ -1,27 +1,25 @@
 //! The types of objects in the expression language.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use wheelhouse_cel::check::{ObjectType, Type};
 use wheelhouse_cel::names;
-use wheelhouse_schema::{Scalar, Schema};
+use wheelhouse_schema::{Minor, Scalar, Schema};
 
 use crate::apiextensions::customresource::rules;
 use crate::apiextensions::customresourcedefinition::Summary;
 use crate::apiextensions::customresourcedefinition::reconcile::DEFINITIONS;
-use crate::registry::{Profile, Registry};
+use crate::registry::Registry;
 use crate::view::{Key, View};
 
 /// How deep a type is followed; below that, anything may stand. Only schemas of schemas are deeper.
 const MAX_DEPTH: usize = 12;
 
 /// The kind behind a resource's name and its type; `None` for a resource that is not built in.
-pub fn of_resource(group: &str, version: &str, plural: &str) -> Option<(&'static str, Type)> {
-    static KINDS: OnceLock<Registry> = OnceLock::new();
-    let kinds = KINDS.get_or_init(|| Registry::new(Profile::Tenant));
-    let kind = kinds.resource(group, version, plural)?.info().kind;
-    let known = wheelhouse_schema::catalog().kind(group, version, kind)?;
+pub fn of_resource(minor: Minor, group: &str, version: &str, plural: &str) -> Option<(&'static str, Type)> {
+    let kind = Registry::builtin(minor).resource(group, version, plural)?.info().kind;
+    let known = wheelhouse_schema::catalog_of(minor).kind(group, version, kind)?;
     Some((kind, of_schema(&known.schema, 0)))
 }
 
@@ -32,7 +30,7 @@ pub fn of_custom_resource(view: &View, group: &str, version: &str, plural: &str)
     let at = summary.spec.versions.iter().position(|defined| defined.served && defined.name == version)?;
     let Type::Object(root) = rules::root_type(&record.value()["spec"]["versions"][at]["schema"]["openAPIV3Schema"])? else { return None };
     // Unlike a CRD's own rules, a policy sees all of the metadata, as in any built-in kind.
-    let (_, Type::Object(builtin)) = of_resource("", "v1", "configmaps")? else { return None };
+    let (_, Type::Object(builtin)) = of_resource(view.minor(), "", "v1", "configmaps")? else { return None };
     let mut fields = root.fields.clone();
     fields.insert("metadata".to_owned(), builtin.fields.get("metadata")?.clone());
     let kind = summary.spec.names.kind.clone();

@@ -128,6 +128,17 @@ mod tests {
     use crate::reconciler::testing::World;
 
     #[test]
+    fn a_rollback_deletes_the_service_of_a_group_that_it_ends() {
+        let mut world = World::of(Minor::NEWEST);
+        let key = Key::cluster("v1.storagemigration.k8s.io");
+        let Some(Operation::Create { object, .. }) = operation(&key, world.view()) else { panic!("not created") };
+        assert_eq!([&object["spec"]["groupPriorityMinimum"], &object["spec"]["versionPriority"]], [15_800, 15]);
+        world.put(object);
+        assert_eq!(operation(&key, world.view()), None);
+        assert!(matches!(operation(&key, world.in_minor(Minor::UNRECORDED).view()), Some(Operation::Delete { .. })));
+    }
+
+    #[test]
     fn a_registered_service_is_corrected_unless_its_label_is_removed() {
         let mut world = World::new();
         let key = Key::cluster("v1.");
