@@ -143,6 +143,8 @@ const PATHS: &[(&str, u16)] = &[
     ("/wheelhouse/tunnel/apiserver", 403),
     ("/wheelhouse/tunnel/replicas", 403),
     ("/wheelhouse/usage", 403),
+    ("/wheelhouse/version", 403),
+    ("/wheelhouse/version/check", 403),
 ];
 
 /// The first tenant's things, and who wants them.

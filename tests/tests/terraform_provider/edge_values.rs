@@ -17,7 +17,7 @@ const UNIQUE: &str = "@unique";
 fn subjects() -> [(&'static str, &'static str, Value); 8] {
     let timeouts = json!({"create": "5m", "update": "5m", "delete": "5m"});
     let network = json!({"pod_cidr": "10.32.0.0/16", "service_cidr": "10.96.0.0/16", "dns": "10.96.0.10"});
-    // `from` excludes `version` and `network`.
+    // `from` excludes `network`.
     let cluster = json!({
         "name": UNIQUE, "replicas": 3, "version": "v1.36", "network": network, "kubeconfig_ttl": "1h", "timeouts": timeouts,
         "from": null, "held": false, "deletion_protection": false, "additional_pod_cidrs": ["10.40.0.0/16"], "suspended": false,
