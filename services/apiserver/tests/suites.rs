@@ -2,6 +2,8 @@
 
 mod common;
 
+#[path = "access_by_minor.rs"]
+mod access_by_minor;
 #[path = "add_ons.rs"]
 mod add_ons;
 #[path = "aggregation.rs"]
@@ -10,6 +12,8 @@ mod aggregation;
 mod as_sent;
 #[path = "backup/main.rs"]
 mod backup;
+#[path = "certificates/main.rs"]
+mod certificates;
 #[path = "cluster_quota.rs"]
 mod cluster_quota;
 #[path = "controllers/main.rs"]

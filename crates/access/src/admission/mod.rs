@@ -164,4 +164,6 @@ pub fn validate(request: &Request<'_>, object: Option<&Value>, lookups: &dyn Loo
 }
 
 #[cfg(test)]
+mod minor_tests;
+#[cfg(test)]
 mod tests;

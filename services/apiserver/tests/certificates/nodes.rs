@@ -1,0 +1,75 @@
+//! What the Node authorizer and NodeRestriction let a kubelet do with certificate requests.
+
+use wheelhouse_access::token::{Issuer, SigningKey};
+use wheelhouse_apiserver::{ApiServer, Catalogue, Config, Credentials, Security, Shared, bootstrap};
+use wheelhouse_store::{MemoryStore, Store};
+
+use super::*;
+
+fn node(name: &str) -> Identity {
+    Identity { user: format!("system:node:{name}"), groups: vec!["system:nodes".into(), "system:authenticated".into()] }
+}
+
+/// A cluster with NodeRestriction, and a true request for the pod `web` on `n1`.
+async fn cluster() -> (Harness, Value) {
+    let (store, key): (Arc<dyn Store>, _) = (Arc::new(MemoryStore::default()), EcKey::generate().unwrap());
+    let signing = SigningKey::from_pem(key.to_pem().as_bytes()).unwrap();
+    let issuer = Issuer { url: "https://kubernetes.default.svc".into(), audiences: Vec::new(), signing, retired: Vec::new() };
+    let security = Security::new(store.clone(), Arc::new(SystemClock), Credentials::new(Vec::new(), issuer)).with_node_restriction();
+    let server = ApiServer::new(Config::default(), store.clone(), Shared::new(Catalogue::new(Registry::new(Profile::Tenant))), security);
+    version::found(&server, minor(37)).await.unwrap();
+    bootstrap::run(&server).await.unwrap();
+    let h = Harness { server, store };
+
+    let mut request = request("a", &key);
+    let named = |name: &str| json!({"metadata": {"name": name}});
+    let objects = [("nodeUID", "/api/v1/nodes", named("n1")), ("serviceAccountUID", ACCOUNTS, named("default")), ("podUID", PODS, pod("web", HOUR))];
+    for (field, collection, object) in objects {
+        request["spec"][field] = h.post(collection, &object).await.expect(201)["metadata"]["uid"].clone();
+    }
+    (h, request)
+}
+
+#[tokio::test]
+async fn a_node_requests_certificates_only_for_what_its_pod_is() {
+    let (h, request) = cluster().await;
+    let with = |field: &str, value: &str| {
+        let mut request = request.clone();
+        request["spec"][field] = value.into();
+        request
+    };
+    let refused = [
+        ("nodeName", "n2", 403, "which is not the requesting node"),
+        ("nodeUID", "other", 500, "inconsistent with the running node"),
+        ("podName", "other", 500, r#"pod "other" not found"#),
+        ("podUID", "other", 500, "which differs from running pod"),
+        ("serviceAccountName", "other", 403, "that differs from running pod"),
+        ("serviceAccountUID", "other", 500, "which differs from the running service account"),
+        ("signerName", "example.com/other", 403, "mounts no podCertificate source with signer"),
+    ];
+    for (field, value, code, message) in refused {
+        send_as(&h, &node("n1"), "POST", REQUESTS, &with(field, value)).await.expect_error(code, message);
+    }
+    let mut of_n2 = with("nodeName", "n2");
+    of_n2["spec"]["nodeUID"] = h.post("/api/v1/nodes", &json!({"metadata": {"name": "n2"}})).await.expect(201)["metadata"]["uid"].clone();
+    send_as(&h, &node("n2"), "POST", REQUESTS, &of_n2).await.expect_error(403, "is not running on node");
+
+    grant(&h, "system:node:n1", json!([{"verbs": ["request-podcertificate-signer"], "apiGroups": [GROUP], "resources": ["example.com/other"]}]))
+        .await;
+    send_as(&h, &node("n1"), "POST", REQUESTS, &with("signerName", "example.com/other")).await.expect(201);
+}
+
+#[tokio::test]
+async fn a_node_reads_its_own_requests_and_never_answers_them() {
+    let (h, request) = cluster().await;
+    send_as(&h, &node("n1"), "POST", REQUESTS, &request).await.expect(201);
+    let (one, own) = (format!("{REQUESTS}/a"), format!("{REQUESTS}?fieldSelector=spec.nodeName%3Dn1,metadata.name%3Da"));
+    for (path, codes) in [(one.as_str(), [200, 403]), (own.as_str(), [200, 403]), (REQUESTS, [403, 403]), (BUNDLES, [200, 200])] {
+        for (name, code) in ["n1", "n2"].into_iter().zip(codes) {
+            assert_eq!(send_as(&h, &node(name), "GET", path, &Value::Null).await.code, code, "{name} {path}");
+        }
+    }
+    let denial = json!({"status": {"conditions": [condition("Denied")]}});
+    send_as(&h, &node("n1"), "PATCH", &format!("{one}/status"), &denial).await.expect_error(403, "may not access the status subresource");
+    send_as(&h, &node("n1"), "DELETE", &one, &Value::Null).await.expect_error(403, "nodes may not delete podcertificaterequests");
+}
