@@ -474,7 +474,7 @@ impl<T: TypedKind> Kind for Typed<T> {
     }
 
     fn default(&self, object: &mut Value) {
-        let later = LaterFields::read(object, T::LATER_FIELDS);
+        let later = LaterFields::read(object, T::LATER_FIELDS, self.minor);
         // A body that the struct refuses is reported by the preparation that follows.
         let _ = self.edit(object, typed::Stage::Defaulted, |typed, _| {
             T::default_in(typed, self.minor);
@@ -487,7 +487,7 @@ impl<T: TypedKind> Kind for Typed<T> {
         let cx = &RequestContext { minor: self.minor, ..*cx };
         self.drop_disabled(object, None);
         semantic::canonicalize(&T::INFO, object, &Value::Null);
-        let later = LaterFields::read(object, T::LATER_FIELDS);
+        let later = LaterFields::read(object, T::LATER_FIELDS, self.minor);
         let prepare = |typed: &mut T::Object, raw: &Value| Ok(T::prepare_create(typed, &RequestContext { raw: Some(raw), ..*cx }));
         let mut verdict = match self.edit(object, typed::Stage::Stored, prepare) {
             Ok(verdict) => verdict,
@@ -504,7 +504,7 @@ impl<T: TypedKind> Kind for Typed<T> {
         semantic::canonicalize(&T::INFO, new, old);
         let stored = semantic::comparable(&T::INFO, new, old, cx.subresource);
         let writes_status = cx.subresource == "status";
-        let later = LaterFields::read(if writes_status { &*new } else { old }, T::LATER_FIELDS);
+        let later = LaterFields::read(if writes_status { &*new } else { old }, T::LATER_FIELDS, self.minor);
         let prepare = |typed: &mut T::Object, raw: &Value| {
             let mut old = Self::read_stored(&stored)?;
             if self.has_later_defaults() && !writes_status {

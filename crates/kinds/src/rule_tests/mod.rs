@@ -4,6 +4,7 @@
 //! are answers of kube-apiserver 1.34.3. Cases marked `"recorded": false` follow the source of 1.36 or concern objects stored by older releases.
 
 mod controllers;
+mod minors;
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use wheelhouse_meta::patch::merge_value;
 
-use crate::{Profile, Registry, RequestContext};
+use crate::{Profile, Registry, RequestContext, Verdict};
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -43,8 +44,8 @@ fn object(kind: &str) -> Value {
     object
 }
 
-/// Returns what the request produced if that is not what the case expects.
-fn mismatch(registry: &Registry, case: &Case) -> Option<String> {
+/// Returns the resulting object and the verdict on the case's last request.
+fn send(registry: &Registry, case: &Case) -> (Value, Verdict) {
     let mut object = object(&case.kind);
     merge_value(&mut object, case.create.clone().unwrap_or(json!({})));
     let api_version = object["apiVersion"].as_str().unwrap().to_owned();
@@ -70,6 +71,11 @@ fn mismatch(registry: &Registry, case: &Case) -> Option<String> {
             object["metadata"]["generation"] = json!(2);
         }
     }
+    (object, verdict)
+}
+
+/// Returns what the request produced if that is not what the case expects.
+fn mismatch(case: &Case, (object, verdict): &(Value, Verdict)) -> Option<String> {
     let mut errors: Vec<String> = verdict.errors.iter().map(ToString::to_string).collect();
     errors.sort();
     errors.dedup();
@@ -84,7 +90,7 @@ fn run(file: &str) {
     let registry = Registry::new(Profile::Tenant);
     let cases: Vec<Case> = read(file).lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert!(!cases.is_empty());
-    let failures: Vec<String> = cases.iter().filter_map(|case| mismatch(&registry, case)).collect();
+    let failures: Vec<String> = cases.iter().filter_map(|case| mismatch(case, &send(&registry, case))).collect();
     assert!(failures.is_empty(), "unexpected results in {file}:\n{}", failures.join("\n"));
 }
 

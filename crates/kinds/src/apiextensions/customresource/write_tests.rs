@@ -6,6 +6,10 @@ use super::*;
 
 /// A kind whose `spec` and `status` both have the schema `props`.
 fn kind(props: Value) -> Arc<dyn Kind> {
+    kind_in(Minor::UNRECORDED, props)
+}
+
+fn kind_in(minor: Minor, props: Value) -> Arc<dyn Kind> {
     let version = json!({
         "name": "v1", "served": true, "storage": true,
         "subresources": {"status": {}, "scale": {"specReplicasPath": ".spec.replicas", "statusReplicasPath": ".status.replicas"}},
@@ -13,7 +17,8 @@ fn kind(props: Value) -> Arc<dyn Kind> {
     });
     let names = json!({"plural": "things", "singular": "thing", "kind": "Thing"});
     let definition = json!({"spec": {"group": "example.com", "versions": [version]}, "status": {"acceptedNames": names}});
-    Arc::clone(entries(&definition)[0].kind().unwrap())
+    let schema = Arc::new(VersionSchema::new(&definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"].to_string()));
+    Arc::clone(entries_in(minor, &definition, &[schema], &Allowance::default())[0].kind().unwrap())
 }
 
 /// The stored `spec`, or the errors.
@@ -120,4 +125,19 @@ fn added_finalizer_without_a_domain_gets_a_warning() {
     let verdict = kind(json!({})).prepare_update(&mut new, &json!({"metadata": {"finalizers": ["old"]}}), &RequestContext::default());
     let advice = "prefer a domain-qualified finalizer name to avoid accidental conflicts with other finalizer writers";
     assert_eq!(verdict.warnings, [format!("metadata.finalizers: \"new\": {advice}")]);
+}
+
+#[test]
+fn the_range_of_a_format_and_the_owner_of_metadata_follow_the_minor() {
+    const GATE: Gate = Gate::CRDNumericFormats;
+    for minor in Minor::all() {
+        let kind = kind_in(minor, json!({"type": "object", "properties": {"count": {"type": "integer", "format": "int32"}}}));
+        let create =
+            |count: Value| kind.prepare_create(&mut json!({"metadata": {"name": "a"}, "spec": {"count": count}}), &RequestContext::default());
+        let verdict = create(json!(1_u64 << 31));
+        assert_eq!(verdict.errors.len(), usize::from(minor.has(GATE)));
+        assert_eq!(verdict.refused_next, Vec::from_iter((!minor.has(GATE)).then_some(GATE)));
+        assert!(!create(json!(1.5)).errors.is_empty());
+        assert_eq!(kind.strategy().reset_fields_of(kind.info(), "status") == strategy::METADATA_AND_SPEC, minor.has(Gate::StatusMetadataOwnership));
+    }
 }

@@ -95,3 +95,51 @@ fn detached_schemas_are_stored_as_the_typed_struct_stores_them() {
     assert!(Typed::<CustomResourceDefinitionKind>::new().prepare_create(&mut typed, &RequestContext::default()).errors.is_empty());
     assert_eq!(detached, typed);
 }
+
+/// Calls `check` with the verdict on a new definition in each minor, and with whether that minor has the gate.
+fn in_each_minor(definition: &Value, gate: Gate, check: impl Fn(Verdict, bool)) {
+    for minor in Minor::all() {
+        check(DetachedSchemas::of(minor).prepare_create(&mut definition.clone(), &RequestContext::default()), minor.has(gate));
+    }
+}
+
+#[test]
+fn numeric_formats_count_only_with_their_gate() {
+    let unknown = definition(json!({"type": "integer", "format": "uint8"}));
+    in_each_minor(&unknown, Gate::CRDNumericFormats, |verdict, on| assert_eq!(verdict.warnings.len(), usize::from(on)));
+    let too_large = definition(json!({"type": "integer", "format": "int32", "default": 1_u64 << 31}));
+    in_each_minor(&too_large, Gate::CRDNumericFormats, |verdict, on| assert_eq!(verdict.errors.is_empty(), !on));
+}
+
+#[test]
+fn a_set_of_objects_gets_a_warning_with_its_gate() {
+    let set = definition(json!({"type": "array", "x-kubernetes-list-type": "set", "items": {"type": "object", "x-kubernetes-map-type": "atomic"}}));
+    in_each_minor(&set, Gate::CRDSetItemsWarning, |verdict, on| assert_eq!(verdict.warnings.len(), usize::from(on)));
+}
+
+#[test]
+fn a_rule_on_names_is_cheap_once_their_length_is_known() {
+    let mut costly = definition(json!({"type": "string"}));
+    for version in costly["spec"]["versions"].as_array_mut().unwrap() {
+        version["schema"]["openAPIV3Schema"]["x-kubernetes-validations"] =
+            json!([{"rule": "self.metadata.name.contains(self.metadata.generateName)"}]);
+    }
+    in_each_minor(&costly, Gate::CRDMetadataNameCost, |verdict, on| assert_eq!(verdict.errors.is_empty(), on, "{}", verdict.errors.aggregate()));
+}
+
+#[test]
+fn status_and_columns_follow_the_minor() {
+    for minor in Minor::all() {
+        let kind = DetachedSchemas::of(minor);
+        let mut old = definition(json!({"type": "string"}));
+        kind.prepare_create(&mut old, &RequestContext::default());
+        let mut new = old.clone();
+        new["status"]["observedGeneration"] = json!(1);
+        kind.prepare_update(&mut new, &old, &RequestContext { subresource: "status", ..RequestContext::default() });
+        assert_eq!(new["status"]["observedGeneration"] == 1, minor.has(Gate::CRDObservedGenerationTracking));
+        assert_eq!(kind.strategy().reset_fields_of(kind.info(), "status") == METADATA_AND_SPEC, !minor.has(Gate::StatusMetadataOwnership));
+        let row = kind.row(&new, Timestamp::default());
+        assert_eq!(row.len(), kind.columns().len());
+        assert_eq!(row.get(1..3) == Some(&[json!("Cluster"), json!("v1(storage),v2")][..]), minor.has(Gate::CRDTableColumns));
+    }
+}

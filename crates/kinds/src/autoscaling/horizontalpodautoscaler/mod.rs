@@ -27,7 +27,7 @@ impl TypedKind for HorizontalPodAutoscalerKind {
     const STRATEGY: Strategy = Strategy { backup: Some(Backup::intent(Rank::Workload)), ..Strategy::DEFAULT };
 
     const OTHER_VERSIONS: &'static [OtherVersion] = &[versions::V1];
-    const LATER_FIELDS: &'static [LaterField] = &[("/status/conditions", "observedGeneration")];
+    const LATER_FIELDS: &'static [LaterField] = &[(Gate::HPAGeneration, "/status/conditions", "observedGeneration")];
 
     fn default(object: &mut HorizontalPodAutoscaler) {
         defaults::apply(object);

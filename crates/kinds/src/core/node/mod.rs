@@ -41,7 +41,7 @@ impl TypedKind for NodeKind {
         ..Strategy::DEFAULT
     };
 
-    const LATER_FIELDS: &'static [crate::kind::LaterField] = &[("/status/nodeInfo", "runningInUserNamespace")];
+    const LATER_FIELDS: &'static [crate::kind::LaterField] = &[(Gate::KubeletInUserNamespace, "/status/nodeInfo", "runningInUserNamespace")];
 
     fn default(object: &mut Node) {
         if let Some(status) = object.status.as_mut()
