@@ -32,12 +32,18 @@ impl<'de> Deserialize<'de> for Assigned {
 
 fn assignment(object: &Value) -> Assigned {
     let metadata = &object["metadata"];
+    let spec = ReplicaSpec::deserialize(&object["spec"]).map_err(|error| error.to_string());
+    let ready_is =
+        |status: &str| object["status"]["conditions"].as_array().into_iter().flatten().any(|c| c["type"] == "Ready" && c["status"] == status);
+    // Only for other minors than 1.36, so that a rolling upgrade of the service does not rewrite every status again and again.
+    let needs_version = spec.as_ref().is_ok_and(|spec| !spec.suspended && spec.other_minor().is_some());
+    let has_lost_version = needs_version && ready_is("True") && object["status"]["version"].is_null();
     Assigned {
-        spec: ReplicaSpec::deserialize(&object["spec"]).map_err(|error| error.to_string()),
+        spec,
         uid: metadata["uid"].as_str().unwrap_or_default().to_owned(),
         deleting: metadata["deletionTimestamp"].is_string(),
         keys: Revisions::of(object),
-        expired: object["status"]["conditions"].as_array().into_iter().flatten().any(|c| c["type"] == "Ready" && c["status"] == "Unknown"),
+        expired: ready_is("Unknown") || has_lost_version,
     }
 }
 
@@ -55,6 +61,15 @@ mod tests {
             assignment(&object),
             Assigned { spec: Ok(ReplicaSpec::default()), uid: "u".into(), deleting: false, keys: Revisions::default(), expired: false }
         );
+    }
+
+    #[test]
+    fn version_that_an_older_system_replica_dropped_is_reported_again() {
+        let is_due = |minor: &str, reported: Value| {
+            let spec = ReplicaSpec { version: minor.into(), ..ReplicaSpec::default() };
+            assignment(&json!({"spec": spec, "status": {"conditions": [{"type": "Ready", "status": "True"}], "version": reported}})).expired
+        };
+        assert_eq!([is_due("v1.37", Value::Null), is_due("v1.37", json!({"minor": "v1.37"})), is_due("v1.36", Value::Null)], [true, false, false]);
     }
 
     #[test]

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use tonic::Code;
 use tonic::metadata::MetadataMap;
 use wheelhouse_apiserver::etcd_snapshot::{Export, ExportRequest, Exported};
+use wheelhouse_apiserver::version::minor_of;
 use wheelhouse_apiserver::{ApiServer, ConnectionInfo};
 use wheelhouse_etcd::{Admission, SnapshotPolicy};
 use wheelhouse_etcd_file::{SnapshotFile, Translated};
@@ -59,7 +60,8 @@ impl SnapshotPolicy for HostedSnapshots {
         let reserved = self.reserve(&request, state).await;
         request.record(URI, &metadata.into_headers(), reserved.as_ref().map(|_| state.revision()).map_err(AsRef::as_ref));
         let charges = reserved.map_err(|refusal| grpc_status(&refusal))?;
-        let mut export = Export::new(&self.server.catalogue, state);
+        let minor = minor_of(state).map_err(|error| tonic::Status::unavailable(error.to_string()))?;
+        let mut export = Export::new(self.server.shared().catalogue_of(minor), state);
         Ok(Admission {
             translation: Box::new(move |record| export.record(record).map(|Exported { key, value }| Translated { key, value })),
             cpu: self.server.cpu().clone(),

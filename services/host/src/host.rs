@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::sync::{Notify, watch};
 use wheelhouse_apiserver::{ApiServer, Catalogue, Shared};
-use wheelhouse_base::ClusterId;
+use wheelhouse_base::{Clock, ClusterId, SystemClock};
 use wheelhouse_client::{Client, ClientError, PatchKind};
 use wheelhouse_controllers::Selection;
 use wheelhouse_fleet::cluster::Settings;
@@ -30,6 +30,7 @@ use wheelhouse_replication::{GroupId, GroupManager, StartError};
 use wheelhouse_rocks::OpenGroupError;
 use wheelhouse_runtime::lanes::Lanes;
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
+use wheelhouse_schema::Minor;
 
 use crate::backup::Backups;
 use crate::claim::{History, claim};
@@ -102,13 +103,14 @@ pub struct Host {
 
 /// What clusters of one profile share.
 struct Profiled {
-    registry: Arc<Registry>,
+    /// By minor, from its first use.
+    registries: [OnceLock<Arc<Registry>>; Minor::COUNT],
     shared: Arc<Shared>,
 }
 
 impl Profiled {
     fn new(registry: Registry) -> Self {
-        Self { shared: Shared::new(Catalogue::new(registry.clone())), registry: Arc::new(registry) }
+        Self { shared: Shared::new(Catalogue::new(registry)), registries: Default::default() }
     }
 }
 
@@ -234,7 +236,12 @@ impl Host {
     }
 
     pub fn registry(&self, cluster: &ClusterId) -> Arc<Registry> {
-        Arc::clone(&self.profiled(cluster).registry)
+        self.registry_of(cluster, Minor::UNRECORDED)
+    }
+
+    pub fn registry_of(&self, cluster: &ClusterId, minor: Minor) -> Arc<Registry> {
+        let Profiled { registries, shared } = self.profiled(cluster);
+        Arc::clone(registries[minor.index()].get_or_init(|| Arc::new(shared.catalogue_of(minor).registry.clone())))
     }
 
     /// Keys for new clusters, made ahead.
@@ -372,6 +379,11 @@ impl Host {
         self.changed.notify_one();
     }
 
+    /// Wakes the loop that writes the replicas' status.
+    pub(crate) fn report_now(&self) {
+        self.reported.notify_one();
+    }
+
     /// Notices a disk that fills up or empties while no replica changes, until stopped.
     pub async fn watch_disk(self: Arc<Self>, mut stop: Stop) {
         while stop.or(tokio::time::sleep(DISK_LOOK)).await.is_some() {
@@ -416,14 +428,15 @@ impl Host {
             self.publish_kept(orders.as_ref(), &files);
             self.note_expired(orders.as_ref());
             let stored: BTreeMap<String, Stored> = files.iter().map(|(name, item)| (name.clone(), item.stored())).collect();
-            let files: BTreeMap<String, ReplicaFile> = files.into_iter().filter_map(|(name, item)| Some((name, item.file.ok()?))).collect();
+            let mut files: BTreeMap<String, ReplicaFile> = files.into_iter().filter_map(|(name, item)| Some((name, item.file.ok()?))).collect();
             let known: BTreeSet<String> = self.replicas.lock().keys().cloned().collect();
             let mut actions = plan(orders.as_ref(), &stored, &known);
             // Another machine may have this host's name by now, and these replicas with it.
             actions.retain(|action| self.is_enrolled() || !matches!(action, Action::Adopt { .. } | Action::Release { .. }));
             if actions.is_empty() {
                 self.find_missing_data(&files).await;
-                return self.sync_keys(orders.as_ref(), &files).await;
+                let has_formats = self.sync_formats(&mut files);
+                return self.sync_keys(orders.as_ref(), &files).await && has_formats;
             }
             // What was let go is still in these orders until the API says otherwise; planning on them again would let it go again.
             let only_waits = actions.iter().all(|a| matches!(a, Action::Release { .. } | Action::Destroy { release: true, .. }));
@@ -500,6 +513,23 @@ impl Host {
             replica.order(spec.clone());
         }
         Ok(())
+    }
+
+    /// Gives each running replica's file the format that its store needs. Returns `false` if a write failed.
+    fn sync_formats(&self, files: &mut BTreeMap<String, ReplicaFile>) -> bool {
+        let mut has_all = true;
+        for (name, replica) in self.running() {
+            let (Some(file), Some(applied)) = (files.get_mut(&name), replica.versions.applied()) else { continue };
+            let Some(wanted) = file.for_store(applied.other_minor(SystemClock.now())) else { continue };
+            match self.directory.write_replica(&name, &wanted) {
+                Ok(()) => *file = wanted,
+                Err(error) => {
+                    tracing::warn!(replica = name, %error, "failed to change the format of a replica's file; retrying");
+                    has_all = false;
+                }
+            }
+        }
+        has_all
     }
 
     async fn start(self: &Arc<Self>, name: &str, file: &ReplicaFile) -> Result<(), ActionError> {

@@ -24,11 +24,13 @@ use wheelhouse_kinds::fleet::{Cluster, GROUP, SYSTEM_NAMESPACE, VERSION};
 use wheelhouse_kinds::time::micro_time;
 use wheelhouse_mvcc::{Fence, Snapshot};
 use wheelhouse_scheduler::{Scheduler, SchedulerMetrics};
+use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 
 use crate::backup::{self, Restorer};
 use crate::host::Host;
 use crate::replica::Replica;
+use crate::upgrade::Upgrader;
 
 /// Between attempts at the first objects, doubling up to the second: a failure here is a lost leadership, or a full disk, which may last.
 const RETRY: Duration = Duration::from_millis(200);
@@ -53,17 +55,19 @@ pub struct LeaderContext {
     pub term: Term,
 }
 
-/// Runs the cluster's controllers and its archiver, and stops both for a restore. Dropped when the leadership ends.
+/// Runs the cluster's controllers, its archiver and its upgrades, and stops them for a restore. Dropped when the leadership ends.
 pub async fn run(cx: LeaderContext) {
     tracing::info!(cluster = %cx.replica.id.cluster, term = cx.term, "leading");
     cx.host.metrics.counter("wheelhouse_host_leadership_starts_total", "Starts of a cluster's controllers and scheduler.", &[]).increment();
     let restorer = Restorer::new(&cx.host, &cx.replica, cx.term);
+    let upgrader = Upgrader::new(&cx.host, &cx.replica, cx.term);
     loop {
         // Boxed, so that a leader holds the state of these futures only while they run.
         let is_new = Box::pin(restorer.settle()).await;
         let restore = tokio::select! {
             () = cx.serve(is_new) => return,
             () = Box::pin(restorer.archive()) => return,
+            () = upgrader.run() => return,
             () = restorer.frozen() => continue,
             restore = Box::pin(restorer.next()) => restore,
         };
@@ -116,12 +120,15 @@ impl LeaderContext {
         };
         let controlling = async {
             let mut orders = self.replica.orders();
-            // Releasing a held cluster restarts the controllers, and so does a new pod range.
+            // Releasing a held cluster restarts the controllers, and so do a new pod range and another minor.
             loop {
                 let held = orders.borrow_and_update().held;
                 let ranges = orders.borrow().additional_pod_cidrs.clone();
+                // Controllers of another minor would drop the fields that they do not know.
+                let Ok(minor) = self.replica.server.minor() else { return std::future::pending().await };
                 tokio::select! {
-                    () = self.control(held) => return,
+                    () = self.control(held, minor) => return,
+                    () = self.replica.until_minor_differs(minor) => {}
                     _ = orders.wait_for(|orders| orders.held != held || orders.additional_pod_cidrs != ranges) => {}
                 }
             }
@@ -147,10 +154,10 @@ impl LeaderContext {
     }
 
     /// Controllers and scheduler, for as long as they are polled. In an idle cluster they stop until the next write.
-    async fn control(&self, held: bool) {
+    async fn control(&self, held: bool, minor: Minor) {
         let mut stopped_at = None;
         // Boxed, so that stopped controllers leave no state behind.
-        while let Some(revision) = Box::pin(self.control_until_unused(held, stopped_at)).await
+        while let Some(revision) = Box::pin(self.control_until_unused(held, minor, stopped_at)).await
             && self.replica.until_write_after(revision).await
         {
             stopped_at = Some(revision);
@@ -158,8 +165,8 @@ impl LeaderContext {
     }
 
     /// Returns the revision at which the controllers stopped for lack of work, or `None` if the store has stopped.
-    async fn control_until_unused(&self, held: bool, stopped_at: Option<Revision>) -> Option<Revision> {
-        let mut controllers = self.controllers();
+    async fn control_until_unused(&self, held: bool, minor: Minor, stopped_at: Option<Revision>) -> Option<Revision> {
+        let mut controllers = self.controllers(minor);
         controllers.reconcilers.retain(|reconciler| !(held && HELD_CONTROLLERS.contains(&reconciler.name())));
         let host = self.host.file.name.as_str();
         let prepared = self.replica.standby.lock().await.take();
@@ -281,10 +288,10 @@ impl LeaderContext {
         Ok(())
     }
 
-    fn controllers(&self) -> Controllers {
+    fn controllers(&self, minor: Minor) -> Controllers {
         let clock: Arc<dyn Clock> = Arc::new(SystemClock);
         let server_names = self.replica.server_names();
-        let mut reconcilers = catalog::with_nodes(&self.replica.bundle().trusted_cas(), self.pod_ranges(), self.host.node_grace, server_names);
+        let mut reconcilers = catalog::of(minor, &self.replica.bundle().trusted_cas(), self.pod_ranges(), self.host.node_grace, server_names);
         let mut effects: Arc<dyn EffectHandler> = Arc::new(NoEffects);
         if self.is_system() {
             reconcilers.extend(wheelhouse_fleet::reconcilers(self.host.fleet_settings()));
@@ -312,7 +319,7 @@ impl LeaderContext {
         let store: Arc<dyn Store> = Arc::new(self.replica.store.clone());
         Controllers {
             store,
-            registry: self.host.registry(&self.replica.id.cluster),
+            registry: self.host.registry_of(&self.replica.id.cluster, minor),
             client: self.client(),
             clock,
             effects,

@@ -56,5 +56,6 @@ pub mod system;
 pub mod token;
 pub mod transport;
 mod unload;
+mod upgrade;
 mod usage;
 pub mod witness;

@@ -19,7 +19,7 @@ pub struct Assigned {
     /// Its object is deleted and waits for this host to say that the data is destroyed.
     pub deleting: bool,
     pub keys: Revisions,
-    /// The fleet has set its status to Unknown, because this host was silent.
+    /// The fleet has set its status to Unknown, because this host was silent, or an older system replica has dropped its version.
     pub expired: bool,
 }
 

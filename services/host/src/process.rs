@@ -296,7 +296,7 @@ fn renew(host: Arc<Host>, certificate: tls::CertificateSlot, tasks: &Tasks) -> i
 }
 
 fn selection(names: &[String]) -> anyhow::Result<Selection> {
-    let mut known: Vec<&str> = wheelhouse_controllers::catalog::all("").iter().map(|r| r.name()).collect();
+    let mut known: Vec<&str> = wheelhouse_controllers::catalog::names();
     // Only their names are wanted.
     let settings = Settings { base_domain: String::new(), endpoint: String::new(), patience: Patience::default(), has_archive: false };
     let fleet = wheelhouse_fleet::reconcilers(settings);

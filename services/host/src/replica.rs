@@ -21,6 +21,7 @@ use wheelhouse_pki::{AltName, ClusterBundle, Subject, certificates_from_pem};
 use wheelhouse_replication::{DataKey, GroupId, ReplicaState, ReplicatedStore, Role as MemberRole, Start, StartError};
 use wheelhouse_runtime::tls::{self, CertificateSlot};
 use wheelhouse_runtime::{Stop, Tasks};
+use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 
 use crate::backup::ReplicaBackup;
@@ -35,6 +36,7 @@ use crate::membership;
 use crate::memory::Memory;
 use crate::node_peers::ReplicaPeers;
 use crate::unload::Residency;
+use crate::upgrade::Versions;
 
 /// How long a cluster's tasks get to end when it is stopped here.
 const STOP_GRACE: Duration = Duration::from_secs(2);
@@ -81,6 +83,8 @@ pub struct State {
     pub voters: Vec<ReplicaId>,
     /// The generation of the orders that the membership has been compared with.
     pub generation: i64,
+    /// The minor that those orders name. The replica's file has them before the replica does.
+    pub prepared: Option<Minor>,
     pub fault: Option<String>,
 }
 
@@ -95,6 +99,7 @@ pub struct Replica {
     pub(crate) meters: Meters,
     pub(crate) backup: ReplicaBackup,
     pub(crate) residency: Residency,
+    pub(crate) versions: Versions,
     pub(crate) standby: tokio::sync::Mutex<Option<Box<crate::standby::Prepared>>>,
     orders: watch::Sender<ReplicaSpec>,
     bundle: Arc<ClusterBundle>,
@@ -194,6 +199,7 @@ impl Replica {
             meters,
             backup,
             residency: Residency::default(),
+            versions: Versions::default(),
             standby: Default::default(),
             orders,
             bundle: Arc::new(bundle),
@@ -355,6 +361,7 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
         let ordered = orders.borrow_and_update().clone();
         replica.apply_quota(&ordered);
         replica.server.set_held(ordered.held);
+        replica.server.expect_minor(ordered.upgrade.as_ref().and_then(|order| order.to.parse().ok()));
         replica.reapply_limits(&host.memory);
         let known = ordered.members.iter().map(|member| member.replica_id).chain([replica.id.replica]);
         replica.server.nodes().set_replicas(known.collect::<BTreeSet<_>>().into_iter().collect());
@@ -389,6 +396,9 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
             }
             _ => {}
         }
+        // The store of a suspended cluster may not have its first state yet.
+        let knows_minor = replica.serves && caught_up.is_none() && running.is_none();
+        let awaits_record_after = if knows_minor { replica.follow_version(&host, &ordered) } else { None };
         let members = replica.store.members();
         let own = members.iter().find(|m| m.replica == replica.id.replica);
         let fresh = State {
@@ -402,6 +412,7 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
             term: now.term,
             voters: if now.here { members.iter().filter(|m| m.role == MemberRole::Voter).map(|m| m.replica).collect() } else { Vec::new() },
             generation: ordered.generation,
+            prepared: ordered.target().parse().ok(),
             fault: running,
         };
         host.serving.set_ready(&replica.id, fresh.ready);
@@ -435,6 +446,7 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
             changed = orders.changed() => if changed.is_err() { break },
             _ = fault.changed() => {}
             () = first_catch_up => caught_up = None,
+            () = replica.version_written_after(awaits_record_after) => {}
             () = tokio::time::sleep(ROLE_PAUSE), if unsettled => {}
             // A step that was cut off by a change is begun again; each is idempotent.
             () = changing => {}

@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Client, ClientError, PatchKind};
-use wheelhouse_fleet::cluster::restore_patch;
+use wheelhouse_fleet::cluster::{restore_patch, upgrade_patch};
+use wheelhouse_kinds::fleet::cluster::upgrade::UpgradeStatus;
 use wheelhouse_kinds::fleet::conditions::{self, READY, Reading, reason};
 use wheelhouse_kinds::fleet::control_plane_replica::{ReplicaStatus, Role};
 use wheelhouse_kinds::fleet::limits::Usage;
@@ -18,6 +19,7 @@ use crate::backup::BackupReport;
 use crate::host::Host;
 use crate::limits::differs_much;
 use crate::replica::State;
+use crate::upgrade::Applied;
 
 /// Changes in many groups at once (an election, a restart) are gathered for so long.
 const GATHER: Duration = Duration::from_millis(20);
@@ -40,19 +42,23 @@ struct Report {
     usage: Vec<Usage>,
     low_memory: bool,
     backup: BackupReport,
+    /// `None` leaves the last report in place.
+    version: Option<Applied>,
+    upgrade: Option<UpgradeStatus>,
 }
 
 impl Report {
     /// Of a replica that does not run.
     fn stopped(told: Told) -> Self {
-        Self { told, revision: 0, usage: Vec::new(), low_memory: false, backup: BackupReport::default() }
+        Self { told, revision: 0, usage: Vec::new(), low_memory: false, backup: BackupReport::default(), version: None, upgrade: None }
     }
 
     fn replaces(&self, (old, written_at): &(Self, Instant)) -> bool {
         let is_usage_due = if written_at.elapsed() < USAGE_REFRESH { differs_much(&old.usage, &self.usage) } else { old.usage != self.usage };
         // Before a cluster stops, the fleet compares the revisions that were reported under its last order.
         let is_awaited = !self.backup.archiving.serves() && (self.revision != old.revision || written_at.elapsed() >= USAGE_INTERVAL / 2);
-        is_usage_due || is_awaited || self.told != old.told || self.low_memory != old.low_memory || self.backup != old.backup
+        let is_version_due = self.version != old.version || self.upgrade != old.upgrade;
+        is_usage_due || is_awaited || is_version_due || self.told != old.told || self.low_memory != old.low_memory || self.backup != old.backup
     }
 }
 
@@ -88,7 +94,10 @@ async fn round(host: &Host, written: &mut Written) -> usize {
         let (usage, low_memory) = (replica.usage(is_leader), is_leader && replica.store.is_at_memory_ceiling());
         let revision = replica.store.outline().revision();
         let backup = replica.backup_report(is_leader, revision);
-        now.insert(name, Report { told, revision, usage, low_memory, backup });
+        // In this order, so that a success is never reported with the version from before it.
+        let upgrade = replica.versions.order().filter(|_| is_leader);
+        let version = replica.versions.applied();
+        now.insert(name, Report { told, revision, usage, low_memory, backup, version, upgrade });
     }
     for (name, cause) in host.faulted() {
         now.insert(name, Report::stopped(Told::State(State { fault: Some(cause), ..State::default() }, None)));
@@ -138,7 +147,9 @@ async fn write(system: &Client, name: &str, report: &Report) -> Result<(), Clien
             conditions: old.conditions,
             restore: report.backup.restore.clone(),
             archive_problem: report.backup.archive_problem.clone(),
-            ..ReplicaStatus::default()
+            version: report.version.map(Applied::status),
+            prepared: state.prepared.map(|minor| minor.name().to_owned()).unwrap_or_default(),
+            upgrade: None,
         },
         Told::Lost(_) => old,
         Told::Unreadable(_) => ReplicaStatus { role: Role::Unknown, ..old },
@@ -161,6 +172,10 @@ async fn write(system: &Client, name: &str, report: &Report) -> Result<(), Clien
             status[field] = Value::Null;
         }
     }
+    if let Some(version) = status.get_mut("version").and_then(Value::as_object_mut) {
+        version.entry("rollbackUntil").or_insert(Value::Null);
+    }
+    status["upgrade"] = upgrade_patch(report.upgrade.as_ref());
     status["restore"] = restore_patch(report.backup.restore.as_ref());
     api.patch::<Value>(name, "status", PatchKind::Merge, "wheelhouse-host", &json!({"status": status})).await?;
     Ok(())

@@ -57,7 +57,7 @@ pub(crate) async fn keep_ready(host: Arc<Host>, replica: Arc<Replica>) {
         } else if !is_leader {
             // Taken out meanwhile, so that a panic cannot leave a view and an engine that disagree.
             let mut prepared = standby.take().unwrap_or_else(|| Prepared::new(host.scheduler));
-            let registry = host.registry(&replica.id.cluster);
+            let registry = host.registry_of(&replica.id.cluster, replica.server.minor().unwrap_or_default());
             replica.server.cpu().compute("feed", || prepared.refresh(&replica.store.snapshot(), registry)).await;
             *standby = Some(prepared);
         }

@@ -6,6 +6,7 @@ use std::path::Path;
 use anyhow::{Context, bail, ensure};
 use wheelhouse_apiserver::Catalogue;
 use wheelhouse_apiserver::etcd_snapshot::{Export, Exported};
+use wheelhouse_apiserver::version::minor_of;
 use wheelhouse_archive::{Archive, Bucket, Selection};
 use wheelhouse_base::ClusterId;
 use wheelhouse_etcd_file::{SnapshotFile, Translated};
@@ -48,7 +49,7 @@ async fn only_cluster(bucket: &Bucket) -> anyhow::Result<ClusterId> {
 }
 
 fn write_snapshot(state: &Snapshot, out: &Path) -> anyhow::Result<()> {
-    let mut export = Export::new(&Catalogue::new(Registry::new(Profile::Tenant)), state);
+    let mut export = Export::new(&Catalogue::new(Registry::of(Profile::Tenant, minor_of(state)?)), state);
     let translation = Box::new(move |record: &_| export.record(record).map(|Exported { key, value }| Translated { key, value }));
     let mut file = create_private(out)?;
     for step in SnapshotFile::new(state, translation) {

@@ -11,6 +11,8 @@ use wheelhouse_store::Store;
 pub use wheelhouse_apiserver::frozen::KEY as FROZEN;
 pub const FOUNDED: &str = "/wheelhouse/founded";
 pub const RESTORED: &str = "/wheelhouse/restored";
+/// How the last upgrade or rollback ended.
+pub const UPGRADED: &str = "/wheelhouse/upgraded";
 
 const WATCH_RETRY: std::time::Duration = std::time::Duration::from_millis(500);
 

@@ -13,12 +13,16 @@ use wheelhouse_store::Store;
 use super::escrow::Escrowed;
 use super::keys::{self, FOUNDED, Founded};
 use super::load::Loader;
+use super::past::for_tenant;
 use super::{Backups, own_bucket};
 use crate::host::Host;
 use crate::replica::Replica;
 
 /// How long a stopping leader tries to upload its last changes.
 const LAST_UPLOAD: Duration = Duration::from_secs(3);
+
+/// How long one attempt of a rollback to archive the present state may take.
+const PRESENT_UPLOAD: Duration = Duration::from_secs(10);
 
 /// Before each attempt to take an archive back. A service that was just recovered has archived its system cluster by then.
 const RECLAIM_PAUSE: Duration = Duration::from_secs(5);
@@ -58,6 +62,13 @@ impl Replica {
         let has_state = || self.store.load().is_ok() && !wheelhouse_apiserver::frozen::is_frozen(&self.store.snapshot());
         let Some(archiver) = self.backup.archiver().filter(|_| leads && has_state()) else { return };
         tokio::join!(self.try_flush(Some(archiver), LAST_UPLOAD), self.try_flush(self.backup.copy_archiver(), LAST_UPLOAD));
+    }
+
+    /// Returns once the archive, if there is one, has the present state. The error is for the tenant.
+    pub(crate) async fn archive_present(&self, host: &Host) -> Result<(), String> {
+        let Some(archiver) = self.archiver(host) else { return Ok(()) };
+        let uploaded = tokio::time::timeout(PRESENT_UPLOAD, archiver.flush()).await.map_err(|_| "timed out archiving them first".to_owned())?;
+        uploaded.map_err(|error| format!("failed to archive them first: {}", for_tenant(error)))
     }
 
     pub(super) async fn try_flush(&self, archiver: Option<Arc<Archiver>>, limit: Duration) {

@@ -13,9 +13,9 @@
 
 mod escrow;
 pub mod export;
-mod keys;
+pub(crate) mod keys;
 mod leading;
-mod load;
+pub(crate) mod load;
 mod own_bucket;
 mod past;
 pub mod probe;

@@ -1,6 +1,7 @@
 //! A leader's restores. [`step`] decides, and this file does the I/O. The next leader can repeat each step.
 
 mod found;
+mod minors;
 mod step;
 
 use std::fmt::Display;
@@ -11,6 +12,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 use wheelhouse_apiserver::backup::{RecallError, Recalled};
 use wheelhouse_apiserver::frozen::is_frozen;
+use wheelhouse_apiserver::version::minor_of;
 use wheelhouse_archive::Archiver;
 use wheelhouse_base::{Backoff, Moment, Point, Term};
 use wheelhouse_kinds::fleet::cluster::backup::{Restore, RestorePhase, RestoreStatus};
@@ -196,6 +198,8 @@ impl<'a> Restorer<'a> {
         // Flushed now, so that little is left to upload while the API is frozen.
         self.archiver()?.flush().await.map_err(|error| RestoreError::Recall(for_tenant(error)))?;
         let past = self.recall(at).await.map_err(RestoreError::Recall)?;
+        let minor = self.replica.server.minor().map_err(|error| RestoreError::Recall(RecallError::Unreachable(error.to_string())))?;
+        self.check_minor(&past.state, minor).await.map_err(RestoreError::Recall)?;
         self.check_quota(&self.select(&past.state).await.records)?;
         Ok(past)
     }
@@ -211,7 +215,13 @@ impl<'a> Restorer<'a> {
     }
 
     async fn select(&self, past: &Snapshot) -> InPlace {
-        self.replica.server.cpu().compute("archive", || rules::in_place(past, &self.state())).await
+        let mut selected = self.replica.server.cpu().compute("archive", || rules::in_place(past, &self.state())).await;
+        if let (Ok(then), Ok(now)) = (minor_of(past), self.replica.server.minor())
+            && then > now
+        {
+            self.drop_hidden(&mut selected.records, past, now);
+        }
+        selected
     }
 
     /// Returns once a comparison finds no difference.
@@ -225,7 +235,7 @@ impl<'a> Restorer<'a> {
     }
 
     /// Retries a write without which the cluster cannot serve. Logs what delays it, such as a full disk, and reports that for the load `id`.
-    async fn persist<T, F: Future<Output = Result<T, CommitError>>>(&self, action: &str, id: Option<&str>, write: impl Fn() -> F) -> T {
+    async fn persist<T, E: Display, F: Future<Output = Result<T, E>>>(&self, action: &str, id: Option<&str>, write: impl Fn() -> F) -> T {
         let mut delay = Delay::new();
         loop {
             match write().await {

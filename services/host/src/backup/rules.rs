@@ -37,7 +37,7 @@ pub struct InPlace {
 
 /// Keys that a load neither writes nor deletes.
 pub fn is_untouched(key: &[u8]) -> bool {
-    [keys::FROZEN, keys::FOUNDED, keys::RESTORED].iter().any(|own| key == own.as_bytes()) || key.starts_with(b"/registry/writes/")
+    [keys::FROZEN, keys::FOUNDED, keys::RESTORED, keys::UPGRADED].iter().any(|own| key == own.as_bytes()) || key.starts_with(b"/registry/writes/")
 }
 
 /// Applying the records and calling this again gives the same records, so the next leader can continue a half-done restore.

@@ -8,7 +8,8 @@ use wheelhouse_schema::scan::{Scanner, Token};
 const PROOF: &[u8] = b"/registry/core/configmaps/kube-system/wheelhouse-proof";
 
 /// Records that only accompany other writes, or that count usage.
-const BOOKKEEPING: [&[u8]; 2] = [b"/registry/writes/", wheelhouse_apiserver::usage_history::KEY_PREFIX.as_bytes()];
+const BOOKKEEPING: [&[u8]; 3] =
+    [b"/registry/writes/", wheelhouse_apiserver::usage_history::KEY_PREFIX.as_bytes(), wheelhouse_apiserver::version::REFUSALS_KEY.as_bytes()];
 
 const LEASES: &[u8] = b"/registry/coordination.k8s.io/leases/";
 

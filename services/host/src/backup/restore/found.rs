@@ -4,10 +4,12 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 use wheelhouse_apiserver::backup::RecallError;
+use wheelhouse_apiserver::version;
 use wheelhouse_archive::{Archive, Bucket, Recalled, Selection};
 use wheelhouse_base::{Clock, Moment, Point, Revision, SystemClock, Timestamp};
 use wheelhouse_kinds::fleet::cluster::backup::{Origin, OriginKind};
 use wheelhouse_mvcc::{Command, Txn};
+use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 
 use super::step::{Ending, running};
@@ -16,6 +18,7 @@ use crate::backup::keys::{self, FOUNDED, FROZEN, Founded, Marker};
 use crate::backup::past::{check_not_future, for_tenant};
 use crate::backup::rules::{self, Records};
 use crate::backup::{NO_ARCHIVE, recover, source};
+use crate::upgrade::may_load;
 
 /// An operator may put a missing piece back, or raise the quota.
 const RETRY_FAILED: Duration = Duration::from_secs(60);
@@ -27,6 +30,9 @@ impl Restorer<'_> {
     /// Returns whether it loaded the origin. It does not return while that fails: an empty cluster must never pass for the old one.
     pub(super) async fn found(&self) -> bool {
         let origin = self.replica.orders().borrow().origin.clone();
+        if origin.as_ref().is_none_or(|origin| origin.kind == OriginKind::Import) {
+            self.found_minor().await;
+        }
         let Some(origin) = origin else { return false };
         if origin.kind == OriginKind::Import {
             self.persist("open the import", None, || wheelhouse_apiserver::import::open(&self.replica.store)).await;
@@ -50,7 +56,7 @@ impl Restorer<'_> {
         let begun = if let Some(Marker::Founding { founded }) = keys::read(&self.state(), FROZEN) { Some(founded) } else { None };
         let moment = begun.map_or(origin.at, |founded| Moment::Revision(founded.from.revision));
         let mut delay = Delay::new();
-        let (from, wanted) = loop {
+        let (from, minor, wanted) = loop {
             let error = match self.read_origin(origin, moment).await {
                 Ok(read) => break read,
                 Err(error) => error,
@@ -66,6 +72,10 @@ impl Restorer<'_> {
                 sleep(RETRY_FAILED).await;
             }
         };
+        if !may_load(&self.replica.orders().borrow(), minor) {
+            self.report(running(id, Some(from), format!("waiting for all replicas to prepare for Kubernetes {minor}")));
+            self.replica.announce_first_minor(self.host, minor).await;
+        }
         self.report(running(id, Some(from), String::new()));
         let _unlimited = self.lift_quota();
         let founded = begun.unwrap_or(if origin.kind == OriginKind::Clone {
@@ -73,7 +83,11 @@ impl Restorer<'_> {
         } else {
             rebuilt(from, SystemClock.now())
         });
-        let begin = Txn::default().put(FROZEN, keys::encode(&Marker::Founding { founded }));
+        let mut begin = Txn::default().put(FROZEN, keys::encode(&Marker::Founding { founded }));
+        // Before any object, because a replica reports its minor as soon as it has the objects that every cluster has.
+        if let Some(record) = wanted.get(version::KEY.as_bytes()) {
+            begin = begin.put(version::KEY, record.value.clone());
+        }
         self.persist("freeze the API", Some(id), || self.loader.commit(begin.clone())).await;
         if self.state().revision() < founded.revision {
             self.persist("raise the revision", Some(id), || self.replica.store.commit(Command::Rebase { revision: founded.revision })).await;
@@ -86,7 +100,7 @@ impl Restorer<'_> {
         founded
     }
 
-    async fn read_origin(&self, origin: &Origin, moment: Moment) -> Result<(Point, Records), RecallError> {
+    async fn read_origin(&self, origin: &Origin, moment: Moment) -> Result<(Point, Minor, Records), RecallError> {
         check_not_future(moment)?;
         let archive = match origin.source.as_ref().filter(|source| **source != self.replica.id.cluster) {
             None => self.own_archive()?,
@@ -99,11 +113,12 @@ impl Restorer<'_> {
         };
         let Recalled { point, state, .. } = archive.recall(moment, &Selection::default()).await.map_err(for_tenant)?;
         let select = if origin.kind == OriginKind::Clone { rules::clone } else { rules::recovery };
-        let wanted = self.replica.server.cpu().compute("archive", || select(&state)).await;
+        let mut wanted = self.replica.server.cpu().compute("archive", || select(&state)).await;
+        let minor = self.choose_minor(origin, point, &state, &mut wanted).await?;
         if origin.kind == OriginKind::Clone {
             self.check_quota(&wanted).map_err(|error| RecallError::TooLarge(error.to_string()))?;
         }
-        Ok((point, wanted))
+        Ok((point, minor, wanted))
     }
 
     /// The system cluster starts from the state that `init --recover` prepared.

@@ -155,6 +155,16 @@ fn claim_without_its_old_volume_keeps_the_one_that_pods_use_now() {
 }
 
 #[test]
+fn restore_keeps_the_present_minor_and_recovery_takes_the_archived_one_without_its_journal() {
+    let key = Bytes::from(wheelhouse_apiserver::version::KEY);
+    let with = |record: &'static str| holding([(key.clone(), Bytes::from(record)), (Bytes::from(keys::UPGRADED), Bytes::from(record))].into_iter());
+    let values = |records: Records| records.into_iter().map(|(key, record)| (key, record.value)).collect::<Vec<_>>();
+    assert_eq!(values(in_place(&with("then"), &with("now")).records), [(key.clone(), Bytes::from("now"))]);
+    assert_eq!(values(recovery(&with("then"))), [(key.clone(), Bytes::from("then"))]);
+    assert!(clone(&with("then")).is_empty());
+}
+
+#[test]
 fn clone_has_nothing_that_belongs_to_the_original() {
     let slice = |manager: &str| json!({"metadata": {"labels": {"endpointslice.kubernetes.io/managed-by": manager}}});
     let [kubeconfig, bucket] = credentials();
