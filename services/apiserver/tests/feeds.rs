@@ -19,6 +19,7 @@ use wheelhouse_client::informer::{Objects, Resource, keep};
 use wheelhouse_client::{Client, Identity, ListOptions};
 use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_mvcc::{Command, Txn};
+use wheelhouse_schema::Minor;
 
 use crate::common::{Harness, Options};
 
@@ -212,4 +213,16 @@ async fn a_shared_informer_reads_a_snapshot_of_several_frames() {
     assert_eq!(counts.recv().await, Some(COUNT));
     h.post("/api/v1/namespaces", &json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "big-last"}})).await.expect(201);
     assert_eq!(counts.recv().await, Some(COUNT + 1));
+}
+
+#[tokio::test]
+async fn a_feed_continues_through_an_upgrade_and_a_rollback() {
+    let h = Harness::start().await;
+    let mut reader = Reader::join(&h).await;
+    for (name, minor) in [("a", Minor::NEWEST), ("b", Minor::UNRECORDED)] {
+        h.switch(minor).await;
+        reader.read_until(create(&h, name).await).await;
+        assert_eq!(reader.nodes, listed(&h).await);
+        assert_eq!(Reader::join(&h).await.nodes, reader.nodes);
+    }
 }

@@ -38,6 +38,8 @@ mod refusals;
 mod requests;
 #[path = "traces.rs"]
 mod traces;
+#[path = "versions/main.rs"]
+mod versions;
 #[path = "webhooks.rs"]
 mod webhooks;
 #[path = "writes/main.rs"]

@@ -180,3 +180,34 @@ impl Frames<'_> {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use wheelhouse_kinds::registry::{Profile, Registry};
+    use wheelhouse_schema::Minor;
+    use wheelhouse_schema::sample::Sampler;
+
+    use super::*;
+    use crate::resource::Catalogue;
+
+    /// A feed keeps the resource that it began with. If this fails, feeds must follow a switch as watches do.
+    #[test]
+    fn every_minor_has_the_kinds_and_fields_of_feeds() {
+        let catalogues: Vec<Catalogue> = Minor::all().map(|minor| Catalogue::new(Registry::of(Profile::Tenant, minor))).collect();
+        let mut intact = 0;
+        for resource in catalogues.iter().flat_map(Catalogue::stored_kinds) {
+            let info = resource.info();
+            let Some(fields) = Fields::of(info.group, info.version, info.plural) else { continue };
+            for seed in 0..20 {
+                let value = stored::encode(&Sampler::new(seed).value(&resource.stored_schema));
+                let Ok(slim) = fields.slim(&[ITEM_HEADER, &value[..]].concat()) else { continue };
+                let passes = |resource: &Resource| repair::check(resource, &slim[ITEM_HEADER.len()..]).is_ok();
+                intact += usize::from(passes(resource));
+                for other in &catalogues {
+                    assert_eq!(passes(other.stored(info.group, info.plural).unwrap()), passes(resource), "{} in {}", info.plural, other.minor());
+                }
+            }
+        }
+        assert!(intact > 100, "{intact} samples are intact");
+    }
+}

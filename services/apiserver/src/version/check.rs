@@ -192,7 +192,9 @@ impl<'a> Check<'a> {
 
     fn refusals(&mut self) {
         let to = self.to.minor();
-        for row in self.server.refusals.rows(self.state, self.now).into_iter().filter(|row| row.refused_by == to.name()) {
+        // The newest state has the rows that a flush has taken out of memory since the check began.
+        let rows = self.server.refusals.rows(&self.server.storage.local(), self.now);
+        for row in rows.into_iter().filter(|row| row.refused_by == to.name()) {
             let severity = if self.now.since(row.last) <= REFUSALS_BLOCK_FOR { Severity::Blocks } else { Severity::Warning };
             let message = format!(
                 "{to} would refuse {} of the requests with the user agent {:?} because of {}; the last was for {} at {}",

@@ -6,6 +6,7 @@ use crate::common;
 mod audit;
 mod frozen;
 mod held;
+mod minors;
 mod reading;
 mod restore;
 mod restore_kinds;
