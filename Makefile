@@ -38,6 +38,7 @@ help:
 	@echo "make deep-lint  clippy, rustdoc, gofmt and go vet on new files, links, dependencies, and that generated code is current"
 	@echo "make release-check [ARGS=STEP]  what a release must pass; see docs/contributing/releasing.md"
 	@echo "make generate  write the generated code and manual pages"
+	@echo "make next-minor V=1.38 SOURCE=FOLDER [DEFINITIONS=FILE]  generate a minor's tables from Kubernetes' sources, and list what is left to write"
 
 setup:
 	@tools/setup
@@ -98,6 +99,11 @@ release-check:
 
 generate: setup
 	$(ROCKSDB) tools/generate
+
+.PHONY: next-minor
+next-minor:
+	@tools/setup lint
+	@tools/next-minor "$(V)" "$(SOURCE)" $(if $(DEFINITIONS),--definitions "$(DEFINITIONS)")
 
 # PROFILE=release measures the programs of `make build`, which link in seconds.
 bench: PROFILE = tuned
