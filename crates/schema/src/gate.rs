@@ -22,6 +22,8 @@ macro_rules! gates {
     };
 }
 
+#[cfg(test)]
+mod manual;
 mod table;
 
 pub use table::Gate;

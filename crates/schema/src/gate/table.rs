@@ -86,6 +86,7 @@ gates! {
     DRAPrioritizedList = [true, true, true],
     DRAResourceClaimDeviceStatus = [true, true, true],
     DRAResourceClaimGranularStatusAuthorization = [false, true, true],
+    DRAResourceHealthV1 = [false, false, true],
     DRAResourcePoolStatus = [false, false, false],
     DRASchedulerFilterTimeout = [true, true, true],
     DRAWorkloadResourceClaims = [false, false, false],
