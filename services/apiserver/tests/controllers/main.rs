@@ -7,6 +7,7 @@ mod autoscaler;
 #[allow(dead_code, reason = "each test binary uses its part of the harness")]
 use crate::common;
 mod garbage_collector;
+mod minors;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,6 +16,7 @@ use common::Harness;
 use common::pod::Pod;
 use serde_json::{Value, json};
 use tokio::sync::watch;
+use tokio::task::JoinHandle;
 use wheelhouse_apiserver::InProcess;
 use wheelhouse_base::SystemClock;
 use wheelhouse_client::Client;
@@ -31,24 +33,39 @@ const DATABASES: &str = "/apis/example.com/v1/namespaces/default/databases";
 struct Cluster {
     api: Harness,
     views: watch::Receiver<Arc<View>>,
+    running: JoinHandle<()>,
 }
 
 impl Cluster {
     /// Runs the named controller and those that are part of the API server.
     async fn start(controller: &str) -> Self {
-        let api = Harness::start().await;
+        Self::over(Harness::start().await, &[controller])
+    }
+
+    /// Runs controllers of the minor that the cluster has now.
+    fn over(api: Harness, names: &[&str]) -> Self {
+        let minor = api.server.minor().unwrap();
         let controllers = Controllers {
             store: api.store.clone(),
-            registry: Arc::new(Registry::new(Profile::Tenant)),
+            registry: Arc::new(Registry::of(Profile::Tenant, minor)),
             client: Client::new(Arc::new(InProcess(api.server.clone()))),
             clock: Arc::new(SystemClock),
             effects: Arc::new(NoEffects),
-            reconcilers: catalog::all("").into_iter().filter(|known| known.is_part_of_the_server() || known.name() == controller).collect(),
+            reconcilers: catalog::all_of(minor, "")
+                .into_iter()
+                .filter(|known| known.is_part_of_the_server() || names.contains(&known.name()))
+                .collect(),
             consumers: Vec::new(),
         };
         let (views, running) = controllers.prepare();
-        tokio::spawn(running);
-        Self { api, views }
+        Self { api, views, running: tokio::spawn(running) }
+    }
+
+    /// Stops the controllers, as a lost leadership does.
+    async fn stop(self) -> Harness {
+        self.running.abort();
+        assert!(self.running.await.unwrap_err().is_cancelled());
+        self.api
     }
 
     async fn create(&self, path: &str, object: Value) -> Value {

@@ -161,7 +161,7 @@ fn a_claim_without_pods_or_finalizer_is_never_written() {
     });
     for _ in 0..2 {
         assert!(cluster.run(&ResourceClaimController, &claim_key(NAMESPACE, "c"), &mut BTreeSet::new()).is_empty());
-        assert!(cluster.run(&DeviceTaintEvictionController, &Key::new(NAMESPACE, "c"), &mut ()).is_empty());
+        assert!(cluster.run(&DeviceTaintEvictionController, &Key::new(NAMESPACE, "c"), &mut BTreeMap::new()).is_empty());
         cluster.delete(&CLAIMS, NAMESPACE, "c");
     }
 }
