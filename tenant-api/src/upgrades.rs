@@ -33,8 +33,8 @@ const HISTORY_ANNOTATION: &str = "fleet.wheelhouse.dev/upgrades";
 const HISTORY_LENGTH: usize = 32;
 pub const ID_LENGTH: usize = 16;
 
-/// The reason of a finding whose object a forced rollback deletes, and of one that may stand for such findings.
-const DELETING_REASONS: [&str; 2] = ["KindVanishes", "TooManyFindings"];
+/// The reason of a finding whose object a forced rollback deletes. The check lists these first, so its cap never hides them all.
+const KIND_REMOVED: &str = "KindRemoved";
 
 /// Which route was called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
@@ -82,7 +82,7 @@ pub async fn run(
         to,
         dry_run: request.dry_run,
         blocked: findings.iter().any(|finding| finding.blocks(request.force)),
-        deletes_objects: way == Way::Rollback && findings.iter().any(|finding| DELETING_REASONS.contains(&finding.reason.as_str())),
+        deletes_objects: way == Way::Rollback && findings.iter().any(|finding| finding.reason == KIND_REMOVED),
         findings: findings.into_iter().map(public_finding).collect(),
         cluster: public(app, &cluster),
     })

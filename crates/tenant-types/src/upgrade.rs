@@ -64,7 +64,7 @@ pub struct UpgradeResult {
     pub dry_run: bool,
     /// Whether a finding stops the request, with its `force`. Only a dry run can have this; any other request then gets a 409.
     pub blocked: bool,
-    /// Whether a forced rollback deletes objects. Also true if a rollback has too many findings to tell.
+    /// Whether a forced rollback deletes objects.
     pub deletes_objects: bool,
     /// What the check found. Empty in the response to a repeated request.
     pub findings: Vec<Finding>,
