@@ -39,8 +39,10 @@ fn mounting(name: &str, kind: &str, sources: &[Value]) -> Value {
     pod
 }
 
+/// Waits until the node serves `exec`: a restarted agent connects to each replica in its own time.
 fn read(cluster: &Cluster, pod: &str, path: &str) -> String {
-    cluster.run(&format!("exec {pod} -- cat {path}"))
+    let cat = || cluster.kubectl.run(&["exec", pod, "--", "cat", path]);
+    until(&format!("pod {pod} shows {path}"), TIMEOUT, || Some(cat()).filter(|ran| ran.code == 0)).out
 }
 
 fn await_event(cluster: &Cluster, pod: &str, text: &str) {
@@ -148,7 +150,6 @@ pub fn certificates_are_issued_and_outlive_the_agent(cluster: &Cluster, node: &m
     node.kill_agent();
     node.start();
     let renewals = pending(cluster, "certified", sources.len());
-    until("the agent serves again", TIMEOUT, || (cluster.kubectl.run(&["exec", "certified", "--", "true"]).code == 0).then_some(()));
     assert_eq!(key(), first);
     renewals.iter().for_each(|request| issue(cluster, &ca, request));
     until("the volume has a new key", TIMEOUT, || (key() != first).then_some(()));
