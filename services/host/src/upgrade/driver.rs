@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use wheelhouse_apiserver::version::{self, Error, Record};
 use wheelhouse_base::{Backoff, Term};
-use wheelhouse_kinds::fleet::cluster::upgrade::{Report, Severity, Upgrade, UpgradeStatus};
+use wheelhouse_kinds::fleet::cluster::upgrade::{Report, Severity, Upgrade, UpgradePhase, UpgradeStatus};
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
 use wheelhouse_mvcc::{Fence, Txn};
 use wheelhouse_store::Store;
@@ -72,7 +72,7 @@ impl<'a> Upgrader<'a> {
         let cluster = &self.replica.id.cluster;
         let (mut since, mut retries, mut delay) = (Instant::now(), 0_u32, String::new());
         loop {
-            self.report(step.status(order, &delay));
+            self.report(self.status(&step, order, &delay));
             if matches!(step, Step::Ended(..)) {
                 return;
             }
@@ -93,7 +93,7 @@ impl<'a> Upgrader<'a> {
                     delay.clear();
                 }
                 None => {
-                    self.report(step.status(order, &delay));
+                    self.report(self.status(&step, order, &delay));
                     sleep(RETRY.delay(retries)).await;
                     retries = retries.saturating_add(1);
                 }
@@ -133,6 +133,16 @@ impl<'a> Upgrader<'a> {
             Step::Note | Step::Refuse(_) | Step::Close(_) | Step::Ended(..) => {}
         }
         Ok(Outcome::Done)
+    }
+
+    /// The status of `order`, or that of the next one while a failing sweep holds it up.
+    fn status(&self, step: &Step, order: &Upgrade, delay: &str) -> UpgradeStatus {
+        let own = step.status(order, delay);
+        let next = self.replica.orders().borrow().upgrade.clone().filter(|next| next.id != order.id && !delay.is_empty());
+        match next {
+            Some(next) => next.status(UpgradePhase::Running, format!("waiting for the previous order: {}", own.message)),
+            None => own,
+        }
     }
 
     fn journal(&self) -> Option<Box<Journal>> {
