@@ -278,7 +278,8 @@ impl Run {
     /// A 1.37 autoscaler that may scale to zero, by the length of a queue.
     fn on_a_queue(replicas: i64) -> Self {
         let metric = json!({"type": "External", "external": {"metric": {"name": "queue"}, "target": {"type": "AverageValue", "averageValue": "10"}}});
-        let run = Self::new(replicas, json!({"minReplicas": 0, "metrics": [metric], "behavior": {"scaleDown": {"stabilizationWindowSeconds": 0}}}));
+        let down = json!({"stabilizationWindowSeconds": 0, "policies": [{"type": "Percent", "value": 100, "periodSeconds": 15}]});
+        let run = Self::new(replicas, json!({"minReplicas": 0, "metrics": [metric], "behavior": {"scaleDown": down}}));
         Self { world: run.world.in_minor(Minor::NEWEST), ..run }
     }
 
