@@ -116,6 +116,7 @@ gates! {
     HugepageAwareEviction = [false, false, true],
     ImageMaximumGCAge = [true, true, true],
     ImageVolume = [true, true, true],
+    ImageVolumeLocality = [false, true, true],
     ImageVolumeReferenceInTemplates = [false, false, true],
     ImageVolumeWithDigest = [false, false, false],
     InitContainerResizePolicyValidation = [false, true, true],

@@ -1,5 +1,7 @@
 //! Prefers nodes that have the pod's images, the more the larger they are; an image that is on few nodes counts for less, so as not to pile pods up there.
 
+use wheelhouse_schema::Gate;
+
 use crate::plugins::MAX_SCORE;
 use crate::pod::PodInfo;
 use crate::snapshot::{NodeId, Snapshot};
@@ -13,9 +15,12 @@ const MOST_PER_CONTAINER: i64 = 1000 * 1024 * 1024;
 
 /// `nodes_in_all` is how many nodes the cluster has.
 pub fn score(pod: &PodInfo, snapshot: &Snapshot, nodes: &[NodeId], nodes_in_all: usize) -> Option<Vec<i64>> {
+    // The images of volumes come after those of the containers.
+    let counted = if snapshot.has(Gate::ImageVolumeLocality) { pod.images.len() } else { pod.containers };
     let known: Vec<(&str, f64)> = pod
         .images
         .iter()
+        .take(counted)
         .filter_map(|image| match snapshot.image_nodes(image) {
             0 => None,
             having => Some((image.as_str(), having as f64 / nodes_in_all as f64)),
@@ -52,5 +57,10 @@ mod tests {
         assert_eq!(score(&wanted, &world.snapshot, &nodes, 2), Some(vec![48, 0]));
         let other = pod("p", json!({"spec": {"containers": [{"name": "c", "image": "other"}]}}));
         assert_eq!(score(&other, &world.snapshot, &nodes, 2), None);
+        let volumes = json!([{"name": "v", "image": {"reference": "big:1"}}]);
+        let mounting = pod("p", json!({"spec": {"containers": [{"name": "c", "image": "other"}], "volumes": volumes}}));
+        assert_eq!(score(&mounting, &world.snapshot, &nodes, 2), Some(vec![48, 0]));
+        world.snapshot.set_minor(wheelhouse_schema::Minor::OLDEST);
+        assert_eq!(score(&mounting, &world.snapshot, &nodes, 2), None);
     }
 }
