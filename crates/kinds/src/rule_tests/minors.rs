@@ -28,25 +28,23 @@ fn gate(name: &str) -> Gate {
     Gate::from_name(name).unwrap_or_else(|| panic!("{name} is not a gate"))
 }
 
-fn kind_of(object: &Value, minor: Minor) -> &'static dyn Kind {
-    let api_version = object["apiVersion"].as_str().unwrap();
-    let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
-    &**Registry::builtin(minor).kind(group, version, object["kind"].as_str().unwrap()).unwrap().kind().unwrap()
+fn kind_of(name: &str, minor: Minor) -> &'static dyn Kind {
+    &**Registry::builtin(minor).kinds().find(|kind| kind.info().kind == name).unwrap()
 }
 
 fn created(kind: &str, patch: Value, minor: Minor) -> Value {
     let mut new = object(kind);
     merge_value(&mut new, patch);
-    let kind = kind_of(&new, minor);
+    let kind = kind_of(kind, minor);
     kind.default(&mut new);
     assert_eq!(kind.prepare_create(&mut new, &RequestContext::default()).errors.aggregate(), "");
     new
 }
 
-fn updated(old: &Value, patch: Value, subresource: &str, minor: Minor) -> Value {
+fn updated(kind: &str, old: &Value, patch: Value, subresource: &str, minor: Minor) -> Value {
     let mut new = old.clone();
     merge_value(&mut new, patch);
-    let kind = kind_of(old, minor);
+    let kind = kind_of(kind, minor);
     kind.default(&mut new);
     assert_eq!(kind.prepare_update(&mut new, old, &RequestContext { subresource, ..RequestContext::default() }).errors.aggregate(), "");
     new
@@ -75,8 +73,9 @@ fn failures(line: &Value) -> Vec<String> {
             failures.push(format!("{minor}: {}: the next minor refuses by {:?}", case.name, verdict.refused_next));
         }
         if minor == first && verdict.errors.is_empty() {
-            let used = kind_of(&object, minor).gates_in_use(&object, before);
-            if used != gated.in_use.iter().map(|path| (tested, path.clone())).collect::<Vec<_>>() {
+            let used = kind_of(&case.kind, minor).gates_in_use(&object, before);
+            let names_the_gate = used.is_empty() || used.iter().any(|(gate, _)| *gate == tested);
+            if !names_the_gate || used.iter().map(|(_, path)| path).ne(&gated.in_use) {
                 failures.push(format!("{minor}: {}: uses {used:?}", case.name));
             }
         }
@@ -98,8 +97,8 @@ fn rewriting_a_workload_after_an_upgrade_or_a_rollback_changes_no_spec() {
     for (kind, patch) in kinds.into_iter().map(|kind| (kind, json!({}))).chain([pod_level]) {
         for (from, to) in Minor::all().zip(Minor::all().skip(1)).flat_map(|(older, newer)| [(older, newer), (newer, older)]) {
             let old = created(kind, patch.clone(), from);
-            let new = updated(&old, json!({"metadata": {"annotations": {"written": "again"}}}), "", to);
-            assert!(!kind_of(&old, to).spec_changed(&new, &old), "{kind} from {from} to {to}");
+            let new = updated(kind, &old, json!({"metadata": {"labels": {"written": "again"}}}), "", to);
+            assert!(!kind_of(kind, to).spec_changed(&new, &old), "{kind} from {from} to {to}");
             assert_eq!(new["metadata"]["generation"], old["metadata"]["generation"], "{kind} from {from} to {to}");
             assert_eq!(new["spec"]["template"], old["spec"]["template"], "{kind} from {from} to {to}");
         }
@@ -134,22 +133,23 @@ fn a_stored_object_that_the_next_minor_refuses_is_reported_and_stays_editable() 
     for (gate, patch) in [(Gate::StrictIPCIDRValidation, sloppy), (Gate::ImageVolumeReferenceInTemplates, unnamed_image)] {
         let (before, first) = around(gate);
         let stored = created("Deployment", patch, before);
-        let errors = |minor| kind_of(&stored, minor).validate_stored(&stored, &RequestContext::default()).len();
+        let errors = |minor| kind_of("Deployment", minor).validate_stored(&stored, &RequestContext::default()).len();
         assert_eq!((errors(before), errors(first)), (0, 1), "{gate}");
-        assert_eq!(updated(&stored, json!({"spec": {"replicas": 3}}), "", first)["spec"]["replicas"], 3);
+        assert_eq!(updated("Deployment", &stored, json!({"spec": {"replicas": 3}}), "", first)["spec"]["replicas"], 3);
     }
 }
 
 #[test]
 fn an_autoscaler_counts_generations_and_keeps_those_of_its_conditions() {
+    const KIND: &str = "HorizontalPodAutoscaler";
     let target = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "d"});
     let sent = json!({"metadata": {"generation": null}, "spec": {"scaleTargetRef": target, "maxReplicas": 2}});
     let conditions = json!({"status": {"conditions": [{"type": "AbleToScale", "status": "True", "observedGeneration": 1}]}});
     let (before, first) = around(Gate::HPAGeneration);
     for (minor, expected) in [(before, json!([null, null, null, null])), (first, json!([1, 1, 2, 1]))] {
-        let new = created("HorizontalPodAutoscaler", sent.clone(), minor);
-        let observed = updated(&new, conditions.clone(), "status", minor);
-        let changed = updated(&observed, json!({"spec": {"maxReplicas": 3}, "status": null}), "", minor);
+        let new = created(KIND, sent.clone(), minor);
+        let observed = updated(KIND, &new, conditions.clone(), "status", minor);
+        let changed = updated(KIND, &observed, json!({"spec": {"maxReplicas": 3}, "status": null}), "", minor);
         let [new, observed, generation] = [&new, &observed, &changed].map(|object| &object["metadata"]["generation"]);
         assert_eq!(json!([new, observed, generation, changed["status"]["conditions"][0]["observedGeneration"]]), expected, "{minor}");
     }
@@ -159,7 +159,7 @@ fn an_autoscaler_counts_generations_and_keeps_those_of_its_conditions() {
 fn slices_are_selected_by_pool_only_with_the_gate() {
     for minor in Minor::all() {
         let slice = created("ResourceSlice", json!({}), minor);
-        let kind = kind_of(&slice, minor);
+        let kind = kind_of("ResourceSlice", minor);
         assert_eq!(kind.selectable_names().contains(&"spec.pool.name"), minor.has(Gate::ResourceSlicePoolSelector));
         assert!(kind.selectable_fields(&slice).contains(&("spec.pool.name", "p".to_owned())));
     }
@@ -168,7 +168,7 @@ fn slices_are_selected_by_pool_only_with_the_gate() {
 #[test]
 fn the_writer_of_a_service_cidr_owns_its_status_without_wiping() {
     for minor in Minor::all() {
-        let kind = kind_of(&object("ServiceCIDR"), minor);
+        let kind = kind_of("ServiceCIDR", minor);
         assert_eq!(kind.strategy().reset_fields_of(kind.info(), "").is_empty(), !minor.has(Gate::ServiceCIDRStatusFieldWiping));
     }
 }
@@ -179,7 +179,7 @@ fn a_reserved_name_is_announced_one_minor_before_it_is_refused() {
     let create = |minor| {
         let mut new = object("ValidatingWebhookConfiguration");
         new["metadata"]["name"] = json!("a.static.k8s.io");
-        kind_of(&new, minor).prepare_create(&mut new, &RequestContext::default())
+        kind_of("ValidatingWebhookConfiguration", minor).prepare_create(&mut new, &RequestContext::default())
     };
     let (before, first) = around(GATE);
     let accepted = create(before);

@@ -95,6 +95,12 @@ fn overlapping_paths(volume: &Field<'_>, out: &mut Warnings) {
             out.push(format_args!("volume {name} (Projected) has no sources provided"));
         }
         sources.extend(files_of(&source, "secret.name").map(|(origin, paths)| (format!(" ({origin})"), paths)));
+        if !source.value["podCertificate"].is_null() {
+            for (field, what) in [("certificateChainPath", "chain"), ("keyPath", "key"), ("credentialBundlePath", "credential bundle")] {
+                let path = source.value["podCertificate"][field].as_str();
+                sources.extend(path.map(|path| (format!(" (PodCertificate {what})"), vec![path.trim_end_matches('/')])));
+            }
+        }
     }
     report_overlaps(&format!("volume {name} (Projected)"), &sources, out);
 }
@@ -106,6 +112,10 @@ fn files_of<'a>(source: &Field<'a>, secret_name: &str) -> Option<(String, Vec<&'
         "secret" => Some((format!("Secret {}", quote(source.get(secret_name).text())), "secret.items[].path")),
         "downwardAPI" => Some(("DownwardAPI".to_owned(), "downwardAPI.items[].path")),
         "serviceAccountToken" => Some(("ServiceAccountToken".to_owned(), "serviceAccountToken.path")),
+        "clusterTrustBundle" => {
+            let name = [source.get("clusterTrustBundle.name").text(), source.get("clusterTrustBundle.signerName").text()].concat();
+            Some((format!("ClusterTrustBundle {}", quote(&name)), "clusterTrustBundle.path"))
+        }
         _ => None,
     })?;
     Some((origin, source.select(pattern).iter().map(|path| path.text().trim_end_matches('/')).collect()))
