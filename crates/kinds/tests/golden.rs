@@ -139,7 +139,7 @@ impl Player<'_> {
     fn context(&self) -> RequestContext<'_> {
         let (subresource, group, version) = (self.text("subresource"), self.text("group"), self.text("version"));
         let user = Some(Requester { name: "admin", uid: "", groups: &*GROUPS, extra: Some(&EXTRA) });
-        RequestContext { now: Timestamp::from_secs(NOW.as_secs() - 60), user, seed: 1, subresource, group, version, ..RequestContext::default() }
+        RequestContext { now: Timestamp::from_secs(NOW.as_secs() - 60), user, seed: 1, subresource, group, version, raw: None }
     }
 
     /// As a body comes in: decoded, defaulted, of the stored version.

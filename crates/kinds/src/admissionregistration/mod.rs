@@ -25,10 +25,12 @@ pub use crate::framework::review_versions;
 pub const GROUP: &str = "admissionregistration.k8s.io";
 
 /// Kubernetes keeps a suffix for the configurations that it reads from files.
-pub(crate) fn reserved_name(object: &Value) -> ErrorList {
+pub(crate) fn reserved_name(object: &Value) -> Option<FieldError> {
     const WHY: &str = r#"names ending with ".static.k8s.io" are reserved for static manifest-based configurations and cannot be managed via the API"#;
-    let name = object["metadata"]["name"].as_str().filter(|name| name.ends_with(".static.k8s.io"));
-    name.map(|name| FieldError::invalid(&Path::new("metadata.name"), name, WHY).only_with(Gate::ManifestBasedAdmissionControlConfig))
-        .into_iter()
-        .collect()
+    let name = object["metadata"]["name"].as_str().filter(|name| name.ends_with(".static.k8s.io"))?;
+    Some(FieldError::invalid(&Path::new("metadata.name"), name, WHY))
+}
+
+fn gated_rules(object: &Value) -> Vec<GatedError> {
+    Vec::from_iter(reserved_name(object).map(|error| GatedError::With(Gate::ManifestBasedAdmissionControlConfig, error)))
 }

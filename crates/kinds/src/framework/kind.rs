@@ -19,6 +19,7 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
 use wheelhouse_schema::{Gate, Minor, Schema, catalog, catalog_of, gated};
 
+pub use super::gates::{GatedError, Prepared};
 pub use super::info::{Action, KindInfo, Scope, Subresource, Verb};
 pub use super::later_fields::LaterField;
 use super::later_fields::LaterFields;
@@ -97,8 +98,6 @@ pub struct RequestContext<'a> {
     pub version: &'a str,
     /// The object as it came, set by [`Typed`] for the few rules that tell an unset list or struct from an empty one.
     pub raw: Option<&'a Value>,
-    /// The minor that the kind was built for, set by [`Typed`].
-    pub minor: Minor,
 }
 
 /// Errors refuse the write (422); warnings go into `Warning` headers, but only if nothing else refuses the write either.
@@ -106,8 +105,6 @@ pub struct RequestContext<'a> {
 pub struct Verdict {
     pub errors: ErrorList,
     pub warnings: Vec<String>,
-    /// The gates by which the next minor would refuse this write. Empty if this minor refuses it.
-    pub refused_next: Vec<Gate>,
 }
 
 /// A kind as the generic registry sees it. All methods are pure.
@@ -156,6 +153,14 @@ pub trait Kind: Send + Sync + 'static {
     /// Restores from `old` what this request may not touch (status on the object itself, everything else on `status`), and validates.
     /// The registry raises the generation when [`Kind::spec_changed`] says so.
     fn prepare_update(&self, new: &mut Value, old: &Value, cx: &RequestContext<'_>) -> Verdict;
+
+    /// [`Kind::prepare_update`], or without `old` [`Kind::prepare_create`], that also tells what the next minor would refuse.
+    fn prepare_write(&self, new: &mut Value, old: Option<&Value>, cx: &RequestContext<'_>) -> Prepared {
+        match old {
+            Some(old) => self.prepare_update(new, old, cx).into(),
+            None => self.prepare_create(new, cx).into(),
+        }
+    }
 
     /// The errors of an object that exists already: those of an update that changes nothing, before ratcheting.
     fn validate_stored(&self, object: &Value, cx: &RequestContext<'_>) -> ErrorList {
@@ -290,16 +295,28 @@ pub trait TypedKind: Send + Sync + 'static {
         Self::default(object);
     }
 
-    /// Errors about values that a gate allows or forbids, each tagged with that gate. Rules that apply neither to `minor` nor to the next
+    /// Errors about values that a gate allows or forbids. Rules that apply neither to `minor` nor to the next
     /// may be skipped. Unlike the errors of the other hooks, these also tell [`Kind::gates_in_use`] what stands in the way of a rollback.
-    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+    fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
         let _ = (object, minor);
-        ErrorList::new()
+        Vec::new()
     }
 
     fn prepare_create(object: &mut Self::Object, cx: &RequestContext<'_>) -> Verdict;
 
     fn prepare_update(new: &mut Self::Object, old: &Self::Object, cx: &RequestContext<'_>) -> Verdict;
+
+    /// Replaces [`TypedKind::prepare_create`] for a kind whose preparation depends on a gate.
+    fn prepare_create_in(object: &mut Self::Object, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
+        let _ = minor;
+        Self::prepare_create(object, cx)
+    }
+
+    /// The same for [`TypedKind::prepare_update`].
+    fn prepare_update_in(new: &mut Self::Object, old: &Self::Object, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
+        let _ = minor;
+        Self::prepare_update(new, old, cx)
+    }
 
     /// See [`Kind::with_hidden_fields`].
     fn with_hidden_fields(object: &Value) -> Option<Value> {
@@ -484,54 +501,47 @@ impl<T: TypedKind> Kind for Typed<T> {
     }
 
     fn prepare_create(&self, object: &mut Value, cx: &RequestContext<'_>) -> Verdict {
-        let cx = &RequestContext { minor: self.minor, ..*cx };
-        self.drop_disabled(object, None);
-        semantic::canonicalize(&T::INFO, object, &Value::Null);
-        let later = LaterFields::read(object, T::LATER_FIELDS, self.minor);
-        let prepare = |typed: &mut T::Object, raw: &Value| Ok(T::prepare_create(typed, &RequestContext { raw: Some(raw), ..*cx }));
-        let mut verdict = match self.edit(object, typed::Stage::Stored, prepare) {
-            Ok(verdict) => verdict,
-            Err(unreadable) => return unreadable,
-        };
-        later.restore(object);
-        gates::add_rules::<T>(&mut verdict.errors, object, None, self.minor);
-        warnings::add(gates::settle(verdict, self.minor), self.strategy(), object, None, cx)
+        self.prepare_write(object, None, cx).verdict
     }
 
     fn prepare_update(&self, new: &mut Value, old: &Value, cx: &RequestContext<'_>) -> Verdict {
-        let cx = &RequestContext { minor: self.minor, ..*cx };
-        self.drop_disabled(new, Some(old));
-        semantic::canonicalize(&T::INFO, new, old);
-        let stored = semantic::comparable(&T::INFO, new, old, cx.subresource);
-        let writes_status = cx.subresource == "status";
-        let later = LaterFields::read(if writes_status { &*new } else { old }, T::LATER_FIELDS, self.minor);
+        self.prepare_write(new, Some(old), cx).verdict
+    }
+
+    fn prepare_write(&self, new: &mut Value, old: Option<&Value>, cx: &RequestContext<'_>) -> Prepared {
+        let (minor, writes_status) = (self.minor, cx.subresource == "status");
+        self.drop_disabled(new, old);
+        semantic::canonicalize(&T::INFO, new, old.unwrap_or(&Value::Null));
+        let stored = old.map(|old| semantic::comparable(&T::INFO, new, old, cx.subresource));
+        let stored = stored.as_deref();
+        let later = LaterFields::read(old.filter(|_| !writes_status).unwrap_or(&*new), T::LATER_FIELDS, minor);
         let prepare = |typed: &mut T::Object, raw: &Value| {
-            let mut old = Self::read_stored(&stored)?;
+            let cx = RequestContext { raw: Some(raw), ..*cx };
+            let Some(stored) = stored else { return Ok(T::prepare_create_in(typed, &cx, minor)) };
+            let mut old = Self::read_stored(stored)?;
             if self.has_later_defaults() && !writes_status {
-                T::default_in(typed, self.minor);
-                T::default_in(&mut old, self.minor);
+                T::default_in(typed, minor);
+                T::default_in(&mut old, minor);
             }
-            Ok(T::prepare_update(typed, &old, &RequestContext { raw: Some(raw), ..*cx }))
+            Ok(T::prepare_update_in(typed, &old, &cx, minor))
         };
-        let mut verdict = match self.edit(new, typed::Stage::Stored, prepare) {
-            Ok(verdict) => ratchet::tolerate_stored::<T>(verdict, &stored, cx),
-            Err(unreadable) => return unreadable,
+        let verdict = match (self.edit(new, typed::Stage::Stored, prepare), stored) {
+            (Ok(verdict), Some(stored)) => ratchet::tolerate_stored::<T>(verdict, stored, cx, minor),
+            (Ok(verdict), None) => verdict,
+            (Err(unreadable), _) => return unreadable.into(),
         };
         later.restore(new);
-        if !writes_status {
-            gates::add_rules::<T>(&mut verdict.errors, new, Some(old), self.minor);
-        }
-        warnings::add(gates::settle(verdict, self.minor), self.strategy(), new, Some(&stored), cx)
+        let rules = if writes_status { Vec::new() } else { gates::broken_rules::<T>(new, old, minor) };
+        let Prepared { verdict, refused_next } = gates::settle(verdict, rules, gates::gate_of, minor);
+        Prepared { verdict: warnings::add(verdict, self.strategy(), new, stored, cx.subresource, minor), refused_next }
     }
 
     fn validate_stored(&self, object: &Value, cx: &RequestContext<'_>) -> ErrorList {
-        let cx = RequestContext { raw: Some(object), minor: self.minor, ..*cx };
-        let mut verdict = match (Self::read_stored(object), Self::read_stored(object)) {
-            (Ok(mut unchanged), Ok(old)) => T::prepare_update(&mut unchanged, &old, &cx),
+        let verdict = match (Self::read_stored(object), Self::read_stored(object)) {
+            (Ok(mut unchanged), Ok(old)) => T::prepare_update_in(&mut unchanged, &old, &RequestContext { raw: Some(object), ..*cx }, self.minor),
             (Err(unreadable), _) | (_, Err(unreadable)) => unreadable,
         };
-        gates::add_rules::<T>(&mut verdict.errors, object, None, self.minor);
-        gates::settle(verdict, self.minor).errors
+        gates::settle(verdict, T::gated_rules(object, self.minor), gates::gate_of, self.minor).verdict.errors
     }
 
     fn keeps_managed_fields(&self) -> bool {
@@ -583,14 +593,8 @@ fn differs_outside_metadata_and_status(new: &Value, old: &Value) -> bool {
     new.keys().chain(old.keys()).filter(counts).any(|key| new.get(key) != old.get(key))
 }
 
-impl Verdict {
-    pub fn new(errors: ErrorList, warnings: Vec<String>) -> Self {
-        Self { errors, warnings, refused_next: Vec::new() }
-    }
-}
-
 impl From<ErrorList> for Verdict {
     fn from(errors: ErrorList) -> Self {
-        Self::new(errors, Vec::new())
+        Self { errors, warnings: Vec::new() }
     }
 }

@@ -3,33 +3,46 @@
 //! With `StrictIPCIDRValidation`, values that parsers disagree about are rejected: leading zeros, IPv4-mapped IPv6, and bits beyond a prefix.
 //! Unlike newer fields, these accept IPv6 that is not in canonical form.
 
-use wheelhouse_meta::field::Applies;
 use wheelhouse_meta::validation as names;
 
 use crate::prelude::*;
 
+/// A part of the path of each such field. All other fields are strict in every minor.
+const FIELDS: &[&str] = &[
+    "].ip",
+    ".ipBlock.",
+    ".nameservers[",
+    ".podIPs[",
+    ".hostIPs[",
+    ".clusterIPs[",
+    ".externalIPs[",
+    ".LoadBalancerSourceRanges[",
+    "/load-balancer-source-ranges]",
+    ".podCIDRs[",
+    ".addresses[",
+];
+
+/// How the details of strict validation start.
+const STRICT: &[&str] = &["must not have leading 0s", "must not be an IPv4-mapped", "must not have an IPv4-mapped", "must not have bits set"];
+
 pub fn ip(value: &str, path: &Path<'_>) -> ErrorList {
-    for_legacy_field(names::ip_strict(value, path), || names::parse_ip(value).is_some())
+    allow_any_spelling(names::ip_strict(value, path))
 }
 
 pub fn cidr(value: &str, path: &Path<'_>) -> ErrorList {
-    for_legacy_field(names::cidr_strict(value, path), || names::parse_cidr(value).is_some())
+    allow_any_spelling(names::cidr_strict(value, path))
 }
 
-/// Reports the `problems` of an address, and what `more` finds for the minors that accept the address.
-pub fn and_then(problems: ErrorList, errors: &mut ErrorList, more: impl FnOnce(&mut ErrorList)) {
-    if problems.is_empty() {
-        return more(errors);
-    }
-    let mut if_lenient = ErrorList::new();
-    if problems.iter().all(|problem| problem.applies != Applies::Always) {
-        more(&mut if_lenient);
-    }
-    errors.extend(problems);
-    errors.extend(if_lenient.into_iter().map(|error| error.only_without(Gate::StrictIPCIDRValidation)));
+/// Whether an error exists only with `StrictIPCIDRValidation`.
+pub fn is_strictness(error: &FieldError) -> bool {
+    STRICT.iter().any(|start| error.detail.starts_with(start)) && FIELDS.iter().any(|part| error.field.contains(part))
 }
 
-fn for_legacy_field(errors: ErrorList, parses: impl Fn() -> bool) -> ErrorList {
-    let errors = errors.into_iter().filter(|error| !error.detail.starts_with("must be in canonical form"));
-    errors.map(|error| if parses() { error.only_with(Gate::StrictIPCIDRValidation) } else { error }).collect()
+/// Whether `minor` accepts an address that has these problems, so that the rest of its checks must run.
+pub fn is_accepted(problems: &ErrorList, minor: Minor) -> bool {
+    problems.iter().all(|problem| !minor.has(Gate::StrictIPCIDRValidation) && is_strictness(problem))
+}
+
+fn allow_any_spelling(errors: ErrorList) -> ErrorList {
+    errors.into_iter().filter(|error| !error.detail.starts_with("must be in canonical form")).collect()
 }

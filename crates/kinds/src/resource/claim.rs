@@ -144,23 +144,23 @@ pub fn selectors(selectors: &[DeviceSelector], path: &Path<'_>, errors: &mut Err
 }
 
 /// The `gated_rules` of an object whose [`DeviceClaim`] is at the dotted `path`.
-pub fn gated_rules(object: &Value, path: &str, minor: Minor) -> ErrorList {
+pub fn gated_rules(object: &Value, path: &str, minor: Minor) -> Vec<GatedError> {
     let owners = ["requests[].exactly", "requests[].firstAvailable[]"];
     owners.into_iter().flat_map(|owner| gated_selectors(object, &format!("{path}.{owner}"), minor)).collect()
 }
 
 /// Selectors can ask whether a device may be shared only with `DRAConsumableCapacity`. The pattern `owner` matches what has the selectors.
-pub fn gated_selectors(object: &Value, owner: &str, minor: Minor) -> ErrorList {
+pub fn gated_selectors(object: &Value, owner: &str, minor: Minor) -> Vec<GatedError> {
     const GATE: Gate = Gate::DRAConsumableCapacity;
     if minor.has(GATE) {
-        return ErrorList::new();
+        return Vec::new();
     }
     // Objects with more or longer selectors are refused anyway, and must not cost more to compile.
     let expressions = Field::root(object).select(&format!("{owner}.selectors[].cel.expression")).into_iter().take(MAX_ALL_SELECTORS);
     let suspects = expressions.filter(|field| field.text().len() <= MAX_EXPRESSION && field.text().contains(SHAREABLE));
     let refusal = |field: Field<'_>| {
         let why = check(field.text(), &device(false)).err()?;
-        Some(FieldError::invalid(&Path::new(&field.path), field.text(), format!("compilation failed: {why}")).only_without(GATE))
+        Some(GatedError::Without(GATE, FieldError::invalid(&Path::new(&field.path), field.text(), format!("compilation failed: {why}"))))
     };
     suspects.filter_map(refusal).collect()
 }

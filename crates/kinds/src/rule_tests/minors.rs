@@ -10,6 +10,7 @@ use wheelhouse_schema::{Gate, Minor};
 
 use super::{Case, mismatch, object, read, send};
 use crate::core::pod::template;
+use crate::kind::Prepared;
 use crate::{Kind, Registry, RequestContext};
 
 #[derive(Default, Deserialize)]
@@ -68,9 +69,9 @@ fn failures(line: &Value) -> Vec<String> {
         let case = Case::deserialize(&case).unwrap();
         let result = send(Registry::builtin(minor), &case);
         failures.extend(mismatch(&case, &result).map(|got| format!("{minor}: {got}")));
-        let (object, verdict) = result;
-        if verdict.refused_next != Vec::from_iter((gated.refused_next && minor == before).then_some(tested)) {
-            failures.push(format!("{minor}: {}: the next minor refuses by {:?}", case.name, verdict.refused_next));
+        let (object, Prepared { verdict, refused_next }) = result;
+        if refused_next != Vec::from_iter((gated.refused_next && minor == before).then_some(tested)) {
+            failures.push(format!("{minor}: {}: the next minor refuses by {refused_next:?}", case.name));
         }
         if minor == first && verdict.errors.is_empty() {
             let used = kind_of(&case.kind, minor).gates_in_use(&object, before);
@@ -179,10 +180,45 @@ fn a_reserved_name_is_announced_one_minor_before_it_is_refused() {
     let create = |minor| {
         let mut new = object("ValidatingWebhookConfiguration");
         new["metadata"]["name"] = json!("a.static.k8s.io");
-        kind_of("ValidatingWebhookConfiguration", minor).prepare_create(&mut new, &RequestContext::default())
+        kind_of("ValidatingWebhookConfiguration", minor).prepare_write(&mut new, None, &RequestContext::default())
     };
     let (before, first) = around(GATE);
-    let accepted = create(before);
-    assert_eq!((accepted.errors.len(), accepted.warnings.len(), accepted.refused_next), (0, 1, vec![GATE]));
-    assert!(create(first).errors.aggregate().starts_with(r#"metadata.name: Invalid value: "a.static.k8s.io": names ending with"#));
+    let Prepared { verdict: accepted, refused_next } = create(before);
+    assert_eq!((accepted.errors.len(), accepted.warnings.len(), refused_next), (0, 1, vec![GATE]));
+    assert!(create(first).verdict.errors.aggregate().starts_with(r#"metadata.name: Invalid value: "a.static.k8s.io": names ending with"#));
+}
+
+#[test]
+fn only_the_fields_that_predate_strict_ips_are_lenient() {
+    const GATE: Gate = Gate::StrictIPCIDRValidation;
+    let (ip, cidr) = ("010.0.0.1", "10.0.0.5/24");
+    let balanced = json!({"spec": {"type": "LoadBalancer"}});
+    let ingress = json!({"status": {"loadBalancer": {"ingress": [{"ip": ip}]}}});
+    let annotated =
+        json!({"spec": {"type": "LoadBalancer"}, "metadata": {"annotations": {"service.beta.kubernetes.io/load-balancer-source-ranges": cidr}}});
+    let except = json!({"spec": {"egress": [{"to": [{"ipBlock": {"cidr": "10.0.0.0/8", "except": [cidr]}}]}]}});
+    let cases = [
+        ("Pod", json!({"spec": {"dnsConfig": {"nameservers": [ip]}}}), None, true),
+        ("Pod", json!({}), Some(json!({"status": {"podIP": ip}})), true),
+        ("Pod", json!({}), Some(json!({"status": {"hostIP": ip, "hostIPs": [{"ip": ip}]}})), true),
+        ("Service", json!({"spec": {"externalIPs": [ip]}}), None, true),
+        ("Service", json!({"spec": {"type": "LoadBalancer", "loadBalancerSourceRanges": [cidr]}}), None, true),
+        ("Service", annotated, None, true),
+        ("Service", balanced, Some(ingress.clone()), true),
+        ("Ingress", json!({}), Some(ingress), true),
+        ("Endpoints", json!({"subsets": [{"notReadyAddresses": [{"ip": ip}]}]}), None, true),
+        ("Node", json!({"spec": {"podCIDR": cidr}}), None, true),
+        ("NetworkPolicy", except, None, true),
+        ("ServiceCIDR", json!({"spec": {"cidrs": [cidr]}}), None, false),
+        ("EndpointSlice", json!({"addressType": "IPv6", "endpoints": [{"addresses": ["::ffff:10.0.0.1"]}]}), None, false),
+    ];
+    let (before, first) = around(GATE);
+    for (kind, create, status, lenient) in cases {
+        let name = format!("{kind} {create} {status:?}");
+        let case = Case { kind: kind.to_owned(), create: Some(create), update: status, subresource: "status".to_owned(), ..Case::default() };
+        let [old, new] = [before, first].map(|minor| send(Registry::builtin(minor), &case).1);
+        assert_eq!(old.verdict.errors.is_empty(), lenient, "{name}: {}", old.verdict.errors.aggregate());
+        assert_eq!(old.refused_next, Vec::from_iter(lenient.then_some(GATE)), "{name}");
+        assert!(!new.verdict.errors.is_empty(), "{name}");
+    }
 }

@@ -12,7 +12,8 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use wheelhouse_meta::patch::merge_value;
 
-use crate::{Profile, Registry, RequestContext, Verdict};
+use crate::kind::Prepared;
+use crate::{Profile, Registry, RequestContext};
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -45,7 +46,7 @@ fn object(kind: &str) -> Value {
 }
 
 /// Returns the resulting object and the verdict on the case's last request.
-fn send(registry: &Registry, case: &Case) -> (Value, Verdict) {
+fn send(registry: &Registry, case: &Case) -> (Value, Prepared) {
     let mut object = object(&case.kind);
     merge_value(&mut object, case.create.clone().unwrap_or(json!({})));
     let api_version = object["apiVersion"].as_str().unwrap().to_owned();
@@ -57,25 +58,25 @@ fn send(registry: &Registry, case: &Case) -> (Value, Verdict) {
         Some(other) => (other.to_stored)(&mut object),
         None => kind.default(&mut object),
     }
-    let mut verdict = kind.prepare_create(&mut object, &cx);
+    let mut prepared = kind.prepare_write(&mut object, None, &cx);
     if let Some(update) = &case.update {
-        assert_eq!(verdict.errors.aggregate(), "", "{}", case.name);
+        assert_eq!(prepared.verdict.errors.aggregate(), "", "{}", case.name);
         merge_value(&mut object, case.stored.clone().unwrap_or(json!({})));
         kind.default(&mut object);
         merge_value(&mut object, case.undefaulted.clone().unwrap_or(json!({})));
         let old = object.clone();
         merge_value(&mut object, update.clone());
         kind.default(&mut object);
-        verdict = kind.prepare_update(&mut object, &old, &RequestContext { subresource: &case.subresource, ..cx });
+        prepared = kind.prepare_write(&mut object, Some(&old), &RequestContext { subresource: &case.subresource, ..cx });
         if kind.spec_changed(&object, &old) {
             object["metadata"]["generation"] = json!(2);
         }
     }
-    (object, verdict)
+    (object, prepared)
 }
 
 /// Returns what the request produced if that is not what the case expects.
-fn mismatch(case: &Case, (object, verdict): &(Value, Verdict)) -> Option<String> {
+fn mismatch(case: &Case, (object, Prepared { verdict, .. }): &(Value, Prepared)) -> Option<String> {
     let mut errors: Vec<String> = verdict.errors.iter().map(ToString::to_string).collect();
     errors.sort();
     errors.dedup();

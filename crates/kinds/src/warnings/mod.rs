@@ -66,9 +66,9 @@ pub fn resource_slice(object: &Field<'_>, _: Option<&Value>, out: &mut Warnings)
 }
 
 pub fn reserved_suffix(object: &Field<'_>, _: Option<&Value>, out: &mut Warnings) {
-    if out.minor().has(Gate::StaticSuffixWarning) {
-        for error in crate::admissionregistration::reserved_name(object.value) {
-            out.push(format_args!("{}: {}", error.field, error.detail));
-        }
+    if out.minor().has(Gate::StaticSuffixWarning)
+        && let Some(error) = crate::admissionregistration::reserved_name(object.value)
+    {
+        out.push(format_args!("{}: {}", error.field, error.detail));
     }
 }

@@ -5,7 +5,6 @@ use std::fmt;
 
 use serde::Serialize;
 use serde_json::Value;
-use wheelhouse_schema::{Gate, Minor};
 
 use super::Path;
 use crate::gotext;
@@ -153,33 +152,6 @@ impl fmt::Display for BadValue {
     }
 }
 
-/// The Kubernetes minors in which an error refuses a write.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Applies {
-    Always,
-    /// The gate turns the rule on.
-    With(Gate),
-    /// The gate allows the value.
-    Without(Gate),
-}
-
-impl Applies {
-    pub const fn to(self, minor: Minor) -> bool {
-        match self {
-            Self::Always => true,
-            Self::With(gate) => minor.has(gate),
-            Self::Without(gate) => !minor.has(gate),
-        }
-    }
-
-    pub const fn gate(self) -> Option<Gate> {
-        match self {
-            Self::Always => None,
-            Self::With(gate) | Self::Without(gate) => Some(gate),
-        }
-    }
-}
-
 /// One thing wrong with one field.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FieldError {
@@ -188,13 +160,11 @@ pub struct FieldError {
     pub field: String,
     pub bad_value: BadValue,
     pub detail: String,
-    /// Lets a validator report for all minors at once. The kind removes the errors that do not apply to its own.
-    pub applies: Applies,
 }
 
 impl FieldError {
     fn new(kind: FieldErrorKind, path: &Path<'_>, bad_value: BadValue, detail: impl Into<String>) -> Self {
-        Self { kind, field: path.to_string(), bad_value, detail: detail.into(), applies: Applies::Always }
+        Self { kind, field: path.to_string(), bad_value, detail: detail.into() }
     }
 
     /// A reference to something that does not exist.
@@ -258,18 +228,6 @@ impl FieldError {
     pub fn with_detail(mut self, detail: impl Into<String>) -> Self {
         self.detail = detail.into();
         self
-    }
-
-    /// The same error, but only for the minors that have `gate`.
-    #[must_use]
-    pub fn only_with(self, gate: Gate) -> Self {
-        Self { applies: Applies::With(gate), ..self }
-    }
-
-    /// The same error, but only for the minors that lack `gate`.
-    #[must_use]
-    pub fn only_without(self, gate: Gate) -> Self {
-        Self { applies: Applies::Without(gate), ..self }
     }
 
     /// The message without the field, as a Status cause carries it.

@@ -6,5 +6,5 @@
 mod error;
 mod path;
 
-pub use error::{Applies, BadValue, ErrorList, FieldError, FieldErrorKind};
+pub use error::{BadValue, ErrorList, FieldError, FieldErrorKind};
 pub use path::Path;

@@ -112,8 +112,7 @@ impl<'a> Call<'a> {
             subresource: self.subresource(),
             group: entry.group,
             version: entry.version,
-            minor: self.minor(),
-            ..RequestContext::default()
+            raw: None,
         }
     }
 

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use http::HeaderMap;
 use http::header::USER_AGENT;
 use serde_json::Value;
-use wheelhouse_kinds::{RequestContext, Verdict};
+use wheelhouse_kinds::RequestContext;
+use wheelhouse_kinds::kind::Prepared;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::field::ErrorList;
 use wheelhouse_meta::object::Object;
@@ -31,7 +32,7 @@ impl Validator<'_> {
     /// Returns the kind's warnings, or fails with 422.
     pub fn validate_create(&self, object: &mut Value, sent: AsSent) -> Answer<Vec<String>> {
         let own_labels = if sent.has_labels && self.resource.strategy().keeps_sent_labels { object.labels().cloned() } else { None };
-        let verdict = self.prepare(object, None);
+        let Prepared { verdict, refused_next } = self.prepare(object, None);
         if let Some(labels) = own_labels {
             object.metadata_mut().insert("labels".into(), Value::Object(labels));
         }
@@ -40,7 +41,7 @@ impl Validator<'_> {
         errors.extend(sent.restore_values(verdict.errors));
         self.reject_if_any(object, &errors)?;
         self.reject_if_any(object, &meta::check_own_name(self.resource, object))?;
-        self.count_refusals(object, &verdict.refused_next);
+        self.count_refusals(object, &refused_next);
         Ok(verdict.warnings)
     }
 
@@ -48,7 +49,7 @@ impl Validator<'_> {
     pub fn validate_update(&self, new: &mut Value, old: &Value, sent: AsSent) -> Answer<Vec<String>> {
         // Field ownership is already decided. A kind that restores the old metadata must not undo it.
         let saved = (!self.resource.kind().keeps_managed_fields()).then(|| new.metadata_mut().get("managedFields").cloned());
-        let verdict = self.prepare(new, Some(old));
+        let Prepared { verdict, refused_next } = self.prepare(new, Some(old));
         match saved {
             Some(Some(managed)) => new.metadata_mut().insert("managedFields".into(), managed),
             Some(None) => new.metadata_mut().remove("managedFields"),
@@ -61,7 +62,7 @@ impl Validator<'_> {
             errors.extend(sent.restore_values(verdict.errors));
         }
         self.reject_if_any(new, &errors)?;
-        self.count_refusals(new, &verdict.refused_next);
+        self.count_refusals(new, &refused_next);
         Ok(verdict.warnings)
     }
 
@@ -78,16 +79,16 @@ impl Validator<'_> {
         Refusals::count(self.server, Sender { user, agent, object: &object, id: self.request.seed }, next, rules);
     }
 
-    fn prepare(&self, new: &mut Value, old: Option<&Value>) -> Verdict {
-        let prepare = |new: &mut Value| match old {
-            Some(old) => self.resource.kind().prepare_update(new, old, &self.request),
-            None => self.resource.kind().prepare_create(new, &self.request),
-        };
-        let verdict = prepare(new);
-        if !verdict.errors.is_empty() && self.request.subresource.is_empty() && self.cluster.preview_allocation(new, old, &self.server.storage) {
+    fn prepare(&self, new: &mut Value, old: Option<&Value>) -> Prepared {
+        let prepare = |new: &mut Value| self.resource.kind().prepare_write(new, old, &self.request);
+        let prepared = prepare(new);
+        if !prepared.verdict.errors.is_empty()
+            && self.request.subresource.is_empty()
+            && self.cluster.preview_allocation(new, old, &self.server.storage)
+        {
             return prepare(new);
         }
-        verdict
+        prepared
     }
 
     fn reject_if_any(&self, object: &Value, errors: &ErrorList) -> Answer<()> {

@@ -33,8 +33,8 @@ impl TypedKind for MutatingAdmissionPolicyKind {
         spec.match_constraints.iter_mut().for_each(rules::default_match);
     }
 
-    fn gated_rules(object: &Value, _: Minor) -> ErrorList {
-        super::reserved_name(object)
+    fn gated_rules(object: &Value, _: Minor) -> Vec<GatedError> {
+        super::gated_rules(object)
     }
 
     fn prepare_create(object: &mut MutatingAdmissionPolicy, _: &RequestContext<'_>) -> Verdict {

@@ -31,8 +31,8 @@ impl TypedKind for MutatingAdmissionPolicyBindingKind {
         }
     }
 
-    fn gated_rules(object: &Value, _: Minor) -> ErrorList {
-        super::reserved_name(object)
+    fn gated_rules(object: &Value, _: Minor) -> Vec<GatedError> {
+        super::gated_rules(object)
     }
 
     fn prepare_create(object: &mut MutatingAdmissionPolicyBinding, _: &RequestContext<'_>) -> Verdict {

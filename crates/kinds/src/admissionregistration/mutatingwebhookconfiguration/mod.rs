@@ -28,8 +28,8 @@ impl TypedKind for MutatingWebhookConfigurationKind {
         object.webhooks.iter_mut().flatten().for_each(webhook::default_mutating);
     }
 
-    fn gated_rules(object: &Value, _: Minor) -> ErrorList {
-        super::reserved_name(object)
+    fn gated_rules(object: &Value, _: Minor) -> Vec<GatedError> {
+        super::gated_rules(object)
     }
 
     fn prepare_create(object: &mut MutatingWebhookConfiguration, cx: &RequestContext<'_>) -> Verdict {

@@ -36,8 +36,8 @@ impl TypedKind for ValidatingAdmissionPolicyKind {
         spec.match_constraints.iter_mut().for_each(rules::default_match);
     }
 
-    fn gated_rules(object: &Value, _: Minor) -> ErrorList {
-        super::reserved_name(object)
+    fn gated_rules(object: &Value, _: Minor) -> Vec<GatedError> {
+        super::gated_rules(object)
     }
 
     fn prepare_create(object: &mut ValidatingAdmissionPolicy, _: &RequestContext<'_>) -> Verdict {

@@ -32,8 +32,8 @@ impl TypedKind for ValidatingAdmissionPolicyBindingKind {
         }
     }
 
-    fn gated_rules(object: &Value, _: Minor) -> ErrorList {
-        super::reserved_name(object)
+    fn gated_rules(object: &Value, _: Minor) -> Vec<GatedError> {
+        super::gated_rules(object)
     }
 
     fn prepare_create(object: &mut ValidatingAdmissionPolicyBinding, _: &RequestContext<'_>) -> Verdict {

@@ -42,7 +42,7 @@ use crate::framework::entry::{Behaviour, Entry};
 use crate::framework::gates;
 pub use crate::framework::scale::ScalePaths;
 use crate::framework::strategy::{self, Strategy};
-use crate::kind::{Column, Kind, KindInfo, OtherVersion, RequestContext, Scope, Subresource, Verb, Verdict};
+use crate::kind::{Column, Kind, KindInfo, OtherVersion, Prepared, RequestContext, Scope, Subresource, Verb, Verdict};
 use crate::subresource;
 
 /// In the order in which upstream's discovery lists them.
@@ -227,7 +227,7 @@ impl CustomResource {
         let mut findings = self.schema.rules().check(object, old);
         errors.extend(findings.errors);
         findings.warnings.extend(extensions::finalizer_warnings(object, old));
-        Verdict::new(errors.into(), findings.warnings)
+        Verdict { errors: errors.into(), warnings: findings.warnings }
     }
 }
 
@@ -313,19 +313,21 @@ impl Kind for CustomResource {
         normalise(object, self.schema.structure());
     }
 
-    fn prepare_create(&self, object: &mut Value, _: &RequestContext<'_>) -> Verdict {
-        if self.has_status
-            && let Some(fields) = object.as_object_mut()
-        {
-            fields.remove("status");
-        }
-        gates::settle(self.check(object, None, ""), self.minor)
+    fn prepare_create(&self, object: &mut Value, cx: &RequestContext<'_>) -> Verdict {
+        self.prepare_write(object, None, cx).verdict
     }
 
     fn prepare_update(&self, new: &mut Value, old: &Value, cx: &RequestContext<'_>) -> Verdict {
-        let status = if cx.subresource == "status" { new.get("status").cloned() } else { old.get("status").cloned() };
-        if cx.subresource == "status" {
-            *new = old.clone();
+        self.prepare_write(new, Some(old), cx).verdict
+    }
+
+    fn prepare_write(&self, new: &mut Value, old: Option<&Value>, cx: &RequestContext<'_>) -> Prepared {
+        let mut status = None;
+        if let Some(old) = old {
+            status = if cx.subresource == "status" { new.get("status").cloned() } else { old.get("status").cloned() };
+            if cx.subresource == "status" {
+                *new = old.clone();
+            }
         }
         if self.has_status
             && let Some(fields) = new.as_object_mut()
@@ -335,7 +337,7 @@ impl Kind for CustomResource {
                 None => fields.remove("status"),
             };
         }
-        gates::settle(self.check(new, Some(old), cx.subresource), self.minor)
+        gates::settle(self.check(new, old, cx.subresource), Vec::new(), scalars::gate_of, self.minor)
     }
 
     fn spec_changed(&self, new: &Value, old: &Value) -> bool {

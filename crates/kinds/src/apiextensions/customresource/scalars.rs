@@ -71,6 +71,12 @@ pub fn check_number(path: &str, value: &Value, props: &Value, errors: &mut Vec<F
     }
 }
 
+/// The gate that turns on the rule behind an error about a custom value. Without it, no format narrows a number.
+pub fn gate_of(error: &FieldError) -> Option<Gate> {
+    let rest = error.detail.strip_prefix("Checked value must be of type ")?;
+    (rest.starts_with("integer with format int32 ") || rest.starts_with("number with format float ")).then_some(Gate::CRDNumericFormats)
+}
+
 /// A number must fit the Go type that its schema names.
 fn check_range(path: &str, value: &Value, props: &Value) -> Option<FieldError> {
     let kind = props["type"].as_str()?;
@@ -83,8 +89,6 @@ fn check_range(path: &str, value: &Value, props: &Value) -> Option<FieldError> {
     };
     (!fits).then(|| {
         let format = format.map_or("(default format)".to_owned(), |format| format!("with format {format}"));
-        let error = error(FieldErrorKind::Invalid, "", "".into(), format!("Checked value must be of type {kind} {format} in {path}"));
-        let fits_without_format = kind == "number" || value.is_i64();
-        if fits_without_format { error.only_with(Gate::CRDNumericFormats) } else { error }
+        error(FieldErrorKind::Invalid, "", "".into(), format!("Checked value must be of type {kind} {format} in {path}"))
     })
 }

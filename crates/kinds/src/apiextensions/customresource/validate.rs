@@ -6,7 +6,7 @@ use std::collections::{HashMap, HashSet};
 
 use regex::{Regex, RegexBuilder};
 use serde_json::Value;
-use wheelhouse_meta::field::{Applies, BadValue, ErrorList, FieldError, FieldErrorKind, Path};
+use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, FieldErrorKind, Path};
 use wheelhouse_meta::{gotext, strfmt};
 
 use super::patterns::Patterns;
@@ -228,7 +228,7 @@ impl Walk<'_> {
 /// An error at a printed path; the empty path prints as Go's nil path.
 pub(super) fn error(kind: FieldErrorKind, path: &str, bad_value: BadValue, detail: String) -> FieldError {
     let field = if path.is_empty() { "<nil>".to_owned() } else { path.to_owned() };
-    FieldError { kind, field, bad_value, detail, applies: Applies::Always }
+    FieldError { kind, field, bad_value, detail }
 }
 
 pub(super) fn child(path: &str, name: &str) -> String {

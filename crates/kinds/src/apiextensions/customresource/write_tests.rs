@@ -133,11 +133,11 @@ fn the_range_of_a_format_and_the_owner_of_metadata_follow_the_minor() {
     for minor in Minor::all() {
         let kind = kind_in(minor, json!({"type": "object", "properties": {"count": {"type": "integer", "format": "int32"}}}));
         let create =
-            |count: Value| kind.prepare_create(&mut json!({"metadata": {"name": "a"}, "spec": {"count": count}}), &RequestContext::default());
-        let verdict = create(json!(1_u64 << 31));
+            |count: Value| kind.prepare_write(&mut json!({"metadata": {"name": "a"}, "spec": {"count": count}}), None, &RequestContext::default());
+        let Prepared { verdict, refused_next } = create(json!(1_u64 << 31));
         assert_eq!(verdict.errors.len(), usize::from(minor.has(GATE)));
-        assert_eq!(verdict.refused_next, Vec::from_iter((!minor.has(GATE)).then_some(GATE)));
-        assert!(!create(json!(1.5)).errors.is_empty());
+        assert_eq!(refused_next, Vec::from_iter((!minor.has(GATE)).then_some(GATE)));
+        assert!(!create(json!(1.5)).verdict.errors.is_empty());
         assert_eq!(kind.strategy().reset_fields_of(kind.info(), "status") == strategy::METADATA_AND_SPEC, minor.has(Gate::StatusMetadataOwnership));
     }
 }

@@ -10,8 +10,10 @@ use wheelhouse_meta::field::{ErrorList, FieldError, Path};
 use wheelhouse_schema::{Gate, Minor, Schema, gated, normalise};
 
 use super::{CustomResourceDefinitionKind, Definition, columns};
+use crate::apiextensions::customresource::scalars;
+use crate::framework::gates;
 use crate::framework::strategy::Strategy;
-use crate::kind::{Column, Kind, KindInfo, RequestContext, Typed, TypedKind, Verdict};
+use crate::kind::{Column, Kind, KindInfo, Prepared, RequestContext, Typed, TypedKind, Verdict};
 use crate::typed;
 
 const SCHEMA: &str = "/schema/openAPIV3Schema";
@@ -42,20 +44,20 @@ impl Kind for DetachedSchemas {
         with_schemas_detached(object, |outline, _| self.typed.default(outline));
     }
 
-    fn prepare_create(&self, object: &mut Value, _: &RequestContext<'_>) -> Verdict {
-        self.prepare(object, None, |object, schemas| super::prepare_create(object, schemas, self.minor)).unwrap_or_else(internal_error)
+    fn prepare_create(&self, object: &mut Value, cx: &RequestContext<'_>) -> Verdict {
+        self.prepare_write(object, None, cx).verdict
     }
 
     fn prepare_update(&self, new: &mut Value, old: &Value, cx: &RequestContext<'_>) -> Verdict {
-        if cx.subresource == "status" && new["spec"] != old["spec"] {
-            new["spec"] = old["spec"].clone();
-        }
-        let stored = outline(old);
-        let verdict = typed::from_value(&stored).and_then(|object| {
-            let old = Definition { object: &object, schemas: &schemas(old), minor: self.minor };
-            self.prepare(new, Some(&stored), |new, schemas| super::prepare_update(new, schemas, old, cx))
-        });
-        verdict.unwrap_or_else(internal_error)
+        self.prepare_write(new, Some(old), cx).verdict
+    }
+
+    fn prepare_write(&self, new: &mut Value, old: Option<&Value>, cx: &RequestContext<'_>) -> Prepared {
+        let verdict = match old {
+            Some(old) => self.update(new, old, cx),
+            None => self.prepare(new, None, |object, schemas| super::prepare_create(object, schemas, self.minor)),
+        };
+        gates::settle(verdict.unwrap_or_else(internal_error), Vec::new(), scalars::gate_of, self.minor)
     }
 
     fn columns(&self) -> &[Column] {
@@ -73,6 +75,17 @@ impl Kind for DetachedSchemas {
 impl DetachedSchemas {
     pub const fn of(minor: Minor) -> Self {
         Self { minor, typed: Typed::of(minor) }
+    }
+
+    fn update(&self, new: &mut Value, old: &Value, cx: &RequestContext<'_>) -> serde_json::Result<Verdict> {
+        if cx.subresource == "status" && new["spec"] != old["spec"] {
+            new["spec"] = old["spec"].clone();
+        }
+        let stored = outline(old);
+        typed::from_value(&stored).and_then(|object| {
+            let old = Definition { object: &object, schemas: &schemas(old), minor: self.minor };
+            self.prepare(new, Some(&stored), |new, schemas| super::prepare_update(new, schemas, old, cx))
+        })
     }
 
     /// `old` is the outline of the stored definition.

@@ -29,7 +29,6 @@ use serde_json::json;
 use wheelhouse_meta::time::rfc3339;
 
 use crate::framework::deletion::{Container, Deletion, Propagation};
-use crate::framework::gates;
 use crate::prelude::*;
 pub(crate) use detached::DetachedSchemas;
 pub use summary::{Summary, SummarySpec, SummaryVersion};
@@ -68,13 +67,21 @@ impl TypedKind for CustomResourceDefinitionKind {
     }
 
     fn prepare_create(object: &mut CustomResourceDefinition, cx: &RequestContext<'_>) -> Verdict {
+        Self::prepare_create_in(object, cx, Minor::UNRECORDED)
+    }
+
+    fn prepare_create_in(object: &mut CustomResourceDefinition, _: &RequestContext<'_>, minor: Minor) -> Verdict {
         let json = json!(object);
-        prepare_create(object, &detached::schemas(&json), cx.minor)
+        prepare_create(object, &detached::schemas(&json), minor)
     }
 
     fn prepare_update(new: &mut CustomResourceDefinition, old: &CustomResourceDefinition, cx: &RequestContext<'_>) -> Verdict {
+        Self::prepare_update_in(new, old, cx, Minor::UNRECORDED)
+    }
+
+    fn prepare_update_in(new: &mut CustomResourceDefinition, old: &CustomResourceDefinition, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
         let (new_json, old_json) = (json!(new), json!(old));
-        prepare_update(new, &detached::schemas(&new_json), Definition { object: old, schemas: &detached::schemas(&old_json), minor: cx.minor }, cx)
+        prepare_update(new, &detached::schemas(&new_json), Definition { object: old, schemas: &detached::schemas(&old_json), minor }, cx)
     }
 
     const COLUMNS: &'static [Column] = &[table::NAME, table::CREATED_AT];
@@ -104,7 +111,7 @@ struct Definition<'a> {
 fn prepare_create(object: &mut CustomResourceDefinition, schemas: &[&Value], minor: Minor) -> Verdict {
     object.status = Some(CustomResourceDefinitionStatus { accepted_names: Some(no_names()), ..CustomResourceDefinitionStatus::default() });
     keep_stored_versions(object);
-    gates::settle(Verdict::new(validate::create(Definition { object, schemas, minor }), schemas::warnings(schemas, &[], minor)), minor)
+    Verdict { errors: validate::create(Definition { object, schemas, minor }), warnings: schemas::warnings(schemas, &[], minor) }
 }
 
 fn prepare_update(new: &mut CustomResourceDefinition, schemas: &[&Value], old: Definition<'_>, cx: &RequestContext<'_>) -> Verdict {
@@ -116,7 +123,7 @@ fn prepare_update(new: &mut CustomResourceDefinition, schemas: &[&Value], old: D
     }
     keep_stored_versions(new);
     let errors = validate::update(Definition { object: new, schemas, ..old }, old);
-    gates::settle(Verdict::new(errors, schemas::warnings(schemas, old.schemas, old.minor)), old.minor)
+    Verdict { errors, warnings: schemas::warnings(schemas, old.schemas, old.minor) }
 }
 
 /// What an object shows whose names nobody has looked at yet.

@@ -34,7 +34,7 @@ pub fn check(props: &Value, stored: Option<&Value>, patterns: &Patterns, path: &
         errors = new_errors(props, stored, |props| default_values::check(props, patterns, path));
     }
     errors.extend(keyword_errors);
-    if errors.iter().any(|error| error.applies.to(minor)) {
+    if errors.iter().any(|error| scalars::gate_of(error).is_none_or(|gate| minor.has(gate))) {
         return errors;
     }
     errors.extend(new_errors(props, stored, |props| {

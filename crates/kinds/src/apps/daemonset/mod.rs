@@ -42,7 +42,7 @@ impl TypedKind for DaemonSetKind {
         object.metadata.annotations.get_or_insert_default().entry(TEMPLATE_GENERATION.to_owned()).or_insert_with(|| "0".to_owned());
     }
 
-    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+    fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
         crate::core::pod::gated::template(object, "spec.template", minor)
     }
 

@@ -37,7 +37,7 @@ impl TypedKind for DeploymentKind {
         defaults::apply(object);
     }
 
-    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+    fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
         crate::core::pod::gated::template(object, "spec.template", minor)
     }
 

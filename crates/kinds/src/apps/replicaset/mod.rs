@@ -38,7 +38,7 @@ impl TypedKind for ReplicaSetKind {
         spec.replicas.get_or_insert(1);
     }
 
-    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+    fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
         crate::core::pod::gated::template(object, "spec.template", minor)
     }
 

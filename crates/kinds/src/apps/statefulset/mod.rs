@@ -45,7 +45,7 @@ impl TypedKind for StatefulSetKind {
         }
     }
 
-    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+    fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
         crate::core::pod::gated::template(object, "spec.template", minor)
     }
 

@@ -33,12 +33,16 @@ impl TypedKind for HorizontalPodAutoscalerKind {
         defaults::apply(object);
     }
 
-    fn gated_rules(object: &Value, _: Minor) -> ErrorList {
-        (object["spec"]["minReplicas"] == 0).then(|| validate::too_few_replicas(0).only_without(Gate::HPAScaleToZero)).into_iter().collect()
+    fn gated_rules(object: &Value, _: Minor) -> Vec<GatedError> {
+        (object["spec"]["minReplicas"] == 0).then(|| GatedError::Without(Gate::HPAScaleToZero, validate::too_few_replicas(0))).into_iter().collect()
     }
 
     fn prepare_create(object: &mut HorizontalPodAutoscaler, cx: &RequestContext<'_>) -> Verdict {
-        if cx.minor.has(Gate::HPAGeneration) {
+        Self::prepare_create_in(object, cx, Minor::UNRECORDED)
+    }
+
+    fn prepare_create_in(object: &mut HorizontalPodAutoscaler, _: &RequestContext<'_>, minor: Minor) -> Verdict {
+        if minor.has(Gate::HPAGeneration) {
             object.metadata.generation = Some(1);
         }
         object.status = Some(HorizontalPodAutoscalerStatus::default());
@@ -46,9 +50,13 @@ impl TypedKind for HorizontalPodAutoscalerKind {
     }
 
     fn prepare_update(new: &mut HorizontalPodAutoscaler, old: &HorizontalPodAutoscaler, cx: &RequestContext<'_>) -> Verdict {
+        Self::prepare_update_in(new, old, cx, Minor::UNRECORDED)
+    }
+
+    fn prepare_update_in(new: &mut HorizontalPodAutoscaler, old: &HorizontalPodAutoscaler, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
         match restore_other_part!(new, old, cx) {
             Part::Spec => {
-                if cx.minor.has(Gate::HPAGeneration) && new.spec != old.spec {
+                if minor.has(Gate::HPAGeneration) && new.spec != old.spec {
                     new.metadata.generation = Some(old.metadata.generation.unwrap_or(0).saturating_add(1));
                 }
                 validate::autoscaler(new).into()

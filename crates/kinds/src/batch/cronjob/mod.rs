@@ -41,7 +41,7 @@ impl TypedKind for CronJobKind {
         super::job::defaults::nested(spec.job_template.spec.get_or_insert_default());
     }
 
-    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+    fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
         crate::core::pod::gated::template(object, "spec.jobTemplate.spec.template", minor)
     }
 

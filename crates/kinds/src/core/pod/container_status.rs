@@ -12,7 +12,7 @@ use crate::prelude::*;
 type Requested<'a> = BTreeMap<&'a str, BTreeSet<String>>;
 
 /// `path` is that of the status.
-pub fn validate(status: &PodStatus, spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) {
+pub fn validate(status: &PodStatus, spec: &PodSpec, minor: Minor, path: &Path<'_>, errors: &mut ErrorList) {
     let containers = spec.containers.iter().chain(items(&spec.init_containers));
     let requested: Requested<'_> = containers.map(|container| (container.name.as_str(), requested_by(container))).collect();
     if let Some(claim) = &status.extended_resource_claim_status {
@@ -27,7 +27,7 @@ pub fn validate(status: &PodStatus, spec: &PodSpec, path: &Path<'_>, errors: &mu
         let path = path.child(field);
         for (index, container) in items(list).iter().enumerate() {
             let path = path.index(index);
-            user(container, spec, &path.child("user.linux"), errors);
+            user(container, spec, minor, &path.child("user.linux"), errors);
             let path = path.child("allocatedResourcesStatus");
             let resources = items(&container.allocated_resources_status);
             if !may_have_devices && !resources.is_empty() {
@@ -50,20 +50,19 @@ fn requested_by(container: &Container) -> BTreeSet<String> {
     resources.requests.iter().flat_map(BTreeMap::keys).cloned().chain(claims).collect()
 }
 
-fn user(container: &ContainerStatus, spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) {
+fn user(container: &ContainerStatus, spec: &PodSpec, minor: Minor, path: &Path<'_>, errors: &mut ErrorList) {
     let Some(user) = container.user.as_ref().and_then(|user| user.linux.as_ref()) else { return };
     if os::is_windows(spec) {
         errors.push(FieldError::forbidden(path, "cannot be set for a windows pod"));
         return;
     }
-    let check =
-        |id: i64, path: &Path<'_>| -> ErrorList { names::user_or_group_id(id).into_iter().map(|why| FieldError::invalid(path, id, why)).collect() };
-    for error in check(user.uid, &path.child("uid")) {
-        errors.push(if u32::try_from(user.uid).is_ok() { error.only_without(Gate::UnsignedContainerUserID) } else { error });
+    let mut check = |id: i64, path: &Path<'_>| errors.extend(names::user_or_group_id(id).into_iter().map(|why| FieldError::invalid(path, id, why)));
+    if !(minor.has(Gate::UnsignedContainerUserID) && u32::try_from(user.uid).is_ok()) {
+        check(user.uid, &path.child("uid"));
     }
-    errors.extend(check(user.gid, &path.child("gid")));
+    check(user.gid, &path.child("gid"));
     for (index, group) in items(&user.supplemental_groups).iter().enumerate() {
-        errors.extend(check(*group, &path.child("supplementalGroups").index(index)));
+        check(*group, &path.child("supplementalGroups").index(index));
     }
 }
 

@@ -3,30 +3,30 @@
 use crate::framework::warnings::Field;
 use crate::prelude::*;
 
-pub fn pod(object: &Value, minor: Minor) -> ErrorList {
+pub fn pod(object: &Value, minor: Minor) -> Vec<GatedError> {
     restart_rules(&Field::root(object), minor)
 }
 
 /// `path` is the template's, with dots.
-pub fn template(object: &Value, path: &str, minor: Minor) -> ErrorList {
+pub fn template(object: &Value, path: &str, minor: Minor) -> Vec<GatedError> {
     let template = Field::root(object).get(path);
     let mut errors = restart_rules(&template, minor);
     // A pod has always needed the reference.
     for image in template.select("spec.volumes[].image") {
         let reference = image.get("reference");
         if reference.text().is_empty() {
-            errors.push(FieldError::required(&Path::new(&reference.path), "").only_with(Gate::ImageVolumeReferenceInTemplates));
+            errors.push(GatedError::With(Gate::ImageVolumeReferenceInTemplates, FieldError::required(&Path::new(&reference.path), "")));
         }
     }
     errors
 }
 
-fn restart_rules(pod: &Field<'_>, minor: Minor) -> ErrorList {
+fn restart_rules(pod: &Field<'_>, minor: Minor) -> Vec<GatedError> {
     const GATE: Gate = Gate::RestartAllContainersOnContainerExits;
     if minor.has(GATE) {
-        return ErrorList::new();
+        return Vec::new();
     }
     let patterns = ["spec.containers[].restartPolicyRules[].action", "spec.initContainers[].restartPolicyRules[].action"];
     let actions = patterns.into_iter().flat_map(|pattern| pod.select(pattern)).filter(|action| action.text() == "RestartAllContainers");
-    actions.map(|action| FieldError::not_supported(&Path::new(&action.path), action.text(), &["Restart"]).only_without(GATE)).collect()
+    actions.map(|action| GatedError::Without(GATE, FieldError::not_supported(&Path::new(&action.path), action.text(), &["Restart"]))).collect()
 }

@@ -89,24 +89,32 @@ impl TypedKind for PodKind {
         defaults::pod_in(object, minor);
     }
 
-    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+    fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
         gated::pod(object, minor)
     }
 
     fn prepare_create(object: &mut Pod, cx: &RequestContext<'_>) -> Verdict {
-        strategy::create(object, cx);
+        Self::prepare_create_in(object, cx, Minor::UNRECORDED)
+    }
+
+    fn prepare_create_in(object: &mut Pod, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
+        strategy::create(object, cx, minor);
         let warnings = annotations::copy_app_armor_to_fields(object);
         let mut errors = ErrorList::new();
         validate::pod_create(object, &mut errors);
-        Verdict::new(errors, warnings)
+        Verdict { errors, warnings }
     }
 
     fn prepare_update(new: &mut Pod, old: &Pod, cx: &RequestContext<'_>) -> Verdict {
-        strategy::update(new, old, cx);
+        Self::prepare_update_in(new, old, cx, Minor::UNRECORDED)
+    }
+
+    fn prepare_update_in(new: &mut Pod, old: &Pod, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
+        strategy::update(new, old, cx.subresource, minor);
         match cx.subresource {
-            "status" => status::validate(new, old),
+            "status" => status::validate(new, old, minor),
             "ephemeralcontainers" => update::ephemeral_containers(new, old),
-            "resize" => resize::validate(new, old, cx.minor),
+            "resize" => resize::validate(new, old, minor),
             _ => update::pod(new, old),
         }
         .into()

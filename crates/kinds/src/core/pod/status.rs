@@ -9,7 +9,7 @@ use super::{annotations, container_status, restart};
 use crate::legacy_ip;
 use crate::prelude::*;
 
-pub fn validate(new: &Pod, old: &Pod) -> ErrorList {
+pub fn validate(new: &Pod, old: &Pod, minor: Minor) -> ErrorList {
     let mut errors = ErrorList::new();
     annotations::validate_update(new, old, &mut errors);
     let (Some(status), Some(old_status), Some(spec)) = (&new.status, &old.status, &old.spec) else { return errors };
@@ -35,7 +35,7 @@ pub fn validate(new: &Pod, old: &Pod) -> ErrorList {
     restarts(status, old_status, spec, &path, &mut errors);
     resource_claims(status, spec, &path.child("resourceClaimStatuses"), &mut errors);
     addresses(status, &path, &mut errors);
-    container_status::validate(status, spec, &path, &mut errors);
+    container_status::validate(status, spec, minor, &path, &mut errors);
     errors
 }
 

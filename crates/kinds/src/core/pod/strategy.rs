@@ -6,16 +6,15 @@ use super::qos::qos_class_in;
 use super::{label_keys, pod_resources, resize};
 use crate::prelude::*;
 
-pub fn create(object: &mut Pod, cx: &RequestContext<'_>) {
+pub fn create(object: &mut Pod, cx: &RequestContext<'_>, minor: Minor) {
     label_keys::merge_into_selectors(object);
     let spec = object.spec.get_or_insert_default();
     // Upstream takes a negative period for the shortest one.
     spec.termination_grace_period_seconds = spec.termination_grace_period_seconds.map(|seconds| if seconds < 0 { 1 } else { seconds });
-    if cx.minor.has(Gate::PodLevelResourcesFixDefaulting) {
+    if minor.has(Gate::PodLevelResourcesFixDefaulting) {
         pod_resources::complete(spec);
     }
-    let mut status =
-        PodStatus { phase: Some("Pending".to_owned()), qos_class: Some(qos_class_in(spec, cx.minor).to_owned()), ..PodStatus::default() };
+    let mut status = PodStatus { phase: Some("Pending".to_owned()), qos_class: Some(qos_class_in(spec, minor).to_owned()), ..PodStatus::default() };
     if !items(&spec.scheduling_gates).is_empty() {
         status.conditions = Some(vec![PodCondition {
             type_: "PodScheduled".to_owned(),
@@ -29,9 +28,9 @@ pub fn create(object: &mut Pod, cx: &RequestContext<'_>) {
     object.status = Some(status);
 }
 
-pub fn update(new: &mut Pod, old: &Pod, cx: &RequestContext<'_>) {
+pub fn update(new: &mut Pod, old: &Pod, subresource: &str, minor: Minor) {
     if let (Some(spec), Some(stored)) = (&mut new.spec, &old.spec) {
-        if !cx.minor.has(Gate::PodLevelResourcesFixDefaulting) {
+        if !minor.has(Gate::PodLevelResourcesFixDefaulting) {
             pod_resources::keep_stored(spec, stored);
         } else if spec.resources.is_none() {
             // The client may not know the field.
@@ -41,7 +40,7 @@ pub fn update(new: &mut Pod, old: &Pod, cx: &RequestContext<'_>) {
             spec.termination_grace_period_seconds = Some(1);
         }
     }
-    match cx.subresource {
+    match subresource {
         "status" => {
             new.spec.clone_from(&old.spec);
             new.metadata.deletion_timestamp.clone_from(&old.metadata.deletion_timestamp);
@@ -51,7 +50,7 @@ pub fn update(new: &mut Pod, old: &Pod, cx: &RequestContext<'_>) {
                 status.qos_class = old.status.as_ref().and_then(|s| s.qos_class.clone());
             }
             keep_observed(status, old.status.as_ref());
-            if let Some(old) = old.status.as_ref().filter(|_| cx.minor.has(Gate::PreserveDRAPodStatus)) {
+            if let Some(old) = old.status.as_ref().filter(|_| minor.has(Gate::PreserveDRAPodStatus)) {
                 keep_claims(status, old);
             }
         }
@@ -64,7 +63,7 @@ pub fn update(new: &mut Pod, old: &Pod, cx: &RequestContext<'_>) {
                 spec.ephemeral_containers = added;
             }
         }
-        "resize" => resize::prepare(new, old, cx.minor),
+        "resize" => resize::prepare(new, old, minor),
         _ => new.status.clone_from(&old.status),
     }
 }

@@ -20,7 +20,7 @@ impl TypedKind for PodTemplateKind {
         template::apply_defaults(object.template.get_or_insert_default());
     }
 
-    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+    fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
         crate::core::pod::gated::template(object, "template", minor)
     }
 

@@ -50,7 +50,7 @@ impl TypedKind for ReplicationControllerKind {
         }
     }
 
-    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+    fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
         crate::core::pod::gated::template(object, "spec.template", minor)
     }
 

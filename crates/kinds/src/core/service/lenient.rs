@@ -8,7 +8,7 @@ use crate::legacy_ip;
 use crate::prelude::*;
 
 /// Without `RelaxedServiceNameValidation`, the name of a Service does not start with a digit. `fields` hold such names, or prefixes of them.
-pub fn names_with_digit<'a>(fields: impl IntoIterator<Item = Field<'a>>) -> ErrorList {
+pub fn names_with_digit<'a>(fields: impl IntoIterator<Item = Field<'a>>) -> Vec<GatedError> {
     let mut errors = ErrorList::new();
     for field in fields {
         let name = names::mask_trailing_dash(field.text());
@@ -16,7 +16,7 @@ pub fn names_with_digit<'a>(fields: impl IntoIterator<Item = Field<'a>>) -> Erro
             validation::texts(names::dns1035_label(&name), field.text(), &Path::new(&field.path), &mut errors);
         }
     }
-    errors.into_iter().map(|error| error.only_without(Gate::RelaxedServiceNameValidation)).collect()
+    errors.into_iter().map(|error| GatedError::Without(Gate::RelaxedServiceNameValidation, error)).collect()
 }
 
 /// Runs `prepare` on a Service whose cluster IPs are in canonical form, if `minor` accepts other forms.

@@ -90,25 +90,33 @@ impl TypedKind for ServiceKind {
         defaults::apply(object);
     }
 
-    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+    fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
         if minor.has(Gate::RelaxedServiceNameValidation) {
-            return ErrorList::new();
+            return Vec::new();
         }
         lenient::names_with_digit(["metadata.generateName", "metadata.name"].map(|path| Field::root(object).get(path)))
     }
 
     fn prepare_create(object: &mut Service, cx: &RequestContext<'_>) -> Verdict {
-        lenient::with_canonical_ips(object, cx.minor, |object| {
+        Self::prepare_create_in(object, cx, Minor::UNRECORDED)
+    }
+
+    fn prepare_create_in(object: &mut Service, _: &RequestContext<'_>, minor: Minor) -> Verdict {
+        lenient::with_canonical_ips(object, minor, |object| {
             strategy::create(object);
-            validate::create(object)
+            validate::create(object, minor)
         })
     }
 
     fn prepare_update(new: &mut Service, old: &Service, cx: &RequestContext<'_>) -> Verdict {
+        Self::prepare_update_in(new, old, cx, Minor::UNRECORDED)
+    }
+
+    fn prepare_update_in(new: &mut Service, old: &Service, cx: &RequestContext<'_>, minor: Minor) -> Verdict {
         match restore_other_part!(new, old, cx) {
-            Part::Spec => lenient::with_canonical_ips(new, cx.minor, |new| {
+            Part::Spec => lenient::with_canonical_ips(new, minor, |new| {
                 strategy::update(new, old);
-                validate::update(new, old)
+                validate::update(new, old, minor)
             }),
             Part::Status => validate::status(new).into(),
         }

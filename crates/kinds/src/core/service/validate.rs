@@ -20,8 +20,8 @@ const CLIENT_SECONDS_MAX: i32 = 86_400;
 const TYPES: &[&str] = &["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"];
 const ONLY_LOAD_BALANCER: &str = "may only be used when `type` is 'LoadBalancer'";
 
-pub fn create(object: &Service) -> ErrorList {
-    addresses(object).unwrap_or_else(|| other_fields(object))
+pub fn create(object: &Service, minor: Minor) -> ErrorList {
+    addresses(object).unwrap_or_else(|| other_fields(object, minor))
 }
 
 /// Kubernetes checks the cluster IP fields before it allocates, and reports their errors alone.
@@ -31,7 +31,7 @@ fn addresses(object: &Service) -> Option<ErrorList> {
     (!errors.is_empty()).then_some(errors)
 }
 
-fn other_fields(object: &Service) -> ErrorList {
+fn other_fields(object: &Service, minor: Minor) -> ErrorList {
     let mut errors = ErrorList::new();
     let spec = object.spec.clone().unwrap_or_default();
     let path = Path::new("spec");
@@ -51,7 +51,11 @@ fn other_fields(object: &Service) -> ErrorList {
     let external = path.child("externalIPs");
     for (at, ip) in items(&spec.external_ips).iter().enumerate() {
         let path = external.index(at);
-        legacy_ip::and_then(legacy_ip::ip(ip, &path), &mut errors, |errors| ordinary_ip(ip, &path, errors));
+        let problems = legacy_ip::ip(ip, &path);
+        if legacy_ip::is_accepted(&problems, minor) {
+            ordinary_ip(ip, &path, &mut errors);
+        }
+        errors.extend(problems);
     }
     one_of(type_, TYPES, &path.child("type"), &mut errors);
     distinct_ports(&spec, &ports_path, &mut errors);
@@ -294,7 +298,7 @@ fn traffic(spec: &ServiceSpec, path: &Path<'_>, errors: &mut ErrorList) {
     }
 }
 
-pub fn update(new: &Service, old: &Service) -> ErrorList {
+pub fn update(new: &Service, old: &Service, minor: Minor) -> ErrorList {
     if let Some(errors) = addresses(new) {
         return errors;
     }
@@ -326,7 +330,7 @@ pub fn update(new: &Service, old: &Service) -> ErrorList {
             errors.push(FieldError::invalid(&path.child("loadBalancerClass"), new.load_balancer_class.clone(), "may not change once set"));
         }
     }
-    errors.extend(other_fields(new));
+    errors.extend(other_fields(new, minor));
     errors
 }
 

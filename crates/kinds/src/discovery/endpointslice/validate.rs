@@ -13,7 +13,7 @@ const MAX_ADDRESSES: usize = 100;
 const MAX_PORTS: usize = 20_000;
 const MAX_HINTS: usize = 8;
 
-pub fn create(object: &EndpointSlice) -> ErrorList {
+pub fn create(object: &EndpointSlice, minor: Minor) -> ErrorList {
     let mut errors = ErrorList::new();
     let type_ = object.address_type.as_str();
     if type_.is_empty() {
@@ -21,12 +21,12 @@ pub fn create(object: &EndpointSlice) -> ErrorList {
     } else if !matches!(type_, "FQDN" | "IPv4" | "IPv6") {
         errors.push(FieldError::not_supported(&Path::new("addressType"), type_, &["FQDN", "IPv4", "IPv6"]));
     }
-    content(object, &mut errors);
+    content(object, minor, &mut errors);
     errors
 }
 
-pub fn update(new: &EndpointSlice, old: &EndpointSlice) -> ErrorList {
-    let mut errors = create(new);
+pub fn update(new: &EndpointSlice, old: &EndpointSlice, minor: Minor) -> ErrorList {
+    let mut errors = create(new, minor);
     if new.address_type != old.address_type {
         // Kubernetes does not validate unchanged endpoints against the new type.
         if new.endpoints == old.endpoints {
@@ -37,14 +37,14 @@ pub fn update(new: &EndpointSlice, old: &EndpointSlice) -> ErrorList {
     errors
 }
 
-fn content(object: &EndpointSlice, errors: &mut ErrorList) {
+fn content(object: &EndpointSlice, minor: Minor, errors: &mut ErrorList) {
     let path = Path::new("endpoints");
     let endpoints = items(&object.endpoints);
     if endpoints.len() > MAX_ENDPOINTS {
         errors.push(FieldError::too_many(&path, endpoints.len(), MAX_ENDPOINTS));
     } else {
         for (at, endpoint_) in endpoints.iter().enumerate() {
-            endpoint(endpoint_, &object.address_type, &path.index(at), errors);
+            endpoint(endpoint_, &object.address_type, minor, &path.index(at), errors);
         }
     }
     let path = Path::new("ports");
@@ -59,7 +59,7 @@ fn content(object: &EndpointSlice, errors: &mut ErrorList) {
     }
 }
 
-fn endpoint(endpoint: &Endpoint, type_: &str, path: &Path<'_>, errors: &mut ErrorList) {
+fn endpoint(endpoint: &Endpoint, type_: &str, minor: Minor, path: &Path<'_>, errors: &mut ErrorList) {
     let addresses = path.child("addresses");
     if endpoint.addresses.is_empty() {
         errors.push(FieldError::required(&addresses, "must contain at least 1 address"));
@@ -67,7 +67,7 @@ fn endpoint(endpoint: &Endpoint, type_: &str, path: &Path<'_>, errors: &mut Erro
         errors.push(FieldError::too_many(&addresses, endpoint.addresses.len(), MAX_ADDRESSES));
     }
     for (at, value) in endpoint.addresses.iter().enumerate() {
-        address(value, type_, &addresses, at, errors);
+        address(value, type_, minor, &addresses, at, errors);
     }
     if let Some(node) = &endpoint.node_name {
         validation::texts(names::dns1123_subdomain(node), node, &path.child("nodeName"), errors);
@@ -97,7 +97,7 @@ fn hints(list: &[&str], check: fn(&str) -> Vec<String>, path: &Path<'_>, errors:
     }
 }
 
-fn address(value: &str, type_: &str, list: &Path<'_>, index: usize, errors: &mut ErrorList) {
+fn address(value: &str, type_: &str, minor: Minor, list: &Path<'_>, index: usize, errors: &mut ErrorList) {
     let path = list.index(index);
     let problems = match type_ {
         "FQDN" => return domain_names::fully_qualified(value, &path, errors),
@@ -105,12 +105,15 @@ fn address(value: &str, type_: &str, list: &Path<'_>, index: usize, errors: &mut
         "IPv6" => names::ip_strict(value, &path),
         _ => return,
     };
-    legacy_ip::and_then(problems, errors, |errors| {
-        if names::parse_ip(value).is_some_and(|ip| ip.is_ipv6()) != (type_ == "IPv6") {
-            errors.push(FieldError::invalid(list, value, format!("must be an {type_} address")));
-        }
-        ordinary_ip(value, &path, errors);
-    });
+    let is_accepted = legacy_ip::is_accepted(&problems, minor);
+    errors.extend(problems);
+    if !is_accepted {
+        return;
+    }
+    if names::parse_ip(value).is_some_and(|ip| ip.is_ipv6()) != (type_ == "IPv6") {
+        errors.push(FieldError::invalid(list, value, format!("must be an {type_} address")));
+    }
+    ordinary_ip(value, &path, errors);
 }
 
 fn port<'a>(port: &'a EndpointPort, taken: &mut Vec<&'a str>, path: &Path<'_>, errors: &mut ErrorList) {

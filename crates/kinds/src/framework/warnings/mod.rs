@@ -7,7 +7,7 @@ use std::fmt::Display;
 use serde_json::Value;
 use wheelhouse_schema::Minor;
 
-use super::kind::{RequestContext, Verdict};
+use super::kind::Verdict;
 use super::strategy::Strategy;
 pub use field::Field;
 
@@ -18,13 +18,13 @@ const MAX_WARNINGS: usize = 128;
 pub type WarningsHook = fn(object: &Field<'_>, old: Option<&Value>, out: &mut Warnings);
 
 /// Adds the kind's warnings. A rejected write gets none at all, as in Kubernetes.
-pub(crate) fn add(verdict: Verdict, strategy: &Strategy, new: &Value, old: Option<&Value>, cx: &RequestContext<'_>) -> Verdict {
-    let hook = if cx.subresource == "status" { strategy.status_warnings } else { strategy.warnings };
+pub(crate) fn add(verdict: Verdict, strategy: &Strategy, new: &Value, old: Option<&Value>, subresource: &str, minor: Minor) -> Verdict {
+    let hook = if subresource == "status" { strategy.status_warnings } else { strategy.warnings };
     if !verdict.errors.is_empty() {
         return Verdict { warnings: Vec::new(), ..verdict };
     }
     let Some(hook) = hook else { return verdict };
-    let mut out = Warnings { list: verdict.warnings, minor: cx.minor };
+    let mut out = Warnings { list: verdict.warnings, minor };
     hook(&Field::root(new), old, &mut out);
     Verdict { warnings: out.list, ..verdict }
 }

@@ -35,9 +35,9 @@ impl TypedKind for IngressKind {
         ..Strategy::DEFAULT
     };
 
-    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+    fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
         if minor.has(Gate::RelaxedServiceNameValidation) {
-            return ErrorList::new();
+            return Vec::new();
         }
         let patterns = ["spec.defaultBackend.service.name", "spec.rules[].http.paths[].backend.service.name"];
         lenient::names_with_digit(patterns.into_iter().flat_map(|pattern| Field::root(object).select(pattern)))

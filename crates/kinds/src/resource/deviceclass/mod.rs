@@ -14,7 +14,7 @@ impl TypedKind for DeviceClassKind {
     const INFO: KindInfo = KindInfo { generation: true, ..KindInfo::cluster(GROUP, "v1", "DeviceClass", "deviceclasses", "deviceclass") };
     const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, backup: Some(Backup::intent(Rank::Cluster)), ..Strategy::DEFAULT };
 
-    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+    fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
         claim::gated_selectors(object, "spec", minor)
     }
 

@@ -32,7 +32,7 @@ impl TypedKind for ResourceClaimKind {
         validate::default_tolerations(object);
     }
 
-    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+    fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
         claim::gated_rules(object, "spec.devices", minor)
     }
 

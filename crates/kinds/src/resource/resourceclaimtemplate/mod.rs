@@ -25,7 +25,7 @@ impl TypedKind for ResourceClaimTemplateKind {
         claim::apply_defaults(object.spec.spec.devices.get_or_insert_default());
     }
 
-    fn gated_rules(object: &Value, minor: Minor) -> ErrorList {
+    fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
         claim::gated_rules(object, "spec.spec.devices", minor)
     }
 

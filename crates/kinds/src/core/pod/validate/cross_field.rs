@@ -7,6 +7,7 @@ use wheelhouse_meta::validation as names;
 
 use super::containers::is_sidecar;
 use super::{one_of, visit_containers};
+use crate::framework::gates;
 use crate::prelude::*;
 
 /// Linux's limit on host names, in bytes.
@@ -28,14 +29,11 @@ pub fn containers(spec: &PodSpec, path: &Path<'_>, errors: &mut ErrorList) {
     }
     for (index, container) in items(&spec.init_containers).iter().enumerate().filter(|(_, container)| !is_sidecar(container)) {
         for (at, policy) in items(&container.resize_policy).iter().enumerate().filter(|(_, policy)| policy.restart_policy == "RestartContainer") {
-            errors.push(
-                FieldError::invalid(
-                    &path.child("initContainers").index(index).child("resizePolicy").index(at).child("restartPolicy"),
-                    &policy.restart_policy,
-                    "must not be set to 'RestartContainer' for non-sidecar initContainers",
-                )
-                .only_with(Gate::InitContainerResizePolicyValidation),
-            );
+            errors.push(FieldError::invalid(
+                &path.child("initContainers").index(index).child("resizePolicy").index(at).child("restartPolicy"),
+                &policy.restart_policy,
+                gates::INIT_CONTAINER_RESTARTS,
+            ));
         }
     }
 }
