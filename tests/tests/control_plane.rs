@@ -38,3 +38,5 @@ mod service_model;
 mod terraform;
 #[path = "terraform_modules.rs"]
 mod terraform_modules;
+#[path = "versions/main.rs"]
+mod versions;

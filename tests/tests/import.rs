@@ -42,6 +42,7 @@ fn clusters_are_imported_with_their_objects_and_credentials() {
 
     clusters_with_the_same_ca_stay_apart(&old, &first, &second);
     a_wheelhouse_snapshot_is_imported_without_keys(&old, &first);
+    a_wheelhouse_snapshot_keeps_its_minor(&old, &second);
 }
 
 fn bad_files_create_nothing(old: &OldCluster, tenant: &Tenant) {
@@ -182,6 +183,21 @@ fn a_wheelhouse_snapshot_is_imported_without_keys(old: &OldCluster, tenant: &Ten
     let uids = ["get", "namespaces,secrets,services,widgets,roles", "--namespace=shop", "-o", "jsonpath={..metadata.uid}"];
     assert_eq!(copy.run(&uids).ok(), shop.run(&uids).ok());
     assert_ne!(std::fs::read(copy.https().ca).ok(), std::fs::read(shop.https().ca).ok());
+}
+
+fn a_wheelhouse_snapshot_keeps_its_minor(old: &OldCluster, tenant: &Tenant) {
+    tenant.run(&["cluster", "upgrade", "shop", "--to=v1.37"]).ok();
+    let proxy = old.serve(|address| {
+        let mut proxy = Command::new(binary("wheelhouse"));
+        proxy.args(["cluster", "etcd", "shop", "--listen", address]).env("XDG_CONFIG_HOME", tenant.config());
+        proxy
+    });
+    until("the snapshot is saved", SOON, || (old.etcdctl(&proxy, "snapshot save newer.db", b"").code == 0).then_some(()));
+    let refused = old.import(tenant, "older --etcd-snapshot @newer.db --to 1.36");
+    assert!(refused.code == 1 && refused.err.contains("from Kubernetes v1.37"), "{refused:?}");
+    assert!(old.import(tenant, "same --etcd-snapshot @newer.db").ok().contains("Kubernetes v1.37"));
+    assert_eq!(tenant.kubectl("same").https().get("/wheelhouse/version").json()["minor"], "v1.37");
+    assert!(!tenant.run(&["cluster", "list", "-o", "name"]).ok().contains("older"));
 }
 
 /// A record as kube-apiserver writes it: protobuf for its own kinds, otherwise JSON. The object's uid is its path.

@@ -1,4 +1,4 @@
-//! A rolling upgrade and rollback under load.
+//! A rolling upgrade and rollback under load, and an older build beside a cluster of another Kubernetes minor.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -33,7 +33,7 @@ fn names_on(api: &Https, replica: u64) -> BTreeSet<String> {
 #[test]
 #[ignore = "needs an older build; run by `make upgrade-test`"]
 fn rolling_upgrade_and_rollback_lose_no_write() {
-    let old = PathBuf::from(std::env::var_os("WHEELHOUSE_BASE_BIN").expect("WHEELHOUSE_BASE_BIN names the older programs")).join("wheelhouse-host");
+    let old = older_host();
     let service = Service::start();
     let tenant = service.tenant("first");
     let demo = World::create(&service, &tenant);
@@ -68,4 +68,59 @@ fn rolling_upgrade_and_rollback_lose_no_write() {
     drop(results);
     writer.join().unwrap();
     assert_eq!(demo.replica_ids(), [4, 5, 6], "no replica was replaced");
+}
+
+#[test]
+#[ignore = "needs an older build; run by `make upgrade-test`"]
+fn rolling_upgrade_in_reverse_does_not_harm_a_cluster_of_another_minor() {
+    let old = older_host();
+    if String::from_utf8_lossy(&std::fs::read(&old).unwrap()).contains("/wheelhouse/version") {
+        wheelhouse_test_support::skip("the older build already knows the version record");
+        return;
+    }
+    let service = Service::start();
+    let tenant = service.tenant("first");
+    fix_system_size(&service);
+    let mut machines = NEW_HOSTS.map(|name| Machine::join(&service, name));
+    for host in UP {
+        tenant.run(&["host", "--kubeconfig", &service.operator().path().display().to_string(), "cordon", host]).ok();
+    }
+    let (demo, _plain) = (World::create(&service, &tenant), World::create_named(&service, &tenant, "plain"));
+    let (cluster, api, machine) = (demo.cluster(), demo.kubectl.https(), &mut machines[0]);
+    let member = cluster["spec"]["members"].as_array().unwrap().iter().find(|member| member["host"] == NEW_HOSTS[0]).unwrap();
+    let replica = member["replicaID"].as_u64().unwrap();
+    let name = format!("{}-r{replica}", cluster["status"]["clusterID"].as_str().unwrap());
+    let file = machine.data().join(format!("replicas/{name}.json"));
+    let format = || serde_json::from_slice::<Value>(&std::fs::read(&file).unwrap()).unwrap()["format"].take();
+    let own_api = api.named(&format!("r{replica}.{}", api.server_name));
+    let write = |name: &str| {
+        let manifest = serde_json::json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}}).to_string();
+        until("the cluster takes a write", SOON, || (demo.kubectl.feed(&["apply", "-f", "-"], &manifest).code == 0).then_some(()));
+    };
+    tenant.run(&["cluster", "upgrade", "demo", "--to=v1.37"]).ok();
+
+    // The older build runs the cluster of v1.36, and leaves the other one to the remaining majority.
+    machine.restart_with(old.clone());
+    until_metric(&service, NEW_HOSTS[0], "wheelhouse_host_replicas ", 1);
+    until("v1.37 is no longer offered", SOON, || tenant.run(&["cluster", "upgrade", "plain", "--dry-run"]).err.contains("not offered").then_some(()));
+    write("beside-the-older-build");
+    assert_ne!(own_api.get("/api/v1/namespaces").status, 200, "the older build serves a cluster of v1.37");
+    assert_eq!(format(), 2);
+
+    machine.restart_with(binary("wheelhouse-host"));
+    assert!(names_on(&api, replica).contains("beside-the-older-build"));
+    assert_eq!(own_api.get("/version").json()["minor"], "37");
+
+    // After a rollback to v1.36 the older build runs it again.
+    until("v1.37 is offered again", SOON, || (tenant.run(&["cluster", "upgrade", "plain", "--dry-run"]).code == 0).then_some(()));
+    tenant.run(&["cluster", "rollback", "demo"]).ok();
+    until("the replica's file has the older format", SOON, || (format() == 1).then_some(()));
+    machine.restart_with(old);
+    write("after-the-rollback");
+    assert!(names_on(&api, replica).is_superset(&["kept", "beside-the-older-build", "after-the-rollback"].map(str::to_owned).into()));
+    assert_eq!(demo.replica_ids(), [1, 2, 3], "no replica was replaced");
+}
+
+fn older_host() -> PathBuf {
+    PathBuf::from(std::env::var_os("WHEELHOUSE_BASE_BIN").expect("WHEELHOUSE_BASE_BIN names the older programs")).join("wheelhouse-host")
 }

@@ -1,8 +1,8 @@
-//! A service that starts on a release's data has the same objects, keys and backups.
+//! A service that starts on a release's data has the same objects, keys and backups, and its clusters can be upgraded.
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use wheelhouse_tests::{Kubectl, until};
 
 use super::releases;
@@ -26,7 +26,7 @@ fn data_of_every_release_is_served_unchanged() {
         saved.start();
         let shop = saved.kubectl("shop");
         api_key_shows_the_tenant(&saved);
-        wait_for_controllers(&shop);
+        wait_for_controllers(&shop, 0);
         objects_are_the_same(&saved, &shop);
         if version == FIRST {
             assert_eq!(cluster(&saved, "five")["replicas"], 5);
@@ -36,6 +36,23 @@ fn data_of_every_release_is_served_unchanged() {
             clone_is_still_held(&saved);
             past_moment_can_be_cloned(&saved, &shop);
         }
+        cluster_is_upgraded_and_rolled_back(&saved, &shop);
+    }
+}
+
+fn cluster_is_upgraded_and_rolled_back(saved: &Saved, shop: &Kubectl) {
+    let assert_runs = |version: &str| {
+        assert_eq!(cluster(saved, "shop")["version"], version);
+        assert_eq!(shop.run(&["get", "--raw", "/wheelhouse/version"]).json()["minor"], version);
+    };
+    assert_runs("v1.36");
+    // The stored Hosts and Clusters are from before the stop until this build has reported them.
+    until("the upgrade is offered", TIMEOUT, || (saved.wheelhouse(&["cluster", "upgrade", "shop", "--dry-run"]).code == 0).then_some(()));
+    for (round, command, version) in [(1, "upgrade", "v1.37"), (2, "rollback", "v1.36")] {
+        saved.wheelhouse(&["cluster", command, "shop"]).ok();
+        assert_runs(version);
+        wait_for_controllers(shop, round);
+        objects_are_the_same(saved, shop);
     }
 }
 
@@ -50,15 +67,16 @@ fn api_key_shows_the_tenant(saved: &Saved) {
 }
 
 /// Returns when this build's controllers have reconciled the saved workloads, so that any new pod or revision exists.
-fn wait_for_controllers(shop: &Kubectl) {
+fn wait_for_controllers(shop: &Kubectl, round: usize) {
     // This raises the generations without changing a pod template. The Deployment passes it on to its ReplicaSet.
-    shop.run(&["-n", "apps", "patch", "deployment/web", "statefulset/db", "--patch", r#"{"spec": {"minReadySeconds": 7}}"#]).ok();
+    let patch = json!({"spec": {"minReadySeconds": 7 + round}}).to_string();
+    shop.run(&["-n", "apps", "patch", "deployment/web", "statefulset/db", "--patch", &patch]).ok();
     // A Job has no observed generation. A new one is queued behind the saved ones.
-    shop.run(&["-n", "default", "create", "job", "probe", "--image=probe"]).ok();
+    shop.run(&["-n", "default", "create", "job", &format!("probe-{round}"), "--image=probe"]).ok();
     until("the controllers have reconciled the workloads", TIMEOUT, || {
         let workloads = items(shop, &["-n", "apps", "deployments,replicasets,statefulsets"]);
         let is_observed = workloads.iter().all(|object| object["status"]["observedGeneration"] == object["metadata"]["generation"]);
-        (is_observed && !items(shop, &["-n", "default", "pods"]).is_empty()).then_some(())
+        (is_observed && items(shop, &["-n", "default", "pods"]).len() > round).then_some(())
     });
 }
 
