@@ -19,6 +19,7 @@ impl World {
             let cluster = &mut self.clusters[index];
             cluster.history.at(Moment::Latest).unwrap().check(&found).unwrap_or_else(|wrong| panic!("{} is wrong: {wrong}", cluster.name));
             cluster.history.read(point, &found);
+            self.check_minor(index);
         }
         self.check_archive();
         (0..self.clusters.len()).for_each(|index| self.check_moments(index, pick));

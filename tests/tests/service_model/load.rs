@@ -86,6 +86,15 @@ pub fn read(runtime: &Runtime, kubeconfig: &str) -> Result<(Point, Names), Strin
     })
 }
 
+/// The cluster's version record, from a linearizable read.
+pub fn version_record(runtime: &Runtime, kubeconfig: &str) -> Result<Value, String> {
+    runtime.block_on(async {
+        let client = Connection::parse(kubeconfig).unwrap().client().unwrap();
+        let answer = timeout(READ_TIMEOUT, client.read::<Value>("/wheelhouse/version")).await;
+        answer.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
+    })
+}
+
 /// The model's names in a list or an export.
 pub fn names_in(text: &str) -> Names {
     text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').filter(|word| word.starts_with(PREFIX)).map(str::to_owned).collect()

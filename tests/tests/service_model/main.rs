@@ -13,6 +13,7 @@ mod checks;
 mod failures;
 mod history;
 mod load;
+mod minors;
 mod operations;
 mod plan;
 mod watcher;
@@ -28,16 +29,38 @@ const STEPS_PER_SEED: usize = 3;
 /// Steps as JSON, to run instead of seeds.
 const STEPS_VARIABLE: &str = "WHEELHOUSE_STEPS";
 
-/// The failures that have lost writes or made a backup wrong.
+/// The failures that have lost writes or made a backup wrong, and then an upgrade and its rollback.
 #[test]
 fn known_hard_steps_keep_the_promises() {
     let steps = [
         (Operation::Suspend, Failure::BucketRefuses),
         (Operation::Clone, Failure::ReinstallBesideStaleHost),
         (Operation::Delete, Failure::BucketRefusesAcrossRestart),
+        (Operation::Upgrade, Failure::Kill),
+        (Operation::Rollback, Failure::Partition),
     ];
     if has_own_namespaces() {
         let steps = steps.map(|(operation, failure)| Step { operation, failure, pick: 0 });
+        assert!(passes(&steps), "replay: {}", replay(&steps));
+    }
+}
+
+#[test]
+#[ignore = "three minutes; run by `make soak ARGS=model-versions`"]
+fn minors_survive_clones_restores_and_a_recovery() {
+    // Every step after the first picks the cluster that the first creates. The clone pushes an older cluster out, which moves it to index 1.
+    let steps = [
+        (Operation::CreateOldest, Failure::None, 0),
+        (Operation::Upgrade, Failure::KillFirstHost, 2),
+        (Operation::Clone, Failure::None, 5),
+        (Operation::Upgrade, Failure::Reinstall, 1),
+        (Operation::Restore, Failure::None, 1),
+        (Operation::Delete, Failure::None, 1),
+        (Operation::Recover, Failure::None, 1),
+        (Operation::Rollback, Failure::Pause, 1),
+    ];
+    if has_own_namespaces() {
+        let steps = steps.map(|(operation, failure, pick)| Step { operation, failure, pick });
         assert!(passes(&steps), "replay: {}", replay(&steps));
     }
 }

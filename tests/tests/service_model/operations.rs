@@ -7,6 +7,7 @@ use std::process::Stdio;
 
 use serde_json::Value;
 use wheelhouse_base::{Clock, Moment, SystemClock};
+use wheelhouse_schema::Minor;
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Machine, Options, Process, Service, holds, until};
 
@@ -25,7 +26,10 @@ impl World {
         let (name, tenant) = (self.clusters[index].name.clone(), self.clusters[index].tenant);
         let name = name.as_str();
         match step.operation {
-            Operation::Create => self.create(step, tenant, &[], &Bounds::default()),
+            Operation::Create => self.create(step, tenant, &[], &Bounds::default(), Minor::FOR_NEW_CLUSTERS),
+            Operation::CreateOldest => self.create(step, tenant, &["--version", Minor::OLDEST.name()], &Bounds::default(), Minor::OLDEST),
+            Operation::Upgrade => self.upgrade(step, index),
+            Operation::Rollback => self.roll_back(step, index),
             Operation::Scale => {
                 self.ensure_machines(5);
                 self.until_settled();
@@ -42,7 +46,7 @@ impl World {
                 self.stop_writer(index);
                 let (copy, latest) = (self.new_name(), self.clusters[index].history.at(Moment::Latest).unwrap());
                 self.until_created(tenant, &copy, &["--from", name]);
-                self.adopt(tenant, copy, &latest);
+                self.adopt(tenant, copy, &latest, self.clusters[index].minors.at(Moment::Latest));
                 self.until_done(tenant, &["cluster", "resume", name]);
             }
             Operation::Delete => {
@@ -52,7 +56,7 @@ impl World {
             }
             Operation::Clone => {
                 let (moment, expected) = self.restorable(index, step.pick);
-                self.create(step, tenant, &["--from", &format!("{name}@{moment}")], &expected);
+                self.create(step, tenant, &["--from", &format!("{name}@{moment}")], &expected, self.clusters[index].minors.at(moment));
             }
             Operation::Restore => {
                 let (moment, expected) = self.restorable(index, step.pick);
@@ -126,7 +130,7 @@ impl World {
     }
 
     /// Writers work before, during and after the failure, except in the cluster `quiet`, whose state the operation replaces.
-    fn during(&mut self, step: Step, quiet: Option<usize>, request: impl FnOnce(&Self)) {
+    pub fn during(&mut self, step: Step, quiet: Option<usize>, request: impl FnOnce(&Self)) {
         self.start_writers(quiet);
         self.cause(step);
         self.hold();
@@ -136,11 +140,11 @@ impl World {
         self.heal(step);
     }
 
-    fn create(&mut self, step: Step, tenant: usize, flags: &[&str], expected: &Bounds) {
+    fn create(&mut self, step: Step, tenant: usize, flags: &[&str], expected: &Bounds, minor: Minor) {
         let name = self.new_name();
         self.during(step, None, |world| drop(world.tenants[tenant].run(&[&["cluster", "create", name.as_str()], flags].concat())));
         self.until_created(tenant, &name, flags);
-        self.adopt(tenant, name, expected);
+        self.adopt(tenant, name, expected, minor);
     }
 
     fn until_created(&self, tenant: usize, name: &str, flags: &[&str]) {

@@ -38,6 +38,10 @@ pub enum Operation {
     /// An old host starts once more.
     Recover,
     Rehearse,
+    /// With the oldest Kubernetes version.
+    CreateOldest,
+    Upgrade,
+    Rollback,
 }
 
 /// Each stays within what docs/operator/recovery.md promises to survive: hosts may stop, but only one disk is lost.
@@ -87,6 +91,12 @@ const OPERATIONS: [Operation; 16] = {
     ]
 };
 
+/// Seeds from this one on also draw [`VERSION_OPERATIONS`]. Lower seeds give the steps that they have always given.
+const FIRST_SEED_WITH_VERSIONS: u64 = 1000;
+
+/// Listed so often that they are about half of the draws.
+const VERSION_OPERATIONS: [(Operation, usize); 3] = [(Operation::CreateOldest, 3), (Operation::Upgrade, 7), (Operation::Rollback, 5)];
+
 const FAILURES: [Failure; 15] = {
     use Failure::*;
     [
@@ -110,8 +120,12 @@ const FAILURES: [Failure; 15] = {
 
 pub fn draw(seed: u64, length: usize) -> Vec<Step> {
     let mut rng = StdRng::seed_from_u64(seed);
+    let mut operations = OPERATIONS.to_vec();
+    if seed >= FIRST_SEED_WITH_VERSIONS {
+        operations.extend(VERSION_OPERATIONS.into_iter().flat_map(|(operation, weight)| std::iter::repeat_n(operation, weight)));
+    }
     let mut step =
-        || Step { operation: *OPERATIONS.choose(&mut rng).unwrap(), failure: *FAILURES.choose(&mut rng).unwrap(), pick: rng.random_range(0..840) };
+        || Step { operation: *operations.choose(&mut rng).unwrap(), failure: *FAILURES.choose(&mut rng).unwrap(), pick: rng.random_range(0..840) };
     std::iter::repeat_with(&mut step).filter(Step::is_survivable).take(length).collect()
 }
 
@@ -140,4 +154,10 @@ fn plan_shrinks_to_the_steps_that_matter() {
     let steps = draw(1, 12);
     let needed = [steps[2], steps[7]];
     assert_eq!(shrink(steps, |steps| needed.iter().all(|step| steps.contains(step))), needed);
+}
+
+#[test]
+fn only_the_later_seeds_change_versions() {
+    let upgrades = |seed| draw(seed, 200).iter().any(|step| step.operation == Operation::Upgrade);
+    assert_eq!([FIRST_SEED_WITH_VERSIONS - 1, FIRST_SEED_WITH_VERSIONS].map(upgrades), [false, true]);
 }

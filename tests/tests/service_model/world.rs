@@ -10,11 +10,13 @@ use std::time::Duration;
 use serde_json::Value;
 use tokio::runtime::Runtime;
 use wheelhouse_base::{Point, Span, Timestamp};
+use wheelhouse_schema::Minor;
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Machine, Options, Ran, Service, Tenant, binary, observe, until};
 
 use super::history::{Bounds, History, Names};
 use super::load::{self, Writer};
+use super::minors::Minors;
 
 /// Every operation ends within this time once the failures are healed.
 pub const LIMIT: Duration = Duration::from_secs(120);
@@ -46,6 +48,7 @@ pub struct Cluster {
     pub tenant: usize,
     pub kubeconfig: String,
     pub history: History,
+    pub minors: Minors,
     pub writer: Option<Writer>,
 }
 
@@ -68,7 +71,7 @@ impl World {
         for tenant in 0..2 {
             let name = world.new_name();
             world.until_done(tenant, &["cluster", "create", &name]);
-            world.adopt(tenant, name, &Bounds::default());
+            world.adopt(tenant, name, &Bounds::default(), Minor::FOR_NEW_CLUSTERS);
         }
         world
     }
@@ -102,10 +105,10 @@ impl World {
     }
 
     /// Waits for a new cluster, checks its first state, and adds it to the model.
-    pub fn adopt(&mut self, tenant: usize, name: String, expected: &Bounds) {
+    pub fn adopt(&mut self, tenant: usize, name: String, expected: &Bounds, minor: Minor) {
         self.until_done(tenant, &["cluster", "get", &name, "--wait=20s"]);
         let kubeconfig = self.until_done(tenant, &["cluster", "kubeconfig", &name]);
-        self.clusters.push(Cluster { name, tenant, kubeconfig, history: History::default(), writer: None });
+        self.clusters.push(Cluster { name, tenant, kubeconfig, history: History::default(), minors: Minors::new(minor), writer: None });
         self.begin_epoch(self.clusters.len() - 1, expected);
     }
 
