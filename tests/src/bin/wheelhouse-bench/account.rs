@@ -6,7 +6,7 @@ use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 use wheelhouse_client::kubeconfig::Connection;
 use wheelhouse_client::{Client, ListOptions, PatchKind};
-use wheelhouse_tenant_client::types::{ClusterRequest, ClusterState, CredentialRequest, NetworkRequest, NodeTokenRequest};
+use wheelhouse_tenant_client::types::{ClusterRequest, ClusterState, CredentialRequest, NetworkRequest, NodeTokenRequest, UpgradeRequest};
 use wheelhouse_tenant_client::{Api, Config, Overrides};
 use wheelhouse_tests::{Kubectl, Service, Tenant};
 
@@ -37,6 +37,13 @@ pub struct Created {
     pub usable: Duration,
 }
 
+/// An upgrade or a rollback.
+#[derive(Clone, Copy)]
+pub enum Way {
+    Up,
+    Back,
+}
+
 impl Account {
     pub fn sign_up(service: &Service, name: &str) -> Result<Self> {
         let tenant = service.tenant(name);
@@ -58,7 +65,7 @@ impl Account {
 
     pub async fn create(&self, name: &str) -> Result<Created> {
         let started = Instant::now();
-        self.ask_for(name).await?;
+        self.ask_for(name, None).await?;
         self.until_ready(name, LOOK).await?;
         let ready = started.elapsed();
         let client = self.connection(name).await?.client()?;
@@ -68,16 +75,35 @@ impl Account {
 
     /// Asks for all of them, then waits for each; answers how long it took until the last one was Ready.
     pub async fn create_at_once(&self, names: &[String]) -> Result<Duration> {
+        self.create_with_versions(names, &[]).await
+    }
+
+    /// Like [`Self::create_at_once`]. The clusters take `versions` in turn, or the default if it is empty.
+    pub async fn create_with_versions(&self, names: &[String], versions: &[&str]) -> Result<Duration> {
         let started = Instant::now();
-        futures::future::try_join_all(names.iter().map(|name| self.ask_for(name))).await?;
+        let mut versions = versions.iter().copied().cycle();
+        futures::future::try_join_all(names.iter().map(|name| self.ask_for(name, versions.next()))).await?;
         for name in names {
             self.until_ready(name, LOOK_AT_MANY).await?;
         }
         Ok(started.elapsed())
     }
 
-    async fn ask_for(&self, name: &str) -> Result<()> {
-        self.api.create_cluster(&ClusterRequest { name: name.into(), ..ClusterRequest::default() }).await.context("creating a cluster").map(drop)
+    async fn ask_for(&self, name: &str, version: Option<&str>) -> Result<()> {
+        let request = ClusterRequest { name: name.into(), version: version.map(str::to_owned), ..ClusterRequest::default() };
+        self.api.create_cluster(&request).await.context("creating a cluster").map(drop)
+    }
+
+    /// Returns the time of the request, which runs the check and places the order, and the time from then until all replicas have switched.
+    pub async fn change_version(&self, name: &str, way: Way) -> Result<(Duration, Duration)> {
+        let (request, started) = (UpgradeRequest::default(), Instant::now());
+        let accepted = match way {
+            Way::Up => self.api.upgrade(name, &request).await?,
+            Way::Back => self.api.rollback(name, &request).await?,
+        };
+        let check = started.elapsed();
+        self.api.follow_upgrade(&accepted.cluster, READY_LIMIT, |_| {}).await?;
+        Ok((check, started.elapsed() - check))
     }
 
     async fn until_ready(&self, name: &str, look: Duration) -> Result<()> {

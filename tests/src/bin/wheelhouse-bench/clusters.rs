@@ -1,6 +1,7 @@
 //! Making clusters, and what they cost while nothing happens in them.
 
 mod definitions;
+mod mixed;
 mod unloaded;
 
 use std::path::Path;
@@ -22,6 +23,9 @@ const AT_ONCE: usize = 100;
 /// How many clusters the slope of the memory is taken over; 0 measures only the definitions.
 const COUNT_VARIABLE: &str = "WHEELHOUSE_CLUSTERS_COUNT";
 
+/// If set, the part only compares this many clusters of mixed minors with as many of v1.36.
+const MIXED_VARIABLE: &str = "WHEELHOUSE_CLUSTERS_MIXED";
+
 /// After the last request until memory is read: the hosts have flushed their write buffers and returned freed pages by then.
 const SETTLE: Duration = Duration::from_secs(25);
 
@@ -34,6 +38,9 @@ const IDLE: Duration = Duration::from_secs(20);
 const MIB: f64 = 1024.0 * 1024.0;
 
 pub fn run(runtime: &Runtime) -> Result<()> {
+    if let Ok(count) = std::env::var(MIXED_VARIABLE) {
+        return mixed::run(runtime, count.parse().context(MIXED_VARIABLE)?);
+    }
     let further = std::env::var(COUNT_VARIABLE).map_or(Ok(AT_ONCE), |count| count.parse()).context(COUNT_VARIABLE)?;
     if further > 0 {
         idle(runtime, further)?;

@@ -8,6 +8,7 @@
 //!   elections  a service of its own, twice: leader changes and a neighbour's writes while tenants apply large definitions
 //!   endpoint   three machines behind keepalived and HAProxy: the gap in writes when one restarts, is cut off or dies
 //!   neighbours a service for each load: one cluster's latency while another gets the most expensive requests
+//!   upgrade    a service of its own: upgrades and rollbacks of a cluster with nodes, a writer and watches
 //!   backup     services of its own: the archive's lag and cost, a clone, an export and a restore of a gigabyte
 //!   console    a service of its own: the console's pages in Chromium
 //!   nodes      a service of its own: machines that join, pods that start on one of them, what the agent holds, commands in a pod, names
@@ -44,6 +45,7 @@ mod rules;
 mod servers;
 mod store;
 mod terraform;
+mod upgrade;
 mod upstream;
 
 use std::process::ExitCode;
@@ -53,13 +55,14 @@ use tokio::runtime::Runtime;
 
 type Part = fn(&Runtime) -> Result<()>;
 
-const PARTS: [(&str, Part); 13] = [
+const PARTS: [(&str, Part); 14] = [
     ("clusters", clusters::run),
     ("api", api::run),
     ("life", life::run),
     ("elections", elections::run),
     ("endpoint", endpoint::run),
     ("neighbours", neighbours::run),
+    ("upgrade", upgrade::run),
     ("backup", backup::run),
     ("console", console::run),
     ("nodes", nodes::run),
