@@ -32,7 +32,7 @@ def main() -> int:
         if not options.in_namespace:
             sandbox.enter(sys.argv[1:])
         if options.admission:
-            with servers.running(programs, admission.STOCK_FLAGS, our_flags=admission.OUR_FLAGS) as (stock, ours):
+            with servers.running(programs, admission.STOCK_FLAGS, our_flags=admission.OUR_FLAGS, oldest=admission.OLDEST_MINOR) as (stock, ours):
                 return admission.compare(stock, ours, bases)
         if options.controllers:
             count = controllers.BATCH if options.cases is None and options.seconds is None else options.cases
@@ -95,10 +95,10 @@ def _saved_cases(file: Path, bases: list[Json]) -> list[Case]:
 
 def _compare(stock: Client, ours: Client, bases: list[Json], saved: list[Case] | None, options: argparse.Namespace) -> int:
     version = stock.require(Request("GET", "/version"))
-    print(f"kube-apiserver {version['gitVersion']}, seed {options.seed}")
+    print(f"kube-apiserver {version['gitVersion']}, Wheelhouse v1.{ours.minor()}, seed {options.seed}")
     for client in (stock, ours):
         catalog.install(client, bases)
-    report = Report(intended.load(int(version["minor"].rstrip("+"))))
+    report = Report(intended.load(stock.minor(), ours.minor()))
     run = Run(stock, ours, report)
     cases = _generated_cases(stock, run, bases, options) if saved is None else saved
     try:

@@ -75,6 +75,10 @@ class Client:
     def get(self, path: str, accept: str = JSON) -> Response:
         return self.send(Request("GET", path, accept=accept))
 
+    def minor(self) -> int:
+        """Returns the 36 of the server's version 1.36."""
+        return int(self.require(Request("GET", "/version"))["minor"].rstrip("+"))
+
     def require(self, request: Request) -> Json:
         """Sends a request that must succeed, and returns the body."""
         response = self.send(request)

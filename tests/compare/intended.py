@@ -34,8 +34,10 @@ class Rule:
     request: str = ".*"
     # Matched against `Difference.refusal`.
     refusal: str = ".*"
-    # The rule applies only to a stock server older than this minor version.
+    # The rule applies only to a stock server older than this minor version, and only if ours is not.
     before: int | None = None
+    # Our older minors have the newer wording too, so the rule applies to them as well.
+    wording: bool = False
 
     def matches(self, case: Case, difference: Difference) -> bool:
         if difference.aspect not in self.aspects or (self.combined and not case.combined) or (self.empties and not case.empties):
@@ -83,16 +85,20 @@ def _as_only_cause(difference: Difference) -> list[Difference]:
     return []
 
 
-def load(minor: int) -> list[Rule]:
-    """Returns the rules for a stock server of version 1.`minor`."""
+def load(minor: int, ours: int = 36) -> list[Rule]:
+    """Returns the rules for a stock server of version 1.`minor` beside our version 1.`ours`."""
     rules = [rule for name in ("intended.toml", "versions.toml") for rule in _read(Path(__file__).with_name(name))]
-    return [rule for rule in rules if rule.before is None or minor < rule.before]
+    return [rule for rule in rules if rule.before is None or (minor < rule.before and (rule.wording or rule.before <= ours))]
 
 
 def _read(file: Path) -> list[Rule]:
     try:
         entries = tomllib.loads(file.read_text()).items()
-        rules = [Rule(name, entry["reason"], before=entry.get("before"), **match) for name, entry in entries for match in entry["match"]]
+        rules = [
+            Rule(name, entry["reason"], before=entry.get("before"), wording=entry.get("wording", False), **match)
+            for name, entry in entries
+            for match in entry["match"]
+        ]
         for rule in rules:
             if unknown := set(rule.aspects) - set(Aspect):
                 raise SetupError(f"{file}: rule {rule.name} has unknown aspects: {', '.join(sorted(unknown))}")

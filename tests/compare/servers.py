@@ -20,7 +20,11 @@ STOCK_PORT = 24601
 ETCD_URL = "http://127.0.0.1:24602"
 ETCD_PEER_URL = "http://127.0.0.1:24603"
 
-# Feature gates that change the API, are off by default in 1.34, and are on by default in 1.36.
+# Wheelhouse runs the stock server's minor if it offers that, and otherwise its default.
+OLDEST_MINOR = 35
+DEFAULT_MINOR = 36
+
+# Feature gates that change the API, are off by default in 1.34, and are on by default in 1.36. They bring an older server closer to 1.36.
 GATES = (
     "ContainerRestartRules",
     "DeploymentReplicaSetTerminatingReplicas",
@@ -49,28 +53,42 @@ class Programs:
 
 @contextmanager
 def running(
-    programs: Programs, stock_flags: Iterable[str] = (), controllers: str = "", our_flags: Iterable[str] = ()
+    programs: Programs, stock_flags: Iterable[str] = (), controllers: str = "", our_flags: Iterable[str] = (), oldest: int = OLDEST_MINOR
 ) -> Iterator[tuple[Client, Client]]:
-    """Yields clients for the stock server and for ours. Both authenticate with the same certificate, and run the comma-separated `controllers`."""
+    """Yields clients for the stock server and for ours. Both authenticate with the same certificate, and run the comma-separated `controllers`.
+
+    Ours has the stock server's minor, unless that is below `oldest`.
+    """
     with sandbox.prepared(), tempfile.TemporaryDirectory(prefix="wheelhouse-compare-") as name, ExitStack() as stack:
         folder = Path(name)
+        stock_minor = minor_of_program(programs.stock)
+        our_minor = stock_minor if stock_minor >= oldest else DEFAULT_MINOR
+        gates = [] if our_minor == stock_minor else ["--feature-gates=" + ",".join(f"{gate}=true" for gate in GATES)]
         processes = _Processes(folder, stack)
         processes.start("etcd", _etcd_command(programs.etcd, folder))
 
         kubeconfig = folder / "kubeconfig"
         flags = ["--listen", f"127.0.0.1:{OUR_PORT}", "--kubeconfig", str(kubeconfig), "--controllers", controllers]
-        processes.start("wheelhouse", [programs.ours, *flags, *our_flags])
+        processes.start("wheelhouse", [programs.ours, "--version", f"v1.{our_minor}", *flags, *our_flags])
         processes.wait("Wheelhouse to start", lambda: kubeconfig.exists() and "current-context" in kubeconfig.read_text())
         for key, data in re.findall(r"([a-z-]+)-data: (\S+)", kubeconfig.read_text()):
             (folder / key).write_bytes(base64.b64decode(data))
 
-        processes.start("kube-apiserver", [*_stock_command(programs.stock, folder), *stock_flags])
+        processes.start("kube-apiserver", [*_stock_command(programs.stock, folder), *gates, *stock_flags])
         processes.wait("kube-apiserver's certificate", (folder / "apiserver.key").exists)
         stock = Client("kube-apiserver", STOCK_PORT, _tls(folder, "apiserver.crt"))
         processes.wait("kube-apiserver to start", lambda: stock.get("/readyz").ok)
         if controllers:
-            processes.start("kube-controller-manager", _manager_command(programs.stock, folder, controllers))
+            processes.start("kube-controller-manager", [*_manager_command(programs.stock, folder, controllers), *gates])
         yield stock, Client("Wheelhouse", OUR_PORT, _tls(folder, "certificate-authority"))
+
+
+def minor_of_program(program: str) -> int:
+    """Returns the minor that kube-apiserver will report at /version. Both servers need it for their flags, before either runs."""
+    printed = subprocess.run([program, "--version"], capture_output=True, text=True, check=True).stdout
+    if not (found := re.search(r"\bv1\.(\d+)\.", printed)):
+        raise sandbox.SetupError(f"{program} --version prints no version such as v1.35.6: {printed.strip()}")
+    return int(found[1])
 
 
 class _Processes:
@@ -133,7 +151,6 @@ def _manager_command(apiserver: str, folder: Path, controllers: str) -> list[str
         "--secure-port=0",
         "--kube-api-qps=1000",
         "--kube-api-burst=1000",
-        "--feature-gates=" + ",".join(f"{gate}=true" for gate in GATES),
     ]
 
 
@@ -155,5 +172,4 @@ def _stock_command(program: str, folder: Path) -> list[str]:
         "--service-account-issuer=https://kubernetes.default.svc",
         f"--service-account-key-file={folder}/apiserver.key",
         f"--service-account-signing-key-file={folder}/apiserver.key",
-        "--feature-gates=" + ",".join(f"{gate}=true" for gate in GATES),
     ]

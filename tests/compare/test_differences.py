@@ -106,6 +106,10 @@ class ReportTest(unittest.TestCase):
     def test_version_rules_do_not_apply_to_1_36(self) -> None:
         self.assertEqual([rule.name for rule in intended.load(36) if rule.before], [])
 
+    def test_only_rules_of_wording_apply_between_two_servers_of_1_35(self) -> None:
+        self.assertEqual({rule.wording for rule in intended.load(35, 35) if rule.before}, {True})
+        self.assertEqual(intended.load(35, 36), intended.load(34, 36))
+
     def test_every_rule_is_documented(self) -> None:
         page = (Path(__file__).parents[2] / "docs/tenant/compatibility.md").read_text()
         self.assertEqual([rule.name for rule in intended.load(34) if f"`{rule.name}`" not in page], [])

@@ -32,7 +32,7 @@ class SetupTest(unittest.TestCase):
                 # A server that never becomes ready, and holds a pipe open for as long as it runs.
                 pipe, server = Path(folder, "pipe"), Path(folder, "server")
                 os.mkfifo(pipe)
-                server.write_text(f"#!/bin/sh\nexec >'{pipe}'\necho started\nexec sleep 600\n")
+                server.write_text(f"#!/bin/sh\n[ $# = 1 ] && exec echo Kubernetes v1.35.6\nexec >'{pipe}'\necho started\nexec sleep 600\n")
                 server.chmod(0o755)
                 programs = {"WHEELHOUSE_KUBE_APISERVER": str(server), "WHEELHOUSE_ETCD": str(server)}
                 environment = {**os.environ, **programs, "PYTHONPATH": str(Path(__file__).parents[1]), "TMPDIR": folder}
@@ -41,6 +41,13 @@ class SetupTest(unittest.TestCase):
                     tool.send_signal(number)
                     self.assertEqual(tool.wait(120), status)
                     self.assertEqual(output.read(), "")
+
+    def test_minor_comes_from_the_stock_program(self) -> None:
+        with mock.patch("subprocess.run") as run:
+            run.return_value.stdout = "Kubernetes v1.35.6+abc\n"
+            self.assertEqual(servers.minor_of_program("stock"), 35)
+            run.return_value.stdout = "Kubernetes v0.0.0-master\n"
+            self.assertRaisesRegex(SetupError, "prints no version", servers.minor_of_program, "stock")
 
     def test_unknown_kind_is_an_error(self) -> None:
         self.assertRaisesRegex(SetupError, "no base object for Servise", catalog.bases, ["Servise"])

@@ -50,6 +50,7 @@ def pattern(text: str) -> re.Pattern[str]:
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="make e2e ARGS=", description=__doc__)
+    parser.add_argument("--version", metavar="V", help="the cluster's Kubernetes version, which must be that of E2E_TEST (default: v1.36)")
     parser.add_argument("--conformance", action="store_true", help="run the conformance tests instead of the others")
     parser.add_argument("--focus", type=pattern, default=re.compile(""), metavar="REGEX", help="only the selected tests whose name matches")
     parser.add_argument("--only", choices=("parallel", "serial"), help="only the tests that share a cluster, or that need it alone")
@@ -75,7 +76,7 @@ def choose(names: list[str], selection: Selection, arguments: argparse.Namespace
     return schedule.shard(names, *arguments.shard)
 
 
-def start_cluster(names: list[str]) -> None:
+def start_cluster(names: list[str], version: str | None) -> None:
     """Starts the cluster, and this program again inside it."""
     images = required("E2E_IMAGES", "a folder with archives of the suite's images")
     if os.geteuid() != 0:
@@ -87,6 +88,8 @@ def start_cluster(names: list[str]) -> None:
     chosen = REPORT / f"{uuid.uuid4().hex[:8]}.chosen"
     chosen.write_text(json.dumps(names))
     sandbox = [f"{os.environ['CARGO_TARGET_DIR']}/release/wheelhouse-sandbox", f"--machines={NODES}", "--own-namespaces", f"--images={images}"]
+    if version:
+        sandbox.append(f"--kubernetes-version={version}")
     try:
         ran = subprocess.run(["tools/isolate", *sandbox, "--", sys.executable, "-m", "e2e", *sys.argv[1:], f"--inside={chosen}"], check=False)
     finally:
@@ -113,7 +116,7 @@ def run_inside(suite: Suite, arguments: argparse.Namespace) -> None:
 
 def main() -> int:
     arguments = parse()
-    suite = Suite(required("E2E_TEST", "the e2e.test of Kubernetes 1.36"))
+    suite = Suite(required("E2E_TEST", "the e2e.test of the Kubernetes version to test"))
     if arguments.inside:
         run_inside(suite, arguments)
         return 0
@@ -127,7 +130,7 @@ def main() -> int:
     earlier = results.read(RESULTS)
     done = {name for name, result in results.latest(earlier).items() if arguments.resume and result.status != "failed"}
     if remaining := [name for name in chosen if name not in done]:
-        start_cluster(remaining)
+        start_cluster(remaining, arguments.version)
     recorded = results.read(RESULTS)
     latest = results.latest(recorded)
     (REPORT / "e2e-results.md").write_text(table.render(names, selection, latest))

@@ -12,6 +12,8 @@ STOCK_FLAGS = (
     "--feature-gates=MutatingAdmissionPolicy=true,PodTopologyLabelsAdmission=true,ClearingNominatedNodeNameAfterBinding=true",
     "--runtime-config=admissionregistration.k8s.io/v1beta1=true",
 )
+# The cases need MutatingAdmissionPolicy, which our 1.35 does not have.
+OLDEST_MINOR = 36
 OUR_FLAGS = ("--pod-port", str(webhooks.PORT))
 
 

@@ -10,7 +10,7 @@ import sys
 import time
 from collections.abc import Iterator
 
-from ..client import Client, Request
+from ..client import Client
 from . import findings, sequences
 from .cluster import Cluster, settle
 from .findings import Finding, Rule, Trial
@@ -37,7 +37,7 @@ GRACE_SECONDS = 4
 
 def compare(stock: Client, ours: Client, seeds: Iterator[int], seconds: float) -> int:
     """Prints one reproducible difference of each class. Returns 1 if there are any."""
-    rules = findings.load(int(stock.require(Request("GET", "/version"))["minor"].rstrip("+")))
+    rules = findings.load(stock.minor(), ours.minor())
     run = _Run(Cluster(stock), Cluster(ours), rules)
     deadline = time.monotonic() + seconds
     reported: set[str] = set()

@@ -135,11 +135,11 @@ def reproduced(one: Finding, replays: list[Trial]) -> bool:
     return all(one in trial.found for trial in replays if trial.seed == one.seed)
 
 
-def load(minor: int) -> list[Rule]:
-    """Returns the rules for a stock server of version 1.`minor`."""
+def load(minor: int, ours: int = 36) -> list[Rule]:
+    """Returns the rules for a stock server of version 1.`minor` beside our version 1.`ours`."""
     file = Path(__file__).with_name("explained.toml")
     try:
         rules = [Rule(**entry) for entry in tomllib.loads(file.read_text()).values()]
     except (TypeError, tomllib.TOMLDecodeError) as error:
         raise SetupError(f"cannot read {file}: {error}") from error
-    return [rule for rule in rules if rule.before is None or minor < rule.before]
+    return [rule for rule in rules if rule.before is None or minor < rule.before <= ours]

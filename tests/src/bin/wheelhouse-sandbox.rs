@@ -27,6 +27,9 @@ struct Args {
     /// Hosts of the control plane, each with one of its replicas.
     #[arg(long, default_value_t = 3, value_name = "N")]
     hosts: u8,
+    /// The cluster's Kubernetes version, such as v1.35. Defaults to the service's.
+    #[arg(long, value_name = "VERSION")]
+    kubernetes_version: Option<String>,
     /// A folder of image archives (*.tar) that every machine gets, for where no registry is in reach.
     #[arg(long, value_name = "DIR")]
     images: Option<PathBuf>,
@@ -54,7 +57,10 @@ fn run(args: &Args) -> Result<u8> {
     let lan = Lan::new();
     let service = Service::start_with(Options { address: Some(lan.host()), hosts: args.hosts, ..Options::default() });
     let tenant = service.tenant("sandbox");
-    tenant.run(&["cluster", "create", "sandbox", "--wait=120s"]).ok();
+    let version = args.kubernetes_version.as_ref().map(|version| format!("--version={version}"));
+    let create: Vec<&str> = ["cluster", "create", "sandbox", "--wait=120s"].into_iter().chain(version.as_deref()).collect();
+    let created = tenant.run(&create);
+    ensure!(created.code == 0, "cannot create the cluster: {}", created.err);
     let kubectl = tenant.kubectl("sandbox");
     let token = tenant.run(&["node-token", "create", "sandbox", "-o", "json"]).json();
     let join = token["joinCommand"].as_str().context("a node token comes with the command that joins a machine")?;
