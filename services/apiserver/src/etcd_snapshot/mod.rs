@@ -6,12 +6,13 @@
 //! ```
 //!
 //! kube-apiserver recognises JSON in any served version, so no object is converted. It takes the resource version from etcd, as this server does.
-//! Only objects that the Kubernetes API serves are exported:
+//! The version record keeps its key outside `/registry/`, so that an import finds the minor. Otherwise only objects that the Kubernetes API serves
+//! are exported:
 //!
 //! | Left out | Because |
 //! |---|---|
 //! | Node ports in `/registry/ranges/` | kube-apiserver keeps one bitmap there, which it rebuilds from the Services |
-//! | Quota ledgers, write receipts, the policy's version, usage history, the cluster's minor | Only this server reads them. A ResourceQuota has its usage in its status |
+//! | Quota ledgers, write receipts, the policy's version, usage history | Only this server reads them. A ResourceQuota has its usage in its status |
 //! | The Secrets that keep kubeconfigs valid | kube-apiserver ignores them, and a revoked kubeconfig must not return with a restore |
 //! | Custom resources without a definition | Their kind is unknown |
 //! | Values that are not JSON | Lists skip them too, and one would fail kube-apiserver's list |
@@ -31,7 +32,7 @@ use crate::import::custom::Definition;
 use crate::request::Answer;
 use crate::resource::{Catalogue, ROOT, Resource, api_version};
 use crate::security::Derived;
-use crate::{repair, stored};
+use crate::{repair, stored, version};
 
 pub use request::ExportRequest;
 
@@ -69,6 +70,9 @@ impl Export {
     /// `None` for a record that is left out.
     pub fn record(&mut self, record: &KeyValue) -> Option<Exported> {
         let key = std::str::from_utf8(&record.key).ok()?;
+        if key == version::KEY {
+            return Some(Exported { key: record.key.clone(), value: record.value.clone() });
+        }
         let (group, rest) = key.strip_prefix(ROOT)?.split_once('/')?;
         let (plural, path) = rest.split_once('/')?;
         let exported = match self.builtin.get(&key[..key.len() - path.len()]) {

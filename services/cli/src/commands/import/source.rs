@@ -52,6 +52,7 @@ impl Source {
             if key == VERSION_KEY.as_bytes() {
                 // Read as text, because a newer build may have written a version that this one does not know.
                 source.recorded_minor = serde_json::from_slice::<Value>(&value).ok().and_then(|record| parse::minor(record["minor"].as_str()?));
+                continue;
             }
             let Some(key) = String::from_utf8(key.into()).ok().filter(|key| key.starts_with(ROOT)) else {
                 source.foreign_keys += 1;
