@@ -1,6 +1,8 @@
 //! Finds the Kubernetes version of a snapshot, and chooses the version of the new cluster.
 
 use serde_json::Value;
+use wheelhouse_fleet::names::CLUSTER_ADMINS_GROUP;
+use wheelhouse_schema::Minor;
 use wheelhouse_tenant_client::types::parse;
 
 use super::source::Source;
@@ -14,7 +16,9 @@ pub fn of(source: &Source) -> Option<u32> {
     };
     let of_node = |node: Value| number(node["status"]["nodeInfo"]["kubeletVersion"].as_str()?);
     let servers = || source.objects("pods/kube-system/kube-apiserver-").filter_map(of_server).max();
-    source.recorded_minor.or_else(servers).or_else(|| source.objects("minions/").filter_map(of_node).max())
+    // A Wheelhouse cluster that has never changed its minor may have no record, and older kubelets.
+    let unrecorded = || source.objects(&format!("clusterrolebindings/{CLUSTER_ADMINS_GROUP}")).next().map(|_| Minor::UNRECORDED.number());
+    source.recorded_minor.or_else(unrecorded).or_else(servers).or_else(|| source.objects("minions/").filter_map(of_node).max())
 }
 
 /// The 33 of `v1.33.2+k3s1`.
@@ -58,12 +62,14 @@ mod tests {
             ("pods/kube-system/kube-apiserver-a", server("mirror:5000/kube-apiserver")),
             ("pods/kube-system/kube-apiserver-b", server("registry.k8s.io/kube-apiserver:v1.33.2")),
             ("pods/kube-system/kube-apiserver-c", server("mirror:5000/kube-apiserver:v1.34.1@sha256:ab")),
+            ("clusterrolebindings/wheelhouse:cluster-admins", json!({})),
         ];
         let found = |count: usize, recorded_minor| {
             let records = objects[..count].iter().map(|(path, object)| (format!("/registry/{path}"), object.to_string().into())).collect();
             of(&Source { revision: 1, records, foreign_keys: 0, recorded_minor })
         };
-        assert_eq!([found(0, None), found(3, None), found(5, None), found(5, Some(35))], [None, Some(32), Some(34), Some(35)]);
+        assert_eq!([found(0, None), found(3, None), found(5, None), found(6, None)], [None, Some(32), Some(34), Some(36)]);
+        assert_eq!(found(6, Some(35)), Some(35));
     }
 
     #[test]
