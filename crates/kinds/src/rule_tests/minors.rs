@@ -19,6 +19,8 @@ struct Gated {
     gate: String,
     /// The case is skipped in the minors that have this gate.
     unless: Option<String>,
+    /// The first minor that knows the case's fields. An older one prunes them before the kind sees them.
+    known_from: Option<Minor>,
     /// The last minor without the gate accepts the request, and reports that the next would not.
     refused_next: bool,
     /// What stands in the way of a rollback from the first minor with the gate.
@@ -62,7 +64,7 @@ fn failures(line: &Value) -> Vec<String> {
     let (tested, unless) = (gate(&gated.gate), gated.unless.as_deref().map(gate));
     let (before, first) = around(tested);
     let mut failures = Vec::new();
-    for minor in Minor::all().filter(|minor| unless.is_none_or(|gate| !minor.has(gate))) {
+    for minor in Minor::all().filter(|minor| Some(*minor) >= gated.known_from && unless.is_none_or(|gate| !minor.has(gate))) {
         let mut case = line.clone();
         let expected = line[if minor.has(tested) { "on" } else { "off" }].as_object().unwrap();
         case.as_object_mut().unwrap().extend(expected.clone());
