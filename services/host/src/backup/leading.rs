@@ -66,7 +66,10 @@ impl Replica {
 
     /// Returns once the archive, if there is one, has the present state. The error is for the tenant.
     pub(crate) async fn archive_present(&self, host: &Host) -> Result<(), String> {
-        let Some(archiver) = self.archiver(host) else { return Ok(()) };
+        let Some(archiver) = self.archiver(host) else {
+            // The service may have an archive that this host was started without.
+            return host.vitals.borrow().archive_gap.map_or(Ok(()), |_| Err("the leader's host cannot archive them first".to_owned()));
+        };
         let uploaded = tokio::time::timeout(PRESENT_UPLOAD, archiver.flush()).await.map_err(|_| "timed out archiving them first".to_owned())?;
         uploaded.map_err(|error| format!("failed to archive them first: {}", for_tenant(error)))
     }

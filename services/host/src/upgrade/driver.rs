@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
 use wheelhouse_apiserver::version::{self, Error, Record};
 use wheelhouse_base::{Backoff, Term};
@@ -11,7 +12,7 @@ use wheelhouse_mvcc::{Fence, Txn};
 use wheelhouse_store::Store;
 
 use super::Applied;
-use super::step::{Journal, Outcome, Step};
+use super::step::{Journal, Outcome, Step, held_up};
 use crate::backup::keys::{self, UPGRADED};
 use crate::backup::load::Loader;
 use crate::host::Host;
@@ -26,12 +27,14 @@ pub(crate) struct Upgrader<'a> {
     host: &'a Host,
     replica: &'a Replica,
     fence: Fence,
+    /// The id of an order that has failed because the one before it could not end.
+    refused: Mutex<String>,
 }
 
 impl<'a> Upgrader<'a> {
     pub fn new(host: &'a Host, replica: &'a Replica, term: Term) -> Self {
         *replica.versions.order.lock() = None;
-        Self { host, replica, fence: Fence { term } }
+        Self { host, replica, fence: Fence { term }, refused: Mutex::default() }
     }
 
     /// Finishes the last order, and then carries out each new one, until it is dropped. The cluster must not be frozen.
@@ -54,7 +57,7 @@ impl<'a> Upgrader<'a> {
     async fn order_after(&self, last: &str) -> (Box<Upgrade>, i64) {
         let mut orders = self.replica.orders();
         let due = |spec: &ReplicaSpec| {
-            let order = spec.upgrade.as_ref().filter(|order| spec.all_prepared && order.id != last)?;
+            let order = spec.upgrade.as_ref().filter(|order| spec.all_prepared && order.id != last && order.id != *self.refused.lock())?;
             Some((Box::new(order.clone()), spec.generation))
         };
         loop {
@@ -72,7 +75,7 @@ impl<'a> Upgrader<'a> {
         let cluster = &self.replica.id.cluster;
         let (mut since, mut retries, mut delay) = (Instant::now(), 0_u32, String::new());
         loop {
-            self.report(self.status(&step, order, &delay));
+            self.report(self.status(&step, order, &delay, since.elapsed()));
             if matches!(step, Step::Ended(..)) {
                 return;
             }
@@ -93,7 +96,7 @@ impl<'a> Upgrader<'a> {
                     delay.clear();
                 }
                 None => {
-                    self.report(self.status(&step, order, &delay));
+                    self.report(self.status(&step, order, &delay, since.elapsed()));
                     sleep(RETRY.delay(retries)).await;
                     retries = retries.saturating_add(1);
                 }
@@ -136,13 +139,15 @@ impl<'a> Upgrader<'a> {
     }
 
     /// The status of `order`, or that of the next one while a failing sweep holds it up.
-    fn status(&self, step: &Step, order: &Upgrade, delay: &str) -> UpgradeStatus {
+    fn status(&self, step: &Step, order: &Upgrade, delay: &str, failing_for: Duration) -> UpgradeStatus {
         let own = step.status(order, delay);
         let next = self.replica.orders().borrow().upgrade.clone().filter(|next| next.id != order.id && !delay.is_empty());
-        match next {
-            Some(next) => next.status(UpgradePhase::Running, format!("waiting for the previous order: {}", own.message)),
-            None => own,
+        let Some(next) = next else { return own };
+        let status = held_up(&next, &own.message, failing_for);
+        if status.phase == UpgradePhase::Failed {
+            *self.refused.lock() = next.id;
         }
+        status
     }
 
     fn journal(&self) -> Option<Box<Journal>> {

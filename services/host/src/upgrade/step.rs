@@ -70,6 +70,15 @@ pub enum Outcome {
     Failed(String),
 }
 
+/// The status of an order while a step of the one before it fails. An order that waited longer would be carried out when nobody expects it.
+pub fn held_up(order: &Upgrade, cause: &str, failing_for: Duration) -> UpgradeStatus {
+    if failing_for < RETRY_TIMEOUT {
+        order.status(UpgradePhase::Running, format!("waiting for the previous order: {cause}"))
+    } else {
+        order.status(UpgradePhase::Failed, format!("the previous order has not ended: {cause}; try again later"))
+    }
+}
+
 impl Journal {
     /// Whether the leader is still to end `order`, which came with `generation`.
     pub fn lacks(journal: Option<&Self>, order: &Upgrade, generation: i64) -> bool {
@@ -204,6 +213,13 @@ mod tests {
         assert!(steps(&rollback(true), Step::Wait, Some(Pass::Last)).starts_with("Wait Sweep(Last) Archive(Last) Delete(Last) Close"));
         let unforced = steps(&rollback(false), Step::Wait, Some(Pass::Last));
         assert!(!unforced.contains("Delete") && unforced.ends_with(r#"written during the rollback: rule")"#), "{unforced}");
+    }
+
+    #[test]
+    fn order_behind_a_failing_sweep_waits_briefly_and_then_fails() {
+        let next = Upgrade { id: "b".into(), from: "v1.35".into(), to: "v1.36".into(), force: false };
+        let phases = [Duration::ZERO, RETRY_TIMEOUT].map(|failing_for| held_up(&next, "the archive is away", failing_for).phase);
+        assert_eq!(phases, [UpgradePhase::Running, UpgradePhase::Failed]);
     }
 
     #[test]

@@ -53,7 +53,11 @@ impl Restorer<'_> {
         if !report.blocks(false) {
             return Ok(());
         }
-        let problem = format!("that moment has Kubernetes {}, and {minor} cannot take its objects: {}", report.from, report.summary(false));
+        let problem = format!(
+            "that moment has Kubernetes {}, and {minor} cannot take its objects: {}; upgrade the cluster first, or clone that moment",
+            report.from,
+            report.summary(false)
+        );
         Err(RecallError::Unreachable(problem))
     }
 
@@ -70,7 +74,11 @@ fn of_clone(then: Minor, requested: &str) -> Result<Minor, String> {
         return Ok(then);
     }
     let minor = requested.parse::<Minor>().map_err(|error| error.to_string())?;
-    if minor < then { Err(format!("that moment has Kubernetes {then}, so its clone cannot have the older {minor}")) } else { Ok(minor) }
+    if minor < then {
+        Err(format!("that moment has Kubernetes {then}, so its clone cannot have the older {minor}; leave the version out"))
+    } else {
+        Ok(minor)
+    }
 }
 
 #[cfg(test)]
