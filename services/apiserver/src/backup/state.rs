@@ -47,8 +47,7 @@ impl State {
         let disabled = || RecallError::Unreachable("this service has no archive, so past states cannot be read".to_owned());
         let past = server.past().ok_or_else(disabled)?;
         let builtin = Types::builtin(server.catalogue()?);
-        // A record is never deleted, so a cluster without one has never had one.
-        let record = server.storage.local().get(version::KEY.as_bytes()).map(|record| record.key.clone());
+        let record = [Bytes::from_static(version::KEY.as_bytes())];
         let definitions = selection.needs_definitions(&builtin).then(|| Bytes::from_static(CustomResources::PREFIX.as_bytes()));
         let prefixes = |types: &Types| -> BTreeSet<Bytes> {
             selection

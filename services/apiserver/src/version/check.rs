@@ -180,7 +180,7 @@ impl<'a> Check<'a> {
                     return;
                 }
                 if !stays {
-                    let message = format!("{} does not serve this kind, so going on with force deletes the object", to.minor());
+                    let message = format!("{} does not serve this kind; a forced rollback deletes the object", to.minor());
                     findings.add(Severity::Blocks, KIND_REMOVED, name(resource, record), &message);
                 } else if let Some(message) = gates_in_use(resource, &decode(resource, record), to.minor()) {
                     findings.add(Severity::Blocks, "GateInUse", name(resource, record), &message);
@@ -197,7 +197,8 @@ impl<'a> Check<'a> {
         for row in rows.into_iter().filter(|row| row.refused_by == to.name()) {
             let severity = if self.now.since(row.last) <= REFUSALS_BLOCK_FOR { Severity::Blocks } else { Severity::Warning };
             let message = format!(
-                "{to} would refuse {} of the requests with the user agent {:?} because of {}; the last was for {} at {}",
+                "{to} would refuse {} of the requests with the user agent {:?} because of {}; the last was for {} at {}; \
+                 mend the client, and then force the upgrade or wait 7 days",
                 row.count,
                 row.agent,
                 row.rule,

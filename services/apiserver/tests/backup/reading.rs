@@ -32,7 +32,9 @@ async fn export_of_a_namespace_is_ordered_and_reads_only_its_keys() {
     assert_eq!(export["items"][1]["data"]["key"], "old");
     assert!(!export.to_string().contains("managedFields"));
     let recalls = cluster.history.recalls.lock().clone();
-    let is_narrow = |prefix: &Bytes| [&b"/web/"[..], b"/namespaces/web", b"/customresourcedefinitions/"].iter().any(|end| prefix.ends_with(end));
+    let is_narrow = |prefix: &Bytes| {
+        [&b"/web/"[..], b"/namespaces/web", b"/customresourcedefinitions/", b"/wheelhouse/version"].iter().any(|end| prefix.ends_with(end))
+    };
     assert!(recalls.len() == 1 && recalls[0].iter().all(is_narrow), "{recalls:?}");
 
     cluster.remove(&format!("{DEFINITIONS}/widgets.example.com")).await;
