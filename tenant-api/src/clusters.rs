@@ -143,6 +143,9 @@ pub(crate) async fn patch_spec(caller: &Caller, name: &str, spec: Value) -> Resu
     if spec == json!({}) {
         return Err(Problem::bad_request("the patch is empty; set `replicas` or `suspended`, or `deletionProtection`, or `additionalPodCIDRs`"));
     }
+    if spec["suspended"] == true {
+        crate::upgrades::require_none(&find(caller, name).await?)?;
+    }
     let patched = caller.clusters().patch::<Cluster>(name, "", PatchKind::Merge, "", &json!({"spec": spec})).await;
     patched.map_err(|error| Problem::from_client("cluster", name, &error))
 }
@@ -170,7 +173,10 @@ pub async fn remove(caller: &Caller, name: &str) -> Result<(), Problem> {
     }
 }
 
-pub async fn delete(caller: Caller, Path(name): Path<String>) -> Result<StatusCode, Problem> {
+pub async fn delete(caller: Caller, Path(name): Path<String>, headers: HeaderMap) -> Result<StatusCode, Problem> {
+    if crate::old_provider::is_caller(&headers) {
+        crate::old_provider::check_deletion(&find(&caller, &name).await?)?;
+    }
     remove(&caller, &name).await?;
     Ok(StatusCode::ACCEPTED)
 }

@@ -33,6 +33,7 @@ pub mod limits;
 mod node_group_scaling;
 pub mod node_groups;
 pub mod node_tokens;
+mod old_provider;
 pub mod openapi;
 mod operator_key;
 pub mod pages;

@@ -206,6 +206,12 @@ impl Wish {
     }
 }
 
+/// Fails with 409 while an order runs. A suspended cluster would carry it out when it resumes, which may be weeks later.
+pub(crate) fn require_none(cluster: &Cluster) -> Result<(), Problem> {
+    let Some(Upgrade { from, to, .. }) = cluster.pending_upgrade() else { return Ok(()) };
+    Err(Problem::conflict(format!("cannot suspend cluster {:?} while it changes from {from} to {to}; wait until that has ended", cluster.name())))
+}
+
 fn history(cluster: &Cluster) -> impl Iterator<Item = &str> {
     cluster.annotation(HISTORY_ANNOTATION).into_iter().flat_map(|entries| entries.split(','))
 }

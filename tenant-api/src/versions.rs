@@ -2,6 +2,7 @@
 
 use axum::Json;
 use axum::extract::State;
+use axum::http::HeaderMap;
 use jiff::ToSpan;
 use jiff::civil::{Date, date};
 use wheelhouse_client::ListOptions;
@@ -11,6 +12,7 @@ use wheelhouse_schema::Minor;
 use wheelhouse_tenant_types::{Version, VersionState, Versions, parse};
 
 use crate::auth::Caller;
+use crate::old_provider;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -22,8 +24,11 @@ const SUPPORTED_MONTHS: i32 = 14;
 const DEPRECATED_MONTHS: i32 = 12;
 
 /// `GET /v1/versions`
-pub async fn list(State(app): State<App>, _: Caller) -> Result<Json<Versions>, Problem> {
-    Ok(Json(Versions { items: described(&app).await?, default: Minor::FOR_NEW_CLUSTERS.to_string() }))
+pub async fn list(State(app): State<App>, _: Caller, headers: HeaderMap) -> Result<Json<Versions>, Problem> {
+    let mut items = described(&app).await?;
+    // A configuration that takes the first or the last of the list must not get another one.
+    items.retain(|item| !old_provider::is_caller(&headers) || item.version == Minor::UNRECORDED.name());
+    Ok(Json(Versions { items, default: Minor::FOR_NEW_CLUSTERS.to_string() }))
 }
 
 /// The offered versions, oldest first.

@@ -34,7 +34,14 @@ pub async fn take(call: &Call, sent: &mut Value, current: &Value) -> Result<Opti
         return Ok(None);
     }
     let cluster = decode(current)?;
+    let suspends = sent["spec"]["suspended"] == true && !cluster.spec.suspended;
+    if suspends {
+        upgrades::require_none(&cluster).map_err(refusal)?;
+    }
     let Some(to) = keep_stored(sent, &cluster)? else { return Ok(None) };
+    if suspends {
+        return Err(Failure::new(403, "spec.version: a cluster cannot be upgraded and suspended at once; upgrade it first"));
+    }
     let request = UpgradeRequest { to: Some(to.clone()), ..UpgradeRequest::default() };
     let checked = upgrades::check(&call.app, &cluster, Way::Upgrade, &request, Draw::fresh().id(upgrades::ID_LENGTH)).await.map_err(refusal)?;
     checked.require_unblocked(cluster.name()).map_err(refusal)?;
@@ -66,7 +73,7 @@ fn keep_stored(sent: &mut Value, cluster: &Cluster) -> Result<Option<String>, Fa
     }
     // Another spelling would differ from the stored one in every sync.
     let Some(to) = asked.as_str().filter(|text| parse::minor(text).is_some() && parse::version(text) == *text) else {
-        return Err(Failure::new(403, format!("spec.version must be a string such as {desired:?}")));
+        return Err(Failure::new(403, format!("spec.version must be written like {desired:?}: a string, with the v and without a patch number")));
     };
     if parse::minor(to) < parse::minor(desired) {
         let advice = format!("set it to {desired}, or run `wheelhouse cluster rollback {name}` first");

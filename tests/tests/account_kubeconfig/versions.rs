@@ -19,7 +19,7 @@ fn a_manifest_upgrades_a_cluster_and_never_rolls_it_back() {
     let id = owner.tenant.run(&["cluster", "get", "shop", "--wait", "-o", "json"]).json()["id"].clone();
 
     // Forbidden, not Invalid: Flux's `force` would recreate the cluster.
-    for (version, reason) in [(json!("v1.37"), "upgrade to v1.36 first"), (json!("v1.99"), "not offered"), (json!(1.36), "must be a string")] {
+    for (version, reason) in [(json!("v1.37"), "upgrade to v1.36 first"), (json!("v1.99"), "not offered"), (json!(1.36), "with the v")] {
         let refused = owner.send(&server_side, &shop(json!({"version": version})));
         assert!(refused.err.contains("Forbidden"), "{refused:?}");
         assert_refused(refused, reason);

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use wheelhouse_tests::process::HOSTS;
 use wheelhouse_tests::{Machine, Options, Request, Service, until};
 
-use super::{SOON, assert_runs, cli, cluster};
+use super::{SOON, assert_fails, assert_runs, cli, cluster};
 
 const MACHINES: [&str; 3] = ["host-d", "host-e", "host-f"];
 
@@ -72,6 +72,7 @@ fn an_order_excludes_others_and_outlives_its_leader() {
         let refused = post(route, body);
         assert!(refused.status == 409 && refused.body.contains("wait"), "{route}: {refused:?}");
     }
+    assert_fails(&cli(&tenant, "cluster suspend shop"), "wait until that has ended");
     assert_eq!(record()["minor"], "v1.36");
 
     // A second member that is down and not yet prepared would hold the order again.
