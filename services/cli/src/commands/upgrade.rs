@@ -26,12 +26,13 @@ const TERRAFORM_WARNING: &str = "warning: if Terraform manages this cluster, upd
     provider 0.2.0 and older REPLACE a cluster whose version differs from the configured one";
 
 #[derive(Debug, clap::Args)]
+#[command(disable_version_flag = true)]
 pub struct Upgrade {
     /// Name of the cluster.
     #[arg(value_name = "CLUSTER")]
     name: String,
     /// The version to reach, such as 1.37. Defaults to the next one. With it, repeating the command upgrades no further.
-    #[arg(long, value_name = "VERSION")]
+    #[arg(long, alias = "version", value_name = "VERSION")]
     to: Option<String>,
     /// Run the check and change nothing. Fails if a finding blocks the upgrade.
     #[arg(long)]
@@ -50,10 +51,14 @@ pub struct Upgrade {
 }
 
 #[derive(Debug, clap::Args)]
+#[command(disable_version_flag = true)]
 pub struct Rollback {
     /// Name of the cluster.
     #[arg(value_name = "CLUSTER")]
     name: String,
+    /// The version to return to, such as 1.35. With it, repeating the command succeeds and changes nothing.
+    #[arg(long, alias = "version", value_name = "VERSION")]
+    to: Option<String>,
     /// Run the check and change nothing. Fails if a finding blocks the rollback.
     #[arg(long)]
     dry_run: bool,
@@ -85,6 +90,14 @@ pub async fn upgrade(api: &Api, output: Output, args: Upgrade) -> Result<(), Cli
     let Upgrade { name, to, dry_run, force, rehearse, keep, timeout } = args;
     let request = UpgradeRequest { to: to.as_deref().map(parse::version), force, dry_run: dry_run || rehearse };
     let result = send(api, &name, Direction::Up, &request).await?;
+    if request.dry_run {
+        let offered = api.versions().await?;
+        offered
+            .items
+            .iter()
+            .filter(|item| item.version == result.to && item.state == VersionState::Preview)
+            .for_each(|item| warn_of_preview(&item.version));
+    }
     if rehearse && result.from != result.to {
         return rehearsal::run(api, output, result.value, keep, timeout.wait).await;
     }
@@ -95,8 +108,8 @@ pub async fn upgrade(api: &Api, output: Output, args: Upgrade) -> Result<(), Cli
 }
 
 pub async fn rollback(api: &Api, output: Output, args: Rollback) -> Result<(), CliError> {
-    let Rollback { name, dry_run, force, yes, timeout } = args;
-    let mut request = UpgradeRequest { to: None, force, dry_run };
+    let Rollback { name, to, dry_run, force, yes, timeout } = args;
+    let mut request = UpgradeRequest { to: to.as_deref().map(parse::version), force, dry_run };
     if force && !yes && !dry_run {
         let check = send(api, &name, Direction::Back, &UpgradeRequest { dry_run: true, ..request.clone() }).await?;
         if check.deletes_objects && !check.blocked {
@@ -174,7 +187,8 @@ fn describe(direction: Direction, result: &UpgradeResult) -> String {
         let advice = if is_final { "resolve the findings that block it" } else { "resolve the findings that block it, or pass --force" };
         format!("cluster {name} cannot be {done} to {to}; {advice}")
     } else if result.dry_run {
-        format!("Cluster {name} can be {done} from {from} to {to}. Nothing was changed.")
+        let how = if result.findings.iter().any(|finding| finding.severity == Severity::Blocks) { ", with --force" } else { "" };
+        format!("Cluster {name} can be {done} from {from} to {to}{how}. Nothing was changed.")
     } else {
         let undo = rollback_until.as_ref().map(|until| format!("\nTo undo, until {until}: wheelhouse cluster rollback {name}"));
         format!("Cluster {name} was {done} from {from} to {to}.{}", undo.unwrap_or_default())
@@ -214,9 +228,13 @@ pub fn warn_of_state(cluster: &Cluster) {
     let Cluster { name, version, version_state, .. } = cluster;
     match version_state {
         VersionState::Supported => {}
-        VersionState::Preview => output::hint(&format!("warning: {version} is a preview, and has not passed its conformance suite")),
+        VersionState::Preview => warn_of_preview(version),
         state => output::hint(&format!("warning: {version} is {state}; see `wheelhouse cluster upgrade {name} --dry-run`")),
     }
+}
+
+fn warn_of_preview(version: &str) {
+    output::hint(&format!("warning: {version} is a preview, and has not passed its conformance suite"));
 }
 
 #[cfg(test)]
@@ -233,6 +251,8 @@ mod tests {
         let valid =
             ["upgrade a --to 1.37 --force", "upgrade a --rehearse --keep", "rollback a --force -y --wait=1m", "create b --from a --version 1.37"];
         assert_eq!(valid.map(parses), [true; 4]);
+        // Elsewhere this flag prints the program's version, and succeeds.
+        assert_eq!(["upgrade a --version 1.36", "rollback a --version 1.35"].map(parses), [true; 2]);
         assert_eq!(["upgrade a --keep", "upgrade a --rehearse --dry-run", "rollback a --rehearse"].map(parses), [false; 3]);
     }
 
