@@ -70,6 +70,8 @@ def a_node_joins_and_is_drained_before_termination(account: Account) -> None:
     module = account.cloud.modules["nodes"]
     parameter = module.one("aws_ssm_parameter")
     command = json.loads(account.wheelhouse("node-token", "create", "shop", "-o", "json"))["joinCommand"]
+    # The node shares the disk of this machine, however full that is.
+    command += " --disk-reserve 0"
     account.cloud.call("ssm", "PutParameter", Name=parameter["name"], Type=parameter["type"], KeyId=parameter["key_id"], Value=command)
     machine = account.launch("nodes")
     account.wait("the node registers", lambda: account.items("/api/v1/nodes"))
