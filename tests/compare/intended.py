@@ -88,7 +88,12 @@ def _as_only_cause(difference: Difference) -> list[Difference]:
 def load(minor: int, ours: int = 36) -> list[Rule]:
     """Returns the rules for a stock server of version 1.`minor` beside our version 1.`ours`."""
     rules = [rule for name in ("intended.toml", "versions.toml") for rule in _read(Path(__file__).with_name(name))]
-    return [rule for rule in rules if rule.before is None or (minor < rule.before and (rule.wording or rule.before <= ours))]
+    return [rule for rule in rules if rule.before is None or (minor < rule.before and (rule.before <= ours or _is_wording(rule)))]
+
+
+def _is_wording(rule: Rule) -> bool:
+    """What a minor accepts and stores is never a matter of wording."""
+    return rule.wording and set(rule.aspects) <= {Aspect.CAUSE, Aspect.MESSAGE, Aspect.WARNING}
 
 
 def _read(file: Path) -> list[Rule]:
