@@ -42,7 +42,7 @@ async fn export_of_a_namespace_is_ordered_and_reads_only_its_keys() {
         assert_eq!(names(&cluster.get(&format!("{EXPORT}?at={at}&kind={kind}")).await.expect(200)), ["Widget/w"], "{kind}");
     }
     cluster.get(&format!("{EXPORT}?at={at}&namespace=web&kind=deploy")).await.expect(200);
-    assert_eq!(cluster.history.recalls.lock().last().expect("a recall"), &["/registry/apps/deployments/web/"]);
+    assert_eq!(cluster.history.recalls.lock().last().expect("a recall"), &["/registry/apps/deployments/web/", "/wheelhouse/version"]);
 }
 
 #[tokio::test]

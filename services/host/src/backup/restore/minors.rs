@@ -89,6 +89,6 @@ mod tests {
     fn clone_has_the_minor_of_its_moment_or_a_newer_one() {
         let chosen = |requested| of_clone(Minor::UNRECORDED, requested).map(Minor::name);
         assert_eq!([chosen(""), chosen("v1.36"), chosen("v1.37")], [Ok("v1.36"), Ok("v1.36"), Ok("v1.37")]);
-        assert_eq!(chosen("v1.35").unwrap_err(), "that moment has Kubernetes v1.36, so its clone cannot have the older v1.35");
+        assert_eq!(chosen("v1.35").unwrap_err(), "that moment has Kubernetes v1.36, so its clone cannot have the older v1.35; leave the version out");
     }
 }
