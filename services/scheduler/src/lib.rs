@@ -1,4 +1,4 @@
-//! The default scheduler: finds a node for every pod that has none, as kube-scheduler of the cluster's minor does with its default profile.
+//! The default scheduler: finds a node for every unscheduled pod, as kube-scheduler of the cluster's minor does with its default profile.
 //!
 //! ```text
 //! Feed -> driver (Scheduler) -> engine: snapshot + queue -> cycle (filters, scores) -> binding | condition, event, preemption

@@ -1,6 +1,6 @@
 //! CertificateApproval, CertificateSigning and CertificateSubjectRestriction: who decides about a CertificateSigningRequest needs a right on its signer
-//! beside the one on the object, and nobody asks for a certificate of `system:masters`. The same goes for whoever writes a ClusterTrustBundle
-//! (ClusterTrustBundleAttest) or answers a PodCertificateRequest.
+//! beside the one on the object, and nobody asks for a certificate of `system:masters`. A right on the signer is also needed to write a
+//! ClusterTrustBundle (ClusterTrustBundleAttest) or to answer a PodCertificateRequest.
 //!
 //! The right is a verb on `signers`, named `<domain>/<path>` or `<domain>/*` for all of a domain's. The texts are upstream's.
 

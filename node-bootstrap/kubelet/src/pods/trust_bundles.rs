@@ -20,7 +20,7 @@ struct List {
     items: Option<Vec<ClusterTrustBundle>>,
 }
 
-/// The file of a source of the pod `uid`, or why it has none.
+/// Returns the file of one source of the pod `uid`, or the message for its `FailedMount` event.
 pub(super) async fn read(
     objects: &Remembered,
     uid: &str,

@@ -41,7 +41,7 @@ impl Record {
         Self { minor, at, ..Self::default() }
     }
 
-    /// The record of a state, or that of a 1.36 cluster if it has none.
+    /// Reads the record from a state. A missing record means 1.36.
     pub fn of(state: &Snapshot) -> Result<Self, Unreadable> {
         let Some(stored) = state.get(KEY.as_bytes()) else { return Ok(Self::default()) };
         serde_json::from_slice(&stored.value).map_err(|_| Unreadable)

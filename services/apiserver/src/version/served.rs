@@ -13,7 +13,7 @@ use wheelhouse_store::{Changes, Store, Watch, WatchError};
 use super::{KEY, Record, Unreadable, minor_of};
 use crate::request::Answer;
 
-/// A request goes on under the applied minor if the leader does not answer in this time, so that a replica without one still serves what it can.
+/// After this timeout a request continues under the applied minor, so that a replica without a leader still serves what it can.
 const BARRIER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The minor that one replica serves. Minors are kept as their numbers, and 0 is none.

@@ -70,7 +70,7 @@ pub enum Outcome {
     Failed(String),
 }
 
-/// The status of an order while a step of the one before it fails. An order that waited longer would be carried out when nobody expects it.
+/// The status of an order while a step of the one before it fails. The timeout keeps it from running long after the tenant sent it.
 pub fn held_up(order: &Upgrade, cause: &str, failing_for: Duration) -> UpgradeStatus {
     if failing_for < RETRY_TIMEOUT {
         order.status(UpgradePhase::Running, format!("waiting for the previous order: {cause}"))

@@ -104,7 +104,7 @@ impl Certificates {
         let _ = tokio::time::timeout(FIRST_ANSWER, answered).await;
     }
 
-    /// The current files of each source of the pod, or why it has none.
+    /// The current files of each source of the pod. A source without a certificate has an error message.
     pub(super) fn files(&self, uid: &str) -> BTreeMap<SourceId, Result<SourceFiles, String>> {
         let pending = || Err("credential bundle is not issued yet".to_owned());
         self.sources(uid).into_iter().map(|(id, state)| (id, state.borrow().clone().unwrap_or_else(pending))).collect()

@@ -102,7 +102,7 @@ impl Requester {
 
     /// `None` if the request was deleted: by its cleaner, a restore or a rollback.
     async fn poll(&self, pod: &Pod, name: &str, key: &PodKey) -> Option<Answer> {
-        // A list, because a node that gets a deleted request is told Forbidden.
+        // A list, because the Node authorizer answers a GET of a deleted request with 403.
         let options = ListOptions { field_selector: format!("spec.nodeName={},metadata.name={name}", self.node), ..ListOptions::default() };
         let mut wait = POLL.first;
         loop {

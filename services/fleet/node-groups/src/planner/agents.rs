@@ -55,7 +55,7 @@ impl Round<'_, '_> {
 
         let cluster_seen = self.world.cluster;
         let holds_volumes = |machine: &Machine<'_>| cluster_seen.holds_volumes(&machine.instance.node);
-        // Nobody asked for this replacement, so it leaves NotReady nodes to `repair`, and cordoned ones to whoever cordoned them.
+        // The user did not request this replacement, so it skips cordoned nodes, and leaves NotReady ones to `repair`.
         let is_serving = |machine: &Machine<'_>| machine.ready() && machine.node.is_some_and(|node| !node.unschedulable);
         let replaceable =
             self.machines.iter_mut().filter(|machine| machine.has_old_agent() && is_serving(machine) && holds_volumes(machine) == Some(false));

@@ -46,7 +46,7 @@ impl World {
         self.replicas_say(ids, |status| status.version = Some(AppliedVersion { minor: minor.to_owned(), revision, rollback_until: None }));
     }
 
-    /// What the first replica is told: whether it has an order, whether it may write the record, and its Service range.
+    /// From the first replica's spec: whether it has an order, whether it may write the record, and its Service range.
     fn told(&self) -> (bool, bool, String) {
         let spec = self.replicas()[0].spec.clone();
         (spec.upgrade.is_some(), spec.all_prepared, spec.network.service_cidr)

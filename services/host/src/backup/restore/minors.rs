@@ -18,7 +18,7 @@ use super::Restorer;
 use crate::backup::rules::{Record, Records};
 
 impl Restorer<'_> {
-    /// Writes the record of a cluster that starts empty. A cluster of 1.36 has none, and one that has objects keeps its minor.
+    /// Writes the record of a cluster that starts empty. A cluster of 1.36 needs no record, and one with objects keeps its minor.
     pub(super) async fn found_minor(&self) {
         let minor = self.replica.orders().borrow().version.parse::<Minor>().unwrap_or_default();
         if minor == Minor::UNRECORDED || self.state().get(KEY.as_bytes()).is_some() {
