@@ -51,7 +51,7 @@ const MIN_RECORD_BYTES: usize = 4096;
 const MAX_MESSAGE_CHARS: usize = 500;
 
 /// Clients ask for a confirmation before they force a rollback with this finding, so it is listed first.
-const KIND_REMOVED: &str = "KindRemoved";
+pub const KIND_REMOVED: &str = "KindRemoved";
 
 const DEFINITIONS_GROUP: &str = "apiextensions.k8s.io";
 const ADMISSION_GROUP: &str = "admissionregistration.k8s.io";

@@ -30,7 +30,7 @@ use crate::frozen;
 use crate::server::ApiServer;
 
 pub(crate) use check::gates_in_use;
-pub use check::{check, check_state};
+pub use check::{KIND_REMOVED, check, check_state};
 pub use record::{KEY, Record, Unreadable, minor_of};
 pub use refusals::REFUSALS_KEY;
 pub(crate) use refusals::{Refusals, Sender};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep};
-use wheelhouse_apiserver::version::{self, Error, Record};
+use wheelhouse_apiserver::version::{self, Error, KIND_REMOVED, Record};
 use wheelhouse_base::{Backoff, Term};
 use wheelhouse_kinds::fleet::cluster::upgrade::{Report, Severity, Upgrade, UpgradePhase, UpgradeStatus};
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
@@ -19,9 +19,6 @@ use crate::host::Host;
 use crate::replica::Replica;
 
 const RETRY: Backoff = Backoff { first: Duration::from_millis(50), max: Duration::from_secs(5) };
-
-/// The reason of the finding about a user's object of a vanished kind.
-const KIND_REMOVED: &str = "KindRemoved";
 
 pub(crate) struct Upgrader<'a> {
     host: &'a Host,
