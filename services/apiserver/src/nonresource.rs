@@ -49,6 +49,7 @@ pub async fn serve(server: &ApiServer, minor: Minor, parts: &request::Parts, inf
         }
         "/metrics/slis" => return Ok(Reply::ok(PROMETHEUS, server.metrics.render_slis(server.started))),
         crate::usage_history::PATH => return Ok(Reply::ok(media::JSON, server.usage_history.report(&server.store().snapshot()).to_string())),
+        crate::nodes::tunnels::SOURCES_PATH => return Ok(Reply::ok(media::JSON, json!(server.nodes().tunnels().sources()).to_string())),
         "/openid/v1/jwks" | "/openid/v1/jwks/" => return Ok(issuer("application/jwk-set+json", server.security.jwks().to_string())),
         "/.well-known/openid-configuration" | "/.well-known/openid-configuration/" => {
             let host = host(headers, &parts.uri).unwrap_or("kubernetes.default.svc");

@@ -55,7 +55,10 @@ pub async fn token(call: &Call<'_>) -> Answer<(Reply, Admitted)> {
     let (body, admitted) = own_body::admit(call, body, options.dry_run, complete).await?;
     let id = uuid::Uuid::new_v4().to_string();
     let managed = body["metadata"]["managedFields"].clone();
+    let asked = body["spec"]["expirationSeconds"].as_i64().unwrap_or_default();
     let mut answer = call.server.security.token_request(call.namespace(), call.name(), body, &id).await?;
+    let shortened = answer["spec"]["expirationSeconds"].as_i64().filter(|granted| *granted < asked);
+    call.warn(shortened.map(|granted| format!("requested expiration of {asked} seconds shortened to {granted} seconds")));
     decode::set_type(&mut answer, "authentication.k8s.io/v1", "TokenRequest");
     if managed.is_array() {
         answer["metadata"]["managedFields"] = managed;

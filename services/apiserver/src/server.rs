@@ -229,6 +229,11 @@ impl ApiServer {
         self.security.token_issuer()
     }
 
+    /// Applies to the tokens that are issued from now on.
+    pub fn set_public_issuer(&self, public: wheelhouse_access::token::PublicIssuer) {
+        self.security.set_public_issuer(public);
+    }
+
     /// Ends watches now and connections once their requests are answered. New requests are still answered.
     pub fn drain(&self) {
         self.draining.send_if_modified(|draining| !std::mem::replace(draining, true));

@@ -6,6 +6,7 @@
 //!
 //! A plugin is a function of the request, the object and what [`Lookups`] finds. It keeps nothing between requests.
 
+mod aws_role;
 pub mod certificates;
 mod declared_features;
 mod extended_resources;

@@ -62,6 +62,11 @@ pub trait Server: Sync {
         Vec::new()
     }
 
+    /// Whether verifiers outside the cluster can check its new tokens.
+    fn has_public_issuer(&self) -> bool {
+        false
+    }
+
     /// The request's own options object.
     fn options(&self) -> Value;
 

@@ -30,6 +30,7 @@ pub(super) fn mutate(request: &Request<'_>, pod: &mut Value, lookups: &dyn Looku
     if wants_token(&account, pod) {
         mount_token(pod, request.seed);
     }
+    super::aws_role::mutate(request, pod, &account);
     let pull_secrets = account["imagePullSecrets"].as_array().filter(|s| !s.is_empty());
     if let Some(secrets) = pull_secrets
         && pod["spec"]["imagePullSecrets"].as_array().is_none_or(Vec::is_empty)

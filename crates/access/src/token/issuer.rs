@@ -51,13 +51,18 @@ impl Issuer {
 
     /// The claims of a token that one of our keys signed. Nothing else about them is checked.
     pub fn verify(&self, token: &str) -> Result<Claims, SignatureError> {
+        self.verify_also(token, |_| false)
+    }
+
+    /// `is_ours` accepts further values of `iss`.
+    pub(super) fn verify_also(&self, token: &str, is_ours: impl Fn(&str) -> bool) -> Result<Claims, SignatureError> {
         // The header and the claims are parsed before the signature is checked.
         if !token.split('.').take(2).all(|part| URL_SAFE_NO_PAD.decode(part).is_ok_and(|json| untrusted::check(&json).is_ok())) {
             return Err(SignatureError::Foreign);
         }
         let claims: Claims = jsonwebtoken::dangerous::insecure_decode_claims(token).map_err(|_| SignatureError::Foreign)?;
         let is_legacy = claims.iss == legacy::ISSUER;
-        if claims.iss != self.url && !is_legacy {
+        if claims.iss != self.url && !is_legacy && !is_ours(&claims.iss) {
             return Err(SignatureError::Foreign);
         }
         let header = decode_header(token).map_err(|_| SignatureError::Foreign)?;

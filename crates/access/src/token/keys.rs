@@ -74,6 +74,11 @@ impl VerifyingKey {
     pub fn id(&self) -> &str {
         &self.id
     }
+
+    /// Its entry in a key set.
+    pub fn jwk(&self) -> &Value {
+        &self.jwk
+    }
 }
 
 impl SigningKey {

@@ -59,7 +59,7 @@ pub fn answer(
         upgrade.filter(|_| asked).ok_or_else(|| Box::new(Status::bad_request(format!("upgrade to {PROTOCOL} over HTTP/1.1 is required"))))?;
     let access = server.nodes().access().ok_or_else(|| Box::new(Status::service_unavailable("this API server does not accept node connections")))?;
     if path == PATH {
-        access.tasks.spawn("tunnel", hold(Arc::clone(server), node, upgrade));
+        access.tasks.spawn("tunnel", hold(Arc::clone(server), node, peer, upgrade));
     } else {
         let pod = headers.get(CLIENT_HEADER).and_then(|value| value.to_str().ok()).and_then(|value| value.parse().ok());
         let Some(client) = pod.or(peer) else { return Err(Status::bad_request("a carried client has an address").into()) };
@@ -70,7 +70,7 @@ pub fn answer(
 }
 
 /// Holds a node's tunnel until it ends.
-async fn hold(server: Arc<ApiServer>, node: String, upgrade: OnUpgrade) {
+async fn hold(server: Arc<ApiServer>, node: String, peer: Option<SocketAddr>, upgrade: OnUpgrade) {
     let Ok(upgraded) = upgrade.await else { return };
     let mut builder = http2::Builder::new(crate::ClusterExecutor);
     builder
@@ -88,6 +88,9 @@ async fn hold(server: Arc<ApiServer>, node: String, upgrade: OnUpgrade) {
     let mut replicas = server.nodes().follow_replicas();
     let mut draining = server.draining();
     let registered = server.nodes().tunnels().register(&node, sender.clone());
+    if let Some(peer) = peer {
+        registered.set_source(peer.ip());
+    }
     // The connection's task must not keep the server alive.
     drop(server);
     tracing::info!(node, "the node's tunnel is up");

@@ -1,6 +1,7 @@
 //! The tunnels that this replica holds, by node.
 
 use std::collections::HashMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,6 +13,9 @@ use hyper::upgrade::Upgraded;
 use hyper_util::rt::TokioIo;
 use parking_lot::Mutex;
 use wheelhouse_base::tunnel::{REASON_HEADER, REPLICAS_TARGET, Replicas};
+
+/// Serves [`Tunnels::sources`] as JSON, for the tenant API's check of an address list.
+pub const SOURCES_PATH: &str = "/wheelhouse/node-addresses";
 
 /// A destination on a node: the round trip to it, and the node's own dialling.
 const DIAL_TIME: Duration = Duration::from_secs(12);
@@ -40,6 +44,8 @@ pub struct Tunnels {
 struct Inner {
     next: u64,
     by_node: HashMap<String, Vec<(u64, Sender)>>,
+    /// Where each node's newest tunnel came from.
+    sources: HashMap<String, IpAddr>,
 }
 
 /// Keeps a tunnel registered.
@@ -61,6 +67,11 @@ impl Tunnels {
     /// Nodes that have a tunnel here.
     pub fn connected(&self) -> usize {
         self.inner.lock().by_node.len()
+    }
+
+    /// The address from which each connected node reaches this replica, which behind a NAT is none of its own.
+    pub fn sources(&self) -> HashMap<String, IpAddr> {
+        self.inner.lock().sources.clone()
     }
 
     pub fn has(&self, node: &str) -> bool {
@@ -103,6 +114,12 @@ pub async fn tell(mut sender: Sender, replicas: &Replicas) -> Result<(), hyper::
     sender.send_request(request).await.map(|_| ())
 }
 
+impl Registered {
+    pub(super) fn set_source(&self, address: IpAddr) {
+        self.tunnels.inner.lock().sources.insert(self.node.clone(), address.to_canonical());
+    }
+}
+
 impl Drop for Registered {
     fn drop(&mut self) {
         let mut inner = self.tunnels.inner.lock();
@@ -110,6 +127,7 @@ impl Drop for Registered {
             senders.retain(|(id, _)| *id != self.id);
             if senders.is_empty() {
                 inner.by_node.remove(&self.node);
+                inner.sources.remove(&self.node);
             }
         }
     }

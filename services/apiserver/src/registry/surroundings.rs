@@ -162,6 +162,10 @@ impl Server for Surroundings<'_> {
         Some(BodyType::of(self.call.route).map_or(&self.resource_at(place).schema, |body_type| body_type.schema))
     }
 
+    fn has_public_issuer(&self) -> bool {
+        self.call.server.security.has_public_issuer()
+    }
+
     fn default_audiences(&self) -> Vec<String> {
         self.call.server.security.audiences()
     }

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use parking_lot::{Mutex, RwLock};
-use wheelhouse_access::token::{Claims, Issuer, SignatureError};
+use wheelhouse_access::token::{Claims, Issuer, PublicIssuer, SignatureError};
 
 /// Verified tokens that are remembered per cluster: about 500 bytes each, two generations of them.
 const REMEMBERED_TOKENS: usize = 512;
@@ -29,6 +29,7 @@ impl Credentials {
 pub(super) struct CredentialStore {
     current: RwLock<Arc<Credentials>>,
     tokens: Mutex<TokenCache>,
+    pub(super) public: RwLock<PublicIssuer>,
 }
 
 type Digest = [u8; 32];
@@ -43,7 +44,7 @@ struct TokenCache {
 
 impl CredentialStore {
     pub(super) fn new(credentials: Credentials) -> Self {
-        Self { current: RwLock::new(Arc::new(credentials)), tokens: Mutex::default() }
+        Self { current: RwLock::new(Arc::new(credentials)), tokens: Mutex::default(), public: RwLock::default() }
     }
 
     pub(super) fn current(&self) -> Arc<Credentials> {
@@ -56,6 +57,11 @@ impl CredentialStore {
         *current = Arc::new(credentials);
     }
 
+    /// The issuer of new tokens, if that is the public one.
+    pub(super) fn public_issuer(&self) -> Option<Issuer> {
+        self.public.read().issuer(&self.current().issuer)
+    }
+
     /// The claims of a token that one of the issuer's keys signed. Only the signature is remembered: everything that can change is
     /// checked by the caller, every time.
     pub(super) fn verify(&self, credentials: &Credentials, token: &str) -> Result<Arc<Claims>, SignatureError> {
@@ -63,7 +69,7 @@ impl CredentialStore {
         if let Some(claims) = self.tokens.lock().get(credentials.generation, &digest) {
             return Ok(claims);
         }
-        let claims = Arc::new(credentials.issuer.verify(token)?);
+        let claims = Arc::new(self.public.read().verify(&credentials.issuer, token)?);
         self.tokens.lock().insert(credentials.generation, digest, claims.clone());
         Ok(claims)
     }

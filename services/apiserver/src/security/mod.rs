@@ -274,14 +274,26 @@ impl Security {
     }
 
     /// Answers a TokenRequest for the service account `name`; `body` is the decoded request, `id` a random UUID.
-    pub async fn token_request(&self, namespace: &str, name: &str, body: Value, id: &str) -> Answer<Value> {
+    pub async fn token_request(&self, namespace: &str, name: &str, mut body: Value, id: &str) -> Answer<Value> {
         let current = SnapshotLookups(self.current_state().await?);
         let request = TokenRequest { namespace, name, now: self.clock.now(), id };
-        token::request::create(request, body, &self.credentials.current().issuer, &current)
+        let Some(public) = self.credentials.public_issuer() else {
+            return token::request::create(request, body, &self.credentials.current().issuer, &current);
+        };
+        token::limit_lifetime(&mut body, &public);
+        token::request::create(request, body, &public, &current)
+    }
+
+    pub(crate) fn set_public_issuer(&self, public: token::PublicIssuer) {
+        *self.credentials.public.write() = public;
+    }
+
+    pub(crate) fn has_public_issuer(&self) -> bool {
+        self.credentials.public.read().url(&self.credentials.current().issuer).is_some()
     }
 
     pub(crate) fn token_issuer(&self) -> token::Issuer {
-        self.credentials.current().issuer.clone()
+        self.credentials.public_issuer().unwrap_or_else(|| self.credentials.current().issuer.clone())
     }
 
     /// The audiences of a token whose request names none.
@@ -294,9 +306,12 @@ impl Security {
         self.credentials.current().issuer.jwks()
     }
 
-    /// `/.well-known/openid-configuration`; `jwks_uri` is where verifiers reach the key set.
+    /// `/.well-known/openid-configuration`; `jwks_uri` is where verifiers reach the key set, unless the issuer is public.
     pub fn openid_configuration(&self, jwks_uri: &str) -> Value {
-        self.credentials.current().issuer.openid_configuration(jwks_uri)
+        match self.credentials.public_issuer() {
+            Some(public) => public.openid_configuration(&format!("{}/openid/v1/jwks", public.url)),
+            None => self.credentials.current().issuer.openid_configuration(jwks_uri),
+        }
     }
 
     /// What decisions look up, as this replica's newest state holds it.
