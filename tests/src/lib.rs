@@ -5,6 +5,7 @@
 mod history;
 pub mod hollow;
 mod https;
+pub mod identity;
 pub mod images;
 mod machine;
 pub mod process;
@@ -24,7 +25,7 @@ pub use https::{Answer, Https, Request};
 pub use machine::{Endpoint, Machine};
 pub use process::Process;
 pub use proxy::Wire;
-pub use service::{Kubectl, Options, Ran, Running, Service, Tenant, binary, holds};
+pub use service::{Kubectl, Options, Ran, Running, Service, Tenant, binary, free_port, holds};
 pub use stream::{Ended, exec};
 pub use terraform::Terraform;
 pub use traffic::{Faults, Traffic};

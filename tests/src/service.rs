@@ -1,5 +1,6 @@
 //! A running service.
 
+use std::ffi::OsString;
 use std::io::{BufRead, BufReader};
 use std::net::TcpListener;
 use std::path::PathBuf;
@@ -49,6 +50,8 @@ pub struct Tenant {
 /// kubectl with one kubeconfig.
 pub struct Kubectl {
     kubeconfig: PathBuf,
+    /// For the exec plugin.
+    environment: Vec<(&'static str, OsString)>,
 }
 
 /// A command that goes on.
@@ -129,7 +132,7 @@ pub(crate) fn page(url: &str) -> String {
 
 /// A port that nobody listens on now. Tests of one run do not overlap, and others rarely take high ports in the moment between.
 /// The kernel may offer one twice before it is used, so none is returned twice.
-pub(crate) fn free_port() -> u16 {
+pub fn free_port() -> u16 {
     static GIVEN: parking_lot::Mutex<Vec<u16>> = parking_lot::Mutex::new(Vec::new());
     let offered = || TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr()).expect("a free port").port();
     let mut given = GIVEN.lock();
@@ -243,6 +246,11 @@ impl Service {
         fixed.into_iter().chain(self.options.environment.iter().cloned())
     }
 
+    /// The URL of the tenant API.
+    pub fn api_url(&self) -> String {
+        format!("https://127.0.0.1:{}", self.api)
+    }
+
     pub fn data(&self) -> PathBuf {
         self.folder.path().join("data")
     }
@@ -279,19 +287,24 @@ impl Service {
 
     /// kubectl for operators, on the system control plane.
     pub fn operator(&self) -> Kubectl {
-        Kubectl { kubeconfig: self.data().join("system.kubeconfig") }
+        Kubectl::with_kubeconfig(self.data().join("system.kubeconfig"))
     }
 
     /// Signs a new tenant up.
     pub fn tenant(&self, name: &str) -> Tenant {
+        let tenant = self.visitor(name);
+        tenant.run(&["signup", "--name", name, "--email", &format!("{name}@example.com")]).ok();
+        tenant
+    }
+
+    /// A command line that knows this service and has no key yet.
+    pub fn visitor(&self, name: &str) -> Tenant {
         let folder = self.folder.path().join(format!("tenant-{name}"));
         let config = folder.join("config");
         std::fs::create_dir_all(config.join("wheelhouse")).expect("a folder for the tenant");
         let from = self.folder.path().join("operator/wheelhouse/config.json");
         std::fs::copy(from, config.join("wheelhouse/config.json")).expect("the profile that up wrote");
-        let tenant = Tenant { config, folder };
-        tenant.run(&["signup", "--name", name, "--email", &format!("{name}@example.com")]).ok();
-        tenant
+        Tenant { config, folder }
     }
 
     /// The end of a process's log, for failures.
@@ -315,8 +328,31 @@ impl Drop for Service {
 
 impl Tenant {
     pub fn run(&self, args: &[&str]) -> Ran {
-        let output = Command::new(binary("wheelhouse")).args(args).env("XDG_CONFIG_HOME", &self.config).stdin(Stdio::null()).output();
-        Ran::of_output(output.expect("wheelhouse runs"))
+        Ran::of_output(self.command(args).output().expect("wheelhouse runs"))
+    }
+
+    /// `wheelhouse` with this tenant's configuration and cache, and without standard input.
+    pub fn command(&self, args: &[&str]) -> Command {
+        let mut command = Command::new(binary("wheelhouse"));
+        command.args(args).envs(self.environment()).stdin(Stdio::null());
+        command
+    }
+
+    /// A copy of this command line, in a folder of its own, whose profile has another key.
+    pub fn with_key(&self, key: &str) -> Self {
+        let folder = self.folder.with_extension(format!("{:08x}", rand::random::<u32>()));
+        let copy = Self { config: folder.join("config"), folder };
+        let text = std::fs::read(self.config.join("wheelhouse/config.json")).expect("the saved configuration");
+        let mut config: Value = serde_json::from_slice(&text).expect("the configuration is JSON");
+        let current = config["current"].as_str().expect("a selected profile").to_owned();
+        config["profiles"][current]["api_key"] = key.into();
+        std::fs::create_dir_all(copy.config.join("wheelhouse")).expect("a folder for the copy");
+        std::fs::write(copy.config.join("wheelhouse/config.json"), config.to_string()).expect("the configuration is written");
+        copy
+    }
+
+    fn environment(&self) -> Vec<(&'static str, OsString)> {
+        vec![("XDG_CONFIG_HOME", self.config.clone().into()), ("XDG_CACHE_HOME", self.folder.join("cache").into())]
     }
 
     /// The folder that takes the place of `~/.config`.
@@ -342,16 +378,21 @@ impl Tenant {
 
     /// kubectl with a fresh kubeconfig of one of the tenant's clusters.
     pub fn kubectl(&self, cluster: &str) -> Kubectl {
-        let kubeconfig = self.folder.join(format!("{cluster}.kubeconfig"));
-        std::fs::write(&kubeconfig, self.run(&["cluster", "kubeconfig", cluster]).ok()).expect("the kubeconfig is written");
-        Kubectl { kubeconfig }
+        self.kubectl_with(cluster, &[])
+    }
+
+    /// Like [`Self::kubectl`], with flags for `cluster kubeconfig`.
+    pub fn kubectl_with(&self, cluster: &str, flags: &[&str]) -> Kubectl {
+        let kubeconfig = self.folder.join(format!("{cluster}{}.kubeconfig", flags.concat()));
+        std::fs::write(&kubeconfig, self.run(&[&["cluster", "kubeconfig", cluster], flags].concat()).ok()).expect("the kubeconfig is written");
+        Kubectl { kubeconfig, environment: self.environment() }
     }
 }
 
 impl Kubectl {
     /// kubectl with an existing kubeconfig.
     pub fn with_kubeconfig(kubeconfig: PathBuf) -> Self {
-        Self { kubeconfig }
+        Self { kubeconfig, environment: Vec::new() }
     }
 
     /// Where its kubeconfig lies.
@@ -376,7 +417,7 @@ impl Kubectl {
             })
             .collect::<String>();
         std::fs::write(&kubeconfig, lines).expect("the kubeconfig is written");
-        Self { kubeconfig }
+        Self { kubeconfig, environment: self.environment.clone() }
     }
 
     pub fn run(&self, args: &[&str]) -> Ran {
@@ -454,7 +495,7 @@ impl Kubectl {
 
     pub fn command(&self, args: &[&str]) -> Command {
         let mut command = Command::new("kubectl");
-        command.arg("--kubeconfig").arg(&self.kubeconfig).args(args);
+        command.arg("--kubeconfig").arg(&self.kubeconfig).args(args).envs(self.environment.iter().cloned());
         // Discovery caches of other clusters must not answer for this one.
         command.env("KUBECACHEDIR", self.kubeconfig.with_extension("cache"));
         command

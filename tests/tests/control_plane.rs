@@ -22,6 +22,8 @@ mod disks;
 mod failover;
 #[path = "histories.rs"]
 mod histories;
+#[path = "identity/main.rs"]
+mod identity;
 #[path = "import.rs"]
 mod import;
 #[path = "isolation.rs"]

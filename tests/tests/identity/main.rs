@@ -1,0 +1,1 @@
+//! People, machines and workloads: roles, logins, cluster tokens, the public issuer and allowed addresses.
