@@ -11,6 +11,7 @@ use rustls::ServerConfig;
 use rustls::server::Acceptor;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_rustls::LazyConfigAcceptor;
+use wheelhouse_apiserver::security::Closable;
 use wheelhouse_apiserver::{ApiServer, ConnectionInfo, serve_connection};
 use wheelhouse_base::{ClusterId, ReplicaId};
 use wheelhouse_replication::GroupId;
@@ -20,7 +21,7 @@ use wheelhouse_runtime::{Tasks, proxy};
 use crate::etcd::EtcdAccess;
 use crate::handshakes::Handshakes;
 use crate::limits::ConnectionBudgets;
-use crate::revocation::Revocable;
+use crate::revocation;
 
 /// The PROXY header comes with the first segment, the handshake within a few round trips of the client.
 const HANDSHAKE: Duration = Duration::from_secs(10);
@@ -139,7 +140,7 @@ pub fn serve(tasks: &Tasks, listener: TcpListener, serving: Serving, base_domain
 struct Connection {
     served: Served,
     service: Service,
-    stream: Revocable<tokio_rustls::server::TlsStream<TcpStream>>,
+    stream: Closable<tokio_rustls::server::TlsStream<TcpStream>>,
     info: ConnectionInfo,
     wants_snapshots: bool,
     budget: Option<CpuBudget>,
@@ -165,7 +166,8 @@ async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> i
     let stream = served.handshakes.run(client.ip(), handshake).await??;
     let certificates: Vec<Vec<u8>> = stream.get_ref().1.peer_certificates().unwrap_or_default().iter().map(|c| c.as_ref().to_vec()).collect();
     let wants_snapshots = stream.get_ref().1.alpn_protocol() == Some(crate::etcd_snapshot::PROTOCOL);
-    let stream = Revocable::new(stream, certificates.first().map(Vec::as_slice), store, &served.tasks);
+    let (stream, closer) = Closable::new(stream);
+    revocation::watch(&closer, certificates.first().map(Vec::as_slice), store, &served.tasks);
     if service == Service::Etcd {
         let may_read = match certificates.first() {
             Some(certificate) => served.etcd.may_read(certificate).await,
@@ -180,7 +182,7 @@ async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> i
         Some(budgets) => Some(budgets.clients.clone()),
         None => served.tasks.budget(),
     };
-    let info = ConnectionInfo::new(client, certificates).traced(header.traceparent);
+    let info = ConnectionInfo::new(client, certificates).traced(header.traceparent).closed_by(closer);
     Ok(Connection { served, service, stream, info, wants_snapshots, budget })
 }
 

@@ -14,7 +14,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 use tonic::service::Routes;
 use wheelhouse_access::authn::credential;
-use wheelhouse_apiserver::security::SnapshotLookups;
+use wheelhouse_apiserver::security::{Closable, SnapshotLookups};
 use wheelhouse_apiserver::{ApiServer, ClusterExecutor, ConnectionInfo};
 use wheelhouse_etcd::Identity;
 use wheelhouse_fleet::names::{CLUSTER_ADMINS_GROUP, OPERATORS_GROUP};
@@ -26,7 +26,6 @@ use wheelhouse_store::Store;
 
 use crate::etcd_budget;
 use crate::etcd_snapshot::{self, HostedSnapshots};
-use crate::revocation::Revocable;
 
 /// A handful of etcdctl calls and watches share a connection.
 const MAX_STREAMS: u32 = 250;
@@ -58,7 +57,7 @@ impl EtcdAccess {
         server: &Arc<ApiServer>,
         connection: ConnectionInfo,
         wants_snapshots: bool,
-        stream: Revocable<TlsStream<TcpStream>>,
+        stream: Closable<TlsStream<TcpStream>>,
     ) -> impl Future<Output = ()> + use<> {
         let running = self.running_snapshots.clone();
         let snapshots = HostedSnapshots { server: Arc::clone(server), connection, requested: wants_snapshots, running };

@@ -19,7 +19,7 @@ use crate::body::Body;
 use crate::connection::serve_connection;
 use crate::request::{Answer, media};
 use crate::respond::Reply;
-use crate::security::ConnectionInfo;
+use crate::security::{Closable, ConnectionInfo};
 use crate::server::ApiServer;
 
 /// A node that is gone is noticed after both together; the agent pings on its own.
@@ -127,5 +127,6 @@ async fn serve(server: Arc<ApiServer>, client: SocketAddr, upgrade: OnUpgrade) {
         Err(_) => return tracing::debug!(%client, "a carried client's handshake took too long"),
     };
     let certificates = stream.get_ref().1.peer_certificates().unwrap_or_default().iter().map(|c| c.as_ref().to_vec()).collect();
-    serve_connection(server, stream, ConnectionInfo::new(client, certificates)).await;
+    let (stream, closer) = Closable::new(stream);
+    serve_connection(server, stream, ConnectionInfo::new(client, certificates).closed_by(closer)).await;
 }

@@ -10,6 +10,7 @@ use wheelhouse_access::authn::x509::{self, CertificateError, Verified};
 use wheelhouse_base::Timestamp;
 use wheelhouse_mvcc::Snapshot;
 
+use super::closable::Closer;
 use super::credentials::Credentials;
 use super::lookups::{SnapshotLookups, object_key};
 
@@ -24,6 +25,7 @@ pub struct ConnectionInfo {
     verified: Mutex<Option<Remembered>>,
     /// The revision of the credential's Secret when it last vouched for the certificate.
     vouched_by: AtomicU64,
+    pub(super) closer: Option<Closer>,
 }
 
 struct Remembered {
@@ -34,7 +36,14 @@ struct Remembered {
 
 impl ConnectionInfo {
     pub fn new(peer: SocketAddr, certificates: Vec<Vec<u8>>) -> Self {
-        Self { peer, traceparent: None, certificates, verified: Mutex::new(None), vouched_by: AtomicU64::new(u64::MAX) }
+        Self { peer, traceparent: None, certificates, verified: Mutex::new(None), vouched_by: AtomicU64::new(u64::MAX), closer: None }
+    }
+
+    /// Lets the server close the connection when a member who has used it loses access.
+    #[must_use]
+    pub fn closed_by(mut self, closer: Closer) -> Self {
+        self.closer = Some(closer);
+        self
     }
 
     /// Requests of the connection are part of this trace unless they name one themselves.

@@ -14,6 +14,7 @@
 
 mod audit_log;
 mod audit_trail;
+mod closable;
 mod connection;
 mod credentials;
 pub(crate) mod derived;
@@ -43,6 +44,7 @@ use wheelhouse_store::Store;
 
 pub use audit_log::{AuditLog, AuditSink, audit_log};
 pub use audit_trail::{AuditTrail, Exchange};
+pub use closable::{Closable, Closer};
 pub use connection::ConnectionInfo;
 use credentials::CredentialStore;
 pub use credentials::Credentials;
