@@ -8,6 +8,8 @@ use std::time::Duration;
 use clap::Parser;
 use wheelhouse_runtime::proxies::ProxyNetwork;
 
+use crate::forward::Forward;
+
 /// Forward TLS connections to a ready replica of the cluster that they name.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "wheelhouse-endpoint", version)]
@@ -36,6 +38,9 @@ pub struct Config {
     /// Addresses or CIDRs of load balancers. Their connections must start with a PROXY protocol v2 header, which names the client.
     #[arg(long, value_name = "CIDR", value_delimiter = ',')]
     pub proxy_protocol_from: Vec<ProxyNetwork>,
+    /// Pass connections for this TLS server name to another server, such as wheelhouse-api's --issuer-listen. It gets no PROXY header.
+    #[arg(long, value_name = "NAME=HOST:PORT", value_delimiter = ',', env = "WHEELHOUSE_FORWARD")]
+    pub forward: Vec<Forward>,
     /// Maximum number of open connections per cluster. Grows with a cluster of more than 1,250 nodes, to at most half of --connections.
     #[arg(long, default_value_t = 10_000)]
     pub cluster_connections: usize,

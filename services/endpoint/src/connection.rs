@@ -17,7 +17,7 @@ use crate::copy::one_way;
 use crate::drain::Member;
 use crate::hello::{self, Hello, MAX_HELLO};
 use crate::listener::{Admitted, Endpoint};
-use crate::table::{Candidate, Route};
+use crate::table::Route;
 
 /// A hello arrives within a few round trips; who takes longer holds a connection and does nothing with it.
 const HELLO_TIME: Duration = Duration::from_secs(5);
@@ -51,12 +51,15 @@ pub(crate) async fn carry(endpoint: Arc<Endpoint>, mut admitted: Admitted, mut c
         Ok(Ok((Hello::PlainHttp, _))) => refuse(&mut client, hello::PLAIN_HTTP_ANSWER, "plain_http").await,
         Ok(Ok((Hello::Malformed | Hello::Incomplete, _))) => refuse(&mut client, &hello::DECODE_ERROR, "malformed").await,
         Ok(Ok((Hello::ServerName(name), received))) => {
-            let route = match name {
-                Some(name) => Route::of(&name, &endpoint.base_domain).filter(|r| endpoint.table.read().knows(&r.cluster)),
+            let route = match &name {
+                Some(name) => Route::of(name, &endpoint.base_domain).filter(|r| endpoint.table.read().knows(&r.cluster)),
                 None => crate::cluster_addresses::route(&endpoint, &client),
             };
             match route {
-                None => refuse(&mut client, &hello::UNRECOGNIZED_NAME, "unknown_name").await,
+                None => match name.and_then(|name| endpoint.forwarder(&name)) {
+                    Some(forwarder) => forwarder.carry(client, &received, &mut admitted.drain).await,
+                    None => refuse(&mut client, &hello::UNRECOGNIZED_NAME, "unknown_name").await,
+                },
                 Some(route) if !admitted.enter_cluster(&route.cluster) => refuse(&mut client, &hello::INTERNAL_ERROR, "limit").await,
                 Some(route) => {
                     // Ends with the connection; what is asked over it are the replica's spans below this one.
@@ -87,7 +90,7 @@ async fn read_hello(client: &mut TcpStream) -> io::Result<(Hello, Vec<u8>)> {
     }
 }
 
-async fn refuse(client: &mut TcpStream, answer: &[u8], result: &'static str) -> &'static str {
+pub(crate) async fn refuse(client: &mut TcpStream, answer: &[u8], result: &'static str) -> &'static str {
     // Whether the client still listens does not matter.
     let _ = client.write_all(answer).await;
     let _ = client.shutdown().await;
@@ -113,7 +116,7 @@ async fn pass_on(
         () = closed(&client) => return "closed",
     }
     for candidate in endpoint.candidates(route) {
-        let replica = match connect(&candidate).await {
+        let replica = match connect(&candidate.address).await {
             Ok(replica) => replica,
             Err(error) => {
                 tracing::info!(cluster = %route.cluster, host = %candidate.host, %error, "failed to connect to host");
@@ -149,8 +152,8 @@ async fn closed(client: &TcpStream) {
     }
 }
 
-async fn connect(candidate: &Candidate) -> io::Result<TcpStream> {
-    timeout(CONNECT_TIME, TcpStream::connect(&candidate.address)).await.map_err(|_| io::ErrorKind::TimedOut)?
+pub(crate) async fn connect(address: &str) -> io::Result<TcpStream> {
+    timeout(CONNECT_TIME, TcpStream::connect(address)).await.map_err(|_| io::ErrorKind::TimedOut)?
 }
 
 /// Hands over the hello and waits for the first bytes of the answer: a replica that closes before has done nothing.

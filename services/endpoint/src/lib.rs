@@ -17,6 +17,7 @@ pub mod config;
 pub mod connection;
 mod copy;
 mod drain;
+pub mod forward;
 pub mod hello;
 pub mod listener;
 pub mod metrics;

@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 use std::num::NonZeroU32;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, RwLock};
@@ -14,6 +14,7 @@ use wheelhouse_runtime::proxies::ProxyNetwork;
 
 use crate::connection;
 use crate::drain::{Drain, Member};
+use crate::forward::{Forward, Forwarder};
 use crate::metrics::EndpointMetrics;
 use crate::pacing::Pacing;
 use crate::silence::SilentHosts;
@@ -38,6 +39,7 @@ pub struct Endpoint {
     pub(crate) proxies: Vec<ProxyNetwork>,
     pub(crate) silent: SilentHosts,
     pub(crate) table_changed: tokio::sync::Notify,
+    forwarders: OnceLock<Vec<Forwarder>>,
     limits: Limits,
     counts: Mutex<Counts>,
     turn: AtomicUsize,
@@ -90,10 +92,20 @@ impl Endpoint {
             proxies,
             silent,
             table_changed,
+            forwarders: OnceLock::new(),
             limits,
             counts: Mutex::default(),
             turn: AtomicUsize::new(0),
         })
+    }
+
+    /// Sets the names that go to other servers, each with a cluster's limit on open connections. Only the first call counts.
+    pub fn forward(&self, forwards: &[Forward]) {
+        self.forwarders.get_or_init(|| forwards.iter().map(|forward| Forwarder::new(forward.clone(), self.limits.per_cluster)).collect());
+    }
+
+    pub(crate) fn forwarder(&self, name: &str) -> Option<&Forwarder> {
+        self.forwarders.get()?.iter().find(|forwarder| forwarder.takes(name))
     }
 
     pub(crate) fn limits_of(&self, cluster: &ClusterId) -> Limits {

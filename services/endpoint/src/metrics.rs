@@ -31,7 +31,8 @@ impl EndpointMetrics {
         self.metrics.render()
     }
 
-    /// A connection ended with this result: `ok`, `unknown_name`, `no_replica`, `limit`, `slow`, `plain_http`, `malformed`, `silent_host`.
+    /// A connection ended with this result: `ok`, `unknown_name`, `no_replica`, `limit`, `slow`, `plain_http`, `malformed`, `silent_host`,
+    /// `forward_failed`.
     pub fn ended(&self, result: &'static str) {
         let help = "Client connections by how they ended.";
         self.metrics.counter("wheelhouse_endpoint_connections_total", help, &[("result", result)]).increment();

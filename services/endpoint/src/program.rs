@@ -50,6 +50,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let limits = Limits { per_cluster: config.cluster_connections, total: config.connections, new_per_second: config.cluster_connection_rate };
     let metrics = EndpointMetrics::new(Metrics::default());
     let endpoint = Endpoint::behind(config.proxy_protocol_from.clone(), config.base_domain.clone(), table, limits, metrics);
+    endpoint.forward(&config.forward);
     let (accepting, connections, background) = (Tasks::new("accept"), Tasks::new("connections"), Tasks::new("endpoint"));
 
     let clients = handover.bind(config.listen).with_context(|| format!("cannot listen on {}", config.listen))?;
