@@ -20,7 +20,7 @@ use crate::state::App;
 
 /// The object that a key is stored as.
 pub fn object(tenant: &str, key: &NewKey, description: &str) -> ApiKey {
-    let spec = ApiKeySpec { tenant: tenant.to_owned(), hash: key.hash.clone(), created: None, description: description.to_owned() };
+    let spec = ApiKeySpec { tenant: tenant.to_owned(), hash: key.hash.clone(), description: description.to_owned(), ..ApiKeySpec::default() };
     let mut object: ApiKey = Object::new("ApiKey", &tenant_namespace(tenant), &key.id, spec);
     if key.text.starts_with(Scope::Kubernetes.prefix()) {
         object.metadata.labels = Some([(SCOPE_LABEL.to_owned(), "kubernetes".to_owned())].into());

@@ -115,8 +115,8 @@ const RESOURCES: &[(&str, &str)] = &[
 /// The system control plane has these besides.
 const FLEET: &[(&str, &str)] = &[(
     "fleet.wheelhouse.dev/v1",
-    "apikeys clusters clusters/status controlplanereplicas controlplanereplicas/status hosts hosts/status nodegroups nodegroups/status \
-     tenants tenants/status",
+    "accountsettings apikeys clusters clusters/status controlplanereplicas controlplanereplicas/status hosts hosts/status nodegroups \
+     nodegroups/status tenants tenants/status",
 )];
 
 /// Paths outside the groups, and what nobody in particular gets there: upstream's `system:public-info-viewer` alone is bound to the unauthenticated.

@@ -3,6 +3,7 @@
 
 use serde_json::{Value, json};
 use wheelhouse_base::ClusterId;
+use wheelhouse_kinds::fleet::account_settings::PLURAL as SETTINGS;
 use wheelhouse_kinds::fleet::cluster::{ClusterSpec, DEFAULT_REPLICAS, FINALIZER, Member};
 use wheelhouse_kinds::fleet::{Cluster, GROUP, Object, SYSTEM_NAMESPACE};
 
@@ -102,6 +103,8 @@ pub fn system_cluster() -> Vec<Wanted> {
         ["fleet-cluster-controller", "fleet-host-controller", "fleet-node-group-controller", "fleet-tenant-controller"].map(service_account);
     let controllers = json!(controllers);
     let all = json!(["get", "list", "watch", "create", "update", "patch", "delete"]);
+    // Without `delete`: hosts compare the generation, which a new object would start again.
+    let settings_rule = json!({"apiGroups": [GROUP], "resources": [SETTINGS], "verbs": ["get", "list", "watch", "create", "update", "patch"]});
     let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": SYSTEM_NAMESPACE}});
     let accesses = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NODE_GROUP_ACCESS_NAMESPACE}});
     let settings = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": SERVICE_SETTINGS, "namespace": SYSTEM_NAMESPACE}});
@@ -138,6 +141,7 @@ pub fn system_cluster() -> Vec<Wanted> {
                 {"apiGroups": [GROUP], "resources": ["hosts"], "verbs": ["get", "list", "watch", "create", "patch", "update"]},
                 {"apiGroups": [GROUP], "resources": ["hosts/status"], "verbs": ["get", "patch", "update"]},
                 {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [SERVICE_SETTINGS], "verbs": ["get", "patch"]},
+                {"apiGroups": [GROUP], "resources": [SETTINGS], "verbs": ["get", "list", "watch"]},
             ]),
         ),
         binding(HOST_ROLE, HOST_ROLE, group(HOSTS_GROUP)),
@@ -159,6 +163,7 @@ pub fn system_cluster() -> Vec<Wanted> {
             json!([
                 {"apiGroups": [GROUP], "resources": ["clusters", "nodegroups", "apikeys"], "verbs": ["get", "list", "watch", "create", "patch", "update", "delete"]},
                 {"apiGroups": [GROUP], "resources": ["clusters/status", "nodegroups/status"], "verbs": ["get"]},
+                settings_rule,
                 // They describe the clusters that can be undeleted.
                 {"apiGroups": [""], "resources": ["configmaps"], "verbs": ["get", "list"]},
             ]),
@@ -168,6 +173,7 @@ pub fn system_cluster() -> Vec<Wanted> {
             json!([
                 {"apiGroups": [GROUP], "resources": ["tenants", "apikeys"], "verbs": all},
                 {"apiGroups": [GROUP], "resources": ["clusters", "nodegroups"], "verbs": ["get", "list", "watch"]},
+                settings_rule,
                 // They list the minors that are offered.
                 {"apiGroups": [GROUP], "resources": ["hosts"], "verbs": ["get", "list"]},
                 {"apiGroups": [""], "resources": ["namespaces"], "verbs": ["get", "list", "watch", "create"]},

@@ -122,6 +122,7 @@ impl Registration {
         }
         status.last_heartbeat = Some(wheelhouse_kinds::time::api_time(now));
         status.incarnation = self.incarnation.clone();
+        status.identity_incarnation = self.incarnation.clone();
         status.minors = Some(HostMinors::of_this_build(&self.incarnation));
         status.replicas = vitals.replicas;
         status.leaders = vitals.leaders;

@@ -1,7 +1,7 @@
 //! `fleet.wheelhouse.dev/v1`: the service's own kinds, served by the system control plane and never visible to tenants.
 //!
 //! ```text
-//! Tenant ──owns──▶ namespace tenant-<id> ──holds──▶ Cluster, ApiKey, NodeGroup
+//! Tenant ──owns──▶ namespace tenant-<id> ──holds──▶ Cluster, ApiKey, NodeGroup, AccountSettings
 //!                                                     │ placement (spec.members)
 //!                                                     ▼
 //! Host ◀──watches what is assigned to it──── ControlPlaneReplica   (namespace wheelhouse-system)
@@ -13,6 +13,7 @@
 //!
 //! The kinds have no protobuf form, like custom resources, and their schemas are built here in Rust.
 
+pub mod account_settings;
 pub mod api_key;
 pub mod cluster;
 pub mod conditions;
@@ -22,15 +23,18 @@ pub mod limits;
 pub mod node_group;
 mod object;
 mod quota;
+pub mod role;
 pub(crate) mod schema;
 pub mod tenant;
 
+pub use account_settings::AccountSettings;
 pub use api_key::ApiKey;
 pub use cluster::Cluster;
 pub use control_plane_replica::ControlPlaneReplica;
 pub use host::Host;
 pub use node_group::NodeGroup;
 pub use object::Object;
+pub use role::{Grant, Grants, Role};
 pub use tenant::Tenant;
 
 use std::sync::Arc;
@@ -64,6 +68,7 @@ pub fn tenant_of_namespace(namespace: &str) -> Option<&str> {
 /// Every fleet kind, for the registry of the system's control plane.
 pub fn kinds() -> Vec<Arc<dyn Kind>> {
     vec![
+        Arc::new(Typed::<account_settings::AccountSettingsKind>::new()),
         Arc::new(Typed::<api_key::ApiKeyKind>::new()),
         Arc::new(Typed::<cluster::ClusterKind>::new()),
         Arc::new(Typed::<control_plane_replica::ControlPlaneReplicaKind>::new()),

@@ -60,6 +60,15 @@ impl<Spec, Status> Object<Spec, Status> {
     pub fn annotation(&self, key: &str) -> Option<&str> {
         self.metadata.annotations.as_ref()?.get(key).map(String::as_str)
     }
+
+    /// `None` removes it.
+    pub(super) fn set_annotation(&mut self, key: &str, value: Option<String>) {
+        if let Some(value) = value {
+            self.metadata.annotations.get_or_insert_default().insert(key.to_owned(), value);
+        } else if let Some(annotations) = &mut self.metadata.annotations {
+            annotations.remove(key);
+        }
+    }
 }
 
 impl<Spec: Clone, Status: Clone> Object<Spec, Status> {

@@ -68,3 +68,17 @@ pub(super) fn object(spec: Schema, status: Option<Schema>) -> Schema {
     fields.extend(status.map(|status| Field::verbatim("status", status)));
     Struct::new(fields).into()
 }
+
+/// Fails if the API server would prune a field of `value`.
+#[cfg(test)]
+pub(super) fn assert_known(schema: &Schema, value: &serde_json::Value) {
+    match (schema, value) {
+        (Schema::Struct(_), serde_json::Value::Object(fields)) => {
+            for (name, value) in fields {
+                assert_known(&schema.field(name).unwrap_or_else(|| panic!("the schema lacks {name}")).schema, value);
+            }
+        }
+        (Schema::List(list), serde_json::Value::Array(items)) => items.iter().for_each(|item| assert_known(&list.items, item)),
+        _ => {}
+    }
+}

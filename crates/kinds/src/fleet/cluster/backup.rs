@@ -117,7 +117,13 @@ impl DeletedCluster {
     const DATA_KEY: &str = "cluster";
 
     pub fn of(cluster: &Cluster, deleted_at: Timestamp) -> Self {
-        Self { name: cluster.name().to_owned(), id: cluster.cluster_id(), deleted_at, spec: cluster.spec.clone() }
+        // An older host may have left only the annotations.
+        let spec = ClusterSpec {
+            public_issuer: cluster.public_issuer().map(str::to_owned),
+            allowed_addresses: Some(cluster.allowed_addresses()).filter(|list| !list.is_empty()),
+            ..cluster.spec.clone()
+        };
+        Self { name: cluster.name().to_owned(), id: cluster.cluster_id(), deleted_at, spec }
     }
 
     pub fn config_map_name(id: &ClusterId) -> String {

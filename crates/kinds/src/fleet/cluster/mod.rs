@@ -8,8 +8,10 @@
 //! is known from the first moment, is never reused, and needs no allocation. The system cluster is the Cluster `system` in
 //! `wheelhouse-system`; its id is `system`.
 
+pub mod addresses;
 pub mod backup;
 pub mod pod_ranges;
+pub mod public_issuer;
 mod quota;
 pub mod upgrade;
 mod validate;
@@ -30,6 +32,7 @@ use crate::framework::strategy::Strategy;
 use crate::kind::{Column, KindInfo, RequestContext, TypedKind, Verdict};
 use crate::table;
 
+pub use public_issuer::IssuerKey;
 pub use validate::{pod_cidr, service_cidr};
 
 pub type Cluster = Object<ClusterSpec, ClusterStatus>;
@@ -41,6 +44,9 @@ pub const FINALIZER: &str = "fleet.wheelhouse.dev/cluster";
 
 /// `"true"` allows `replicas: 1`, which no quorum protects. For development machines.
 pub const DEVELOPMENT_ANNOTATION: &str = "fleet.wheelhouse.dev/development";
+
+/// The `kid` of the public issuer's key that the tenant wants replaced.
+pub const ROTATE_ISSUER_KEY_ANNOTATION: &str = "fleet.wheelhouse.dev/rotate-issuer-key";
 
 /// Kubernetes versions that can be asked for, oldest first.
 pub const VERSIONS: &[&str] = &["v1.35", "v1.36", "v1.37"];
@@ -80,6 +86,12 @@ pub struct ClusterSpec {
     /// The `iss` of service-account tokens.
     #[serde(default)]
     pub issuer: String,
+    /// Base URL of the public issuer. Read it with [`Cluster::public_issuer`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub public_issuer: Option<String>,
+    /// CIDRs and addresses that may connect. Read it with [`Cluster::allowed_addresses`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub allowed_addresses: Option<Vec<String>>,
     /// The replicas keep their data and answer nobody.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suspended: bool,
@@ -173,6 +185,12 @@ pub struct ClusterStatus {
     pub rollback_until: Option<Time>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgrade: Option<UpgradeStatus>,
+    /// The keys that the public issuer serves. The first one signs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub issuer_keys: Vec<IssuerKey>,
+    /// Where a rotation of these keys is, as a sentence. Empty if none runs.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub issuer_rotation: String,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub conditions: Vec<Condition>,
     #[serde(default)]
@@ -254,6 +272,8 @@ impl TypedKind for ClusterKind {
     fn prepare_create(object: &mut Cluster, cx: &RequestContext<'_>) -> Verdict {
         object.clear_status();
         pod_ranges::keep(object, None);
+        addresses::keep(object, None);
+        public_issuer::keep(object, None);
         let mut verdict = validate::create(object);
         upgrade::validate(object, None, cx.now, &mut verdict);
         verdict
@@ -263,6 +283,8 @@ impl TypedKind for ClusterKind {
         new.restore(old, cx);
         if cx.subresource.is_empty() {
             pod_ranges::keep(new, Some(old));
+            addresses::keep(new, Some(old));
+            public_issuer::keep(new, Some(old));
         }
         let mut verdict = validate::update(new, old);
         upgrade::validate(new, Some(old), cx.now, &mut verdict);
@@ -334,6 +356,8 @@ pub fn schema() -> Schema {
         ("network", network_schema()),
         ("additionalPodCIDRs", shapes::atomic_list(shapes::string())),
         ("issuer", shapes::string()),
+        ("publicIssuer", shapes::string()),
+        ("allowedAddresses", shapes::atomic_list(shapes::string())),
         ("suspended", shapes::boolean()),
         ("limits", shapes::int_map()),
         ("storageQuotaBytes", shapes::int()),
@@ -358,6 +382,8 @@ pub fn schema() -> Schema {
         ("version", shapes::string()),
         ("rollbackUntil", shapes::time()),
         ("upgrade", upgrade::status_schema()),
+        ("issuerKeys", shapes::atomic_list(shapes::structure(["kid", "n", "e"].map(|name| (name, shapes::string()))))),
+        ("issuerRotation", shapes::string()),
         ("storageQuotaBytes", shapes::int()),
         ("conditions", shapes::conditions()),
         ("observedGeneration", shapes::int()),

@@ -47,11 +47,7 @@ pub(super) fn keep(new: &mut Cluster, old: Option<&Cluster>) {
         new.spec.additional_pod_cidrs = old.map(Cluster::additional_pod_cidrs).filter(|ranges| !ranges.is_empty());
     }
     let list = new.spec.additional_pod_cidrs.as_deref().unwrap_or_default().join(",");
-    if !list.is_empty() {
-        new.metadata.annotations.get_or_insert_default().insert(ANNOTATION.to_owned(), list);
-    } else if let Some(annotations) = &mut new.metadata.annotations {
-        annotations.remove(ANNOTATION);
-    }
+    new.set_annotation(ANNOTATION, Some(list).filter(|list| !list.is_empty()));
 }
 
 /// `old` is `None` at creation.

@@ -77,6 +77,8 @@ fn common(cluster: &Cluster) -> Verdict {
     if !cluster.spec.issuer.starts_with("https://") || cluster.spec.issuer.contains(['?', '#']) {
         verdict.errors.push(FieldError::invalid(&issuer, &cluster.spec.issuer, "must be an https URL without query or fragment"));
     }
+    super::public_issuer::validate(cluster, &mut verdict);
+    super::addresses::validate(cluster, &mut verdict);
     verdict
 }
 

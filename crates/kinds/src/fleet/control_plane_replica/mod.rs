@@ -13,13 +13,14 @@ use wheelhouse_base::{ClusterId, HostName, ReplicaId, Timestamp};
 use wheelhouse_meta::field::{FieldError, Path};
 use wheelhouse_schema::Schema;
 
+use super::cluster::addresses::AddressList;
 use super::cluster::backup::{self, Origin, Restore, RestoreStatus};
 use super::cluster::upgrade::{self, AppliedVersion, Minor, Upgrade, UpgradeStatus};
-use super::cluster::{Member, Network, member_schema, network_schema};
+use super::cluster::{Member, Network, member_schema, network_schema, public_issuer};
 use super::conditions::{self, READY};
 use super::limits::{Limits, Usage, usage_schema};
 use super::object::{Object, resource};
-use super::{GROUP, SYSTEM_NAMESPACE, VERSION, info, schema as shapes};
+use super::{GROUP, SYSTEM_NAMESPACE, VERSION, info, schema as shapes, tenant_of_namespace};
 use crate::kind::{Column, KindInfo, RequestContext, TypedKind, Verdict};
 use crate::table;
 
@@ -57,6 +58,15 @@ pub struct ReplicaSpec {
     pub additional_pod_cidrs: Vec<String>,
     #[serde(default)]
     pub issuer: String,
+    /// The base URL in the Cluster's `spec.publicIssuer`. Empty while it is off.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub public_issuer: String,
+    /// The Cluster's `spec.allowedAddresses`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub allowed_addresses: Vec<String>,
+    /// The addresses of its node groups' machines, while it has an address list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub machine_addresses: Vec<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suspended: bool,
     /// The membership of a suspended cluster is changing: the store runs, but the replica does not serve clients or run controllers.
@@ -117,6 +127,21 @@ impl ReplicaSpec {
         let range = self.network.service_cidr.rsplit(GUARD).next().unwrap_or_default();
         Network { service_cidr: range.to_owned(), ..self.network.clone() }
     }
+
+    /// The id of the cluster's account. `None` for the system cluster.
+    pub fn account(&self) -> Option<&str> {
+        tenant_of_namespace(&self.cluster_ref.namespace)
+    }
+
+    /// The `iss` of new tokens while the public issuer is on.
+    pub fn public_issuer_url(&self) -> Option<String> {
+        public_issuer::url(&self.public_issuer, &self.cluster_ref.namespace, &self.cluster_id).filter(|_| !self.public_issuer.is_empty())
+    }
+
+    /// The tenant's list, with the machines of its node groups. Empty if the tenant has none.
+    pub fn address_list(&self) -> AddressList {
+        AddressList::new(self.allowed_addresses.iter().chain(self.machine_addresses.iter().filter(|_| !self.allowed_addresses.is_empty())))
+    }
 }
 
 /// Only so that an object without a spec can be decoded and refused with field errors.
@@ -134,6 +159,9 @@ impl Default for ReplicaSpec {
             network: Network::default(),
             additional_pod_cidrs: Vec::new(),
             issuer: String::new(),
+            public_issuer: String::new(),
+            allowed_addresses: Vec::new(),
+            machine_addresses: Vec::new(),
             suspended: false,
             moving: false,
             storage_quota_bytes: None,
@@ -338,6 +366,9 @@ pub fn schema() -> Schema {
         ("network", network_schema()),
         ("additionalPodCIDRs", shapes::atomic_list(shapes::string())),
         ("issuer", shapes::string()),
+        ("publicIssuer", shapes::string()),
+        ("allowedAddresses", shapes::atomic_list(shapes::string())),
+        ("machineAddresses", shapes::atomic_list(shapes::string())),
         ("suspended", shapes::boolean()),
         ("moving", shapes::boolean()),
         ("storageQuotaBytes", shapes::int()),

@@ -74,6 +74,9 @@ pub struct HostStatus {
     /// Read it with [`Host::offers`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub minors: Option<HostMinors>,
+    /// The last `incarnation` that enforced roles, address lists and the public issuer. An older build leaves it behind.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub identity_incarnation: String,
 }
 
 /// The Kubernetes minors that a host's build serves.
@@ -124,6 +127,14 @@ impl Host {
     pub fn evacuates(&self) -> bool {
         self.annotation(EVACUATE_ANNOTATION).is_some_and(|v| v == "true")
     }
+}
+
+/// Whether every host's build knows `AccountSettings` and the fields that came with it. An older one would drop or ignore them.
+///
+/// A host that has never reported does not count. One that is down does, because it may return.
+pub fn all_know_identity<'a>(hosts: impl IntoIterator<Item = &'a Host>) -> bool {
+    let mut reports = hosts.into_iter().filter_map(|host| host.status.as_ref());
+    reports.all(|status| status.identity_incarnation == status.incarnation)
 }
 
 pub struct HostKind;
@@ -190,10 +201,28 @@ pub fn schema() -> Schema {
         ("conditions", shapes::conditions()),
         ("lastHeartbeat", shapes::time()),
         ("incarnation", shapes::string()),
+        ("identityIncarnation", shapes::string()),
         ("capacity", capacity),
         ("replicas", shapes::int()),
         ("leaders", shapes::int()),
         ("minors", shapes::structure([("incarnation", shapes::string()), ("offered", shapes::atomic_list(shapes::string()))])),
     ]);
     shapes::object(spec, Some(status))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn host_that_returns_to_an_older_build_no_longer_knows_identity() {
+        let host = |status: Value| serde_json::from_value::<Host>(json!({"status": status})).unwrap();
+        let new = host(json!({"incarnation": "a", "identityIncarnation": "a"}));
+        assert!(all_know_identity([&new, &host(Value::Null)]));
+        for older in [json!({"incarnation": "a"}), json!({"incarnation": "b", "identityIncarnation": "a"})] {
+            assert!(!all_know_identity([&new, &host(older)]));
+        }
+    }
 }

@@ -167,6 +167,9 @@ pub struct NodeGroupStatus {
     /// Every machine that is there, by ordinal; at most [`MAX_SIZE`] and those that are going.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub instances: Vec<InstanceStatus>,
+    /// The IP addresses from which those machines connect. They pass the cluster's address list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub addresses: Vec<String>,
     /// What holds the group back, each with what to do about it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blocked_by: Vec<Blocker>,
@@ -392,7 +395,7 @@ mod tests {
                 "spot": true, "joinDeadlineSeconds": 600, "drainTimeoutSeconds": 60
             },
             "status": {
-                "observedGeneration": 1, "ready": 1, "desired": 2, "updated": 1, "lastOrdinal": 2, "joinFailures": 1,
+                "observedGeneration": 1, "ready": 1, "desired": 2, "updated": 1, "lastOrdinal": 2, "joinFailures": 1, "addresses": ["::1"],
                 "instances": [{"id": "i-1", "ordinal": 1, "node": "i-1", "state": "Ready", "instanceType": "t3.micro", "zone": "a", "updated": true, "reason": "x"}],
                 "blockedBy": [{"reason": "InsufficientCapacity", "message": "m"}],
                 "conditions": [{"type": "Ready", "status": "True", "reason": "Settled", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}],

@@ -48,6 +48,7 @@ pub(super) fn schema() -> Schema {
         ("desired", int()),
         ("updated", int()),
         ("instances", shapes::atomic_list(instance)),
+        ("addresses", shapes::atomic_list(string())),
         ("blockedBy", shapes::atomic_list(structure([("reason", string()), ("message", string())]))),
         ("conditions", shapes::conditions()),
         ("launches", shapes::atomic_list(launch)),

@@ -235,6 +235,11 @@ pub(super) fn validate(new: &Cluster, old: Option<&Cluster>, now: Timestamp, ver
     if starts_restore && (old.pending_upgrade().is_some() || new.spec.upgrade != old.spec.upgrade) {
         verdict.errors.push(FieldError::forbidden(&spec.child("restore"), "an upgrade or a rollback is running"));
     }
+    // A suspended cluster would carry the order out when it resumes, which may be weeks later.
+    if let Some(Upgrade { from, to, .. }) = new.pending_upgrade().filter(|_| new.spec.suspended && !old.spec.suspended) {
+        let detail = format!("cannot suspend cluster {:?} while it changes from {from} to {to}; wait until that has ended", new.name());
+        verdict.errors.push(FieldError::forbidden(&spec.child("suspended"), detail));
+    }
     let is_refounded = new.spec.origin != old.spec.origin && new.spec.upgrade.is_none();
     if new.spec.upgrade != old.spec.upgrade
         && !is_refounded

@@ -125,6 +125,20 @@ fn system_api_refuses_the_orders_that_the_tenant_api_refuses() {
 }
 
 #[test]
+fn cluster_cannot_be_suspended_until_its_order_has_ended() {
+    let with = |suspended: bool, phase: &str| {
+        let (mut spec, mut status) = (order("a", "v1.35", "v1.36"), order("a", "v1.35", "v1.36"));
+        spec["suspended"] = suspended.into();
+        status["upgrade"]["phase"] = phase.into();
+        cluster("v1.35", spec, status)
+    };
+    assert_eq!(refused(&with(true, "Running"), Some(&with(false, "Running"))), ["spec.suspended"]);
+    assert_eq!(refused(&with(true, "Running"), Some(&plain("v1.35"))), ["spec.suspended"], "nor in the write that orders it");
+    assert_eq!(refused(&with(true, "Failed"), Some(&with(false, "Failed"))), [""; 0]);
+    assert_eq!(refused(&with(true, "Running"), Some(&with(true, "Running"))), [""; 0], "an older build may have allowed it");
+}
+
+#[test]
 fn undeleted_cluster_does_not_repeat_its_last_order() {
     let deleted = DeletedCluster::of(&cluster("v1.36", order("a", "v1.37", "v1.36"), json!({})), NOW);
     assert_eq!(deleted.undeleted("tenant-a", "shop").spec.upgrade, None);

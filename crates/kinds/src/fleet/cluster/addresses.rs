@@ -1,0 +1,145 @@
+//! `spec.allowedAddresses`: the addresses from which a cluster accepts connections.
+//!
+//! A host of an older build drops the field whenever it writes the Cluster, which would open the cluster for good. So an annotation holds a copy,
+//! and a write that omits the field keeps the list. An empty list removes it.
+
+use std::net::IpAddr;
+
+use wheelhouse_meta::field::{FieldError, Path};
+
+use super::Cluster;
+use crate::kind::Verdict;
+
+/// A host compares each new connection with all of them.
+pub const MAX_ALLOWED_ADDRESSES: usize = 64;
+
+/// The copy of the list, separated by commas. Every write of the Cluster sets it again.
+pub const ANNOTATION: &str = "fleet.wheelhouse.dev/allowed-addresses";
+
+/// A parsed list. The default allows all addresses.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct AddressList(Vec<Option<(IpAddr, u8)>>);
+
+impl AddressList {
+    /// An entry that does not parse allows nothing, so a damaged list does not open the cluster.
+    pub fn new<S: AsRef<str>>(ranges: impl IntoIterator<Item = S>) -> Self {
+        Self(ranges.into_iter().map(|range| parse(range.as_ref()).ok()).collect())
+    }
+
+    /// Whether it allows all addresses.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// An IPv4-mapped IPv6 address counts as the IPv4 address.
+    pub fn allows(&self, address: IpAddr) -> bool {
+        let address = address.to_canonical();
+        self.is_empty() || self.0.iter().flatten().any(|(first, prefix)| network(address, *prefix) == *first)
+    }
+}
+
+/// Checks a CIDR or a single address. The error does not name the field.
+pub fn address_range(text: &str) -> Result<&str, String> {
+    parse(text).map(|_| text)
+}
+
+fn parse(text: &str) -> Result<(IpAddr, u8), String> {
+    const FORM: &str = "must be an IP address or a CIDR, such as 203.0.113.0/24";
+    let (address, prefix) = text.split_once('/').map_or((text, None), |(address, prefix)| (address, Some(prefix)));
+    let address: IpAddr = address.parse().map_err(|_| FORM)?;
+    let bits = if address.is_ipv4() { 32 } else { 128 };
+    let prefix =
+        prefix.map_or(Some(bits), |text| text.parse::<u8>().ok().filter(|prefix| *prefix <= bits && prefix.to_string() == text)).ok_or(FORM)?;
+    if address != address.to_canonical() {
+        return Err("must not be an IPv4-mapped IPv6 address".to_owned());
+    }
+    match network(address, prefix) {
+        first if first == address => Ok((first, prefix)),
+        first => Err(format!("must not have host bits set; write {first}/{prefix} for the range, or {address} for the one address")),
+    }
+}
+
+/// The first address of the range with this prefix length that holds `address`.
+fn network(address: IpAddr, prefix: u8) -> IpAddr {
+    match address {
+        IpAddr::V4(v4) => IpAddr::V4((u32::from(v4) & !u32::MAX.checked_shr(prefix.into()).unwrap_or(0)).into()),
+        IpAddr::V6(v6) => IpAddr::V6((u128::from(v6) & !u128::MAX.checked_shr(prefix.into()).unwrap_or(0)).into()),
+    }
+}
+
+impl Cluster {
+    /// `spec.allowedAddresses`, also after an older host has dropped the field. Empty if all are allowed.
+    pub fn allowed_addresses(&self) -> Vec<String> {
+        let copy = || self.annotation(ANNOTATION).into_iter().flat_map(|list| list.split(',')).take(MAX_ALLOWED_ADDRESSES).map(str::to_owned);
+        self.spec.allowed_addresses.clone().unwrap_or_else(|| copy().collect())
+    }
+
+    pub fn address_list(&self) -> AddressList {
+        AddressList::new(self.allowed_addresses())
+    }
+}
+
+/// Keeps the stored list if a write omits the field, and updates the copy.
+pub(super) fn keep(new: &mut Cluster, old: Option<&Cluster>) {
+    let list = new.spec.allowed_addresses.take().or_else(|| old.map(Cluster::allowed_addresses)).filter(|list| !list.is_empty());
+    new.set_annotation(ANNOTATION, list.as_ref().map(|list| list.join(",")));
+    new.spec.allowed_addresses = list;
+}
+
+pub(super) fn validate(cluster: &Cluster, verdict: &mut Verdict) {
+    let Some(list) = &cluster.spec.allowed_addresses else { return };
+    let path = Path::new("spec.allowedAddresses");
+    if cluster.is_system() {
+        return verdict.errors.push(FieldError::forbidden(&path, "the system cluster cannot have an address list"));
+    }
+    if list.len() > MAX_ALLOWED_ADDRESSES {
+        return verdict.errors.push(FieldError::too_many(&path, list.len(), MAX_ALLOWED_ADDRESSES));
+    }
+    for (index, text) in list.iter().enumerate() {
+        if let Err(detail) = parse(text) {
+            verdict.errors.push(FieldError::invalid(&path.index(index), text, detail));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use wheelhouse_base::Timestamp;
+
+    use super::*;
+    use crate::fleet::cluster::backup::DeletedCluster;
+
+    #[test]
+    fn list_allows_its_ranges_in_their_own_family() {
+        let allows = |ranges: &[&str], address: &str| AddressList::new(ranges).allows(address.parse().unwrap());
+        let list = ["203.0.113.0/25", "198.51.100.7", "2001:db8::/32"];
+        assert!(["203.0.113.127", "::ffff:203.0.113.1", "198.51.100.7", "2001:db8:1::1"].into_iter().all(|address| allows(&list, address)));
+        assert!(!["203.0.113.128", "198.51.100.6", "2001:db9::", "::1"].into_iter().any(|address| allows(&list, address)));
+        assert!(allows(&[], "192.0.2.1") && allows(&["0.0.0.0/0"], "192.0.2.1"));
+        assert!(!allows(&["::/0"], "192.0.2.1") && !allows(&["damaged"], "192.0.2.1"));
+    }
+
+    #[test]
+    fn ambiguous_ranges_are_refused() {
+        for text in ["", "example.com", "010.0.0.0/8", "10.0.0.0/33", "10.0.0.0/+8", "10.0.0.0/", "::ffff:10.0.0.1", "10.0.0.0/8,::1"] {
+            assert!(address_range(text).is_err(), "{text}");
+        }
+        assert!(address_range("10.0.0.1/8").unwrap_err().contains("write 10.0.0.0/8"));
+    }
+
+    #[test]
+    fn list_survives_an_older_host_and_an_undelete_until_it_is_emptied() {
+        let mut stored: Cluster = serde_json::from_value(json!({"spec": {"allowedAddresses": ["10.0.0.0/8", "::1"]}})).unwrap();
+        keep(&mut stored, None);
+        stored.spec.allowed_addresses = None;
+        let undeleted = DeletedCluster::of(&stored, Timestamp::from_secs(0)).undeleted("tenant-a", "shop");
+        assert_eq!(undeleted.allowed_addresses(), ["10.0.0.0/8", "::1"]);
+        let mut replaced = Cluster::default();
+        keep(&mut replaced, Some(&stored));
+        assert_eq!(replaced.spec.allowed_addresses, undeleted.spec.allowed_addresses);
+        replaced.spec.allowed_addresses = Some(Vec::new());
+        keep(&mut replaced, Some(&stored));
+        assert!(replaced.address_list().is_empty());
+    }
+}
