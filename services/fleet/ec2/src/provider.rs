@@ -66,6 +66,10 @@ impl Provider for Ec2 {
     }
 
     async fn list(&self, owner: &Owner) -> Result<Vec<Instance>, ProviderError> {
+        Ok(self.list_with_addresses(owner).await?.0)
+    }
+
+    async fn list_with_addresses(&self, owner: &Owner) -> Result<(Vec<Instance>, Vec<String>), ProviderError> {
         let found = self.instances(vec![tags::of_service(&self.settings.service), tags::of_group(owner)]).await?;
         let mut instances: Vec<Instance> = found.iter().map(seen).collect();
         let ids = |wanted: &dyn Fn(&types::Instance) -> bool| {
@@ -78,7 +82,10 @@ impl Provider for Ec2 {
             instance.region = shape::region(&self.ec2);
             instance.notice = instance.notice.take().or_else(|| announced.get(&instance.id).cloned());
         }
-        Ok(instances)
+        // A terminated machine's addresses go to somebody else.
+        let alive = found.iter().filter(|instance| matches!(phase(instance).0, Phase::Pending | Phase::Running));
+        let addresses = alive.flat_map(|instance| [instance.private_ip_address(), instance.public_ip_address(), instance.ipv6_address()]);
+        Ok((instances, addresses.flatten().map(str::to_owned).collect()))
     }
 
     async fn prepare(&self, owner: &Owner, spec: &NodeGroupSpec, join: &Join) -> Result<String, ProviderError> {

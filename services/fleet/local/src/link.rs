@@ -9,6 +9,11 @@ const LAST: u8 = 250;
 /// The first machine's; 1 is this machine.
 pub const FIRST_MACHINE: u8 = 2;
 
+/// A machine's address on the link with the number `network`.
+pub(crate) fn address(network: u8, machine: u8) -> String {
+    format!("198.18.{network}.{machine}")
+}
+
 pub struct Link {
     bridge: String,
     number: u8,
@@ -50,7 +55,7 @@ impl Link {
     }
 
     pub fn address(&self, machine: u8) -> String {
-        format!("198.18.{}.{machine}", self.number)
+        address(self.number, machine)
     }
 
     /// Where a machine's cable ends.

@@ -16,7 +16,7 @@ use wheelhouse_node_groups::well_known::{ARCH_LABEL, INSTANCE_TYPE_LABEL, REGION
 use wheelhouse_node_groups::world::{Instance, Phase};
 
 use crate::directory::{Directory, Record, Template};
-use crate::link::FIRST_MACHINE;
+use crate::link::{self, FIRST_MACHINE};
 use crate::machine::Machine;
 
 /// Digits of a machine's name that tell groups of the same name apart.
@@ -146,6 +146,13 @@ impl Provider for Local {
         let gone = self.directory.remembered().map_err(unavailable)?;
         let there = there.iter().filter(|record| record.uid == owner.uid).map(|record| self.seen(record));
         Ok(there.chain(gone.iter().filter(|record| record.uid == owner.uid).map(|record| instance(record, Phase::Gone))).collect())
+    }
+
+    async fn list_with_addresses(&self, owner: &Owner) -> Result<(Vec<Instance>, Vec<String>), ProviderError> {
+        let (machines, network) = (self.directory.machines().map_err(unavailable)?, self.directory.network());
+        let addresses =
+            machines.iter().filter(|record| record.uid == owner.uid).filter_map(|record| Some(link::address(network?, record.number))).collect();
+        Ok((self.list(owner).await?, addresses))
     }
 
     async fn prepare(&self, owner: &Owner, spec: &NodeGroupSpec, join: &Join) -> Result<String, ProviderError> {

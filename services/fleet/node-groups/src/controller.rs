@@ -76,11 +76,11 @@ impl Controller {
             }
         };
         let owner = Owner::of(&group);
-        let instances = match self.provider.list(&owner).await {
-            Ok(instances) => Some(instances),
+        let (instances, addresses) = match self.provider.list_with_addresses(&owner).await {
+            Ok((instances, addresses)) => (Some(instances), Some(addresses)),
             Err(error) => {
                 self.trouble(memory, &error);
-                None
+                (None, None)
             }
         };
         let opened = self.clusters.open(&group).await;
@@ -96,7 +96,10 @@ impl Controller {
             has_console: self.provider.has_console(),
             now: self.clock.now(),
         };
-        let plan = plan(&world, memory);
+        let mut plan = plan(&world, memory);
+        if let Some(addresses) = addresses {
+            crate::addresses::report(&group, addresses, &mut plan.actions);
+        }
         let cluster = opened.as_deref().ok();
         let acts = plan.actions.iter().any(acts);
         for action in &plan.actions {

@@ -11,6 +11,7 @@
 //! written on condition that nobody else wrote it, and requests mean the same whoever makes them.
 
 pub mod action;
+mod addresses;
 pub mod autoscaler;
 pub mod cluster;
 pub mod controller;

@@ -83,6 +83,11 @@ pub trait Provider: Send + Sync + 'static {
     /// Every machine of the group, those that are no more for as long as the provider remembers them.
     async fn list(&self, owner: &Owner) -> Result<Vec<Instance>, ProviderError>;
 
+    /// Like [`Provider::list`], with the IP addresses from which the machines may reach the endpoint. They pass the cluster's address list.
+    async fn list_with_addresses(&self, owner: &Owner) -> Result<(Vec<Instance>, Vec<String>), ProviderError> {
+        Ok((self.list(owner).await?, Vec::new()))
+    }
+
     /// Makes what machines are started from; answers its name.
     async fn prepare(&self, owner: &Owner, spec: &NodeGroupSpec, join: &Join) -> Result<String, ProviderError>;
 

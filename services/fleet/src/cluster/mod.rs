@@ -10,10 +10,12 @@
 //!
 //! Memory after a leader change: empty. Proofs that failed are tried again at once; what was proven is in the status and stays.
 
+mod addresses;
 pub mod archiving;
 pub mod custody;
 mod founding;
 mod health;
+mod issuer;
 mod limits;
 mod removal;
 mod replicas;
@@ -106,6 +108,7 @@ impl Reconciler for ClusterReconciler {
             Trigger { resource: TENANTS, keys: clusters_of_tenant },
             Trigger { resource: SECRETS, keys: cluster_of_bundle },
             Trigger { resource: CONFIG_MAPS, keys: clusters_if_settings_changed },
+            Trigger { resource: crate::names::NODE_GROUPS, keys: addresses::cluster_if_changed },
         ]
     }
 

@@ -108,7 +108,7 @@ fn spec(subject: &Subject<'_>, member: &Member, founder: bool) -> ReplicaSpec {
         issuer: cluster.spec.issuer.clone(),
         public_issuer: cluster.public_issuer().unwrap_or_default().to_owned(),
         allowed_addresses: cluster.allowed_addresses(),
-        machine_addresses: Vec::new(),
+        machine_addresses: super::addresses::of_machines(cluster, subject.view),
         suspended: subject.is_suspended(),
         moving: is_moving(subject),
         storage_quota_bytes: cluster.spec.storage_quota_bytes,

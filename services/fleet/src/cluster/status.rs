@@ -45,6 +45,7 @@ pub(super) fn report(subject: &Subject<'_>, placement: &Placement, cx: &Context<
         ..old.clone()
     };
     upgrades::report(subject, &mut status, &mut memory.upgrade, plan);
+    super::issuer::report(subject, &mut status, plan);
     let term = leader.and_then(|r| r.status.as_ref()).map(|s| s.term);
     let readiness = readiness(subject, &mut status, term, cx, memory, plan);
     let (progressing, placed) = (progress(subject, &status), placed(placement));
@@ -70,7 +71,7 @@ pub(super) fn report(subject: &Subject<'_>, placement: &Placement, cx: &Context<
 
 /// The status as a merge patch: what became empty is left out of the JSON and must be named to go.
 fn with_nulls(status: &ClusterStatus) -> Value {
-    let mut patch = json!({"members": null, "leader": null, "proven": null, "usage": null, "rollbackUntil": null});
+    let mut patch = json!({"members": null, "leader": null, "proven": null, "usage": null, "rollbackUntil": null, "issuerKeys": null, "issuerRotation": null});
     if let (Some(patch), Ok(Value::Object(status))) = (patch.as_object_mut(), serde_json::to_value(status)) {
         patch.extend(status);
     }

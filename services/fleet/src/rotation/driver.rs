@@ -20,6 +20,7 @@ use wheelhouse_pki::{KeyKind, SharedKey, Stage};
 
 use super::inspect::Inspector;
 use super::progress::{Obstacles, Progress};
+use super::published::Published;
 use super::{KeyStatus, ORDERED_ANNOTATION, PENDING_LABEL, Phase, Request, Revisions, STATUS_ANNOTATION, Status, operator, rollout};
 use crate::cluster::Settings;
 use crate::effects::unwrap_bundle;
@@ -106,19 +107,20 @@ impl Driver {
         let rolled_out = rollout.waiting_for.is_empty();
         progress.status.waiting_for = rollout.waiting_for;
 
+        let published = Published::of(&secret).map(|published| published.following(&before.bundle, self.clock.now())).transpose()?;
         let inspector = Inspector { bundle: &before.bundle, settings: &self.settings, suspended, now: self.clock.now() };
         if let Some(request) = request.take_if(|request| rolled_out || !progress.must_wait_for_replicas(request)) {
-            progress = handle(progress, request, &inspector).await?;
+            progress = handle(progress, request, &inspector, published.is_some()).await?;
         } else if rolled_out {
             let ca_phase = |progress: &Progress| progress.status.keys.get(&KeyKind::Ca).map(|ca| ca.phase);
-            let (left, obstacles) = (ca_phase(&progress), obstacles(&progress.status, &inspector).await);
+            let (left, obstacles) = (ca_phase(&progress), obstacles(&progress.status, &inspector, published.as_ref()).await);
             progress.rolled_out(obstacles, self.clock.now());
             if matches!(left, Some(Phase::Activating | Phase::Retiring)) && ca_phase(&progress) != left {
                 self.renew_node_group_access(cluster).await?;
             }
         }
         let done = request.is_none() && progress.status.is_settled();
-        if progress == before && !done {
+        if progress == before && !done && !Published::is_outdated(&secret) {
             return Ok(false);
         }
         if done {
@@ -176,6 +178,9 @@ impl Driver {
         if rotated {
             patch["data"] = json!({BUNDLE_KEY: STANDARD.encode(after.bundle.wrap(&self.operator_key.get())?)});
         }
+        if let Some(published) = Published::of(secret) {
+            published.following(&after.bundle, self.clock.now())?.add_to(&mut patch, secret);
+        }
         self.system.api("", "v1", "secrets", SYSTEM_NAMESPACE).patch::<Value>(&bundle_name(cluster), "", PatchKind::Merge, MANAGER, &patch).await?;
         if rotated {
             let phases: Vec<_> = after.status.keys.iter().map(|(kind, key)| (kind.name(), key.phase)).collect();
@@ -195,10 +200,11 @@ pub(super) fn status_patch(secret: &Value, status: &Status, done: bool) -> Value
 }
 
 /// What keeps each key in its phase, once every replica has applied the bundle.
-async fn obstacles(status: &Status, inspector: &Inspector<'_>) -> Obstacles {
+async fn obstacles(status: &Status, inspector: &Inspector<'_>, published: Option<&Published>) -> Obstacles {
     let mut obstacles = Obstacles::new();
     for (kind, key) in status.keys.iter().filter(|(_, key)| !key.forced) {
         let found = match (key.phase, kind) {
+            (Phase::Staging, KeyKind::ServiceAccount) => Vec::from_iter(published.and_then(|published| published.unaware_verifiers(inspector.now))),
             (Phase::Staging, _) => inspector.distrust(*kind).await,
             // Otherwise a forced retirement right after the activation would lock out healthy nodes.
             (Phase::Activating, KeyKind::Ca) => inspector.outdated_nodes().await,
@@ -209,10 +215,14 @@ async fn obstacles(status: &Status, inspector: &Inspector<'_>) -> Obstacles {
     obstacles
 }
 
-async fn handle(mut progress: Progress, request: Request, inspector: &Inspector<'_>) -> anyhow::Result<Progress> {
+async fn handle(mut progress: Progress, request: Request, inspector: &Inspector<'_>, is_public: bool) -> anyhow::Result<Progress> {
     let mut dependents = Obstacles::new();
     for (kind, key) in progress.status.keys.iter().filter(|(_, key)| key.phase == Phase::Active) {
-        dependents.insert(*kind, inspector.dependents(*kind, Timestamp::from_secs(key.active_since)).await);
+        let mut found = inspector.dependents(*kind, Timestamp::from_secs(key.active_since)).await;
+        if is_public && *kind == KeyKind::ServiceAccount {
+            found.extend(Published::outside_tokens(key, inspector.now));
+        }
+        dependents.insert(*kind, found);
     }
     let now = inspector.now;
     // It may generate an RSA key.

@@ -18,6 +18,7 @@ mod driver;
 mod inspect;
 pub mod operator;
 mod progress;
+pub(crate) mod published;
 mod rollout;
 
 use std::collections::BTreeMap;
