@@ -9,6 +9,7 @@
 pub mod budget;
 pub mod certificate_files;
 pub mod delay;
+pub mod egress;
 pub mod fairness;
 pub mod first_bytes;
 pub mod gather;

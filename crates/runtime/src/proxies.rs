@@ -33,7 +33,7 @@ impl FromStr for ProxyNetwork {
 }
 
 impl ProxyNetwork {
-    fn contains(&self, address: IpAddr) -> bool {
+    pub fn contains(&self, address: IpAddr) -> bool {
         let difference = match (self.address, address.to_canonical()) {
             (IpAddr::V4(network), IpAddr::V4(address)) => u128::from(network.to_bits() ^ address.to_bits()),
             (IpAddr::V6(network), IpAddr::V6(address)) => network.to_bits() ^ address.to_bits(),

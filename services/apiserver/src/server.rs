@@ -33,6 +33,7 @@ use wheelhouse_mvcc::Fence;
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::budget::{Account, Charge};
 use wheelhouse_runtime::cpu::{CpuPool, CpuShare};
+use wheelhouse_runtime::egress::Egress;
 use wheelhouse_runtime::trace_context::{self, TRACEPARENT};
 use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
@@ -89,15 +90,25 @@ pub struct Shared {
     /// The schemas and OpenAPI parts of custom resources.
     custom: Arc<custom::Cache>,
     cpu: CpuPool,
+    egress: Egress,
 }
 
 impl Shared {
     /// Builds the documents of the catalogue's minor. Any other minor gets a tenant's kinds, at its first use.
     pub fn new(catalogue: Catalogue) -> Arc<Self> {
+        Self::with_egress(catalogue, Egress::default())
+    }
+
+    /// Like [`Shared::new`], with the operator's rules for the URLs of webhooks and identity providers.
+    pub fn with_egress(catalogue: Catalogue, egress: Egress) -> Arc<Self> {
         let (catalogues, documents, custom, cpu) = Default::default();
-        let shared = Self { catalogue: Arc::new(catalogue), catalogues, documents, custom, cpu };
+        let shared = Self { catalogue: Arc::new(catalogue), catalogues, documents, custom, cpu, egress };
         shared.documents_of(shared.catalogue.minor());
         Arc::new(shared)
+    }
+
+    pub fn egress(&self) -> &Egress {
+        &self.egress
     }
 
     pub fn catalogue_of(&self, minor: Minor) -> &Arc<Catalogue> {

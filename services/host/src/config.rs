@@ -225,6 +225,12 @@ pub struct Run {
     /// Memory that the host may use; its largest clusters give way as it fills. Defaults to the limit of its cgroup, or the machine's memory.
     #[arg(long, env = "WHEELHOUSE_MEMORY_LIMIT_MIB", value_name = "MIB", value_parser = clap::value_parser!(u64).range(64..=1 << 30))]
     pub memory_limit_mib: Option<u64>,
+    /// Public addresses or CIDRs of the service's machines. Tenants' URLs cannot lead to them, and they pass every cluster's address list.
+    #[arg(long, env = "WHEELHOUSE_SERVICE_ADDRESSES", value_name = "CIDR", value_delimiter = ',')]
+    pub service_addresses: Vec<String>,
+    /// Private destinations that every tenant's webhooks and identity providers may name, with the host as in their URL.
+    #[arg(long, env = "WHEELHOUSE_EGRESS_ALLOW", value_name = "HOST:PORT", value_delimiter = ',')]
+    pub egress_allow: Vec<String>,
     /// Run without backups. Without this flag and --archive, the host uses the service's archive.
     #[arg(long)]
     pub no_archive: bool,

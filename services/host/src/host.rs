@@ -28,6 +28,7 @@ use wheelhouse_kinds::registry::{Profile, Registry};
 use wheelhouse_pki::ClusterBundle;
 use wheelhouse_replication::{GroupId, GroupManager, StartError};
 use wheelhouse_rocks::OpenGroupError;
+use wheelhouse_runtime::egress::Egress;
 use wheelhouse_runtime::lanes::Lanes;
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
 use wheelhouse_schema::Minor;
@@ -81,6 +82,7 @@ pub struct Host {
     pub background: Tasks,
     pub memory: Memory,
     pub backups: Option<Backups>,
+    pub egress: Egress,
     /// Where clusters run that are over their CPU budget.
     pub lanes: Arc<Lanes>,
     tenant: Profiled,
@@ -109,8 +111,8 @@ struct Profiled {
 }
 
 impl Profiled {
-    fn new(registry: Registry) -> Self {
-        Self { shared: Shared::new(Catalogue::new(registry)), registries: Default::default() }
+    fn new(registry: Registry, egress: &Egress) -> Self {
+        Self { shared: Shared::with_egress(Catalogue::new(registry), egress.clone()), registries: Default::default() }
     }
 }
 
@@ -155,6 +157,7 @@ pub struct HostParts {
     pub background: Tasks,
     pub memory: Memory,
     pub backups: Option<Backups>,
+    pub egress: Egress,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -192,6 +195,7 @@ impl Host {
             background,
             memory,
             backups,
+            egress,
         } = parts;
         Arc::new(Self {
             directory,
@@ -213,8 +217,9 @@ impl Host {
             memory,
             backups,
             lanes: Arc::new(Lanes::beside_current_runtime()),
-            tenant: Profiled::new(Registry::new(Profile::Tenant)),
-            own: Profiled::new(system_registry()),
+            tenant: Profiled::new(Registry::new(Profile::Tenant), &egress),
+            own: Profiled::new(system_registry(), &egress),
+            egress,
             key_pool: OnceLock::new(),
             replicas: Mutex::default(),
             unreadable: Mutex::default(),

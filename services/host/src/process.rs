@@ -18,6 +18,7 @@ use wheelhouse_fleet::cluster::Settings;
 use wheelhouse_fleet::host::Patience;
 use wheelhouse_kinds::fleet::{GROUP, Host as HostObject, VERSION};
 use wheelhouse_replication::{GroupManager, HostParts as ReplicationParts, Limits};
+use wheelhouse_runtime::egress::{Egress, Filter};
 use wheelhouse_runtime::status_server::{self, Page};
 use wheelhouse_runtime::{Metrics, Stop, Tasks, delay, shutdown, tls};
 
@@ -50,6 +51,7 @@ const GRACE: Duration = Duration::from_secs(2);
 
 /// Runs a host until it is told to stop.
 pub async fn run(flags: &Run) -> anyhow::Result<()> {
+    let egress = Egress::new(Filter::from_flags(&flags.service_addresses, &flags.egress_allow)?);
     let directory = Directory::new(&flags.data_dir);
     let file = directory.host()?;
     if let Some(name) = &flags.name {
@@ -108,6 +110,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
         routes: routes.clone(),
         node_peers: PeerDialer { routes: routes.clone(), base_domain: file.base_domain.clone(), tls: node_tls },
         system: system.clone(),
+        egress,
         controllers: selection(&flags.controllers)?,
         scheduler: !flags.no_scheduler,
         patience: flags.patience(),

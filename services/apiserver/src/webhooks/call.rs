@@ -1,7 +1,5 @@
 //! One call: where a hook is, and its answer.
 
-use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
 use std::time::Duration;
 
 use base64::Engine;
@@ -17,7 +15,7 @@ use serde_json::Value;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use wheelhouse_meta::{GroupResource, Status};
-use wheelhouse_runtime::tls;
+use wheelhouse_runtime::egress::{self, Filter};
 
 use crate::connect::endpoint_of_service;
 use crate::nodes::Stream;
@@ -26,9 +24,6 @@ use crate::server::ApiServer;
 
 /// An answer holds a patch of an object of at most 3 MiB.
 const MAX_ANSWER: usize = 8 * 1024 * 1024;
-
-/// Where the machine keeps the authorities that everybody trusts: for hooks at URLs that bring none of their own.
-const SYSTEM_ROOTS: &str = "/etc/ssl/certs/ca-certificates.crt";
 
 #[derive(Debug, thiserror::Error)]
 pub enum CallError {
@@ -89,10 +84,10 @@ impl Place {
         let stream = match &self.service {
             Some((namespace, name, port)) => through_tunnel(server, namespace, name, *port).await,
             None if server.is_held() => Err(crate::held::refusal(host)),
-            None => direct(host, self.url.port_u16().unwrap_or(443)).await,
+            None => direct(server.shared.egress().filter(), host, self.url.port_u16().unwrap_or(443)).await,
         };
         let stream = stream.map_err(failed)?;
-        let tls = self.tls().map_err(failed)?;
+        let tls = egress::client_config(&self.authority).map_err(failed)?;
         let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned())
             .map_err(|_| CallError::Address(format!("{host:?} is not a valid host name")))?;
         let stream = TlsConnector::from(tls).connect(name, stream).await.map_err(|error| failed(error.to_string()))?;
@@ -118,15 +113,6 @@ impl Place {
             _ = &mut connection => asking.await,
         }
     }
-
-    fn tls(&self) -> Result<Arc<rustls::ClientConfig>, String> {
-        let roots = if self.authority.is_empty() {
-            std::fs::read_to_string(SYSTEM_ROOTS).map_err(|error| format!("{SYSTEM_ROOTS}: {error}"))?
-        } else {
-            self.authority.clone()
-        };
-        tls::client_config(&roots, None, &[b"http/1.1"]).map_err(|error| error.to_string())
-    }
 }
 
 /// What a client makes of an answer that is none: the Status in it, or upstream's words for the code.
@@ -147,10 +133,10 @@ async fn through_tunnel(server: &ApiServer, namespace: &str, name: &str, port: u
 }
 
 /// A URL is the tenant's choice, so it must not lead into the network that the control plane stands in.
-async fn direct(host: &str, port: u16) -> Result<Box<dyn Stream>, String> {
+async fn direct(filter: &Filter, host: &str, port: u16) -> Result<Box<dyn Stream>, String> {
     let host = host.trim_matches(['[', ']']);
     let addresses = tokio::net::lookup_host((host, port)).await.map_err(|error| format!("dial tcp: lookup {host}: {error}"))?;
-    let public: Vec<SocketAddr> = addresses.filter(|address| is_public(&address.ip())).collect();
+    let public = filter.permitted(host, port, addresses);
     if public.is_empty() {
         return Err(format!("{host} is not a public address: webhooks inside the cluster are named by their Service"));
     }
@@ -159,82 +145,10 @@ async fn direct(host: &str, port: u16) -> Result<Box<dyn Stream>, String> {
     Ok(Box::new(stream))
 }
 
-/// Addresses of the internet: none of RFC 6890's special ones, and none that hides one.
-pub fn is_public(ip: &IpAddr) -> bool {
-    match ip {
-        IpAddr::V4(ip) => {
-            let [a, b, c, _] = ip.octets();
-            let shared = a == 100 && (64..128).contains(&b);
-            let protocol = a == 192 && b == 0 && c == 0;
-            let benchmark = a == 198 && (18..20).contains(&b);
-            let relay = a == 192 && b == 88 && c == 99;
-            !(ip.is_private()
-                || ip.is_loopback()
-                || ip.is_link_local()
-                || ip.is_broadcast()
-                || ip.is_documentation()
-                || ip.is_multicast()
-                || a == 0
-                || a >= 240
-                || shared
-                || protocol
-                || benchmark
-                || relay)
-        }
-        IpAddr::V6(ip) => {
-            let [first, second, ..] = ip.segments();
-            let embedded = ip.to_ipv4().or_else(|| {
-                // 64:ff9b::/96 and 2002::/16 lead to the IPv4 address inside.
-                let octets = ip.octets();
-                match (first, second) {
-                    (0x64, 0xff9b) => Some([octets[12], octets[13], octets[14], octets[15]].into()),
-                    (0x2002, _) => Some([octets[2], octets[3], octets[4], octets[5]].into()),
-                    _ => None,
-                }
-            });
-            // 2000::/3 is what is given out, without what is for documentation.
-            let given_out = first & 0xe000 == 0x2000 && !(first == 0x2001 && second == 0xdb8);
-            embedded.map_or(given_out, |ip| is_public(&IpAddr::V4(ip)))
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use serde_json::json;
-
-    #[test]
-    fn the_networks_of_the_control_plane_are_not_public() {
-        let private = [
-            "127.0.0.1",
-            "10.0.0.1",
-            "172.16.0.1",
-            "192.168.1.1",
-            "169.254.169.254",
-            "100.127.255.1",
-            "0.0.0.0",
-            "224.0.0.1",
-            "255.255.255.255",
-            "198.18.0.1",
-            "::1",
-            "::",
-            "fe80::1",
-            "fd00::1",
-            "::ffff:10.0.0.1",
-            "::ffff:127.0.0.1",
-            "64:ff9b::a00:1",
-            "2002:a00:1::",
-            "2001:db8::1",
-            "ff02::1",
-        ];
-        for ip in private {
-            assert!(!is_public(&ip.parse().unwrap()), "{ip}");
-        }
-        for ip in ["1.1.1.1", "93.184.216.34", "2606:4700::1111", "::ffff:1.1.1.1", "64:ff9b::101:101"] {
-            assert!(is_public(&ip.parse().unwrap()), "{ip}");
-        }
-    }
 
     #[test]
     fn a_hooks_place_is_a_service_or_a_url() {
@@ -247,7 +161,7 @@ mod tests {
 
     #[tokio::test]
     async fn private_urls_are_not_called() {
-        let error = direct("127.0.0.1", 443).await.err().unwrap();
+        let error = direct(&Filter::default(), "127.0.0.1", 443).await.err().unwrap();
         assert!(error.contains("is not a public address"), "{error}");
     }
 }
