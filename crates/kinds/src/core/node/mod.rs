@@ -68,8 +68,8 @@ impl TypedKind for NodeKind {
 
     fn prepare_update(new: &mut Node, old: &Node, cx: &RequestContext<'_>) -> Verdict {
         drop_dynamic_config(new);
-        restore_other_part!(new, old, cx);
-        validate::update(new, old).into()
+        let part = restore_other_part!(new, old, cx);
+        validate::update(new, old, part).into()
     }
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;

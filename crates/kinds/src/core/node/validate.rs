@@ -1,18 +1,32 @@
 //! What a Node must be.
 
 use k8s_openapi::api::core::v1::{Node, Taint};
-use wheelhouse_meta::validation as names;
+use wheelhouse_meta::{gotext, validation as names};
 
 use crate::core::pod::validate::{resources, scheduling};
 use crate::legacy_ip;
 use crate::prelude::*;
 
+/// In bytes.
+const MAX_FEATURE_NAME: usize = 253;
+
 pub fn create(object: &Node) -> ErrorList {
+    node(object, Part::Spec)
+}
+
+fn node(object: &Node, part: Part) -> ErrorList {
     let mut errors = ErrorList::new();
     let spec = object.spec.clone().unwrap_or_default();
     // Upstream reports taints under metadata.
     taints(items(&spec.taints), &Path::new("metadata").child("taints"), &mut errors);
     amounts(object, &mut errors);
+    let status = object.status.as_ref();
+    let swap = status.and_then(|status| status.node_info.as_ref()?.swap.as_ref()?.capacity);
+    // Kubernetes does not check this in a write to the status.
+    if let Some(bytes) = swap.filter(|bytes| *bytes <= 0 && part == Part::Spec) {
+        errors.push(FieldError::invalid(&Path::new("metadata.nodeSwapStatus.capacity"), bytes, "must be greater than zero"));
+    }
+    declared_features(status.map(|status| items(&status.declared_features)).unwrap_or_default(), &mut errors);
     let path = Path::new("spec");
     let path = path.child("podCIDRs");
     let ranges = items(&spec.pod_cidrs);
@@ -32,14 +46,32 @@ pub fn create(object: &Node) -> ErrorList {
 
 fn amounts(object: &Node, errors: &mut ErrorList) {
     let Some(status) = &object.status else { return };
-    if let Some(bytes) = status.node_info.as_ref().and_then(|info| info.swap.as_ref()?.capacity).filter(|bytes| *bytes <= 0) {
-        errors.push(FieldError::invalid(&Path::new("metadata.nodeSwapStatus.capacity"), bytes, "must be greater than zero"));
-    }
     let path = Path::new("status");
     for (field, amounts) in [("capacity", &status.capacity), ("allocatable", &status.allocatable)] {
         let path = path.child(field);
         for (name, amount) in amounts.iter().flatten() {
             resources::value_is_sound(name, amount, &path.child(name), errors);
+        }
+    }
+}
+
+fn declared_features(features: &[String], errors: &mut ErrorList) {
+    const FORMAT: &str = "must start with an UpperCamelCase segment, with subsequent segments separated by '/' \
+                          (e.g., MyFeature or MyFeature/mySubFeature), and contain only alphanumeric characters and slashes";
+    let is_segment = |part: &str| part.starts_with(|c: char| c.is_ascii_alphabetic()) && part.chars().all(|c| c.is_ascii_alphanumeric());
+    let list = Path::new("status.declaredFeatures");
+    for (at, name) in features.iter().enumerate() {
+        let path = list.index(at);
+        match features[..at].last() {
+            Some(previous) if previous == name => errors.push(FieldError::duplicate(&path, name)),
+            Some(previous) if previous > name => errors.push(FieldError::invalid(&path, name, "list must be sorted alphabetically")),
+            _ => {}
+        }
+        let invalid = |why: &str| FieldError::invalid(&path, name, format!("invalid feature name {}: {why}", gotext::quote(name)));
+        if name.len() > MAX_FEATURE_NAME {
+            errors.push(invalid(&format!("must be no more than {MAX_FEATURE_NAME} characters")));
+        } else if !name.starts_with(|c: char| c.is_ascii_uppercase()) || !name.split('/').all(is_segment) {
+            errors.push(invalid(FORMAT));
         }
     }
 }
@@ -64,8 +96,8 @@ pub fn taints(list: &[Taint], path: &Path<'_>, errors: &mut ErrorList) {
     }
 }
 
-pub fn update(new: &Node, old: &Node) -> ErrorList {
-    let mut errors = create(new);
+pub fn update(new: &Node, old: &Node, part: Part) -> ErrorList {
+    let mut errors = node(new, part);
     let addresses = new.status.as_ref().map(|s| items(&s.addresses)).unwrap_or_default();
     let path = Path::new("status");
     let path = path.child("addresses");
