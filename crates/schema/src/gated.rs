@@ -3,8 +3,8 @@
 //! Kubernetes ships a field one minor before it turns the field's gate on. Until then kube-apiserver drops the field from writes, unless
 //! the stored object uses that gate already. This rule is what makes a rollback safe.
 //!
-//! This module covers the gates that differ between the offered minors, and the fields that v1.36 lacks. The kinds themselves drop the
-//! other fields, whose gates are off in every minor.
+//! This module covers the gates that differ between the offered minors, the fields that v1.36 lacks, and those of three alpha gates. The
+//! kinds themselves drop the other fields, whose gates are off in every minor.
 //!
 //! For each minor, every struct has a list of the fields that lead to a disabled one. Most lists are empty, so a walk visits little.
 
@@ -15,7 +15,10 @@ use serde_json::Value;
 
 use crate::catalog::rows;
 use crate::types::{Field, Schema, Struct, StructRef};
-use crate::{Gate, Minor, catalog};
+use crate::{Gate, Minor, catalog, normalise};
+
+/// Gates that are off in every minor, and whose fields no kind drops.
+const ALPHA: [Gate; 3] = [Gate::DRAListTypeAttributes, Gate::DRANodeAllocatableResources, Gate::ImageVolumeWithDigest];
 
 /// By definition and field.
 static GUARDS: LazyLock<HashMap<(&str, &str), Gate>> = LazyLock::new(|| {
@@ -60,6 +63,33 @@ pub fn in_use(object: &Value, schema: &Schema, minor: Minor) -> Vec<(Gate, Strin
     let mut found = Vec::new();
     collect(object, schema, steps(minor), "", &mut found);
     found
+}
+
+/// Copies the disabled fields that `sent` has and `object` has lost, in canonical form. Lists must have kept their order.
+pub fn restore_disabled(object: &mut Value, sent: &Value, schema: &Schema, minor: Minor) {
+    match (object, schema) {
+        (Value::Object(fields), Schema::Struct(StructRef::Builtin(row))) => {
+            for Step { field, disabled_by } in &steps(minor)[usize::from(*row)] {
+                let sent = &sent[&*field.name];
+                if let Some(inner) = fields.get_mut(&*field.name) {
+                    restore_disabled(inner, sent, &field.schema, minor);
+                } else if disabled_by.is_some() {
+                    let mut lost = sent.clone();
+                    normalise(&mut lost, &field.schema);
+                    if !field.is_unset(&lost) {
+                        fields.insert(field.name.to_string(), lost);
+                    }
+                }
+            }
+        }
+        (Value::Object(entries), Schema::Map(map)) => {
+            entries.iter_mut().for_each(|(key, entry)| restore_disabled(entry, &sent[key.as_str()], &map.values, minor));
+        }
+        (Value::Array(items), Schema::List(list)) => {
+            items.iter_mut().enumerate().for_each(|(at, item)| restore_disabled(item, &sent[at], &list.items, minor));
+        }
+        _ => {}
+    }
 }
 
 fn remove(value: &mut Value, schema: &Schema, steps: &Steps, is_kept: &mut dyn FnMut(Gate) -> bool) {
@@ -137,7 +167,7 @@ fn plan(minor: Minor) -> Box<Steps> {
 
 fn is_covered(of: &Struct, field: &Field, gate: Gate) -> bool {
     let is_ever_on = Minor::all().any(|minor| minor.has(gate));
-    is_ever_on || catalog().definition(&of.definition).is_none_or(|typed| typed.field(&field.name).is_none())
+    is_ever_on || ALPHA.contains(&gate) || catalog().definition(&of.definition).is_none_or(|typed| typed.field(&field.name).is_none())
 }
 
 #[cfg(test)]

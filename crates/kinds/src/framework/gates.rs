@@ -19,6 +19,17 @@ use super::legacy_ip;
 /// The detail of the error of `InitContainerResizePolicyValidation`.
 pub const INIT_CONTAINER_RESTARTS: &str = "must not be set to 'RestartContainer' for non-sidecar initContainers";
 
+/// When a kind drops the fields whose gate is off. Kubernetes' strategies differ in this.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Dropping {
+    /// Before anything else, in every write.
+    First,
+    /// The same, but a write to `status` keeps them.
+    UnlessStatusWrite,
+    /// After comparing the spec, so that a dropped field raises the generation.
+    AfterGeneration,
+}
+
 /// An error in some minors only.
 #[derive(Clone, Debug)]
 pub enum GatedError {

@@ -17,9 +17,10 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
+use wheelhouse_meta::object::Object as _;
 use wheelhouse_schema::{Gate, Minor, Schema, catalog, catalog_of, gated};
 
-pub use super::gates::{GatedError, Prepared};
+pub use super::gates::{Dropping, GatedError, Prepared};
 pub use super::info::{Action, KindInfo, Scope, Subresource, Verb};
 pub use super::later_fields::LaterField;
 use super::later_fields::LaterFields;
@@ -268,6 +269,7 @@ pub trait TypedKind: Send + Sync + 'static {
     const OTHER_VERSIONS: &'static [OtherVersion] = &[];
     /// See [`Kind::gate`].
     const GATE: Option<Gate> = None;
+    const DROPPING: Dropping = Dropping::First;
     /// Status fields that some minor has and [`TypedKind::Object`] lacks. They are kept as they came.
     const LATER_FIELDS: &'static [LaterField] = &[];
     /// The gates with which [`TypedKind::default_in`] sets more than before. Stored objects are not defaulted when they are read, so while one
@@ -407,6 +409,10 @@ impl<T: TypedKind> Typed<T> {
         }
     }
 
+    fn has_disabled(&self, object: &Value) -> bool {
+        self.schemas().served.is_some_and(|schema| !gated::in_use(object, schema, self.minor).is_empty())
+    }
+
     /// Whether objects that an older minor has stored may lack defaults.
     fn has_later_defaults(&self) -> bool {
         T::DEFAULTING_GATES.iter().any(|gate| self.minor.has(*gate))
@@ -492,12 +498,19 @@ impl<T: TypedKind> Kind for Typed<T> {
 
     fn default(&self, object: &mut Value) {
         let later = LaterFields::read(object, T::LATER_FIELDS, self.minor);
+        // The struct lacks the alpha fields of other minors. Field ownership and mutating admission see them before they are dropped.
+        let Schemas { served, of_struct } = self.schemas();
+        let other = served.filter(|served| of_struct.is_some_and(|own| !std::ptr::eq(*served, own)) && self.has_disabled(object));
+        let sent = other.map(|schema| (object.clone(), schema));
         // A body that the struct refuses is reported by the preparation that follows.
         let _ = self.edit(object, typed::Stage::Defaulted, |typed, _| {
             T::default_in(typed, self.minor);
             Ok(())
         });
         later.restore(object);
+        if let Some((sent, schema)) = sent {
+            gated::restore_disabled(object, &sent, schema, self.minor);
+        }
     }
 
     fn prepare_create(&self, object: &mut Value, cx: &RequestContext<'_>) -> Verdict {
@@ -510,7 +523,12 @@ impl<T: TypedKind> Kind for Typed<T> {
 
     fn prepare_write(&self, new: &mut Value, old: Option<&Value>, cx: &RequestContext<'_>) -> Prepared {
         let (minor, writes_status) = (self.minor, cx.subresource == "status");
-        self.drop_disabled(new, old);
+        if let Some(old) = old.filter(|old| T::DROPPING == Dropping::AfterGeneration && self.has_disabled(new) && Self::spec_differs(new, old)) {
+            new.metadata_mut().insert("generation".into(), (old.generation() + 1).into());
+        }
+        if !(writes_status && T::DROPPING == Dropping::UnlessStatusWrite) {
+            self.drop_disabled(new, old);
+        }
         semantic::canonicalize(&T::INFO, new, old.unwrap_or(&Value::Null));
         let stored = old.map(|old| semantic::comparable(&T::INFO, new, old, cx.subresource));
         let stored = stored.as_deref();

@@ -212,3 +212,13 @@ async fn a_pod_with_a_newer_field_is_bound_and_stored_without_it() {
     let bound = stored::decode(&h.store.snapshot().get(KEY.as_bytes()).unwrap().value, "v1", "Pod", 0).unwrap();
     assert_eq!((&bound["spec"]["nodeName"], bound["status"].get("volumeHealth")), (&json!("n"), None));
 }
+
+#[tokio::test]
+async fn the_writer_owns_an_alpha_field_that_is_dropped() {
+    let h = Harness::of(v(35)).await;
+    let template = json!({"metadata": {"name": "a"}, "template": {"spec": {"containers": [{"name": "c", "image": "i"}], "workloadRef": {}}}});
+    let created = h.post("/api/v1/namespaces/default/podtemplates", &template).await.expect(201);
+    assert_eq!(created["template"]["spec"].get("workloadRef"), None);
+    let owned = &created["metadata"]["managedFields"][0]["fieldsV1"]["f:template"]["f:spec"];
+    assert_eq!(owned["f:workloadRef"], json!({".": {}, "f:name": {}, "f:podGroup": {}}));
+}

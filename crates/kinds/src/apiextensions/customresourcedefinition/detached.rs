@@ -53,9 +53,13 @@ impl Kind for DetachedSchemas {
     }
 
     fn prepare_write(&self, new: &mut Value, old: Option<&Value>, cx: &RequestContext<'_>) -> Prepared {
+        // Kubernetes keeps disabled fields in a write to the status.
+        if let Some(schema) = self.schema().filter(|_| cx.subresource != "status") {
+            gated::drop_disabled(new, old, &schema, self.minor);
+        }
         let verdict = match old {
             Some(old) => self.update(new, old, cx),
-            None => self.prepare(new, None, |object, schemas| super::prepare_create(object, schemas, self.minor)),
+            None => self.prepare(new, |object, schemas| super::prepare_create(object, schemas, self.minor)),
         };
         gates::settle(verdict.unwrap_or_else(internal_error), Vec::new(), scalars::gate_of, self.minor)
     }
@@ -81,27 +85,19 @@ impl DetachedSchemas {
         if cx.subresource == "status" && new["spec"] != old["spec"] {
             new["spec"] = old["spec"].clone();
         }
-        let stored = outline(old);
-        typed::from_value(&stored).and_then(|object| {
+        typed::from_value(&outline(old)).and_then(|object| {
             let old = Definition { object: &object, schemas: &schemas(old), minor: self.minor };
-            self.prepare(new, Some(&stored), |new, schemas| super::prepare_update(new, schemas, old, cx))
+            self.prepare(new, |new, schemas| super::prepare_update(new, schemas, old, cx))
         })
     }
 
-    /// `old` is the outline of the stored definition.
-    fn prepare(
-        &self,
-        object: &mut Value,
-        old: Option<&Value>,
-        hook: impl FnOnce(&mut CustomResourceDefinition, &[&Value]) -> Verdict,
-    ) -> serde_json::Result<Verdict> {
+    fn prepare(&self, object: &mut Value, hook: impl FnOnce(&mut CustomResourceDefinition, &[&Value]) -> Verdict) -> serde_json::Result<Verdict> {
         with_schemas_detached(object, |outline, schemas| {
             let mut typed = typed::from_value(outline)?;
             let verdict = hook(&mut typed, schemas);
             *outline = serde_json::to_value(&typed)?;
             if let Some(schema) = self.schema() {
                 normalise(outline, &schema);
-                gated::drop_disabled(outline, old, &schema, self.minor);
             }
             Ok(verdict)
         })

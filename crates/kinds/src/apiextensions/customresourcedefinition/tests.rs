@@ -136,7 +136,7 @@ fn status_and_columns_follow_the_minor() {
         let mut new = old.clone();
         new["status"]["observedGeneration"] = json!(1);
         kind.prepare_update(&mut new, &old, &RequestContext { subresource: "status", ..RequestContext::default() });
-        assert_eq!(new["status"]["observedGeneration"] == 1, minor.has(Gate::CRDObservedGenerationTracking));
+        assert_eq!(new["status"]["observedGeneration"], 1, "{minor}");
         assert_eq!(kind.strategy().reset_fields_of(kind.info(), "status") == METADATA_AND_SPEC, !minor.has(Gate::StatusMetadataOwnership));
         let row = kind.row(&new, Timestamp::default());
         assert_eq!(row.len(), kind.columns().len());

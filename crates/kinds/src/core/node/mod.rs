@@ -41,6 +41,7 @@ impl TypedKind for NodeKind {
         ..Strategy::DEFAULT
     };
 
+    const DROPPING: Dropping = Dropping::UnlessStatusWrite;
     const LATER_FIELDS: &'static [crate::kind::LaterField] = &[(Gate::KubeletInUserNamespace, "/status/nodeInfo", "runningInUserNamespace")];
 
     fn default(object: &mut Node) {

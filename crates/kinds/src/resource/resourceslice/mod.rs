@@ -16,6 +16,7 @@ impl TypedKind for ResourceSliceKind {
 
     const INFO: KindInfo = KindInfo { generation: true, ..KindInfo::cluster(GROUP, "v1", "ResourceSlice", "resourceslices", "resourceslice") };
     const STRATEGY: Strategy = Strategy { warnings: Some(warnings::resource_slice), backup: Some(Backup::OBSERVATION), ..Strategy::DEFAULT };
+    const DROPPING: Dropping = Dropping::AfterGeneration;
 
     fn prepare_create(object: &mut ResourceSlice, cx: &RequestContext<'_>) -> Verdict {
         complete(object, cx);
@@ -53,15 +54,11 @@ impl TypedKind for ResourceSliceKind {
     }
 }
 
-/// Taints are dated from when they came. What upstream has behind gates that are off by default is dropped.
+/// Taints are dated from when they came.
 fn complete(object: &mut ResourceSlice, cx: &RequestContext<'_>) {
     for device in object.spec.devices.iter_mut().flatten() {
         for taint in device.taints.iter_mut().flatten().filter(|t| t.time_added.is_none()) {
             taint.time_added = validation::time(cx.now);
-        }
-        device.node_allocatable_resource_mappings = None;
-        for attribute in device.attributes.iter_mut().flatten().map(|(_, attribute)| attribute) {
-            (attribute.bools, attribute.ints, attribute.strings, attribute.versions) = (None, None, None, None);
         }
     }
 }
