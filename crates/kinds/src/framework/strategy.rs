@@ -53,6 +53,8 @@ pub struct Strategy {
     pub first_update_writes: bool,
     /// `prepare_create` extends labels that defaulting has filled in. Labels that the client sent stay as they are.
     pub keeps_sent_labels: bool,
+    /// The name of a top-level map. If an update sends it empty, validation sees `{}`, although defaulting has removed it.
+    pub keeps_sent_empty: Option<&'static str>,
     /// The name of a large field of `spec`. Server-side apply does not decode it again if it is unchanged.
     pub large_spec_field: Option<&'static str>,
     /// The kind's folder in Kubernetes' etcd, if that is not its plural. Only error messages show it.
@@ -79,6 +81,7 @@ impl Strategy {
         heartbeat_namespace: None,
         first_update_writes: false,
         keeps_sent_labels: false,
+        keeps_sent_empty: None,
         large_spec_field: None,
         etcd_folder: None,
         backup: None,

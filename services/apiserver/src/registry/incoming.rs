@@ -12,7 +12,7 @@
 use std::ops::{Deref, DerefMut};
 
 use parking_lot::Mutex;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, Path};
 use wheelhouse_meta::object::Object;
@@ -79,7 +79,8 @@ impl Incoming {
     }
 
     fn defaulted(call: &Call<'_>, mut object: Value) -> Self {
-        let sent = AsSent::of(&object);
+        let empty_map = call.resource().strategy().keeps_sent_empty.filter(|name| object[*name].as_object().is_some_and(Map::is_empty));
+        let sent = AsSent { empty_map, ..AsSent::of(&object) };
         // An empty list clears all managers, but the canonical form would drop it.
         let clears_managers = object["metadata"]["managedFields"].as_array().is_some_and(Vec::is_empty);
         call.resource().default(&mut object);
@@ -116,6 +117,8 @@ pub struct AsSent {
     /// The paths of empty lists and maps, each with its JSON.
     empty: Vec<(String, &'static str)>,
     pub has_labels: bool,
+    /// The kind's `keeps_sent_empty`, if that map was empty.
+    pub empty_map: Option<&'static str>,
 }
 
 impl AsSent {
@@ -125,7 +128,7 @@ impl AsSent {
     const MAX_KEY_BYTES: usize = 64;
 
     fn of(object: &Value) -> Self {
-        let mut sent = Self { empty: Vec::new(), has_labels: object.labels().is_some_and(|labels| !labels.is_empty()) };
+        let mut sent = Self { has_labels: object.labels().is_some_and(|labels| !labels.is_empty()), ..Self::default() };
         sent.find_empty(&object["spec"], &Path::new("spec"), 1);
         sent
     }

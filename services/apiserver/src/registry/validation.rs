@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use http::HeaderMap;
 use http::header::USER_AGENT;
-use serde_json::Value;
+use serde_json::{Value, json};
 use wheelhouse_kinds::RequestContext;
 use wheelhouse_kinds::kind::Prepared;
 use wheelhouse_meta::Status;
@@ -47,6 +47,9 @@ impl Validator<'_> {
 
     /// Returns the kind's warnings, or fails with 422.
     pub fn validate_update(&self, new: &mut Value, old: &Value, sent: AsSent) -> Answer<Vec<String>> {
+        if let Some(name) = sent.empty_map.filter(|name| new[*name].is_null()) {
+            new[name] = json!({});
+        }
         // Field ownership is already decided. A kind that restores the old metadata must not undo it.
         let saved = (!self.resource.kind().keeps_managed_fields()).then(|| new.metadata_mut().get("managedFields").cloned());
         let Prepared { verdict, refused_next } = self.prepare(new, Some(old));

@@ -222,3 +222,20 @@ async fn the_writer_owns_an_alpha_field_that_is_dropped() {
     let owned = &created["metadata"]["managedFields"][0]["fieldsV1"]["f:template"]["f:spec"];
     assert_eq!(owned["f:workloadRef"], json!({".": {}, "f:name": {}, "f:podGroup": {}}));
 }
+
+#[tokio::test]
+async fn empty_parameters_and_a_new_name_prefix_are_refused_until_1_36() {
+    const CLASSES: &str = "/apis/storage.k8s.io/v1/storageclasses";
+    const NETWORK_POLICIES: &str = "/apis/networking.k8s.io/v1/namespaces/default/networkpolicies";
+    let h = Harness::of(v(35)).await;
+    h.post(CLASSES, &json!({"metadata": {"name": "a"}, "provisioner": "p", "parameters": {}})).await.expect(201);
+    h.post(NETWORK_POLICIES, &named("a")).await.expect(201);
+    let patches = [(CLASSES, json!({"parameters": {}})), (NETWORK_POLICIES, json!({"metadata": {"generateName": "Not Valid!"}}))];
+    for (collection, patch) in &patches {
+        h.merge(&format!("{collection}/a"), patch).await.expect(422);
+    }
+    h.switch(v(36)).await;
+    for (collection, patch) in &patches {
+        assert_eq!(h.merge(&format!("{collection}/a"), patch).await.expect(200).get("parameters"), None);
+    }
+}

@@ -21,6 +21,11 @@ impl TypedKind for NetworkPolicyKind {
     const STRATEGY: Strategy =
         Strategy { warnings: Some(warnings::network::policy), backup: Some(Backup::intent(Rank::Configuration)), ..Strategy::DEFAULT };
 
+    fn strategy_in(minor: Minor) -> &'static Strategy {
+        const PREFIX_CHECKED: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, ..NetworkPolicyKind::STRATEGY };
+        if minor.has(Gate::RelaxedNetworkPolicyUpdates) { &Self::STRATEGY } else { &PREFIX_CHECKED }
+    }
+
     fn default(object: &mut NetworkPolicy) {
         let spec = object.spec.get_or_insert_default();
         // Egress is restricted only where it is spoken of.

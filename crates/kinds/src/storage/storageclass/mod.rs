@@ -22,6 +22,7 @@ impl TypedKind for StorageClassKind {
     const STRATEGY: Strategy = Strategy {
         metadata_on_update: MetadataCheck::Both,
         warnings: Some(warnings::node_labels::storage_class),
+        keeps_sent_empty: Some("parameters"),
         backup: Some(Backup::intent(Rank::Cluster)),
         ..Strategy::DEFAULT
     };
@@ -35,8 +36,12 @@ impl TypedKind for StorageClassKind {
         validate::create(object).into()
     }
 
-    fn prepare_update(new: &mut StorageClass, old: &StorageClass, _: &RequestContext<'_>) -> Verdict {
-        validate::update(new, old).into()
+    fn prepare_update(new: &mut StorageClass, old: &StorageClass, cx: &RequestContext<'_>) -> Verdict {
+        Self::prepare_update_in(new, old, cx, Minor::UNRECORDED)
+    }
+
+    fn prepare_update_in(new: &mut StorageClass, old: &StorageClass, _: &RequestContext<'_>, minor: Minor) -> Verdict {
+        validate::update(new, old, minor).into()
     }
 
     const COLUMNS: &'static [Column] = &[

@@ -78,9 +78,10 @@ fn topologies(object: &StorageClass, errors: &mut ErrorList) {
 }
 
 /// Volumes made by the class before would no longer be what it says.
-pub fn update(new: &StorageClass, old: &StorageClass) -> ErrorList {
+pub fn update(new: &StorageClass, old: &StorageClass, minor: Minor) -> ErrorList {
     let mut errors = create(new);
-    if !validation::same(&new.parameters, &old.parameters) {
+    let became_set = new.parameters.is_some() && old.parameters.is_none() && !minor.has(Gate::StorageClassEmptyParameters);
+    if became_set || !validation::same(&new.parameters, &old.parameters) {
         errors.push(FieldError::immutable(&Path::new("parameters"), BadValue::typed(&new.parameters)));
     }
     if new.provisioner != old.provisioner {
