@@ -35,7 +35,7 @@ pub enum NameRule {
     /// A DNS-1123 subdomain: most kinds.
     #[default]
     Subdomain,
-    /// The same rule with the newer text about length: replication controllers.
+    /// The same rule with the newer text about length, and not for `generateName`: replication controllers, device classes.
     SubdomainBytes,
     /// A DNS-1123 label: namespaces, stateful sets.
     Label,

@@ -24,7 +24,7 @@ const SUBRESOURCE_NAME_MAX: usize = 256;
 #[derive(Clone, Copy, Debug)]
 pub enum NameFormat {
     Dns1123Subdomain,
-    /// The same rule with the newer text about length.
+    /// The same rule with the newer text about length. It accepts any `generateName`.
     Dns1123SubdomainBytes,
     Dns1123Label,
     Dns1035Label,
@@ -39,6 +39,7 @@ impl NameFormat {
         let masked = if is_prefix { mask_trailing_dash(name) } else { name.to_owned() };
         match self {
             Self::Dns1123Subdomain => dns1123_subdomain(&masked),
+            Self::Dns1123SubdomainBytes if is_prefix => Vec::new(),
             Self::Dns1123SubdomainBytes => dns1123_subdomain_bytes(&masked),
             Self::Dns1123Label => dns1123_label(&masked),
             Self::Dns1035Label => dns1035_label(&masked),

@@ -83,10 +83,12 @@ pub fn check_new(resource: &Resource, object: &Value) -> ErrorList {
     errors
 }
 
-/// Requires that a name which the kind has accepted by its own rule also fits into a URL.
+/// Requires that a name or prefix which the kind has accepted by its own rule also fits into a URL.
 pub fn check_own_name(resource: &Resource, object: &Value) -> ErrorList {
     match resource.kind().name_rule() {
-        NameRule::Own => object_meta_create(&object["metadata"], resource.namespaced(), NameFormat::PathSegment, &Path::new("metadata")),
+        NameRule::Own | NameRule::SubdomainBytes => {
+            object_meta_create(&object["metadata"], resource.namespaced(), NameFormat::PathSegment, &Path::new("metadata"))
+        }
         _ => ErrorList::new(),
     }
 }

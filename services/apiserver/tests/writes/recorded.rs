@@ -1,4 +1,5 @@
-//! Requests that once got a wrong answer, with the answers of kube-apiserver 1.34.3. Each line of `recorded.jsonl` is one case.
+//! Requests that once got a wrong answer, with the answers of kube-apiserver 1.34.3, or those of the source of 1.36 where that differs.
+//! Each line of `recorded.jsonl` is one case.
 
 use std::collections::BTreeMap;
 

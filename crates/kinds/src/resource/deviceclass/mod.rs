@@ -13,6 +13,7 @@ impl TypedKind for DeviceClassKind {
 
     const INFO: KindInfo = KindInfo { generation: true, ..KindInfo::cluster(GROUP, "v1", "DeviceClass", "deviceclasses", "deviceclass") };
     const STRATEGY: Strategy = Strategy { metadata_on_update: MetadataCheck::Both, backup: Some(Backup::intent(Rank::Cluster)), ..Strategy::DEFAULT };
+    const NAME_RULE: NameRule = NameRule::SubdomainBytes;
 
     fn gated_rules(object: &Value, minor: Minor) -> Vec<GatedError> {
         claim::gated_selectors(object, "spec", minor)
