@@ -59,11 +59,11 @@ pub fn apply_defaults(claim: &mut DeviceClaim) {
     }
 }
 
-pub fn validate(claim: &DeviceClaim, path: &Path<'_>, errors: &mut ErrorList) {
+pub fn validate(claim: &DeviceClaim, minor: Minor, path: &Path<'_>, errors: &mut ErrorList) {
     let requests = items(&claim.requests);
     lists::set(requests, MAX_REQUESTS, |r| r.name.clone(), &path.child("requests"), errors, request);
     lists::list(items(&claim.constraints), MAX_CONSTRAINTS, &path.child("constraints"), errors, |one, path, errors| {
-        constraint(one, requests, path, errors);
+        constraint(one, requests, minor, path, errors);
     });
     lists::list(items(&claim.config), MAX_CONFIGURATIONS, &path.child("config"), errors, |one, path, errors| {
         claim_configuration(one, requests, path, errors);
@@ -181,11 +181,12 @@ fn device(with_shareable: bool) -> Environment {
     Environment::default().with("device", Type::object("kubernetes.DRADevice", fields)).with_bind()
 }
 
-fn constraint(constraint: &DeviceConstraint, requests: &[DeviceRequest], path: &Path<'_>, errors: &mut ErrorList) {
+fn constraint(constraint: &DeviceConstraint, requests: &[DeviceRequest], minor: Minor, path: &Path<'_>, errors: &mut ErrorList) {
     references(items(&constraint.requests), requests, &path.child("requests"), errors);
     match (&constraint.match_attribute, &constraint.distinct_attribute) {
         (Some(name), _) => names::fully_qualified(name, &path.child("matchAttribute"), errors),
         (None, Some(name)) => names::fully_qualified(name, &path.child("distinctAttribute"), errors),
+        (None, None) if !minor.has(Gate::DRAConsumableCapacity) => errors.push(FieldError::required(&path.child("matchAttribute"), "")),
         (None, None) => {
             let why = "exactly one of \"matchAttribute\" or \"distinctAttribute\" is required, but multiple fields are set";
             errors.push(FieldError::required(path, why));

@@ -8,6 +8,9 @@ use wheelhouse_meta::validation as names;
 use super::validate::{os, supported};
 use crate::prelude::*;
 
+/// In bytes.
+const MAX_HEALTH_MESSAGE: usize = 1024;
+
 /// For each container, the names of the resources and claims that it requests.
 type Requested<'a> = BTreeMap<&'a str, BTreeSet<String>>;
 
@@ -79,6 +82,11 @@ fn devices(resource: &ResourceStatus, requested: Option<&BTreeSet<String>>, path
     let mut seen = BTreeSet::new();
     for (index, device) in items(&resource.resources).iter().enumerate() {
         supported(text(&device.health), &["Healthy", "Unhealthy", "Unknown"], &path.index(index).child("health"), errors);
+        match device.message.as_ref().map(String::len) {
+            Some(0) => errors.push(FieldError::required(&path.index(index).child("message"), "must be non-empty if specified")),
+            Some(bytes) if bytes > MAX_HEALTH_MESSAGE => errors.push(FieldError::too_long(&path.index(index).child("message"), MAX_HEALTH_MESSAGE)),
+            _ => {}
+        }
         if !seen.insert(&device.resource_id) {
             errors.push(FieldError::duplicate(&path.index(index).child("resourceID"), &device.resource_id));
         }

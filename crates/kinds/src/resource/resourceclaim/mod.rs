@@ -36,11 +36,15 @@ impl TypedKind for ResourceClaimKind {
         claim::gated_rules(object, "spec.devices", minor)
     }
 
-    fn prepare_create(object: &mut ResourceClaim, _: &RequestContext<'_>) -> Verdict {
+    fn prepare_create(object: &mut ResourceClaim, cx: &RequestContext<'_>) -> Verdict {
+        Self::prepare_create_in(object, cx, Minor::UNRECORDED)
+    }
+
+    fn prepare_create_in(object: &mut ResourceClaim, _: &RequestContext<'_>, minor: Minor) -> Verdict {
         object.status = Some(ResourceClaimStatus::default());
         let mut errors = ErrorList::new();
         let (devices, spec) = (object.spec.devices.clone().unwrap_or_default(), Path::new("spec"));
-        claim::validate(&devices, &spec.child("devices"), &mut errors);
+        claim::validate(&devices, minor, &spec.child("devices"), &mut errors);
         errors.into()
     }
 

@@ -29,19 +29,20 @@ impl TypedKind for ResourceClaimTemplateKind {
         claim::gated_rules(object, "spec.spec.devices", minor)
     }
 
-    fn prepare_create(object: &mut ResourceClaimTemplate, _: &RequestContext<'_>) -> Verdict {
-        let mut errors = ErrorList::new();
-        let path = Path::new("spec");
-        if let Some(metadata) = &object.spec.metadata {
-            claim_metadata(metadata, &path.child("metadata"), &mut errors);
-        }
-        let (devices, spec) = (object.spec.spec.devices.clone().unwrap_or_default(), path.child("spec"));
-        claim::validate(&devices, &spec.child("devices"), &mut errors);
-        errors.into()
+    fn prepare_create(object: &mut ResourceClaimTemplate, cx: &RequestContext<'_>) -> Verdict {
+        Self::prepare_create_in(object, cx, Minor::UNRECORDED)
     }
 
-    fn prepare_update(new: &mut ResourceClaimTemplate, old: &ResourceClaimTemplate, _: &RequestContext<'_>) -> Verdict {
-        let mut errors = ErrorList::new();
+    fn prepare_create_in(object: &mut ResourceClaimTemplate, _: &RequestContext<'_>, minor: Minor) -> Verdict {
+        validate(object, minor).into()
+    }
+
+    fn prepare_update(new: &mut ResourceClaimTemplate, old: &ResourceClaimTemplate, cx: &RequestContext<'_>) -> Verdict {
+        Self::prepare_update_in(new, old, cx, Minor::UNRECORDED)
+    }
+
+    fn prepare_update_in(new: &mut ResourceClaimTemplate, old: &ResourceClaimTemplate, _: &RequestContext<'_>, minor: Minor) -> Verdict {
+        let mut errors = validate(new, minor);
         if new.spec != old.spec {
             errors.push(FieldError::immutable(&Path::new("spec"), validation::untagged(&new.spec, SPEC)));
         }
@@ -53,4 +54,15 @@ impl TypedKind for ResourceClaimTemplateKind {
     fn row(object: &ResourceClaimTemplate, now: Timestamp) -> Vec<Value> {
         vec![table::name(&object.metadata), table::age(&object.metadata, now)]
     }
+}
+
+fn validate(object: &ResourceClaimTemplate, minor: Minor) -> ErrorList {
+    let mut errors = ErrorList::new();
+    let path = Path::new("spec");
+    if let Some(metadata) = &object.spec.metadata {
+        claim_metadata(metadata, &path.child("metadata"), &mut errors);
+    }
+    let (devices, spec) = (object.spec.spec.devices.clone().unwrap_or_default(), path.child("spec"));
+    claim::validate(&devices, minor, &spec.child("devices"), &mut errors);
+    errors
 }

@@ -17,6 +17,9 @@ const ATTRIBUTE: &str = "io.k8s.api.resource.v1.DeviceAttribute";
 /// Attributes and capacities of one device together.
 const MAX_PROPERTIES: usize = 32;
 
+/// Values of all attributes of one device. Each attribute has one, because lists are dropped.
+const MAX_ATTRIBUTE_VALUES: usize = 48;
+
 /// A text or a version, in bytes.
 const MAX_VALUE: usize = 64;
 
@@ -45,6 +48,10 @@ pub fn validate(device: &Device, per_device: bool, path: &Path<'_>, errors: &mut
     if properties > MAX_PROPERTIES {
         let why = format!("the total number of attributes and capacities must not exceed {MAX_PROPERTIES}");
         errors.push(FieldError::invalid(path, properties, why));
+    }
+    if attributes.len() > MAX_ATTRIBUTE_VALUES {
+        let why = format!("the total number of attribute values must not exceed {MAX_ATTRIBUTE_VALUES}");
+        errors.push(FieldError::invalid(path, attributes.len(), why));
     }
     let here = path.child("attributes");
     for (name, attribute) in &attributes {
@@ -131,13 +138,15 @@ fn valid_values(values: &[Quantity], default: &Quantity, whole: &Quantity, path:
             errors.push(FieldError::invalid(&path.index(at + 1), pair[1].canonical(), "values must be sorted in ascending order"));
         }
     }
-    lists::set(values, MAX_VALUES, Quantity::value, path, errors, |value, path, errors| {
+    let key = |value: &Quantity| value.value().to_string();
+    lists::set(values, MAX_VALUES, key, path, errors, |value, path, errors| {
         if value > whole {
             let why = format!("option is larger than capacity value: {}", whole.canonical());
             errors.push(FieldError::invalid(path, value.canonical(), why));
         }
     });
-    if !values.contains(default) {
+    // Kubernetes does not look for it in a list that is too long.
+    if values.len() > MAX_VALUES || !values.contains(default) {
         errors.push(FieldError::invalid(path, default.canonical(), "default value is not valid according to the requestPolicy"));
     }
 }
@@ -151,7 +160,7 @@ fn valid_range(range: &CapacityRequestPolicyRange, default: &Quantity, whole: &Q
         refuse("min", &min, "min is larger than capacity value", whole);
     }
     if *default < min {
-        refuse("default", default, "default is less than min", &min);
+        refuse("min", default, "default is less than min", &min);
     }
     if let Some(max) = &max {
         if min > *max {
@@ -161,7 +170,7 @@ fn valid_range(range: &CapacityRequestPolicyRange, default: &Quantity, whole: &Q
             refuse("max", max, "max is larger than capacity value", whole);
         }
         if default > max {
-            refuse("default", default, "default is more than max", max);
+            refuse("max", default, "default is more than max", max);
         }
     }
     let Some(step) = step else { return };
