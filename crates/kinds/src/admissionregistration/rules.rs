@@ -132,6 +132,15 @@ pub fn match_resources(resources: &MatchResources, path: &Path<'_>, errors: &mut
     }
 }
 
+/// A mutating policy and its binding cannot name `DELETE`. Kubernetes leaves the indexes out of the path.
+pub fn mutating_operations(resources: &Option<MatchResources>, path: &Path<'_>, errors: &mut ErrorList) {
+    const MUTATING: &[&str] = &["*", "CONNECT", "CREATE", "UPDATE"];
+    let rules = resources.iter().flat_map(|resources| items(&resources.resource_rules));
+    for operation in rules.flat_map(|rule| items(&rule.operations)).filter(|operation| !MUTATING.contains(&operation.as_str())) {
+        errors.push(FieldError::not_supported(&path.child("resourceRules.operations"), operation, MUTATING));
+    }
+}
+
 fn named_rule(named: &NamedRuleWithOperations, path: &Path<'_>, errors: &mut ErrorList) {
     let (list, here) = (items(&named.resource_names), path.child("resourceNames"));
     for (at, name) in list.iter().enumerate() {

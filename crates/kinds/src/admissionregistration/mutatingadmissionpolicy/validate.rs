@@ -3,8 +3,8 @@
 use k8s_openapi::api::admissionregistration::v1::{MutatingAdmissionPolicy, Mutation};
 use wheelhouse_cel::check::Environment;
 
-use crate::admissionregistration::expressions::Wanted;
-use crate::admissionregistration::policy::{self, Common, compiled};
+use crate::admissionregistration::expressions::{self, Wanted};
+use crate::admissionregistration::policy::{self, Common};
 use crate::admissionregistration::rules;
 use crate::prelude::*;
 
@@ -20,6 +20,7 @@ pub fn policy(object: &MutatingAdmissionPolicy) -> ErrorList {
         variables: &spec.variables,
     };
     let environment = policy::validate(&common, &path, &mut errors);
+    rules::mutating_operations(&spec.match_constraints, &path.child("matchConstraints"), &mut errors);
     let (mutations, here) = (items(&spec.mutations), path.child("mutations"));
     if mutations.is_empty() {
         errors.push(FieldError::required(&here, "mutations must contain at least one item"));
@@ -48,15 +49,17 @@ fn mutation(mutation: &Mutation, environment: &Environment, path: &Path<'_>, err
         }
     };
     let type_ = &mutation.patch_type;
-    if other.1.is_some() {
-        errors.push(FieldError::forbidden(&path.child(other.0), format!("must not be specified when patchType is {type_}")));
-    }
     let here = path.child(wanted.0);
-    match wanted.1 {
+    match wanted.1.map(str::trim) {
+        Some("") => errors.push(FieldError::required(&here.child("expression"), "")),
         Some(text) => {
             let gives = if wanted.0 == "jsonPatch" { Wanted::Patches } else { Wanted::Object };
-            compiled(text, environment, &gives, &here.child("expression"), errors);
+            expressions::compile(text, environment, &gives, &here.child("expression"), errors);
         }
         None => errors.push(FieldError::required(&here, format!("must be specified when patchType is {type_}"))),
+    }
+    if other.1.is_some() {
+        let why = format!("must not be specified when patchType is {type_}");
+        errors.push(FieldError::invalid(&path.child(other.0), format!("{{{}}}", other.0), why));
     }
 }

@@ -53,5 +53,7 @@ impl TypedKind for MutatingAdmissionPolicyBindingKind {
 
 fn validate(object: &MutatingAdmissionPolicyBinding) -> ErrorList {
     let spec = object.spec.clone().unwrap_or_default();
-    binding::validate(text(&spec.policy_name), &spec.param_ref, ("matchResources", &spec.match_resources))
+    let mut errors = binding::validate(text(&spec.policy_name), &spec.param_ref, ("matchResources", &spec.match_resources));
+    rules::mutating_operations(&spec.match_resources, &Path::new("spec.matchResources"), &mut errors);
+    errors
 }
