@@ -73,8 +73,7 @@ pub fn check_number(path: &str, value: &Value, props: &Value, errors: &mut Vec<F
 
 /// The gate that turns on the rule behind an error about a custom value. Without it, no format narrows a number.
 pub fn gate_of(error: &FieldError) -> Option<Gate> {
-    let rest = error.detail.strip_prefix("Checked value must be of type ")?;
-    (rest.starts_with("integer with format int32 ") || rest.starts_with("number with format float ")).then_some(Gate::CRDNumericFormats)
+    error.detail.starts_with("Checked value must be of type ").then_some(Gate::CRDNumericFormats)
 }
 
 /// A number must fit the Go type that its schema names.

@@ -137,7 +137,8 @@ fn the_range_of_a_format_and_the_owner_of_metadata_follow_the_minor() {
         let Prepared { verdict, refused_next } = create(json!(1_u64 << 31));
         assert_eq!(verdict.errors.len(), usize::from(minor.has(GATE)));
         assert_eq!(refused_next, Vec::from_iter((!minor.has(GATE)).then_some(GATE)));
-        assert!(!create(json!(1.5)).verdict.errors.is_empty());
+        let fraction = create(json!(1.5)).verdict.errors;
+        assert_eq!((fraction.is_empty(), fraction.aggregate().contains("Checked value")), (false, minor.has(GATE)));
         assert_eq!(kind.strategy().reset_fields_of(kind.info(), "status") == strategy::METADATA_AND_SPEC, minor.has(Gate::StatusMetadataOwnership));
     }
 }

@@ -38,6 +38,7 @@ pub fn level(object: &PriorityLevelConfiguration) -> ErrorList {
                 None => errors.push(FieldError::required(&path.child("limited"), "must not be empty when type is Limited")),
             }
         }
+        ("", _) => errors.push(FieldError::required(&here, "")),
         (other, _) => errors.push(FieldError::not_supported(&here, other, &["Exempt", "Limited"])),
     }
     errors
@@ -68,6 +69,7 @@ fn response(response: &LimitResponse, path: &Path<'_>, errors: &mut ErrorList) {
         ("Reject", Some(_)) => errors.push(FieldError::forbidden(&here, "must be nil if limited.limitResponse.type is not Limited")),
         ("Queue", None) => errors.push(FieldError::required(&here, "must not be empty if limited.limitResponse.type is Limited")),
         ("Queue", Some(queuing)) => queues(queuing, &here, errors),
+        ("", _) => errors.push(FieldError::required(&path.child("type"), "")),
         (other, _) => errors.push(FieldError::not_supported(&path.child("type"), other, &["Queue", "Reject"])),
     }
 }

@@ -230,6 +230,8 @@ pub fn tolerations(list: &[Toleration], path: &Path<'_>, errors: &mut ErrorList)
                 errors.push(FieldError::invalid(&operator_path, value, "value must be empty when `operator` is 'Exists'"));
             }
             "Exists" => {}
+            // Their gate is off in every minor, but Kubernetes lists them.
+            "Lt" | "Gt" => errors.push(FieldError::not_supported(&operator_path, operator, &["Equal", "Exists", "Lt", "Gt"])),
             _ => errors.push(FieldError::not_supported(&operator_path, operator, &["Equal", "Exists"])),
         }
         if !effect.is_empty() && !EFFECTS.contains(&effect) {
