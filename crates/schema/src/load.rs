@@ -87,6 +87,18 @@ pub(crate) fn load() -> (Vec<Struct>, [Members; Minor::COUNT]) {
     (structs, minors.try_into().unwrap_or_else(|_| panic!("the table must hold each offered minor")))
 }
 
+/// Each embedded struct's row, after the row of the struct that embeds it.
+pub(crate) fn embeddings() -> Vec<(usize, usize)> {
+    let mut structs = 0;
+    let mut found = Vec::new();
+    for line in TYPES.lines().chain(MINORS.lines()) {
+        structs += usize::from(line.starts_with("S\t"));
+        let inner = line.strip_prefix("+\t#").and_then(|rest| rest.split('\t').next()?.parse::<usize>().ok());
+        found.extend(inner.map(|inner| (structs - 1, inner)));
+    }
+    found
+}
+
 fn last(raw: &mut [Raw]) -> &mut Raw {
     raw.last_mut().expect("a field follows its struct")
 }

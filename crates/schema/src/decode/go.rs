@@ -1,8 +1,28 @@
 //! What Go's decoder knows of a type: its zero value and its name.
 
+use std::sync::LazyLock;
+
 use serde_json::{Map, Number, Value};
 
-use crate::types::{List, Scalar, Schema};
+use crate::catalog::rows;
+use crate::types::{List, Scalar, Schema, Struct};
+
+/// A built-in struct's name without its package. `None` for a run-time schema.
+pub(super) fn short_name(of: &Struct) -> Option<&str> {
+    of.go_name.split_once('.').map(|(_, name)| name)
+}
+
+/// The names of the embedded structs through which Go reaches a field, outermost first.
+pub(super) fn embedded_path(of: &Struct, field: &str) -> Vec<&'static str> {
+    static EMBEDDINGS: LazyLock<Vec<(usize, usize)>> = LazyLock::new(crate::load::embeddings);
+    // The table has flattened this one already.
+    if matches!(field, "kind" | "apiVersion") && of.field("metadata").is_some() {
+        return vec!["TypeMeta"];
+    }
+    let embedded = EMBEDDINGS.iter().filter(|(outer, _)| rows()[*outer].definition == of.definition);
+    let Some(inner) = embedded.map(|(_, inner)| &rows()[*inner]).find(|inner| inner.field(field).is_some()) else { return Vec::new() };
+    short_name(inner).into_iter().chain(embedded_path(inner, field)).collect()
+}
 
 pub(super) fn null_item(list: &List) -> Value {
     if list.nullable_items { Value::Null } else { zero(&list.items) }

@@ -5,7 +5,11 @@ use std::collections::HashSet;
 use serde::de::Error;
 use serde_json::Value;
 
+use super::go::{embedded_path, short_name};
 use super::{DecodeError, Decoded, FieldValidation, MAX_DEPTH, MAX_PROBLEMS, MAX_VALUES};
+use crate::types::Struct;
+
+const STRUCT_FIELD: &str = " into Go struct field ";
 
 /// What one decoding has seen so far.
 pub(super) struct Reading<'a> {
@@ -22,8 +26,7 @@ pub(super) struct Reading<'a> {
 
 /// One step from the root to the value being read.
 pub(super) enum Step<'a> {
-    /// `owner` is the Go name of the struct, with its package.
-    Field { name: &'a str, owner: &'a str },
+    Field { name: &'a str, owner: &'a Struct },
     Key(String),
     Index(usize),
 }
@@ -92,25 +95,43 @@ impl<'a> Reading<'a> {
         path
     }
 
-    /// Go's UnmarshalTypeError: fields by name only, under the innermost struct's.
+    /// Go's UnmarshalTypeError.
     pub(super) fn mismatch(&mut self, found: &str, go_type: &str) {
+        let text = match self.go_field() {
+            None => format!("json: cannot unmarshal {found} into Go value of type {go_type}"),
+            Some(field) => format!("json: cannot unmarshal {found}{STRUCT_FIELD}{field} of type {go_type}"),
+        };
+        self.error = Some(DecodeError::Type(text));
+    }
+
+    /// Takes the error of a value that has its own decoder. Go puts the path of that value before the error's own.
+    pub(super) fn nested_error(&mut self, error: DecodeError) {
+        let extended = |text: &str| {
+            let (start, field) = text.split_once(STRUCT_FIELD)?;
+            Some(format!("{start}{STRUCT_FIELD}{}.{}", self.go_field()?, field.split_once('.')?.1))
+        };
+        let error = match error {
+            DecodeError::Type(text) => DecodeError::Type(extended(&text).unwrap_or(text)),
+            other => other,
+        };
+        self.error = Some(error);
+    }
+
+    /// The innermost struct's name, then the fields and embedded structs from the root: `Volume.spec.volumes.VolumeSource.secret`.
+    fn go_field(&self) -> Option<String> {
         let mut owner = "";
         let mut path = String::new();
         for step in &self.trail {
             // A custom resource's own fields have no Go struct: its metadata is decoded separately.
             if let Step::Field { name, owner: of } = step
-                && let Some((_, of)) = of.split_once('.')
+                && let Some(short) = short_name(of)
             {
+                embedded_path(of, name).into_iter().for_each(|embedded| push_name(&mut path, embedded));
                 push_name(&mut path, name);
-                owner = of;
+                owner = short;
             }
         }
-        let text = if owner.is_empty() {
-            format!("json: cannot unmarshal {found} into Go value of type {go_type}")
-        } else {
-            format!("json: cannot unmarshal {found} into Go struct field {owner}.{path} of type {go_type}")
-        };
-        self.error = Some(DecodeError::Type(text));
+        (!owner.is_empty()).then(|| format!("{owner}.{path}"))
     }
 
     /// Before each value.

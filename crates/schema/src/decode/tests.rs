@@ -67,12 +67,36 @@ fn type_errors_are_upstreams() {
         ),
         (
             r#"{"spec":{"template":{"spec":{"containers":[{"livenessProbe":{"httpGet":{"port":true}}}]}}}}"#,
-            "json: cannot unmarshal bool into Go struct field HTTPGetAction.spec.template.spec.containers.livenessProbe.httpGet.port of type int32",
+            "json: cannot unmarshal bool into Go struct field HTTPGetAction.spec.template.spec.containers.livenessProbe.ProbeHandler.httpGet.port of type int32",
         ),
         ("[1]", "json: cannot unmarshal array into Go value of type v1.Deployment"),
     ];
     for (text, want) in cases {
         assert_eq!(refused(&deployment, text), want);
+    }
+}
+
+#[test]
+fn type_errors_name_embedded_structs_and_the_path_to_a_nested_schema() {
+    let cases = [
+        (
+            kind("admissionregistration.k8s.io", "v1", "ValidatingAdmissionPolicy"),
+            r#"{"spec":{"matchConstraints":{"resourceRules":[{"scope":1}]}}}"#,
+            "NamedRuleWithOperations.spec.matchConstraints.resourceRules.RuleWithOperations.Rule.scope of type v1.ScopeType",
+        ),
+        (
+            kind("apps", "v1", "StatefulSet"),
+            r#"{"spec":{"volumeClaimTemplates":[{"kind":1}]}}"#,
+            "PersistentVolumeClaim.spec.volumeClaimTemplates.TypeMeta.kind of type string",
+        ),
+        (
+            kind("apiextensions.k8s.io", "v1", "CustomResourceDefinition"),
+            r#"{"spec":{"versions":[{"schema":{"openAPIV3Schema":{"items":{"type":1}}}}]}}"#,
+            "JSONSchemaProps.spec.versions.schema.openAPIV3Schema.items.type of type string",
+        ),
+    ];
+    for (schema, text, field) in cases {
+        assert_eq!(refused(&schema, text), format!("json: cannot unmarshal number into Go struct field {field}"));
     }
 }
 

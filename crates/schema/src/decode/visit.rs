@@ -200,7 +200,7 @@ impl<'a, 'r> Seed<'a, 'r> {
             if again {
                 self.reading.note_duplicate(&key);
             }
-            self.reading.trail.push(Step::Field { name, owner: &of.go_name });
+            self.reading.trail.push(Step::Field { name, owner: of });
             let verbatim = match field {
                 Some(_) if name == "metadata" && self.reading.trail.len() == 1 => false,
                 Some(field) => field.presence == Presence::Verbatim,
@@ -278,7 +278,7 @@ impl<'a, 'r> Seed<'a, 'r> {
             other => read(other),
         };
         read.map_err(|error| {
-            self.reading.error = Some(error);
+            self.reading.nested_error(error);
             stopped()
         })
     }
