@@ -35,7 +35,7 @@ pub mod shortcuts {
 pub use catalog::{Catalog, Kind, catalog, catalog_of};
 pub use decode::{DecodeError, Decoded, FieldValidation, MAX_DEPTH, MAX_PROBLEMS, MAX_VALUES, decode, decode_value, json_type, strict_error};
 pub use gate::Gate;
-pub use minor::{Minor, UnknownMinor};
+pub use minor::{MAX_KUBELET_SKEW, Minor, UnknownMinor, minor_number};
 pub use normalise::normalise;
 pub use quantity::{BINARY_UNITS, QuantityError, canonical_quantity, decimal_unit};
 pub use syntax::json_syntax_error;

@@ -15,6 +15,14 @@ pub struct Minor(u8);
 /// Each minor's name, and what its API server and its kubelets report. Oldest first, without gaps.
 const RELEASES: [(&str, &str); 3] = [("v1.35", "v1.35.6-wheelhouse.0"), ("v1.36", "v1.36.2-wheelhouse.0"), ("v1.37", "v1.37.0-wheelhouse.0")];
 
+/// How many minors a kubelet may be older than its API server.
+pub const MAX_KUBELET_SKEW: u32 = 3;
+
+/// The 36 of `v1.36` or `v1.36.2-eks-1`, whether or not that minor is offered.
+pub fn minor_number(version: &str) -> Option<u32> {
+    version.strip_prefix("v1.")?.split(|character: char| !character.is_ascii_digit()).next()?.parse().ok()
+}
+
 impl Minor {
     pub const COUNT: usize = RELEASES.len();
     pub const OLDEST: Self = Self(35);
@@ -32,6 +40,11 @@ impl Minor {
     /// `None` if this build does not offer `1.<number>`.
     pub fn from_number(number: u32) -> Option<Self> {
         Self::all().find(|minor| minor.number() == number)
+    }
+
+    /// The offered minor that is closest to `1.<number>`.
+    pub fn nearest(number: u32) -> Self {
+        Self::all().rfind(|minor| minor.number() <= number).unwrap_or(Self::OLDEST)
     }
 
     /// The 36 of `v1.36`, for messages and for the skew of kubelets.
@@ -121,6 +134,13 @@ mod tests {
             assert_eq!(minor.next().and_then(Minor::previous), Some(minor).filter(|minor| *minor != Minor::NEWEST));
         }
         assert_eq!(Minor::OLDEST.previous(), None);
+    }
+
+    #[test]
+    fn versions_of_other_distributions_are_read() {
+        let read = ["v1.36.2-wheelhouse.0", "v1.35+k3s1", "v1.37", "v2.0.0", "v1.", ""].map(minor_number);
+        assert_eq!(read, [Some(36), Some(35), Some(37), None, None, None]);
+        assert_eq!([1, 36, 999].map(Minor::nearest), [Minor::OLDEST, Minor::UNRECORDED, Minor::NEWEST]);
     }
 
     #[test]

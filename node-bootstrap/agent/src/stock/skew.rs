@@ -3,8 +3,7 @@
 use tokio::process::Command;
 use wheelhouse_client::{Client, ClientError};
 use wheelhouse_kubelet::node::minor;
-
-const MAX_SKEW: u32 = 3;
+use wheelhouse_schema::{MAX_KUBELET_SKEW, minor_number};
 
 #[derive(Debug, thiserror::Error)]
 pub enum SkewError {
@@ -28,8 +27,8 @@ pub async fn check(client: &Client) -> Result<(), SkewError> {
 
 /// `printed` is like `Kubernetes v1.36.3`. A build without a version passes.
 fn compare(printed: &str, cluster: u32) -> Result<(), SkewError> {
-    let oldest = cluster.saturating_sub(MAX_SKEW);
-    match printed.split_whitespace().find_map(|word| Some((minor::number(word)?, word.to_owned()))) {
+    let oldest = cluster.saturating_sub(MAX_KUBELET_SKEW);
+    match printed.split_whitespace().find_map(|word| Some((minor_number(word)?, word.to_owned()))) {
         Some((number, kubelet)) if number > cluster => Err(SkewError::Newer { kubelet, cluster }),
         Some((number, kubelet)) if number < oldest => Err(SkewError::Older { kubelet, cluster, oldest }),
         _ => Ok(()),

@@ -12,13 +12,12 @@ use serde_json::Value;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use wheelhouse_client::{Client, ClientError};
+pub use wheelhouse_kinds::core::node::NEWEST_ANNOTATION;
 use wheelhouse_schema::Minor;
+pub use wheelhouse_schema::minor_number as number;
 
 use super::heartbeat::answered;
 use crate::spec::NodeFacts;
-
-/// On the Node: the newest minor that its agent knows, such as `v1.37`. Node groups read it to tell an old agent from one that has yet to follow.
-pub const NEWEST_ANNOTATION: &str = "wheelhouse.dev/newest-version";
 
 const PERIOD: Duration = Duration::from_secs(60);
 /// Between two reads at least, whether one failed or pods keep asking.
@@ -31,11 +30,6 @@ pub async fn of_cluster(client: &Client) -> Result<Option<u32>, ClientError> {
         Err(error) if matches!(error.code(), 403 | 404) => Ok(None),
         Err(error) => Err(error),
     }
-}
-
-/// The 36 of `v1.36.2-eks-1`.
-pub fn number(version: &str) -> Option<u32> {
-    version.strip_prefix("v1.")?.split(|character: char| !character.is_ascii_digit()).next()?.parse().ok()
 }
 
 /// Keeps [`NodeFacts::minor`] up to date.
@@ -89,7 +83,7 @@ impl ClusterMinor {
     }
 
     fn set(&self, cluster: u32) -> bool {
-        let minor = Minor::all().rfind(|minor| minor.number() <= cluster).unwrap_or(Minor::OLDEST);
+        let minor = Minor::nearest(cluster);
         if minor == self.get() {
             return false;
         }
@@ -118,12 +112,6 @@ mod tests {
             let version = self.0.lock().ok_or(TransportError::Stopped)?;
             Ok(Response::new(full_body(json!({"gitVersion": version}).to_string())))
         }
-    }
-
-    #[test]
-    fn versions_of_other_distributions_are_read() {
-        let read = ["v1.36.2-wheelhouse.0", "v1.35+k3s1", "v1.37", "v2.0.0", "v1.", ""].map(number);
-        assert_eq!(read, [Some(36), Some(35), Some(37), None, None, None]);
     }
 
     #[tokio::test(start_paused = true)]

@@ -27,7 +27,7 @@ use wheelhouse_kinds::fleet::cluster::upgrade::{Finding, MAX_FINDINGS, Report, S
 use wheelhouse_meta::time::rfc3339;
 use wheelhouse_mvcc::command::prefix_end;
 use wheelhouse_mvcc::{KeyRange, KeyValue, Snapshot};
-use wheelhouse_schema::Minor;
+use wheelhouse_schema::{MAX_KUBELET_SKEW, Minor};
 
 use super::{Error, Record, helm, minor_of, newest, require_unfrozen, semver};
 use crate::custom::CustomResources;
@@ -39,9 +39,6 @@ use crate::{partial, stored};
 
 /// A client that has not sent such a request for this long has probably been mended.
 const REFUSALS_BLOCK_FOR: Duration = Duration::from_secs(7 * 86_400);
-
-/// Kubernetes supports kubelets that are this many minors older than the API server.
-const MAX_KUBELET_SKEW: u32 = 3;
 
 /// Stored bytes that are read in one CPU slot. A record counts as at least [`MIN_RECORD_BYTES`], because a small one may decompress to more.
 const STEP_BYTES: usize = 512 * 1024;

@@ -6,17 +6,17 @@ use k8s_openapi::api::core::v1::{Node, PersistentVolume, Pod};
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use serde::{Deserialize, Serialize};
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::core::node::NEWEST_ANNOTATION;
 use wheelhouse_kinds::core::pod::state::phase;
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::Blocker;
 use wheelhouse_kinds::validation::{items, selects, text};
+pub use wheelhouse_schema::minor_number;
 
 use crate::well_known::{EXCLUDE_FROM_LOAD_BALANCERS_LABEL, UNINITIALIZED_TAINT};
 
 /// On a node that is to go: when that was decided and why, `<seconds since 1970> <reason>`. It outlives the controller, so that a drain goes on.
 pub const DRAIN_ANNOTATION: &str = "wheelhouse.dev/drain";
-/// Written by a node's agent: the newest minor that it knows, such as `v1.37`. An agent without it knows only the one that it reports.
-const NEWEST_ANNOTATION: &str = "wheelhouse.dev/newest-version";
 
 /// A machine, as its provider sees it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -258,11 +258,6 @@ impl Agent {
     pub fn is_old(self) -> bool {
         self.newest < self.cluster
     }
-}
-
-/// The 36 of `v1.36` or `v1.36.2-wheelhouse.0`.
-pub fn minor_number(version: &str) -> Option<u32> {
-    version.strip_prefix("v1.")?.split('.').next()?.parse().ok()
 }
 
 impl PodSeen {

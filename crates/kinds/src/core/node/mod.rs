@@ -15,6 +15,10 @@ use crate::warnings;
 /// Set by a node that was taken off its machine: a node may not delete itself, so the control plane does.
 pub const LEAVING: &str = "node.wheelhouse.dev/leaving";
 
+/// Written by a node's agent: the newest minor that it knows, such as `v1.37`. An agent without it knows only the one that it reports.
+/// Node groups read it to tell an old agent from one that has yet to follow.
+pub const NEWEST_ANNOTATION: &str = "wheelhouse.dev/newest-version";
+
 pub struct NodeKind;
 
 impl TypedKind for NodeKind {

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use wheelhouse_fleet::names::CLUSTER_ADMINS_GROUP;
-use wheelhouse_schema::Minor;
+use wheelhouse_schema::{Minor, minor_number};
 use wheelhouse_tenant_client::types::parse;
 
 use super::source::Source;
@@ -12,18 +12,13 @@ use crate::error::CliError;
 pub fn of(source: &Source) -> Option<u32> {
     let of_server = |pod: Value| {
         let image = pod["spec"]["containers"][0]["image"].as_str()?;
-        number(image.split('@').next()?.rsplit_once(':')?.1)
+        minor_number(image.split('@').next()?.rsplit_once(':')?.1)
     };
-    let of_node = |node: Value| number(node["status"]["nodeInfo"]["kubeletVersion"].as_str()?);
+    let of_node = |node: Value| minor_number(node["status"]["nodeInfo"]["kubeletVersion"].as_str()?);
     let servers = || source.objects("pods/kube-system/kube-apiserver-").filter_map(of_server).max();
     // A Wheelhouse cluster that has never changed its minor may have no record, and older kubelets.
     let unrecorded = || source.objects(&format!("clusterrolebindings/{CLUSTER_ADMINS_GROUP}")).next().map(|_| Minor::UNRECORDED.number());
     source.recorded_minor.or_else(unrecorded).or_else(servers).or_else(|| source.objects("minions/").filter_map(of_node).max())
-}
-
-/// The 33 of `v1.33.2+k3s1`.
-fn number(version: &str) -> Option<u32> {
-    version.strip_prefix("v1.")?.split_once('.')?.0.parse().ok()
 }
 
 /// The version to import into: the one that was `asked` for, or the oldest of `offered` that is not older than the source.

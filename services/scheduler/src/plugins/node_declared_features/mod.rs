@@ -5,7 +5,7 @@
 use k8s_openapi::api::core::v1::{Node, PodSpec};
 use wheelhouse_kinds::core::node::declared_features;
 use wheelhouse_kinds::validation::items;
-use wheelhouse_schema::{Gate, Minor};
+use wheelhouse_schema::{Gate, Minor, minor_number};
 
 use crate::change::Change;
 use crate::node::NodeFacts;
@@ -33,9 +33,7 @@ pub(crate) fn offered_by(node: &Node) -> Vec<String> {
 
 /// A kubelet of a minor that is not offered counts as the nearest one. A node without a version, such as an autoscaler's template, has every gate.
 fn kubelet_has(version: &str, gate: Gate) -> bool {
-    let number = version.strip_prefix("v1.").and_then(|rest| rest.split('.').next()?.parse::<u32>().ok());
-    let minor = number.and_then(|number| Minor::from_number(number.clamp(Minor::OLDEST.number(), Minor::NEWEST.number())));
-    minor.is_none_or(|minor| minor.has(gate))
+    minor_number(version).is_none_or(|number| Minor::nearest(number).has(gate))
 }
 
 pub fn filter(pod: &PodInfo, node: &NodeFacts) -> Result<(), Rejection> {
