@@ -9,7 +9,7 @@
 //! kubeadm and a network plugin. A node's network parts act as the node: they are bound to the role that upstream gives `kube-proxy`, and to one like
 //! a plugin's own, which reads all pods, since the peers of network policies are found by the labels and addresses of pods anywhere. A role lets nodes
 //! read the one ConfigMap that says what the cluster's networks are, and one lets everybody read `cluster-info`. The API server's own certificate may
-//! do at kubelets what upstream's role for that allows.
+//! do at kubelets what upstream's role for that allows. The account's viewers have `view`, and read nodes and metrics.
 //!
 //! A cluster's administrator may add to all of them: a start only adds rules and subjects that are missing and never takes any away, and an object
 //! annotated `rbac.authorization.kubernetes.io/autoupdate: "false"` is left alone. So what an upgrade adds stays after a rollback.

@@ -19,7 +19,7 @@ fn all() -> Vec<Value> {
 #[test]
 fn the_policy_is_whole() {
     let count = |kind| objects().iter().filter(|o| o.kind == kind).count();
-    assert_eq!([PolicyKind::ClusterRole, PolicyKind::ClusterRoleBinding, PolicyKind::Role, PolicyKind::RoleBinding].map(count), [73, 56, 10, 10]);
+    assert_eq!([PolicyKind::ClusterRole, PolicyKind::ClusterRoleBinding, PolicyKind::Role, PolicyKind::RoleBinding].map(count), [74, 58, 10, 10]);
     for object in objects() {
         assert_eq!(object.namespace.is_empty(), matches!(object.kind, PolicyKind::ClusterRole | PolicyKind::ClusterRoleBinding), "{}", object.name);
         // Every binding finds its role.
@@ -47,7 +47,7 @@ fn an_empty_cluster_gets_everything_and_a_full_one_nothing() {
 
 #[test]
 fn each_minor_has_its_own_policy_and_every_binding_finds_its_role() {
-    for (minor, count) in Minor::all().zip([147, 149, 157]) {
+    for (minor, count) in Minor::all().zip([150, 152, 160]) {
         assert_eq!(objects_of(minor).count(), count, "{minor}");
         for binding in objects_of(minor).filter(|object| object.body["roleRef"].is_object()) {
             let role = &binding.body["roleRef"];
