@@ -3,12 +3,14 @@
 //! ```text
 //! client certificate --x509--\
 //! bearer token --service_account, bootstrap_token--> User + system:authenticated
+//! bearer token --cluster_token, jwt--> User + the group of its role + system:authenticated
 //! nothing at all ------------------------------------> system:anonymous
 //! ```
 //!
 //! Credentials that prove nothing are answered 401 and never fall back to anonymous.
 
 pub mod bootstrap_token;
+pub mod cluster_token;
 pub mod credential;
 pub mod legacy_use;
 pub mod service_account;
