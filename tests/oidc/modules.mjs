@@ -1,0 +1,6 @@
+// Imports the packages of package-lock.json. `WHEELHOUSE_OIDC` names their folder, which `tools/oidc` prints.
+
+import { createRequire } from "node:module";
+import { join } from "node:path";
+
+export const load = (name) => import(createRequire(join(process.env.WHEELHOUSE_OIDC, "modules.js")).resolve(name));
