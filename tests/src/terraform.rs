@@ -60,6 +60,12 @@ impl Terraform {
         Self { program: other.program.clone(), ..self }
     }
 
+    /// Replaces the provider's program, for all runs from now on.
+    pub fn use_provider(&self, program: &std::path::Path) {
+        let link = self.folder.path().join("provider/terraform-provider-wheelhouse");
+        std::fs::remove_file(&link).and_then(|()| std::os::unix::fs::symlink(program, link)).expect("a link to the provider");
+    }
+
     /// Makes the AWS provider available without `terraform init`. `None` if it cannot be installed here.
     pub fn with_aws_provider(self) -> Option<Self> {
         let overrides = format!("dev_overrides {{\n    \"hashicorp/aws\" = \"{}\"", installed("aws-provider", &[])?.display());

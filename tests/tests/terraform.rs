@@ -37,6 +37,7 @@ fn clusters_by_terraform() {
     terraform_provider::backups::a_cluster_is_cloned_restored_and_protected(&tenant);
     terraform_provider::children::children_follow_their_cluster(&tenant);
     interrupted_and_repeated(&service, &tenant);
+    terraform_provider::old_states::a_state_with_the_attributes_of_0_2_0_is_kept(&service.tenant("old"));
 }
 
 fn a_whole_life(tenant: &Tenant, terraform: &Terraform) {
