@@ -299,12 +299,7 @@ impl Service {
 
     /// A command line that knows this service and has no key yet.
     pub fn visitor(&self, name: &str) -> Tenant {
-        let folder = self.folder.path().join(format!("tenant-{name}"));
-        let config = folder.join("config");
-        std::fs::create_dir_all(config.join("wheelhouse")).expect("a folder for the tenant");
-        let from = self.folder.path().join("operator/wheelhouse/config.json");
-        std::fs::copy(from, config.join("wheelhouse/config.json")).expect("the profile that up wrote");
-        Tenant { config, folder }
+        Tenant::copy_of(&self.folder.path().join("operator"), self.folder.path().join(format!("tenant-{name}")))
     }
 
     /// The end of a process's log, for failures.
@@ -327,6 +322,14 @@ impl Drop for Service {
 }
 
 impl Tenant {
+    /// A command line in `folder`, with a copy of the profiles in `from`, which is somebody's `~/.config`.
+    pub fn copy_of(from: &std::path::Path, folder: PathBuf) -> Self {
+        let config = folder.join("config");
+        std::fs::create_dir_all(config.join("wheelhouse")).expect("a folder for the tenant");
+        std::fs::copy(from.join("wheelhouse/config.json"), config.join("wheelhouse/config.json")).expect("the profiles are copied");
+        Self { config, folder }
+    }
+
     pub fn run(&self, args: &[&str]) -> Ran {
         Ran::of_output(self.command(args).output().expect("wheelhouse runs"))
     }
@@ -340,13 +343,11 @@ impl Tenant {
 
     /// A copy of this command line, in a folder of its own, whose profile has another key.
     pub fn with_key(&self, key: &str) -> Self {
-        let folder = self.folder.with_extension(format!("{:08x}", rand::random::<u32>()));
-        let copy = Self { config: folder.join("config"), folder };
+        let copy = Self::copy_of(&self.config, self.folder.with_extension(format!("{:08x}", rand::random::<u32>())));
         let text = std::fs::read(self.config.join("wheelhouse/config.json")).expect("the saved configuration");
         let mut config: Value = serde_json::from_slice(&text).expect("the configuration is JSON");
         let current = config["current"].as_str().expect("a selected profile").to_owned();
         config["profiles"][current]["api_key"] = key.into();
-        std::fs::create_dir_all(copy.config.join("wheelhouse")).expect("a folder for the copy");
         std::fs::write(copy.config.join("wheelhouse/config.json"), config.to_string()).expect("the configuration is written");
         copy
     }

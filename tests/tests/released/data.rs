@@ -28,6 +28,7 @@ fn data_of_every_release_is_served_unchanged() {
         api_key_shows_the_tenant(&saved);
         wait_for_controllers(&shop, 0);
         objects_are_the_same(&saved, &shop);
+        super::roles::account_takes_roles(&saved, &shop);
         if version == FIRST {
             assert_eq!(cluster(&saved, "five")["replicas"], 5);
         } else {

@@ -2,6 +2,7 @@
 
 mod data;
 mod interface;
+mod roles;
 mod saved;
 
 use std::collections::BTreeSet;

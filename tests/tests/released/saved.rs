@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_pki::{CertificateInfo, certificates_from_pem};
-use wheelhouse_tests::{Kubectl, Process, Ran, binary, until};
+use wheelhouse_tests::{Kubectl, Process, Ran, Tenant, binary, until};
 
 use super::saved_file;
 
@@ -72,6 +72,11 @@ impl Saved {
 
     pub fn wheelhouse(&self, arguments: &[&str]) -> Ran {
         self.run("wheelhouse", arguments)
+    }
+
+    /// A command line with a copy of the saved profile, which it may change.
+    pub fn person(&self, name: &str) -> Tenant {
+        Tenant::copy_of(&self.path("home/.config"), self.path(name))
     }
 
     /// Whether the saved kubeconfig of `cluster` can still be used.
