@@ -22,7 +22,8 @@ use wheelhouse_node::layout::Layout;
 use wheelhouse_node::transport::NodeTransport;
 use wheelhouse_pki::AltName;
 use wheelhouse_runtime::Tasks;
-use wheelhouse_tests::{Kubectl, Service, until};
+use wheelhouse_tests::identity::Company;
+use wheelhouse_tests::{Kubectl, until};
 use wheelhouse_tunnel::TunnelConfig;
 
 /// Everything asked for here takes milliseconds on an idle machine.
@@ -121,8 +122,9 @@ fn pod(kubectl: &Kubectl, node: &Node, name: &str, containers: &[&str], ip: &str
 fn what_is_carried_to_nodes() {
     // The node is a stand-in without heartbeats. A slow run must not outlast its grace period.
     let environment = vec![("WHEELHOUSE_NODE_GRACE_SECONDS", "600".to_owned())];
-    let service = Service::start_with(wheelhouse_tests::Options { environment, ..Default::default() });
-    let tenant = service.tenant("carried");
+    let company = Company::start_with(wheelhouse_tests::Options { environment, ..Default::default() });
+    let account = company.account("carried");
+    let tenant = &account.tenant;
     tenant.run(&["cluster", "create", "demo", "--wait=120s"]).ok();
     let kubectl = tenant.kubectl("demo");
     let token = tenant.run(&["node-token", "create", "demo", "-o", "json"]).json();
@@ -137,7 +139,8 @@ fn what_is_carried_to_nodes() {
         exec(&kubectl, websockets);
         port_forward(&kubectl, websockets);
     }
-    revocation::ends_open_streams(&tenant, &kubectl);
+    revocation::ends_open_streams(tenant, &kubectl);
+    revocation::losing_a_role_ends_open_streams(&account);
     proxies(&kubectl);
     top(&kubectl);
     the_api_inside_the_cluster(&kubectl, &node);

@@ -1,4 +1,4 @@
-//! Revoking a kubeconfig ends its open watches, commands and port-forwards, and those of no other.
+//! Revoking a kubeconfig or removing a member ends its open watches, commands and port-forwards, and those of no other.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use wheelhouse_tests::identity::Account;
 use wheelhouse_tests::{Kubectl, Tenant, until};
 
 use super::SOON;
@@ -85,14 +86,38 @@ pub fn ends_open_streams(tenant: &Tenant, kept: &Kubectl) {
     let revoked = Kubectl::with_kubeconfig(path);
     let user = revoked.run(&["auth", "whoami", "-o", "jsonpath={.status.userInfo.username}"]).ok();
 
+    only_the_revoked_streams_end(&revoked, kept, || {
+        tenant.run(&["cluster", "kubeconfig", "demo", "--revoke", user.rsplit(':').next().expect("an id")]).ok();
+    });
+}
+
+/// An admin is removed, and another becomes a viewer, while they run commands. Their tokens are still valid.
+pub fn losing_a_role_ends_open_streams(account: &Account) {
+    account.add_user("carol", "viewer", &["*"]);
+    let [alice, _, carol] = ["alice", "bob", "carol"].map(|user| account.add_user(user, "admin", &["demo"]));
+    let [removed, kept, demoted] = ["alice", "bob", "carol"].map(|user| account.kubectl(&account.log_in(user, &[]), "demo"));
+    let (mut shell, _) = Open::start(&demoted, "true", &["exec", "-i", "one", "--", "cat"]);
+
+    only_the_revoked_streams_end(&removed, &kept, || account.remove_member(&alice));
+    until("the removed admin is refused", ENDED, || (removed.run(&["get", "pod", "one"]).code != 0).then_some(()));
+
+    shell.assert_echoes();
+    account.remove_member(&carol);
+    until("the demoted admin's command ends", ENDED, || shell.has_ended().then_some(()));
+    // Another replica may be a moment behind the one that closed the stream.
+    until("a viewer may not run commands", ENDED, || demoted.run(&["exec", "one", "--", "cat"]).err.contains("forbidden").then_some(()));
+    demoted.run(&["get", "pod", "one"]).ok();
+}
+
+fn only_the_revoked_streams_end(revoked: &Kubectl, kept: &Kubectl, revoke: impl FnOnce()) {
     let watch = ["get", "--raw", "/api/v1/namespaces/default/pods?watch=true&fieldSelector=metadata.name=one"];
     let shell = ["exec", "-i", "one", "--", "cat"];
     let [mut kept_watch, mut kept_shell] = [&watch[..], &shell].map(|arguments| Open::start(kept, "true", arguments).0);
-    let (mut streams, mut forwarded) = (vec![Open::start(&revoked, "true", &watch).0], Vec::new());
+    let (mut streams, mut forwarded) = (vec![Open::start(revoked, "true", &watch).0], Vec::new());
     for websockets in ["true", "false"] {
-        let (mut idle, _) = Open::start(&revoked, websockets, &shell);
+        let (mut idle, _) = Open::start(revoked, websockets, &shell);
         idle.assert_echoes();
-        let (forward, listening) = Open::start(&revoked, websockets, &["port-forward", "pod/one", ":80"]);
+        let (forward, listening) = Open::start(revoked, websockets, &["port-forward", "pod/one", ":80"]);
         let mut connection = TcpStream::connect(listening.split_whitespace().nth(2).expect("an address")).expect("a connection");
         connection.set_read_timeout(Some(SOON)).expect("a timeout");
         connection.read_exact(&mut [0; "80:".len()]).expect("the pod answers");
@@ -100,7 +125,7 @@ pub fn ends_open_streams(tenant: &Tenant, kept: &Kubectl) {
         forwarded.push(connection);
     }
     for websockets in ["false", "true"] {
-        let (mut blocked, _) = Open::start(&revoked, websockets, &["exec", "-i", "one", "--", "sleep"]);
+        let (mut blocked, _) = Open::start(revoked, websockets, &["exec", "-i", "one", "--", "sleep"]);
         blocked.fill_input();
         streams.push(blocked);
     }
@@ -108,7 +133,7 @@ pub fn ends_open_streams(tenant: &Tenant, kept: &Kubectl) {
         assert!(!stream.has_ended(), "{} ended by itself", stream.what);
     }
 
-    tenant.run(&["cluster", "kubeconfig", "demo", "--revoke", user.rsplit(':').next().expect("an id")]).ok();
+    revoke();
     for stream in &mut streams {
         until(&format!("{} ends", stream.what), ENDED, || stream.has_ended().then_some(()));
     }
@@ -117,6 +142,6 @@ pub fn ends_open_streams(tenant: &Tenant, kept: &Kubectl) {
         assert!(matches!(read, Ok(0) | Err(std::io::ErrorKind::ConnectionReset)), "{read:?}");
     }
     kept_shell.assert_echoes();
-    kept.run(&["annotate", "pod", "one", "after=revocation"]).ok();
+    kept.run(&["annotate", "pod", "one", "--overwrite", &format!("revoked={}", revoked.path().display())]).ok();
     assert!(kept_watch.line().contains("MODIFIED"));
 }
