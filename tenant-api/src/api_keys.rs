@@ -6,12 +6,12 @@ use axum::http::{HeaderMap, StatusCode};
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::ClientError;
-use wheelhouse_kinds::fleet::api_key::ApiKeySpec;
+use wheelhouse_kinds::fleet::api_key::{ApiKeySpec, KUBERNETES_SCOPE, ROLE_SCOPE};
 use wheelhouse_kinds::fleet::{ApiKey, Object, tenant_namespace};
 use wheelhouse_kinds::time::timestamp;
 pub use wheelhouse_tenant_types::{ApiKey as PublicKey, ApiKeyRequest as Create, NewApiKey as MadeKey};
 
-use crate::auth::{Caller, NewKey, SCOPE_LABEL, Scope};
+use crate::auth::{Caller, NewKey, ROLE_PREFIX, SCOPE_LABEL, Scope};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
 use crate::pages::{Items, Page, Sent, page};
@@ -22,9 +22,9 @@ use crate::state::App;
 pub fn object(tenant: &str, key: &NewKey, description: &str) -> ApiKey {
     let spec = ApiKeySpec { tenant: tenant.to_owned(), hash: key.hash.clone(), description: description.to_owned(), ..ApiKeySpec::default() };
     let mut object: ApiKey = Object::new("ApiKey", &tenant_namespace(tenant), &key.id, spec);
-    if key.text.starts_with(Scope::Kubernetes.prefix()) {
-        object.metadata.labels = Some([(SCOPE_LABEL.to_owned(), "kubernetes".to_owned())].into());
-    }
+    let scope =
+        [(Scope::Kubernetes.prefix(), KUBERNETES_SCOPE), (ROLE_PREFIX, ROLE_SCOPE)].into_iter().find(|(prefix, _)| key.text.starts_with(prefix));
+    object.metadata.labels = scope.map(|(_, scope)| [(SCOPE_LABEL.to_owned(), scope.to_owned())].into());
     object
 }
 

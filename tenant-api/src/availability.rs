@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use axum::body::Body;
-use axum::extract::{FromRequestParts, Request, State};
+use axum::extract::{Request, State};
 use axum::http::StatusCode;
 use axum::middleware::Next;
 use axum::response::Response;
@@ -28,7 +28,7 @@ pub async fn wait_for_cluster(State(app): State<App>, request: Request, next: Ne
     let name = request.uri().path().strip_prefix("/v1/clusters/").and_then(|rest| Some(rest.split_once('/')?.0.to_owned()));
     // An upload is not buffered yet, so its handler retries.
     let Some(name) = name.filter(|_| !import::is_upload(&request)) else { return Ok(next.run(request).await) };
-    let (mut parts, body) = request.into_parts();
+    let (parts, body) = request.into_parts();
     let body = axum::body::to_bytes(body, MAX_BODY_BYTES).await.map_err(|_| Problem::too_large(MAX_BODY_BYTES))?;
     let deadline = Instant::now() + TIMEOUT;
     loop {
@@ -39,7 +39,7 @@ pub async fn wait_for_cluster(State(app): State<App>, request: Request, next: Ne
         if !may_repeat || Instant::now() + PAUSE > deadline {
             return Ok(response);
         }
-        let caller = Caller::from_request_parts(&mut parts, &app).await?;
+        let caller = Caller::of_request(&app, &parts).await?;
         refuse_lasting_state(&clusters::find(&caller, &name).await?)?;
         tokio::time::sleep(PAUSE).await;
     }

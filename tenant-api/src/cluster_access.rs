@@ -2,23 +2,29 @@
 //!
 //! A cluster's key bundle is a Secret of the system control plane, sealed with the operator's key. It is opened for the length of one request and
 //! never kept.
+//!
+//! A `whr_` key acts there with a cluster token, so that RBAC and the audit log see its holder. Other keys act as this service, which also works
+//! with hosts of an older build.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::body::Bytes;
+use axum::http::header::AUTHORIZATION;
+use axum::http::{HeaderValue, Request, Response};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::Value;
-use wheelhouse_client::{Client, HttpsTransport, Target, TlsOptions};
+use wheelhouse_client::{Client, HttpsTransport, ResponseBody, Target, TlsOptions, Transport, TransportError};
 use wheelhouse_kinds::fleet::{Cluster, SYSTEM_NAMESPACE};
 use wheelhouse_pki::{ClusterBundle, Subject};
 
 use crate::auth::Caller;
-use crate::clusters;
 use crate::problem::Problem;
 use crate::state::App;
+use crate::{cluster_tokens, clusters};
 
 /// The group that is bound to cluster-admin in every cluster.
 pub const ADMINS_GROUP: &str = "wheelhouse:cluster-admins";
@@ -55,31 +61,78 @@ pub async fn bundle(app: &App, cluster: &Cluster) -> Result<ClusterBundle, Probl
     })
 }
 
-/// A client of the tenant's cluster, through the endpoint, as this service.
+/// A client of the tenant's cluster, through the endpoint, as this service. It does not check any caller's address.
 pub fn client(app: &App, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Client, Problem> {
-    if cluster.spec.suspended && !cluster.is_ready() {
-        crate::availability::refuse_lasting_state(cluster)?;
-    }
-    Ok(Client::new(Arc::new(transport(app, cluster, bundle, "")?)).user_agent("wheelhouse-api"))
+    refuse_suspended(cluster)?;
+    Ok(Connection::as_service(app, cluster, bundle, "")?.into_client())
 }
 
-/// The connection behind [`client`]. `prefix` goes before the cluster's server name: `r2.` selects replica 2.
-pub(crate) fn transport(app: &App, cluster: &Cluster, bundle: &ClusterBundle, prefix: &str) -> Result<HttpsTransport, Problem> {
-    let failed = |what: &'static str| move |_| Problem::internal(what);
-    let subject = Subject::new("wheelhouse:tenant-api", &[ADMINS_GROUP]);
-    let (certificate, key) =
-        bundle.issue_client(subject, OWN_LIFE, app.clock.now()).map_err(|_| Problem::internal("failed to issue a client certificate"))?;
-    let certificates = |pem: &str| CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>();
-    let roots = certificates(&bundle.trusted_cas()).map_err(failed("failed to parse the cluster's CA"))?;
-    let chain = certificates(&certificate).map_err(failed("failed to parse the issued certificate"))?;
-    let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(failed("failed to parse the issued key"))?;
+/// A client of the tenant's cluster, as the caller.
+pub(crate) fn client_as(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Client, Problem> {
+    refuse_suspended(cluster)?;
+    Ok(Connection::as_caller(app, caller, cluster, bundle)?.into_client())
+}
+
+/// A client of the caller's cluster of that name, as the caller.
+pub async fn open(app: &App, caller: &Caller, name: &str) -> Result<Client, Problem> {
+    let cluster = clusters::find(caller, name).await?;
+    client_as(app, caller, &cluster, &bundle(app, &cluster).await?)
+}
+
+fn refuse_suspended(cluster: &Cluster) -> Result<(), Problem> {
+    if cluster.spec.suspended && !cluster.is_ready() { crate::availability::refuse_lasting_state(cluster) } else { Ok(()) }
+}
+
+/// A connection to a cluster, with its credential.
+pub(crate) struct Connection {
+    transport: HttpsTransport,
+    /// `None` if the transport has this service's certificate.
+    authorization: Option<HeaderValue>,
+}
+
+impl Connection {
+    /// Fails with 403 if the cluster does not allow the caller's address.
+    pub fn as_caller(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Self, Problem> {
+        caller.check_address(cluster)?;
+        if !caller.has_role_key() {
+            return Self::as_service(app, cluster, bundle, "");
+        }
+        let (token, _) = cluster_tokens::seal(caller, cluster, bundle, caller.settings_revision(), app.clock.now())?;
+        let mut authorization = HeaderValue::from_str(&format!("Bearer {token}")).expect("a token is base64url");
+        authorization.set_sensitive(true);
+        Ok(Self { transport: transport(app, cluster, bundle, "", None)?, authorization: Some(authorization) })
+    }
+
+    /// `prefix` goes before the cluster's server name: `r2.` selects replica 2.
+    pub fn as_service(app: &App, cluster: &Cluster, bundle: &ClusterBundle, prefix: &str) -> Result<Self, Problem> {
+        let subject = Subject::new("wheelhouse:tenant-api", &[ADMINS_GROUP]);
+        let (certificate, key) =
+            bundle.issue_client(subject, OWN_LIFE, app.clock.now()).map_err(|_| Problem::internal("failed to issue a client certificate"))?;
+        let chain = certificates(&certificate, "failed to parse the issued certificate")?;
+        let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| Problem::internal("failed to parse the issued key"))?;
+        Ok(Self { transport: transport(app, cluster, bundle, prefix, Some((chain, key)))?, authorization: None })
+    }
+
+    pub async fn send(&self, mut request: Request<Bytes>) -> Result<Response<ResponseBody>, TransportError> {
+        request.headers_mut().extend(self.authorization.clone().map(|value| (AUTHORIZATION, value)));
+        self.transport.send(request).await
+    }
+
+    pub fn into_client(self) -> Client {
+        let client = Client::new(Arc::new(self.transport)).user_agent("wheelhouse-api");
+        self.authorization.into_iter().fold(client, |client, value| client.header(AUTHORIZATION, value))
+    }
+}
+
+type Certified = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
+
+fn transport(app: &App, cluster: &Cluster, bundle: &ClusterBundle, prefix: &str, identity: Option<Certified>) -> Result<HttpsTransport, Problem> {
+    let roots = certificates(&bundle.trusted_cas(), "failed to parse the cluster's CA")?;
     let target = Target { address: app.internal_endpoint.clone(), server_name: format!("{prefix}{}.{}", cluster.cluster_id(), app.base_domain) };
-    let transport = HttpsTransport::new(target, TlsOptions { roots, identity: Some((chain, key)) });
+    let transport = HttpsTransport::new(target, TlsOptions { roots, identity });
     transport.map_err(|error| Problem::internal(format!("failed to set up the connection to the cluster: {error}")))
 }
 
-/// This service's client of the caller's cluster of that name.
-pub async fn open(app: &App, caller: &Caller, name: &str) -> Result<Client, Problem> {
-    let cluster = clusters::find(caller, name).await?;
-    client(app, &cluster, &bundle(app, &cluster).await?)
+fn certificates(pem: &str, failure: &str) -> Result<Vec<CertificateDer<'static>>, Problem> {
+    CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>().map_err(|_| Problem::internal(failure))
 }

@@ -13,12 +13,12 @@ use http_body_util::{BodyExt, LengthLimitError, Limited};
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use tokio::sync::Semaphore;
-use wheelhouse_client::{HttpsTransport, Transport};
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_meta::Status;
 use wheelhouse_pki::ClusterBundle;
 
-use crate::cluster_access::{bundle, transport};
+use crate::auth::Caller;
+use crate::cluster_access::{Connection, bundle};
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -50,24 +50,26 @@ impl ReadPermits {
 
 /// One connection to a cluster.
 pub struct ClusterReader {
-    transport: HttpsTransport,
+    connection: Connection,
     permits: Arc<Semaphore>,
 }
 
 impl ClusterReader {
-    /// Connects to any ready replica. Fails at once if the cluster is not ready.
-    pub async fn open(app: &App, cluster: &Cluster) -> Result<Self, Problem> {
+    /// Connects to any ready replica as the caller. Fails at once if the cluster is not ready.
+    pub async fn open(app: &App, caller: &Caller, cluster: &Cluster) -> Result<Self, Problem> {
         require_ready(cluster)?;
-        Self::new(app, cluster, &bundle(app, cluster).await?, "")
+        Ok(Self::new(app, cluster, Connection::as_caller(app, caller, cluster, &bundle(app, cluster).await?)?))
     }
 
-    /// Connects to one replica.
-    pub fn of_replica(app: &App, cluster: &Cluster, bundle: &ClusterBundle, replica: u64) -> Result<Self, Problem> {
-        Self::new(app, cluster, bundle, &format!("r{replica}."))
+    /// Connects as this service, to one replica or to any. It is for the service's own routes, which RBAC does not open to viewers.
+    pub fn as_service(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle, replica: Option<u64>) -> Result<Self, Problem> {
+        caller.check_address(cluster)?;
+        let prefix = replica.map(|replica| format!("r{replica}.")).unwrap_or_default();
+        Ok(Self::new(app, cluster, Connection::as_service(app, cluster, bundle, &prefix)?))
     }
 
-    fn new(app: &App, cluster: &Cluster, bundle: &ClusterBundle, prefix: &str) -> Result<Self, Problem> {
-        Ok(Self { transport: transport(app, cluster, bundle, prefix)?, permits: app.read_permits.of(cluster.namespace()) })
+    fn new(app: &App, cluster: &Cluster, connection: Connection) -> Self {
+        Self { connection, permits: app.read_permits.of(cluster.namespace()) }
     }
 
     /// GETs and decodes a JSON document.
@@ -85,7 +87,7 @@ impl ClusterReader {
 
     async fn send(&self, request: Request<Bytes>) -> Result<Bytes, Problem> {
         let _permit = self.permits.acquire().await;
-        let (head, body) = self.transport.send(request).await.map_err(|_| unreachable())?.into_parts();
+        let (head, body) = self.connection.send(request).await.map_err(|_| unreachable())?.into_parts();
         let body = match Limited::new(axum::body::Body::new(body), MAX_BYTES).collect().await {
             Ok(body) => body.to_bytes(),
             Err(error) if error.is::<LengthLimitError>() => return Err(failed("the response is too large to show here; use kubectl".into())),

@@ -7,7 +7,7 @@ use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
 use serde_json::{Value, json};
 use wheelhouse_client::{ClientError, ListOptions, PatchKind};
-use wheelhouse_kinds::fleet::{self, Cluster};
+use wheelhouse_kinds::fleet::{self, Cluster, Role};
 use wheelhouse_kinds::plan::DeleteOptions;
 pub use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterState, Restore as PublicRestore};
 use wheelhouse_tenant_types::{ClusterPatch, ClusterRequest, Network, parse};
@@ -64,6 +64,7 @@ async fn make_empty(app: &App, caller: &Caller, request: Create, protected: bool
 
 /// Creates a Cluster with this spec, within the account's quota.
 pub(crate) async fn submit(caller: &Caller, name: &str, spec: Value, idempotency: &Idempotency) -> Result<Cluster, Problem> {
+    caller.require(Role::Admin, name)?;
     let mut object = json!({
         "apiVersion": fleet::API_VERSION, "kind": "Cluster",
         "metadata": {"name": name, "namespace": caller.namespace(), "finalizers": [fleet::cluster::FINALIZER]},
@@ -104,12 +105,18 @@ pub(crate) fn quota(caller: &Caller, error: &ClientError) -> Option<Problem> {
     Some(Problem::new(StatusCode::FORBIDDEN, "quota-exceeded", "Quota exceeded", detail))
 }
 
+/// One page of the clusters that the caller has a role on.
 pub async fn all(app: &App, caller: &Caller, query: &Page) -> Result<Items<PublicCluster>, Problem> {
+    if caller.account_role().is_none() {
+        // The system's `continue` token would name a cluster that the caller must not see.
+        let visible = stored(caller).await?.into_iter().filter(|cluster| caller.role_on(cluster.name()).is_some());
+        return query.cut(visible.map(|cluster| public(app, &cluster)).collect(), |cluster| &cluster.name);
+    }
     let list: Value = caller.clusters().list(&query.options()?).await.map_err(|error| Problem::from_client("cluster", "", &error))?;
     Ok(page(&list, |item| serde_json::from_value::<Cluster>(item.clone()).ok().map(|cluster| public(app, &cluster))))
 }
 
-/// All Cluster objects of the caller. The quota bounds their number.
+/// All Cluster objects of the account, whatever the caller's role. The quota bounds their number.
 pub(crate) async fn stored(caller: &Caller) -> Result<Vec<Cluster>, Problem> {
     caller.clusters().items(&ListOptions::default()).await.map_err(|error| Problem::from_client("cluster", "", &error))
 }
@@ -123,9 +130,9 @@ pub async fn get(State(app): State<App>, caller: Caller, Path(name): Path<String
     Ok(Json(public(&app, &cluster)))
 }
 
-/// The caller's cluster of that name.
+/// The caller's cluster of that name. One that the caller has no role on is not found.
 pub async fn find(caller: &Caller, name: &str) -> Result<Cluster, Problem> {
-    parse::cluster_name(name).map_err(|_| Problem::not_found("cluster", name))?;
+    parse::cluster_name(name).ok().and_then(|name| caller.role_on(name)).ok_or_else(|| Problem::not_found("cluster", name))?;
     caller.clusters().get(name).await.map_err(|error| Problem::from_client("cluster", name, &error))
 }
 

@@ -23,16 +23,15 @@ use http_body_util::{BodyExt, LengthLimitError, Limited};
 use parking_lot::Mutex;
 use serde_json::json;
 use wheelhouse_base::limits::MAX_REQUEST_BYTES;
-use wheelhouse_client::Client;
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
-use wheelhouse_kinds::fleet::{self, Cluster};
+use wheelhouse_kinds::fleet::{self, Cluster, Role};
 use wheelhouse_meta::Status;
 use wheelhouse_pki::{IMPORTED_KEYS_ANNOTATION, ImportedKeys};
 use wheelhouse_tenant_types::{Import, ImportAttempt, ImportKeys, ImportRequest, ImportStart, parse};
 
 use crate::auth::{Caller, sha256};
 use crate::availability;
-use crate::cluster_access::{bundle, transport};
+use crate::cluster_access::{Connection, bundle};
 use crate::cluster_reader::unreachable;
 use crate::clusters;
 use crate::operator_key;
@@ -49,6 +48,8 @@ const STEP_TIMEOUT: Duration = Duration::from_secs(28);
 
 pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<ImportRequest>) -> Result<(StatusCode, Json<Import>), Problem> {
     let mut request = sent.read()?;
+    // Whoever has the CA's key can issue certificates, which is an owner's right.
+    caller.require(if request.keys.is_some() { Role::Owner } else { Role::Admin }, &request.name)?;
     // The hash leaves the version out, so that a client that sends one can repeat the import of a client that did not.
     let version = request.version.take().as_deref().map(parse::version).unwrap_or_default();
     versions::require_for_new_cluster(&app, Some(&version)).await?;
@@ -140,6 +141,7 @@ pub(crate) fn is_upload(request: &Request) -> bool {
 
 async fn find(caller: &Caller, name: &str) -> Result<Cluster, Problem> {
     let cluster = clusters::find(caller, name).await?;
+    caller.check_address(&cluster)?;
     if cluster.spec.origin.as_ref().is_none_or(|origin| origin.kind != OriginKind::Import) {
         return Err(closed(&cluster));
     }
@@ -152,8 +154,8 @@ async fn find(caller: &Caller, name: &str) -> Result<Cluster, Problem> {
 async fn relay(app: &App, cluster: &Cluster, step: &str, body: Bytes) -> Result<Response, Problem> {
     // The fleet stores the bundle a moment after the cluster's creation. Until then no attempt exists, so the other steps keep the 409.
     let starting = |problem: Problem| if problem.status == StatusCode::CONFLICT && step == "start" { unreachable() } else { problem };
-    let transport = transport(app, cluster, &bundle(app, cluster).await.map_err(starting)?, "")?;
-    let client = Client::new(Arc::new(transport)).user_agent("wheelhouse-api").patient(availability::TIMEOUT);
+    let connection = Connection::as_service(app, cluster, &bundle(app, cluster).await.map_err(starting)?, "")?;
+    let client = connection.into_client().patient(availability::TIMEOUT);
     let path = format!("/wheelhouse/import/{step}");
     let exchange = async {
         let (head, body) = client.send(Method::POST, &path, Some("application/json"), body).await.ok()?.into_parts();

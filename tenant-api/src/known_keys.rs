@@ -19,17 +19,22 @@ const LIFETIME: Duration = Duration::from_secs(600);
 /// At this number all keys are forgotten, and the next request with each counts against its address.
 const MAX_KEYS: usize = 65_536;
 
-/// By the key's hash: its account, and when it was last valid.
+/// By the key's hash: its account, and when it was renewed.
 #[derive(Default)]
 pub(crate) struct KnownKeys(Mutex<HashMap<String, (String, Timestamp)>>);
 
 impl KnownKeys {
-    pub fn remember(&self, hash: &str, account: &str, now: Timestamp) {
+    /// Returns whether the key was new or due for renewal, which is at most every five minutes.
+    pub fn remember(&self, hash: &str, account: &str, now: Timestamp) -> bool {
         let mut keys = self.0.lock();
+        if keys.get(hash).is_some_and(|(_, seen)| now.since(*seen) < LIFETIME / 2) {
+            return false;
+        }
         if keys.len() >= MAX_KEYS {
             keys.clear();
         }
         keys.insert(hash.to_owned(), (account.to_owned(), now));
+        true
     }
 
     /// The account of a request's bearer token, if that is known.
@@ -47,7 +52,7 @@ mod tests {
     fn only_a_recently_valid_key_names_its_account() {
         let (keys, now) = (KnownKeys::default(), Timestamp::from_secs(100));
         let account_of = |key: &str, at| keys.account_of(&HeaderMap::from_iter([(AUTHORIZATION, format!("Bearer {key}").parse().unwrap())]), at);
-        keys.remember(&sha256("whk_acme_secret"), "acme", now);
+        assert_eq!([now, now].map(|at| keys.remember(&sha256("whk_acme_secret"), "acme", at)), [true, false]);
         assert_eq!(account_of("whk_acme_secret", now).as_deref(), Some("acme"));
         assert_eq!([account_of("whk_acme_guess", now), account_of("whk_acme_secret", now.plus(LIFETIME))], [None, None]);
     }

@@ -11,8 +11,9 @@ use wheelhouse_pki::Subject;
 use wheelhouse_pki::{Credential, Kubeconfig};
 pub use wheelhouse_tenant_types::NewKubeconfig as MadeKubeconfig;
 
+use crate::account_settings;
 use crate::auth::Caller;
-use crate::cluster_access::{ADMINS_GROUP, bundle, client};
+use crate::cluster_access::{ADMINS_GROUP, bundle, client_as};
 use crate::clusters;
 use crate::credentials::{Create, Credentials, KUBE_SYSTEM, PublicCredential, Ttl, time_text};
 use crate::draw::Draw;
@@ -30,6 +31,8 @@ pub const KUBECONFIGS: Credentials =
 pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw: &mut Draw) -> Result<MadeKubeconfig, Problem> {
     let ttl = TTL.of(request)?;
     let cluster = clusters::find(caller, name).await?;
+    let settings = account_settings::read(app, caller.id()).await?.spec;
+    let ttl = account_settings::capped(&settings, request.ttl_seconds.map(|_| ttl))?.map_or(ttl, |most| most.min(ttl));
     let bundle = bundle(app, &cluster).await?;
     let (id, now) = (draw.id(10), app.clock.now());
     let user = format!("tenant:{}:{id}", caller.id());
@@ -44,7 +47,7 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw
         secret["stringData"]["ca"] = bundle.authority().map_err(|_| Problem::internal("failed to parse the cluster's CA"))?.hash().into();
     }
     // The Secret first: a certificate without one is refused, so a break in between leaves nothing that works.
-    let tenant_cluster = client(app, &cluster, &bundle)?;
+    let tenant_cluster = client_as(app, caller, &cluster, &bundle)?;
     let stored = KUBECONFIGS.create(&tenant_cluster, &id, &secret, draw, now).await?;
     let issued = bundle.issue_client(Subject::new(user.clone(), &[ADMINS_GROUP]), ttl, now);
     let (certificate, key) = issued.map_err(|_| Problem::internal("failed to issue a client certificate"))?;

@@ -1,4 +1,4 @@
-//! Revokes an API key unless it is the tenant's last one. A tenant has no other credential.
+//! Revokes an API key unless it is the tenant's last one, while hosts of an older build cannot store the account's settings (see `last_owner`).
 //!
 //! Counting keys is not enough: two requests could each count two keys and delete one. So a request first writes to the key that
 //! it relies on to remain, and then deletes its target only at the resourceVersion that it read. Of two requests that rely on
@@ -41,10 +41,7 @@ pub async fn revoke_unless_last(keys: &Api<'_>, id: &str) -> Result<(), Problem>
         let list: Keys = keys.list(&full_access).await.map_err(problem)?;
         // Keys are revoked in batches when they were created in batches; the oldest is the least likely to be among them.
         let others = list.items.iter().filter(|key| key.name() != id);
-        let Some(remaining) = others.min_by_key(|key| key.metadata.creation_timestamp.as_ref().map(|time| time.0)) else {
-            let detail = "cannot revoke the account's last API key; create another one first with `wheelhouse api-key create`";
-            return Err(Problem::new(StatusCode::CONFLICT, "last-api-key", "This is the last API key", detail));
-        };
+        let remaining = others.min_by_key(|key| key.metadata.creation_timestamp.as_ref().map(|time| time.0)).ok_or_else(refusal)?;
         match delete_guarded(keys, &target, remaining).await {
             Err(error) if error.is_conflict() || error.is_not_found() => {
                 // Up to 255 ms of jitter, or two requests in lockstep would keep failing each other.
@@ -54,6 +51,11 @@ pub async fn revoke_unless_last(keys: &Api<'_>, id: &str) -> Result<(), Problem>
         }
     }
     Err(Problem::too_many("other API keys are being revoked at the same time; try again", 1))
+}
+
+pub fn refusal() -> Problem {
+    let detail = "cannot revoke the account's last API key; create another one first with `wheelhouse api-key create`, or log in as an owner";
+    Problem::new(StatusCode::CONFLICT, "last-api-key", "This is the last API key", detail)
 }
 
 async fn delete_guarded(keys: &Api<'_>, target: &ApiKey, remaining: &ApiKey) -> Result<(), ClientError> {

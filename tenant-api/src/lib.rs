@@ -1,14 +1,15 @@
 //! The tenant API: signing up, clusters, node groups, kubeconfigs, node tokens and API keys over REST, and a console for people at `/`.
 //!
 //! ```text
-//! request -> rate limit -> API key -> tenant -> handler -> system control plane (as that tenant, by impersonation)
-//!                                                    \---> the tenant's own cluster, through the endpoint, for credentials inside it
+//! request -> rate limit -> API key -> tenant, role -> handler -> system control plane (as that tenant, by impersonation)
+//!                                                          \---> the tenant's own cluster, through the endpoint, for credentials inside it
 //! ```
 //!
 //! It keeps no state: tenants, keys and clusters are objects of the system control plane, a kubeconfig's credential and a node token are Secrets of
 //! the tenant's cluster. Any number of instances may run. Every call for a tenant is made as that tenant's user, so the system's RBAC
 //! confines it to the tenant's namespace even where this code is wrong. Errors are RFC 9457 problem documents.
 
+mod account_settings;
 pub mod api_keys;
 pub mod auth;
 mod availability;
@@ -16,6 +17,7 @@ mod backups;
 pub mod changes;
 pub mod cluster_access;
 mod cluster_reader;
+mod cluster_tokens;
 pub mod clusters;
 pub mod config;
 pub mod console;
@@ -29,7 +31,9 @@ pub mod kubeconfig_server;
 pub mod kubeconfigs;
 mod kubernetes;
 mod last_key;
+mod last_owner;
 pub mod limits;
+pub mod logins;
 mod node_group_scaling;
 pub mod node_groups;
 pub mod node_tokens;
@@ -37,6 +41,7 @@ mod old_provider;
 pub mod openapi;
 mod operator_key;
 pub mod pages;
+mod permission;
 pub mod problem;
 pub mod program;
 mod providers;

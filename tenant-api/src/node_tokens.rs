@@ -8,7 +8,7 @@ pub use wheelhouse_tenant_types::NewNodeToken as MadeToken;
 use wheelhouse_tenant_types::NodeTokenRequest;
 
 use crate::auth::Caller;
-use crate::cluster_access::{bundle, client};
+use crate::cluster_access::{bundle, client_as};
 use crate::clusters;
 use crate::credentials::{Create, Credentials, PublicCredential, Ttl, time_text};
 use crate::draw::Draw;
@@ -39,7 +39,7 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw
     let (made, now) = (BootstrapToken::generate(|length| draw.bytes(length)), app.clock.now());
     let expires = time_text(now.plus(ttl));
     let object = made.secret(&expires, &request.description);
-    let tenant_cluster = client(app, &cluster, &bundle)?;
+    let tenant_cluster = client_as(app, caller, &cluster, &bundle)?;
     let stored = NODE_TOKENS.create(&tenant_cluster, &made.id, &object, draw, now).await?;
     let authority = bundle.authority().map_err(|_| Problem::internal("failed to parse the cluster's CA"))?;
     let hash = authority.hash();

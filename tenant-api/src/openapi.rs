@@ -48,6 +48,7 @@ mod tests {
     use wheelhouse_tenant_types::scaling::{DEFAULT_DELAY_SECONDS, DELAY_SECONDS};
 
     use super::*;
+    use crate::permission::Need;
     use crate::{kubeconfigs, node_tokens, pages, routes};
 
     #[test]
@@ -71,6 +72,16 @@ mod tests {
             assert!(ids.insert(id.to_owned()), "{id}");
             let has_response = route.operation["responses"][route.status.to_string()]["content"].is_object();
             assert_eq!(has_response, route.method != "delete" && route.status != 204, "{id}");
+        }
+    }
+
+    #[test]
+    fn every_route_declares_its_least_role_and_takes_a_caller_unless_it_is_open() {
+        for route in routes::all() {
+            let what = format!("{} {}", route.method, route.path);
+            let need = route.need.unwrap_or_else(|| panic!("{what} lacks `.needs(…)`"));
+            assert_eq!(need == Need::Open, route.operation["security"].is_null(), "{what}");
+            assert_eq!(matches!(need, Need::Cluster(_)), route.path.starts_with("/v1/clusters/{name}"), "{what}");
         }
     }
 

@@ -77,6 +77,15 @@ impl Page {
         }
         Ok(ListOptions { limit, continue_token: self.0.continue_token.clone(), ..ListOptions::default() })
     }
+
+    /// This page of `items`, which are sorted by `key`. The token is the key of the page's last item.
+    pub(crate) fn cut<T>(&self, mut items: Vec<T>, key: impl Fn(&T) -> &String) -> Result<Items<T>, Problem> {
+        let limit = self.options()?.limit as usize;
+        items.retain(|item| *key(item) > self.0.continue_token);
+        let next = (items.len() > limit).then(|| key(&items[limit - 1]).clone());
+        items.truncate(limit);
+        Ok(Items { items, next })
+    }
 }
 
 /// A list answer of the system API as a page.
@@ -111,6 +120,16 @@ mod tests {
         let read = |text: &'static str| Sent::<Sample> { bytes: text.into(), of: PhantomData }.read().map(|sample| sample.replicas);
         assert_eq!(read("\u{feff}{\"replicas\": 3}\r\n"), Ok(3));
         assert_eq!(read(" [3]").unwrap_err().status, 422);
+    }
+
+    #[test]
+    fn a_list_is_cut_after_the_last_key_of_the_previous_page() {
+        let cut = |token: &str| {
+            let page = Page(PageQuery { limit: Some(2), continue_token: token.into() });
+            let Items { items, next } = page.cut(["a", "b", "c", "d"].map(String::from).into(), |name| name).unwrap();
+            (items.concat(), next)
+        };
+        assert_eq!([cut(""), cut("b")], [("ab".to_owned(), Some("b".to_owned())), ("cd".to_owned(), None)]);
     }
 
     #[test]

@@ -4,10 +4,12 @@ use axum::Router;
 use axum::extract::Request;
 use axum::middleware::{Next, from_fn};
 use axum::response::Response;
+use wheelhouse_kinds::fleet::Role::{Admin, Auditor, Owner, User, Viewer};
 use wheelhouse_tenant_types::{Diff, DiffQuery, Export, ExportQuery, ImportAttempt, ImportBatch, ImportReport, RestoredObjects};
 
 use crate::backups::{clone, deleted, past, restore};
 use crate::openapi::route::{Route, delete, get, patch, post};
+use crate::permission::Need::{Account, Any, Cluster, Open, Somewhere};
 use crate::problem::Problem;
 use crate::state::App;
 use crate::{api_keys, clusters, import, kubeconfigs, node_groups, node_tokens, providers, tenants, upgrades, usage, versions};
@@ -16,62 +18,72 @@ use crate::{api_keys, clusters, import, kubeconfigs, node_groups, node_tokens, p
 #[rustfmt::skip]
 pub(crate) fn all() -> Vec<Route> {
     vec![
-        post("/v1/tenants", 201, tenants::sign_up_once).named("signUp", "Create an account and its first API key"),
-        get("/v1/tenants/me", tenants::me).named("getTenant", "Get the account"),
-        delete("/v1/tenants/me", 202, tenants::leave).named("deleteTenant", "Delete the account and all its clusters"),
+        post("/v1/tenants", 201, tenants::sign_up_once).named("signUp", "Create an account and its first API key").needs(Open),
+        get("/v1/tenants/me", tenants::me).named("getTenant", "Get the account").needs(Any),
+        delete("/v1/tenants/me", 202, tenants::leave).named("deleteTenant", "Delete the account and all its clusters").needs(Account(Owner)),
 
-        post("/v1/api-keys", 201, api_keys::create).named("createApiKey", "Create an API key").body_is_optional(),
-        get("/v1/api-keys", api_keys::list).named("listApiKeys", "List API keys"),
-        delete("/v1/api-keys/{id}", 204, api_keys::revoke).named("revokeApiKey", "Revoke an API key, unless it is the last one"),
+        post("/v1/api-keys", 201, api_keys::create).named("createApiKey", "Create an API key").body_is_optional().needs(Account(Owner)),
+        get("/v1/api-keys", api_keys::list).named("listApiKeys", "List API keys").needs(Account(Auditor)),
+        delete("/v1/api-keys/{id}", 204, api_keys::revoke).named("revokeApiKey", "Revoke an API key, unless it is the last one")
+            .needs(Account(Owner)),
 
-        get("/v1/versions", versions::list).named("listVersions", "List the offered Kubernetes versions"),
-        get("/v1/providers", providers::list).named("listProviders", "List the available node group providers"),
+        get("/v1/versions", versions::list).named("listVersions", "List the offered Kubernetes versions").needs(Any),
+        get("/v1/providers", providers::list).named("listProviders", "List the available node group providers").needs(Any),
 
-        post("/v1/clusters", 202, clusters::create).named("createCluster", "Create or clone a cluster"),
-        get("/v1/clusters", clusters::list).named("listClusters", "List clusters"),
-        get("/v1/clusters/{name}", clusters::get).named("getCluster", "Get a cluster, or wait for its next change"),
-        patch("/v1/clusters/{name}", clusters::patch).named("updateCluster", "Scale, protect, suspend or resume, or add pod ranges"),
-        delete("/v1/clusters/{name}", 202, clusters::delete).named("deleteCluster", "Delete a cluster and everything in it"),
-        get("/v1/clusters/{name}/usage", usage::get).named("getClusterUsage", "Get CPU, memory and requests for the last day"),
+        post("/v1/clusters", 202, clusters::create).named("createCluster", "Create or clone a cluster").needs(Somewhere(Admin)),
+        get("/v1/clusters", clusters::list).named("listClusters", "List clusters").needs(Any),
+        get("/v1/clusters/{name}", clusters::get).named("getCluster", "Get a cluster, or wait for its next change").needs(Cluster(User)),
+        patch("/v1/clusters/{name}", clusters::patch).named("updateCluster", "Scale, protect, suspend or resume, or add pod ranges")
+            .needs(Cluster(Admin)),
+        delete("/v1/clusters/{name}", 202, clusters::delete).named("deleteCluster", "Delete a cluster and everything in it").needs(Cluster(Admin)),
+        get("/v1/clusters/{name}/usage", usage::get).named("getClusterUsage", "Get CPU, memory and requests for the last day").needs(Cluster(Viewer)),
         post("/v1/clusters/{name}/upgrade", 202, upgrades::upgrade).named("upgradeCluster", "Upgrade to the next Kubernetes version")
-            .body_is_optional().or_200("A dry run, or the cluster has the version already"),
+            .body_is_optional().or_200("A dry run, or the cluster has the version already").needs(Cluster(Admin)),
         post("/v1/clusters/{name}/rollback", 202, upgrades::rollback).named("rollBackCluster", "Undo an upgrade of the last 7 days")
-            .body_is_optional().or_200("A dry run, or the cluster has the version already"),
+            .body_is_optional().or_200("A dry run, or the cluster has the version already").needs(Cluster(Admin)),
 
-        get("/v1/clusters/{name}/backup", past::get).named("getBackup", "Get the periods that can be restored"),
+        get("/v1/clusters/{name}/backup", past::get).named("getBackup", "Get the periods that can be restored").needs(Cluster(Viewer)),
         get("/v1/clusters/{name}/backup/export", past::export).named("exportCluster", "Export objects as they were")
-            .query::<ExportQuery>().response::<Export>(),
+            .query::<ExportQuery>().response::<Export>().needs(Cluster(Admin)),
         get("/v1/clusters/{name}/backup/diff", past::diff).named("diffCluster", "List what changed between two moments")
-            .query::<DiffQuery>().response::<Diff>(),
+            .query::<DiffQuery>().response::<Diff>().needs(Cluster(Admin)),
         post("/v1/clusters/{name}/backup/restore-objects", 200, past::restore_objects).named("restoreObjects", "Restore a namespace or kinds")
-            .response::<RestoredObjects>().creates_nothing(),
-        post("/v1/clusters/{name}/restore", 202, restore::post).named("restoreCluster", "Restore a cluster in place"),
-        post("/v1/clusters/{name}/release", 200, clone::release).named("releaseCluster", "Let a held cluster act outside itself").creates_nothing(),
-        get("/v1/deleted-clusters", deleted::list).named("listDeletedClusters", "List the clusters that can be undeleted"),
-        post("/v1/deleted-clusters/{id}/undelete", 202, deleted::undelete).named("undeleteCluster", "Undelete a cluster").body_is_optional(),
+            .response::<RestoredObjects>().creates_nothing().needs(Cluster(Admin)),
+        post("/v1/clusters/{name}/restore", 202, restore::post).named("restoreCluster", "Restore a cluster in place").needs(Cluster(Admin)),
+        post("/v1/clusters/{name}/release", 200, clone::release).named("releaseCluster", "Let a held cluster act outside itself").creates_nothing()
+            .needs(Cluster(Admin)),
+        get("/v1/deleted-clusters", deleted::list).named("listDeletedClusters", "List the clusters that can be undeleted").needs(Somewhere(Viewer)),
+        post("/v1/deleted-clusters/{id}/undelete", 202, deleted::undelete).named("undeleteCluster", "Undelete a cluster").body_is_optional()
+            .needs(Somewhere(Admin)),
 
-        post("/v1/imports", 202, import::create).named("createImport", "Create a cluster to import into"),
+        post("/v1/imports", 202, import::create).named("createImport", "Create a cluster to import into").needs(Somewhere(Admin)),
         post("/v1/clusters/{name}/import/start", 200, import::start).named("startImport", "Start an import, or start it again")
-            .response::<ImportAttempt>(),
+            .response::<ImportAttempt>().needs(Cluster(Admin)),
         post("/v1/clusters/{name}/import/objects", 200, import::objects).named("importObjects", "Store records of etcd")
-            .body::<ImportBatch>().response::<ImportReport>(),
-        post("/v1/clusters/{name}/import/finish", 204, import::finish).named("finishImport", "Open an imported cluster to clients"),
+            .body::<ImportBatch>().response::<ImportReport>().needs(Cluster(Admin)),
+        post("/v1/clusters/{name}/import/finish", 204, import::finish).named("finishImport", "Open an imported cluster to clients")
+            .needs(Cluster(Admin)),
 
-        post("/v1/clusters/{name}/kubeconfigs", 201, kubeconfigs::create).named("createKubeconfig", "Create a kubeconfig").body_is_optional(),
-        get("/v1/clusters/{name}/kubeconfigs", kubeconfigs::list).named("listKubeconfigs", "List a cluster's kubeconfigs"),
-        delete("/v1/clusters/{name}/kubeconfigs/{id}", 204, kubeconfigs::revoke).named("revokeKubeconfig", "Revoke a kubeconfig"),
+        post("/v1/clusters/{name}/kubeconfigs", 201, kubeconfigs::create).named("createKubeconfig", "Create a kubeconfig").body_is_optional()
+            .needs(Cluster(Owner)),
+        get("/v1/clusters/{name}/kubeconfigs", kubeconfigs::list).named("listKubeconfigs", "List a cluster's kubeconfigs").needs(Cluster(Owner)),
+        delete("/v1/clusters/{name}/kubeconfigs/{id}", 204, kubeconfigs::revoke).named("revokeKubeconfig", "Revoke a kubeconfig")
+            .needs(Cluster(Owner)),
 
-        post("/v1/clusters/{name}/node-groups", 202, node_groups::create).named("createNodeGroup", "Create a node group"),
-        get("/v1/clusters/{name}/node-groups", node_groups::list).named("listNodeGroups", "List a cluster's node groups"),
-        get("/v1/clusters/{name}/node-groups/{group}", node_groups::get).named("getNodeGroup", "Get a node group, or wait for its next change"),
-        patch("/v1/clusters/{name}/node-groups/{group}", node_groups::patch).named("updateNodeGroup", "Scale or change a node group"),
+        post("/v1/clusters/{name}/node-groups", 202, node_groups::create).named("createNodeGroup", "Create a node group").needs(Cluster(Admin)),
+        get("/v1/clusters/{name}/node-groups", node_groups::list).named("listNodeGroups", "List a cluster's node groups").needs(Cluster(Viewer)),
+        get("/v1/clusters/{name}/node-groups/{group}", node_groups::get).named("getNodeGroup", "Get a node group, or wait for its next change")
+            .needs(Cluster(Viewer)),
+        patch("/v1/clusters/{name}/node-groups/{group}", node_groups::patch).named("updateNodeGroup", "Scale or change a node group")
+            .needs(Cluster(Admin)),
         delete("/v1/clusters/{name}/node-groups/{group}", 202, node_groups::delete)
-            .named("deleteNodeGroup", "Drain and terminate a group's machines, then delete it"),
+            .named("deleteNodeGroup", "Drain and terminate a group's machines, then delete it").needs(Cluster(Admin)),
 
         post("/v1/clusters/{name}/node-tokens", 201, node_tokens::create).named("createNodeToken", "Create a token for joining nodes")
-            .body_is_optional(),
-        get("/v1/clusters/{name}/node-tokens", node_tokens::list).named("listNodeTokens", "List a cluster's node tokens"),
-        delete("/v1/clusters/{name}/node-tokens/{id}", 204, node_tokens::revoke).named("revokeNodeToken", "Revoke a node token"),
+            .body_is_optional().needs(Cluster(Admin)),
+        get("/v1/clusters/{name}/node-tokens", node_tokens::list).named("listNodeTokens", "List a cluster's node tokens").needs(Cluster(Admin)),
+        delete("/v1/clusters/{name}/node-tokens/{id}", 204, node_tokens::revoke).named("revokeNodeToken", "Revoke a node token")
+            .needs(Cluster(Admin)),
     ]
 }
 

@@ -41,6 +41,8 @@ pub struct Parts {
     pub(crate) gateway: Gateway,
     pub(crate) read_permits: ReadPermits,
     pub(crate) relay_permits: ReadPermits,
+    pub(crate) settings_writers: ReadPermits,
+    pub(crate) login_writers: ReadPermits,
     pub(crate) uploads: Uploads,
     pub clock: Arc<dyn Clock>,
     /// What the console's viewers see change.
@@ -82,6 +84,8 @@ impl App {
             gateway: Gateway::new(config.kubeconfig.clone()),
             read_permits: ReadPermits::default(),
             relay_permits: ReadPermits::default(),
+            settings_writers: ReadPermits::default(),
+            login_writers: ReadPermits::default(),
             uploads: Uploads::default(),
             clock: Arc::new(SystemClock),
         }))

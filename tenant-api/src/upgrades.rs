@@ -73,7 +73,7 @@ pub async fn run(
 ) -> Result<UpgradeResult, Problem> {
     // A dry run must not be taken for the order that shares its key.
     let id = idempotency.draw(app, caller, if request.dry_run { "upgrade check" } else { "upgrade" }).id(ID_LENGTH);
-    let checked = check(app, &cluster, way, request, id).await?;
+    let checked = check(app, caller, &cluster, way, request, id).await?;
     let cluster = if request.dry_run { cluster } else { checked.place(app, caller, cluster).await? };
     let (from, to) = checked.order.map_or_else(|| (cluster.spec.version.clone(), cluster.spec.version.clone()), |order| (order.from, order.to));
     let findings = checked.report.map(|report| report.findings).unwrap_or_default();
@@ -99,7 +99,7 @@ pub struct Checked {
 }
 
 /// Applies the rules and, for a new order, runs the cluster's check. Changes nothing.
-pub async fn check(app: &App, cluster: &Cluster, way: Way, request: &UpgradeRequest, id: String) -> Result<Checked, Problem> {
+pub async fn check(app: &App, caller: &Caller, cluster: &Cluster, way: Way, request: &UpgradeRequest, id: String) -> Result<Checked, Problem> {
     let to = request.to.as_deref().map(|to| versions::minor("to", to)).transpose()?;
     let wish = Wish { id, way, to, force: request.force };
     let offered = versions::offered(app).await?;
@@ -107,7 +107,7 @@ pub async fn check(app: &App, cluster: &Cluster, way: Way, request: &UpgradeRequ
     let report = match order.as_ref().filter(|order| cluster.spec.upgrade.as_ref() != Some(*order)) {
         Some(order) => {
             let path = format!("/wheelhouse/version/check?to={}", order.to);
-            Some(relay::send(app, cluster, Method::GET, &path, Bytes::new()).await?.json().await?)
+            Some(relay::send(app, caller, cluster, Method::GET, &path, Bytes::new()).await?.json().await?)
         }
         None => None,
     };

@@ -50,12 +50,12 @@ struct Report {
 }
 
 /// Reads the history without waking the cluster.
-pub async fn history(app: &App, cluster: &Cluster) -> Result<History, Problem> {
+pub async fn history(app: &App, caller: &Caller, cluster: &Cluster) -> Result<History, Problem> {
     require_ready(cluster)?;
     let bundle = bundle(app, cluster).await?;
     let mut reads = Vec::new();
     for member in cluster.status.iter().flat_map(|status| &status.members).filter(|member| member.ready) {
-        let reader = ClusterReader::of_replica(app, cluster, &bundle, member.replica_id.0)?;
+        let reader = ClusterReader::as_service(app, caller, cluster, &bundle, Some(member.replica_id.0))?;
         reads.push(tokio::time::timeout(REPLICA_TIMEOUT, async move { reader.json::<Report>("/wheelhouse/usage", "application/json").await }));
     }
     let reports: Vec<Report> = join_all(reads).await.into_iter().flatten().flatten().collect();
@@ -75,7 +75,7 @@ fn merge(reports: &[Report], now: i64) -> Option<History> {
 
 /// `GET /v1/clusters/{name}/usage`
 pub async fn get(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<Usage>, Problem> {
-    let history = history(&app, &clusters::find(&caller, &name).await?).await?;
+    let history = history(&app, &caller, &clusters::find(&caller, &name).await?).await?;
     let items = history.iter().map(|(minute, sample)| UsageSample {
         time: Timestamp::from_second(minute * 60).unwrap_or_default().to_string(),
         requests: sample.requests,

@@ -4,12 +4,12 @@ use axum::Json;
 use axum::extract::{Path, State};
 use serde_json::{Value, json};
 use wheelhouse_base::Moment;
-use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_kinds::fleet::cluster::ClusterSpec;
 use wheelhouse_kinds::fleet::cluster::backup::Origin;
+use wheelhouse_kinds::fleet::{Cluster, Role};
 pub use wheelhouse_tenant_types::CloneSource as Source;
 
-use super::{past_moment, require_archive, require_not_deleting};
+use super::{past_moment, require_archive, require_not_deleting, require_on_both};
 use crate::auth::Caller;
 use crate::clusters::{self, Create, PublicCluster, find, public};
 use crate::idempotency::Idempotency;
@@ -26,6 +26,7 @@ pub async fn make(
     protected: bool,
     idempotency: &Idempotency,
 ) -> Result<Cluster, Problem> {
+    caller.require(Role::Admin, &request.name)?;
     // A retry succeeds even if the source is gone by now.
     if let Some(made) = idempotency.made(&caller.clusters(), "cluster", &request.name).await? {
         return Ok(made);
@@ -35,10 +36,11 @@ pub async fn make(
     }
     let at = from.at.as_deref().map_or(Ok(Moment::Latest), |at| past_moment("from.at", at, app.clock.now()))?;
     let source = find(caller, &from.cluster).await?;
+    require_on_both(caller, source.name(), &request.name)?;
     require_not_deleting(&source)?;
     let spec = ClusterSpec { deletion_protection: protected, ..spec(&source, at, &request)? };
     versions::require_offered(app, &spec.version).await?;
-    require_archive(app, &source).await?;
+    require_archive(app, caller, &source).await?;
     clusters::submit(caller, &request.name, json!(spec), idempotency).await
 }
 

@@ -9,12 +9,12 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::json;
 use wheelhouse_base::{ClusterId, Moment, Timestamp};
 use wheelhouse_client::{Api, ListOptions};
-use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_kinds::fleet::cluster::backup::{DELETED_LABEL, DeletedCluster};
+use wheelhouse_kinds::fleet::{Cluster, Role};
 pub use wheelhouse_tenant_types::DeletedCluster as PublicDeleted;
 use wheelhouse_tenant_types::{DeletedClusters, UndeleteRequest};
 
-use super::claim;
+use super::{claim, require_on_both};
 use crate::auth::Caller;
 use crate::clusters::{self, PublicCluster, public};
 use crate::idempotency::{Idempotency, reused};
@@ -24,14 +24,14 @@ use crate::state::App;
 
 const WHAT: &str = "deleted cluster";
 
-/// The clusters that can be undeleted now, newest first.
+/// The clusters that can be undeleted now and that the caller may view, newest first.
 pub async fn all(app: &App, caller: &Caller) -> Result<Vec<PublicDeleted>, Problem> {
     let options = ListOptions { label_selector: DELETED_LABEL.to_owned(), ..ListOptions::default() };
     let records: Vec<ConfigMap> = records(caller).items(&options).await.map_err(|error| Problem::from_client(WHAT, "", &error))?;
     let in_use: Vec<ClusterId> = clusters::stored(caller).await?.iter().map(Cluster::cluster_id).collect();
     let now = app.clock.now();
     let mut deleted: Vec<DeletedCluster> = records.iter().filter_map(DeletedCluster::read).collect();
-    deleted.retain(|deleted| now < deleted.expires_at() && !in_use.contains(&deleted.id));
+    deleted.retain(|deleted| now < deleted.expires_at() && !in_use.contains(&deleted.id) && caller.may(Role::Viewer, &deleted.name));
     deleted.sort_by_key(|deleted| std::cmp::Reverse(deleted.deleted_at));
     let time = |at: Timestamp| Moment::Time(Timestamp::from_secs(at.as_secs())).to_string();
     let shown = deleted.iter().map(|deleted| PublicDeleted {
@@ -71,8 +71,9 @@ pub async fn bring_back(app: &App, caller: &Caller, id: &str, name: Option<&str>
         return Ok(made);
     }
     let deleted = record.as_ref().and_then(DeletedCluster::read).filter(|deleted| deleted.id == id && app.clock.now() < deleted.expires_at());
-    let deleted = deleted.ok_or_else(|| Problem::not_found(WHAT, id.as_str()))?;
+    let deleted = deleted.filter(|deleted| caller.role_on(&deleted.name).is_some()).ok_or_else(|| Problem::not_found(WHAT, id.as_str()))?;
     let name = name.unwrap_or(&deleted.name);
+    require_on_both(caller, &deleted.name, name)?;
     crate::versions::require_offered(app, &deleted.spec.version).await?;
     claim::acquire(app, caller, &id, name).await?;
     let created = create(caller, &deleted, name, idempotency).await;
@@ -98,6 +99,9 @@ async fn create(caller: &Caller, deleted: &DeletedCluster, name: &str, idempoten
 /// The cluster that an earlier request with the same key undeleted. Fails with 409 if any other cluster has the id.
 async fn already_undeleted(caller: &Caller, id: &ClusterId, idempotency: &Idempotency) -> Result<Option<Cluster>, Problem> {
     let Some(cluster) = clusters::stored(caller).await?.into_iter().find(|cluster| cluster.cluster_id() == *id) else { return Ok(None) };
+    if caller.role_on(cluster.name()).is_none() {
+        return Err(Problem::not_found(WHAT, id.as_str()));
+    }
     if cluster.is_deleting() {
         return Err(Problem::conflict(format!("cluster {:?} is still being deleted; try again when it is gone", cluster.name())));
     }

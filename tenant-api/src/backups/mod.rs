@@ -18,8 +18,9 @@ pub mod restore;
 use std::time::Duration;
 
 use wheelhouse_base::{Moment, Timestamp};
-use wheelhouse_kinds::fleet::{Cluster, conditions};
+use wheelhouse_kinds::fleet::{Cluster, Role, conditions};
 
+use crate::auth::Caller;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -41,14 +42,20 @@ pub fn past_moment(field: &str, value: &str, now: Timestamp) -> Result<Moment, P
 }
 
 /// Fails with 409 if the cluster says that the service has no archive.
-async fn require_archive(app: &App, cluster: &Cluster) -> Result<(), Problem> {
+async fn require_archive(app: &App, caller: &Caller, cluster: &Cluster) -> Result<(), Problem> {
     if has_archived_condition(cluster) {
         return Ok(());
     }
-    match tokio::time::timeout(ARCHIVE_CHECK_TIMEOUT, past::status(app, cluster)).await {
+    match tokio::time::timeout(ARCHIVE_CHECK_TIMEOUT, past::status(app, caller, cluster)).await {
         Ok(Ok(status)) if !status.enabled => Err(no_archive(cluster)),
         _ => Ok(()),
     }
+}
+
+/// For giving the contents of the cluster `source` the name `target`. Roles go by name, so a new name must not give the caller a higher one.
+fn require_on_both(caller: &Caller, source: &str, target: &str) -> Result<(), Problem> {
+    caller.require(Role::Admin, target)?;
+    caller.require(caller.role_on(target).unwrap_or(Role::Admin), source)
 }
 
 fn has_archived_condition(cluster: &Cluster) -> bool {

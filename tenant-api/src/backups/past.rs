@@ -15,7 +15,8 @@ pub use wheelhouse_tenant_types::{Backup as BackupStatus, RestoreObjectsRequest 
 use super::past_moment;
 use super::relay::{self, Relayed};
 use crate::auth::Caller;
-use crate::cluster_reader::ClusterReader;
+use crate::cluster_access::bundle;
+use crate::cluster_reader::{ClusterReader, require_ready};
 use crate::clusters::find;
 use crate::pages::Sent;
 use crate::problem::Problem;
@@ -27,32 +28,33 @@ const BASE: &str = "/wheelhouse/backup";
 type Parameters = Vec<(String, String)>;
 
 /// Fails with 409 unless the cluster is ready.
-pub async fn status(app: &App, cluster: &Cluster) -> Result<BackupStatus, Problem> {
-    ClusterReader::open(app, cluster).await?.json(BASE, "application/json").await
+pub async fn status(app: &App, caller: &Caller, cluster: &Cluster) -> Result<BackupStatus, Problem> {
+    require_ready(cluster)?;
+    ClusterReader::as_service(app, caller, cluster, &bundle(app, cluster).await?, None)?.json(BASE, "application/json").await
 }
 
 /// `GET /v1/clusters/{name}/backup`
 pub async fn get(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<BackupStatus>, Problem> {
-    status(&app, &find(&caller, &name).await?).await.map(Json)
+    status(&app, &caller, &find(&caller, &name).await?).await.map(Json)
 }
 
 /// `GET /v1/clusters/{name}/backup/export`
 pub async fn export(State(app): State<App>, caller: Caller, Path(name): Path<String>, Query(given): Query<Parameters>) -> Result<Relayed, Problem> {
     let cluster = find(&caller, &name).await?;
     let path = format!("{BASE}/export?{}", query(&given, &["at"], app.clock.now())?);
-    relay::send(&app, &cluster, Method::GET, &path, Bytes::new()).await
+    relay::send(&app, &caller, &cluster, Method::GET, &path, Bytes::new()).await
 }
 
 /// `GET /v1/clusters/{name}/backup/diff`
 pub async fn diff(State(app): State<App>, caller: Caller, Path(name): Path<String>, Query(given): Query<Parameters>) -> Result<Relayed, Problem> {
     let cluster = find(&caller, &name).await?;
     let path = format!("{BASE}/diff?{}", query(&given, &["from", "to"], app.clock.now())?);
-    relay::send(&app, &cluster, Method::GET, &path, Bytes::new()).await
+    relay::send(&app, &caller, &cluster, Method::GET, &path, Bytes::new()).await
 }
 
-pub async fn put_back(app: &App, cluster: &Cluster, request: RestoreObjects) -> Result<Relayed, Problem> {
+pub async fn put_back(app: &App, caller: &Caller, cluster: &Cluster, request: RestoreObjects) -> Result<Relayed, Problem> {
     let request = RestoreObjects { at: past_moment("at", &request.at, app.clock.now())?.to_string(), ..request };
-    relay::send(app, cluster, Method::POST, &format!("{BASE}/restore"), json!(request).to_string().into()).await
+    relay::send(app, caller, cluster, Method::POST, &format!("{BASE}/restore"), json!(request).to_string().into()).await
 }
 
 /// `POST /v1/clusters/{name}/backup/restore-objects`
@@ -62,7 +64,7 @@ pub async fn restore_objects(
     Path(name): Path<String>,
     sent: Sent<RestoreObjects>,
 ) -> Result<Relayed, Problem> {
-    put_back(&app, &find(&caller, &name).await?, sent.read()?).await
+    put_back(&app, &caller, &find(&caller, &name).await?, sent.read()?).await
 }
 
 /// The query for the cluster. An unknown parameter is refused: a misspelt filter would select everything.

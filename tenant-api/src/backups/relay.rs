@@ -14,12 +14,13 @@ use http_body_util::{BodyExt, Limited};
 use serde::de::DeserializeOwned;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::time::{Instant, timeout_at};
-use wheelhouse_client::{ResponseBody, Transport, TransportError};
+use wheelhouse_client::{ResponseBody, TransportError};
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_meta::Status;
 
+use crate::auth::Caller;
 use crate::availability::open_import;
-use crate::cluster_access::{bundle, transport};
+use crate::cluster_access::{Connection, bundle};
 use crate::cluster_reader::{require_ready, unreachable};
 use crate::problem::Problem;
 use crate::state::App;
@@ -42,8 +43,8 @@ pub struct Relayed {
     _permit: OwnedSemaphorePermit,
 }
 
-/// Sends a request to any ready replica. An error carries the cluster's own message.
-pub async fn send(app: &App, cluster: &Cluster, method: Method, path: &str, body: Bytes) -> Result<Relayed, Problem> {
+/// Sends a request to any ready replica, as the caller. An error carries the cluster's own message.
+pub async fn send(app: &App, caller: &Caller, cluster: &Cluster, method: Method, path: &str, body: Bytes) -> Result<Relayed, Problem> {
     if cluster.spec.suspended || cluster.is_deleting() {
         require_ready(cluster)?;
     }
@@ -53,12 +54,12 @@ pub async fn send(app: &App, cluster: &Cluster, method: Method, path: &str, body
             2,
         )
     })?;
-    let transport = transport(app, cluster, &bundle(app, cluster).await?, "")?;
+    let connection = Connection::as_caller(app, caller, cluster, &bundle(app, cluster).await?)?;
     let writes = method != Method::GET;
     let request = Request::builder().method(method).uri(path).header(ACCEPT, JSON).header(CONTENT_TYPE, JSON).header(USER_AGENT, "wheelhouse-api");
     let request = request.body(body).map_err(|_| Problem::bad_request("the URL is too long"))?;
     let deadline = Instant::now() + TIMEOUT;
-    let (head, body) = match timeout_at(deadline, transport.send(request)).await {
+    let (head, body) = match timeout_at(deadline, connection.send(request)).await {
         Ok(Ok(response)) => response.into_parts(),
         Ok(Err(TransportError::Connect { .. })) => return Err(require_ready(cluster).err().unwrap_or_else(unreachable)),
         _ if writes => return Err(Problem::unknown("the cluster did not respond, and may have restored some objects; a dry run shows the rest")),

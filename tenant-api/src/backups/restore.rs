@@ -62,6 +62,7 @@ pub async fn post(
 
 /// Orders the restore. The write is conditional on the version that was checked, so of two concurrent restores one gets a 409.
 pub async fn start(app: &App, caller: &Caller, mut cluster: Cluster, at: Moment, lost: bool, idempotency: &Idempotency) -> Result<Cluster, Problem> {
+    caller.check_address(&cluster)?;
     let name = cluster.name().to_owned();
     let restore = Restore { id: idempotency.draw(app, caller, "restore").id(ID_LENGTH), at, lost };
     let mut attempt = 1;
@@ -71,7 +72,7 @@ pub async fn start(app: &App, caller: &Caller, mut cluster: Cluster, at: Moment,
         }
         check(&cluster, lost)?;
         if attempt == 1 {
-            require_archive(app, &cluster).await?;
+            require_archive(app, caller, &cluster).await?;
         }
         let ids: Vec<&str> = std::iter::once(restore.id.as_str()).chain(history(&cluster)).take(HISTORY_LENGTH).collect();
         let patch = json!({

@@ -15,6 +15,7 @@ use super::inventory::contains_words;
 use super::layout::{Account, cluster_head, page as answer};
 use super::parts::{empty, shortened, time, unread_in};
 use super::session::Session;
+use crate::auth::Caller;
 use crate::cluster_reader::ClusterReader;
 use crate::clusters::{PublicCluster, find, public};
 use crate::problem::Problem;
@@ -134,8 +135,8 @@ pub async fn read(reader: &ClusterReader, selector: &str) -> Result<Rows, Proble
 }
 
 /// Reads warnings separately, so that many normal events cannot push them out.
-async fn load(app: &App, cluster: &Cluster, filter: &Filter) -> Result<Rows, Problem> {
-    let reader = ClusterReader::open(app, cluster).await?;
+async fn load(app: &App, caller: &Caller, cluster: &Cluster, filter: &Filter) -> Result<Rows, Problem> {
+    let reader = ClusterReader::open(app, caller, cluster).await?;
     let mut events = read(&reader, WARNINGS).await?;
     if !filter.warnings {
         let normal = read(&reader, "type!=Warning").await?;
@@ -151,7 +152,7 @@ async fn load(app: &App, cluster: &Cluster, filter: &Filter) -> Result<Rows, Pro
 pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(filter): Query<Filter>) -> Result<Response, Problem> {
     let stored = find(&session.caller, &name).await?;
     let cluster = public(&app, &stored);
-    let events = load(&app, &stored, &filter).await;
+    let events = load(&app, &session.caller, &stored, &filter).await;
     let account = Account::of(&session, token(&app, &session));
     Ok(answer(&shell(&account, &cluster, view(&cluster, &filter, &events))))
 }

@@ -51,7 +51,7 @@ pub async fn as_pages(State(app): State<App>, request: Request, next: Next) -> R
     {
         // Checking the session takes two reads, which a rate-limited or failing request must not cause.
         let keeps_navigation = matches!(problem.status.as_u16(), 400 | 403..=422);
-        let session = if keeps_navigation { Session::from_request_parts(&mut parts, &app).await.ok() } else { None };
+        let session = if keeps_navigation { Session::of_request(&app, &parts).await.ok() } else { None };
         let mut account = session.map(|session| Account::of(&session, token(&app, &session)));
         if problem.kind == Problem::suspended().kind {
             let cookie = SessionCookie::from_request_parts(&mut parts, &app).await.ok();

@@ -15,6 +15,7 @@ use super::inventory::{contains_words, path_segment};
 use super::layout::{self, Account, cluster_head};
 use super::parts::{empty, unread_in};
 use super::session::Session;
+use crate::auth::Caller;
 use crate::cluster_reader::ClusterReader;
 use crate::clusters::{find, public};
 use crate::problem::Problem;
@@ -41,17 +42,17 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
     let content = if query.pod.is_empty() {
         empty("No pod selected", html! { p { "Choose one under " a href={ "/clusters/" (name) "/workloads" } { "Workloads" } "." } })
     } else {
-        load(&app, &stored, &query).await.unwrap_or_else(|problem| unread_in(cluster.state, &problem))
+        load(&app, &session.caller, &stored, &query).await.unwrap_or_else(|problem| unread_in(cluster.state, &problem))
     };
     let body = html! { (cluster_head(&cluster, "/workloads")) div id="logs" data-refresh="4" { (content) } };
     Ok(layout::page(&shell(&Account::of(&session, token(&app, &session)), &cluster, body)))
 }
 
-async fn load(app: &App, cluster: &Cluster, selection: &Selection) -> Result<Markup, Problem> {
+async fn load(app: &App, caller: &Caller, cluster: &Cluster, selection: &Selection) -> Result<Markup, Problem> {
     let namespace = path_segment("namespace", &selection.namespace)?;
     let name = path_segment("pod", &selection.pod)?;
     let path = format!("/api/v1/namespaces/{namespace}/pods/{name}");
-    let reader = ClusterReader::open(app, cluster).await?;
+    let reader = ClusterReader::open(app, caller, cluster).await?;
     let containers = container_names(reader.json(&path, "application/json").await?);
     let container = containers.iter().find(|name| **name == selection.container).or(containers.first()).map_or("", String::as_str);
     let options = format!("previous={}&timestamps=true&tailLines={TAIL_LINES}&limitBytes={MAX_BYTES}", selection.previous);

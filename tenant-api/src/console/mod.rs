@@ -52,56 +52,70 @@ mod yaml;
 
 pub use failure::as_pages;
 pub use live::Live;
-pub(crate) use live::Viewer;
+pub(crate) use live::Viewer as LiveViewer;
 
 use axum::Router;
-use axum::routing::{get, post};
+use axum::routing::{MethodRouter, get, post};
+use wheelhouse_kinds::fleet::Role::{Admin, Auditor, Owner, User, Viewer};
 
+use crate::permission::Need::{self, Account, Any, Cluster, Open, Somewhere};
 use crate::state::App;
 
 /// The console's pages. No name of a cluster can meet a page's: `/clusters/` is followed by names alone.
 pub fn router() -> Router<App> {
-    Router::new()
-        .route("/", get(sign_in::home))
-        .route("/sign-in", get(sign_in::page).post(sign_in::submit))
-        .route("/sign-up", get(sign_up::page).post(sign_up::submit))
-        .route("/sign-out", post(sign_in::sign_out))
-        .route("/clusters", get(cluster_list::page))
-        .route("/new-cluster", get(new_cluster::page).post(new_cluster::submit))
-        .route("/clusters/{name}", get(overview::page))
-        .route("/clusters/{name}/workloads", get(workloads::page))
-        .route("/clusters/{name}/services", get(services::page))
-        .route("/clusters/{name}/yaml", get(yaml::page))
-        .route("/clusters/{name}/logs", get(logs::page))
-        .route("/clusters/{name}/settings", get(settings::page))
-        .route("/clusters/{name}/scale", post(settings::scale))
-        .route("/clusters/{name}/version", get(version::page).post(version::submit))
-        .route("/clusters/{name}/pod-cidrs", post(settings::add_pod_cidr))
-        .route("/clusters/{name}/suspend", get(suspend::page).post(settings::suspend))
-        .route("/clusters/{name}/delete", get(delete_cluster::page).post(delete_cluster::submit))
-        .route("/clusters/{name}/protect", post(settings::protect))
-        .route("/clusters/{name}/backups", get(backups::page))
-        .route("/clusters/{name}/restore", get(backups::restore::page).post(backups::restore::submit))
-        .route("/clusters/{name}/restore-namespace", get(backups::namespace::page).post(backups::namespace::submit))
-        .route("/clusters/{name}/clone", get(backups::clone::page).post(backups::clone::submit))
-        .route("/clusters/{name}/release", post(backups::clone::release))
-        .route("/undelete", get(backups::deleted::page).post(backups::deleted::submit))
-        .route("/clusters/{name}/nodes", get(nodes::page))
-        .route("/clusters/{name}/new-node-group", get(node_groups::page).post(node_groups::submit))
-        .route("/clusters/{name}/node-groups/{group}", get(edit_node_group::page).post(edit_node_group::submit))
-        .route("/clusters/{name}/node-groups/{group}/resize", post(edit_node_group::submit))
-        .route("/clusters/{name}/node-groups/{group}/delete", post(node_groups::delete))
-        .route("/clusters/{name}/events", get(events::page))
-        .route("/clusters/{name}/kubeconfigs", get(kubeconfigs::page).post(kubeconfigs::submit))
-        .route("/clusters/{name}/kubeconfigs/{id}/revoke", post(kubeconfigs::revoke))
-        .route("/clusters/{name}/node-tokens", get(node_tokens::page).post(node_tokens::submit))
-        .route("/clusters/{name}/node-tokens/{id}/revoke", post(node_tokens::revoke))
-        .route("/search", get(search::page))
-        .route("/usage", get(usage::page))
-        .route("/api-keys", get(api_keys::page).post(api_keys::submit))
-        .route("/api-keys/{id}/revoke", post(api_keys::revoke))
-        .route("/live/clusters", get(stream::of_clusters))
-        .route("/live/clusters/{name}", get(stream::of_cluster))
-        .route("/live/clusters/{name}/nodes", get(stream::of_nodes))
-        .route("/assets/{file}", get(assets::serve))
+    Pages(Router::new())
+        .route("/", Any, get(sign_in::home))
+        .route("/sign-in", Open, get(sign_in::page).post(sign_in::submit))
+        .route("/sign-up", Open, get(sign_up::page).post(sign_up::submit))
+        .route("/sign-out", Open, post(sign_in::sign_out))
+        .route("/clusters", Any, get(cluster_list::page))
+        .route("/new-cluster", Somewhere(Admin), get(new_cluster::page).post(new_cluster::submit))
+        .route("/clusters/{name}", Cluster(User), get(overview::page))
+        .route("/clusters/{name}/workloads", Cluster(Viewer), get(workloads::page))
+        .route("/clusters/{name}/services", Cluster(Viewer), get(services::page))
+        .route("/clusters/{name}/yaml", Cluster(Viewer), get(yaml::page))
+        .route("/clusters/{name}/logs", Cluster(Viewer), get(logs::page))
+        .route("/clusters/{name}/settings", Cluster(Admin), get(settings::page))
+        .route("/clusters/{name}/scale", Cluster(Admin), post(settings::scale))
+        .route("/clusters/{name}/version", Cluster(Admin), get(version::page).post(version::submit))
+        .route("/clusters/{name}/pod-cidrs", Cluster(Admin), post(settings::add_pod_cidr))
+        .route("/clusters/{name}/suspend", Cluster(Admin), get(suspend::page).post(settings::suspend))
+        .route("/clusters/{name}/delete", Cluster(Admin), get(delete_cluster::page).post(delete_cluster::submit))
+        .route("/clusters/{name}/protect", Cluster(Admin), post(settings::protect))
+        .route("/clusters/{name}/backups", Cluster(Viewer), get(backups::page))
+        .route("/clusters/{name}/restore", Cluster(Admin), get(backups::restore::page).post(backups::restore::submit))
+        .route("/clusters/{name}/restore-namespace", Cluster(Admin), get(backups::namespace::page).post(backups::namespace::submit))
+        .route("/clusters/{name}/clone", Cluster(Admin), get(backups::clone::page).post(backups::clone::submit))
+        .route("/clusters/{name}/release", Cluster(Admin), post(backups::clone::release))
+        .route("/undelete", Somewhere(Admin), get(backups::deleted::page).post(backups::deleted::submit))
+        .route("/clusters/{name}/nodes", Cluster(Viewer), get(nodes::page))
+        .route("/clusters/{name}/new-node-group", Cluster(Admin), get(node_groups::page).post(node_groups::submit))
+        .route("/clusters/{name}/node-groups/{group}", Cluster(Admin), get(edit_node_group::page).post(edit_node_group::submit))
+        .route("/clusters/{name}/node-groups/{group}/resize", Cluster(Admin), post(edit_node_group::submit))
+        .route("/clusters/{name}/node-groups/{group}/delete", Cluster(Admin), post(node_groups::delete))
+        .route("/clusters/{name}/events", Cluster(Viewer), get(events::page))
+        .route("/clusters/{name}/kubeconfigs", Cluster(User), get(kubeconfigs::page))
+        .route("/clusters/{name}/kubeconfigs", Cluster(Owner), post(kubeconfigs::submit))
+        .route("/clusters/{name}/kubeconfigs/{id}/revoke", Cluster(Owner), post(kubeconfigs::revoke))
+        .route("/clusters/{name}/node-tokens", Cluster(Admin), get(node_tokens::page).post(node_tokens::submit))
+        .route("/clusters/{name}/node-tokens/{id}/revoke", Cluster(Admin), post(node_tokens::revoke))
+        .route("/search", Any, get(search::page))
+        .route("/usage", Somewhere(Viewer), get(usage::page))
+        .route("/api-keys", Account(Auditor), get(api_keys::page))
+        .route("/api-keys", Account(Owner), post(api_keys::submit))
+        .route("/api-keys/{id}/revoke", Account(Owner), post(api_keys::revoke))
+        .route("/live/clusters", Any, get(stream::of_clusters))
+        .route("/live/clusters/{name}", Cluster(User), get(stream::of_cluster))
+        .route("/live/clusters/{name}/nodes", Cluster(Viewer), get(stream::of_nodes))
+        .route("/assets/{file}", Open, get(assets::serve))
+        .0
+}
+
+/// A router that takes no route without its least role.
+struct Pages(Router<App>);
+
+impl Pages {
+    fn route(self, path: &str, need: Need, handlers: MethodRouter<App>) -> Self {
+        Self(self.0.route(path, need.guard(handlers)))
+    }
 }

@@ -64,7 +64,7 @@ pub struct Glance {
 pub async fn glance(app: &App, caller: &Caller, cluster: &PublicCluster) -> Result<Glance, Problem> {
     let groups = crate::node_groups::all(caller, &cluster.name, &Page::whole()).await?.items;
     let is_read = is_in_use(cluster, &groups);
-    let contents = if is_read { load(app, &find(caller, &cluster.name).await?, false).await? } else { Contents::default() };
+    let contents = if is_read { load(app, caller, &find(caller, &cluster.name).await?, false).await? } else { Contents::default() };
     let nodes = &contents.nodes.items;
     Ok(Glance {
         ready_nodes: nodes.iter().filter(|node| node.health == Health::Healthy).count(),
@@ -85,7 +85,7 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
     let stored = find(&session.caller, &name).await?;
     let cluster = public(&app, &stored);
     let groups = crate::node_groups::all(&session.caller, &name, &Page::whole()).await?.items;
-    let (contents, history) = tokio::join!(load(&app, &stored, true), usage::history(&app, &stored));
+    let (contents, history) = tokio::join!(load(&app, &session.caller, &stored, true), usage::history(&app, &session.caller, &stored));
     let now = app.now().as_second() / 60;
     let age = stored.metadata.creation_timestamp.as_ref().map_or(0, |created| now - created.0.as_second() / 60);
     let chosen = RANGES.into_iter().find(|(label, _)| query.range.as_deref() == Some(*label));
@@ -115,8 +115,8 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
     Ok(layout::page(&cluster::shell(&Account::of(&session, token(&app, &session)), &cluster, body)))
 }
 
-async fn load(app: &App, cluster: &Cluster, with_warnings: bool) -> Result<Contents, Problem> {
-    let reader = ClusterReader::open(app, cluster).await?;
+async fn load(app: &App, caller: &Caller, cluster: &Cluster, with_warnings: bool) -> Result<Contents, Problem> {
+    let reader = ClusterReader::open(app, caller, cluster).await?;
     let (nodes, pods, workloads, warnings) = tokio::try_join!(
         inventory::list(&reader, &[NODES], ""),
         inventory::list(&reader, &[PODS], ""),

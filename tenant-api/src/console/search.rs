@@ -89,7 +89,7 @@ fn pages(clusters: &[PublicCluster], query: &str) -> Vec<Markup> {
 }
 
 async fn objects(app: &App, caller: &Caller, cluster: &str, query: &str) -> Result<Listing, Problem> {
-    let reader = ClusterReader::open(app, &clusters::find(caller, cluster).await?).await?;
+    let reader = ClusterReader::open(app, caller, &clusters::find(caller, cluster).await?).await?;
     let mut listing = inventory::list(&reader, &[WORKLOADS.as_slice(), &[PODS, SERVICES, NODES]].concat(), "").await?;
     listing.items = listing.items.into_iter().filter(|item| item.matches(query)).take(MAX_RESULTS + 1).collect();
     Ok(listing)

@@ -21,7 +21,7 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
     let stored = find(&session.caller, &name).await?;
     let cluster = public(&app, &stored);
     let loaded = async {
-        let reader = ClusterReader::open(&app, &stored).await?;
+        let reader = ClusterReader::open(&app, &session.caller, &stored).await?;
         tokio::try_join!(inventory::list(&reader, &[NAMESPACES], ""), inventory::list(&reader, &[SERVICES], &filter.namespace))
     };
     let content = match loaded.await {

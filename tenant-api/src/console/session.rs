@@ -34,6 +34,8 @@ pub const LIFE: Duration = Duration::from_secs(12 * 3600);
 const ID_BYTES: usize = 16;
 
 const SEAL_CONTEXT: &str = "console session";
+/// For `whr_` keys. An older build would take any session that it can open for an owner's.
+const ROLE_SEAL_CONTEXT: &str = "console session with a role";
 
 /// What a session or a visit is told apart by. Forms belong to one.
 pub type Id = [u8; ID_BYTES];
@@ -105,16 +107,17 @@ fn new_id() -> Id {
 }
 
 /// `Set-Cookie` headers that begin a session under a new id and end the visit.
-pub fn begin(app: &App, key: KeyId) -> Result<[HeaderValue; 2], Problem> {
-    let sealed = Sealed { id: new_id(), key, since: app.clock.now().as_secs() };
+pub fn begin(app: &App, caller: &Caller) -> Result<[HeaderValue; 2], Problem> {
+    let context = if caller.has_role_key() { ROLE_SEAL_CONTEXT } else { SEAL_CONTEXT };
+    let sealed = Sealed { id: new_id(), key: caller.key().clone(), since: app.clock.now().as_secs() };
     let plain = serde_json::to_vec(&sealed).expect("text and numbers serialise");
-    let sealed = app.session_key.seal(&plain, SEAL_CONTEXT).map_err(|_| Problem::internal("failed to encrypt the session"))?;
+    let sealed = app.session_key.seal(&plain, context).map_err(|_| Problem::internal("failed to encrypt the session"))?;
     Ok([cookies::set(cookies::SESSION, &URL_SAFE_NO_PAD.encode(sealed), LIFE.as_secs()), cookies::clear(cookies::VISIT)])
 }
 
 fn open(app: &App, headers: &HeaderMap, now: Timestamp) -> Option<Sealed> {
     let sealed = URL_SAFE_NO_PAD.decode(cookies::read(headers, cookies::SESSION)?).ok()?;
-    let plain = app.session_key.open(&sealed, SEAL_CONTEXT).ok()?;
+    let plain = [SEAL_CONTEXT, ROLE_SEAL_CONTEXT].into_iter().find_map(|context| app.session_key.open(&sealed, context).ok())?;
     let session: Sealed = serde_json::from_slice(&plain).ok()?;
     (now.since(Timestamp::from_secs(session.since)) < LIFE).then_some(session)
 }
@@ -123,6 +126,14 @@ impl FromRequestParts<App> for Session {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self, Problem> {
+        let session = Self::of_request(app, parts).await?;
+        Ok(Self { caller: session.caller.admit(parts).await?, ..session })
+    }
+}
+
+impl Session {
+    /// The session of a request, whatever its route requires.
+    pub async fn of_request(app: &App, parts: &Parts) -> Result<Self, Problem> {
         let opened = open(app, &parts.headers, app.clock.now()).ok_or_else(|| Problem::unauthorized("sign in with an API key"))?;
         let caller = Caller::of(app, &opened.key).await?;
         if caller.tenant.spec.suspended {

@@ -49,7 +49,7 @@ fn view(view: &View<'_>) -> Markup {
         kind: "password",
         required: true,
         autocomplete: "current-password",
-        hint: "Starts with whk_",
+        hint: "Starts with whk_ or whr_",
         ..Field::default()
     };
     html! {
@@ -87,8 +87,8 @@ pub async fn page(State(app): State<App>, visit: Visit, Query(arriving): Query<A
 pub async fn submit(State(app): State<App>, form: Submitted<Visit, SignIn>) -> Result<Response, Problem> {
     let Submitted { holder: visit, fields, .. } = form;
     match Caller::of_key(&app, fields.key.trim()).await {
-        Ok((_, key)) => {
-            let cookies = begin(&app, key)?.map(|cookie| (SET_COOKIE, cookie));
+        Ok((caller, _)) => {
+            let cookies = begin(&app, &caller)?.map(|cookie| (SET_COOKIE, cookie));
             Ok((AppendHeaders(cookies), Redirect::to(own_page(&fields.next))).into_response())
         }
         Err(mut problem) if problem.status == StatusCode::UNAUTHORIZED => {
@@ -103,7 +103,7 @@ pub async fn submit(State(app): State<App>, form: Submitted<Visit, SignIn>) -> R
 
 /// The page to go to after signing in: one of the console's, whatever the form says.
 fn own_page(next: &str) -> &str {
-    let known = ["/clusters", "/new-cluster", "/search", "/usage", "/api-keys"];
+    let known = ["/clusters", "/new-cluster", "/search", "/usage", "/api-keys", "/members"];
     let is_own = |page: &&str| next.strip_prefix(*page).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
     let plain = next.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"/-.".contains(&byte));
     if plain && !next.contains("..") && known.iter().any(is_own) { next } else { "/clusters" }

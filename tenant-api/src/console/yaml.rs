@@ -13,6 +13,7 @@ use super::inventory::{NODES, PODS, SERVICES, WORKLOADS, path_segment};
 use super::layout::{self, Account, cluster_head};
 use super::parts::{copyable, empty, unread_in};
 use super::session::Session;
+use crate::auth::Caller;
 use crate::cluster_reader::ClusterReader;
 use crate::clusters::{find, public};
 use crate::problem::Problem;
@@ -38,7 +39,7 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
     let content = if query.name.is_empty() {
         empty("No object selected", html! { p { "Choose one under Workloads, Services or Nodes." } })
     } else {
-        load(&app, &stored, &query, &path(&query)?).await.unwrap_or_else(|problem| unread_in(cluster.state, &problem))
+        load(&app, &session.caller, &stored, &query, &path(&query)?).await.unwrap_or_else(|problem| unread_in(cluster.state, &problem))
     };
     let tab = match query.kind.as_str() {
         "Node" => "/nodes",
@@ -58,8 +59,8 @@ fn path(selection: &Selection) -> Result<String, Problem> {
     Ok(format!("{group}{scope}/{plural}/{}", path_segment("object", &selection.name)?))
 }
 
-async fn load(app: &App, cluster: &Cluster, selection: &Selection, path: &str) -> Result<Markup, Problem> {
-    let yaml = ClusterReader::open(app, cluster).await?.bytes(path, "application/yaml").await?;
+async fn load(app: &App, caller: &Caller, cluster: &Cluster, selection: &Selection, path: &str) -> Result<Markup, Problem> {
+    let yaml = ClusterReader::open(app, caller, cluster).await?.bytes(path, "application/yaml").await?;
     let Selection { kind, namespace, name } = selection;
     Ok(html! {
         div.title { h2 { span.dim { (kind) " " @if !namespace.is_empty() { (namespace) " / " } } (name) } }

@@ -28,14 +28,15 @@ use axum::http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderName};
 use axum::http::request::Parts;
 use axum::routing::get;
 use serde::Deserialize;
-use wheelhouse_kinds::fleet::API_VERSION;
+use wheelhouse_kinds::fleet::{API_VERSION, Role};
 use wheelhouse_meta::uri::escape;
 use wheelhouse_tenant_types::parse::bearer;
 
 use self::status::Failure;
 use self::view::{Format, Kind};
-use crate::auth::{Caller, KeyId, Scope};
+use crate::auth::{Caller, KeyId, ROLE_PREFIX, Scope};
 use crate::limits::Buckets;
+use crate::permission::Need;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -89,7 +90,7 @@ pub fn serves(path: &str) -> bool {
     matches!(path.split('/').nth(1), Some("api" | "apis" | "openapi" | "version"))
 }
 
-/// Proof that a request has a valid scoped key and is within its account's rate limit.
+/// Proof that a request has a valid scoped key or a sufficient role, and is within its account's rate limit.
 struct Account {
     caller: Caller,
     key: KeyId,
@@ -99,13 +100,17 @@ impl FromRequestParts<App> for Account {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self, Problem> {
-        let token = bearer(header(parts, AUTHORIZATION)).filter(|token| token.starts_with(Scope::Kubernetes.prefix()));
+        let token =
+            bearer(header(parts, AUTHORIZATION)).filter(|token| token.starts_with(Scope::Kubernetes.prefix()) || token.starts_with(ROLE_PREFIX));
         let token = token.ok_or_else(|| Problem::unauthorized("use a kubeconfig from `wheelhouse account kubeconfig`"))?;
         let (caller, key) = Caller::of_scoped_key(app, token, Scope::Kubernetes).await?;
         if caller.tenant.spec.suspended {
             return Err(Problem::suspended());
         }
-        let buckets = if parts.method == Method::GET { &app.gateway.reads } else { &app.gateway.writes };
+        // Lists and watches are not filtered, so only a role on `*` counts.
+        let (buckets, least) = if parts.method == Method::GET { (&app.gateway.reads, Role::Viewer) } else { (&app.gateway.writes, Role::Admin) };
+        parts.extensions.insert(Need::Account(least));
+        let caller = caller.admit(parts).await?;
         let taken = buckets.take(caller.id().to_owned(), app.clock.now());
         taken.map_err(|seconds| Problem::too_many("rate limit exceeded for this account; try again later", seconds))?;
         Ok(Self { caller, key })

@@ -43,7 +43,8 @@ pub async fn take(call: &Call, sent: &mut Value, current: &Value) -> Result<Opti
         return Err(Failure::new(403, "spec.version: a cluster cannot be upgraded and suspended at once; upgrade it first"));
     }
     let request = UpgradeRequest { to: Some(to.clone()), ..UpgradeRequest::default() };
-    let checked = upgrades::check(&call.app, &cluster, Way::Upgrade, &request, Draw::fresh().id(upgrades::ID_LENGTH)).await.map_err(refusal)?;
+    let checked =
+        upgrades::check(&call.app, &call.caller, &cluster, Way::Upgrade, &request, Draw::fresh().id(upgrades::ID_LENGTH)).await.map_err(refusal)?;
     checked.require_unblocked(cluster.name()).map_err(refusal)?;
     Ok(Some(Pending { to, checked }))
 }

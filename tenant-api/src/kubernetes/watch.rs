@@ -23,7 +23,7 @@ use super::status::Failure;
 use super::view::Format;
 use super::write::decode_response;
 use crate::auth::{Caller, impersonate};
-use crate::console::Viewer;
+use crate::console::LiveViewer;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -76,7 +76,7 @@ struct Watch {
     source: ResponseBody,
     buffer: Vec<u8>,
     /// Reports the key's revocation and the process's shutdown.
-    viewer: Viewer,
+    viewer: LiveViewer,
     recheck_at: Instant,
     _held: (Slot, Client),
 }

@@ -28,7 +28,7 @@ const EXTENDS: [(&str, &str); 10] = [
 const WRITE_ONLY: [(&str, &str); 2] = [("ClusterRequest", "from"), ("NodeGroupPatch", "removeInstances")];
 
 fn reference(document: &Value) -> String {
-    let mut page = "\n## Operations\n\n| Request | Description | Parameters | Body | Response |\n|---|---|---|---|---|\n".to_owned();
+    let mut page = "\n## Operations\n\n| Request | Description | Role | Parameters | Body | Response |\n|---|---|---|---|---|---|\n".to_owned();
     let schemas = &document["components"]["schemas"];
     let mut parameter_rows = Vec::new();
     for operation in crate::routes::all() {
@@ -49,6 +49,7 @@ fn reference(document: &Value) -> String {
         let cells = [
             request,
             described["summary"].as_str().unwrap().into(),
+            role(&described["x-role"]),
             names.join(", "),
             body(&described["requestBody"]),
             format!("{status} {}", body(response)),
@@ -61,6 +62,10 @@ fn reference(document: &Value) -> String {
     let objects = schemas.as_object().unwrap().iter().filter(|(_, schema)| schema["enum"].is_null());
     let sections: String = objects.map(|(name, _)| section(name, schemas)).collect();
     format!("{page}\n## Parameters\n\n{FIELDS_HEADER}{}\n## Schemas\n{sections}", parameter_rows.concat())
+}
+
+fn role(declared: &Value) -> String {
+    format!("{}{}", declared["least"].as_str().unwrap_or_default(), if declared["on"] == "account" { " on `*`" } else { "" })
 }
 
 fn section(name: &str, schemas: &Value) -> String {

@@ -20,6 +20,7 @@ use crate::auth::Caller;
 use crate::backups::relay::Relayed;
 use crate::changes::Wait;
 use crate::pages::{Page, Sent};
+use crate::permission::Need;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -27,6 +28,8 @@ pub struct Route {
     pub method: &'static str,
     pub path: &'static str,
     pub handler: MethodRouter<App>,
+    /// Set by [`Route::needs`]; a test fails for a route without it.
+    pub need: Option<Need>,
     /// The status of a success.
     pub status: u16,
     /// An Operation Object.
@@ -61,7 +64,7 @@ impl Route {
         let names = path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'));
         let parameters: Value =
             names.map(|name| json!({"name": name, "in": "path", "required": true, "schema": {"type": "string", "minLength": 1}})).collect();
-        let mut route = Self { method, path, handler, status, operation: json!({"parameters": parameters}), schemas: Vec::new() };
+        let mut route = Self { method, path, handler, need: None, status, operation: json!({"parameters": parameters}), schemas: Vec::new() };
         let problem = route.content::<types::Problem>("application/problem+json");
         route.operation["responses"] = json!({"default": {"description": "An error", "content": problem}});
         describe(route)
@@ -73,6 +76,14 @@ impl Route {
         self.operation["summary"] = summary.into();
         self.operation["responses"][self.status.to_string()]["description"] = summary.into();
         self
+    }
+
+    /// Declares the least role, which the extractor of [`Caller`] enforces.
+    pub fn needs(mut self, need: Need) -> Self {
+        if let Some((role, scope)) = need.published() {
+            self.operation["x-role"] = json!({"least": role, "on": scope});
+        }
+        Self { handler: need.guard(self.handler), need: Some(need), ..self }
     }
 
     pub fn query<Q: IntoParams>(mut self) -> Self {

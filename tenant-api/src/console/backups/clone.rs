@@ -60,7 +60,7 @@ pub fn banner(token: &str, cluster: &PublicCluster) -> Markup {
 
 pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
     let cluster = find(&session.caller, &name).await?;
-    let picker = Picker::load(&app, &cluster).await;
+    let picker = Picker::load(&app, &session.caller, &cluster).await;
     Ok(shown(&app, &session, &cluster, None, |token, cluster| view(token, cluster, &picker, &Fields::default(), None)))
 }
 
@@ -76,7 +76,7 @@ pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Subm
     Ok(match made.await {
         Ok(clone) => Redirect::to(&format!("/clusters/{}/backups", clone.name())).into_response(),
         Err(problem) => {
-            let picker = Picker::load(&app, &source).await;
+            let picker = Picker::load(&app, &session.caller, &source).await;
             shown(&app, &session, &source, Some(&problem), |token, cluster| view(token, cluster, &picker, &fields, Some(&problem)))
         }
     })

@@ -38,7 +38,7 @@ const ACTIONS: [(&str, &str, &str); 3] = [
 
 pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(after): Query<Done>) -> Result<Response, Problem> {
     let cluster = find(&session.caller, &name).await?;
-    let status = past::status(&app, &cluster).await;
+    let status = past::status(&app, &session.caller, &cluster).await;
     Ok(shown(&app, &session, &cluster, None, |_, cluster| html! { (done(after.done.as_deref())) (view(cluster, &status)) }))
 }
 

@@ -10,6 +10,7 @@ use wheelhouse_base::{Moment, Span, Timestamp};
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_tenant_types::parse;
 
+use crate::auth::Caller;
 use crate::backups::past;
 use crate::console::parts::{error_of, exact_time, prose};
 use crate::problem::Problem;
@@ -68,8 +69,8 @@ pub struct Picker {
 }
 
 impl Picker {
-    pub async fn load(app: &App, cluster: &Cluster) -> Self {
-        Self { spans: past::status(app, cluster).await.map(|status| status.spans).unwrap_or_default(), now: app.clock.now() }
+    pub async fn load(app: &App, caller: &Caller, cluster: &Cluster) -> Self {
+        Self { spans: past::status(app, caller, cluster).await.map(|status| status.spans).unwrap_or_default(), now: app.clock.now() }
     }
 
     /// `name` and `typed` are the name and value of the text input.

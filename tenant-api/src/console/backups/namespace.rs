@@ -9,6 +9,7 @@ use wheelhouse_kinds::fleet::Cluster;
 
 use super::moment::{Choice, Picker};
 use super::{point, shown};
+use crate::auth::Caller;
 use crate::backups::past::{RestoreObjects, put_back};
 use crate::clusters::{PublicCluster, find};
 use crate::console::form::Submitted;
@@ -53,23 +54,23 @@ struct Outcome {
 
 pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
     let cluster = find(&session.caller, &name).await?;
-    let picker = Picker::load(&app, &cluster).await;
+    let picker = Picker::load(&app, &session.caller, &cluster).await;
     Ok(shown(&app, &session, &cluster, None, |token, cluster| selection(token, cluster, &picker, &Fields::default(), None)))
 }
 
 pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, .. } = form;
     let cluster = find(&session.caller, &name).await?;
-    Ok(match run(&app, &cluster, &fields).await {
+    Ok(match run(&app, &session.caller, &cluster, &fields).await {
         Ok(report) => shown(&app, &session, &cluster, None, |token, cluster| outcome(token, cluster, &fields, &report)),
         Err(problem) => {
-            let picker = Picker::load(&app, &cluster).await;
+            let picker = Picker::load(&app, &session.caller, &cluster).await;
             shown(&app, &session, &cluster, Some(&problem), |token, cluster| selection(token, cluster, &picker, &fields, Some(&problem)))
         }
     })
 }
 
-async fn run(app: &App, cluster: &Cluster, fields: &Fields) -> Result<Report, Problem> {
+async fn run(app: &App, caller: &Caller, cluster: &Cluster, fields: &Fields) -> Result<Report, Problem> {
     let namespace = fields.namespace.trim();
     if namespace.is_empty() {
         return Err(Problem::invalid("namespace", "must not be empty"));
@@ -77,7 +78,7 @@ async fn run(app: &App, cluster: &Cluster, fields: &Fields) -> Result<Report, Pr
     let namespace = Some(namespace.to_owned());
     let at = fields.choice.required("at", &fields.at, app.clock.now())?.to_string();
     let request = RestoreObjects { at, namespace, kinds: Vec::new(), replace: fields.replace, dry_run: !fields.apply };
-    put_back(app, cluster, request).await?.json().await
+    put_back(app, caller, cluster, request).await?.json().await
 }
 
 fn selection(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, problem: Option<&Problem>) -> Markup {

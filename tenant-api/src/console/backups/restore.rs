@@ -47,7 +47,7 @@ fn view(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, 
 
 pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
     let cluster = find(&session.caller, &name).await?;
-    let picker = Picker::load(&app, &cluster).await;
+    let picker = Picker::load(&app, &session.caller, &cluster).await;
     Ok(shown(&app, &session, &cluster, None, |token, cluster| view(token, cluster, &picker, &Fields::default(), None)))
 }
 
@@ -56,7 +56,7 @@ pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Subm
     Ok(match start(&app, &form, cluster.clone()).await {
         Ok(cluster) => Redirect::to(&format!("/clusters/{}/backups", cluster.name())).into_response(),
         Err(problem) => {
-            let picker = Picker::load(&app, &cluster).await;
+            let picker = Picker::load(&app, &session.caller, &cluster).await;
             shown(&app, &form.holder, &cluster, Some(&problem), |token, cluster| view(token, cluster, &picker, &form.fields, Some(&problem)))
         }
     })

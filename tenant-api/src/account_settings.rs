@@ -1,0 +1,115 @@
+//! An account's `AccountSettings`: its providers, members, revoked keys and credential limit.
+//!
+//! Every change is conditional on the version that was read, so the object also serializes the last-owner rule (`last_owner`).
+
+use std::time::Duration;
+
+use wheelhouse_client::{Api, ClientError, ListOptions};
+use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, NAME, PLURAL};
+use wheelhouse_kinds::fleet::host::all_know_identity;
+use wheelhouse_kinds::fleet::{self, AccountSettings, Host};
+
+use crate::auth::{Caller, impersonate};
+use crate::draw::random_bytes;
+use crate::last_owner;
+use crate::problem::Problem;
+use crate::state::App;
+
+const WHAT: &str = "account's settings";
+
+/// One process writes an account's settings one request at a time, so conflicts come only from other processes and the fleet.
+const ATTEMPTS: usize = 16;
+
+/// The settings of the account with this id. They are empty, and have no resourceVersion, until their first change.
+pub(crate) async fn read(app: &App, account: &str) -> Result<AccountSettings, Problem> {
+    let client = impersonate(app.system.clone(), account)?;
+    match client.api(fleet::GROUP, fleet::VERSION, PLURAL, &fleet::tenant_namespace(account)).get(NAME).await {
+        // Hosts of an older build neither serve the kind nor grant this read.
+        Err(error) if matches!(error.code(), 403 | 404) => Ok(AccountSettings::empty(account)),
+        read => read.map_err(|error| Problem::from_client(WHAT, NAME, &error)),
+    }
+}
+
+/// The resourceVersion, or 0 for settings that were never stored.
+pub(crate) fn revision(settings: &AccountSettings) -> u64 {
+    settings.metadata.resource_version.as_deref().and_then(|version| version.parse().ok()).unwrap_or_default()
+}
+
+/// Changes the caller's settings. `change` runs again after a conflict. Fails with 409 while a host is of an older build, or if the change
+/// would lock out the last owner.
+pub(crate) async fn update<T>(app: &App, caller: &Caller, change: impl FnMut(&mut AccountSettingsSpec) -> Result<T, Problem>) -> Result<T, Problem> {
+    require_new_hosts(app).await?;
+    write(app, caller, change).await
+}
+
+/// [`update`] whatever the hosts' builds are.
+pub(crate) async fn write<T>(
+    app: &App,
+    caller: &Caller,
+    mut change: impl FnMut(&mut AccountSettingsSpec) -> Result<T, Problem>,
+) -> Result<T, Problem> {
+    let _turn = app.settings_writers.limited_to(caller.id(), 1).acquire_owned().await;
+    let api = caller.client().api(fleet::GROUP, fleet::VERSION, PLURAL, &caller.namespace());
+    for _ in 0..ATTEMPTS {
+        let before = read(app, caller.id()).await?;
+        let mut after = before.clone();
+        let result = change(&mut after.spec)?;
+        if after.spec == before.spec {
+            return Ok(result);
+        }
+        last_owner::check(caller, &before.spec, &after.spec, app.clock.now()).await?;
+        match store(&api, &after).await {
+            // Up to 63 ms of jitter, or two processes in lockstep would keep failing each other.
+            Err(error) if error.code() == 409 => tokio::time::sleep(Duration::from_millis((random_bytes(1)[0] / 4).into())).await,
+            stored => return stored.map(|_| result).map_err(|error| Problem::from_client(WHAT, NAME, &error)),
+        }
+    }
+    Err(Problem::too_many("other requests are changing the account's settings; try again", 1))
+}
+
+async fn store(api: &Api<'_>, settings: &AccountSettings) -> Result<AccountSettings, ClientError> {
+    if revision(settings) == 0 { api.create(settings).await } else { api.update(NAME, "", settings).await }
+}
+
+/// Whether all hosts know roles, settings and cluster tokens. An older one drops or ignores them.
+pub(crate) async fn hosts_are_new(app: &App) -> Result<bool, Problem> {
+    match app.system.api(fleet::GROUP, fleet::VERSION, "hosts", "").items::<Host>(&ListOptions::default()).await {
+        Ok(hosts) => Ok(all_know_identity(&hosts)),
+        // The oldest builds do not grant this read.
+        Err(error) if error.code() == 403 => Ok(false),
+        Err(error) => Err(Problem::from_client("list of hosts", "", &error)),
+    }
+}
+
+/// Fails with 409 unless [`hosts_are_new`].
+pub(crate) async fn require_new_hosts(app: &App) -> Result<(), Problem> {
+    if hosts_are_new(app).await? {
+        return Ok(());
+    }
+    Err(Problem::conflict("some hosts of the service run an older build that does not support this; ask the operator to upgrade all hosts"))
+}
+
+/// The lifetime of a new key or certificate under `maxCredentialDays`. `asked` is `None` for no limit of its own.
+pub(crate) fn capped(settings: &AccountSettingsSpec, asked: Option<Duration>) -> Result<Option<Duration>, Problem> {
+    match (asked, settings.max_credential_lifetime()) {
+        (Some(asked), Some(most)) if asked > most => {
+            let days = settings.max_credential_days.unwrap_or_default();
+            Err(Problem::invalid("ttlSeconds", format!("must be at most {}, because the account's maxCredentialDays is {days}", most.as_secs())))
+        }
+        (asked, most) => Ok(asked.or(most)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_limit_is_the_default_lifetime_and_refuses_a_longer_one() {
+        let days = |days: u64| Some(Duration::from_secs(days * 86_400));
+        let limited = AccountSettingsSpec { max_credential_days: Some(7), ..AccountSettingsSpec::default() };
+        assert_eq!([None, days(7), days(1)].map(|asked| capped(&limited, asked)), [Ok(days(7)), Ok(days(7)), Ok(days(1))]);
+        assert!(capped(&limited, days(8)).is_err_and(|problem| problem.detail.contains("maxCredentialDays is 7")));
+        assert_eq!([None, days(8)].map(|asked| capped(&AccountSettingsSpec::default(), asked)), [Ok(None), Ok(days(8))]);
+    }
+}
