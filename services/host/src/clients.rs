@@ -18,6 +18,7 @@ use wheelhouse_replication::GroupId;
 use wheelhouse_runtime::cpu_time::{CpuBudget, meter_with};
 use wheelhouse_runtime::{Tasks, proxy};
 
+use crate::allowed_addresses::{self, AddressGate};
 use crate::etcd::EtcdAccess;
 use crate::handshakes::Handshakes;
 use crate::limits::ConnectionBudgets;
@@ -42,6 +43,7 @@ pub struct Served {
     pub etcd: EtcdAccess,
     /// The cluster's own tasks: its connections end with it.
     pub tasks: Tasks,
+    pub(crate) addresses: AddressGate,
     pub(crate) handshakes: Arc<Handshakes>,
     pub(crate) connection_cpu: Arc<OnceLock<ConnectionBudgets>>,
     /// Whether endpoints send clients here.
@@ -151,12 +153,16 @@ async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> i
     let here = stream.peer_addr()?;
     let (header, destination) = proxy::read_header_with_destination(&mut stream).await.map_err(io::Error::other)?;
     let client: SocketAddr = header.client.unwrap_or(here);
-    let hello = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
+    let mut hello = LazyConfigAcceptor::new(Acceptor::default(), stream).await?;
     let name = hello.client_hello().server_name().unwrap_or_default().to_ascii_lowercase();
     let by_address = destination.filter(|_| name.is_empty()).and_then(|address| wheelhouse_pki::cluster_at(address, serving.0.read().keys()));
     let wanted = target(&name, base_domain).or(by_address.map(|cluster| (cluster, Service::Api)));
     let wanted = wanted.and_then(|(cluster, service)| Some((serving.get(&cluster)?, service)));
     let (served, service) = wanted.ok_or_else(|| io::Error::other(format!("this host does not serve {name:?}")))?;
+    if !served.addresses.admits(client.ip()) {
+        allowed_addresses::refuse(&mut hello.io).await?;
+        return Err(io::Error::other(format!("{} is not an allowed address of {name:?}", client.ip())));
+    }
     let tls = match service {
         Service::Api => Arc::clone(&served.tls),
         Service::Etcd => served.etcd.tls().map_err(io::Error::other)?,
@@ -167,6 +173,7 @@ async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> i
     let certificates: Vec<Vec<u8>> = stream.get_ref().1.peer_certificates().unwrap_or_default().iter().map(|c| c.as_ref().to_vec()).collect();
     let wants_snapshots = stream.get_ref().1.alpn_protocol() == Some(crate::etcd_snapshot::PROTOCOL);
     let (stream, closer) = Closable::new(stream);
+    served.addresses.guard(client.ip(), &closer, &served.tasks);
     revocation::watch(&closer, certificates.first().map(Vec::as_slice), store, &served.tasks);
     if service == Service::Etcd {
         let may_read = match certificates.first() {

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
-use wheelhouse_access::token::{Issuer, SigningKey};
+use wheelhouse_access::token::{Issuer, PublicIssuer, SigningKey};
 use wheelhouse_apiserver::security::audit_log;
 use wheelhouse_apiserver::{ApiServer, Config, Credentials, NodeAccess, NodeNetwork, PublicAddress, Security, ServiceNetwork};
 use wheelhouse_base::{Clock, ReplicaId, SystemClock, Term};
@@ -24,6 +24,7 @@ use wheelhouse_runtime::{Stop, Tasks};
 use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 
+use crate::allowed_addresses::AddressGate;
 use crate::backup::ReplicaBackup;
 use crate::clients::Served;
 use crate::directory::DirectoryError;
@@ -101,6 +102,7 @@ pub struct Replica {
     pub(crate) residency: Residency,
     pub(crate) versions: Versions,
     pub(crate) standby: tokio::sync::Mutex<Option<Box<crate::standby::Prepared>>>,
+    addresses: AddressGate,
     orders: watch::Sender<ReplicaSpec>,
     bundle: Arc<ClusterBundle>,
     certificate: CertificateSlot,
@@ -179,6 +181,8 @@ impl Replica {
         let serves = !spec.suspended;
         let backup = ReplicaBackup::new(host.backups.as_ref(), &bundle, &store, &server);
         server.set_held(spec.held);
+        server.set_public_issuer(PublicIssuer::new(id.cluster.clone(), spec.public_issuer_url()));
+        let addresses = AddressGate::new(&spec, host.routes.clone(), host.egress.clone());
         let orders = watch::Sender::new(spec);
         let peers = ReplicaPeers { dialer: host.node_peers.clone(), cluster: id.cluster.clone(), own: id.replica, orders: orders.subscribe() };
         server.nodes().set_up(NodeAccess {
@@ -201,13 +205,14 @@ impl Replica {
             residency: Residency::default(),
             versions: Versions::default(),
             standby: Default::default(),
+            addresses: addresses.clone(),
             orders,
             bundle: Arc::new(bundle),
             certificate,
             kubelet_client,
             front_proxy,
         });
-        let served = Served { replica: id.replica, server, tls, etcd, tasks: tasks.clone(), handshakes, connection_cpu, ready: false };
+        let served = Served { replica: id.replica, server, tls, etcd, tasks: tasks.clone(), addresses, handshakes, connection_cpu, ready: false };
         if serves {
             host.serving.insert(id.cluster.clone(), served);
             let (ready, mut stop) = (crate::standby::keep_ready(Arc::clone(host), Arc::clone(&replica)), tasks.stop_signal());
@@ -361,6 +366,8 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
         let ordered = orders.borrow_and_update().clone();
         replica.apply_quota(&ordered);
         replica.server.set_held(ordered.held);
+        replica.server.set_public_issuer(PublicIssuer::new(replica.id.cluster.clone(), ordered.public_issuer_url()));
+        replica.addresses.follow(&ordered);
         replica.server.expect_minor(ordered.upgrade.as_ref().and_then(|order| order.to.parse().ok()));
         replica.reapply_limits(&host.memory);
         let known = ordered.members.iter().map(|member| member.replica_id).chain([replica.id.replica]);
