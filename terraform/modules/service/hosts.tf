@@ -47,6 +47,8 @@ resource "aws_launch_template" "host" {
       PARAMETERS         = local.parameters
       KMS_KEY            = aws_kms_key.service.arn
       ENDPOINT           = "${var.endpoint_name}:443"
+      ISSUER_NAME        = var.issuer_name
+      SERVICE_ADDRESSES  = join(",", [for address in aws_eip.outbound : address.public_ip])
       CERTIFICATE_SECRET = var.api_certificate_secret_arn
       ARCHIVE_URL        = local.archive_url
       RECOVERY_PUBLIC    = local.recovery_public_key

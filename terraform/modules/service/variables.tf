@@ -61,6 +61,18 @@ variable "endpoint_name" {
   type        = string
 }
 
+variable "issuer_name" {
+  description = "Turns the clusters' public issuer on, under this DNS name on port 443. Point it at the output `load_balancer`, and add it to the tenant API's certificate. `allowed_cidrs` must admit the verifiers."
+  type        = string
+  default     = ""
+  nullable    = false
+
+  validation {
+    condition     = can(regex("^([a-z0-9-]+(\\.[a-z0-9-]+)+)?$", var.issuer_name))
+    error_message = "The name must be a DNS name in lower case, without a scheme or a port."
+  }
+}
+
 variable "api_certificate_secret_arn" {
   description = "ARN of the Secrets Manager secret with the tenant API's certificate: JSON with the PEM strings `certificate` (the chain) and `private_key`. Hosts fetch it every five minutes."
   type        = string

@@ -50,6 +50,21 @@ run "backups" {
   }
 }
 
+run "issuer" {
+  variables {
+    issuer_name = "issuer.example.test"
+  }
+
+  assert {
+    condition = alltrue([
+      for template in aws_launch_template.host :
+      strcontains(base64decode(template.user_data), "ISSUER_NAME='issuer.example.test'\n")
+      && strcontains(base64decode(template.user_data), "SERVICE_ADDRESSES='203.0.113.7,")
+    ])
+    error_message = "Every host must serve the issuer, and admit the NAT gateways to clusters with an address list."
+  }
+}
+
 run "without_a_recovery_key" {
   variables {
     recovery_public_key = ""
