@@ -61,6 +61,7 @@ fn public(key: &ApiKey) -> PublicKey {
         id: key.name().to_owned(),
         description: key.spec.description.clone(),
         created_at: key.metadata.creation_timestamp.as_ref().map(|at| at.0.to_string()),
+        ..PublicKey::default()
     }
 }
 

@@ -12,7 +12,7 @@ use rustls::pki_types::pem::PemObject;
 use serde_json::Value;
 use wheelhouse_client::{Client, ClientError, HttpsTransport, ResponseBody, Target, TlsOptions, TransportError};
 use wheelhouse_tenant_types::parse::trim;
-use wheelhouse_tenant_types::{PageQuery, WaitQuery};
+use wheelhouse_tenant_types::{PageQuery, WaitQuery, oauth};
 
 use crate::download::{Download, IDLE_TIMEOUT, idle};
 use crate::error::{ApiError, Problem};
@@ -99,6 +99,14 @@ impl Api {
         self.call(Method::PATCH, path, Some(body)).await
     }
 
+    pub async fn put(&self, path: &str, body: &Value) -> Result<Value, ApiError> {
+        self.call(Method::PUT, path, Some(body)).await
+    }
+
+    pub(crate) async fn post_form(&self, path: &str, form: String) -> Result<Value, ApiError> {
+        json(&self.bytes(Method::POST, path, Some(("application/x-www-form-urlencoded", form))).await?)
+    }
+
     pub async fn delete(&self, path: &str) -> Result<(), ApiError> {
         self.call(Method::DELETE, path, None).await.map(drop)
     }
@@ -140,17 +148,14 @@ impl Api {
     }
 
     async fn call(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, ApiError> {
-        let bytes = self.bytes(method, path, body).await?;
-        if bytes.is_empty() {
-            return Ok(Value::Null);
-        }
-        serde_json::from_slice(&bytes).map_err(|error| ApiError::Answer(format!("the response is not JSON: {error}")))
+        json(&self.bytes(method, path, body.map(|body| ("application/json", body.to_string()))).await?)
     }
 
-    async fn bytes(&self, method: Method, path: &str, body: Option<&Value>) -> Result<Bytes, ApiError> {
-        let bytes = body.map(|body| Bytes::from(body.to_string())).unwrap_or_default();
+    /// `body` is a media type and the content.
+    async fn bytes(&self, method: Method, path: &str, body: Option<(&'static str, String)>) -> Result<Bytes, ApiError> {
+        let (media_type, content) = body.unzip();
         let exchange = async {
-            let sent = self.client.send(method, path, body.map(|_| "application/json"), bytes).await;
+            let sent = self.client.send(method, path, media_type, content.map(Bytes::from).unwrap_or_default()).await;
             self.answer(sent.map_err(|error| self.unreachable(&error))?).await
         };
         match tokio::time::timeout(ANSWER_LIMIT, exchange).await {
@@ -168,6 +173,9 @@ impl Api {
             return Ok(bytes);
         }
         let mut problem: Problem = serde_json::from_slice(&bytes).unwrap_or_default();
+        if let Ok(oauth::Error { error, error_description }) = serde_json::from_slice(&bytes) {
+            problem.detail = if error_description.is_empty() { error } else { error_description };
+        }
         if problem.detail.is_empty() {
             problem.detail = format!("{} answered HTTP {status}; is that the tenant API?", self.address);
         }
@@ -224,6 +232,13 @@ impl Api {
     }
 }
 
+fn json(body: &[u8]) -> Result<Value, ApiError> {
+    if body.is_empty() {
+        return Ok(Value::Null);
+    }
+    serde_json::from_slice(body).map_err(|error| ApiError::Answer(format!("the response is not JSON: {error}")))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -255,6 +270,25 @@ mod tests {
         assert_eq!(group.name, "GET /v1/clusters/c1%23/node-groups/a%3Fb");
         assert_eq!(serde_json::json!(group), serde_json::json!({"name": group.name, "newer": true}));
         assert_eq!(api.delete_node_group("c1", "..").await.unwrap_err().to_string(), "node group \"..\" not found");
+    }
+
+    /// Refuses as an OAuth server does, and describes the request.
+    struct RefusesGrants;
+
+    #[async_trait::async_trait]
+    impl wheelhouse_client::Transport for RefusesGrants {
+        async fn send(&self, request: http::Request<Bytes>) -> Result<Response<ResponseBody>, TransportError> {
+            let seen = format!("{:?} {}", request.headers()[http::header::CONTENT_TYPE], String::from_utf8_lossy(request.body()));
+            let body = serde_json::json!({"error": "invalid_grant", "error_description": seen});
+            Ok(Response::builder().status(400).body(wheelhouse_client::full_body(body.to_string())).unwrap())
+        }
+    }
+
+    #[tokio::test]
+    async fn token_request_is_an_escaped_form_and_its_refusal_keeps_the_description() {
+        let api = Api { client: Client::new(Arc::new(RefusesGrants)), address: "api:443".into() };
+        let error = api.oauth_token(&oauth::TokenRequest::of_code("a&b=c", "v", "")).await.unwrap_err().to_string();
+        assert!(error.contains("x-www-form-urlencoded") && error.contains("code=a%26b%3Dc") && !error.contains("redirect_uri"), "{error}");
     }
 
     #[tokio::test]

@@ -15,15 +15,15 @@ use wheelhouse_tenant_types::{
 use crate::url::{item, with_query};
 use crate::{Api, ApiError, Download, Reply};
 
-type One<T> = Result<Reply<T>, ApiError>;
-type All<T> = Result<Vec<Reply<T>>, ApiError>;
+pub(crate) type One<T> = Result<Reply<T>, ApiError>;
+pub(crate) type All<T> = Result<Vec<Reply<T>>, ApiError>;
 
 const ACCOUNT: &str = "/v1/tenants/me";
-const API_KEYS: &str = "/v1/api-keys";
-const CLUSTERS: &str = "/v1/clusters";
+pub(crate) const API_KEYS: &str = "/v1/api-keys";
+pub(crate) const CLUSTERS: &str = "/v1/clusters";
 const DELETED_CLUSTERS: &str = "/v1/deleted-clusters";
 
-fn of_cluster(name: &str, rest: &str) -> Result<String, ApiError> {
+pub(crate) fn of_cluster(name: &str, rest: &str) -> Result<String, ApiError> {
     Ok(item(CLUSTERS, "cluster", name)? + rest)
 }
 
@@ -255,15 +255,15 @@ impl Api {
 }
 
 impl Api {
-    async fn read<T: DeserializeOwned>(&self, path: &str) -> One<T> {
+    pub(crate) async fn read<T: DeserializeOwned>(&self, path: &str) -> One<T> {
         Reply::decode(self.get(path).await?)
     }
 
-    async fn read_all<T: DeserializeOwned>(&self, path: &str) -> All<T> {
+    pub(crate) async fn read_all<T: DeserializeOwned>(&self, path: &str) -> All<T> {
         self.list(path).await?.into_iter().map(Reply::decode).collect()
     }
 
-    async fn create<T: DeserializeOwned>(&self, path: &str, request: &impl Serialize) -> One<T> {
+    pub(crate) async fn create<T: DeserializeOwned>(&self, path: &str, request: &impl Serialize) -> One<T> {
         Reply::decode(self.post(path, &json!(request)).await?)
     }
 

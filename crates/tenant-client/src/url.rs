@@ -19,9 +19,14 @@ pub fn item(collection: &str, what: &str, name: &str) -> Result<String, ApiError
     Ok(format!("{collection}/{}", escape(name)))
 }
 
+/// Appends a query with escaped values to a path or a URL.
 pub fn with_query(path: &str, pairs: &[(&str, String)]) -> String {
+    format!("{path}?{}", form(pairs))
+}
+
+pub fn form(pairs: &[(&str, String)]) -> String {
     let pairs: Vec<String> = pairs.iter().map(|(name, value)| format!("{name}={}", escape(value))).collect();
-    format!("{path}?{}", pairs.join("&"))
+    pairs.join("&")
 }
 
 #[cfg(test)]

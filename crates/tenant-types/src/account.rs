@@ -4,6 +4,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
+use crate::{Role, foreign};
+
 /// An account to create.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -116,9 +118,30 @@ pub struct ApiKeyRequest {
     /// What the key is for.
     #[schema(max_length = 256)]
     pub description: String,
-    /// `account`, the default, gives full access. `kubernetes` only gives access to Cluster and NodeGroup objects.
+    /// `account`, the default, is for the REST API and the console. `kubernetes` only gives access to Cluster and NodeGroup objects.
     #[serde(skip_serializing_if = "Scope::is_account")]
     pub scope: Scope,
+}
+
+/// An API key to create.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[schema(as = ApiKeyRequest)]
+pub struct RoleKeyRequest {
+    #[serde(flatten)]
+    #[schema(inline)]
+    pub key: ApiKeyRequest,
+    /// Defaults to `owner`, and for the scope `kubernetes` to `admin`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<foreign::Role>)]
+    pub role: Option<Role>,
+    /// Names of the clusters that the role is for, in which `*` stands for any characters. Defaults to `*`, which also covers the account itself.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(min_items = 1, max_items = 32)]
+    pub clusters: Option<Vec<String>>,
+    /// Lifetime. Defaults to the account's `maxCredentialDays`; without that, the key does not expire.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ttl_seconds: Option<u64>,
 }
 
 /// An API key, without its secret.
@@ -136,6 +159,32 @@ pub struct ApiKey {
     /// Creation time.
     #[schema(format = DateTime, nullable = false)]
     pub created_at: Option<String>,
+    /// The key's role. Absent for a login, which has the roles of its user.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<foreign::Role>)]
+    pub role: Option<String>,
+    /// Patterns of the clusters that the role is for.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub clusters: Vec<String>,
+    /// Who logged in. Absent for other keys.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub user: Option<String>,
+    /// That user's groups at the time.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub groups: Vec<String>,
+    /// The user or key that created it, if that is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub created_by: Option<String>,
+    /// Expiry time. Absent if the key does not expire.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime, nullable = false)]
+    pub expires_at: Option<String>,
+    /// When it was last used, to within a day.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime, nullable = false)]
+    pub last_used_at: Option<String>,
 }
 
 /// A new API key.

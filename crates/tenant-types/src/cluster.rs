@@ -36,6 +36,23 @@ pub struct ClusterRequest {
     pub deletion_protection: Option<bool>,
 }
 
+/// A cluster to create.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[schema(as = ClusterRequest)]
+pub struct ClusterAccessRequest {
+    #[serde(flatten)]
+    #[schema(inline)]
+    pub cluster: ClusterRequest,
+    /// Publishes the keys of service account tokens, so that clouds and Vault can trust them. On by default if the service has a public issuer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub public_issuer: Option<bool>,
+    /// The CIDRs and IP addresses that may connect. Defaults to all, and for a clone to the list of its source.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(max_items = 64)]
+    pub allowed_addresses: Option<Vec<String>>,
+}
+
 /// The address ranges of a new cluster. Loopback and multicast ranges are refused.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct NetworkRequest {
@@ -80,6 +97,16 @@ pub struct ClusterPatch {
     #[serde(rename = "additionalPodCIDRs", skip_serializing_if = "Option::is_none")]
     #[schema(max_items = 16)]
     pub additional_pod_cidrs: Option<Vec<String>>,
+    /// Publishes the keys of service account tokens, so that clouds and Vault can trust them. New tokens get the new `issuer`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub public_issuer: Option<bool>,
+    /// The CIDRs and IP addresses that may connect. An empty list allows all. Needs the role `owner`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(max_items = 64)]
+    pub allowed_addresses: Option<Vec<String>>,
+    /// Sets `allowedAddresses` even if that shuts out a connected node.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub force: Option<bool>,
 }
 
 impl ClusterPatch {
@@ -125,6 +152,14 @@ pub struct Cluster {
     /// IPv4 CIDRs for pods, used in order once `network.podCIDR` is full.
     #[serde(rename = "additionalPodCIDRs")]
     pub additional_pod_cidrs: Vec<String>,
+    /// The `iss` of new service account tokens.
+    pub issuer: String,
+    /// Whether `issuer` is a public URL that serves the tokens' keys.
+    pub public_issuer: bool,
+    /// Where a rotation of those keys is. Empty if none runs.
+    pub issuer_rotation: String,
+    /// The CIDRs and IP addresses that may connect. Empty if all may.
+    pub allowed_addresses: Vec<String>,
     /// Whether the Kubernetes API is stopped.
     pub suspended: bool,
     /// Nothing acts outside the cluster until it is released. A new clone is held.

@@ -1,4 +1,4 @@
-//! Kubeconfigs and node tokens.
+//! Kubeconfigs, node tokens and cluster tokens.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -78,4 +78,29 @@ pub struct NewNodeToken {
     /// Command to run as root on the machine.
     #[serde(default)]
     pub join_command: String,
+}
+
+/// A bearer token with which the caller acts in one cluster.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ClusterToken {
+    /// The token. It stops working when its key or its role is removed.
+    pub token: String,
+    /// Expiry time, at most 15 minutes away.
+    #[schema(format = DateTime)]
+    pub expires_at: String,
+}
+
+/// What a kubeconfig needs besides a credential.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Connection {
+    /// Unique ID of the cluster.
+    pub id: String,
+    /// URL of the Kubernetes API.
+    pub server: String,
+    /// TLS server name that selects this cluster at that URL.
+    pub tls_server_name: String,
+    /// The cluster's CA certificates, as PEM.
+    pub ca_certificate: String,
 }

@@ -96,6 +96,7 @@ macro_rules! listed {
 
 listed!(KubernetesVersion, crate::words::one_of(wheelhouse_kinds::fleet::cluster::VERSIONS));
 listed!(ProviderName, crate::words::one_of(wheelhouse_kinds::fleet::node_group::Provider::ALL));
+listed!(Role, crate::words::one_of(&crate::Role::ALL.map(crate::Role::as_str)));
 listed!(Replicas, utoipa::openapi::ObjectBuilder::new().schema_type(utoipa::openapi::Type::Integer).enum_values(Some([3, 5])).build());
 
 #[cfg(test)]

@@ -11,9 +11,12 @@ mod backup;
 mod cluster;
 mod credential;
 mod foreign;
+mod identity_provider;
 mod import;
 mod list;
+mod member;
 mod node_group;
+pub mod oauth;
 pub mod parse;
 mod problem;
 mod query;
@@ -24,25 +27,32 @@ mod words;
 pub use k8s_openapi::api::core::v1::Taint;
 pub use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 pub use wheelhouse_base::{Moment, Point, Span};
+pub use wheelhouse_kinds::fleet::Role;
+pub use wheelhouse_kinds::fleet::account_settings::{
+    ClaimMappings, ClaimOrExpression, ClaimValidationRule, ExtraMapping, Issuer, PrefixedClaim, UserValidationRule,
+};
 pub use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
 pub use wheelhouse_kinds::fleet::limits::Usage as LimitUsage;
 
-pub use account::{ApiKey, ApiKeyRequest, FirstApiKey, NewApiKey, NewTenant, Quota, Scope, SignUp, Tenant};
+pub use account::{ApiKey, ApiKeyRequest, FirstApiKey, NewApiKey, NewTenant, Quota, RoleKeyRequest, Scope, SignUp, Tenant};
 pub use backup::{
     Backup, Change, ChangeKind, DeletedCluster, DeletedClusters, Diff, Export, ObjectName, RestoreAction, RestoreObjectsRequest, RestoreRequest,
     RestoredObject, RestoredObjects, UndeleteRequest,
 };
 pub use cluster::{
-    CloneSource, Cluster, ClusterPatch, ClusterRequest, ClusterState, Network, NetworkRequest, Restore, Usage, UsageSample, Version, Versions,
+    CloneSource, Cluster, ClusterAccessRequest, ClusterPatch, ClusterRequest, ClusterState, Network, NetworkRequest, Restore, Usage, UsageSample,
+    Version, Versions,
 };
-pub use credential::{Credential, CredentialRequest, NewKubeconfig, NewNodeToken, NodeTokenRequest};
+pub use credential::{ClusterToken, Connection, Credential, CredentialRequest, NewKubeconfig, NewNodeToken, NodeTokenRequest};
+pub use identity_provider::{IdentityProvider, IdentityProviderRequest, ProviderLogin, ProviderLoginRequest, ProviderTest, ProviderTestRequest};
 pub use import::{Import, ImportAttempt, ImportBatch, ImportKeys, ImportRecord, ImportReport, ImportRequest, ImportStart};
 pub use list::{ApiKeyList, ClusterList, CredentialList, Items, NodeGroupList};
+pub use member::{Grant, Identity, Member, MemberRequest, Settings, SettingsPatch};
 pub use node_group::{
     Blocker, Instance, InstanceState, JoinFailure, NodeGroup, NodeGroupPatch, NodeGroupRequest, NodeGroupState, Provider, Providers,
 };
 pub use problem::{FieldProblem, Problem};
-pub use query::{DiffQuery, ExportQuery, PageQuery, WaitQuery};
+pub use query::{DiffQuery, ExportQuery, PageQuery, UserQuery, WaitQuery};
 pub use upgrade::{Finding, Severity, Upgrade, UpgradePhase, UpgradeRequest, UpgradeResult, VersionState};
 
 #[cfg(test)]
@@ -69,6 +79,18 @@ mod tests {
         assert_eq!(json!(ClusterRequest { name: "a".into(), ..ClusterRequest::default() }), json!({"name": "a"}));
         assert!(from_value::<ClusterPatch>(json!({"replica": 3})).is_err());
         assert!(from_value::<ApiKeyRequest>(json!({"scope": "unknown"})).is_err());
+    }
+
+    #[test]
+    fn wrapped_requests_extend_the_json_and_the_schema_of_the_plain_ones() {
+        use utoipa::ToSchema;
+
+        let sent = json!({"name": "a", "replicas": 5, "allowedAddresses": ["::1"]});
+        assert_eq!(json!(from_value::<ClusterAccessRequest>(sent.clone()).unwrap()), sent);
+        assert!(from_value::<ClusterAccessRequest>(json!({"name": "a", "replica": 5})).unwrap_err().to_string().contains("`replica`"));
+        assert!(from_value::<RoleKeyRequest>(json!({"rolle": "viewer"})).is_err());
+        assert_eq!(json!(from_value::<RoleKeyRequest>(json!({})).unwrap()), json!(ApiKeyRequest::default()), "older servers accept it");
+        assert_eq!([ClusterAccessRequest::name(), RoleKeyRequest::name()], [ClusterRequest::name(), ApiKeyRequest::name()]);
     }
 
     /// Clusters store a hash of this JSON.

@@ -61,6 +61,20 @@ pub struct DiffQuery {
     pub kinds: Vec<String>,
 }
 
+/// Selects the logins to revoke.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct UserQuery {
+    /// The user's name, with the provider's prefix.
+    pub user: String,
+}
+
+impl UserQuery {
+    pub fn pairs(&self) -> Pairs {
+        vec![("user", self.user.clone())]
+    }
+}
+
 impl PageQuery {
     pub fn pairs(&self) -> Pairs {
         let token = Some(self.continue_token.clone()).filter(|token| !token.is_empty());

@@ -10,9 +10,12 @@ use wheelhouse_kinds::fleet::node_group::MAX_GROUP_NAME;
 use wheelhouse_meta::validation::{dns1123_label, dns1123_subdomain};
 
 pub use duration::duration;
-pub use key::{KEY_SUFFIX_LENGTH, Key, TENANT_ID_LENGTH, api_key, bearer};
+pub use key::{KEY_SUFFIX_LENGTH, Key, ROLE_KEY_PREFIX, TENANT_ID_LENGTH, api_key, bearer};
 pub use moment::{MOMENT_HELP, moment};
+pub use wheelhouse_kinds::fleet::account_settings::{member_name, provider_name};
+pub use wheelhouse_kinds::fleet::cluster::addresses::address_range;
 pub use wheelhouse_kinds::fleet::cluster::{pod_cidr, service_cidr};
+pub use wheelhouse_kinds::fleet::role::pattern as cluster_pattern;
 
 /// Removes what editors, shells and clipboards put around a value: blanks, line ends and a byte order mark.
 pub fn trim(text: &str) -> &str {

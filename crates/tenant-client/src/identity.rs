@@ -1,0 +1,125 @@
+//! The typed calls about who may do what: logins, providers, members, keys with a role, cluster tokens and the public issuer.
+
+use serde_json::json;
+use wheelhouse_tenant_types::{
+    Cluster, ClusterAccessRequest, ClusterToken, Connection, Identity, IdentityProvider, IdentityProviderRequest, Member, MemberRequest, NewApiKey,
+    ProviderTest, ProviderTestRequest, RoleKeyRequest, Settings, SettingsPatch, UserQuery, oauth,
+};
+
+use crate::routes::{API_KEYS, All, CLUSTERS, One, of_cluster};
+use crate::url::{form, item, with_query};
+use crate::{Api, ApiError, Reply};
+
+const WHOAMI: &str = "/v1/whoami";
+const SETTINGS: &str = "/v1/settings";
+const MEMBERS: &str = "/v1/members";
+const PROVIDERS: &str = "/v1/identity-providers";
+
+fn of_provider(name: &str) -> Result<String, ApiError> {
+    item(PROVIDERS, "identity provider", name)
+}
+
+/// Logins and keys.
+impl Api {
+    /// Needs no API key.
+    pub async fn oauth_metadata(&self) -> One<oauth::Metadata> {
+        self.read(oauth::METADATA_PATH).await
+    }
+
+    /// Needs no API key. A refusal has the server's `error_description` as its detail.
+    pub async fn oauth_token(&self, request: &oauth::TokenRequest) -> One<oauth::Token> {
+        let fields = json!(request);
+        let set = fields.as_object().into_iter().flatten().filter_map(|(name, value)| Some((name.as_str(), value.as_str()?.to_owned())));
+        let pairs: Vec<_> = set.filter(|(_, value)| !value.is_empty()).collect();
+        Reply::decode(self.post_form(oauth::TOKEN_PATH, form(&pairs)).await?)
+    }
+
+    pub async fn whoami(&self) -> One<Identity> {
+        self.read(WHOAMI).await
+    }
+
+    /// Revokes the key of this client.
+    pub async fn log_out(&self) -> Result<(), ApiError> {
+        self.delete(WHOAMI).await
+    }
+
+    /// [`Api::create_api_key`] with a role or a lifetime.
+    pub async fn create_role_key(&self, request: &RoleKeyRequest) -> One<NewApiKey> {
+        self.create(API_KEYS, request).await
+    }
+
+    /// Revokes all logins of a user.
+    pub async fn revoke_logins(&self, user: &str) -> Result<(), ApiError> {
+        self.delete(&with_query(API_KEYS, &UserQuery { user: user.to_owned() }.pairs())).await
+    }
+}
+
+/// The account's settings.
+impl Api {
+    pub async fn settings(&self) -> One<Settings> {
+        self.read(SETTINGS).await
+    }
+
+    pub async fn patch_settings(&self, patch: &SettingsPatch) -> One<Settings> {
+        Reply::decode(self.patch(SETTINGS, &json!(patch)).await?)
+    }
+
+    pub async fn add_member(&self, request: &MemberRequest) -> One<Member> {
+        self.create(MEMBERS, request).await
+    }
+
+    pub async fn members(&self) -> All<Member> {
+        self.read_all(MEMBERS).await
+    }
+
+    pub async fn remove_member(&self, id: &str) -> Result<(), ApiError> {
+        self.delete(&item(MEMBERS, "member", id)?).await
+    }
+
+    pub async fn create_identity_provider(&self, request: &IdentityProviderRequest) -> One<IdentityProvider> {
+        self.create(PROVIDERS, request).await
+    }
+
+    pub async fn identity_providers(&self) -> All<IdentityProvider> {
+        self.read_all(PROVIDERS).await
+    }
+
+    pub async fn identity_provider(&self, name: &str) -> One<IdentityProvider> {
+        self.read(&of_provider(name)?).await
+    }
+
+    /// Replaces the provider that `request` names. Its logins and members stay.
+    pub async fn replace_identity_provider(&self, request: &IdentityProviderRequest) -> One<IdentityProvider> {
+        Reply::decode(self.put(&of_provider(&request.name)?, &json!(request)).await?)
+    }
+
+    pub async fn delete_identity_provider(&self, name: &str) -> Result<(), ApiError> {
+        self.delete(&of_provider(name)?).await
+    }
+
+    /// A refused token is a result and not an error.
+    pub async fn test_identity_provider(&self, name: &str, token: &str) -> One<ProviderTest> {
+        self.create(&(of_provider(name)? + "/test"), &ProviderTestRequest { token: token.to_owned() }).await
+    }
+}
+
+/// Access to clusters.
+impl Api {
+    /// [`Api::create_cluster`] with an address list, or a choice about the public issuer.
+    pub async fn create_cluster_with_access(&self, request: &ClusterAccessRequest) -> One<Cluster> {
+        self.create(CLUSTERS, request).await
+    }
+
+    pub async fn create_cluster_token(&self, cluster: &str) -> One<ClusterToken> {
+        self.create(&of_cluster(cluster, "/tokens")?, &json!({})).await
+    }
+
+    pub async fn connection(&self, cluster: &str) -> One<Connection> {
+        self.read(&of_cluster(cluster, "/connection")?).await
+    }
+
+    /// Starts a rotation of the keys that sign service account tokens.
+    pub async fn rotate_issuer(&self, cluster: &str) -> One<Cluster> {
+        self.create(&of_cluster(cluster, "/issuer/rotate")?, &json!({})).await
+    }
+}
