@@ -3,12 +3,14 @@
 //! [`Company`] is a service that may dial one [`Provider`]. Each of its accounts trusts that provider as `acme`.
 
 mod provider;
+mod vault;
 
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
 pub use provider::{Provider, Reply, merged, server_certificate};
+pub use vault::{PublicIssuer, VAULT_AUDIENCE, Vault};
 
 use crate::{Answer, Https, Kubectl, Options, Request, Service, Tenant};
 

@@ -39,7 +39,11 @@ run "defaults" {
   }
 }
 
-run "backups" {
+run "boot_settings" {
+  variables {
+    issuer_name = "issuer.example.test"
+  }
+
   assert {
     condition = alltrue([
       for template in aws_launch_template.host :
@@ -47,12 +51,6 @@ run "backups" {
       && strcontains(base64decode(template.user_data), "RECOVERY_PUBLIC='wheelhouse-recovery-public-1:AAAA'\n")
     ])
     error_message = "Every host must archive into the module's bucket."
-  }
-}
-
-run "issuer" {
-  variables {
-    issuer_name = "issuer.example.test"
   }
 
   assert {
