@@ -12,6 +12,7 @@
 pub mod bootstrap_token;
 pub mod cluster_token;
 pub mod credential;
+pub mod jwt;
 pub mod legacy_use;
 pub mod service_account;
 pub mod x509;
