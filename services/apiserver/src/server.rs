@@ -22,6 +22,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::Instrument;
+use wheelhouse_access::authn::cluster_token::TokenKey;
 use wheelhouse_access::rbac::forbidden;
 use wheelhouse_access::{Decision, User, authn};
 use wheelhouse_base::{Clock, SystemClock, Timestamp};
@@ -63,7 +64,7 @@ use crate::request::query::Query;
 use crate::resource::{Catalogue, Resource};
 use crate::respond::{Reply, status_response};
 use crate::security::derived::View;
-use crate::security::{AuditTrail, Exchange, Security};
+use crate::security::{self, AuditTrail, Exchange, Members, Security};
 use crate::storage::Storage;
 use crate::version::{self, Refusals, Served, Unreadable};
 use crate::watch::cache::EventCache;
@@ -243,6 +244,12 @@ impl ApiServer {
     /// Applies to the tokens that are issued from now on.
     pub fn set_public_issuer(&self, public: wheelhouse_access::token::PublicIssuer) {
         self.security.set_public_issuer(public);
+    }
+
+    /// Admits the members and keys of the cluster's account, once. `name` is the cluster's name in that account.
+    pub fn set_account(&self, account: Arc<security::Account>, name: &str, key: TokenKey) {
+        let (clock, cpu, memory) = (Arc::clone(&self.clock), self.cpu.clone(), self.transit.clone());
+        self.security.members.get_or_init(|| Arc::new(Members { account, cluster: name.to_owned(), key, clock, cpu, memory }));
     }
 
     /// Ends watches now and connections once their requests are answered. New requests are still answered.

@@ -13,6 +13,7 @@ use wheelhouse_mvcc::Snapshot;
 use super::closable::Closer;
 use super::credentials::Credentials;
 use super::lookups::{SnapshotLookups, object_key};
+use super::members::Session;
 
 /// One client connection. Its certificate is verified once and remembered as long as the answer holds.
 pub struct ConnectionInfo {
@@ -26,6 +27,8 @@ pub struct ConnectionInfo {
     /// The revision of the credential's Secret when it last vouched for the certificate.
     vouched_by: AtomicU64,
     pub(super) closer: Option<Closer>,
+    /// The members and keys whose tokens have come over this connection.
+    pub(super) sessions: Mutex<Vec<Session>>,
 }
 
 struct Remembered {
@@ -36,7 +39,15 @@ struct Remembered {
 
 impl ConnectionInfo {
     pub fn new(peer: SocketAddr, certificates: Vec<Vec<u8>>) -> Self {
-        Self { peer, traceparent: None, certificates, verified: Mutex::new(None), vouched_by: AtomicU64::new(u64::MAX), closer: None }
+        Self {
+            peer,
+            traceparent: None,
+            certificates,
+            verified: Mutex::new(None),
+            vouched_by: AtomicU64::new(u64::MAX),
+            closer: None,
+            sessions: Mutex::default(),
+        }
     }
 
     /// Lets the server close the connection when a member who has used it loses access.

@@ -5,13 +5,14 @@
 //! decoded object      --admit_mutating--> (validation) --admit_validating--> store
 //! ```
 //!
-//! One [`Security`] belongs to one cluster's replica. It reads the store's snapshots and holds the derived policy; it writes nothing and
-//! runs nothing in the background.
+//! One [`Security`] belongs to one cluster's replica. It reads the store's snapshots and holds the derived policy; it writes nothing.
+//! Its only tasks are those that guard the connections of members (`members.rs`).
 //!
 //! A replica may be behind the leader by some milliseconds. What it allows then was allowed a moment ago; but it must not refuse what
 //! just became right (the token of a new account, an object in a new namespace). So a refusal that rests on what was looked up is
 //! repeated on a state that is certainly current before it is final.
 
+mod account;
 mod audit_log;
 mod audit_trail;
 mod closable;
@@ -19,9 +20,10 @@ mod connection;
 mod credentials;
 pub(crate) mod derived;
 mod lookups;
+mod members;
 mod node_access;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use http::HeaderMap;
@@ -29,7 +31,7 @@ use serde_json::Value;
 use wheelhouse_access::admission::Notes;
 use wheelhouse_access::authn::legacy_use::LegacyUse;
 use wheelhouse_access::authn::service_account::Accepted;
-use wheelhouse_access::authn::{self, InvalidToken};
+use wheelhouse_access::authn::{self, InvalidToken, cluster_token};
 use wheelhouse_access::authorizer::node;
 use wheelhouse_access::impersonation::{self, Impersonated};
 use wheelhouse_access::rbac::{Policy, escalation, forbidden::forbidden};
@@ -42,6 +44,7 @@ use wheelhouse_mvcc::{KeyRange, Snapshot};
 use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 
+pub use account::Account;
 pub use audit_log::{AuditLog, AuditSink, audit_log};
 pub use audit_trail::{AuditTrail, Exchange};
 pub use closable::{Closable, Closer};
@@ -50,6 +53,7 @@ use credentials::CredentialStore;
 pub use credentials::Credentials;
 pub(crate) use derived::{Derived, View};
 pub use lookups::SnapshotLookups;
+pub(crate) use members::Members;
 
 /// How long a pod waits for the `default` service account of a namespace that was just created; upstream's ten attempts take as long.
 const DEFAULT_ACCOUNT_WAIT: Duration = Duration::from_secs(1);
@@ -64,6 +68,8 @@ pub struct Security {
     policy: View<Policy>,
     pub(crate) nodes: View<crate::pods_by_node::PodsByNode>,
     audit: Option<AuditSink>,
+    /// Unset in a cluster that belongs to no account.
+    pub(crate) members: OnceLock<Arc<Members>>,
     /// Whether nodes are held to their own objects.
     node_restriction: bool,
 }
@@ -77,6 +83,7 @@ impl Security {
             policy: View::new(),
             nodes: View::new(),
             audit: None,
+            members: OnceLock::new(),
             node_restriction: false,
         }
     }
@@ -116,6 +123,15 @@ impl Security {
             None => false,
         };
         if let Some(token) = authn::bearer_token(headers) {
+            if let Some(user) = self.members.get().and_then(|members| members.remembered(connection, &token)) {
+                return Ok(user);
+            }
+            // Boxed, so that the futures of all other requests do not grow.
+            if let Some(members) = self.members_for(&credentials, &token)
+                && let Some(answer) = Box::pin(members.authenticate(connection, &token)).await
+            {
+                return answer;
+            }
             return match self.token(&credentials, &token, &credentials.issuer.audiences).await {
                 Ok(accepted) => {
                     if let Some(seconds) = accepted.stale_for {
@@ -134,6 +150,12 @@ impl Security {
             return Err(Box::new(Status::unauthorized()));
         }
         Ok(User::anonymous())
+    }
+
+    /// The members, if the token may be one of theirs. A provider never answers for the cluster's own issuer.
+    fn members_for(&self, credentials: &Credentials, token: &str) -> Option<&Arc<Members>> {
+        let is_foreign = || matches!(self.credentials.verify(credentials, token), Err(SignatureError::Foreign));
+        self.members.get().filter(|members| token.starts_with(cluster_token::PREFIX) || (members.accepts_id_tokens() && is_foreign()))
     }
 
     /// Whether a revocable certificate still counts. A replica that lags asks the leader before it refuses a fresh one.
@@ -269,7 +291,17 @@ impl Security {
 
     async fn review_token(&self, body: Value) -> Answer<Value> {
         let (credentials, current) = (self.credentials.current(), SnapshotLookups(self.current_state().await?));
+        let token = body["spec"]["token"].as_str().unwrap_or_default();
+        let member = match self.members_for(&credentials, token) {
+            Some(members) => Box::pin(members.review(token)).await,
+            None => Err(InvalidToken::Unknown),
+        };
         review::token(body, &credentials.issuer.audiences, &|token, audiences| {
+            // A member's token is for this API server, and for no other audience.
+            let common: Vec<String> = credentials.issuer.audiences.iter().filter(|audience| audiences.contains(audience)).cloned().collect();
+            if !common.is_empty() && !matches!(member, Err(InvalidToken::Unknown)) {
+                return member.clone().map(|user| Accepted { user, audiences: common, stale_for: None });
+            }
             let claims = self.credentials.verify(&credentials, token);
             authn::token(token, claims.as_deref(), &credentials.issuer, audiences, &current, self.clock.now())
         })
