@@ -9,6 +9,7 @@
 //! quarantine/        files of replicas whose assignment disappeared
 //! witnessed.json     how far the other hosts' databases have come
 //! enrolment.json     the uid of this host's Host object             service.json the service's settings, as last known
+//! accounts/          the settings of the accounts that have a replica here, as last known
 //! audit/CLUSTER/     a cluster's audit log, as far as its requests came here
 //! ```
 //!

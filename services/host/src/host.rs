@@ -33,6 +33,7 @@ use wheelhouse_runtime::lanes::Lanes;
 use wheelhouse_runtime::{Metrics, Stop, Tasks};
 use wheelhouse_schema::Minor;
 
+use crate::accounts::Accounts;
 use crate::backup::Backups;
 use crate::claim::{History, claim};
 use crate::clients::Serving;
@@ -85,6 +86,7 @@ pub struct Host {
     pub egress: Egress,
     /// Where clusters run that are over their CPU budget.
     pub lanes: Arc<Lanes>,
+    pub(crate) accounts: Arc<Accounts>,
     tenant: Profiled,
     own: Profiled,
     /// Started with the first leadership of the system cluster; nobody else needs keys.
@@ -198,6 +200,7 @@ impl Host {
             egress,
         } = parts;
         Arc::new(Self {
+            accounts: Arc::new(Accounts::load(directory.clone(), egress.clone())),
             directory,
             file,
             keys,
@@ -434,6 +437,7 @@ impl Host {
             self.note_expired(orders.as_ref());
             let stored: BTreeMap<String, Stored> = files.iter().map(|(name, item)| (name.clone(), item.stored())).collect();
             let mut files: BTreeMap<String, ReplicaFile> = files.into_iter().filter_map(|(name, item)| Some((name, item.file.ok()?))).collect();
+            self.accounts.set_local(files.values().map(|file| file.spec.cluster_ref.namespace.clone()).collect());
             let known: BTreeSet<String> = self.replicas.lock().keys().cloned().collect();
             let mut actions = plan(orders.as_ref(), &stored, &known);
             // Another machine may have this host's name by now, and these replicas with it.

@@ -13,6 +13,7 @@
 //!
 //! A host needs nobody to start what lies on its disk. The system API tells it what to change, and is told how the replicas are.
 
+mod accounts;
 mod advertise;
 mod allowed_addresses;
 pub mod assignments;

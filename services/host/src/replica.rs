@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
+use wheelhouse_access::authn::cluster_token::TokenKey;
 use wheelhouse_access::token::{Issuer, PublicIssuer, SigningKey};
 use wheelhouse_apiserver::security::audit_log;
 use wheelhouse_apiserver::{ApiServer, Config, Credentials, NodeAccess, NodeNetwork, PublicAddress, Security, ServiceNetwork};
@@ -163,6 +164,9 @@ impl Replica {
         };
         let shared = host.shared(&id.cluster);
         let server = ApiServer::new(config, shared_store, shared, security);
+        if spec.account().is_some() {
+            server.set_account(host.accounts.of(&spec.cluster_ref.namespace), &spec.cluster_ref.name, TokenKey::of(&bundle));
+        }
 
         let issued = serving(host, &bundle, &services)?;
         let certificate = CertificateSlot::from_pem(&issued.0, &issued.1)?;
