@@ -14,9 +14,6 @@ use wheelhouse_kinds::fleet::account_settings::Provider;
 use wheelhouse_runtime::cpu::CpuShare;
 use wheelhouse_runtime::egress::issuers::{KeyCache, Source};
 
-/// The reason that the metrics of CPU slots name.
-const CPU_REASON: &str = "id_token";
-
 /// An account, with the settings that this host has last received.
 pub struct Account {
     id: String,
@@ -72,7 +69,7 @@ impl Account {
     /// Checks an ID token of the verifier's issuer. The error is for the cluster's administrators.
     pub(super) async fn verify(&self, verifier: &Verifier, token: &Token, cpu: &CpuShare, now: Timestamp) -> Result<Verified, String> {
         let provider = &verifier.provider;
-        let compiled = cpu.compute(CPU_REASON, || verifier.compiled.get_or_init(|| Authenticator::compile(provider).ok())).await;
+        let compiled = verifier.compiled.get_or_init(|| Authenticator::compile(provider).ok());
         let authenticator = compiled.as_ref().ok_or_else(|| format!("the rules of provider {:?} do not compile", provider.name))?;
         let keys = match authenticator.fixed_keys() {
             Some(keys) => keys,
@@ -87,7 +84,9 @@ impl Account {
                 self.keys.keys(&source, |keys| keys.has_key_for(token)).await.map_err(|error| error.to_string())?
             }
         };
-        cpu.compute(CPU_REASON, || authenticator.verify(token, &keys, Purpose::Bearer, now)).await.map_err(|refusal| refusal.to_string())
+        // Anyone can send a forged token, so that must not cost the cluster a CPU slot.
+        keys.verify(token).map_err(|refusal| refusal.to_string())?;
+        cpu.compute("id_token", || authenticator.verify(token, &keys, Purpose::Bearer, now)).await.map_err(|refusal| refusal.to_string())
     }
 }
 
