@@ -1,1 +1,3 @@
 //! People, machines and workloads: roles, logins, cluster tokens, the public issuer and allowed addresses.
+
+mod replicas;
