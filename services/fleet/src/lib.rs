@@ -9,8 +9,10 @@
 //! What a decision rests on is in objects, so that the next leader decides the same.
 
 pub mod bootstrap;
+pub mod client_secrets;
 pub mod cluster;
 pub mod effects;
+pub mod expiry;
 pub mod facts;
 pub mod host;
 mod import;
@@ -35,5 +37,7 @@ pub fn reconcilers(settings: cluster::Settings) -> Vec<Arc<dyn AnyReconciler>> {
         Arc::new(host::HostReconciler { patience }),
         Arc::new(node_group_access::NodeGroupAccessReconciler { settings }),
         Arc::new(tenant::TenantReconciler),
+        Arc::new(expiry::KeyReconciler),
+        Arc::new(expiry::SettingsReconciler),
     ]
 }
