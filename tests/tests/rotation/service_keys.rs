@@ -2,6 +2,12 @@
 
 use std::process::Command;
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::json;
+use wheelhouse_kinds::fleet::account_settings::Login;
+use wheelhouse_kinds::fleet::{API_VERSION, tenant_namespace};
+use wheelhouse_pki::SealingKey;
 use wheelhouse_tests::{Ran, Service, Tenant, binary, until};
 
 use crate::rotation::{SOON, WAIT, operator};
@@ -13,6 +19,8 @@ pub fn replace(service: &mut Service, tenant: &Tenant, cluster: &str) {
     let old = key_files(service, "operator.key");
     let token = || service.host_tool(&["token", "--data-dir", &service.data().join("host-a").display().to_string()]);
     let old_token = token();
+    let account = tenant.api().get("/v1/tenants/me").json()["id"].as_str().expect("an account has an id").to_owned();
+    store_client_secret(service, &account, &old[0]);
     assert!(operator(service, &["key", "rotate", "system", "ca"]).err.contains("operator CA"));
     assert_eq!(operator(service, &["key", "rotate", "c-aaaaaaaaaa", "data"]).code, 3);
 
@@ -36,6 +44,7 @@ pub fn replace(service: &mut Service, tenant: &Tenant, cluster: &str) {
 
     let new = key_files(service, "operator.key");
     assert!(new.iter().all(|key| *key == new[0] && *key != old[0]));
+    assert_eq!(client_secret(service, &account, &new[0]), "hunter2");
     let refused = join(service, &old_token);
     assert!(refused.err.contains("was not issued by this service"), "{refused:?}");
     let accepted = join(service, &token());
@@ -50,6 +59,28 @@ pub fn replace(service: &mut Service, tenant: &Tenant, cluster: &str) {
     }
     assert!(key_files(service, "host.key").iter().all(|key| !old.contains(key)));
     service.up();
+}
+
+fn sealing_key(file: &str) -> SealingKey {
+    SealingKey::from_bytes(&STANDARD.decode(file.trim()).expect("a key file is base64")).expect("a key has 32 bytes")
+}
+
+/// As the operator, because the tenant API would dial the provider.
+fn store_client_secret(service: &Service, account: &str, key_file: &str) {
+    let mut login = Login { client_id: "app".into(), ..Login::default() };
+    login.seal_secret("hunter2", account, "acme", &sealing_key(key_file)).expect("the secret is sealed");
+    let issuer = json!({"url": "https://id.invalid", "audiences": ["app"]});
+    let provider = json!({"name": "acme", "issuer": issuer, "claimMappings": {"username": {"claim": "sub"}}, "login": login});
+    let metadata = json!({"name": "settings", "namespace": tenant_namespace(account)});
+    service.operator().apply(&json!({"apiVersion": API_VERSION, "kind": "AccountSettings", "metadata": metadata, "spec": {"providers": [provider]}}));
+}
+
+fn client_secret(service: &Service, account: &str, key_file: &str) -> String {
+    let mut settings = until("the settings are read", SOON, || {
+        Some(service.operator().object(&["accountsettings", "settings", "-n", &tenant_namespace(account)])).filter(|found| found.is_object())
+    });
+    let login: Login = serde_json::from_value(settings["spec"]["providers"][0]["login"].take()).expect("the provider has a login");
+    login.open_secret(account, "acme", &sealing_key(key_file)).expect("the key opens the secret").unwrap_or_default()
 }
 
 fn key_files(service: &Service, name: &str) -> [String; 3] {

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! Staging      every host learns the new key from a Handover on its Host
-//! Activating   every host writes it to operator.key; then the bundles are wrapped again
+//! Activating   every host writes it to operator.key; then the bundles and the client secrets are wrapped again
 //! Active       the old key still opens bundles and verifies host tokens
 //! Retiring     the Handover is deleted, so the old key no longer leads to the new one
 //! ```
@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wheelhouse_base::ClusterId;
 use wheelhouse_client::{ListOptions, PatchKind};
-use wheelhouse_kinds::fleet::{GROUP, SYSTEM_NAMESPACE, VERSION};
+use wheelhouse_kinds::fleet::{AccountSettings, GROUP, SYSTEM_NAMESPACE, VERSION, account_settings};
 use wheelhouse_pki::{Handover, KeyPair, Stage};
 
 use super::driver::{MANAGER, status_patch};
@@ -66,7 +66,9 @@ impl Driver {
         let stage = if phase == Some(Phase::Staging) { Stage::Staged } else { Stage::Active };
         status.waiting_for = self.order_hosts(handover.clone().map(|handover| Order { handover, stage })).await?;
         if let (Some(handover), Stage::Active, true) = (&handover, stage, status.waiting_for.is_empty()) {
-            status.waiting_for = self.rewrap_bundles(&handover.open(&self.operator_key.get())?).await?;
+            let keys = handover.open(&self.operator_key.get())?;
+            status.waiting_for = self.rewrap_bundles(&keys).await?;
+            self.reseal_client_secrets(&keys).await?;
         }
         let applied = status.waiting_for.is_empty();
 
@@ -150,6 +152,18 @@ impl Driver {
             secrets.patch::<Value>(name, "", PatchKind::Merge, MANAGER, &patch).await?;
         }
         Ok(unreadable)
+    }
+
+    async fn reseal_client_secrets(&self, keys: &KeyPair) -> anyhow::Result<()> {
+        let both = keys.new.with_fallback(&keys.old);
+        let all: Vec<AccountSettings> = self.system.api(GROUP, VERSION, account_settings::PLURAL, "").items(&ListOptions::default()).await?;
+        for mut settings in all {
+            if crate::client_secrets::reseal(&mut settings, &both)? {
+                let api = self.system.api(GROUP, VERSION, account_settings::PLURAL, settings.namespace());
+                api.update::<AccountSettings>(settings.name(), "", &settings).await?;
+            }
+        }
+        Ok(())
     }
 }
 

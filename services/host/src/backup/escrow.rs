@@ -44,6 +44,8 @@ impl Escrowed {
             network: replica.plain_network(),
             additional_pod_cidrs: Some(replica.additional_pod_cidrs.clone()).filter(|ranges| !ranges.is_empty()),
             issuer: replica.issuer.clone(),
+            public_issuer: Some(replica.public_issuer.clone()).filter(|base| !base.is_empty()),
+            allowed_addresses: Some(replica.allowed_addresses.clone()).filter(|list| !list.is_empty()),
             storage_quota_bytes: replica.storage_quota_bytes,
             limits: replica.limits.clone(),
             held: replica.held,

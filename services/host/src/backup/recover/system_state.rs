@@ -8,13 +8,14 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::{Value, json};
 use wheelhouse_apiserver::stored;
 use wheelhouse_base::{ClusterId, HostName, Moment, ReplicaId, Timestamp};
+use wheelhouse_fleet::client_secrets;
 use wheelhouse_fleet::cluster::custody::bundle_secret;
 use wheelhouse_fleet::effects::{unwrap_bundle, wrap_bundle};
 use wheelhouse_fleet::names::{BUNDLE_KEY, NODE_GROUP_ACCESS_NAMESPACE, SERVICE_SETTINGS, bundle_name};
 use wheelhouse_kinds::fleet::cluster::backup::{DeletedCluster, Origin};
 use wheelhouse_kinds::fleet::cluster::{FINALIZER, Member};
 use wheelhouse_kinds::fleet::tenant::TenantSpec;
-use wheelhouse_kinds::fleet::{API_VERSION, Cluster, GROUP, Object, SYSTEM_NAMESPACE, Tenant, tenant_of_namespace};
+use wheelhouse_kinds::fleet::{API_VERSION, AccountSettings, Cluster, GROUP, Object, SYSTEM_NAMESPACE, Tenant, tenant_of_namespace};
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_mvcc::{Command, DeleteRange, KeyRange, Op, Snapshot, State, Txn};
 use wheelhouse_pki::{ClusterBundle, SealingKey};
@@ -57,6 +58,8 @@ pub fn recover(
 
     // They name the old archive, which may not be the one to write to. The first host publishes its own.
     edit.commit(Txn::default().delete(format!("/registry/core/configmaps/{SYSTEM_NAMESPACE}/{SERVICE_SETTINGS}")));
+
+    edit.reseal_client_secrets(past, operator_key)?;
 
     let mut clusters: BTreeMap<ClusterId, (Cluster, bool)> =
         clusters(past)?.into_iter().map(|cluster| (cluster.cluster_id(), (cluster, false))).collect();
@@ -178,6 +181,19 @@ impl Edit {
         Ok(Some(bundle))
     }
 
+    /// The recovered service has only one operator key, also if the old one was in a rotation.
+    fn reseal_client_secrets(&mut self, past: &Snapshot, key: &SealingKey) -> anyhow::Result<()> {
+        for record in past.records(&KeyRange::prefix(format!("/registry/{GROUP}/accountsettings/"))) {
+            let decoded = stored::decode(&record.value, API_VERSION, "AccountSettings", 0).ok();
+            // One account's damaged settings must not stop the recovery of all.
+            let Some(mut settings) = decoded.and_then(|object| serde_json::from_value::<AccountSettings>(object).ok()) else { continue };
+            if client_secrets::reseal(&mut settings, key)? {
+                self.commit(Txn::default().put(record.key.clone(), stored::encode(&json!(settings))));
+            }
+        }
+        Ok(())
+    }
+
     fn stamp(&self, metadata: &mut ObjectMeta) {
         metadata.uid = Some(uuid::Uuid::new_v4().to_string());
         metadata.creation_timestamp = Some(api_time(self.now));
@@ -212,6 +228,7 @@ fn bundle_key(cluster: &ClusterId) -> String {
 #[cfg(test)]
 mod tests {
     use wheelhouse_base::{Clock, SystemClock};
+    use wheelhouse_kinds::fleet::account_settings::{Login, Provider};
     use wheelhouse_kinds::fleet::cluster::ClusterSpec;
     use wheelhouse_pki::RsaKey;
 
@@ -223,6 +240,25 @@ mod tests {
         let mut shop: Cluster = Object::new("Cluster", "tenant-a", "shop", serde_json::from_value(spec).unwrap());
         refound(&mut shop, &ClusterId::from_random(1), &"host-a".parse().unwrap());
         assert_eq!((shop.spec.version.as_str(), shop.pending_upgrade()), ("v1.37", None));
+    }
+
+    #[test]
+    fn recovery_during_a_rotation_keeps_the_settings_and_their_secrets() {
+        let (now, [old, new]) = (SystemClock.now(), [(); 2].map(|()| SealingKey::generate().unwrap()));
+        let (mut settings, mut login) = (AccountSettings::empty("a"), Login::default());
+        login.seal_secret("hunter2", "a", "acme", &old).unwrap();
+        settings.spec.providers.push(Provider { name: "acme".into(), login: Some(login), ..Provider::default() });
+        settings.spec.revoke("k", now);
+        let (mut past, key) = (Edit { state: State::default(), now }, format!("/registry/{GROUP}/accountsettings/tenant-a/settings"));
+        past.put(cluster_key(SYSTEM_NAMESPACE, "system"), &json!(Cluster::new("Cluster", SYSTEM_NAMESPACE, "system", ClusterSpec::default())));
+        past.put(key.clone(), &json!(settings));
+
+        let state =
+            recover(&past.state.snapshot(), &BTreeMap::new(), &new.with_fallback(&old), &"host-a".parse().unwrap(), false, now).unwrap().state;
+        let object = stored::decode(&state.get(key.as_bytes()).unwrap().value, API_VERSION, "AccountSettings", 0).unwrap();
+        let recovered = serde_json::from_value::<AccountSettings>(object).unwrap().spec;
+        assert!(recovered.is_revoked("k"));
+        assert_eq!(recovered.providers[0].login.as_ref().unwrap().open_secret("a", "acme", &new), Ok(Some("hunter2".to_owned())));
     }
 
     #[test]
