@@ -103,7 +103,7 @@ pub fn system_cluster() -> Vec<Wanted> {
         ["fleet-cluster-controller", "fleet-host-controller", "fleet-node-group-controller", "fleet-tenant-controller"].map(service_account);
     let controllers = json!(controllers);
     let all = json!(["get", "list", "watch", "create", "update", "patch", "delete"]);
-    // Without `delete`: hosts compare the generation, which a new object would start again.
+    // Without `delete`, which would undo every revocation.
     let settings_rule = json!({"apiGroups": [GROUP], "resources": [SETTINGS], "verbs": ["get", "list", "watch", "create", "update", "patch"]});
     let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": SYSTEM_NAMESPACE}});
     let accesses = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NODE_GROUP_ACCESS_NAMESPACE}});
@@ -229,5 +229,20 @@ mod tests {
         assert_eq!(completed_rules(&json!({"rules": rules}), &wanted), None);
         let kept = json!({"metadata": {"annotations": {AUTOUPDATE: "false"}}, "rules": []});
         assert_eq!((completed_rules(&kept, &wanted), completed_rules(&json!({"subjects": []}), &wanted)), (None, None));
+    }
+
+    /// Every tenant's binding names the one role, so existing tenants get its new rules too.
+    #[test]
+    fn stored_roles_get_access_to_the_settings_and_hosts_only_read_them() {
+        let is_about_settings = |rule: &Value| rule["resources"] == json!([SETTINGS]);
+        for (name, writes) in [(TENANT_ROLE, true), (API_ROLE, true), (HOST_ROLE, false)] {
+            let is_it = |wanted: &Wanted| wanted.resource == CLUSTER_ROLES && wanted.object["metadata"]["name"] == name;
+            let wanted = system_cluster().into_iter().find(is_it).unwrap().object;
+            let mut stored = wanted.clone();
+            stored["rules"].as_array_mut().unwrap().retain(|rule| !is_about_settings(rule));
+            let added = completed_rules(&stored, &wanted).unwrap().into_iter().find(is_about_settings).unwrap();
+            let allows = |verb: &str| added["verbs"].as_array().unwrap().contains(&json!(verb));
+            assert_eq!(["watch", "update", "delete"].map(allows), [true, writes, false], "{name}");
+        }
     }
 }

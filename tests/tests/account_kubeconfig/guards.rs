@@ -53,7 +53,7 @@ pub fn every_route_is_isolated(owner: &Account, stranger: &Account) {
         }
     }
     assert_refused(stranger.send(&["create"], &workers(1)), "not found");
-    for kind in ["apikeys", "tenants", "hosts", "controlplanereplicas"] {
+    for kind in ["accountsettings", "apikeys", "tenants", "hosts", "controlplanereplicas"] {
         assert_status(&owner.https, &Request::get(format!("{OBJECTS}/{kind}")), 404);
     }
     for path in ["/api/v1/secrets", "/api/v1/namespaces/default/secrets", "/api/v1/namespaces/wheelhouse-system/secrets"] {

@@ -206,6 +206,22 @@ fn added_pod_ranges_and_a_raised_node_quota_reach_running_replicas() {
 }
 
 #[test]
+fn address_list_and_public_issuer_reach_running_replicas_and_leave_them() {
+    let mut world = running();
+    for (base, list) in [("https://issuer.example.com", vec!["203.0.113.0/24"]), ("", vec![])] {
+        let mut cluster = json!(*world.cluster());
+        cluster["spec"]["publicIssuer"] = json!(base);
+        cluster["spec"]["allowedAddresses"] = json!(list);
+        world.put(CLUSTERS, cluster);
+        world.settle();
+        for replica in world.replicas() {
+            assert_eq!((replica.spec.public_issuer_url(), replica.spec.account()), (world.cluster().public_issuer_url(), Some("t")));
+            assert_eq!(replica.spec.allowed_addresses, list);
+        }
+    }
+}
+
+#[test]
 fn a_cluster_gets_keys_replicas_and_a_proof() {
     let mut world = World::new(&["a", "b", "c"]);
     let first = world.step();
