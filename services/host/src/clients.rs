@@ -159,7 +159,9 @@ async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> i
     let wanted = target(&name, base_domain).or(by_address.map(|cluster| (cluster, Service::Api)));
     let wanted = wanted.and_then(|(cluster, service)| Some((serving.get(&cluster)?, service)));
     let (served, service) = wanted.ok_or_else(|| io::Error::other(format!("this host does not serve {name:?}")))?;
-    if !served.addresses.admits(client.ip()) {
+    // A process on the endpoint's own machine, such as the tenant API, comes from the address that it dials.
+    let is_local = destination == Some(client.ip());
+    if !is_local && !served.addresses.admits(client.ip()) {
         allowed_addresses::refuse(&mut hello.io).await?;
         return Err(io::Error::other(format!("{} is not an allowed address of {name:?}", client.ip())));
     }
@@ -173,7 +175,9 @@ async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> i
     let certificates: Vec<Vec<u8>> = stream.get_ref().1.peer_certificates().unwrap_or_default().iter().map(|c| c.as_ref().to_vec()).collect();
     let wants_snapshots = stream.get_ref().1.alpn_protocol() == Some(crate::etcd_snapshot::PROTOCOL);
     let (stream, closer) = Closable::new(stream);
-    served.addresses.guard(client.ip(), &closer, &served.tasks);
+    if !is_local {
+        served.addresses.guard(client.ip(), &closer, &served.tasks);
+    }
     revocation::watch(&closer, certificates.first().map(Vec::as_slice), store, &served.tasks);
     if service == Service::Etcd {
         let may_read = match certificates.first() {
