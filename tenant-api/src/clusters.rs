@@ -10,7 +10,7 @@ use wheelhouse_client::{ClientError, ListOptions, PatchKind};
 use wheelhouse_kinds::fleet::{self, Cluster, Role};
 use wheelhouse_kinds::plan::DeleteOptions;
 pub use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterState, Restore as PublicRestore};
-use wheelhouse_tenant_types::{ClusterPatch, ClusterRequest, Network, parse};
+use wheelhouse_tenant_types::{ClusterAccessRequest, ClusterPatch, ClusterRequest, Network, parse};
 
 use crate::auth::Caller;
 use crate::backups::{clone, restore};
@@ -22,7 +22,7 @@ use crate::openapi::types::check_types;
 use crate::pages::{Items, Page, Sent, body, page};
 use crate::problem::Problem;
 use crate::state::App;
-use crate::{upgrades, versions};
+use crate::{allowed_addresses, issuer, upgrades, versions};
 
 /// How often a conditional write is tried. Controllers update a new cluster's status several times in its first second.
 pub(crate) const WRITE_ATTEMPTS: usize = 8;
@@ -37,6 +37,14 @@ pub struct Create {
     pub additional_pod_cidrs: Option<Vec<String>>,
 }
 
+/// The settings of a new cluster that only the API takes. `None` is the default, or what a clone's source has.
+#[derive(Default)]
+pub(crate) struct Extras {
+    pub protected: bool,
+    pub public_issuer: Option<bool>,
+    pub allowed_addresses: Option<Vec<String>>,
+}
+
 #[derive(Default)]
 pub struct Patch {
     pub replicas: Option<i64>,
@@ -45,12 +53,17 @@ pub struct Patch {
 
 /// Asks for a cluster.
 pub async fn make(app: &App, caller: &Caller, request: Create, idempotency: &Idempotency) -> Result<Cluster, Problem> {
-    make_empty(app, caller, request, false, idempotency).await
+    make_empty(app, caller, request, Extras::default(), idempotency).await
 }
 
-async fn make_empty(app: &App, caller: &Caller, request: Create, protected: bool, idempotency: &Idempotency) -> Result<Cluster, Problem> {
+async fn make_empty(app: &App, caller: &Caller, request: Create, extras: Extras, idempotency: &Idempotency) -> Result<Cluster, Problem> {
     versions::require_for_new_cluster(app, request.version.as_deref()).await?;
-    let mut spec = if protected { json!({"deletionProtection": true}) } else { json!({}) };
+    let mut spec = if extras.protected { json!({"deletionProtection": true}) } else { json!({}) };
+    issuer::add_to_new(app, &mut spec, extras.public_issuer).await?;
+    if let Some(list) = extras.allowed_addresses.filter(|list| !list.is_empty()) {
+        allowed_addresses::check(app, caller, &request.name, &list).await?;
+        spec["allowedAddresses"] = list.into();
+    }
     let version = request.version.as_deref().map(parse::version);
     let given = [("replicas", request.replicas.map(Value::from)), ("version", version.map(Value::from)), ("network", request.network)];
     for (name, value) in given.into_iter().filter_map(|(name, value)| Some((name, value?))) {
@@ -79,18 +92,19 @@ pub async fn create(
     State(app): State<App>,
     caller: Caller,
     headers: HeaderMap,
-    sent: Sent<ClusterRequest>,
+    sent: Sent<ClusterAccessRequest>,
 ) -> Result<(StatusCode, Json<PublicCluster>), Problem> {
     // Checked first, because serde's error would not name the field.
     let network = body::<Value>(&sent.bytes)?.get("network").filter(|network| !network.is_null()).cloned();
     network.iter().try_for_each(|network| check_types("network", network, &field("ClusterRequest", "network")))?;
-    let ClusterRequest { name, replicas, version, network: _, additional_pod_cidrs, from, deletion_protection } = sent.read()?;
+    let ClusterAccessRequest { cluster, public_issuer, allowed_addresses } = sent.read()?;
+    let ClusterRequest { name, replicas, version, network: _, additional_pod_cidrs, from, deletion_protection } = cluster;
     let request = Create { name, replicas, version, network, additional_pod_cidrs };
-    let protected = deletion_protection.unwrap_or_default();
+    let extras = Extras { protected: deletion_protection.unwrap_or_default(), public_issuer, allowed_addresses };
     let idempotency = Idempotency::of_request(&headers, &sent.bytes)?;
     let cluster = match from {
-        Some(from) => clone::make(&app, &caller, request, &from, protected, &idempotency).await?,
-        None => make_empty(&app, &caller, request, protected, &idempotency).await?,
+        Some(from) => clone::make(&app, &caller, request, &from, extras, &idempotency).await?,
+        None => make_empty(&app, &caller, request, extras, &idempotency).await?,
     };
     Ok((StatusCode::ACCEPTED, Json(public(&app, &cluster))))
 }
@@ -145,6 +159,24 @@ pub(crate) async fn add_pod_cidr(caller: &Caller, name: &str, range: &str) -> Re
     patch_spec(caller, name, json!(patch.map_err(|rule| Problem::invalid("additionalPodCIDRs", rule))?)).await
 }
 
+/// Checks a patch, and merges it into the cluster's spec.
+pub(crate) async fn apply_patch(app: &App, caller: &Caller, name: &str, mut patch: ClusterPatch) -> Result<Cluster, Problem> {
+    let (force, public_issuer) = (patch.force.take().unwrap_or_default(), patch.public_issuer.take());
+    let mut spec = json!(patch);
+    if let Some(enable) = public_issuer {
+        let cluster = find(caller, name).await?;
+        spec["publicIssuer"] = issuer::base(app, enable, cluster.public_issuer()).await?.into();
+    }
+    if let Some(list) = &patch.allowed_addresses {
+        let cluster = find(caller, name).await?;
+        allowed_addresses::check(app, caller, name, list).await?;
+        if !force {
+            allowed_addresses::require_nodes_pass(app, caller, &cluster, list).await?;
+        }
+    }
+    patch_spec(caller, name, spec).await
+}
+
 /// Merges `spec` into the cluster's spec.
 pub(crate) async fn patch_spec(caller: &Caller, name: &str, spec: Value) -> Result<Cluster, Problem> {
     if spec == json!({}) {
@@ -163,7 +195,7 @@ pub async fn patch(
     Path(name): Path<String>,
     sent: Sent<ClusterPatch>,
 ) -> Result<Json<PublicCluster>, Problem> {
-    let cluster = patch_spec(&caller, &name, json!(sent.read()?)).await?;
+    let cluster = apply_patch(&app, &caller, &name, sent.read()?).await?;
     Ok(Json(public(&app, &cluster)))
 }
 
@@ -222,7 +254,7 @@ pub fn public(app: &App, cluster: &Cluster) -> PublicCluster {
         additional_pod_cidrs: cluster.additional_pod_cidrs(),
         issuer: cluster.public_issuer_url().unwrap_or_else(|| cluster.spec.issuer.clone()),
         public_issuer: cluster.public_issuer().is_some(),
-        issuer_rotation: status.issuer_rotation,
+        issuer_rotation: issuer::rotation(cluster),
         allowed_addresses: cluster.allowed_addresses(),
         suspended: cluster.spec.suspended,
         held: cluster.spec.held,

@@ -53,6 +53,8 @@ pub struct Config {
     /// Decide which Kubernetes versions are deprecated or expired as of this date instead of today, for example to keep an expired one open.
     #[arg(long, value_name = "YYYY-MM-DD", env = "WHEELHOUSE_VERSIONS_AS_OF")]
     pub versions_as_of: Option<jiff::civil::Date>,
+    #[command(flatten)]
+    pub issuer: crate::issuer::IssuerFlags,
     /// Write logs as JSON lines.
     #[arg(long)]
     pub json_logs: bool,

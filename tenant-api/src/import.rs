@@ -53,6 +53,7 @@ pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<ImportReq
     // The hash leaves the version out, so that a client that sends one can repeat the import of a client that did not.
     let version = request.version.take().as_deref().map(parse::version).unwrap_or_default();
     versions::require_for_new_cluster(&app, Some(&version)).await?;
+    crate::issuer::check_imported(&app, request.issuer.as_deref().unwrap_or_default())?;
     let hash = sha256(&json!(request).to_string());
     // Zero values get the defaults of a Cluster.
     let mut object = json!({

@@ -10,6 +10,7 @@
 //! confines it to the tenant's namespace even where this code is wrong. Errors are RFC 9457 problem documents.
 
 mod account_settings;
+mod allowed_addresses;
 pub mod api_keys;
 pub mod auth;
 mod availability;
@@ -26,6 +27,7 @@ mod deletion_protection;
 pub mod draw;
 pub mod idempotency;
 mod import;
+pub mod issuer;
 mod known_keys;
 pub mod kubeconfig_server;
 pub mod kubeconfigs;

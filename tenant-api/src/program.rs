@@ -24,7 +24,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let _telemetry = telemetry::init("wheelhouse-api", if config.json_logs { LogFormat::Json } else { LogFormat::Human })?;
     let stop_requested = shutdown::listen()?;
     let handover = Handover::inherit();
-    handover.retain(|address| address == config.listen);
+    handover.retain(|address| address == config.listen || (config.issuer.issuer_url.is_some() && address == config.issuer.issuer_listen));
     let system = wheelhouse_client::kubeconfig::client_of_file(&config.kubeconfig).context("--kubeconfig")?;
     let system = system.user_agent("wheelhouse-api").patient(PATIENCE);
     let operator_key = crate::operator_key::read(&config.operator_key)?;
@@ -36,6 +36,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let listener = handover.bind(config.listen).with_context(|| format!("cannot listen on {}", config.listen))?;
     tracing::info!(address = %config.listen, "serving the tenant API");
     let app = App::new(system, operator_key, &config);
+    crate::issuer::listener::start(&app, &config, &handover, &background)?;
     let following = Arc::clone(&app.live).run(app.system.clone());
     let mut stopped = background.stop_signal();
     background.spawn("live", async move {

@@ -33,7 +33,7 @@ pub(crate) fn all() -> Vec<Route> {
         post("/v1/clusters", 202, clusters::create).named("createCluster", "Create or clone a cluster").needs(Somewhere(Admin)),
         get("/v1/clusters", clusters::list).named("listClusters", "List clusters").needs(Any),
         get("/v1/clusters/{name}", clusters::get).named("getCluster", "Get a cluster, or wait for its next change").needs(Cluster(User)),
-        patch("/v1/clusters/{name}", clusters::patch).named("updateCluster", "Scale, protect, suspend or resume, or add pod ranges")
+        patch("/v1/clusters/{name}", clusters::patch).named("updateCluster", "Change a cluster's settings")
             .needs(Cluster(Admin)),
         delete("/v1/clusters/{name}", 202, clusters::delete).named("deleteCluster", "Delete a cluster and everything in it").needs(Cluster(Admin)),
         get("/v1/clusters/{name}/usage", usage::get).named("getClusterUsage", "Get CPU, memory and requests for the last day").needs(Cluster(Viewer)),
@@ -41,6 +41,8 @@ pub(crate) fn all() -> Vec<Route> {
             .body_is_optional().or_200("A dry run, or the cluster has the version already").needs(Cluster(Admin)),
         post("/v1/clusters/{name}/rollback", 202, upgrades::rollback).named("rollBackCluster", "Undo an upgrade of the last 7 days")
             .body_is_optional().or_200("A dry run, or the cluster has the version already").needs(Cluster(Admin)),
+        post("/v1/clusters/{name}/issuer/rotate", 202, crate::issuer::rotate).named("rotateIssuerKey", "Replace the key of the public issuer")
+            .creates_nothing().needs(Cluster(Admin)),
 
         get("/v1/clusters/{name}/backup", past::get).named("getBackup", "Get the periods that can be restored").needs(Cluster(Viewer)),
         get("/v1/clusters/{name}/backup/export", past::export).named("exportCluster", "Export objects as they were")

@@ -33,6 +33,8 @@ pub struct Parts {
     pub kubeconfig_server: crate::kubeconfig_server::ServerStyle,
     pub base_domain: String,
     pub invitation: Option<String>,
+    /// The base of the clusters' public issuers.
+    pub(crate) issuer_url: Option<String>,
     versions_as_of: Option<jiff::civil::Date>,
     /// By address, and by account if the key is known.
     pub requests: Buckets<(IpAddr, Option<String>)>,
@@ -77,6 +79,7 @@ impl App {
             kubeconfig_server: config.kubeconfig_server,
             base_domain: config.base_domain.clone(),
             invitation: config.invitation.clone(),
+            issuer_url: config.issuer.issuer_url.clone(),
             versions_as_of: config.versions_as_of,
             requests: Buckets::new(rate, rate * 10.0),
             known_keys: KnownKeys::default(),

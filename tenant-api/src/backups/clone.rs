@@ -11,19 +11,19 @@ pub use wheelhouse_tenant_types::CloneSource as Source;
 
 use super::{past_moment, require_archive, require_not_deleting, require_on_both};
 use crate::auth::Caller;
-use crate::clusters::{self, Create, PublicCluster, find, public};
+use crate::clusters::{self, Create, Extras, PublicCluster, find, public};
 use crate::idempotency::Idempotency;
 use crate::problem::Problem;
 use crate::state::App;
-use crate::versions;
+use crate::{account_settings, allowed_addresses, issuer, versions};
 
 /// Creates a held clone. A suspended source is fine, because the clone reads only the archive.
-pub async fn make(
+pub(crate) async fn make(
     app: &App,
     caller: &Caller,
     request: Create,
     from: &Source,
-    protected: bool,
+    extras: Extras,
     idempotency: &Idempotency,
 ) -> Result<Cluster, Problem> {
     caller.require(Role::Admin, &request.name)?;
@@ -38,10 +38,28 @@ pub async fn make(
     let source = find(caller, &from.cluster).await?;
     require_on_both(caller, source.name(), &request.name)?;
     require_not_deleting(&source)?;
-    let spec = ClusterSpec { deletion_protection: protected, ..spec(&source, at, &request)? };
+    let spec = ClusterSpec {
+        deletion_protection: extras.protected,
+        public_issuer: Some(issuer::base(app, extras.public_issuer.unwrap_or(source.public_issuer().is_some()), source.public_issuer()).await?),
+        allowed_addresses: Some(addresses(app, caller, &source, &request.name, extras.allowed_addresses).await?),
+        ..spec(&source, at, &request)?
+    };
     versions::require_offered(app, &spec.version).await?;
     require_archive(app, caller, &source).await?;
     clusters::submit(caller, &request.name, json!(spec), idempotency).await
+}
+
+/// A clone has its source's data, so another address list needs the owner of both.
+async fn addresses(app: &App, caller: &Caller, source: &Cluster, name: &str, asked: Option<Vec<String>>) -> Result<Vec<String>, Problem> {
+    let inherited = source.allowed_addresses();
+    match asked.filter(|asked| *asked != inherited) {
+        Some(list) => {
+            caller.require(Role::Owner, source.name())?;
+            allowed_addresses::check(app, caller, name, &list).await.map(|()| list)
+        }
+        None if inherited.is_empty() => Ok(inherited),
+        None => account_settings::require_new_hosts(app).await.map(|()| inherited),
+    }
 }
 
 /// The stored objects contain addresses, so a request may repeat the source's network but not change it. Only the archive knows the version

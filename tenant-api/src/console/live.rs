@@ -109,6 +109,13 @@ impl Live {
         tokio::join!(follow_clusters, follow_groups, follow_keys, take);
     }
 
+    /// The clusters of a namespace, for the public issuer, which has no caller. `None` while nothing is known yet.
+    pub(crate) fn clusters_of(&self, namespace: &str) -> Option<Vec<Arc<Cluster>>> {
+        let seen = self.seen.lock();
+        let clusters = seen.tenants.get(namespace).into_iter().flat_map(|tenant| tenant.clusters.by_name.values());
+        seen.listed.contains(CLUSTERS).then(|| clusters.cloned().collect())
+    }
+
     /// Ends every stream: the process is about to stop.
     pub fn close(&self) {
         let mut seen = self.seen.lock();

@@ -10,6 +10,7 @@
 //! and nothing is copied by a button. `assets/console.js` is all the script there is. It is our own, for what is needed is an `EventSource` and a
 //! clipboard: a library would want more of the content security policy than that.
 
+mod access;
 mod api_keys;
 mod assets;
 mod backups;
@@ -76,6 +77,10 @@ pub fn router() -> Router<App> {
         .route("/clusters/{name}/yaml", Cluster(Viewer), get(yaml::page))
         .route("/clusters/{name}/logs", Cluster(Viewer), get(logs::page))
         .route("/clusters/{name}/settings", Cluster(Admin), get(settings::page))
+        .route("/clusters/{name}/access", Cluster(Admin), get(access::page))
+        .route("/clusters/{name}/access/addresses", Cluster(Owner), post(access::set_addresses))
+        .route("/clusters/{name}/access/issuer", Cluster(Admin), post(access::set_issuer))
+        .route("/clusters/{name}/access/rotate", Cluster(Admin), post(access::rotate))
         .route("/clusters/{name}/scale", Cluster(Admin), post(settings::scale))
         .route("/clusters/{name}/version", Cluster(Admin), get(version::page).post(version::submit))
         .route("/clusters/{name}/pod-cidrs", Cluster(Admin), post(settings::add_pod_cidr))

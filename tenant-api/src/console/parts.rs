@@ -97,6 +97,7 @@ pub fn done(code: Option<&str>) -> Markup {
         Some("suspended") => "The cluster was suspended, and the machines of its node groups stop. Its data is kept.",
         Some("resumed") => "The cluster was resumed.",
         Some("range-added") => "The pod range was added.",
+        Some("access-changed") => "The change was saved.",
         Some("released") => "The cluster was released.",
         Some("protected") => "Deletion protection is on.",
         Some("unprotected") => "Deletion protection is off.",

@@ -73,6 +73,11 @@ fn view(token: &str, cluster: &PublicCluster, code: Option<&str>, problem: Optio
                 button type="submit" { "Add range" }
             }
         }
+        section.card.form aria-labelledby="access-title" {
+            h2 id="access-title" { "Addresses and issuer" }
+            p { "Choose which addresses may connect, and let pods log in to clouds and Vault." }
+            p { a.button href={ (base) "/access" } { "Change access…" } }
+        }
         section.card.form aria-labelledby="suspend-title" {
             h2 id="suspend-title" { (if cluster.suspended { "Resume" } else { "Suspend" }) }
             @if cluster.suspended {

@@ -36,7 +36,7 @@ type Reply = Result<(StatusCode, Json<Value>), Failure>;
 
 pub(super) async fn create(call: Call, body: Bytes) -> Reply {
     let sent = parse(&body)?;
-    let object = rules::admit(call.kind, &sent, &initial(&call, &sent).await?)?;
+    let object = new_object(&call, &sent).await?;
     reply(&call, send(&call, Method::POST, &call.url(&PARAMETERS), &object).await?)
 }
 
@@ -132,7 +132,7 @@ async fn apply(call: &Call, sent: &Value) -> Result<Written, Failure> {
     let url = call.url(&PARAMETERS);
     let current = match current(call).await {
         Err(error) if error.is_not_found() => {
-            let mut object = rules::admit(call.kind, sent, &initial(call, sent).await?)?;
+            let mut object = new_object(call, sent).await?;
             object["metadata"]["resourceVersion"] = CREATE_ONLY_VERSION.into();
             let (code, mut created) = send(call, Method::PATCH, &url, &object).await?;
             // A dry run echoes the version. Flux tells a creation from an update by its absence.
@@ -152,6 +152,14 @@ async fn apply(call: &Call, sent: &Value) -> Result<Written, Failure> {
     let is_unchanged = public(call.kind, &dry_run.1) == public(call.kind, &current);
     let written = if is_dry_run(call) || is_unchanged { dry_run } else { send(call, Method::PATCH, &url, &object).await? };
     with_upgrade(call, written, upgrade).await
+}
+
+async fn new_object(call: &Call, sent: &Value) -> Result<Value, Failure> {
+    let mut object = rules::admit(call.kind, sent, &initial(call, sent).await?)?;
+    if call.kind == Kind::Cluster {
+        crate::issuer::add_to_new(&call.app, &mut object["spec"], None).await?;
+    }
+    Ok(object)
 }
 
 /// The service's part of a new object, as the REST API sets it.

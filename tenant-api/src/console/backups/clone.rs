@@ -71,7 +71,7 @@ pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Subm
     let made = async {
         let at = fields.choice.optional("from.at", &fields.at, app.clock.now())?;
         let from = Source { cluster: name, at: at.map(|at| at.to_string()) };
-        clone::make(&app, &session.caller, request, &from, false, &once.idempotency()).await
+        clone::make(&app, &session.caller, request, &from, crate::clusters::Extras::default(), &once.idempotency()).await
     };
     Ok(match made.await {
         Ok(clone) => Redirect::to(&format!("/clusters/{}/backups", clone.name())).into_response(),
