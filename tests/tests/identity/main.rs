@@ -1,4 +1,6 @@
 //! People, machines and workloads: roles, logins, cluster tokens, the public issuer and allowed addresses.
 
+mod addresses;
 mod fleet;
+mod issuer;
 mod replicas;
