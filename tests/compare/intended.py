@@ -1,4 +1,4 @@
-"""The differences that are not faults, from intended.toml and versions.toml."""
+"""The differences that are not faults, from intended.toml, versions.toml and openshift.toml."""
 
 import re
 import tomllib
@@ -87,7 +87,7 @@ def _as_only_cause(difference: Difference) -> list[Difference]:
 
 def load(minor: int, ours: int = 36) -> list[Rule]:
     """Returns the rules for a stock server of version 1.`minor` beside our version 1.`ours`."""
-    rules = [rule for name in ("intended.toml", "versions.toml") for rule in _read(Path(__file__).with_name(name))]
+    rules = [rule for name in ("intended.toml", "versions.toml", "openshift.toml") for rule in _read(Path(__file__).with_name(name))]
     return [rule for rule in rules if rule.before is None or (minor < rule.before and (rule.before <= ours or _is_wording(rule)))]
 
 

@@ -21,7 +21,7 @@ _MASKS = [
         (r":3[0-2]\d{3}/", ":<node port>/"),
         (r"kube-api-access-\w{5}", "kube-api-access-<random>"),
         (r"0xc[0-9a-f]{9}", "<pointer>"),
-        (r"pkg/[a-z/]+\.go:\d+", "<source line>"),
+        (r"(k8s\.io/[\w-]+/)?pkg/[a-z/]+\.go:\d+", "<source line>"),
     )
 ]
 

@@ -108,7 +108,7 @@ class ReportTest(unittest.TestCase):
 
     def test_only_rules_of_wording_apply_between_two_servers_of_1_35(self) -> None:
         self.assertEqual({rule.wording for rule in intended.load(35, 35) if rule.before}, {True})
-        self.assertEqual(intended.load(35, 36), intended.load(34, 36))
+        self.assertEqual(intended.load(35, 36), [rule for rule in intended.load(34, 36) if rule.before != 35])
 
     def test_every_rule_is_documented(self) -> None:
         page = (Path(__file__).parents[2] / "docs/tenant/compatibility.md").read_text()
