@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Parser, Subcommand, ValueEnum};
+use wheelhouse_tenant_client::types::Role;
 
-use crate::commands::{account, backup, key, profile, tenant, up, upgrade};
+use crate::commands::{account, backup, cluster_access, key, login, member, profile, provider, tenant, token, up, upgrade};
 
 const GLOBAL: &str = "Global options";
 
@@ -59,17 +60,17 @@ pub enum Command {
     Up(up::Up),
     /// Create an account and save its API key in a new profile.
     Signup(Signup),
-    /// Save an existing API key in a profile; reads the key from --api-key or standard input.
-    Login,
-    /// Remove the API key from the profile, without revoking it.
+    /// Log in to an account with --account. Without it, save an API key from --api-key or standard input in a profile.
+    Login(login::account::Options),
+    /// Remove the key from the profile. A login is revoked; an API key is not.
     Logout {
         /// Do not ask for confirmation.
         #[arg(short, long)]
         yes: bool,
     },
-    /// Show the account that you are logged in to.
+    /// Show the account that you are logged in to, and your roles.
     Whoami,
-    /// Show or delete your account.
+    /// Show, configure or delete your account.
     Account {
         #[command(subcommand)]
         command: account::Command,
@@ -100,6 +101,16 @@ pub enum Command {
     ApiKey {
         #[command(subcommand)]
         command: ApiKey,
+    },
+    /// Manage the identity providers with which people and CI jobs log in.
+    Provider {
+        #[command(subcommand)]
+        command: provider::Command,
+    },
+    /// Give users and groups of your identity providers a role.
+    Member {
+        #[command(subcommand)]
+        command: member::Command,
     },
     /// Manage the hosts that run control planes (operators only).
     Host {
@@ -264,7 +275,13 @@ pub enum Cluster {
         /// Name of the cluster.
         #[arg(value_name = "CLUSTER")]
         name: String,
-        /// How long it is valid, e.g. 8h or 30d.
+        /// Let kubectl get tokens from this program, with your name and role. The default for logins and keys with a role.
+        #[arg(long, conflicts_with_all = ["certificate", "ttl", "list", "revoke"])]
+        exec: bool,
+        /// Issue an administrator's certificate, which works without the tenant API. Needs the role owner.
+        #[arg(long, conflicts_with_all = ["list", "revoke"])]
+        certificate: bool,
+        /// How long the certificate is valid, e.g. 8h or 30d.
         #[arg(long, value_name = "DURATION", value_parser = duration)]
         ttl: Option<Duration>,
         /// Merge it into FILE and select its context. Defaults to the first file in $KUBECONFIG, or ~/.kube/config.
@@ -280,6 +297,12 @@ pub enum Cluster {
         #[arg(long, value_name = "ID", conflicts_with = "ttl")]
         revoke: Option<String>,
     },
+    /// Print a token for the cluster as kubectl's ExecCredential. `-o name` prints only the token.
+    Token(token::Options),
+    /// Show or change the issuer of service account tokens, which clouds and Vault can trust.
+    Issuer(cluster_access::Issuer),
+    /// Show or set the addresses that may connect to a cluster.
+    Allow(cluster_access::Allow),
     /// Serve the cluster's etcd API (read-only) on a local port, for etcdctl.
     Etcd {
         /// Name of the cluster.
@@ -484,14 +507,27 @@ pub enum ApiKey {
         /// Description to show in lists.
         #[arg(long, default_value = "", hide_default_value = true)]
         description: String,
+        /// Each role includes those before it. Defaults to owner.
+        #[arg(long, value_parser = member::role_parser())]
+        role: Option<Role>,
+        /// Clusters that the role is for, such as 'pr-*'. Defaults to '*', which also covers the account itself.
+        #[arg(long = "cluster", value_name = "PATTERN", value_delimiter = ',', requires = "role")]
+        clusters: Vec<String>,
+        /// How long it is valid, e.g. 8h or 30d. Defaults to the account's maximum, if it has one.
+        #[arg(long, value_name = "DURATION", value_parser = duration)]
+        ttl: Option<Duration>,
     },
-    /// List API keys.
+    /// List API keys and logins.
     #[command(visible_alias = "ls")]
     List,
-    /// Revoke an API key. The account's last key cannot be revoked.
+    /// Revoke an API key, or a user's logins. The account must keep an owner.
     Revoke {
         /// ID of the key, from `api-key list`.
-        id: String,
+        #[arg(required_unless_present = "user")]
+        id: Option<String>,
+        /// Revoke all logins of this user instead, such as acme:ada@example.com
+        #[arg(long, value_name = "NAME", conflicts_with = "id")]
+        user: Option<String>,
     },
 }
 

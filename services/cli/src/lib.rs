@@ -36,7 +36,9 @@ pub async fn run(parse: fn() -> Args) -> std::process::ExitCode {
     }
     let run = async {
         usage::check(&std::env::args_os().collect::<Vec<_>>())?;
-        dispatch(parse()).await
+        let args = parse();
+        let connection = args.connection.clone();
+        dispatch(args).await.map_err(|error| commands::login::account::with_advice(&connection, error))
     };
     match run.await {
         Ok(()) => std::process::ExitCode::SUCCESS,
@@ -57,8 +59,11 @@ async fn dispatch(args: Args) -> Result<(), CliError> {
             Ok(())
         }
         Command::Signup(signup) => commands::signup::run(&connection, output, signup).await,
-        Command::Login => commands::login::login(&connection, output).await,
-        Command::Logout { yes } => commands::login::logout(&connection, output, yes),
+        Command::Login(options) => match &options.account {
+            Some(account) => commands::login::account::run(&connection, output, account, &options).await,
+            None => commands::login::login(&connection, output).await,
+        },
+        Command::Logout { yes } => commands::login::logout(&connection, output, yes).await,
         Command::Whoami => commands::account::run(&connection, output, commands::account::Command::Show).await,
         Command::Account { command } => commands::account::run(&connection, output, command).await,
         Command::Profile { command } => commands::profile::run(output, command),
@@ -70,6 +75,8 @@ async fn dispatch(args: Args) -> Result<(), CliError> {
         Command::NodeGroup { command } => commands::node_group::run(&connection, output, *command).await,
         Command::NodeToken { command } => commands::node_token::run(&connection, output, command).await,
         Command::ApiKey { command } => commands::api_key::run(&connection, output, command).await,
+        Command::Provider { command } => commands::provider::run(&connection, output, command).await,
+        Command::Member { command } => commands::member::run(&connection, output, command).await,
         Command::Host { system, command } => commands::host::run(&system, output, command).await,
     }
 }

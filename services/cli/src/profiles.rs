@@ -37,6 +37,11 @@ fn add(config: &mut Config, preferred: &str, profile: Profile) -> String {
     name
 }
 
+/// Whether [`save`] may have chosen `name` for `preferred`.
+pub fn is_variant(name: &str, preferred: &str) -> bool {
+    name.strip_prefix(preferred).is_some_and(|rest| rest.is_empty() || rest.strip_prefix('-').is_some_and(|number| number.parse::<u32>().is_ok()))
+}
+
 /// Gives the new CA of a recovered service to the profiles at its `endpoint` whose keys it accepts. The others belong to another service.
 pub async fn trust_recovered_service(endpoint: &str, ca: &str) -> Result<(), CliError> {
     let mut accepted = Vec::new();
@@ -84,6 +89,7 @@ mod tests {
         let mut config = Config::default();
         assert_eq!(["", "a", "b", "c", "b"].map(|key| add(&mut config, "demo", profile(key))), ["demo", "demo", "demo-2", "demo-3", "demo-2"]);
         assert_eq!(config.profiles["demo"].api_key, "a");
+        assert_eq!(["demo", "demo-2", "demo-login", "demo2"].map(|name| is_variant(name, "demo")), [true, true, false, false]);
     }
 
     #[test]

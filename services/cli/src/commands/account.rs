@@ -1,12 +1,13 @@
 //! `wheelhouse account …` and `wheelhouse whoami`
 
 use serde_json::json;
-use wheelhouse_tenant_client::types::Tenant;
+use wheelhouse_tenant_client::types::{SettingsPatch, Tenant};
 use wheelhouse_tenant_client::{Config, resolve};
 
-use super::account_kubeconfig;
 use super::cluster::confirm;
-use crate::api::{self, Reply};
+use super::login::account::account_of;
+use super::{account_kubeconfig, member};
+use crate::api::{self, Api, Reply};
 use crate::args::{Connection, Output};
 use crate::error::CliError;
 use crate::output;
@@ -18,6 +19,12 @@ pub enum Command {
     Show,
     /// Create a kubeconfig for managing the account's Cluster and NodeGroup objects with kubectl.
     Kubeconfig(account_kubeconfig::Options),
+    /// Show or change the account's settings.
+    Settings {
+        /// Longest life of new keys, logins and certificates. 0 removes the limit.
+        #[arg(long, value_name = "DAYS")]
+        max_credential_days: Option<u32>,
+    },
     /// Delete the account with all its clusters and node groups.
     Delete {
         /// Do not ask for confirmation.
@@ -41,7 +48,14 @@ pub async fn run(connection: &Connection, output: Output, command: Command) -> R
     let api = api::with_key(&profile)?;
     let account = api.account().await?;
     match command {
+        Command::Show if account_of(&profile.api_key).is_some() => show_with_identity(&api, output, account).await?,
         Command::Show => output::one(output, &account, &COLUMNS),
+        Command::Settings { max_credential_days } => {
+            let patch = SettingsPatch { max_credential_days };
+            let settings = if patch == SettingsPatch::default() { api.settings().await? } else { api.patch_settings(&patch).await? };
+            let limit = settings.max_credential_days.map_or_else(|| "no limit".to_owned(), |days| days.to_string());
+            output::result(output, &settings, &format!("Longest life of new credentials, in days: {limit}"));
+        }
         Command::Kubeconfig(options) => account_kubeconfig::run(&api, &profile, &account.id, output, options).await?,
         Command::Delete { yes } => {
             let name = &account.name;
@@ -56,8 +70,23 @@ pub async fn run(connection: &Connection, output: Output, command: Command) -> R
     Ok(())
 }
 
-/// Removes the key of a deleted account from the profiles that contain it.
-fn forget(key: &str) -> Result<(), CliError> {
+/// For a login or a key with a role.
+async fn show_with_identity(api: &Api, output: Output, mut account: Reply<Tenant>) -> Result<(), CliError> {
+    let identity = api.whoami().await?;
+    if let Some((fields, more)) = account.json.as_object_mut().zip(identity.json.as_object()) {
+        fields.extend(more.clone());
+    }
+    output::one(output, &account, &COLUMNS);
+    if output.is_table() {
+        let expires = identity.expires_at.as_deref().unwrap_or("never");
+        let lines = format!("\nUser:    {}\nRoles:   {}\nExpires: {expires}", identity.user, member::describe(&identity.grants));
+        output::result(output, &identity, &lines);
+    }
+    Ok(())
+}
+
+/// Removes a key that is of no use any more from the profiles that contain it.
+pub fn forget(key: &str) -> Result<(), CliError> {
     if Config::load()?.profiles.values().any(|profile| profile.api_key == key) {
         let (mut config, _lock) = Config::load_locked()?;
         config.profiles.values_mut().filter(|profile| profile.api_key == key).for_each(|profile| profile.api_key.clear());

@@ -1,27 +1,46 @@
 //! `wheelhouse api-key …`
 
 use serde_json::json;
-use wheelhouse_tenant_client::types::{self, ApiKeyRequest};
+use wheelhouse_tenant_client::types::{self, ApiKeyRequest, RoleKeyRequest};
 
 use crate::api::{self, Reply};
 use crate::args::{ApiKey, Connection, Output};
 use crate::error::CliError;
 use crate::output::{self, since};
 
+const COLUMNS: [output::Column<Reply<types::ApiKey>>; 7] = [
+    ("ID", |k| k.id.clone()),
+    ("DESCRIPTION", |k| k.description.clone()),
+    ("AGE", |k| since(k.created_at.as_deref())),
+    ("ROLE", |k| k.role.clone().unwrap_or_default()),
+    ("CLUSTERS", |k| k.clusters.join(",")),
+    ("USER", |k| k.user.clone().unwrap_or_default()),
+    ("EXPIRES", |k| k.expires_at.clone().unwrap_or_default()),
+];
+
+const WIDE: [output::Column<Reply<types::ApiKey>>; 2] =
+    [("CREATED BY", |k| k.created_by.clone().unwrap_or_default()), ("LAST USED", |k| since(k.last_used_at.as_deref()))];
+
 pub async fn run(connection: &Connection, output: Output, command: ApiKey) -> Result<(), CliError> {
     let api = api::connect(connection)?;
     match command {
-        ApiKey::Create { description } => {
-            let key = api.create_api_key(&ApiKeyRequest { description, ..ApiKeyRequest::default() }).await?;
+        ApiKey::Create { description, role, clusters, ttl } => {
+            let key = ApiKeyRequest { description, ..ApiKeyRequest::default() };
+            let clusters = (!clusters.is_empty()).then_some(clusters);
+            let key = api.create_role_key(&RoleKeyRequest { key, role, clusters, ttl_seconds: ttl.map(|ttl| ttl.as_secs()) }).await?;
             output::credential(output, &key, &key.text);
         }
         ApiKey::List => {
             let keys = api.api_keys().await?;
-            let columns: [output::Column<Reply<types::ApiKey>>; 3] =
-                [("ID", |k| k.id.clone()), ("DESCRIPTION", |k| k.description.clone()), ("AGE", |k| since(k.created_at.as_deref()))];
-            output::list_shortened(output, &keys, &columns, "DESCRIPTION", "There are no API keys.");
+            output::list_shortened(output, &keys, &output.columns(&COLUMNS, &WIDE), "DESCRIPTION", "There are no API keys.");
         }
-        ApiKey::Revoke { id } => {
+        ApiKey::Revoke { user: Some(user), .. } => {
+            api.revoke_logins(&user).await?;
+            output::result(output, &json!({"name": user, "state": "Revoked"}), &format!("All logins of {user} revoked."));
+            output::hint("A member can log in again; `wheelhouse member remove` takes the role away.");
+        }
+        ApiKey::Revoke { id, user: None } => {
+            let id = id.unwrap_or_default();
             api.revoke_api_key(&id).await?;
             output::result(output, &json!({"id": id, "state": "Revoked"}), &format!("API key {id} revoked."));
             if types::parse::api_key(&wheelhouse_tenant_client::resolve(&connection.into())?.api_key).is_ok_and(|key| key.id == id) {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use wheelhouse_base::ClusterId;
+use wheelhouse_tenant_client::resolve;
 use wheelhouse_tenant_client::types::{
     self, CloneSource, ClusterPatch, ClusterRequest, ClusterState, Condition, Credential, CredentialRequest, NetworkRequest, NewKubeconfig,
     RestorePhase, parse,
@@ -13,7 +14,7 @@ use wheelhouse_tenant_client::types::{
 
 use crate::api::{self, Api, Reply};
 use crate::args::{Cluster, Connection, Output};
-use crate::commands::{backup, etcd, events, upgrade};
+use crate::commands::{backup, cluster_access, etcd, events, token, upgrade};
 use crate::error::CliError;
 use crate::kubeconfig;
 use crate::output::{self, Progress, since, text};
@@ -39,8 +40,17 @@ pub const CREDENTIAL_COLUMNS: [output::Column<Reply<Credential>>; 4] = [
 ];
 
 pub async fn run(connection: &Connection, output: Output, command: Cluster) -> Result<(), CliError> {
-    let api = api::connect(connection)?;
+    // A cached token needs no client, and kubectl waits for it.
+    if let Cluster::Token(options) = command {
+        return token::run(connection, output, options).await;
+    }
+    let profile = resolve(&connection.into())?;
+    let api = api::with_key(&profile)?;
+    let has_role = parse::api_key(&profile.api_key).is_ok_and(|key| key.has_role());
     match command {
+        Cluster::Token(_) => unreachable!("it has returned above"),
+        Cluster::Issuer(options) => cluster_access::issuer(&api, output, options).await?,
+        Cluster::Allow(options) => cluster_access::allow(&api, output, options).await?,
         Cluster::Create { name, replicas, version, from, pod_cidr, service_cidr, dns, deletion_protection, wait } => {
             let pod_cidr: Vec<String> = pod_cidr.iter().map(|text| range("--pod-cidr", text, parse::pod_cidr)).collect::<Result<_, _>>()?;
             let service_cidr = service_cidr.map(|text| range("--service-cidr", &text, parse::service_cidr)).transpose()?;
@@ -83,6 +93,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             if output.is_table() {
                 output::print_text(&format!("\nEndpoint: {} (TLS server name {})\n", cluster.endpoint, cluster.server_name));
                 output::print_text(&format!("Pod ranges: {}\n", pod_cidrs(&cluster)));
+                output::print_text(&cluster_access::summary(&cluster));
                 output::print_text(&backup::summary(&cluster));
                 output::print_text(&upgrade::summary(&cluster));
                 conditions(&cluster.conditions);
@@ -131,10 +142,14 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             show(output, &cluster);
         }
         Cluster::Events { name, namespace, warnings } => events::list(&api, output, &name, &namespace.unwrap_or_default(), warnings).await?,
+        Cluster::Kubeconfig { name, exec, by_name, save, certificate: false, ttl: None, list: false, revoke: None } if exec || has_role => {
+            let file = save.map(|file| file.map_or_else(kubeconfig::default_path, Ok)).transpose()?;
+            token::kubeconfig::run(&api, connection, output, &name, by_name, file).await?;
+        }
         Cluster::Kubeconfig { name, ttl, by_name, save: Some(file), .. } => {
             save_kubeconfig(&api, output, &name, ttl, by_name, &file.map_or_else(kubeconfig::default_path, Ok)?).await?;
         }
-        Cluster::Kubeconfig { name, ttl, by_name, list, revoke, save: None } => {
+        Cluster::Kubeconfig { name, ttl, by_name, list, revoke, save: None, .. } => {
             if let Some(id) = revoke {
                 api.revoke_kubeconfig(&name, &id).await?;
                 output::result(output, &json!({"id": id, "state": "Revoked"}), &format!("Kubeconfig {id} revoked."));

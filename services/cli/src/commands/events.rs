@@ -1,4 +1,4 @@
-//! `wheelhouse cluster events`: reads the events from the cluster itself, with a temporary kubeconfig.
+//! `wheelhouse cluster events`: reads the events from the cluster itself, as the caller.
 
 use std::time::{Duration, Instant};
 
@@ -6,6 +6,7 @@ use serde_json::Value;
 use wheelhouse_client::{ListOptions, kubeconfig};
 
 use super::cluster::{discard, issue};
+use super::token::kubeconfig::temporary;
 use crate::api::Api;
 use crate::args::Output;
 use crate::error::CliError;
@@ -32,9 +33,19 @@ const COLUMNS: [output::Column; 6] = [
 
 /// Prints the events of `namespace`, or of all namespaces if it is empty.
 pub async fn list(api: &Api, output: Output, cluster: &str, namespace: &str, only_warnings: bool) -> Result<(), CliError> {
-    let issued = issue(api, cluster, Some(TIMEOUT)).await?;
-    let read = tokio::time::timeout(TIMEOUT, read(&issued.kubeconfig, namespace)).await;
-    discard(api, cluster, &issued).await;
+    let (kubeconfig, certificate) = match temporary(api, cluster).await {
+        // An older service has no tokens, and a newer one has none until all its hosts are upgraded.
+        Err(refusal @ CliError::Refused { code: 404 | 409, .. }) => match issue(api, cluster, Some(TIMEOUT)).await {
+            Ok(issued) => (issued.kubeconfig.clone(), Some(issued)),
+            Err(CliError::Refused { code: 403, .. }) => return Err(refusal),
+            Err(error) => return Err(error),
+        },
+        result => (result?, None),
+    };
+    let read = tokio::time::timeout(TIMEOUT, read(&kubeconfig, namespace)).await;
+    if let Some(issued) = certificate {
+        discard(api, cluster, &issued).await;
+    }
     let read = read.unwrap_or_else(|elapsed| Err(elapsed.to_string()));
     let mut events = read.map_err(|reason| CliError::Failed(format!("cannot list the events of cluster {cluster}: {reason}")))?;
     events.retain(|event| !only_warnings || event["type"] == "Warning");

@@ -1,5 +1,10 @@
 //! `wheelhouse login` and `wheelhouse logout`
 
+pub mod account;
+mod browser;
+mod callback;
+mod job;
+
 use std::io::{BufRead, IsTerminal, Read};
 
 use serde_json::json;
@@ -53,18 +58,23 @@ fn read_key() -> Result<String, CliError> {
     key.map_err(|error| CliError::Usage(format!("cannot read the API key from standard input: {error}")))
 }
 
-/// Removes the key from the profile, after a confirmation. The endpoint and the CA stay for the next login.
-pub fn logout(connection: &Connection, output: Output, yes: bool) -> Result<(), CliError> {
+/// Removes the key from the profile. A login is revoked, and another key needs a confirmation. The endpoint and the CA stay for the next login.
+pub async fn logout(connection: &Connection, output: Output, yes: bool) -> Result<(), CliError> {
     let config = Config::load()?;
     let selection = Overrides { profile: Overrides::from(connection).profile, ..Overrides::default() };
-    let key = config.profile(&selection)?.api_key;
+    let profile = config.profile(&selection)?;
+    let key = profile.api_key.clone();
     let name = selection.profile.unwrap_or(config.current);
     let result = json!({"name": name, "loggedIn": false});
     if key.is_empty() {
         output::result(output, &result, "You are not logged in.");
         return Ok(());
     }
-    if !yes {
+    let has_ended = account::end(&profile).await.unwrap_or_else(|error| {
+        eprintln!("warning: the key stays valid: {}", output::printable_lines(&error.to_string()));
+        false
+    });
+    if !yes && !has_ended {
         confirm(&name, &format!("This deletes the API key of profile {name}. If you have no other key, run `wheelhouse api-key create` first."))?;
     }
     let (mut config, _lock) = Config::load_locked()?;

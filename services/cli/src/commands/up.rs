@@ -45,7 +45,7 @@ pub async fn run(up: Up) -> Result<(), CliError> {
     let spare_hosts = if is_complete { (layout.host_names().count() - 1) / 2 } else { 0 };
     layout.init_first_host().await?;
     layout.prepare_archive().await?;
-    let mut children = Children::new(layout.logs(), layout.run(), spare_hosts);
+    let mut children = Children::new(layout.logs(), layout.run(), spare_hosts, layout.environment());
     let result = tokio::select! {
         biased;
         () = stop => Ok(()),

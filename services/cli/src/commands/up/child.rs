@@ -32,6 +32,8 @@ pub struct Children {
     run: PathBuf,
     /// How many hosts may fail during the start.
     spare_hosts: usize,
+    /// Variables for every process.
+    environment: Vec<(&'static str, String)>,
     failed_hosts: BTreeSet<String>,
     invocations: BTreeMap<String, Invocation>,
     /// Keep the ports of the processes that serve clients open while they restart.
@@ -40,8 +42,17 @@ pub struct Children {
 }
 
 impl Children {
-    pub fn new(logs: PathBuf, run: PathBuf, spare_hosts: usize) -> Self {
-        Self { logs, run, spare_hosts, failed_hosts: BTreeSet::new(), invocations: BTreeMap::new(), keepers: BTreeMap::new(), running: BTreeMap::new() }
+    pub fn new(logs: PathBuf, run: PathBuf, spare_hosts: usize, environment: Vec<(&'static str, String)>) -> Self {
+        Self {
+            logs,
+            run,
+            spare_hosts,
+            environment,
+            failed_hosts: BTreeSet::new(),
+            invocations: BTreeMap::new(),
+            keepers: BTreeMap::new(),
+            running: BTreeMap::new(),
+        }
     }
 
     pub fn add(&mut self, name: &str, invocation: Invocation) {
@@ -61,7 +72,7 @@ impl Children {
         let log = open_log(&self.logs, name)?;
         let errors = log.try_clone().map_err(|error| CliError::file(&self.logs, error))?;
         let mut command = Command::new(&invocation.program);
-        command.stdin(Stdio::null());
+        command.stdin(Stdio::null()).envs(self.environment.iter().cloned());
         if let Some(keeper) = self.keepers.get_mut(name) {
             keeper.attach(command.as_std_mut()).map_err(|error| CliError::file(&invocation.program, error))?;
         }

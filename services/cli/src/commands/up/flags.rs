@@ -32,6 +32,16 @@ pub struct Up {
     /// Listen address for the tenant API and the console.
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:7443")]
     pub api_listen: SocketAddr,
+    /// Serve the public issuer of service account tokens here, such as 127.0.0.1:7444, with the tenant API's certificate. It becomes part of
+    /// the tokens of new clusters, so pass it at every start.
+    #[arg(long, value_name = "ADDR")]
+    pub issuer_listen: Option<SocketAddr>,
+    /// Private destinations that identity providers and webhooks may name, such as a provider on this machine.
+    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
+    pub egress_allow: Vec<String>,
+    /// Public addresses or CIDRs of this machine. Tenants' URLs cannot lead to them, and they pass every cluster's address list.
+    #[arg(long, value_name = "CIDR", value_delimiter = ',')]
+    pub service_addresses: Vec<String>,
     /// First internal port, fixed at the first start. The first host uses PORT, PORT+1 and PORT+3000 (metrics), and each further host
     /// adds 10. The endpoint's metrics use PORT+2999.
     #[arg(long, value_name = "PORT", default_value_t = 6444, value_parser = clap::value_parser!(u16).range(1..=MAX_HOST_PORT))]

@@ -9,6 +9,7 @@ use clap::ValueEnum;
 use tokio::process::Command;
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_pki::{AltName, Authority, Leaf, Subject, Usage, Validity};
+use wheelhouse_runtime::egress::Filter;
 use wheelhouse_tenant_api::kubeconfig_server::ServerStyle;
 
 use super::archive::{self, Archive};
@@ -36,6 +37,7 @@ pub struct Layout {
 
 impl Layout {
     pub fn new(mut up: Up) -> Result<Self, CliError> {
+        Filter::from_flags(&up.service_addresses, &up.egress_allow).map_err(|error| CliError::Usage(error.to_string()))?;
         resume::adopt_fixed_settings(&mut up)?;
         archive::recall(&mut up)?;
         let failed = |error| CliError::file(&up.data_dir, error);
@@ -133,11 +135,27 @@ impl Layout {
         }
         ports.push(Port { address: self.up.endpoint_listen(), purpose: "the endpoint".into(), flag: Some("--endpoint-listen") });
         ports.push(Port { address: self.up.api_listen, purpose: "the tenant API".into(), flag: Some("--api-listen") });
+        ports.extend(self.up.issuer_listen.map(|address| Port { address, purpose: "the issuer".into(), flag: Some("--issuer-listen") }));
         ports
     }
 
     pub fn api_url(&self) -> String {
         format!("https://{}", reachable(self.up.api_listen))
+    }
+
+    /// The settings for logins and the issuer. They are variables and not flags, because the programs of an older build ignore those.
+    pub fn environment(&self) -> Vec<(&'static str, String)> {
+        let url = |listen| public_url(listen, self.up.advertise.as_deref());
+        let urls = [("WHEELHOUSE_PUBLIC_URL", Some(url(self.up.api_listen))), ("WHEELHOUSE_ISSUER_URL", self.up.issuer_listen.map(url))];
+        // The operator's own URLs win, as for a proxy in front of the listeners.
+        let urls = urls.into_iter().filter(|(name, _)| std::env::var_os(name).is_none_or(|value| value.is_empty()));
+        let list = |values: &[String]| (!values.is_empty()).then(|| values.join(","));
+        let flags = [
+            ("WHEELHOUSE_ISSUER_LISTEN", self.up.issuer_listen.map(|address| address.to_string())),
+            ("WHEELHOUSE_EGRESS_ALLOW", list(&self.up.egress_allow)),
+            ("WHEELHOUSE_SERVICE_ADDRESSES", list(&self.up.service_addresses)),
+        ];
+        urls.chain(flags).filter_map(|(name, value)| Some((name, value?))).collect()
     }
 
     fn ports(&self, name: &str) -> (u16, u16, u16) {
@@ -181,7 +199,10 @@ impl Layout {
     pub async fn init_first_host(&self) -> Result<(), CliError> {
         let endpoint = format!("https://{}", self.internal_endpoint());
         if let Some(name) = self.host_names().find(|name| self.up.recover && self.is_joined(name)) {
-            return Err(CliError::Usage(format!("cannot recover while {} has data; move the hosts' folders away first", self.host_dir(&name).display())));
+            return Err(CliError::Usage(format!(
+                "cannot recover while {} has data; move the hosts' folders away first",
+                self.host_dir(&name).display()
+            )));
         }
         self.probe_archive().await?;
         if self.is_joined("host-a") {
@@ -349,10 +370,11 @@ impl Layout {
                 authority
             }
         };
-        let address = reachable(self.up.api_listen).ip();
         let mut alt_names = vec![AltName::Dns("localhost".into()), AltName::Ip(Ipv4Addr::LOCALHOST.into()), AltName::Ip(Ipv6Addr::LOCALHOST.into())];
-        if !alt_names.contains(&AltName::Ip(address)) {
-            alt_names.push(AltName::Ip(address));
+        for address in std::iter::once(self.up.api_listen).chain(self.up.issuer_listen).map(|listen| reachable(listen).ip()) {
+            if !alt_names.contains(&AltName::Ip(address)) {
+                alt_names.push(AltName::Ip(address));
+            }
         }
         alt_names.extend(self.up.advertise.as_ref().map(|host| host.parse().map_or_else(|_| AltName::Dns(host.clone()), AltName::Ip)));
         let validity = Validity::lasting(now, CERTIFICATE_LIFE);
@@ -373,9 +395,25 @@ fn reachable(listen: SocketAddr) -> SocketAddr {
     SocketAddr::new(ip, listen.port())
 }
 
+/// Where browsers and verifiers reach a listener.
+fn public_url(listen: SocketAddr, advertised: Option<&str>) -> String {
+    match advertised.filter(|_| !listen.ip().is_loopback()) {
+        Some(host) if host.contains(':') => format!("https://[{host}]:{}", listen.port()),
+        Some(host) => format!("https://{host}:{}", listen.port()),
+        None => format!("https://{}", reachable(listen)),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_an_open_listener_has_the_advertised_address() {
+        let url = |listen: &str, advertised| public_url(listen.parse().unwrap(), advertised);
+        assert_eq!([url("127.0.0.1:1", Some("box")), url("0.0.0.0:1", None)], ["https://127.0.0.1:1"; 2]);
+        assert_eq!([url("0.0.0.0:1", Some("box")), url("[::]:1", Some("2001:db8::7"))], ["https://box:1", "https://[2001:db8::7]:1"]);
+    }
 
     #[test]
     fn wildcard_listeners_are_reached_on_loopback() {

@@ -19,6 +19,7 @@ use super::{Direction, follow, print_findings, send};
 use crate::api::{Api, Reply};
 use crate::args::Output;
 use crate::commands::cluster::{discard, issue, ready};
+use crate::commands::token;
 use crate::error::CliError;
 use crate::output::{self, printable};
 
@@ -94,24 +95,40 @@ fn clone_name(source: &str, suffix: &str) -> String {
 
 /// Returns what the upgrade did to the clone, and why its rollback failed.
 async fn rehearse(api: &Api, clone: &str, to: &str, keep: bool, limit: Duration) -> Result<(Effects, Option<String>), CliError> {
-    let unreadable = |reason: String| CliError::Failed(format!("cannot rewrite the objects of cluster {clone}: {reason}"));
     ready(api, clone, limit).await?;
-    let issued = issue(api, clone, Some(CREDENTIAL_LIFE)).await?;
-    let client = wheelhouse_client::kubeconfig::client(&issued.kubeconfig).map_err(|error| unreadable(error.to_string()))?;
+    let issued = match issue(api, clone, Some(CREDENTIAL_LIFE)).await {
+        // Only owners get certificates.
+        Err(CliError::Refused { code: 403, .. }) => None,
+        result => Some(result?),
+    };
+    let certificate = issued.as_ref().map(|issued| issued.kubeconfig.as_str());
 
     output::hint("Rewriting every object as a dry run");
-    let before = rewrite::all(&client).await.map_err(|error| unreadable(error.to_string()))?;
+    let before = rewrite_all(api, clone, certificate).await?;
     // The findings on the cluster itself are already in the report.
     change(api, clone, Direction::Up, UpgradeRequest { to: Some(to.to_owned()), force: true, dry_run: false }, limit).await?;
     output::hint(&format!("Rewriting every object as a dry run under {to}"));
-    let effects = rewrite::all(&client).await.map_err(|error| unreadable(error.to_string()))?.since(&before);
+    let effects = rewrite_all(api, clone, certificate).await?.since(&before);
 
     if keep {
-        discard(api, clone, &issued).await;
+        if let Some(issued) = &issued {
+            discard(api, clone, issued).await;
+        }
         return Ok((effects, None));
     }
     let rolled_back = change(api, clone, Direction::Back, UpgradeRequest::default(), limit).await;
     Ok((effects, rolled_back.err().map(|error| error.to_string())))
+}
+
+/// Without the kubeconfig of a `certificate`, the pass gets a new token, and must end within that token's life.
+async fn rewrite_all(api: &Api, clone: &str, certificate: Option<&str>) -> Result<rewrite::Pass, CliError> {
+    let unreadable = |reason: String| CliError::Failed(format!("cannot rewrite the objects of cluster {clone}: {reason}"));
+    let kubeconfig = match certificate {
+        Some(kubeconfig) => kubeconfig.to_owned(),
+        None => token::kubeconfig::temporary(api, clone).await?,
+    };
+    let client = wheelhouse_client::kubeconfig::client(&kubeconfig).map_err(|error| unreadable(error.to_string()))?;
+    rewrite::all(&client).await.map_err(|error| unreadable(error.to_string()))
 }
 
 async fn change(api: &Api, clone: &str, direction: Direction, request: UpgradeRequest, limit: Duration) -> Result<(), CliError> {

@@ -1,0 +1,211 @@
+//! `wheelhouse provider …`: the identity providers that an account trusts.
+
+use std::io::{IsTerminal, Read};
+use std::path::{Path, PathBuf};
+
+use clap::ArgGroup;
+use serde_json::json;
+use wheelhouse_client::text_file;
+use wheelhouse_tenant_client::types::parse::trim;
+use wheelhouse_tenant_client::types::{ClaimValidationRule, IdentityProvider, IdentityProviderRequest};
+
+use super::member::describe;
+use crate::api::{self, Api, Reply};
+use crate::args::{Connection, Output};
+use crate::error::CliError;
+use crate::output;
+
+/// More than an account's settings may hold.
+const MAX_INPUT_BYTES: u64 = 1 << 20;
+
+#[derive(Debug, clap::Subcommand)]
+pub enum Command {
+    /// Trust an OpenID Connect provider, for people or for CI jobs. It gives nobody access until `member add`.
+    Add(Add),
+    /// List identity providers.
+    #[command(visible_alias = "ls")]
+    List,
+    /// Show a provider's settings, without its client secret.
+    Get {
+        /// Name of the provider.
+        name: String,
+    },
+    /// Stop trusting a provider.
+    #[command(visible_alias = "rm")]
+    Remove {
+        /// Name of the provider.
+        name: String,
+    },
+    /// Read an ID token from standard input, and show its user, groups and roles, or the rule that refuses it.
+    Test {
+        /// Name of the provider.
+        name: String,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+#[command(group(ArgGroup::new("source").required(true).multiple(true).args(["file", "github_owner_id", "gitlab_namespace_id"])))]
+pub struct Add {
+    /// Name of the provider. With a colon, it is the prefix of its users and groups.
+    name: String,
+    /// YAML or JSON: a JWTAuthenticator of Kubernetes, and optionally login, jwks and inClusters. `-` is standard input.
+    #[arg(short, long, value_name = "FILE")]
+    file: Option<PathBuf>,
+    /// Trust GitHub Actions jobs of this organization or user: the `id` of `gh api users/NAME`.
+    #[arg(long, value_name = "NUMBER", conflicts_with = "gitlab_namespace_id")]
+    github_owner_id: Option<u64>,
+    /// Trust GitLab CI jobs of the projects directly in the group or user namespace with this ID.
+    #[arg(long, value_name = "NUMBER")]
+    gitlab_namespace_id: Option<u64>,
+    /// The issuer's URL, for your own GitLab or GitHub server.
+    #[arg(long, value_name = "URL")]
+    url: Option<String>,
+    /// Change the provider of this name. Its members and logins stay, and so does a client secret that the file omits.
+    #[arg(long)]
+    replace: bool,
+}
+
+const COLUMNS: [output::Column<Reply<IdentityProvider>>; 5] = [
+    ("NAME", |provider| provider.name.clone()),
+    ("ISSUER", |provider| provider.issuer.url.clone()),
+    ("AUDIENCES", |provider| provider.issuer.audiences.join(",")),
+    ("BROWSER LOGIN", |provider| provider.login.is_some().to_string()),
+    ("IN CLUSTERS", |provider| provider.in_clusters.to_string()),
+];
+
+pub async fn run(connection: &Connection, output: Output, command: Command) -> Result<(), CliError> {
+    let api = api::connect(connection)?;
+    match command {
+        Command::Add(options) => add(&api, output, &options).await?,
+        Command::List => {
+            output::list(output, &api.identity_providers().await?, &COLUMNS, "There are no identity providers. `wheelhouse provider add` adds one.");
+        }
+        Command::Get { name } => output::result(if output.is_table() { Output::Yaml } else { output }, &api.identity_provider(&name).await?, ""),
+        Command::Remove { name } => {
+            api.delete_identity_provider(&name).await?;
+            output::result(output, &json!({"name": name, "state": "Removed"}), &format!("Identity provider {name} removed."));
+        }
+        Command::Test { name } => test(&api, output, &name).await?,
+    }
+    Ok(())
+}
+
+async fn add(api: &Api, output: Output, options: &Add) -> Result<(), CliError> {
+    let written = options.file.as_deref().map(read_provider).transpose()?;
+    let request = options.request(written.unwrap_or_default())?;
+    let provider = if options.replace { api.replace_identity_provider(&request).await? } else { api.create_identity_provider(&request).await? };
+    output::one(output, &provider, &COLUMNS);
+    if let Some(login) = &provider.login {
+        output::hint(&format!("Register this redirect URI at the provider: {}", login.redirect_uri));
+    }
+    if output.is_table() && !options.replace {
+        output::hint(&format!("Next: wheelhouse member add --user {}:NAME --role viewer", provider.name));
+    }
+    Ok(())
+}
+
+impl Add {
+    /// The file's settings with those of the flags.
+    fn request(&self, mut request: IdentityProviderRequest) -> Result<IdentityProviderRequest, CliError> {
+        if !request.name.is_empty() && request.name != self.name {
+            return Err(CliError::Usage(format!("the file is for provider {:?}, not {:?}", request.name, self.name)));
+        }
+        request.name.clone_from(&self.name);
+        if let Some(url) = &self.url {
+            trim(url).trim_end_matches('/').clone_into(&mut request.issuer.url);
+        }
+        // These issuers sign for all their customers, and a name passes to whoever registers it next. So the rule is on the numeric ID.
+        let github = self.github_owner_id.map(|id| ("https://token.actions.githubusercontent.com", "repository_owner_id", id));
+        let gitlab = self.gitlab_namespace_id.map(|id| ("https://gitlab.com", "namespace_id", id));
+        if let Some((url, claim, id)) = github.or(gitlab) {
+            let rule = ClaimValidationRule { claim: claim.to_owned(), required_value: id.to_string(), ..ClaimValidationRule::default() };
+            request.claim_validation_rules.push(rule);
+            if request.issuer.url.is_empty() {
+                url.clone_into(&mut request.issuer.url);
+            }
+            let username = &mut request.claim_mappings.username;
+            if username.claim.is_empty() && username.expression.is_empty() {
+                "sub".clone_into(&mut username.claim);
+            }
+        }
+        Ok(request)
+    }
+}
+
+async fn test(api: &Api, output: Output, name: &str) -> Result<(), CliError> {
+    if std::io::stdin().is_terminal() {
+        return Err(CliError::Usage(format!("pass the ID token on standard input: wheelhouse provider test {name} < FILE")));
+    }
+    let tested = api.test_identity_provider(name, trim(&read_input()?)).await?;
+    if tested.accepted || !output.is_table() {
+        let groups = if tested.groups.is_empty() { "none".to_owned() } else { tested.groups.join(", ") };
+        output::result(output, &tested, &format!("User:   {}\nGroups: {groups}\nRoles:  {}", tested.user, describe(&tested.grants)));
+    }
+    if tested.accepted { Ok(()) } else { Err(CliError::Failed(format!("provider {name} refuses the token: {}: {}", tested.rule, tested.message))) }
+}
+
+fn read_provider(file: &Path) -> Result<IdentityProviderRequest, CliError> {
+    let text = if file == Path::new("-") { read_input()? } else { text_file::read(file).map_err(|error| CliError::file(file, error))? };
+    serde_norway::from_str(&text).map_err(|error| CliError::Failed(format!("{} is not a valid identity provider: {error}", file.display())))
+}
+
+fn read_input() -> Result<String, CliError> {
+    let mut bytes = Vec::new();
+    let failed = |reason: &str| CliError::Usage(format!("cannot read standard input: {reason}"));
+    let length = std::io::stdin().lock().take(MAX_INPUT_BYTES).read_to_end(&mut bytes).map_err(|error| failed(&error.to_string()))?;
+    if length as u64 == MAX_INPUT_BYTES {
+        return Err(failed("it is too long"));
+    }
+    text_file::decode(&bytes).ok_or_else(|| failed("it is not text"))
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+    use serde_json::Value;
+
+    use super::*;
+    use crate::args::{self, Args};
+
+    /// The request of `provider add ci FLAGS`, with a file of this content.
+    fn request(flags: &str, content: &str) -> Result<Value, String> {
+        let parsed = Args::try_parse_from(["wheelhouse", "provider", "add", "ci"].into_iter().chain(flags.split_whitespace()));
+        let args::Command::Provider { command: Command::Add(add) } = parsed.map_err(|error| error.to_string())?.command else { unreachable!() };
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, content).unwrap();
+        read_provider(file.path()).and_then(|written| add.request(written)).map(|request| json!(request)).map_err(|error| error.to_string())
+    }
+
+    #[test]
+    fn presets_trust_only_a_numeric_id() {
+        let expected = |url: &str, claim: &str| {
+            Ok(json!({
+                "name": "ci", "issuer": {"url": url, "audiences": []}, "claimMappings": {"username": {"claim": "sub"}},
+                "claimValidationRules": [{"claim": claim, "requiredValue": "42"}],
+            }))
+        };
+        assert_eq!(request("--github-owner-id 42", "{}"), expected("https://token.actions.githubusercontent.com", "repository_owner_id"));
+        assert_eq!(request("--gitlab-namespace-id 42", "{}"), expected("https://gitlab.com", "namespace_id"));
+        assert_eq!(request("--gitlab-namespace-id 42 --url https://git.test/", "{}"), expected("https://git.test", "namespace_id"));
+        for flags in ["", "--url https://git.test", "--github-owner-id acme", "--github-owner-id 1 --gitlab-namespace-id 2"] {
+            assert!(request(flags, "{}").is_err(), "{flags}");
+        }
+    }
+
+    #[test]
+    fn a_preset_adds_its_rule_to_those_of_a_file() {
+        let content = "\u{feff}claimValidationRules:\r\n- expression: claims.ref == 'main'\r\nclaimMappings: {username: {claim: repository}}\r\n";
+        let request = request("-f x --github-owner-id 42", content).unwrap();
+        assert_eq!(
+            request["claimValidationRules"],
+            json!([{"expression": "claims.ref == 'main'"}, {"claim": "repository_owner_id", "requiredValue": "42"}])
+        );
+        assert_eq!(request["claimMappings"]["username"], json!({"claim": "repository"}));
+    }
+
+    #[test]
+    fn a_misspelt_field_and_another_name_are_refused() {
+        assert!(request("-f x", "claimValidationRule: []").unwrap_err().contains("unknown field `claimValidationRule`"));
+        assert!(request("-f x", "name: other").unwrap_err().contains("for provider \"other\""));
+    }
+}
