@@ -1,41 +1,92 @@
 //! A tenant's API keys.
+//!
+//! A key's cluster tokens outlive its object, so a revocation first lists the key in the account's settings, which the replicas follow.
+
+use std::time::Duration;
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
-use serde_json::Value;
-use wheelhouse_base::Timestamp;
+use serde_json::{Value, json};
 use wheelhouse_client::ClientError;
+use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_CREDENTIAL_DAYS, MAX_REVOKED, member_name};
 use wheelhouse_kinds::fleet::api_key::{ApiKeySpec, KUBERNETES_SCOPE, ROLE_SCOPE};
-use wheelhouse_kinds::fleet::{ApiKey, Object, tenant_namespace};
-use wheelhouse_kinds::time::timestamp;
+use wheelhouse_kinds::fleet::{ApiKey, Grant, Object, Role, tenant_namespace};
+use wheelhouse_kinds::plan::DeleteOptions;
+use wheelhouse_kinds::time::{api_time, timestamp};
+use wheelhouse_tenant_types::parse::ROLE_KEY_PREFIX;
 pub use wheelhouse_tenant_types::{ApiKey as PublicKey, ApiKeyRequest as Create, NewApiKey as MadeKey};
+use wheelhouse_tenant_types::{RoleKeyRequest, UserQuery};
 
-use crate::auth::{Caller, NewKey, ROLE_PREFIX, SCOPE_LABEL, Scope};
+use crate::auth::{Caller, NewKey, SCOPE_LABEL, Scope};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
 use crate::pages::{Items, Page, Sent, page};
 use crate::problem::Problem;
 use crate::state::App;
+use crate::{account_settings, logins};
+
+const WHAT: &str = "API key";
+
+const MAX_TTL_SECONDS: u64 = MAX_CREDENTIAL_DAYS as u64 * 86_400;
+
+/// Beyond this many revoked keys, a logout is not recorded. Any member can log in and out, and must not fill the list for the owners.
+const MAX_REVOKED_FOR_LOGOUT: usize = MAX_REVOKED / 10;
 
 /// The object that a key is stored as.
 pub fn object(tenant: &str, key: &NewKey, description: &str) -> ApiKey {
     let spec = ApiKeySpec { tenant: tenant.to_owned(), hash: key.hash.clone(), description: description.to_owned(), ..ApiKeySpec::default() };
     let mut object: ApiKey = Object::new("ApiKey", &tenant_namespace(tenant), &key.id, spec);
     let scope =
-        [(Scope::Kubernetes.prefix(), KUBERNETES_SCOPE), (ROLE_PREFIX, ROLE_SCOPE)].into_iter().find(|(prefix, _)| key.text.starts_with(prefix));
+        [(Scope::Kubernetes.prefix(), KUBERNETES_SCOPE), (ROLE_KEY_PREFIX, ROLE_SCOPE)].into_iter().find(|(prefix, _)| key.text.starts_with(prefix));
     object.metadata.labels = scope.map(|(_, scope)| [(SCOPE_LABEL.to_owned(), scope.to_owned())].into());
     object
 }
 
-pub async fn make(caller: &Caller, request: &Create, draw: &mut Draw, now: Timestamp) -> Result<MadeKey, Problem> {
-    let key = NewKey::scoped(caller.id(), request.scope, draw);
-    let problem = |error: ClientError| Problem::from_client("API key", &key.id, &error);
-    let stored: ApiKey = match caller.api_keys().create(&object(caller.id(), &key, &request.description)).await {
+/// The grant of the `whr_` key that a request asks for, and its lifetime. Without a grant it is a `whk_` or a `whs_` key.
+fn plan(request: &RoleKeyRequest, settings: &AccountSettingsSpec) -> Result<(Option<Grant>, Option<Duration>), Problem> {
+    if request.ttl_seconds.is_some_and(|seconds| !(1..=MAX_TTL_SECONDS).contains(&seconds)) {
+        return Err(Problem::invalid("ttlSeconds", format!("must be between 1 and {MAX_TTL_SECONDS}")));
+    }
+    let lifetime = account_settings::capped(settings, request.ttl_seconds.map(Duration::from_secs))?;
+    let default = Grant::everywhere(if request.key.scope == Scope::Account { Role::Owner } else { Role::Admin });
+    let grant = Grant { role: request.role.unwrap_or(default.role), clusters: request.clusters.as_ref().unwrap_or(&default.clusters).clone() };
+    if request.key.scope == Scope::Account {
+        let is_plain = request.role.is_none() && request.clusters.is_none() && lifetime.is_none();
+        return Ok(((!is_plain).then_some(grant), lifetime));
+    }
+    if grant != default {
+        let message = "a key of the scope kubernetes is an admin of all clusters; omit the scope, because a key with a role on * works there too";
+        return Err(Problem::invalid("scope", message));
+    }
+    Ok((None, lifetime))
+}
+
+pub async fn make(app: &App, caller: &Caller, request: &RoleKeyRequest, draw: &mut Draw) -> Result<MadeKey, Problem> {
+    let (settings, now) = (account_settings::read(app, caller.id()).await?.spec, app.clock.now());
+    let (grant, lifetime) = plan(request, &settings)?;
+    if grant.is_some() || lifetime.is_some() {
+        account_settings::require_new_hosts(app).await?;
+    }
+    // A repeated request may draw a key that was just revoked, which the fleet would delete again.
+    let key = loop {
+        let key = if grant.is_some() { NewKey::with_role(caller.id(), draw) } else { NewKey::scoped(caller.id(), request.key.scope, draw) };
+        if !settings.is_revoked(&key.id) {
+            break key;
+        }
+    };
+    let mut wanted = object(caller.id(), &key, &request.key.description);
+    wanted.spec.role = grant.as_ref().map(|grant| grant.role);
+    wanted.spec.clusters = grant.map(|grant| grant.clusters).unwrap_or_default();
+    wanted.spec.expires_at = lifetime.map(|lifetime| api_time(now.plus(lifetime)));
+    wanted.spec.created_by = caller.user().to_owned();
+    let problem = |error: ClientError| Problem::from_client(WHAT, &key.id, &error);
+    let stored: ApiKey = match caller.api_keys().create(&wanted).await {
         Err(error) if error.is_already_exists() && draw.repeats() => {
             let stored: ApiKey = caller.api_keys().get(&key.id).await.map_err(problem)?;
             draw.still_repeatable(stored.metadata.creation_timestamp.as_ref().map(timestamp), now)?;
-            if draw.fingerprint().is_some() && stored.spec.description != request.description {
+            let rights = |key: &ApiKey| json!([key.spec.hash, key.spec.role, key.spec.clusters, key.spec.expires_at.is_some()]);
+            if rights(&stored) != rights(&wanted) || (draw.fingerprint().is_some() && stored.spec.description != wanted.spec.description) {
                 return Err(crate::idempotency::reused());
             }
             stored
@@ -46,39 +97,143 @@ pub async fn make(caller: &Caller, request: &Create, draw: &mut Draw, now: Times
 }
 
 pub async fn all(caller: &Caller, query: &Page) -> Result<Items<PublicKey>, Problem> {
-    let list: Value = caller.api_keys().list(&query.options()?).await.map_err(|error| Problem::from_client("API key", "", &error))?;
+    let list: Value = caller.api_keys().list(&query.options()?).await.map_err(|error| Problem::from_client(WHAT, "", &error))?;
     Ok(page(&list, |item| serde_json::from_value(item.clone()).ok().map(|key| public(&key))))
 }
 
-pub async fn remove(caller: &Caller, id: &str) -> Result<(), Problem> {
-    crate::last_key::revoke_unless_last(&caller.api_keys(), id).await
+/// Revokes a key, unless it is the last way in for an owner.
+pub async fn remove(app: &App, caller: &Caller, id: &str) -> Result<(), Problem> {
+    let key: ApiKey = caller.api_keys().get(id).await.map_err(|error| Problem::from_client(WHAT, id, &error))?;
+    let has_settings = account_settings::revision(&account_settings::read(app, caller.id()).await?) > 0;
+    if !has_settings && !account_settings::hosts_are_new(app).await? {
+        return crate::last_key::revoke_unless_last(&caller.api_keys(), id).await;
+    }
+    revoke_all(app, caller, &[key]).await
 }
 
-fn public(key: &ApiKey) -> PublicKey {
-    let is_scoped = key.metadata.labels.as_ref().is_some_and(|labels| labels.contains_key(SCOPE_LABEL));
-    PublicKey {
-        scope: if is_scoped { Scope::Kubernetes } else { Scope::Account },
-        id: key.name().to_owned(),
-        description: key.spec.description.clone(),
-        created_at: key.metadata.creation_timestamp.as_ref().map(|at| at.0.to_string()),
-        ..PublicKey::default()
+/// Revokes the caller's own key.
+pub async fn end(app: &App, caller: &Caller) -> Result<(), Problem> {
+    if caller.stored_key().is_login() && account_settings::read(app, caller.id()).await?.spec.revoked.len() >= MAX_REVOKED_FOR_LOGOUT {
+        return delete(caller, &caller.key().id).await;
+    }
+    remove(app, caller, &caller.key().id).await
+}
+
+/// The fleet deletes the keys that an interrupted request leaves.
+async fn revoke_all(app: &App, caller: &Caller, keys: &[ApiKey]) -> Result<(), Problem> {
+    let record = |settings: &mut AccountSettingsSpec| {
+        keys.iter().for_each(|key| settings.revoke(key.name(), app.clock.now()));
+        Ok(())
+    };
+    account_settings::write(app, caller, record).await?;
+    for key in keys {
+        delete(caller, key.name()).await?;
+    }
+    Ok(())
+}
+
+async fn delete(caller: &Caller, id: &str) -> Result<(), Problem> {
+    match caller.api_keys().delete(id, &DeleteOptions::default()).await {
+        Err(error) if !error.is_not_found() => Err(Problem::from_client(WHAT, id, &error)),
+        _ => Ok(()),
     }
 }
 
-pub async fn create(State(app): State<App>, caller: Caller, headers: HeaderMap, sent: Sent<Create>) -> Result<(StatusCode, Json<MadeKey>), Problem> {
-    let request: Create = sent.read()?;
-    // Keys of different scopes must never share a secret.
-    let what = if request.scope == Scope::Account { "API key" } else { "scoped API key" };
-    let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw(&app, &caller, what);
-    let made = make(&caller, &request, &mut draw, app.clock.now()).await?;
-    Ok((StatusCode::CREATED, Json(made)))
+fn public(key: &ApiKey) -> PublicKey {
+    // A login has no grant of its own.
+    let grant = key.grants(&AccountSettingsSpec::default()).0.pop();
+    let text = |text: &String| Some(text.clone()).filter(|text| !text.is_empty());
+    PublicKey {
+        scope: if key.scope() == Some(KUBERNETES_SCOPE) { Scope::Kubernetes } else { Scope::Account },
+        id: key.name().to_owned(),
+        description: key.spec.description.clone(),
+        created_at: key.metadata.creation_timestamp.as_ref().map(|at| at.0.to_string()),
+        role: grant.as_ref().map(|grant| grant.role.to_string()),
+        clusters: grant.map(|grant| grant.clusters).unwrap_or_default(),
+        user: text(&key.spec.user),
+        groups: key.spec.groups.clone(),
+        created_by: text(&key.spec.created_by),
+        expires_at: key.spec.expires_at.as_ref().map(|at| at.0.to_string()),
+        last_used_at: key.spec.last_used_at.as_ref().map(|at| at.0.to_string()),
+    }
+}
+
+/// What an `Idempotency-Key` is scoped to. Keys with different rights must never share a secret: a revoked viewer would know an owner's.
+fn secret_scope(request: &RoleKeyRequest) -> String {
+    let kind = if request.key.scope == Scope::Account { "API key" } else { "scoped API key" };
+    let is_plain = request.role.is_none() && request.clusters.is_none() && request.ttl_seconds.is_none();
+    if is_plain { kind.to_owned() } else { json!([kind, request.role, request.clusters, request.ttl_seconds]).to_string() }
+}
+
+pub async fn create(
+    State(app): State<App>,
+    caller: Caller,
+    headers: HeaderMap,
+    sent: Sent<RoleKeyRequest>,
+) -> Result<(StatusCode, Json<MadeKey>), Problem> {
+    let request = sent.read()?;
+    let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.draw(&app, &caller, &secret_scope(&request));
+    Ok((StatusCode::CREATED, Json(make(&app, &caller, &request, &mut draw).await?)))
 }
 
 pub async fn list(caller: Caller, Query(query): Query<Page>) -> Result<Json<Items<PublicKey>>, Problem> {
     all(&caller, &query).await.map(Json)
 }
 
-pub async fn revoke(caller: Caller, Path(id): Path<String>) -> Result<StatusCode, Problem> {
-    remove(&caller, &id).await?;
+pub async fn revoke(State(app): State<App>, caller: Caller, Path(id): Path<String>) -> Result<StatusCode, Problem> {
+    remove(&app, &caller, &id).await?;
     Ok(StatusCode::NO_CONTENT)
+}
+
+/// `DELETE /v1/api-keys?user=`. A user without logins is a 404, so that a misspelt name does not look like a success.
+pub async fn revoke_logins(State(app): State<App>, caller: Caller, Query(query): Query<UserQuery>) -> Result<StatusCode, Problem> {
+    // An empty name would select all keys that are not logins.
+    let user = member_name(&query.user).map_err(|message| Problem::invalid("user", message))?;
+    let keys = logins::of_user(&caller.api_keys(), user).await?;
+    if keys.is_empty() {
+        return Err(Problem::not_found("login of user", user));
+    }
+    revoke_all(&app, &caller, &keys).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn request(body: Value) -> RoleKeyRequest {
+        serde_json::from_value(body).unwrap()
+    }
+
+    fn planned(body: Value, max_credential_days: Option<u32>) -> Value {
+        match plan(&request(body), &AccountSettingsSpec { max_credential_days, ..AccountSettingsSpec::default() }) {
+            Ok((grant, lifetime)) => json!([grant, lifetime.map(|lifetime| lifetime.as_secs())]),
+            Err(problem) => problem.errors[0]["field"].clone(),
+        }
+    }
+
+    #[test]
+    fn a_key_has_a_role_as_soon_as_anything_limits_it() {
+        let owner = json!({"role": "owner", "clusters": ["*"]});
+        assert_eq!(planned(json!({}), None), json!([null, null]));
+        assert_eq!(planned(json!({}), Some(1)), json!([owner, 86_400]));
+        assert_eq!(planned(json!({"ttlSeconds": 60}), None), json!([owner, 60]));
+        assert_eq!(planned(json!({"role": "viewer", "clusters": ["pr-*"]}), None), json!([{"role": "viewer", "clusters": ["pr-*"]}, null]));
+        assert_eq!(planned(json!({"scope": "kubernetes"}), Some(1)), json!([null, 86_400]));
+    }
+
+    #[test]
+    fn impossible_lifetimes_and_a_narrower_gitops_key_are_refused() {
+        assert_eq!([0, u64::MAX].map(|seconds| planned(json!({"ttlSeconds": seconds}), None)), ["ttlSeconds"; 2]);
+        assert_eq!(planned(json!({"ttlSeconds": 86_401}), Some(1)), "ttlSeconds");
+        assert_eq!(planned(json!({"scope": "kubernetes", "role": "viewer"}), None), "scope");
+    }
+
+    #[test]
+    fn keys_with_different_rights_draw_different_secrets_and_plain_ones_as_before() {
+        let bodies = [json!({}), json!({"scope": "kubernetes"}), json!({"role": "viewer"}), json!({"role": "owner"}), json!({"ttlSeconds": 9})];
+        let scopes = bodies.map(|body| secret_scope(&request(body)));
+        assert_eq!(scopes[..2], ["API key", "scoped API key"]);
+        assert_eq!(scopes.iter().collect::<std::collections::BTreeSet<_>>().len(), scopes.len());
+    }
 }

@@ -24,7 +24,7 @@ use wheelhouse_kinds::fleet::{self, AccountSettings, ApiKey, Cluster, Grants, Ro
 use wheelhouse_kinds::time::{api_time, timestamp};
 pub use wheelhouse_tenant_types::Scope;
 pub use wheelhouse_tenant_types::parse::TENANT_ID_LENGTH;
-use wheelhouse_tenant_types::parse::{KEY_SUFFIX_LENGTH, Key, api_key, bearer, trim};
+use wheelhouse_tenant_types::parse::{KEY_SUFFIX_LENGTH, Key, ROLE_KEY_PREFIX, api_key, bearer, trim};
 
 use crate::account_settings;
 use crate::draw::Draw;
@@ -33,8 +33,6 @@ use crate::problem::Problem;
 use crate::state::App;
 
 const SECRET_BYTES: usize = 32;
-/// Of keys with a role, and of logins.
-pub(crate) const ROLE_PREFIX: &str = "whr_";
 /// How exact `lastUsedAt` is.
 const USE_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 /// How long a request waits for the write of `lastUsedAt`.
@@ -74,7 +72,7 @@ impl NewKey {
 
     /// For a key with a role, or a login.
     pub fn with_role(tenant: &str, draw: &mut Draw) -> Self {
-        Self::with_prefix(tenant, ROLE_PREFIX, draw)
+        Self::with_prefix(tenant, ROLE_KEY_PREFIX, draw)
     }
 
     fn with_prefix(tenant: &str, prefix: &str, draw: &mut Draw) -> Self {
@@ -104,7 +102,7 @@ pub fn sha256(text: &str) -> String {
 
 /// `None` unless `text` has the form of a key of this scope. A key with a role has every scope, and its role limits it.
 fn parse(text: &str, scope: Scope) -> Option<Key<'_>> {
-    api_key(text).ok().filter(|key| key.scope == scope || key.text.starts_with(ROLE_PREFIX))
+    api_key(text).ok().filter(|key| key.scope == scope || key.has_role())
 }
 
 /// What a suspended tenant may still look at, so that it learns that it is.

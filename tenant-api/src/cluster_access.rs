@@ -79,7 +79,7 @@ pub async fn open(app: &App, caller: &Caller, name: &str) -> Result<Client, Prob
     client_as(app, caller, &cluster, &bundle(app, &cluster).await?)
 }
 
-fn refuse_suspended(cluster: &Cluster) -> Result<(), Problem> {
+pub(crate) fn refuse_suspended(cluster: &Cluster) -> Result<(), Problem> {
     if cluster.spec.suspended && !cluster.is_ready() { crate::availability::refuse_lasting_state(cluster) } else { Ok(()) }
 }
 
@@ -97,7 +97,7 @@ impl Connection {
         if !caller.has_role_key() {
             return Self::as_service(app, cluster, bundle, "");
         }
-        let (token, _) = cluster_tokens::seal(caller, cluster, bundle, caller.settings_revision(), app.clock.now())?;
+        let (token, _) = cluster_tokens::seal(caller, cluster, bundle, app.clock.now())?;
         let mut authorization = HeaderValue::from_str(&format!("Bearer {token}")).expect("a token is base64url");
         authorization.set_sensitive(true);
         Ok(Self { transport: transport(app, cluster, bundle, "", None)?, authorization: Some(authorization) })

@@ -36,6 +36,7 @@ mod last_key;
 mod last_owner;
 pub mod limits;
 pub mod logins;
+mod members;
 mod node_group_scaling;
 pub mod node_groups;
 pub mod node_tokens;

@@ -4,6 +4,7 @@ use axum::http::{HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 use wheelhouse_client::ClientError;
+use wheelhouse_meta::field::ErrorList;
 use wheelhouse_tenant_types as types;
 
 #[derive(Debug, Clone, PartialEq)]
@@ -32,6 +33,16 @@ impl Problem {
         let mut problem = Self::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", "The request has invalid fields", format!("{field}: {message}"));
         problem.errors.push(json!({"field": field, "message": message}));
         problem
+    }
+
+    /// Fails with 422 if a validation found errors.
+    pub(crate) fn unless_empty(errors: &ErrorList) -> Result<(), Self> {
+        if errors.is_empty() {
+            return Ok(());
+        }
+        let detail = errors.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
+        let errors = errors.iter().map(|error| json!({"field": error.field, "message": error.body()})).collect();
+        Err(Self { detail, errors, ..Self::invalid("", "") })
     }
 
     pub fn unauthorized(detail: impl Into<String>) -> Self {

@@ -12,7 +12,9 @@ use crate::openapi::route::{Route, delete, get, patch, post};
 use crate::permission::Need::{Account, Any, Cluster, Open, Somewhere};
 use crate::problem::Problem;
 use crate::state::App;
-use crate::{api_keys, clusters, import, kubeconfigs, node_groups, node_tokens, providers, tenants, upgrades, usage, versions};
+use crate::{
+    api_keys, cluster_tokens, clusters, import, kubeconfigs, members, node_groups, node_tokens, providers, tenants, upgrades, usage, versions,
+};
 
 /// In the order of the reference page. A route's key, query, body and response come from its handler's signature.
 #[rustfmt::skip]
@@ -26,6 +28,15 @@ pub(crate) fn all() -> Vec<Route> {
         get("/v1/api-keys", api_keys::list).named("listApiKeys", "List API keys").needs(Account(Auditor)),
         delete("/v1/api-keys/{id}", 204, api_keys::revoke).named("revokeApiKey", "Revoke an API key, unless it is the last one")
             .needs(Account(Owner)),
+        delete("/v1/api-keys", 204, api_keys::revoke_logins).named("revokeLogins", "Revoke all logins of a user").needs(Account(Owner)),
+        get("/v1/whoami", members::whoami).named("getIdentity", "Get the caller's name and roles").needs(Any),
+        delete("/v1/whoami", 204, members::log_out).named("logOut", "Revoke the caller's own key").needs(Any),
+
+        post("/v1/members", 201, members::create).named("addMember", "Give a user or a group a role").creates_nothing().needs(Account(Owner)),
+        get("/v1/members", members::list).named("listMembers", "List members").needs(Account(Auditor)),
+        delete("/v1/members/{id}", 204, members::delete).named("removeMember", "Remove a member, unless it is the last owner").needs(Account(Owner)),
+        get("/v1/settings", members::settings).named("getSettings", "Get the account's settings").needs(Account(Auditor)),
+        patch("/v1/settings", members::patch_settings).named("updateSettings", "Limit the life of new credentials").needs(Account(Owner)),
 
         get("/v1/versions", versions::list).named("listVersions", "List the offered Kubernetes versions").needs(Any),
         get("/v1/providers", providers::list).named("listProviders", "List the available node group providers").needs(Any),
@@ -65,6 +76,11 @@ pub(crate) fn all() -> Vec<Route> {
             .body::<ImportBatch>().response::<ImportReport>().needs(Cluster(Admin)),
         post("/v1/clusters/{name}/import/finish", 204, import::finish).named("finishImport", "Open an imported cluster to clients")
             .needs(Cluster(Admin)),
+
+        post("/v1/clusters/{name}/tokens", 201, cluster_tokens::create).named("createClusterToken", "Get a token for acting in a cluster")
+            .creates_nothing().needs(Cluster(User)),
+        get("/v1/clusters/{name}/connection", cluster_tokens::connection).named("getConnection", "Get a cluster's address and CA")
+            .needs(Cluster(User)),
 
         post("/v1/clusters/{name}/kubeconfigs", 201, kubeconfigs::create).named("createKubeconfig", "Create a kubeconfig").body_is_optional()
             .needs(Cluster(Owner)),

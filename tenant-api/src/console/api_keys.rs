@@ -5,11 +5,14 @@ use axum::http::StatusCode;
 use axum::response::{Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
+use wheelhouse_kinds::fleet::Role;
+use wheelhouse_tenant_types::RoleKeyRequest;
 
 use super::cluster_list::Done;
 use super::form::{Submitted, token};
+use super::grant;
 use super::layout::{Account, Shell, page_with};
-use super::parts::{Field, confirmed, copyable, done, field, hidden, more, time, trouble};
+use super::parts::{Field, choice, confirmed, copyable, done, field, hidden, more, time, trouble};
 use super::session::Session;
 use super::sign_in::Nothing;
 use crate::api_keys::{self, Create, MadeKey, PublicKey};
@@ -18,14 +21,39 @@ use crate::pages::{Items, Page};
 use crate::problem::Problem;
 use crate::state::App;
 
+/// Lifetimes in seconds. The first leaves it to the account's limit.
+const LIVES: [(&str, &str); 5] =
+    [("", "As long as the account allows"), ("86400", "1 day"), ("604800", "7 days"), ("2592000", "30 days"), ("7776000", "90 days")];
+
 #[derive(Default, Deserialize)]
+#[serde(default)]
 pub struct NewKey {
-    #[serde(default)]
     description: String,
+    role: String,
+    clusters: String,
+    #[serde(rename = "ttlSeconds")]
+    ttl: String,
+}
+
+impl NewKey {
+    fn role(&self) -> &str {
+        if self.role.is_empty() { Role::Owner.as_str() } else { &self.role }
+    }
+
+    fn request(&self) -> Result<RoleKeyRequest, Problem> {
+        Ok(RoleKeyRequest {
+            key: Create { description: self.description.trim().to_owned(), scope: Scope::Account },
+            // An owner is the default, and a key with only defaults also works with hosts of an older build.
+            role: Some(grant::role(self.role())?).filter(|role| *role != Role::Owner),
+            clusters: grant::patterns(&self.clusters),
+            ttl_seconds: (!self.ttl.is_empty()).then(|| self.ttl.parse().unwrap_or(0)),
+        })
+    }
 }
 
 struct View<'a> {
-    token: &'a str,
+    /// `None` for an auditor, who gets no forms.
+    token: Option<&'a str>,
     list: &'a Items<PublicKey>,
     /// The id of the key that was signed in with.
     own: &'a str,
@@ -55,14 +83,18 @@ fn view(view: &View<'_>) -> Markup {
                 (table(&view.list.items, view.own, view.token))
                 (more("/api-keys", view.list.next.as_deref()))
             }
-            section aria-labelledby="new-title" {
-                h2 id="new-title" { "Create an API key" }
-                form.card method="post" action="/api-keys" {
-                    (hidden(view.token))
-                    (trouble(view.problem, &["description"]))
-                    (field(&description, view.problem))
-                    button.primary.wide type="submit" { "Create API key" }
-                    p.hint { "The key is shown only once." }
+            @if let Some(token) = view.token {
+                section aria-labelledby="new-title" {
+                    h2 id="new-title" { "Create an API key" }
+                    form.card method="post" action="/api-keys" {
+                        (hidden(token))
+                        (trouble(view.problem, &["description", "ttlSeconds"]))
+                        (field(&description, view.problem))
+                        (grant::fields(view.fields.role(), &view.fields.clusters))
+                        (choice("ttlSeconds", "Valid for", &LIVES, &view.fields.ttl, view.problem))
+                        button.primary.wide type="submit" { "Create API key" }
+                        p.hint { "The key is shown only once." }
+                    }
                 }
             }
         }
@@ -74,17 +106,17 @@ fn fresh(made: &MadeKey) -> Markup {
     html! {
         section.card.fresh aria-labelledby="fresh-title" {
             h2 id="fresh-title" { "Your new API key" }
-            p { "It gives full access to your account and is shown only once. Save it in a password manager." }
+            p { "It is shown only once. Save it in a password manager." }
             (copyable("secret", "API key", &made.text))
         }
     }
 }
 
-fn table(keys: &[PublicKey], own: &str, token: &str) -> Markup {
+fn table(keys: &[PublicKey], own: &str, token: Option<&str>) -> Markup {
     html! {
         div.scroll tabindex="0" role="group" aria-label="Table of API keys" {
             table {
-                thead { tr { th scope="col" { "Description" } th scope="col" { "ID" } th scope="col" { "Created" } th scope="col" { span.unseen { "Actions" } } } }
+                thead { tr { th scope="col" { "Description" } th scope="col" { "Role" } th scope="col" { "ID" } th scope="col" { "Created" } th scope="col" { span.unseen { "Actions" } } } }
                 tbody {
                     @for key in keys {
                         @let is_own = key.id == own;
@@ -94,11 +126,21 @@ fn table(keys: &[PublicKey], own: &str, token: &str) -> Markup {
                                 @if is_own { " " span.pill.good { "Signed in" } }
                                 @if key.scope == Scope::Kubernetes { " " span.pill.off { "kubectl only" } }
                             }
+                            td data-label="Role" {
+                                @if let Some(user) = &key.user { "Login of " (user) } @else { (key.role.as_deref().unwrap_or_default()) }
+                                @if key.clusters.iter().any(|pattern| pattern != "*") { p.hint { "on " (key.clusters.join(", ")) } }
+                            }
                             td data-label="ID" { code { (key.id) } }
-                            td data-label="Created" { (time(key.created_at.as_deref().unwrap_or_default())) }
+                            td data-label="Created" {
+                                (time(key.created_at.as_deref().unwrap_or_default()))
+                                @if let Some(at) = &key.expires_at { p.hint { "Expires " (time(at)) } }
+                                @if let Some(at) = &key.last_used_at { p.hint { "Used " (time(at)) } }
+                            }
                             td.actions {
                                 @let question = if is_own { "You are using this key and will be signed out." } else { "Clients that use this key lose access immediately." };
-                                (confirmed("Revoke", &format!("API key {}", key.id), question, &format!("/api-keys/{}/revoke", key.id), token))
+                                @if let Some(token) = token {
+                                    (confirmed("Revoke", &format!("API key {}", key.id), question, &format!("/api-keys/{}/revoke", key.id), token))
+                                }
                             }
                         }
                     }
@@ -119,7 +161,8 @@ async fn shown(app: &App, session: &Session, query: &Page, of: Shown<'_>) -> Res
     let list = api_keys::all(&session.caller, query).await?;
     let account = Account::of(session, token(app, session));
     let Shown { done, fields, problem, made } = of;
-    let body = view(&View { token: &account.token, list: &list, own: &session.key_id, fields, done, problem, made });
+    let token = (session.caller.account_role() == Some(Role::Owner)).then_some(account.token.as_str());
+    let body = view(&View { token, list: &list, own: &session.key_id, fields, done, problem, made });
     let shell = Shell { title: "API keys", account: Some(&account), section: "/api-keys", live: None, body };
     Ok(page_with(problem.map_or(StatusCode::OK, |problem| problem.status), &shell, []))
 }
@@ -131,16 +174,15 @@ pub async fn page(State(app): State<App>, session: Session, Query(query): Query<
 
 pub async fn submit(State(app): State<App>, form: Submitted<Session, NewKey>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, once } = form;
-    let request = Create { description: fields.description.trim().to_owned(), scope: Scope::Account };
-    let made = async { api_keys::make(&session.caller, &request, &mut once.draw(&app)?, app.clock.now()).await };
+    let made = async { api_keys::make(&app, &session.caller, &fields.request()?, &mut once.draw(&app)?).await };
     match made.await {
         Ok(made) => shown(&app, &session, &Page::default(), Shown { done: None, fields: &NewKey::default(), problem: None, made: Some(&made) }).await,
         Err(problem) => shown(&app, &session, &Page::default(), Shown { done: None, fields: &fields, problem: Some(&problem), made: None }).await,
     }
 }
 
-pub async fn revoke(Path(id): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
-    api_keys::remove(&form.holder.caller, &id).await?;
+pub async fn revoke(State(app): State<App>, Path(id): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
+    api_keys::remove(&app, &form.holder.caller, &id).await?;
     Ok(Redirect::to("/api-keys?done=revoked"))
 }
 
@@ -151,16 +193,25 @@ mod tests {
     #[test]
     fn the_key_that_is_in_use_is_marked_and_revoking_it_warns() {
         let key = |id: &str| PublicKey { id: id.into(), ..PublicKey::default() };
-        let text = table(&[key("mine"), key("other")], "mine", "t").into_string();
+        let text = table(&[key("mine"), key("other")], "mine", Some("t")).into_string();
         assert_eq!((text.matches("Signed in").count(), text.matches("will be signed out").count()), (1, 1), "{text}");
         assert!(text.contains(r#"action="/api-keys/other/revoke""#));
+        assert!(!table(&[key("other")], "mine", None).into_string().contains("<form"));
+    }
+
+    #[test]
+    fn an_untouched_form_asks_for_a_plain_key() {
+        assert_eq!(NewKey { role: "owner".into(), ..NewKey::default() }.request(), Ok(RoleKeyRequest::default()));
+        let limited = NewKey { role: "viewer".into(), clusters: "pr-*".into(), ttl: "86400".into(), ..NewKey::default() }.request().unwrap();
+        assert_eq!((limited.role, limited.clusters, limited.ttl_seconds), (Some(Role::Viewer), Some(vec!["pr-*".to_owned()]), Some(86_400)));
     }
 
     #[test]
     fn a_new_key_is_shown_and_no_other() {
         let list = Items { items: vec![], next: None };
         let made = MadeKey { key: PublicKey { id: "a".into(), ..PublicKey::default() }, text: "whk_a_secret".into() };
-        let page = |made| view(&View { token: "t", list: &list, own: "", fields: &NewKey::default(), done: None, problem: None, made }).into_string();
+        let page =
+            |made| view(&View { token: Some("t"), list: &list, own: "", fields: &NewKey::default(), done: None, problem: None, made }).into_string();
         assert!(page(Some(&made)).contains("whk_a_secret") && !page(None).contains("whk_"));
     }
 }

@@ -2,6 +2,7 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use maud::{Markup, html};
+use wheelhouse_kinds::fleet::Role;
 use wheelhouse_kinds::fleet::conditions::{DEGRADED, is_true, reason};
 
 use super::layout::{Account, Shell, state};
@@ -13,16 +14,17 @@ use crate::clusters::{ClusterState, PublicCluster};
 /// A page of one cluster, which is shown with the cluster's head.
 pub fn shell<'a>(account: &'a Account, cluster: &'a PublicCluster, body: Markup) -> Shell<'a> {
     let live = Some(format!("/live/clusters/{}", cluster.name));
-    let body = html! { div id="held" { (super::backups::clone::banner(&account.token, cluster)) } (body) };
+    let token = (account.grants.on_cluster(&cluster.name) >= Some(Role::Admin)).then_some(account.token.as_str());
+    let body = html! { div id="held" { (super::backups::clone::banner(token, cluster)) } (body) };
     Shell { title: &cluster.name, account: Some(account), section: "/clusters", live, body }
 }
 
-pub fn details(cluster: &PublicCluster) -> Markup {
+pub fn details(cluster: &PublicCluster, is_admin: bool) -> Markup {
     html! {
         div.columns {
             section aria-labelledby="facts-title" {
                 h2 id="facts-title" { "Details" }
-                div id="facts" { (facts(cluster)) }
+                div id="facts" { (facts(cluster, is_admin)) }
             }
             section aria-labelledby="conditions-title" {
                 h2 id="conditions-title" { "Conditions" }
@@ -37,10 +39,10 @@ pub fn details(cluster: &PublicCluster) -> Markup {
 }
 
 /// What changes on the pages of a cluster. A page that has no element of an id leaves it out.
-pub fn fragments(cluster: &PublicCluster) -> Vec<Fragment> {
+pub fn fragments(cluster: &PublicCluster, is_admin: bool) -> Vec<Fragment> {
     vec![
         ("state", state(cluster)),
-        ("facts", facts(cluster)),
+        ("facts", facts(cluster, is_admin)),
         ("conditions", conditions(&cluster.conditions)),
         ("limits", limits::table(&cluster.usage)),
     ]
@@ -62,7 +64,7 @@ pub fn summary(cluster: &PublicCluster) -> Markup {
             ClusterState::Ready => { "No issues found in the control plane, nodes or workloads." },
             ClusterState::Pending => (prose(cause.map_or("The control plane is starting.", explanation))),
             ClusterState::Suspended => {
-                "The Kubernetes API and the machines of node groups are stopped. The data is kept. " a href={ "/clusters/" (cluster.name) "/settings" } { "Resume the cluster" } "."
+                "The Kubernetes API and the machines of node groups are stopped. The data is kept. An admin can resume the cluster under Settings."
             },
             ClusterState::Deleting => { "The cluster and its data are being deleted." },
         }
@@ -93,13 +95,14 @@ pub fn pod_cidrs(cluster: &PublicCluster) -> Markup {
     html! { code { (cluster.network.pod_cidr) } @for range in &cluster.additional_pod_cidrs { ", " code { (range) } } }
 }
 
-fn facts(cluster: &PublicCluster) -> Markup {
+fn facts(cluster: &PublicCluster, is_admin: bool) -> Markup {
+    let version = super::version::label(&cluster.version, cluster.version_state);
     html! {
         dl.facts {
             dt { "Endpoint" } dd { code { (cluster.endpoint) } }
             dt { "Server name" } dd { code { (cluster.server_name) } }
             dt { "ID" } dd { code { (cluster.id) } }
-            dt { "Version" } dd { a href={ "/clusters/" (cluster.name) "/version" } { (super::version::label(&cluster.version, cluster.version_state)) } }
+            dt { "Version" } dd { @if is_admin { a href={ "/clusters/" (cluster.name) "/version" } { (version) } } @else { (version) } }
             dt { "Replicas" } dd { (cluster.ready_replicas) " of " (cluster.replicas) " ready" }
             dt { "Pod CIDR" } dd { (pod_cidrs(cluster)) }
             dt { "Service CIDR" } dd { code { (cluster.network.service_cidr) } }
@@ -156,7 +159,7 @@ mod tests {
 
     #[test]
     fn a_page_says_what_is_wrong_and_since_when() {
-        let text = details(&cluster(ClusterState::Pending)).into_string();
+        let text = details(&cluster(ClusterState::Pending), true).into_string();
         assert!(text.contains("Too few replicas") && text.contains("NoQuorum 1 of 3 &lt;voters&gt;"), "{text}");
         assert!(text.contains("1 Dec 2026, 00:00 UTC"));
     }
@@ -176,8 +179,8 @@ mod tests {
     #[test]
     fn every_fragment_has_its_place_on_the_page() {
         let cluster = cluster(ClusterState::Ready);
-        let text = html! { (super::super::layout::cluster_head(&cluster, "")) (details(&cluster)) }.into_string();
-        for (id, markup) in fragments(&cluster) {
+        let text = html! { (super::super::layout::cluster_head(&cluster, "")) (details(&cluster, true)) }.into_string();
+        for (id, markup) in fragments(&cluster, true) {
             assert!(text.contains(&format!("id=\"{id}\"")) && text.contains(&markup.into_string()), "{id}");
         }
     }

@@ -12,6 +12,7 @@ use axum::response::Response;
 use futures::StreamExt;
 use maud::{Markup, html};
 use serde::Deserialize;
+use wheelhouse_kinds::fleet::Role;
 
 use super::form::token;
 use super::layout::{Account, Shell, page as answer, state};
@@ -38,24 +39,27 @@ pub struct Done {
     pub done: Option<String>,
 }
 
-fn view(clusters: &Items<PublicCluster>, glances: &Glances) -> Markup {
+fn view(clusters: &Items<PublicCluster>, glances: &Glances, may_create: bool) -> Markup {
     html! {
         div.title {
             h1 { "Clusters" }
-            a.button.primary href="/new-cluster" { "Create cluster" }
+            @if may_create { a.button.primary href="/new-cluster" { "Create cluster" } }
         }
-        div id="clusters" { (table(&clusters.items, Some(glances))) }
+        div id="clusters" { (table(&clusters.items, Some(glances), may_create)) }
         (more("/clusters", clusters.next.as_deref()))
     }
 }
 
 /// What is in the element `clusters`.
-pub fn fragment(clusters: &[PublicCluster]) -> Fragment {
-    ("clusters", table(clusters, None))
+pub fn fragment(clusters: &[PublicCluster], may_create: bool) -> Fragment {
+    ("clusters", table(clusters, None, may_create))
 }
 
 /// Without `glances`, the script keeps the nodes and issues that the page shows of ready clusters.
-fn table(clusters: &[PublicCluster], glances: Option<&Glances>) -> Markup {
+fn table(clusters: &[PublicCluster], glances: Option<&Glances>, may_create: bool) -> Markup {
+    if clusters.is_empty() && !may_create {
+        return empty("No clusters", html! { p { "The clusters that you have a role on appear here." } });
+    }
     if clusters.is_empty() {
         let next = html! {
             p { "Get a Kubernetes control plane in seconds, then add nodes to it." }
@@ -103,7 +107,8 @@ fn nodes(glance: Option<&Glance>) -> String {
 
 /// A cluster that fails or does not answer in time is left out.
 async fn read(app: &App, session: &Session, clusters: &[PublicCluster]) -> Glances {
-    let ready = clusters.iter().filter(|cluster| cluster.state == ClusterState::Ready).take(MAX_READ);
+    let ready =
+        clusters.iter().filter(|cluster| cluster.state == ClusterState::Ready && session.caller.may(Role::Viewer, &cluster.name)).take(MAX_READ);
     let reads: Vec<_> = ready.map(|cluster| async move { Some((cluster.name.clone(), glance(app, &session.caller, cluster).await.ok()?)) }).collect();
     let ended: Vec<_> = futures::stream::iter(reads).buffer_unordered(CONCURRENCY).take_until(tokio::time::sleep(TIMEOUT)).collect().await;
     ended.into_iter().flatten().collect()
@@ -130,9 +135,10 @@ pub async fn page(
         (false, true) => 5,
         (false, false) => 30,
     };
+    let may_create = account.grants.highest() >= Some(Role::Admin);
     let body = html! {
         (done(after.done.as_deref()))
-        div id="list" data-refresh=(refresh) { (view(&clusters, &glances)) (super::backups::deleted::section(&deleted)) }
+        div id="list" data-refresh=(refresh) { (view(&clusters, &glances, may_create)) (super::backups::deleted::section(&deleted, &account.grants)) }
     };
     Ok(answer(&Shell { title: "Clusters", account: Some(&account), section: "/clusters", live, body }))
 }
@@ -144,14 +150,15 @@ mod tests {
 
     #[test]
     fn an_empty_list_says_what_to_do() {
-        let text = view(&Items { items: vec![], next: None }, &Glances::new()).into_string();
+        let text = view(&Items { items: vec![], next: None }, &Glances::new(), true).into_string();
         assert!(text.contains("No clusters yet") && text.contains("Create your first cluster"), "{text}");
+        assert!(!view(&Items { items: vec![], next: None }, &Glances::new(), false).into_string().contains("/new-cluster"));
     }
 
     #[test]
     fn a_row_says_how_a_cluster_is() {
         let cluster = PublicCluster { name: "demo".into(), state: ClusterState::Ready, replicas: 5, ready_replicas: 4, ..PublicCluster::default() };
-        let text = table(&[cluster], None).into_string();
+        let text = table(&[cluster], None, true).into_string();
         assert!(text.contains(r#"href="/clusters/demo""#) && text.contains("4 of 5") && text.contains(">Ready<"), "{text}");
     }
 
@@ -159,13 +166,13 @@ mod tests {
     fn a_row_has_the_nodes_and_issues_of_the_overview() {
         let cluster = PublicCluster { name: "demo".into(), state: ClusterState::Ready, ..PublicCluster::default() };
         let glance = Glance { ready_nodes: 1, nodes: Some(2), worst: Some(Health::Failing), ..Glance::default() };
-        let text = table(&[cluster], Some(&Glances::from([("demo".into(), glance)]))).into_string();
+        let text = table(&[cluster], Some(&Glances::from([("demo".into(), glance)])), true).into_string();
         assert!(text.contains(r#""Nodes">1 of 2<"#) && text.contains("Needs attention") && !text.contains("data-keep"), "{text}");
     }
 
     #[test]
     fn the_stream_clears_nodes_and_issues_only_of_clusters_that_are_not_ready() {
-        let keeps = |state| fragment(&[PublicCluster { state, ..PublicCluster::default() }]).1.into_string().matches("data-keep").count();
+        let keeps = |state| fragment(&[PublicCluster { state, ..PublicCluster::default() }], true).1.into_string().matches("data-keep").count();
         assert_eq!([ClusterState::Ready, ClusterState::Suspended].map(keeps), [2, 0]);
     }
 }

@@ -6,13 +6,13 @@ use k8s_openapi::List;
 use k8s_openapi::api::core::v1::Event;
 use maud::{Markup, html};
 use serde::Deserialize;
-use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_kinds::fleet::{Cluster, Role};
 use wheelhouse_meta::uri::escape;
 
 use super::cluster::shell;
 use super::form::token;
 use super::inventory::contains_words;
-use super::layout::{Account, cluster_head, page as answer};
+use super::layout::{Account, cluster_head_for, page as answer};
 use super::parts::{empty, shortened, time, unread_in};
 use super::session::Session;
 use crate::auth::Caller;
@@ -85,9 +85,9 @@ pub struct Filter {
     warnings: bool,
 }
 
-fn view(cluster: &PublicCluster, filter: &Filter, events: &Result<Rows, Problem>) -> Markup {
+fn view(role: Option<Role>, cluster: &PublicCluster, filter: &Filter, events: &Result<Rows, Problem>) -> Markup {
     html! {
-        (cluster_head(cluster, "/events"))
+        (cluster_head_for(role, cluster, "/events"))
         form.toolbar {
             input type="search" name="q" value=(filter.q) placeholder="Filter by reason, object or message" aria-label="Filter events";
             select name="warnings" aria-label="Type" {
@@ -154,7 +154,7 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
     let cluster = public(&app, &stored);
     let events = load(&app, &session.caller, &stored, &filter).await;
     let account = Account::of(&session, token(&app, &session));
-    Ok(answer(&shell(&account, &cluster, view(&cluster, &filter, &events))))
+    Ok(answer(&shell(&account, &cluster, view(session.caller.role_on(&name), &cluster, &filter, &events))))
 }
 
 #[cfg(test)]

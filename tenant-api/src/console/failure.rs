@@ -55,7 +55,7 @@ pub async fn as_pages(State(app): State<App>, request: Request, next: Next) -> R
         let mut account = session.map(|session| Account::of(&session, token(&app, &session)));
         if problem.kind == Problem::suspended().kind {
             let cookie = SessionCookie::from_request_parts(&mut parts, &app).await.ok();
-            account = cookie.map(|cookie| Account { name: "Suspended account".into(), token: token(&app, &cookie) });
+            account = cookie.map(|cookie| Account { name: "Suspended account".into(), token: token(&app, &cookie), ..Account::default() });
         }
         response = if problem.status == StatusCode::UNAUTHORIZED { to_sign_in(&method, &uri) } else { shown(problem, account.as_ref(), response) };
     }

@@ -7,11 +7,12 @@ use axum::response::{IntoResponse, Redirect, Response};
 use jiff::Timestamp;
 use maud::{Markup, html};
 use serde::Deserialize;
+use wheelhouse_kinds::fleet::Role;
 
 use super::cluster::shell;
 use super::cluster_list::Done;
 use super::form::{Submitted, token};
-use super::layout::{Account, cluster_head, page_with};
+use super::layout::{Account, cluster_head_for, page_with};
 use super::parts::{Field, choice, copyable, credentials, done, empty, field, hidden, more, trouble, unread_in};
 use super::session::Session;
 use super::sign_in::Nothing;
@@ -63,6 +64,9 @@ pub fn wanted(fields: &Wanted, default: &str, example: &str, problem: Option<&Pr
 struct View<'a> {
     token: &'a str,
     origin: &'a str,
+    role: Option<Role>,
+    /// The account's id, if the caller logged in through a provider.
+    login: Option<&'a str>,
     cluster: &'a PublicCluster,
     list: &'a Result<Items<PublicCredential>, Problem>,
     fields: &'a Wanted,
@@ -74,8 +78,12 @@ struct View<'a> {
 fn view(view: &View<'_>) -> Markup {
     let name = &view.cluster.name;
     let base = format!("/clusters/{name}/kubeconfigs");
+    let head = cluster_head_for(view.role, view.cluster, "/kubeconfigs");
+    if view.role < Some(Role::Owner) {
+        return html! { (head) (cli_steps(view, "Connect with the CLI")) };
+    }
     html! {
-        (cluster_head(view.cluster, "/kubeconfigs"))
+        (head)
         (done(view.done))
         div.columns {
             section aria-labelledby="new-title" {
@@ -88,7 +96,7 @@ fn view(view: &View<'_>) -> Markup {
                     (copyable("kubectl", "kubectl command", &format!("kubectl --kubeconfig {name}.kubeconfig get nodes")))
                 }
             }
-            (cli_steps(name, view.origin))
+            (cli_steps(view, "Or use the CLI"))
         }
         section aria-labelledby="list-title" {
             h2 id="list-title" { "Issued kubeconfigs" }
@@ -104,15 +112,17 @@ fn view(view: &View<'_>) -> Markup {
     }
 }
 
-fn cli_steps(name: &str, origin: &str) -> Markup {
+fn cli_steps(view: &View<'_>, title: &str) -> Markup {
+    let (name, origin) = (&view.cluster.name, view.origin);
+    let account = view.login.map(|account| format!(" --account {account}")).unwrap_or_default();
     html! {
         section aria-labelledby="cli-title" {
-            h2 id="cli-title" { "Or use the CLI" }
+            h2 id="cli-title" { (title) }
             ol.card.steps {
                 li { p { "Get the " code { "wheelhouse" } " program and the service's CA certificate from your operator." } }
                 li {
-                    p { "Log in with an " a href="/api-keys" { "API key" } "." }
-                    (copyable("login", "login command", &format!("wheelhouse login --endpoint {origin} --ca ca.crt")))
+                    p { @if view.login.is_some() { "Log in with your company account." } @else { "Log in with an API key." } }
+                    (copyable("login", "login command", &format!("wheelhouse login --endpoint {origin} --ca ca.crt{account}")))
                 }
                 li {
                     p { "Add the cluster to " code { "~/.kube/config" } "." }
@@ -125,10 +135,24 @@ fn cli_steps(name: &str, origin: &str) -> Markup {
 
 async fn shown(app: &App, session: &Session, name: &str, query: &Page, of: (Option<&str>, &Wanted, Option<&Problem>)) -> Result<Response, Problem> {
     let cluster = public(app, &find(&session.caller, name).await?);
-    let list = KUBECONFIGS.all(app, &session.caller, name, query).await;
+    let caller = &session.caller;
+    let (role, login) = (caller.role_on(name), caller.stored_key().is_login().then_some(caller.id()));
+    let list =
+        if caller.may(Role::Owner, name) { KUBECONFIGS.all(app, caller, name, query).await } else { Ok(Items { items: Vec::new(), next: None }) };
     let account = Account::of(session, token(app, session));
     let (done, fields, problem) = of;
-    let body = view(&View { token: &account.token, origin: &session.origin, cluster: &cluster, list: &list, fields, now: app.now(), done, problem });
+    let body = view(&View {
+        token: &account.token,
+        origin: &session.origin,
+        role,
+        login,
+        cluster: &cluster,
+        list: &list,
+        fields,
+        now: app.now(),
+        done,
+        problem,
+    });
     Ok(page_with(problem.map_or(StatusCode::OK, |problem| problem.status), &shell(&account, &cluster, body), []))
 }
 
@@ -177,6 +201,8 @@ mod tests {
             view(&View {
                 token: "t",
                 origin: "",
+                role: Some(Role::Owner),
+                login: None,
                 cluster: &cluster,
                 list: &list,
                 fields: &fields,

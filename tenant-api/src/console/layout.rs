@@ -4,6 +4,7 @@ use axum::http::header::{CONTENT_TYPE, SET_COOKIE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+use wheelhouse_kinds::fleet::{Grants, Role};
 
 use super::assets;
 use super::parts::{hidden, pill};
@@ -16,11 +17,15 @@ pub struct Account {
     pub name: String,
     /// The hidden value of the page's forms.
     pub token: String,
+    /// Decides which links and controls are shown. The routes check roles themselves.
+    pub grants: Grants,
 }
 
 impl Account {
     pub fn of(session: &Session, token: String) -> Self {
-        Self { name: session.caller.tenant.spec.display_name.clone(), token }
+        let caller = &session.caller;
+        let name = if caller.stored_key().is_login() { caller.user() } else { &caller.tenant.spec.display_name };
+        Self { name: name.to_owned(), token, grants: caller.grants().clone() }
     }
 }
 
@@ -38,10 +43,19 @@ pub struct Shell<'a> {
 }
 
 /// Entries of the main navigation.
-pub const SECTIONS: [(&str, &str); 3] = [("/clusters", "Clusters"), ("/usage", "Usage"), ("/api-keys", "API keys")];
+const SECTIONS: [(&str, &str); 4] = [("/clusters", "Clusters"), ("/usage", "Usage"), ("/api-keys", "API keys"), ("/members", "Members")];
+
+/// The entries of the main navigation that `grants` can open.
+pub fn sections(grants: &Grants) -> impl Iterator<Item = (&'static str, &'static str)> {
+    SECTIONS.into_iter().filter(move |(path, _)| match *path {
+        "/clusters" => true,
+        "/usage" => grants.highest() >= Some(Role::Viewer),
+        _ => grants.on_account() >= Some(Role::Auditor),
+    })
+}
 
 /// Pages of one cluster: what follows its own path, and how it is called.
-pub const TABS: [(&str, &str); 9] = [
+const TABS: [(&str, &str); 9] = [
     ("", "Overview"),
     ("/workloads", "Workloads"),
     ("/services", "Services"),
@@ -52,6 +66,15 @@ pub const TABS: [(&str, &str); 9] = [
     ("/backups", "Backups"),
     ("/settings", "Settings"),
 ];
+
+/// The pages of a cluster that `role` can open.
+pub fn tabs(role: Option<Role>) -> impl Iterator<Item = (&'static str, &'static str)> {
+    TABS.into_iter().filter(move |(path, _)| match *path {
+        "/kubeconfigs" => role.is_some(),
+        "" | "/workloads" | "/services" | "/nodes" | "/events" | "/backups" => role >= Some(Role::Viewer),
+        _ => role >= Some(Role::Admin),
+    })
+}
 
 /// The service's mark: a ship's wheel.
 const WHEEL: &str = include_str!("assets/icon.svg");
@@ -78,7 +101,7 @@ pub fn document(shell: &Shell<'_>) -> Markup {
                         a.brand href="/" { (PreEscaped(WHEEL)) span { "Wheelhouse" } }
                         @if let Some(account) = shell.account {
                             nav aria-label="Main" {
-                                @for (path, name) in SECTIONS {
+                                @for (path, name) in sections(&account.grants) {
                                     a href=(path) aria-current=[(path == shell.section).then_some("true")] { (name) }
                                 }
                             }
@@ -99,8 +122,13 @@ pub fn document(shell: &Shell<'_>) -> Markup {
     }
 }
 
-/// The head of a cluster's page: where one is, the cluster's state, and its other pages. `tab` is one of [`TABS`].
+/// The head of a page that only admins and owners can open.
 pub fn cluster_head(cluster: &PublicCluster, tab: &str) -> Markup {
+    cluster_head_for(Some(Role::Admin), cluster, tab)
+}
+
+/// The head of a cluster's page: where one is, the cluster's state, and its other pages. `tab` is one of [`tabs`].
+pub fn cluster_head_for(role: Option<Role>, cluster: &PublicCluster, tab: &str) -> Markup {
     let base = format!("/clusters/{}", cluster.name);
     html! {
         div.title.head {
@@ -109,7 +137,7 @@ pub fn cluster_head(cluster: &PublicCluster, tab: &str) -> Markup {
             @if tab != "/kubeconfigs" { a.button.primary href={ (base) "/kubeconfigs" } { "Connect" } }
         }
         nav.tabs aria-label="Cluster" {
-            @for (path, name) in TABS {
+            @for (path, name) in tabs(role) {
                 a href={ (base) (path) } aria-current=[(path == tab).then_some("page")] { (name) }
             }
         }

@@ -6,16 +6,18 @@
 //!
 //! A viewer is told that something in its namespace changed and then looks at how it is now, so a slow one misses steps and never the end, and nothing
 //! queues. A viewer holds the namespace of a [`Caller`], whose key was checked; no other namespace can be looked at through it. Keys are
-//! followed so that revoking one ends what is watched with it.
+//! followed so that revoking one ends what is watched with it. A login's view also ends when the account's settings change, because its role may have.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, watch};
+use tokio::time::Instant;
+use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::informer::{Change, Resource, follow};
 use wheelhouse_client::{Client, ListOptions};
-use wheelhouse_kinds::fleet::{self, ApiKey, Cluster, NodeGroup, Object};
+use wheelhouse_kinds::fleet::{self, AccountSettings, ApiKey, Cluster, NodeGroup, Object, account_settings};
 
 use crate::auth::Caller;
 use crate::problem::Problem;
@@ -49,6 +51,8 @@ struct Tenant {
     clusters: Shelf<Cluster>,
     groups: Shelf<NodeGroup>,
     keys: BTreeSet<String>,
+    /// The resourceVersion of the account's settings.
+    settings: u64,
     changed: watch::Sender<()>,
 }
 
@@ -65,6 +69,10 @@ pub struct Viewer {
     namespace: String,
     key_id: String,
     key_seen: bool,
+    /// Of a login: the resourceVersion of the settings that its roles are from.
+    settings: Option<u64>,
+    /// When the key expires.
+    until: Option<Instant>,
     changes: watch::Receiver<()>,
 }
 
@@ -93,20 +101,23 @@ impl Live {
         let (send_clusters, mut clusters) = mpsc::channel(QUEUE);
         let (send_groups, mut groups) = mpsc::channel(QUEUE);
         let (send_keys, mut keys) = mpsc::channel(QUEUE);
+        let (send_settings, mut settings) = mpsc::channel(QUEUE);
         let take = async {
             loop {
                 tokio::select! {
                     Some(change) = clusters.recv() => self.clusters(change),
                     Some(change) = groups.recv() => self.groups(change),
                     Some(change) = keys.recv() => self.keys(change),
+                    Some(change) = settings.recv() => self.settings(change),
                     else => return,
                 }
             }
         };
         let follow_clusters = follow::<Cluster>(system.clone(), resource(CLUSTERS), ListOptions::default(), send_clusters);
         let follow_groups = follow::<NodeGroup>(system.clone(), resource(GROUPS), ListOptions::default(), send_groups);
+        let follow_settings = follow::<AccountSettings>(system.clone(), resource(account_settings::PLURAL), ListOptions::default(), send_settings);
         let follow_keys = follow::<ApiKey>(system, resource("apikeys"), ListOptions::default(), send_keys);
-        tokio::join!(follow_clusters, follow_groups, follow_keys, take);
+        tokio::join!(follow_clusters, follow_groups, follow_keys, follow_settings, take);
     }
 
     /// The clusters of a namespace, for the public issuer, which has no caller. `None` while nothing is known yet.
@@ -183,9 +194,26 @@ impl Live {
         seen.tidy();
     }
 
+    fn settings(&self, change: Change<AccountSettings>) {
+        let changed = match change {
+            Change::Listed(all) => all,
+            Change::Stored(settings) | Change::Deleted(settings) => vec![settings],
+        };
+        let mut seen = self.seen.lock();
+        for settings in changed {
+            // An account that is not known here has no key, and so no viewer.
+            if let Some(tenant) = seen.tenants.get_mut(settings.namespace()) {
+                tenant.settings = version_of(&settings);
+                tenant.tell();
+            }
+        }
+    }
+
     /// A view of what the caller has, for as long as its key counts.
     pub fn viewer(self: &Arc<Self>, caller: &Caller, key_id: &str) -> Result<Viewer, Problem> {
-        self.viewer_of(caller.namespace(), key_id)
+        let key = caller.stored_key();
+        let until = key.expires_at().map(|at| Instant::now() + at.since(SystemClock.now()));
+        Ok(Viewer { settings: key.is_login().then_some(caller.settings_revision()), until, ..self.viewer_of(caller.namespace(), key_id)? })
     }
 
     fn viewer_of(self: &Arc<Self>, namespace: String, key_id: &str) -> Result<Viewer, Problem> {
@@ -199,7 +227,7 @@ impl Live {
             return Err(Problem::too_many("this account has too many open pages and watches; close some", 10));
         }
         let changes = tenant.changed.subscribe();
-        Ok(Viewer { live: Arc::clone(self), namespace, key_id: key_id.to_owned(), key_seen: false, changes })
+        Ok(Viewer { live: Arc::clone(self), namespace, key_id: key_id.to_owned(), key_seen: false, settings: None, until: None, changes })
     }
 }
 
@@ -240,7 +268,7 @@ impl<S, T> Shelf<Object<S, T>> {
 }
 
 impl Viewer {
-    /// How it is now; `None` when the key was revoked or the process is about to stop.
+    /// How it is now; `None` when the key was revoked or has expired, its roles may have changed, or the process is about to stop.
     pub fn look(&mut self) -> Option<Picture> {
         self.changes.mark_unchanged();
         let seen = self.live.seen.lock();
@@ -248,6 +276,9 @@ impl Viewer {
         let key = tenant.keys.contains(&self.key_id);
         // A key that was made a moment ago may not have come through the watch yet.
         if seen.closed || self.key_seen && !key {
+            return None;
+        }
+        if self.settings.is_some_and(|read| tenant.settings > read) || self.until.is_some_and(|until| until <= Instant::now()) {
             return None;
         }
         self.key_seen |= key;
@@ -260,7 +291,11 @@ impl Viewer {
 
     /// Waits until there is something new to look at.
     pub async fn changed(&mut self) {
-        if self.changes.changed().await.is_err() {
+        let changed = match self.until {
+            Some(until) => tokio::time::timeout_at(until, self.changes.changed()).await.unwrap_or(Ok(())),
+            None => self.changes.changed().await,
+        };
+        if changed.is_err() {
             // The tenant was forgotten, which cannot happen while it has a viewer.
             std::future::pending::<()>().await;
         }
@@ -326,6 +361,22 @@ mod tests {
         live.keys(Change::Deleted(key("a", "mine")));
         viewer.changed().await;
         assert!(viewer.look().is_none());
+    }
+
+    #[tokio::test]
+    async fn newer_settings_end_only_a_logins_view_and_expiry_ends_any() {
+        let live = Arc::new(Live::default());
+        let viewer = |settings, until| Viewer { settings, until, ..live.viewer_of("tenant-a".into(), "k").unwrap() };
+        let (mut login, mut plain, mut expiring) = (viewer(Some(7), None), viewer(None, None), viewer(None, Some(Instant::now())));
+        expiring.changed().await;
+        assert!(expiring.look().is_none());
+        for (version, lasts) in [("7", true), ("8", false)] {
+            let mut settings = AccountSettings::empty("a");
+            settings.metadata.resource_version = Some(version.into());
+            live.settings(Change::Stored(settings));
+            login.changed().await;
+            assert_eq!([login.look().is_some(), plain.look().is_some()], [lasts, true]);
+        }
     }
 
     #[tokio::test]

@@ -12,7 +12,7 @@ use super::cluster::shell;
 use super::events;
 use super::form::token;
 use super::inventory::{contains_words, path_segment};
-use super::layout::{self, Account, cluster_head};
+use super::layout::{self, Account, cluster_head_for};
 use super::parts::{empty, unread_in};
 use super::session::Session;
 use crate::auth::Caller;
@@ -44,7 +44,8 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
     } else {
         load(&app, &session.caller, &stored, &query).await.unwrap_or_else(|problem| unread_in(cluster.state, &problem))
     };
-    let body = html! { (cluster_head(&cluster, "/workloads")) div id="logs" data-refresh="4" { (content) } };
+    let body =
+        html! { (cluster_head_for(session.caller.role_on(&cluster.name), &cluster, "/workloads")) div id="logs" data-refresh="4" { (content) } };
     Ok(layout::page(&shell(&Account::of(&session, token(&app, &session)), &cluster, body)))
 }
 

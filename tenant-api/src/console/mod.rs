@@ -24,6 +24,7 @@ mod edit_node_group;
 mod events;
 mod failure;
 mod form;
+mod grant;
 mod inventory;
 mod kubeconfigs;
 mod layout;
@@ -31,6 +32,7 @@ mod limits;
 mod live;
 mod live_nodes;
 mod logs;
+mod members;
 mod new_cluster;
 mod node_groups;
 mod node_tokens;
@@ -109,6 +111,10 @@ pub fn router() -> Router<App> {
         .route("/api-keys", Account(Auditor), get(api_keys::page))
         .route("/api-keys", Account(Owner), post(api_keys::submit))
         .route("/api-keys/{id}/revoke", Account(Owner), post(api_keys::revoke))
+        .route("/members", Account(Auditor), get(members::page))
+        .route("/members", Account(Owner), post(members::submit))
+        .route("/members/limit", Account(Owner), post(members::set_limit))
+        .route("/members/{id}/remove", Account(Owner), post(members::remove))
         .route("/live/clusters", Any, get(stream::of_clusters))
         .route("/live/clusters/{name}", Cluster(User), get(stream::of_cluster))
         .route("/live/clusters/{name}/nodes", Cluster(Viewer), get(stream::of_nodes))

@@ -74,14 +74,14 @@ pub fn number(text: &str) -> Option<i64> {
     given(text).map(|text| text.parse().unwrap_or(-1))
 }
 
-/// The section on the page of nodes.
-pub fn section(cluster: &PublicCluster, groups: &Result<Items<NodeGroup>, Problem>, token: &str) -> Markup {
+/// The section on the page of nodes. Without a `token` it has no controls.
+pub fn section(cluster: &PublicCluster, groups: &Result<Items<NodeGroup>, Problem>, token: Option<&str>) -> Markup {
     let base = format!("/clusters/{}/node-groups", cluster.name);
     html! {
         section aria-labelledby="groups-title" {
             div.title {
                 h2 id="groups-title" { "Node groups" }
-                a.button href={ "/clusters/" (cluster.name) "/new-node-group" } { "New node group" }
+                @if token.is_some() { a.button href={ "/clusters/" (cluster.name) "/new-node-group" } { "New node group" } }
             }
             div id="groups" {
                 @match groups {
@@ -94,11 +94,11 @@ pub fn section(cluster: &PublicCluster, groups: &Result<Items<NodeGroup>, Proble
 }
 
 /// What is in the element `groups`; `token` is for its forms.
-pub fn fragment(cluster: &PublicCluster, groups: &[&NodeGroup], token: &str) -> Fragment {
+pub fn fragment(cluster: &PublicCluster, groups: &[&NodeGroup], token: Option<&str>) -> Fragment {
     ("groups", table(groups, &format!("/clusters/{}/node-groups", cluster.name), token))
 }
 
-fn table(groups: &[&NodeGroup], base: &str, token: &str) -> Markup {
+fn table(groups: &[&NodeGroup], base: &str, token: Option<&str>) -> Markup {
     if groups.is_empty() {
         return empty("No node groups", html! { p { "A node group is a set of identical machines that the service creates and replaces for you." } });
     }
@@ -126,7 +126,7 @@ pub fn blockers(group: &NodeGroup) -> Vec<String> {
     messages.collect()
 }
 
-fn row(group: &NodeGroup, base: &str, token: &str) -> Markup {
+fn row(group: &NodeGroup, base: &str, token: Option<&str>) -> Markup {
     let (name, spec) = (group.group_name(), &group.spec);
     let is_suspended = blocked_by(group).iter().any(|blocker| blocker.reason == scaling::CLUSTER_SUSPENDED);
     let state = if is_suspended && !group.is_deleting() { "Suspended" } else { state(group) };
@@ -152,29 +152,40 @@ fn row(group: &NodeGroup, base: &str, token: &str) -> Markup {
                     p.hint { (if machine.node.is_empty() { &machine.id } else { &machine.node }) ": " (machine.state.to_lowercase()) }
                 }
             }
-            td.size {
+            @match token {
+                Some(token) => (controls(group, base, token)),
+                None => { td.size { p.hint.nowrap { "From " (spec.min) " to " (spec.ceiling()) } } td {} },
+            }
+        }
+    }
+}
+
+/// The last two cells of a row.
+fn controls(group: &NodeGroup, base: &str, token: &str) -> Markup {
+    let (name, spec) = (group.group_name(), &group.spec);
+    html! {
+        td.size {
+            form.inline method="post" action={ (base) "/" (name) "/resize" } {
+                (hidden(token))
+                label.unseen for={ "desired-" (name) } { "Machines of " (name) }
+                input.number id={ "desired-" (name) } name="desired" type="number" min="0" value=(spec.wanted()) required;
+                button.small type="submit" { "Resize" span.unseen { " " (name) } }
+            }
+            p.hint.nowrap { "From " (spec.min) " to " (spec.ceiling()) }
+            @if scaling::is_enabled(group) {
+                p.hint { "Scales itself. Resizing turns that off." }
+            } @else if spec.min < spec.ceiling() {
                 form.inline method="post" action={ (base) "/" (name) "/resize" } {
                     (hidden(token))
-                    label.unseen for={ "desired-" (name) } { "Machines of " (name) }
-                    input.number id={ "desired-" (name) } name="desired" type="number" min="0" value=(spec.wanted()) required;
-                    button.small type="submit" { "Resize" span.unseen { " " (name) } }
-                }
-                p.hint.nowrap { "From " (spec.min) " to " (spec.ceiling()) }
-                @if scaling::is_enabled(group) {
-                    p.hint { "Scales itself. Resizing turns that off." }
-                } @else if spec.min < spec.ceiling() {
-                    form.inline method="post" action={ (base) "/" (name) "/resize" } {
-                        (hidden(token))
-                        input type="hidden" name="autoscaling" value="true";
-                        button.small type="submit" { "Autoscale" span.unseen { " " (name) } }
-                    }
+                    input type="hidden" name="autoscaling" value="true";
+                    button.small type="submit" { "Autoscale" span.unseen { " " (name) } }
                 }
             }
-            td.actions { div.pair {
-                a.button.small href={ (base) "/" (name) } { "Edit" span.unseen { " node group " (name) } }
-                (confirmed("Delete", &format!("node group {name}"), "Its nodes are drained and its machines are terminated.", &format!("{base}/{name}/delete"), token))
-            } }
         }
+        td.actions { div.pair {
+            a.button.small href={ (base) "/" (name) } { "Edit" span.unseen { " node group " (name) } }
+            (confirmed("Delete", &format!("node group {name}"), "Its nodes are drained and its machines are terminated.", &format!("{base}/{name}/delete"), token))
+        } }
     }
 }
 
@@ -273,7 +284,7 @@ mod tests {
             "spec": {"clusterRef": "demo", "provider": "ec2", "min": 1, "desired": 2, "max": 5},
             "status": {"observedGeneration": 1, "ready": 1, "blockedBy": [{"reason": "InsufficientCapacity", "message": "no room <here>"}]},
         });
-        let text = row(&serde_json::from_value(group).unwrap(), "/clusters/demo/node-groups", "t").into_string();
+        let text = row(&serde_json::from_value(group).unwrap(), "/clusters/demo/node-groups", Some("t")).into_string();
         assert!(text.contains("no room &lt;here&gt;") && text.contains("1 of 2") && text.contains(">Blocked<"), "{text}");
         assert!(text.contains(r#"action="/clusters/demo/node-groups/workers/resize""#) && text.contains("From 1 to 5"), "{text}");
     }

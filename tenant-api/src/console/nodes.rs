@@ -5,13 +5,13 @@ use axum::response::Response;
 use k8s_openapi::api::core::v1::Node;
 use maud::{Markup, html};
 use serde_json::Value;
-use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::NODE_LABEL;
+use wheelhouse_kinds::fleet::{NodeGroup, Role};
 
 use super::cluster::shell;
 use super::cluster_list::Done;
 use super::form::token;
-use super::layout::{Account, cluster_head, page as answer};
+use super::layout::{Account, cluster_head_for, page as answer};
 use super::node_groups::section;
 use super::parts::{done, empty, more, time, unread_in};
 use super::session::Session;
@@ -81,6 +81,7 @@ fn memory(text: &str) -> String {
 
 struct View<'a> {
     token: &'a str,
+    role: Option<Role>,
     cluster: &'a PublicCluster,
     nodes: &'a Result<Items<Row>, Problem>,
     groups: &'a Result<Items<NodeGroup>, Problem>,
@@ -91,13 +92,14 @@ fn view(view: &View<'_>) -> Markup {
     let View { cluster, nodes, .. } = view;
     let base = format!("/clusters/{}", cluster.name);
     let path = format!("{base}/nodes");
+    let token = (view.role >= Some(Role::Admin)).then_some(view.token);
     html! {
-        (cluster_head(cluster, "/nodes"))
+        (cluster_head_for(view.role, cluster, "/nodes"))
         (done(view.done))
         section aria-labelledby="nodes-title" {
             div.title {
                 h2 id="nodes-title" { "Nodes" }
-                a.button href={ (base) "/node-tokens" } { "Join a machine" }
+                @if token.is_some() { a.button href={ (base) "/node-tokens" } { "Join a machine" } }
             }
             div id="nodes" {
                 @match nodes {
@@ -107,7 +109,7 @@ fn view(view: &View<'_>) -> Markup {
             }
             @if let Ok(nodes) = nodes { (more(&path, nodes.next.as_deref())) }
         }
-        (section(cluster, view.groups, view.token))
+        (section(cluster, view.groups, token))
     }
 }
 
@@ -172,7 +174,14 @@ pub async fn page(
     let nodes = load(&app, &session.caller, &name, &query).await;
     let groups = all(&session.caller, &name, &Page::whole()).await;
     let account = Account::of(&session, token(&app, &session));
-    let body = view(&View { token: &account.token, cluster: &cluster, nodes: &nodes, groups: &groups, done: after.done.as_deref() });
+    let body = view(&View {
+        token: &account.token,
+        role: session.caller.role_on(&name),
+        cluster: &cluster,
+        nodes: &nodes,
+        groups: &groups,
+        done: after.done.as_deref(),
+    });
     let mut page = shell(&account, &cluster, body);
     // The stream shows all nodes, which is this page where there is no other.
     if !query.is_further() && !nodes.as_ref().is_ok_and(|nodes| nodes.next.is_some()) {

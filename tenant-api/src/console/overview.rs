@@ -1,17 +1,17 @@
 //! A cluster's first page: is it healthy, what runs, what is wrong, and how to connect.
 
 use axum::extract::{Path, Query, State};
-use axum::response::Response;
+use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::conditions::{WITHIN_LIMITS, WITHIN_QUOTA};
 use wheelhouse_kinds::fleet::limits::Limit;
-use wheelhouse_kinds::fleet::{Cluster, NodeGroup};
+use wheelhouse_kinds::fleet::{Cluster, NodeGroup, Role};
 
 use super::charts::{RANGES, charts};
 use super::form::token;
 use super::inventory::{self, Health, Item, Listing, MAX_OBJECTS, NODES, PODS, WORKLOADS};
-use super::layout::{self, Account, cluster_head};
+use super::layout::{self, Account, cluster_head_for};
 use super::parts::{count, unread_in};
 use super::session::Session;
 use super::{cluster, events, node_groups, rollout, workloads};
@@ -83,6 +83,9 @@ fn is_in_use(cluster: &PublicCluster, groups: &[NodeGroup]) -> bool {
 
 pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(query): Query<Range>) -> Result<Response, Problem> {
     let stored = find(&session.caller, &name).await?;
+    if !session.caller.may(Role::Viewer, &name) {
+        return Ok(Redirect::to(&format!("/clusters/{name}/kubeconfigs")).into_response());
+    }
     let cluster = public(&app, &stored);
     let groups = crate::node_groups::all(&session.caller, &name, &Page::whole()).await?.items;
     let (contents, history) = tokio::join!(load(&app, &session.caller, &stored, true), usage::history(&app, &session.caller, &stored));
@@ -91,7 +94,7 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
     let chosen = RANGES.into_iter().find(|(label, _)| query.range.as_deref() == Some(*label));
     let range = chosen.or_else(|| RANGES.into_iter().find(|(_, minutes)| age < *minutes)).unwrap_or(RANGES[2]);
     let body = html! {
-        (cluster_head(&cluster, ""))
+        (cluster_head_for(session.caller.role_on(&cluster.name), &cluster, ""))
         div id="overview" data-refresh="10" {
             (health(&cluster, &contents, &groups))
             @if let Ok(contents) = &contents {
@@ -110,7 +113,7 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
                 (activity(&name, contents))
             }
         }
-        (cluster::details(&cluster))
+        (cluster::details(&cluster, session.caller.may(Role::Admin, &name)))
     };
     Ok(layout::page(&cluster::shell(&Account::of(&session, token(&app, &session)), &cluster, body)))
 }

@@ -106,6 +106,9 @@ pub fn done(code: Option<&str>) -> Markup {
         Some("group-autoscaled") => "The node group now scales itself.",
         Some("group-changed") => "The node group was changed.",
         Some("group-deleted") => "The node group is being deleted.",
+        Some("member-added") => "The member was added.",
+        Some("member-removed") => "The member was removed.",
+        Some("limited") => "The limit was changed. Existing credentials keep their expiry.",
         Some("signed-out") => "You are signed out.",
         _ => return html! {},
     };

@@ -7,10 +7,11 @@ use axum::response::Response;
 use futures::StreamExt;
 use maud::{Markup, html};
 use serde::Deserialize;
+use wheelhouse_kinds::fleet::{Grants, Role};
 
 use super::form::token;
 use super::inventory::{self, Listing, NODES, PODS, SERVICES, WORKLOADS, contains_words};
-use super::layout::{self, Account, SECTIONS, Shell, TABS};
+use super::layout::{self, Account, Shell, sections, tabs};
 use super::parts::{count, empty};
 use super::session::Session;
 use crate::auth::Caller;
@@ -53,8 +54,9 @@ pub async fn page(State(app): State<App>, session: Session, Query(search): Query
 
 async fn results(app: &App, caller: &Caller, query: &str) -> Result<Markup, Problem> {
     let clusters = clusters::all(app, caller, &Page::whole()).await?.items;
-    let mut rows = pages(&clusters, query);
-    let ready: Vec<&str> = clusters.iter().filter(|cluster| cluster.state == ClusterState::Ready).map(|cluster| cluster.name.as_str()).collect();
+    let mut rows = pages(&clusters, caller.grants(), query);
+    let is_searchable = |cluster: &&PublicCluster| cluster.state == ClusterState::Ready && caller.may(Role::Viewer, &cluster.name);
+    let ready: Vec<&str> = clusters.iter().filter(is_searchable).map(|cluster| cluster.name.as_str()).collect();
     let searches: Vec<_> = ready.iter().take(MAX_CLUSTERS).map(|cluster| objects(app, caller, cluster, query)).collect();
     let found: Vec<_> = futures::stream::iter(searches).buffered(CONCURRENCY).take_until(tokio::time::sleep(TIMEOUT)).collect().await;
     let incomplete = ready.len() - found.iter().flatten().filter(|listing| !listing.truncated).count();
@@ -73,7 +75,7 @@ async fn results(app: &App, caller: &Caller, query: &str) -> Result<Markup, Prob
     })
 }
 
-fn pages(clusters: &[PublicCluster], query: &str) -> Vec<Markup> {
+fn pages(clusters: &[PublicCluster], grants: &Grants, query: &str) -> Vec<Markup> {
     let mut rows = Vec::new();
     for cluster in clusters {
         let base = format!("/clusters/{}", cluster.name);
@@ -81,10 +83,10 @@ fn pages(clusters: &[PublicCluster], query: &str) -> Vec<Markup> {
             rows.push(row(&base, &cluster.name, "Cluster", layout::state(cluster)));
             continue;
         }
-        let tabs = TABS.iter().filter(|(_, title)| contains_words(&format!("{} {title}", cluster.name), query));
-        rows.extend(tabs.map(|(path, title)| row(&format!("{base}{path}"), title, &format!("Page of {}", cluster.name), html! {})));
+        let found = tabs(grants.on_cluster(&cluster.name)).filter(|(_, title)| contains_words(&format!("{} {title}", cluster.name), query));
+        rows.extend(found.map(|(path, title)| row(&format!("{base}{path}"), title, &format!("Page of {}", cluster.name), html! {})));
     }
-    rows.extend(SECTIONS.iter().filter(|(_, title)| contains_words(title, query)).map(|(path, title)| row(path, title, "Page", html! {})));
+    rows.extend(sections(grants).filter(|(_, title)| contains_words(title, query)).map(|(path, title)| row(path, title, "Page", html! {})));
     rows
 }
 

@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use super::cluster::shell;
 use super::form::token;
 use super::inventory::{self, Item, Listing, MAX_OBJECTS, NAMESPACES, SERVICES};
-use super::layout::{self, Account, cluster_head};
+use super::layout::{self, Account, cluster_head_for};
 use super::parts::{empty, unread_in};
 use super::session::Session;
 use super::workloads::{Filter, ROWS, heading, toolbar};
@@ -28,7 +28,8 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
         Ok((namespaces, services)) => html! { (toolbar("services", &filter, &namespaces.items)) (table(&name, &filter.q, &services)) },
         Err(problem) => unread_in(cluster.state, &problem),
     };
-    let body = html! { (cluster_head(&cluster, "/services")) div id="services" data-refresh="10" { (content) } };
+    let body =
+        html! { (cluster_head_for(session.caller.role_on(&cluster.name), &cluster, "/services")) div id="services" data-refresh="10" { (content) } };
     Ok(layout::page(&shell(&Account::of(&session, token(&app, &session)), &cluster, body)))
 }
 

@@ -14,7 +14,7 @@ use futures::Stream;
 use maud::Markup;
 use tokio::sync::watch;
 use tokio::time::Instant;
-use wheelhouse_kinds::fleet::{Cluster, NodeGroup};
+use wheelhouse_kinds::fleet::{Cluster, NodeGroup, Role};
 
 use super::form::token;
 use super::live::{Picture, Viewer, version_of};
@@ -133,10 +133,12 @@ impl Sender {
 /// The list of clusters.
 pub async fn of_clusters(State(app): State<App>, session: Session) -> Result<Sse<impl Stream<Item = Result<Event, Infallible>>>, Problem> {
     let viewer = app.live.viewer(&session.caller, &session.key_id)?;
+    let caller = session.caller;
     let shows = move |picture: &Picture| {
         let Some(clusters) = &picture.clusters else { return Show::Fragments(Vec::new()) };
-        let clusters: Vec<_> = clusters.iter().map(|cluster| public(&app, cluster)).collect();
-        Show::Fragments(vec![cluster_list::fragment(&clusters)])
+        let clusters: Vec<_> =
+            clusters.iter().filter(|cluster| caller.role_on(cluster.name()).is_some()).map(|cluster| public(&app, cluster)).collect();
+        Show::Fragments(vec![cluster_list::fragment(&clusters, caller.grants().highest() >= Some(Role::Admin))])
     };
     Ok(answer(viewer, None, Box::new(shows)))
 }
@@ -150,10 +152,11 @@ pub async fn of_cluster(
     // In this order: whatever changes after the read is seen.
     let viewer = app.live.viewer(&session.caller, &session.key_id)?;
     let first = Arc::new(find(&session.caller, &name).await?);
+    let is_admin = session.caller.may(Role::Admin, &name);
     let shows = move |picture: &Picture| match newest(picture, &first) {
         Some(newest) => {
             let cluster = public(&app, &newest);
-            let mut fragments = cluster::fragments(&cluster);
+            let mut fragments = cluster::fragments(&cluster, is_admin);
             fragments.extend(backups::fragment(&cluster));
             fragments.extend(super::version::fragment(&cluster));
             fragments.extend((first.spec.held && !cluster.held).then(|| ("held", Markup::default())));
@@ -176,18 +179,19 @@ pub async fn of_nodes(
     let was_ready = public(&app, &first).state == ClusterState::Ready;
     let nodes = if was_ready { Some(LiveNodes::follow(open(&app, &session.caller, &name).await?)) } else { None };
     let others = nodes.as_ref().map(LiveNodes::changes);
-    let token = token(&app, &session);
+    let token = session.caller.may(Role::Admin, &name).then(|| token(&app, &session));
     let shows = move |picture: &Picture| {
         let Some(newest) = newest(picture, &first) else { return Show::Leave(GONE) };
         let cluster = public(&app, &newest);
-        if !was_ready && cluster.state == ClusterState::Ready {
+        // The next stream checks the caller's address again.
+        if !was_ready && cluster.state == ClusterState::Ready || cluster.allowed_addresses != first.allowed_addresses() {
             return Show::Again;
         }
         let mut fragments = vec![("state", layout::state(&cluster))];
         fragments.extend(nodes.as_ref().and_then(LiveNodes::look).map(|rows| nodes::fragment(&cluster.name, &rows)));
         if let Some(all) = &picture.groups {
             let groups: Vec<&NodeGroup> = all.iter().map(|group| &**group).filter(|group| group.spec.cluster_ref == cluster.name).collect();
-            fragments.push(node_groups::fragment(&cluster, &groups, &token));
+            fragments.push(node_groups::fragment(&cluster, &groups, token.as_deref()));
         }
         Show::Fragments(fragments)
     };

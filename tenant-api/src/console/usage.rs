@@ -6,6 +6,7 @@ use futures::future::join_all;
 use maud::{Markup, html};
 use serde_json::Value;
 use wheelhouse_client::{Client, ListOptions};
+use wheelhouse_kinds::fleet::Role;
 
 use super::form::token;
 use super::layout::{Account, Shell, page as answer, state};
@@ -29,7 +30,7 @@ struct Content {
     pods: Option<u64>,
 }
 
-fn view(tenant: &PublicTenant, clusters: &[(PublicCluster, Content)]) -> Markup {
+fn view(tenant: &PublicTenant, clusters: &[(PublicCluster, Content)], may_create: bool) -> Markup {
     let (used, allowed) = (clusters.len(), tenant.quota.clusters);
     let replicas: i64 = clusters.iter().map(|(cluster, _)| cluster.replicas).sum();
     let nodes: u64 = clusters.iter().filter_map(|(_, content)| content.nodes).sum();
@@ -56,7 +57,7 @@ fn view(tenant: &PublicTenant, clusters: &[(PublicCluster, Content)]) -> Markup 
         section aria-labelledby="content-title" {
             h2 id="content-title" { "By cluster" }
             @if clusters.is_empty() {
-                (empty("No clusters yet", html! { p { a.button.primary href="/new-cluster" { "Create a cluster" } } }))
+                (empty("No clusters yet", html! { @if may_create { p { a.button.primary href="/new-cluster" { "Create a cluster" } } } }))
             } @else { (table(clusters)) }
         }
         section aria-labelledby="account-title" {
@@ -106,7 +107,7 @@ async fn count(client: &Client, plural: &str) -> Option<u64> {
 }
 
 async fn content(app: &App, session: &Session, cluster: &PublicCluster) -> Content {
-    if cluster.state != ClusterState::Ready {
+    if cluster.state != ClusterState::Ready || !session.caller.may(Role::Viewer, &cluster.name) {
         return Content::default();
     }
     let Ok(client) = open(app, &session.caller, &cluster.name).await else { return Content::default() };
@@ -120,7 +121,7 @@ pub async fn page(State(app): State<App>, session: Session) -> Result<Response, 
     let rest = std::iter::repeat(Content::default());
     let rows: Vec<_> = clusters.into_iter().zip(contents.into_iter().chain(rest)).collect();
     let account = Account::of(&session, token(&app, &session));
-    let body = view(&tenants::public(&session.caller.tenant), &rows);
+    let body = view(&tenants::public(&session.caller.tenant), &rows, account.grants.highest() >= Some(Role::Admin));
     Ok(answer(&Shell { title: "Usage", account: Some(&account), section: "/usage", live: None, body }))
 }
 
@@ -135,9 +136,9 @@ mod tests {
         let tenant = PublicTenant { quota: Quota { clusters: 1, ..Quota::default() }, ..PublicTenant::default() };
         let cluster = PublicCluster { name: "demo".into(), replicas: 3, ..PublicCluster::default() };
         let content = Content { nodes: Some(2), ..Content::default() };
-        let text = view(&tenant, &[(cluster, content)]).into_string();
+        let text = view(&tenant, &[(cluster, content)], true).into_string();
         assert!(text.contains("Quota reached") && text.contains("<b>1</b> of 1"), "{text}");
         assert!(text.contains(r#""Nodes">2</td>"#) && text.contains(r#""Pods">–</td>"#), "what is not known is no zero: {text}");
-        assert!(view(&tenant, &[]).into_string().contains("No clusters yet"));
+        assert!(view(&tenant, &[], true).into_string().contains("No clusters yet"));
     }
 }

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use super::cluster::shell;
 use super::form::token;
 use super::inventory::{self, Item, Listing, MAX_OBJECTS, NAMESPACES, PODS, WORKLOADS};
-use super::layout::{self, Account, cluster_head};
+use super::layout::{self, Account, cluster_head_for};
 use super::parts::{empty, time, unread_in};
 use super::session::Session;
 use super::yaml;
@@ -44,7 +44,7 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
         }
         Err(problem) => unread_in(cluster.state, &problem),
     };
-    let body = html! { (cluster_head(&cluster, "/workloads")) div id="workloads" data-refresh="10" { (content) } };
+    let body = html! { (cluster_head_for(session.caller.role_on(&cluster.name), &cluster, "/workloads")) div id="workloads" data-refresh="10" { (content) } };
     Ok(layout::page(&shell(&Account::of(&session, token(&app, &session)), &cluster, body)))
 }
 

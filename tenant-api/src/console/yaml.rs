@@ -10,7 +10,7 @@ use wheelhouse_meta::uri::escape;
 use super::cluster::shell;
 use super::form::token;
 use super::inventory::{NODES, PODS, SERVICES, WORKLOADS, path_segment};
-use super::layout::{self, Account, cluster_head};
+use super::layout::{self, Account, cluster_head_for};
 use super::parts::{copyable, empty, unread_in};
 use super::session::Session;
 use crate::auth::Caller;
@@ -46,7 +46,7 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
         "Service" => "/services",
         _ => "/workloads",
     };
-    let body = html! { (cluster_head(&cluster, tab)) div id="object" data-refresh="10" { (content) } };
+    let body = html! { (cluster_head_for(session.caller.role_on(&cluster.name), &cluster, tab)) div id="object" data-refresh="10" { (content) } };
     Ok(layout::page(&shell(&Account::of(&session, token(&app, &session)), &cluster, body)))
 }
 

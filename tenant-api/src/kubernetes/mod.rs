@@ -30,11 +30,11 @@ use axum::routing::get;
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::{API_VERSION, Role};
 use wheelhouse_meta::uri::escape;
-use wheelhouse_tenant_types::parse::bearer;
+use wheelhouse_tenant_types::parse::{ROLE_KEY_PREFIX, bearer};
 
 use self::status::Failure;
 use self::view::{Format, Kind};
-use crate::auth::{Caller, KeyId, ROLE_PREFIX, Scope};
+use crate::auth::{Caller, KeyId, Scope};
 use crate::limits::Buckets;
 use crate::permission::Need;
 use crate::problem::Problem;
@@ -101,7 +101,7 @@ impl FromRequestParts<App> for Account {
 
     async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self, Problem> {
         let token =
-            bearer(header(parts, AUTHORIZATION)).filter(|token| token.starts_with(Scope::Kubernetes.prefix()) || token.starts_with(ROLE_PREFIX));
+            bearer(header(parts, AUTHORIZATION)).filter(|token| token.starts_with(Scope::Kubernetes.prefix()) || token.starts_with(ROLE_KEY_PREFIX));
         let token = token.ok_or_else(|| Problem::unauthorized("use a kubeconfig from `wheelhouse account kubeconfig`"))?;
         let (caller, key) = Caller::of_scoped_key(app, token, Scope::Kubernetes).await?;
         if caller.tenant.spec.suspended {

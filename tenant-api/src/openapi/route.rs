@@ -14,7 +14,7 @@ use axum::routing::{self, MethodRouter};
 use serde_json::{Value, json};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{IntoParams, ToSchema};
-use wheelhouse_tenant_types::{self as types, PageQuery, WaitQuery};
+use wheelhouse_tenant_types::{self as types, PageQuery, UserQuery, WaitQuery};
 
 use crate::auth::Caller;
 use crate::backups::relay::Relayed;
@@ -175,6 +175,12 @@ impl Part for Query<Page> {
 impl Part for Query<Wait> {
     fn describe(route: Route) -> Route {
         route.query::<WaitQuery>()
+    }
+}
+
+impl Part for Query<UserQuery> {
+    fn describe(route: Route) -> Route {
+        route.query::<UserQuery>()
     }
 }
 

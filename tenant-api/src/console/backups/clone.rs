@@ -45,14 +45,13 @@ fn view(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, 
     }
 }
 
-/// Shown above every page of a held cluster.
-pub fn banner(token: &str, cluster: &PublicCluster) -> Markup {
+/// Shown above every page of a held cluster. Only with a `token` does it offer the release.
+pub fn banner(token: Option<&str>, cluster: &PublicCluster) -> Markup {
     html! {
         @if cluster.held {
             form.held method="post" action={ "/clusters/" (cluster.name) "/release" } {
-                (hidden(token))
                 p { b { "This cluster is held." } " It schedules no pods, starts no Jobs and calls no webhooks until you release it." }
-                button.small type="submit" { "Release" span.unseen { " " (cluster.name) } }
+                @if let Some(token) = token { (hidden(token)) button.small type="submit" { "Release" span.unseen { " " (cluster.name) } } }
             }
         }
     }

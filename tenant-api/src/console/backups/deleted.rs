@@ -6,6 +6,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::cluster::backup::UNDELETE_WINDOW;
+use wheelhouse_kinds::fleet::{Grants, Role};
 
 use super::archived;
 use crate::backups::deleted::{self, PublicDeleted};
@@ -35,13 +36,13 @@ pub fn prospect(cluster: &PublicCluster) -> String {
 }
 
 /// The section below the list of clusters. Empty if there is nothing to undelete.
-pub fn section(deleted: &Result<Vec<PublicDeleted>, Problem>) -> Markup {
+pub fn section(deleted: &Result<Vec<PublicDeleted>, Problem>, grants: &Grants) -> Markup {
     html! {
         @if !deleted.as_ref().is_ok_and(Vec::is_empty) {
             section.deleted aria-labelledby="deleted-title" {
                 h2 id="deleted-title" { "Recently deleted" }
                 @match deleted {
-                    Ok(deleted) => (table(deleted)),
+                    Ok(deleted) => (table(deleted, grants)),
                     Err(problem) => (unread(problem)),
                 }
             }
@@ -49,7 +50,7 @@ pub fn section(deleted: &Result<Vec<PublicDeleted>, Problem>) -> Markup {
     }
 }
 
-fn table(deleted: &[PublicDeleted]) -> Markup {
+fn table(deleted: &[PublicDeleted], grants: &Grants) -> Markup {
     html! {
         div.scroll tabindex="0" role="group" aria-label="Table of deleted clusters" {
             table {
@@ -61,7 +62,11 @@ fn table(deleted: &[PublicDeleted]) -> Markup {
                             td data-label="ID" { code { (cluster.id) } }
                             td data-label="Deleted" { (time(&cluster.deleted_at)) }
                             td data-label="Expires" { (time(&cluster.expires_at)) }
-                            td.actions { a.button.small href={ "/undelete?id=" (cluster.id) } { "Undelete…" span.unseen { " " (cluster.name) } } }
+                            td.actions {
+                                @if grants.on_cluster(&cluster.name) >= Some(Role::Admin) {
+                                    a.button.small href={ "/undelete?id=" (cluster.id) } { "Undelete…" span.unseen { " " (cluster.name) } }
+                                }
+                            }
                         }
                     }
                 }

@@ -15,12 +15,12 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use maud::{Markup, html};
 use wheelhouse_base::{Point, Revision};
 use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
-use wheelhouse_kinds::fleet::{Cluster, conditions};
+use wheelhouse_kinds::fleet::{Cluster, Role, conditions};
 
 use super::cluster::shell;
 use super::cluster_list::Done;
 use super::form::token;
-use super::layout::{Account, cluster_head, page_with};
+use super::layout::{Account, cluster_head_for, page_with};
 use super::parts::{done, empty, exact_time, prose, shortened, unread_in};
 use super::session::Session;
 use super::stream::Fragment;
@@ -39,18 +39,19 @@ const ACTIONS: [(&str, &str, &str); 3] = [
 pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(after): Query<Done>) -> Result<Response, Problem> {
     let cluster = find(&session.caller, &name).await?;
     let status = past::status(&app, &session.caller, &cluster).await;
-    Ok(shown(&app, &session, &cluster, None, |_, cluster| html! { (done(after.done.as_deref())) (view(cluster, &status)) }))
+    let is_admin = session.caller.may(Role::Admin, &name);
+    Ok(shown(&app, &session, &cluster, None, |_, cluster| html! { (done(after.done.as_deref())) (view(cluster, &status, is_admin)) }))
 }
 
 /// A page under this tab. `body` receives the token for its form.
 fn shown(app: &App, session: &Session, cluster: &Cluster, problem: Option<&Problem>, body: impl FnOnce(&str, &PublicCluster) -> Markup) -> Response {
     let cluster = public(app, cluster);
     let account = Account::of(session, token(app, session));
-    let body = html! { (cluster_head(&cluster, "/backups")) (body(&account.token, &cluster)) };
+    let body = html! { (cluster_head_for(session.caller.role_on(&cluster.name), &cluster, "/backups")) (body(&account.token, &cluster)) };
     page_with(problem.map_or(StatusCode::OK, |problem| problem.status), &shell(&account, &cluster, body), [])
 }
 
-fn view(cluster: &PublicCluster, status: &Result<BackupStatus, Problem>) -> Markup {
+fn view(cluster: &PublicCluster, status: &Result<BackupStatus, Problem>, is_admin: bool) -> Markup {
     if status.as_ref().is_ok_and(|status| !status.enabled) {
         return empty("No backups", html! { p { "This service has no archive. Ask the operator to set one up." } });
     }
@@ -70,7 +71,7 @@ fn view(cluster: &PublicCluster, status: &Result<BackupStatus, Problem>) -> Mark
             }
         }
         div.figures {
-            @for (path, title, description) in ACTIONS {
+            @for (path, title, description) in ACTIONS.into_iter().filter(|_| is_admin) {
                 div.card.action {
                     p { (description) }
                     p { a.button href={ "/clusters/" (cluster.name) "/" (path) } { (title) "…" } }
@@ -172,13 +173,14 @@ mod tests {
     #[test]
     fn failed_restore_shows_its_cause_while_the_cluster_is_unreadable() {
         let restore = PublicRestore { id: "a".into(), phase: RestorePhase::Failed, restored: None, message: "<b> is damaged".into() };
-        let page = view(&PublicCluster { restore: Some(restore), ..PublicCluster::default() }, &Err(Problem::unavailable("down"))).into_string();
+        let page =
+            view(&PublicCluster { restore: Some(restore), ..PublicCluster::default() }, &Err(Problem::unavailable("down")), true).into_string();
         assert!(page.contains("&lt;b&gt; is damaged") && page.contains("Nothing was changed"), "{page}");
     }
 
     #[test]
     fn service_without_an_archive_offers_no_restore() {
-        let page = view(&PublicCluster::default(), &Ok(BackupStatus::default())).into_string();
+        let page = view(&PublicCluster::default(), &Ok(BackupStatus::default()), true).into_string();
         assert!(page.contains("no archive") && !page.contains("href"), "{page}");
     }
 }

@@ -1,0 +1,191 @@
+//! An account's members, and the longest life of its credentials.
+
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::{Markup, html};
+use serde::Deserialize;
+use wheelhouse_kinds::fleet::Role;
+use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, Member};
+use wheelhouse_tenant_types::MemberRequest;
+
+use super::cluster_list::Done;
+use super::form::{Submitted, token};
+use super::grant;
+use super::layout::{Account, Shell, page_with};
+use super::parts::{Field, choice, confirmed, done, empty, field, hidden, trouble};
+use super::session::Session;
+use super::sign_in::Nothing;
+use crate::problem::Problem;
+use crate::state::App;
+use crate::{account_settings, members};
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct NewMember {
+    /// `user` or `group`.
+    kind: String,
+    name: String,
+    role: String,
+    clusters: String,
+}
+
+#[derive(Deserialize)]
+pub struct Limit {
+    #[serde(default, rename = "maxCredentialDays")]
+    days: String,
+}
+
+impl NewMember {
+    fn request(&self) -> Result<MemberRequest, Problem> {
+        let name = Some(self.name.trim().to_owned());
+        let (user, group) = if self.kind == "group" { (None, name) } else { (name, None) };
+        Ok(MemberRequest { user, group, role: grant::role(&self.role)?, clusters: grant::patterns(&self.clusters) })
+    }
+}
+
+struct View<'a> {
+    token: &'a str,
+    settings: &'a AccountSettingsSpec,
+    is_owner: bool,
+    fields: &'a NewMember,
+    done: Option<&'a str>,
+    problem: Option<&'a Problem>,
+}
+
+fn view(view: &View<'_>) -> Markup {
+    html! {
+        div.title { h1 { "Members" } a.button href="/identity-providers" { "Identity providers" } }
+        p.lead { "A member gives a role to a user or a group of an identity provider. The highest role that matches a cluster counts." }
+        (done(view.done))
+        (trouble(view.problem, &["maxCredentialDays"]))
+        div.columns.uneven {
+            section aria-labelledby="list-title" { h2 id="list-title" { "Users and groups" } (table(view)) }
+            @if view.is_owner && !view.settings.providers.is_empty() { (new_member(view)) }
+        }
+        (limit(view))
+    }
+}
+
+fn table(view: &View<'_>) -> Markup {
+    if view.settings.members.is_empty() {
+        let next = if view.settings.providers.is_empty() { "Add an identity provider first." } else { "Only members can log in." };
+        return empty("No members", html! { p { (next) } });
+    }
+    let mut members: Vec<&Member> = view.settings.members.iter().collect();
+    members.sort_by(|a, b| a.name().cmp(b.name()));
+    let question = "They lose this role at once. Credentials and role bindings that they created stay.";
+    html! {
+        div.scroll tabindex="0" role="group" aria-label="Table of members" {
+            table {
+                thead { tr { th scope="col" { "Name" } th scope="col" { "Role" } th scope="col" { "Clusters" } th scope="col" { span.unseen { "Actions" } } } }
+                tbody {
+                    @for member in members {
+                        tr {
+                            th scope="row" { (member.name()) @if member.user.is_empty() { " " span.pill.off { "Group" } } }
+                            td data-label="Role" { (member.grant.role) }
+                            td data-label="Clusters" { code { (member.grant.clusters.join(", ")) } }
+                            td.actions {
+                                @if view.is_owner { (confirmed("Remove", member.name(), question, &format!("/members/{}/remove", member.id()), view.token)) }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn new_member(view: &View<'_>) -> Markup {
+    let NewMember { kind, name, role, clusters } = view.fields;
+    let prefixes: Vec<String> = view.settings.providers.iter().map(|provider| format!("{}:", provider.name)).collect();
+    let hint = format!("Starts with {}", prefixes.join(" or "));
+    html! {
+        section aria-labelledby="new-title" {
+            h2 id="new-title" { "Add a member" }
+            form.card method="post" action="/members" {
+                (hidden(view.token))
+                (choice("kind", "Type", &[("user", "User"), ("group", "Group")], kind, None))
+                (field(&Field { name: "name", label: "Name", value: name, hint: &hint, required: true, ..Field::default() }, None))
+                (grant::fields(if role.is_empty() { "viewer" } else { role }, clusters))
+                button.primary.wide type="submit" { "Add member" }
+            }
+        }
+    }
+}
+
+fn limit(view: &View<'_>) -> Markup {
+    let days = view.settings.max_credential_days.map(|days| days.to_string()).unwrap_or_default();
+    let input =
+        Field { name: "maxCredentialDays", label: "Days", kind: "number", value: &days, hint: "Leave it empty for no limit.", ..Field::default() };
+    html! {
+        section.card.form aria-labelledby="limit-title" {
+            h2 id="limit-title" { "Longest life of credentials" }
+            p { "New API keys, logins and kubeconfigs " @if days.is_empty() { "have no limit." } @else { "last at most " (days) " days." } }
+            @if view.is_owner {
+                form method="post" action="/members/limit" { (hidden(view.token)) (field(&input, view.problem)) button type="submit" { "Change limit" } }
+            }
+        }
+    }
+}
+
+async fn shown(app: &App, session: &Session, fields: &NewMember, done: Option<&str>, problem: Option<&Problem>) -> Result<Response, Problem> {
+    let settings = account_settings::read(app, session.caller.id()).await?.spec;
+    let account = Account::of(session, token(app, session));
+    let is_owner = session.caller.account_role() == Some(Role::Owner);
+    let body = view(&View { token: &account.token, settings: &settings, is_owner, fields, done, problem });
+    let shell = Shell { title: "Members", account: Some(&account), section: "/members", live: None, body };
+    Ok(page_with(problem.map_or(StatusCode::OK, |problem| problem.status), &shell, []))
+}
+
+/// Redirects to the page after a change, or shows it with the problem.
+async fn changed(app: &App, session: &Session, fields: &NewMember, result: Result<&str, Problem>) -> Result<Response, Problem> {
+    match result {
+        Ok(done) => Ok(Redirect::to(&format!("/members?done={done}")).into_response()),
+        Err(problem) => shown(app, session, fields, None, Some(&problem)).await,
+    }
+}
+
+pub async fn page(State(app): State<App>, session: Session, Query(after): Query<Done>) -> Result<Response, Problem> {
+    shown(&app, &session, &NewMember::default(), after.done.as_deref(), None).await
+}
+
+pub async fn submit(State(app): State<App>, form: Submitted<Session, NewMember>) -> Result<Response, Problem> {
+    let Submitted { holder: session, fields, .. } = form;
+    let added = async { members::add(&app, &session.caller, fields.request()?).await }.await;
+    changed(&app, &session, &fields, added.map(|_| "member-added")).await
+}
+
+pub async fn remove(State(app): State<App>, Path(id): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
+    members::remove(&app, &form.holder.caller, &id).await?;
+    Ok(Redirect::to("/members?done=member-removed"))
+}
+
+pub async fn set_limit(State(app): State<App>, form: Submitted<Session, Limit>) -> Result<Response, Problem> {
+    let days = form.fields.days.trim();
+    let limited = match if days.is_empty() { Ok(0) } else { days.parse::<u32>() } {
+        Ok(days) => members::limit_credentials(&app, &form.holder.caller, days).await,
+        Err(_) => Err(Problem::invalid("maxCredentialDays", "must be a number of days")),
+    };
+    changed(&app, &form.holder, &NewMember::default(), limited.map(|_| "limited")).await
+}
+
+#[cfg(test)]
+mod tests {
+    use wheelhouse_kinds::fleet::account_settings::Provider;
+
+    use super::*;
+
+    #[test]
+    fn only_an_owner_gets_forms_and_names_stay_text() {
+        let fields = NewMember { kind: "group".into(), name: " acme:<b> ".into(), role: "admin".into(), clusters: "pr-*, shop".into() };
+        let settings = AccountSettingsSpec {
+            providers: vec![Provider { name: "acme".into(), ..Provider::default() }],
+            members: vec![fields.request().unwrap().into_member()],
+            ..AccountSettingsSpec::default()
+        };
+        let page = |is_owner| view(&View { token: "t", settings: &settings, is_owner, fields: &fields, done: None, problem: None }).into_string();
+        assert_eq!([true, false].map(|is_owner| page(is_owner).matches("<form").count()), [3, 0]);
+        assert!(page(false).contains("acme:&lt;b&gt; <span") && page(false).contains("pr-*, shop"), "{}", page(false));
+    }
+}
