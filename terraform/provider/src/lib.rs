@@ -32,6 +32,8 @@ pub fn registry() -> Registry {
         .resource::<resources::node_group::NodeGroupResource>()
         .resource::<resources::node_token::NodeTokenResource>()
         .resource::<resources::api_key::ApiKeyResource>()
+        .resource::<resources::identity_provider::IdentityProviderResource>()
+        .resource::<resources::member::MemberResource>()
         .data_source::<data::cluster::ClusterData>()
         .data_source::<data::cluster_backups::ClusterBackupsData>()
         .data_source::<data::versions::VersionsData>()

@@ -20,7 +20,7 @@ pub fn schema() -> Schema {
         vec![
             Attribute::text(ENDPOINT, "URL of the tenant API, such as `https://api.example.org:7443`. Environment: `WHEELHOUSE_ENDPOINT`.")
                 .check(Check::Rule(Rule { name: "https URL", problem: url_problem })),
-            Attribute::text(API_KEY, "API key, `whk_…`. Environment: `WHEELHOUSE_API_KEY`.")
+            Attribute::text(API_KEY, "API key, `whk_…` or `whr_…`. Environment: `WHEELHOUSE_API_KEY`.")
                 .sensitive()
                 .check(Check::Rule(Rule { name: "API key", problem: key_problem })),
             Attribute::text(CA, "CA certificate of the tenant API: PEM or a file path. Environment: `WHEELHOUSE_CA`, a file path."),
@@ -39,9 +39,9 @@ fn url_problem(text: &str) -> Option<String> {
 fn key_problem(text: &str) -> Option<String> {
     // Looser than `parse::api_key`, so that `terraform validate` accepts a placeholder.
     let text = parse::trim(text);
-    let id_and_secret = text.strip_prefix("whk_").and_then(|rest| rest.split_once('_'));
+    let id_and_secret = text.strip_prefix("whk_").or_else(|| text.strip_prefix(parse::ROLE_KEY_PREFIX)).and_then(|rest| rest.split_once('_'));
     let well_formed = id_and_secret.is_some_and(|(id, secret)| !id.is_empty() && !secret.is_empty()) && text.chars().all(|c| c.is_ascii_graphic());
-    (!well_formed).then(|| "must have the form whk_<id>_<secret>".to_owned())
+    (!well_formed).then(|| "must have the form whk_<id>_<secret> or whr_<id>_<secret>".to_owned())
 }
 
 /// An attribute that is not known yet; the tenant API cannot be called then.
@@ -112,9 +112,10 @@ mod tests {
             assert_eq!(problems("endpoint", bad).len(), 1, "{bad}");
         }
         assert_eq!(problems("api_key", "whk_abc_def"), Vec::<String>::new());
+        assert_eq!(problems("api_key", "whr_abc_def"), Vec::<String>::new());
         assert_eq!(problems("api_key", " whk_abc_def\r\n"), Vec::<String>::new());
         let told = problems("api_key", "secret-that-nobody-may-see");
-        assert_eq!(told, ["api_key must have the form whk_<id>_<secret>."]);
+        assert_eq!(told, ["api_key must have the form whk_<id>_<secret> or whr_<id>_<secret>."]);
     }
 
     #[test]

@@ -6,7 +6,7 @@ use crate::framework::{Attribute, Kind, Presence, Schema, Value, plan, validate}
 use crate::{registry, settings};
 
 /// Attributes that hold what must never be shown.
-const SECRET: [&str; 6] = ["token", "key", "join_command", "kubeconfig", "client_certificate", "client_key"];
+const SECRET: [&str; 7] = ["client_secret", "token", "key", "join_command", "kubeconfig", "client_certificate", "client_key"];
 
 fn every_schema() -> Vec<(String, Schema)> {
     let registry = registry();
@@ -25,8 +25,8 @@ fn secrets_are_sensitive_everywhere() {
     let mut seen = BTreeSet::new();
     for (of, schema) in every_schema() {
         for attribute in all(&schema.attributes).into_iter().filter(|attribute| SECRET.contains(&attribute.name) || attribute.name == "api_key") {
-            // A taint's key is no secret.
-            if of.contains("node_group") {
+            // The keys of taints and of users' extras are not secrets.
+            if of.contains("node_group") || (of.contains("identity_provider") && attribute.name == "key") {
                 continue;
             }
             assert!(attribute.sensitive, "{of}: {}", attribute.name);

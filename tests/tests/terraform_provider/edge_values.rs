@@ -21,6 +21,7 @@ fn subjects() -> [(&'static str, &'static str, Value); 8] {
     let cluster = json!({
         "name": UNIQUE, "replicas": 3, "version": "v1.36", "network": network, "kubeconfig_ttl": "1h", "timeouts": timeouts,
         "from": null, "held": false, "deletion_protection": false, "additional_pod_cidrs": ["10.40.0.0/16"], "suspended": false,
+        "public_issuer": false, "allowed_addresses": ["127.0.0.0/8"],
     });
     let token = json!({"cluster": "base", "ttl": "1h", "description": "d"});
     let group = json!({
@@ -33,7 +34,7 @@ fn subjects() -> [(&'static str, &'static str, Value); 8] {
         ("resource", "wheelhouse_cluster", cluster),
         ("resource", "wheelhouse_node_group", group),
         ("resource", "wheelhouse_node_token", token.clone()),
-        ("resource", "wheelhouse_api_key", json!({"description": "d"})),
+        ("resource", "wheelhouse_api_key", json!({"description": "d", "role": "viewer", "clusters": ["a-*"], "ttl": "1h"})),
         ("data", "wheelhouse_cluster", json!({"name": "base"})),
         ("data", "wheelhouse_cluster_backups", json!({"cluster": "base"})),
         ("ephemeral", "wheelhouse_node_token", token),
@@ -47,7 +48,7 @@ fn every_edge_value_is_rejected_early_or_applies_cleanly() {
     let tenant = service.tenant("edges");
     let operator = service.operator();
     let name = operator.run(&["get", "tenants", "-o", "name"]).ok();
-    operator.run(&["patch", name.trim(), "--type=merge", "-p", r#"{"spec": {"quota": {"clusters": 50, "nodes": 200}}}"#]).ok();
+    operator.run(&["patch", name.trim(), "--type=merge", "-p", r#"{"spec": {"quota": {"clusters": 60, "nodes": 200}}}"#]).ok();
     tenant.run(&["cluster", "create", "base", "--wait"]).ok();
 
     for (block, kind, arguments) in subjects() {

@@ -30,7 +30,7 @@ pub enum Command {
         /// Name of the provider.
         name: String,
     },
-    /// Stop trusting a provider.
+    /// Remove a provider with all its members and logins.
     #[command(visible_alias = "rm")]
     Remove {
         /// Name of the provider.
@@ -83,7 +83,11 @@ pub async fn run(connection: &Connection, output: Output, command: Command) -> R
         Command::Get { name } => output::result(if output.is_table() { Output::Yaml } else { output }, &api.identity_provider(&name).await?, ""),
         Command::Remove { name } => {
             api.delete_identity_provider(&name).await?;
-            output::result(output, &json!({"name": name, "state": "Removed"}), &format!("Identity provider {name} removed."));
+            output::result(
+                output,
+                &json!({"name": name, "state": "Removed"}),
+                &format!("Identity provider {name} removed, with its members and logins."),
+            );
         }
         Command::Test { name } => test(&api, output, &name).await?,
     }

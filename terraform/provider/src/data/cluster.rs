@@ -21,6 +21,7 @@ pub struct Looked {
     pub additional_pod_cidrs: Option<Vec<String>>,
     pub endpoint: Option<String>,
     pub tls_server_name: Option<String>,
+    pub issuer: Option<String>,
     pub created_at: Option<String>,
 }
 
@@ -44,6 +45,7 @@ impl DataSource for ClusterData {
                 Attribute::new("additional_pod_cidrs", Kind::Texts, "CIDRs for pod IPs, used in order once `network.pod_cidr` is full.").computed(),
                 Attribute::text("endpoint", "URL of the cluster's API server.").computed(),
                 Attribute::text("tls_server_name", "TLS server name (SNI) that clients must send to reach this cluster.").computed(),
+                Attribute::text("issuer", "The `iss` of service account tokens.").computed(),
                 Attribute::text("created_at", "Creation time in RFC 3339 format.").computed(),
             ],
         )
@@ -67,6 +69,7 @@ impl DataSource for ClusterData {
             additional_pod_cidrs: cluster.additional_pod_cidrs,
             endpoint: cluster.endpoint,
             tls_server_name: cluster.tls_server_name,
+            issuer: cluster.issuer,
             created_at: cluster.created_at,
         })
     }

@@ -3,6 +3,8 @@
 pub mod api_key;
 pub mod cluster;
 pub mod cluster_restore;
+pub mod identity_provider;
+pub mod member;
 pub mod node_group;
 pub mod node_token;
 pub mod timeouts;

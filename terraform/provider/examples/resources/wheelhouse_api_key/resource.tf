@@ -1,3 +1,6 @@
 resource "wheelhouse_api_key" "ci" {
   description = "CI pipeline"
+  role        = "admin"
+  clusters    = ["pr-*"]
+  ttl         = "30d"
 }

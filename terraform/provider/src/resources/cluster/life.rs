@@ -26,7 +26,7 @@ pub async fn create(cx: &Context, wanted: Cluster) -> Result<Cluster, Failure<Cl
     }
     let answer = ready(cx, &cluster.name, clock).await.map_err(told)?;
     let cluster = cluster.clone().seen(&answer);
-    match issue(cx, &cluster, &Uuid::new_v4().to_string()).await {
+    match issue_if_allowed(cx, &cluster).await {
         // Protection comes last, so that Terraform can replace a cluster whose creation failed.
         Ok(credential) => set_switches(cx, Cluster { credential, ..cluster }, &wanted).await,
         Err(error) => {
@@ -78,7 +78,7 @@ async fn ask_for(cx: &Context, wanted: &Cluster, summary: &str, clock: Clock) ->
             continue;
         }
         let body = wanted.request();
-        let made = patiently(cx, clock.patience(), || async { Ok(cx.api.once(&key)?.create_cluster(&body).await?.value) }).await;
+        let made = patiently(cx, clock.patience(), || async { Ok(cx.api.once(&key)?.create_cluster_with_access(&body).await?.value) }).await;
         return match (made, there) {
             (Ok(answer), None) => Ok(answer),
             (Ok(answer), Some(_)) if is_fresh(answer.created_at.as_deref(), Timestamp::now()) => {
@@ -123,7 +123,7 @@ pub async fn read(cx: &Context, state: Cluster) -> Result<Option<Cluster>, Failu
 /// The credential if it still counts: renewed when it is due, none if somebody revoked it.
 async fn current_credential(cx: &Context, cluster: &Cluster) -> Credential {
     let held = cluster.credential.clone();
-    let Some(id) = held.kubeconfig_id.clone().filter(|_| cluster.suspended != Some(true)) else { return held };
+    let Some(id) = held.id().map(str::to_owned).filter(|_| cluster.suspended != Some(true)) else { return held };
     // A control plane that does not answer says nothing about its credentials, and a plan does not wait for it.
     let glance = Patience { asked: SHORT.away, ..SHORT };
     let Ok(known) = patiently(cx, glance, || cx.api.kubeconfigs(&cluster.name)).await else { return held };
@@ -145,6 +145,18 @@ pub async fn update(cx: &Context, prior: Cluster, wanted: Cluster) -> Result<Clu
     let clock = Clock::start(wanted.timeout(|timeouts| &timeouts.update));
     let mut cluster = Cluster { id: prior.id.clone(), ..wanted.clone() };
     let failed = |error, left: Cluster| Failure::from(explain(cx, &summary, error)).leaving(left);
+    // First, because the list may have to admit this machine for the other steps.
+    let access = ClusterPatch {
+        public_issuer: wanted.public_issuer.filter(|on| Some(*on) != prior.public_issuer),
+        allowed_addresses: wanted.allowed_addresses.clone().filter(|list| Some(list) != prior.allowed_addresses.as_ref()),
+        ..ClusterPatch::default()
+    };
+    if access != ClusterPatch::default() {
+        let answer = patiently(cx, LONG, || cx.api.patch_cluster(&prior.name, &access)).await.map_err(|error| failed(error, prior.clone()))?;
+        if access.public_issuer.is_some() {
+            cluster.issuer = Some(answer.value.issuer);
+        }
+    }
     if cluster.additional_pod_cidrs != prior.additional_pod_cidrs {
         let changes = ClusterPatch { additional_pod_cidrs: cluster.additional_pod_cidrs.clone(), ..ClusterPatch::default() };
         patch(cx, &cluster.name, changes).await.map_err(|error| failed(error, prior.clone()))?;
@@ -160,16 +172,17 @@ pub async fn update(cx: &Context, prior: Cluster, wanted: Cluster) -> Result<Clu
     }
     if restarts && runs {
         let answer = ready(cx, &cluster.name, clock).await.map_err(|error| failed(error, Cluster { replicas: cluster.replicas, ..prior.clone() }))?;
-        // The list stays as it was planned, which is null for an older state that was not refreshed. So does the version.
-        cluster = Cluster { additional_pod_cidrs: wanted.additional_pod_cidrs.clone(), version: wanted.version.clone(), ..cluster.seen(&answer) };
+        // These stay as they were planned, which is null for an older state that was not refreshed.
+        let Cluster { additional_pod_cidrs, version, public_issuer, allowed_addresses, issuer, .. } = cluster.clone();
+        cluster = Cluster { additional_pod_cidrs, version, public_issuer, allowed_addresses, issuer, ..cluster.seen(&answer) };
     }
     if let Some(step) = Step::between(prior.version.as_deref(), wanted.version.as_deref()) {
         step.take(cx, &cluster.name, clock).await.map_err(|error| failed(error, Cluster { replicas: cluster.replicas, ..prior.clone() }))?;
     }
     if cluster.credential.kubeconfig.is_none() && runs {
-        let issued = issue(cx, &cluster, &Uuid::new_v4().to_string()).await;
+        let issued = issue_if_allowed(cx, &cluster).await;
         cluster.credential = issued.map_err(|error| failed(error, Cluster { replicas: cluster.replicas, ..prior.clone() }))?;
-        if let Some(old) = &prior.credential.kubeconfig_id {
+        if let Some(old) = prior.credential.id() {
             revoke(cx, &cluster.name, old).await;
         }
     }
@@ -226,6 +239,21 @@ async fn gone(cx: &Context, name: &str, id: Option<&str>, clock: Clock) -> Resul
     let what = format!("cluster {name} still exists");
     let done = |cluster: Option<&Reply<types::Cluster>>| cluster.is_none_or(|cluster| id.is_some_and(|id| cluster.id != id));
     follow(cx, clock, |left| cx.api.follow_cluster(name, left, &what, |_| {}, &done)).await.map(drop)
+}
+
+/// Only owners get certificates, and an admin must still be able to manage the cluster.
+async fn issue_if_allowed(cx: &Context, cluster: &Cluster) -> Result<Credential, CallError> {
+    match issue(cx, cluster, &Uuid::new_v4().to_string()).await {
+        Err(CallError::Api(error)) if error.code() == 403 => {
+            let advice = "Use the ephemeral resource `wheelhouse_kubeconfig`, or change `kubeconfig_ttl` to ask again";
+            cx.warn(Diagnostic::warning(
+                format!("Cluster {} has no kubeconfig", cluster.name),
+                format!("The tenant API returned: {error}. {advice}."),
+            ));
+            Ok(Credential::withheld())
+        }
+        result => result,
+    }
 }
 
 /// A credential of the cluster; the same `key` gets the same one.

@@ -1,7 +1,7 @@
 //! `wheelhouse_cluster`: a hosted control plane, with a credential for it.
 //!
 //! The name is the identity towards the API, the id towards Terraform: a cluster of the same name with another id is somebody's new one, and is
-//! neither taken over nor deleted. The version, replicas, additional pod ranges, deletion protection, suspension and the hold change in place, everything else
+//! neither taken over nor deleted. The version, replicas, additional pod ranges, deletion protection, suspension, access and the hold change in place, everything else
 //! that is configured asks for a new cluster.
 //!
 //! The credential is a kubeconfig of its own, renewed by reading when two thirds of its life are over: renewing in a plan would leave the providers
@@ -43,6 +43,9 @@ impl Resource for ClusterResource {
         // Only an import leaves `kubeconfig_ttl` null. The API does not report a clone's source, so recording `from` must not replace the cluster.
         if change.prior.get("kubeconfig_ttl").is_null() {
             change.replace.retain(|path| *path != Path::attribute("from"));
+        }
+        if change.changes("public_issuer") {
+            change.forget(&["issuer"]);
         }
         // A suspended cluster cannot issue a credential.
         let stays_suspended = [&change.prior, &change.planned].iter().all(|state| *state.get("suspended") == Value::Bool(true));
@@ -100,6 +103,23 @@ mod tests {
             assert!(change.replace.is_empty() && !change.changes("id"), "{version:?}");
             assert_eq!(change.changes("version"), !version.is_null(), "{version:?}");
         }
+    }
+
+    #[test]
+    fn only_switching_the_public_issuer_changes_the_issuer() {
+        let state = |fields| schema::schema().complete(Value::from_json(&fields));
+        let older = state(serde_json::json!({"id": "c-1", "name": "a", "replicas": 3, "kubeconfig_ttl": "30d", "kubeconfig": "k"}));
+        let plan = |public_issuer: Value| {
+            let mut proposed = older.clone();
+            proposed.set("public_issuer", public_issuer.clone());
+            let config = Value::map([("name", "a".into()), ("public_issuer", public_issuer)]);
+            let mut change = crate::framework::plan::change(&schema::schema(), older.clone(), proposed, config);
+            ClusterResource::plan(&mut change);
+            change
+        };
+        assert_eq!(plan(Value::Null).planned, older);
+        let enabled = plan(true.into());
+        assert!(enabled.planned.get("issuer").is_unknown() && enabled.replace.is_empty());
     }
 
     #[test]

@@ -30,6 +30,12 @@ const VERSION: &str = "Kubernetes version, such as `v1.36` or `1.36`; see the `w
 const ADDITIONAL_POD_CIDRS: &str = "CIDRs for pod IPs, used in order once `network.pod_cidr` is full. You can only append, which updates the cluster in \
     place. A new cluster without `network.pod_cidr` defaults to `10.248.0.0/14` and `10.112.0.0/12`.";
 
+const PUBLIC_ISSUER: &str = "Publishes the keys of service account tokens. On by default if the service has a public issuer. If omitted, the current \
+    setting stays.";
+
+const ALLOWED_ADDRESSES: &str = "IP addresses and CIDRs that may connect, including Terraform's own. **An empty list allows all.** Needs the role \
+    `owner`. If omitted, the current list stays.";
+
 pub fn schema() -> Schema {
     Schema::new(
         "Manages a hosted Kubernetes control plane and an admin kubeconfig for it.",
@@ -58,15 +64,22 @@ pub fn schema() -> Schema {
                 "Stops the control plane and the machines of node groups. If omitted, the current setting stays.",
             )
             .optional_computed(),
+            Attribute::new("public_issuer", Kind::Bool, PUBLIC_ISSUER).optional_computed(),
+            Attribute::new("allowed_addresses", Kind::Texts, ALLOWED_ADDRESSES)
+                .optional_computed()
+                .check(Check::Rule(Rule { name: "address", problem: |text| parse::address_range(text).err() })),
             timeouts::attribute(),
             Attribute::text("id", "Globally unique ID of the cluster: `c-` and ten characters.").computed(),
             Attribute::text("endpoint", "URL of the cluster's API server. Use it as the kubernetes provider's `host`.").computed(),
             Attribute::text("tls_server_name", "TLS server name (SNI) that clients must send to reach this cluster.").computed(),
+            Attribute::text("issuer", "The `iss` of service account tokens. With `public_issuer`, the URL for clouds and Vault to trust.").computed(),
             Attribute::text("created_at", "Creation time in RFC 3339 format.").computed(),
             Attribute::text("cluster_ca_certificate", "PEM-encoded CA certificate of the cluster.").computed(),
             Attribute::text("client_certificate", "PEM-encoded admin client certificate.").computed().sensitive(),
             Attribute::text("client_key", "PEM-encoded private key of the client certificate.").computed().sensitive(),
-            Attribute::text("kubeconfig", "Admin kubeconfig with embedded credentials.").computed().sensitive(),
+            Attribute::text("kubeconfig", "Admin kubeconfig with embedded credentials. Empty unless the API key is an owner's.")
+                .computed()
+                .sensitive(),
             Attribute::text("kubeconfig_id", "ID of the kubeconfig, for revoking it.").computed(),
             Attribute::text("kubeconfig_expires_at", "Expiry time of the credential in RFC 3339 format.").computed(),
         ],

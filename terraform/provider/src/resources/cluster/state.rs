@@ -5,7 +5,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use wheelhouse_tenant_client::duration;
-use wheelhouse_tenant_client::types::{self, CloneSource, ClusterRequest, NetworkRequest, NewKubeconfig, parse};
+use wheelhouse_tenant_client::types::{self, CloneSource, ClusterAccessRequest, ClusterRequest, NetworkRequest, NewKubeconfig, parse};
 
 use crate::resources::timeouts::Timeouts;
 
@@ -21,6 +21,9 @@ pub struct Cluster {
     pub held: Option<bool>,
     pub suspended: Option<bool>,
     pub deletion_protection: Option<bool>,
+    pub public_issuer: Option<bool>,
+    pub allowed_addresses: Option<Vec<String>>,
+    pub issuer: Option<String>,
     pub kubeconfig_ttl: Option<String>,
     pub timeouts: Option<Timeouts>,
     pub id: Option<String>,
@@ -77,6 +80,9 @@ impl Cluster {
             held: Some(answer.held),
             suspended: Some(answer.suspended),
             deletion_protection: Some(answer.deletion_protection),
+            public_issuer: Some(answer.public_issuer),
+            allowed_addresses: Some(answer.allowed_addresses.clone()),
+            issuer: text(&answer.issuer),
             id: text(&answer.id),
             endpoint: text(&answer.endpoint),
             tls_server_name: text(&answer.server_name),
@@ -86,8 +92,8 @@ impl Cluster {
     }
 
     /// The body of the request that makes it.
-    pub fn request(&self) -> ClusterRequest {
-        ClusterRequest {
+    pub fn request(&self) -> ClusterAccessRequest {
+        let cluster = ClusterRequest {
             name: self.name.clone(),
             replicas: self.replicas,
             version: self.version.as_deref().map(parse::version),
@@ -95,7 +101,8 @@ impl Cluster {
             additional_pod_cidrs: self.additional_pod_cidrs.clone(),
             from: self.from.clone().map(|from| CloneSource { cluster: from.cluster, at: from.at.or_else(|| Some("latest".into())) }),
             deletion_protection: None,
-        }
+        };
+        ClusterAccessRequest { cluster, public_issuer: self.public_issuer, allowed_addresses: self.allowed_addresses.clone() }
     }
 
     /// Whether the answer is about this very cluster, and not another one that took its name.
@@ -123,6 +130,16 @@ impl Credential {
             client_certificate: Some(answer.client_certificate),
             client_key: Some(answer.client_key),
         }
+    }
+
+    /// For a key that may not have one. Empty and not null, because null plans a new credential.
+    pub fn withheld() -> Self {
+        Self::issued(NewKubeconfig::default())
+    }
+
+    /// The id, if there is a credential.
+    pub fn id(&self) -> Option<&str> {
+        self.kubeconfig_id.as_deref().filter(|id| !id.is_empty())
     }
 
     /// Whether two thirds of a life as long as `life` are over.

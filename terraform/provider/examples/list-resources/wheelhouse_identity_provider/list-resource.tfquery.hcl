@@ -1,0 +1,3 @@
+list "wheelhouse_identity_provider" "all" {
+  provider = wheelhouse
+}

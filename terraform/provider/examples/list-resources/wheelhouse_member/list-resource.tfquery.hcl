@@ -1,0 +1,3 @@
+list "wheelhouse_member" "all" {
+  provider = wheelhouse
+}

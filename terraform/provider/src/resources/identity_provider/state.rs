@@ -1,0 +1,163 @@
+//! Converts between a provider's state and the tenant API's JSON, which have the same shape. Pure.
+//!
+//! The API does not tell an empty value from an omitted one, and Terraform does. So a refresh keeps every spelling that means what the API reports.
+
+use serde_json::{Map, Value as Json, json};
+use wheelhouse_tenant_client::types::{IdentityProvider, IdentityProviderRequest, parse};
+
+use super::schema::schema;
+use crate::framework::{Attribute, Diagnostic, Kind, Presence};
+
+/// The request that turns `prior`, which is null for a new provider, into `wanted`.
+pub fn request(prior: &Json, wanted: &Json) -> Result<IdentityProviderRequest, Diagnostic> {
+    let mut body = to_api(&schema().attributes, wanted);
+    body["jwks"] = json!(wanted["jwks"].as_str().and_then(key_set));
+    // The service keeps an omitted secret.
+    if wanted["login"].is_object() && wanted["login"]["client_secret"].is_null() && !prior["login"]["client_secret"].is_null() {
+        body["login"]["clientSecret"] = json!("");
+    }
+    serde_json::from_value(body).map_err(|error| Diagnostic::error("Invalid identity provider", format!("{error}.")))
+}
+
+/// `state` with what only the service knows.
+pub fn with_computed(mut state: Json, answer: &IdentityProvider) -> Json {
+    state["prefix"] = json!(format!("{}:", answer.name));
+    state["accepted_audiences"] = json!(answer.issuer.audiences);
+    state["redirect_uri"] = json!(answer.login.as_ref().map(|login| &login.redirect_uri));
+    state
+}
+
+/// The state after a refresh.
+pub fn seen(known: &Json, answer: &IdentityProvider) -> Json {
+    let mut state = from_api(&schema().attributes, &json!(answer), known);
+    if known["accepted_audiences"] == json!(answer.issuer.audiences) {
+        state["issuer"]["audiences"] = known["issuer"]["audiences"].clone();
+    }
+    if answer.login.as_ref().is_some_and(|login| login.has_client_secret) {
+        state["login"]["client_secret"] = known["login"]["client_secret"].clone();
+    }
+    let is_same = known["jwks"].as_str().and_then(key_set) == answer.jwks;
+    state["jwks"] = if is_same { known["jwks"].clone() } else { json!(answer.jwks.as_ref().map(Json::to_string)) };
+    with_computed(state, answer)
+}
+
+pub fn key_set(text: &str) -> Option<Json> {
+    serde_json::from_str::<Json>(parse::trim(text)).ok().filter(|set| set["keys"].is_array())
+}
+
+fn to_api(attributes: &[Attribute], state: &Json) -> Json {
+    let mut fields = Map::new();
+    for attribute in attributes.iter().filter(|attribute| attribute.presence != Presence::Computed) {
+        let value = match (&attribute.kind, &state[attribute.name]) {
+            (_, Json::Null) => continue,
+            (Kind::Object(inner), value) => to_api(inner, value),
+            (Kind::Objects(inner), Json::Array(items)) => items.iter().map(|item| to_api(inner, item)).collect(),
+            (_, value) => value.clone(),
+        };
+        fields.insert(field_name(attribute.name), value);
+    }
+    Json::Object(fields)
+}
+
+fn from_api(attributes: &[Attribute], reported: &Json, known: &Json) -> Json {
+    let mut state = Map::new();
+    for attribute in attributes {
+        let known = &known[attribute.name];
+        let value = match (&attribute.kind, &reported[field_name(attribute.name).as_str()]) {
+            (_, value) if is_empty(value) && is_empty(known) => known.clone(),
+            (_, value) if is_empty(value) => Json::Null,
+            (Kind::Object(inner), value) => from_api(inner, value, known),
+            (Kind::Objects(inner), Json::Array(items)) => {
+                items.iter().enumerate().map(|(index, item)| from_api(inner, item, &known[index])).collect()
+            }
+            (_, Json::String(text)) if known.as_str().is_some_and(|known| known.trim_start_matches('\u{feff}') == text) => known.clone(),
+            (_, value) => value.clone(),
+        };
+        state.insert(attribute.name.to_owned(), value);
+    }
+    Json::Object(state)
+}
+
+fn is_empty(value: &Json) -> bool {
+    match value {
+        Json::Null => true,
+        Json::String(text) => text.is_empty(),
+        Json::Array(items) => items.is_empty(),
+        Json::Object(fields) => fields.values().all(is_empty),
+        Json::Bool(_) | Json::Number(_) => false,
+    }
+}
+
+/// `client_secret` is `clientSecret`, and `client_id` is `clientID`.
+fn field_name(attribute: &str) -> String {
+    let mut words = attribute.split('_');
+    let mut name = words.next().unwrap_or_default().to_owned();
+    for word in words {
+        let (upper, rest) = word.split_at(if matches!(word, "id" | "url") { word.len() } else { 1 });
+        name.extend([upper.to_ascii_uppercase().as_str(), rest]);
+    }
+    name
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::framework::Value;
+
+    /// With every attribute, as Terraform has it.
+    fn complete(state: &Json) -> Json {
+        schema().complete(Value::from_json(state)).to_json()
+    }
+
+    /// What the service reports after a request for `state`.
+    fn stored(state: &Json) -> IdentityProvider {
+        let (mut provider, secret) = request(&Json::Null, state).unwrap().into_provider();
+        if provider.issuer.audiences.is_empty() {
+            provider.issuer.audiences = vec!["app".into()];
+        }
+        if let Some(login) = &mut provider.login {
+            login.sealed_client_secret = secret.unwrap_or_default();
+        }
+        IdentityProvider::of(&provider, "https://api/callback")
+    }
+
+    fn applied() -> Json {
+        let wanted = complete(&json!({
+            "name": "acme", "in_clusters": false, "jwks": "{ \"keys\": [] }\n", "user_validation_rules": [],
+            "issuer": {"url": "https://a", "discovery_url": "https://b", "certificate_authority": ""},
+            "claim_validation_rules": [{"claim": "org", "required_value": "1"}, {"expression": "true", "message": ""}],
+            "claim_mappings": {"username": {"claim": "sub"}, "groups": {}, "extra": [{"key": "a.b/c", "value_expression": "'d'"}]},
+            "login": {"client_id": "app", "client_secret": "s", "hours": 12},
+        }));
+        with_computed(wanted.clone(), &stored(&wanted))
+    }
+
+    #[test]
+    fn a_refresh_keeps_spellings_defaults_and_the_secret() {
+        let state = applied();
+        assert_eq!(stored(&state).issuer.discovery_url, "https://b");
+        assert_eq!(complete(&seen(&state, &stored(&state))), state);
+    }
+
+    #[test]
+    fn a_refresh_shows_what_changed_outside() {
+        let state = applied();
+        let mut answer = stored(&state);
+        answer.issuer.audiences.push("other".into());
+        answer.claim_validation_rules.clear();
+        answer.jwks = None;
+        answer.login.as_mut().unwrap().has_client_secret = false;
+        let now = seen(&state, &answer);
+        assert_eq!(now["issuer"]["audiences"], json!(["app", "other"]));
+        assert!([&now["claim_validation_rules"], &now["jwks"], &now["login"]["client_secret"]].into_iter().all(Json::is_null), "{now}");
+    }
+
+    #[test]
+    fn only_a_secret_that_leaves_the_configuration_is_removed() {
+        let with = applied();
+        let mut without = with.clone();
+        without["login"]["client_secret"] = Json::Null;
+        let secret = |prior: &Json, wanted: &Json| request(prior, wanted).unwrap().login.unwrap().client_secret;
+        assert_eq!([secret(&with, &without), secret(&without, &without), secret(&with, &with)], [Some(String::new()), None, Some("s".into())]);
+    }
+}
