@@ -159,7 +159,6 @@ pub struct HostParts {
     pub background: Tasks,
     pub memory: Memory,
     pub backups: Option<Backups>,
-    pub egress: Egress,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -180,6 +179,11 @@ pub(crate) enum ActionError {
 
 impl Host {
     pub fn new(parts: HostParts) -> Arc<Self> {
+        Self::with_egress(parts, Egress::default())
+    }
+
+    /// Like [`Host::new`], with the operator's rules for tenants' URLs.
+    pub fn with_egress(parts: HostParts, egress: Egress) -> Arc<Self> {
         let HostParts {
             directory,
             file,
@@ -197,7 +201,6 @@ impl Host {
             background,
             memory,
             backups,
-            egress,
         } = parts;
         Arc::new(Self {
             accounts: Arc::new(Accounts::load(directory.clone(), egress.clone())),

@@ -102,7 +102,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     };
     let groups = consensus.enter(|| GroupManager::with_limits(parts, Limits { park_after: flags.park_after(), ..Limits::default() }));
     let system = Client::new(SystemTransport::new(directory.clone(), routes.clone(), file.base_domain.clone())).user_agent("wheelhouse-host");
-    let host = Host::new(HostParts {
+    let parts = HostParts {
         directory: directory.clone(),
         file: file.clone(),
         keys: keys.clone(),
@@ -110,7 +110,6 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
         routes: routes.clone(),
         node_peers: PeerDialer { routes: routes.clone(), base_domain: file.base_domain.clone(), tls: node_tls },
         system: system.clone(),
-        egress,
         controllers: selection(&flags.controllers)?,
         scheduler: !flags.no_scheduler,
         patience: flags.patience(),
@@ -120,7 +119,8 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
         background: Tasks::new("background"),
         memory: Memory::new(flags.memory_limit_mib.map_or_else(memory::measure::limit, |mib| mib << 20), directory.clone()),
         backups,
-    });
+    };
+    let host = Host::with_egress(parts, egress);
 
     let registrar = Registrar { authority, operator_key: keys.operator.clone(), host: file.clone(), directory: directory.clone() };
     let (learned, kept) = (routes.clone(), Arc::new(KeptHosts::new(directory.clone())));
