@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::Parser;
+use wheelhouse_runtime::egress::{Filter, FlagError, https_url};
 use wheelhouse_runtime::proxies::ProxyNetwork;
 
 /// Serve the tenant API and the web console.
@@ -25,6 +26,16 @@ pub struct Config {
     /// PEM private key of the serving certificate.
     #[arg(long, value_name = "FILE")]
     pub tls_key: PathBuf,
+    /// `https://HOST[:PORT]` at which browsers and CI jobs reach this API, the same for every process. Logins need it, and tenants register it
+    /// at their identity providers.
+    #[arg(long, env = "WHEELHOUSE_PUBLIC_URL", value_name = "URL", value_parser = public_url)]
+    pub public_url: Option<String>,
+    /// Public addresses or CIDRs of the service's machines. Tenants' URLs cannot lead to them.
+    #[arg(long, env = "WHEELHOUSE_SERVICE_ADDRESSES", value_name = "CIDR", value_delimiter = ',', value_parser = service_address)]
+    pub service_addresses: Vec<String>,
+    /// Private destinations that every tenant's identity providers may name, with the host as in their URL.
+    #[arg(long, env = "WHEELHOUSE_EGRESS_ALLOW", value_name = "HOST:PORT", value_delimiter = ',', value_parser = egress_exception)]
+    pub egress_allow: Vec<String>,
     /// `host:port` at which tenants reach wheelhouse-endpoint; used in kubeconfigs and join commands.
     #[arg(long, default_value = "127.0.0.1:6443")]
     pub endpoint: String,
@@ -58,4 +69,37 @@ pub struct Config {
     /// Write logs as JSON lines.
     #[arg(long)]
     pub json_logs: bool,
+}
+
+/// The origin as a browser spells it. An empty value counts as unset, as in an environment file.
+fn public_url(text: &str) -> Result<String, &'static str> {
+    let url = text.trim().trim_end_matches('/').to_ascii_lowercase();
+    let is_origin = https_url(&url).is_ok() && !url["https://".len()..].contains(['/', '?']);
+    if !is_origin && !url.is_empty() {
+        return Err("expected https://HOST or https://HOST:PORT, without a path");
+    }
+    Ok(url.strip_suffix(":443").unwrap_or(&url).to_owned())
+}
+
+fn service_address(text: &str) -> Result<String, FlagError> {
+    Filter::from_flags(&[text.to_owned()], &[]).map(|_| text.to_owned())
+}
+
+fn egress_exception(text: &str) -> Result<String, FlagError> {
+    Filter::from_flags(&[], &[text.to_owned()]).map(|_| text.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_public_url_is_an_https_origin() {
+        for (text, url) in [("https://API.example:443/", "https://api.example"), ("https://[::1]:7443", "https://[::1]:7443"), ("", "")] {
+            assert_eq!(public_url(text), Ok(url.to_owned()));
+        }
+        for text in ["api.example", "http://api.example", "https://api.example/v1", "https://api.example?a", "https://u@api.example"] {
+            assert!(public_url(text).is_err(), "{text}");
+        }
+    }
 }

@@ -26,6 +26,7 @@ pub mod credentials;
 mod deletion_protection;
 pub mod draw;
 pub mod idempotency;
+mod identity_providers;
 mod import;
 pub mod issuer;
 mod known_keys;
@@ -40,6 +41,8 @@ mod members;
 mod node_group_scaling;
 pub mod node_groups;
 pub mod node_tokens;
+pub mod oauth;
+mod oidc;
 mod old_provider;
 pub mod openapi;
 mod operator_key;
@@ -70,6 +73,8 @@ pub fn router(app: App) -> Router {
         .route("/healthz", get(|| async { "ok" }))
         .route("/readyz", get(tenants::ready))
         .merge(console::router())
+        .merge(console::login_router(&app))
+        .merge(oauth::router())
         .merge(kubernetes::router())
         .fallback(problem::no_route)
         .method_not_allowed_fallback(problem::no_method)

@@ -8,12 +8,13 @@ use wheelhouse_kinds::fleet::Role::{Admin, Auditor, Owner, User, Viewer};
 use wheelhouse_tenant_types::{Diff, DiffQuery, Export, ExportQuery, ImportAttempt, ImportBatch, ImportReport, RestoredObjects};
 
 use crate::backups::{clone, deleted, past, restore};
-use crate::openapi::route::{Route, delete, get, patch, post};
+use crate::openapi::route::{Route, delete, get, patch, post, put};
 use crate::permission::Need::{Account, Any, Cluster, Open, Somewhere};
 use crate::problem::Problem;
 use crate::state::App;
 use crate::{
-    api_keys, cluster_tokens, clusters, import, kubeconfigs, members, node_groups, node_tokens, providers, tenants, upgrades, usage, versions,
+    api_keys, cluster_tokens, clusters, identity_providers, import, kubeconfigs, members, node_groups, node_tokens, providers, tenants, upgrades,
+    usage, versions,
 };
 
 /// In the order of the reference page. A route's key, query, body and response come from its handler's signature.
@@ -37,6 +38,17 @@ pub(crate) fn all() -> Vec<Route> {
         delete("/v1/members/{id}", 204, members::delete).named("removeMember", "Remove a member, unless it is the last owner").needs(Account(Owner)),
         get("/v1/settings", members::settings).named("getSettings", "Get the account's settings").needs(Account(Auditor)),
         patch("/v1/settings", members::patch_settings).named("updateSettings", "Limit the life of new credentials").needs(Account(Owner)),
+
+        post("/v1/identity-providers", 201, identity_providers::create).named("createIdentityProvider", "Trust an identity provider")
+            .creates_nothing().needs(Account(Owner)),
+        get("/v1/identity-providers", identity_providers::list).named("listIdentityProviders", "List identity providers").needs(Account(Auditor)),
+        get("/v1/identity-providers/{name}", identity_providers::get).named("getIdentityProvider", "Get a provider").needs(Account(Auditor)),
+        put("/v1/identity-providers/{name}", identity_providers::replace).named("replaceIdentityProvider", "Replace a provider's settings")
+            .needs(Account(Owner)),
+        delete("/v1/identity-providers/{name}", 204, identity_providers::delete)
+            .named("deleteIdentityProvider", "Remove a provider that has no members").needs(Account(Owner)),
+        post("/v1/identity-providers/{name}/test", 200, identity_providers::test).named("testIdentityProvider", "Try a token")
+            .creates_nothing().needs(Account(Owner)),
 
         get("/v1/versions", versions::list).named("listVersions", "List the offered Kubernetes versions").needs(Any),
         get("/v1/providers", providers::list).named("listProviders", "List the available node group providers").needs(Any),

@@ -15,6 +15,7 @@ use crate::import::Uploads;
 use crate::known_keys::KnownKeys;
 use crate::kubernetes::Gateway;
 use crate::limits::Buckets;
+use crate::oidc::Oidc;
 
 /// Cloning is cheap.
 #[derive(Clone)]
@@ -45,6 +46,7 @@ pub struct Parts {
     pub(crate) relay_permits: ReadPermits,
     pub(crate) settings_writers: ReadPermits,
     pub(crate) login_writers: ReadPermits,
+    pub(crate) oidc: Oidc,
     pub(crate) uploads: Uploads,
     pub clock: Arc<dyn Clock>,
     /// What the console's viewers see change.
@@ -89,6 +91,7 @@ impl App {
             relay_permits: ReadPermits::default(),
             settings_writers: ReadPermits::default(),
             login_writers: ReadPermits::default(),
+            oidc: Oidc::new(config),
             uploads: Uploads::default(),
             clock: Arc::new(SystemClock),
         }))

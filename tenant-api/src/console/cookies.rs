@@ -8,9 +8,11 @@ use axum::http::{HeaderMap, HeaderValue};
 pub const SESSION: &str = "__Host-wheelhouse-session";
 /// Ties the forms of somebody who has not signed in to their browser.
 pub const VISIT: &str = "__Host-wheelhouse-visit";
+/// A sealed login that is waiting for its identity provider.
+pub const LOGIN: &str = "__Host-wheelhouse-login";
 
 /// Longer ones are not ours.
-const MAX_LENGTH: usize = 1024;
+const MAX_LENGTH: usize = 4096;
 
 /// The value of a cookie. Of several with one name the first counts, which is the one that a browser sends for the longest path.
 pub fn read<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {

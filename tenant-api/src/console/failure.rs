@@ -31,6 +31,10 @@ const HEADERS: [(HeaderName, &str); 6] = [
     (HeaderName::from_static("cross-origin-resource-policy"), "same-origin"),
 ];
 
+/// A response extension: the page's form may redirect to this origin, which must be valid in a content security policy.
+#[derive(Clone)]
+pub(super) struct FormTarget(pub String);
+
 /// Whether the REST API answers there, to programs.
 fn is_api(uri: &Uri) -> bool {
     let path = uri.path();
@@ -59,9 +63,15 @@ pub async fn as_pages(State(app): State<App>, request: Request, next: Next) -> R
         }
         response = if problem.status == StatusCode::UNAUTHORIZED { to_sign_in(&method, &uri) } else { shown(problem, account.as_ref(), response) };
     }
+    let target = response.extensions_mut().remove::<FormTarget>();
     let headers = response.headers_mut();
     for (name, value) in HEADERS {
         headers.insert(name, HeaderValue::from_static(value));
+    }
+    if let Some(FormTarget(origin)) = target
+        && let Ok(policy) = HeaderValue::from_str(&POLICY.replace("form-action 'self'", &format!("form-action 'self' {origin}")))
+    {
+        headers.insert(CONTENT_SECURITY_POLICY, policy);
     }
     // What a tenant sees is for nobody's cache, the browser's own included: it outlives signing out.
     headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));

@@ -13,10 +13,12 @@
 mod access;
 mod api_keys;
 mod assets;
+mod authorize;
 mod backups;
 mod charts;
 mod cluster;
 mod cluster_list;
+mod company_sign_in;
 mod cookies;
 mod delete_cluster;
 mod disruption;
@@ -25,6 +27,7 @@ mod events;
 mod failure;
 mod form;
 mod grant;
+mod identity_providers;
 mod inventory;
 mod kubeconfigs;
 mod layout;
@@ -53,6 +56,7 @@ mod version;
 mod workloads;
 mod yaml;
 
+pub(crate) use company_sign_in::router as login_router;
 pub use failure::as_pages;
 pub use live::Live;
 pub(crate) use live::Viewer as LiveViewer;
@@ -115,6 +119,10 @@ pub fn router() -> Router<App> {
         .route("/members", Account(Owner), post(members::submit))
         .route("/members/limit", Account(Owner), post(members::set_limit))
         .route("/members/{id}/remove", Account(Owner), post(members::remove))
+        .route("/identity-providers", Account(Auditor), get(identity_providers::page))
+        .route("/identity-providers", Account(Owner), post(identity_providers::submit))
+        .route("/identity-providers/test", Account(Owner), post(identity_providers::test))
+        .route("/identity-providers/{name}/remove", Account(Owner), post(identity_providers::remove))
         .route("/live/clusters", Any, get(stream::of_clusters))
         .route("/live/clusters/{name}", Cluster(User), get(stream::of_cluster))
         .route("/live/clusters/{name}/nodes", Cluster(Viewer), get(stream::of_nodes))

@@ -109,6 +109,8 @@ pub fn done(code: Option<&str>) -> Markup {
         Some("member-added") => "The member was added.",
         Some("member-removed") => "The member was removed.",
         Some("limited") => "The limit was changed. Existing credentials keep their expiry.",
+        Some("provider-added") => "The provider was added. Add members to give its users a role.",
+        Some("provider-removed") => "The provider was removed.",
         Some("signed-out") => "You are signed out.",
         _ => return html! {},
     };

@@ -64,6 +64,7 @@ fn view(view: &View<'_>) -> Markup {
                 (field(&key, view.problem))
                 button.primary.wide type="submit" { "Sign in" }
             }
+            p.aside { a href={ "/sign-in/company?next=" (own_page(view.next)) } { "Use your company account" } }
             p.aside { "No account yet? " a href="/sign-up" { "Sign up" } "." }
             p.aside { "Using the CLI? Get a key with " code { "wheelhouse api-key create" } "." }
         }
@@ -102,8 +103,8 @@ pub async fn submit(State(app): State<App>, form: Submitted<Visit, SignIn>) -> R
 }
 
 /// The page to go to after signing in: one of the console's, whatever the form says.
-fn own_page(next: &str) -> &str {
-    let known = ["/clusters", "/new-cluster", "/search", "/usage", "/api-keys", "/members"];
+pub(super) fn own_page(next: &str) -> &str {
+    let known = ["/clusters", "/new-cluster", "/search", "/usage", "/api-keys", "/members", "/identity-providers"];
     let is_own = |page: &&str| next.strip_prefix(*page).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
     let plain = next.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"/-.".contains(&byte));
     if plain && !next.contains("..") && known.iter().any(is_own) { next } else { "/clusters" }

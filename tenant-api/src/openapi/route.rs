@@ -46,6 +46,10 @@ pub fn patch<H: Handler<T, App> + Signature<A>, T: 'static, A>(path: &'static st
     Route::new("patch", path, 200, routing::patch(handler), H::describe)
 }
 
+pub fn put<H: Handler<T, App> + Signature<A>, T: 'static, A>(path: &'static str, handler: H) -> Route {
+    Route::new("put", path, 200, routing::put(handler), H::describe)
+}
+
 pub fn delete<H: Handler<T, App> + Signature<A>, T: 'static, A>(path: &'static str, status: u16, handler: H) -> Route {
     Route::new("delete", path, status, routing::delete(handler), H::describe)
 }

@@ -1,0 +1,268 @@
+//! An account's identity providers: list, add, try a token, remove. Claim rules are written with the CLI or Terraform.
+
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::{Markup, html};
+use serde::Deserialize;
+use wheelhouse_kinds::fleet::Role;
+use wheelhouse_tenant_types::parse::trim;
+use wheelhouse_tenant_types::{IdentityProvider, IdentityProviderRequest, ProviderLoginRequest, ProviderTest};
+
+use super::cluster_list::Done;
+use super::form::{Submitted, token};
+use super::layout::{Account, Shell, page_with};
+use super::parts::{Field, choice, confirmed, copyable, done, empty, error_of, field, hidden, trouble};
+use super::session::Session;
+use super::sign_in::Nothing;
+use crate::identity_providers::{self, Mode};
+use crate::problem::Problem;
+use crate::state::App;
+
+const PATH: &str = "/identity-providers";
+
+// The form's fields have the names of the API's, so that an error appears next to its field.
+const URL: &str = "issuer.url";
+const AUTHORITY: &str = "issuer.certificateAuthority";
+const CLIENT_ID: &str = "login.clientID";
+const USERNAME: &str = "claimMappings.username";
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct NewProvider {
+    name: String,
+    #[serde(rename = "issuer.url")]
+    url: String,
+    #[serde(rename = "issuer.certificateAuthority")]
+    authority: String,
+    #[serde(rename = "login.clientID")]
+    client_id: String,
+    secret: String,
+    scopes: String,
+    #[serde(rename = "claimMappings.username")]
+    username: String,
+    groups: String,
+}
+
+impl NewProvider {
+    fn suggested() -> Self {
+        Self { scopes: "email".into(), username: "email".into(), groups: "groups".into(), ..Self::default() }
+    }
+
+    fn request(&self) -> IdentityProviderRequest {
+        let scopes = self.scopes.split([' ', ',']).filter(|scope| !scope.is_empty()).map(str::to_owned).collect();
+        let login = ProviderLoginRequest { client_id: trim(&self.client_id).into(), client_secret: Some(self.secret.clone()), scopes, hours: None };
+        let mut request = IdentityProviderRequest { name: trim(&self.name).into(), login: Some(login), ..IdentityProviderRequest::default() };
+        request.issuer.url = trim(&self.url).into();
+        request.issuer.certificate_authority = trim(&self.authority).into();
+        request.claim_mappings.username.claim = trim(&self.username).into();
+        request.claim_mappings.groups.claim = trim(&self.groups).into();
+        request
+    }
+}
+
+#[derive(Deserialize)]
+pub struct Trial {
+    provider: String,
+    jwt: String,
+}
+
+/// What the request adds to the page.
+#[derive(Default)]
+struct Outcome<'a> {
+    done: Option<&'a str>,
+    refused: Option<(&'a NewProvider, &'a Problem)>,
+    /// With the provider's name.
+    tested: Option<(&'a str, &'a ProviderTest)>,
+}
+
+struct View<'a> {
+    token: &'a str,
+    providers: &'a [IdentityProvider],
+    /// `None` if the service offers no logins.
+    sign_in_url: Option<&'a str>,
+    is_owner: bool,
+    outcome: &'a Outcome<'a>,
+}
+
+fn view(view: &View<'_>) -> Markup {
+    html! {
+        h1 { "Identity providers" }
+        p.lead { "A provider says who someone is. Only " a href="/members" { "members" } " get access." }
+        (done(view.outcome.done))
+        div.columns.uneven {
+            section aria-labelledby="list-title" {
+                h2 id="list-title" { "Providers" }
+                @if view.providers.is_empty() {
+                    (empty("No identity providers yet", html! { p { "Add your company's, so that people log in with their own account." } }))
+                } @else {
+                    (table(view))
+                }
+                @if let Some(url) = view.sign_in_url.filter(|_| view.providers.iter().any(|provider| provider.login.is_some())) {
+                    p { "People sign in at this address:" }
+                    (copyable("sign-in-url", "sign-in address", url))
+                }
+            }
+            @if view.is_owner { (add_form(view)) }
+        }
+        @if view.is_owner && !view.providers.is_empty() { (test_form(view)) }
+    }
+}
+
+fn table(view: &View<'_>) -> Markup {
+    html! {
+        div.scroll tabindex="0" role="group" aria-label="Table of identity providers" {
+            table {
+                thead { tr { th scope="col" { "Name" } th scope="col" { "Issuer" } th scope="col" { "Redirect URI" } th scope="col" { span.unseen { "Actions" } } } }
+                tbody {
+                    @for provider in view.providers {
+                        tr {
+                            td { (provider.name) @if provider.in_clusters { " " span.pill.off { "In clusters" } } }
+                            td data-label="Issuer" { code.breaks { (provider.issuer.url) } }
+                            td data-label="Redirect URI" {
+                                @if let Some(login) = &provider.login { code.breaks { (login.redirect_uri) } } @else { span.dim { "No browser login" } }
+                            }
+                            td.actions {
+                                @if view.is_owner {
+                                    @let action = format!("{PATH}/{}/remove", provider.name);
+                                    (confirmed("Remove", &format!("provider {}", provider.name), "Nobody can log in with it any more.", &action, view.token))
+                                }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn add_form(view: &View<'_>) -> Markup {
+    let suggested = NewProvider::suggested();
+    let (sent, problem) = view.outcome.refused.map_or((&suggested, None), |(sent, problem)| (sent, Some(problem)));
+    let input = |name: &str, label: &str, value: &str, hint: &str, required: bool| {
+        field(&Field { name, label, value, hint, required, ..Field::default() }, problem)
+    };
+    let secret = Field { name: "secret", label: "Client secret", kind: "password", autocomplete: "new-password", ..Field::default() };
+    let authority_error = error_of(problem, AUTHORITY);
+    html! {
+        section aria-labelledby="new-title" {
+            h2 id="new-title" { "Add a provider" }
+            form.card method="post" action=(PATH) {
+                (hidden(view.token))
+                (trouble(problem, &["name", URL, AUTHORITY, CLIENT_ID, USERNAME]))
+                @if let Some(url) = view.sign_in_url {
+                    p.hint { "First register a web application at the provider, with the redirect URI " code.breaks { (url) "/NAME/callback" } "." }
+                }
+                (input("name", "Name", &sent.name, "The prefix of its users and groups.", true))
+                (input(URL, "Issuer URL", &sent.url, "", true))
+                (input(CLIENT_ID, "Client ID", &sent.client_id, "", true))
+                (field(&secret, problem))
+                (input("scopes", "Scopes", &sent.scopes, "Besides openid, separated by spaces.", false))
+                (input(USERNAME, "Username claim", &sent.username, "", true))
+                (input("groups", "Groups claim", &sent.groups, "", false))
+                div.field.wrong[authority_error.is_some()] {
+                    label for=(AUTHORITY) { "CA certificates in PEM" span.dim { " (optional)" } }
+                    textarea id=(AUTHORITY) name=(AUTHORITY) rows="2" spellcheck="false" aria-describedby=[authority_error.map(|_| "authority-error")] {
+                        (sent.authority)
+                    }
+                    @if let Some(message) = authority_error { p.error id="authority-error" { (message) } }
+                }
+                button.primary.wide type="submit" { "Add provider" }
+                p.hint { "For claim rules and CI jobs, use " code { "wheelhouse provider add" } "." }
+            }
+        }
+    }
+}
+
+fn test_form(view: &View<'_>) -> Markup {
+    let options: Vec<(&str, &str)> = view.providers.iter().map(|provider| (provider.name.as_str(), provider.name.as_str())).collect();
+    let jwt = Field { name: "jwt", label: "ID token", kind: "password", required: true, hint: "Nobody is logged in.", ..Field::default() };
+    html! {
+        section aria-labelledby="test-title" {
+            h2 id="test-title" { "Test a token" }
+            form.card method="post" action={ (PATH) "/test" } {
+                (hidden(view.token))
+                @if let Some((_, test)) = view.outcome.tested { (verdict(test)) }
+                (choice("provider", "Provider", &options, view.outcome.tested.map_or("", |(name, _)| name), None))
+                (field(&jwt, None))
+                button type="submit" { "Test token" }
+            }
+        }
+    }
+}
+
+fn verdict(test: &ProviderTest) -> Markup {
+    if !test.accepted {
+        return html! { div.trouble role="alert" { p.what { "Refused by " code { (test.rule) } } p { (test.message) } } };
+    }
+    html! {
+        dl.facts {
+            dt { "User" } dd { (test.user) }
+            dt { "Groups" } dd { @if test.groups.is_empty() { span.dim { "None" } } @else { (test.groups.join(", ")) } }
+            dt { "Roles" }
+            dd {
+                @if test.grants.is_empty() { span.dim { "Not a member" } }
+                @for grant in &test.grants { p { (grant.role) " on " code { (grant.clusters.join(", ")) } } }
+            }
+        }
+    }
+}
+
+async fn shown(app: &App, session: &Session, outcome: Outcome<'_>) -> Result<Response, Problem> {
+    let providers = identity_providers::all(app, &session.caller).await?;
+    let account = Account::of(session, token(app, session));
+    let sign_in_url = app.oidc.public_url().ok().map(|url| format!("{url}/sign-in/{}", session.caller.id()));
+    let is_owner = session.caller.account_role() == Some(Role::Owner);
+    let body = view(&View { token: &account.token, providers: &providers, sign_in_url: sign_in_url.as_deref(), is_owner, outcome: &outcome });
+    let shell = Shell { title: "Identity providers", account: Some(&account), section: "/members", live: None, body };
+    Ok(page_with(outcome.refused.map_or(StatusCode::OK, |(_, problem)| problem.status), &shell, []))
+}
+
+pub async fn page(State(app): State<App>, session: Session, Query(after): Query<Done>) -> Result<Response, Problem> {
+    shown(&app, &session, Outcome { done: after.done.as_deref(), ..Outcome::default() }).await
+}
+
+pub async fn submit(State(app): State<App>, form: Submitted<Session, NewProvider>) -> Result<Response, Problem> {
+    let Submitted { holder: session, fields, .. } = form;
+    match identity_providers::save(&app, &session.caller, fields.request(), Mode::Create).await {
+        Ok(_) => Ok(Redirect::to("/identity-providers?done=provider-added").into_response()),
+        Err(problem) => shown(&app, &session, Outcome { refused: Some((&fields, &problem)), ..Outcome::default() }).await,
+    }
+}
+
+pub async fn test(State(app): State<App>, form: Submitted<Session, Trial>) -> Result<Response, Problem> {
+    let Submitted { holder: session, fields, .. } = form;
+    let test = identity_providers::try_token(&app, &session.caller, &fields.provider, &fields.jwt).await?;
+    shown(&app, &session, Outcome { tested: Some((fields.provider.as_str(), &test)), ..Outcome::default() }).await
+}
+
+pub async fn remove(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
+    identity_providers::remove(&app, &form.holder.caller, &name).await?;
+    Ok(Redirect::to("/identity-providers?done=provider-removed"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn text(is_owner: bool, outcome: &Outcome<'_>) -> String {
+        let providers = [IdentityProvider { name: "acme".into(), ..IdentityProvider::default() }];
+        view(&View { token: "t", providers: &providers, sign_in_url: Some("https://w/sign-in/a"), is_owner, outcome }).into_string()
+    }
+
+    #[test]
+    fn a_refused_form_keeps_its_values_but_not_the_secret() {
+        let sent: NewProvider = serde_urlencoded::from_str("name=+acme&issuer.url=https://a&login.clientID=app&secret=hunter2&scopes=a,+b").unwrap();
+        let request = sent.request();
+        assert_eq!((request.name.as_str(), request.login.unwrap().scopes.join("|")), ("acme", "a|b".to_owned()));
+        let problem = Problem::invalid(URL, "no such issuer");
+        let page = text(true, &Outcome { refused: Some((&sent, &problem)), ..Outcome::default() });
+        assert!(page.contains(r#"value="https://a""#) && page.contains(r#"id="issuer.url-error">no such issuer"#), "{page}");
+        assert!(!page.contains("hunter2"), "{page}");
+    }
+
+    #[test]
+    fn only_an_owner_gets_forms() {
+        assert_eq!([true, false].map(|is_owner| text(is_owner, &Outcome::default()).matches("<form").count()), [3, 0]);
+    }
+}

@@ -1,0 +1,219 @@
+//! The CLI's authorization request (RFC 6749, 4.1.1), with PKCE (RFC 7636) and a redirect to its own machine (RFC 8252, 7.3).
+
+use aws_lc_rs::digest::{SHA256, digest};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use serde::{Deserialize, Serialize};
+use wheelhouse_tenant_types::oauth::CLIENT_ID;
+
+use super::Error;
+
+/// Not `localhost`, which a machine may resolve to something else (RFC 8252, 8.3).
+const LOOPBACK: &str = "http://127.0.0.1";
+
+/// With these limits, a request fits into a cookie.
+const MAX_REDIRECT_BYTES: usize = 256;
+const MAX_STATE_BYTES: usize = 512;
+
+/// The query. An empty parameter is an omitted one, and unknown ones are ignored (RFC 6749, 3.1).
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Parameters {
+    response_type: String,
+    client_id: String,
+    redirect_uri: String,
+    state: String,
+    scope: String,
+    code_challenge: String,
+    code_challenge_method: String,
+    account: String,
+    provider: String,
+}
+
+/// A client that waits for the browser, and where.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Waiting {
+    pub redirect_uri: String,
+    pub challenge: String,
+    state: String,
+}
+
+/// A valid request.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Authorization {
+    pub client: Waiting,
+    pub account: String,
+    /// Empty if the person chooses.
+    pub provider: String,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub enum Invalid {
+    /// The browser must not be redirected (RFC 6749, 4.1.2.1).
+    ForPerson(String),
+    ForClient(Box<(Waiting, Error)>),
+}
+
+impl Authorization {
+    pub fn parse(query: &str) -> Result<Self, Invalid> {
+        let sent: Parameters = serde_urlencoded::from_str(query).map_err(|error| Invalid::ForPerson(format!("invalid query: {error}")))?;
+        if sent.client_id != CLIENT_ID {
+            return Err(Invalid::ForPerson(format!("client_id must be {CLIENT_ID}")));
+        }
+        if !is_loopback(&sent.redirect_uri) {
+            return Err(Invalid::ForPerson(format!("redirect_uri must be {LOOPBACK}:PORT/PATH, without a query")));
+        }
+        if sent.state.len() > MAX_STATE_BYTES || !sent.state.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
+            return Err(Invalid::ForPerson(format!("state must be at most {MAX_STATE_BYTES} printable ASCII characters")));
+        }
+        let error = sent.error();
+        let client = Waiting { redirect_uri: sent.redirect_uri, challenge: sent.code_challenge, state: sent.state };
+        match error {
+            Some(error) => Err(Invalid::ForClient(Box::new((client, error)))),
+            None => Ok(Self { client, account: sent.account, provider: sent.provider }),
+        }
+    }
+}
+
+impl Parameters {
+    fn error(&self) -> Option<Error> {
+        let is_digest = URL_SAFE_NO_PAD.decode(&self.code_challenge).is_ok_and(|bytes| bytes.len() == SHA256.output_len());
+        let (code, description) = if self.response_type != "code" {
+            (if self.response_type.is_empty() { "invalid_request" } else { "unsupported_response_type" }, "response_type must be code")
+        } else if self.code_challenge_method != "S256" || !is_digest {
+            ("invalid_request", "PKCE is required: send code_challenge, and code_challenge_method=S256")
+        } else if !self.scope.is_empty() {
+            ("invalid_scope", NO_SCOPES)
+        } else if self.account.is_empty() {
+            ("invalid_request", "account is required")
+        } else {
+            return None;
+        };
+        Some(Error::new(code, description))
+    }
+}
+
+pub(super) const NO_SCOPES: &str = "there are no scopes: a login has the roles of its user";
+
+impl Waiting {
+    /// `http://127.0.0.1:PORT`
+    pub fn origin(&self) -> &str {
+        let path = self.redirect_uri[LOOPBACK.len()..].find('/');
+        path.map_or(self.redirect_uri.as_str(), |start| &self.redirect_uri[..LOOPBACK.len() + start])
+    }
+
+    /// Where the browser brings the code or the error. `issuer` is the service's public URL (RFC 9207).
+    pub fn response(&self, result: Result<&str, &Error>, issuer: &str) -> String {
+        let mut query = match result {
+            Ok(code) => vec![("code", code)],
+            Err(error) => vec![("error", error.code), ("error_description", error.description.as_str())],
+        };
+        query.extend((!self.state.is_empty()).then_some(("state", self.state.as_str())));
+        query.push(("iss", issuer));
+        with_query(&self.redirect_uri, &query)
+    }
+}
+
+fn is_loopback(uri: &str) -> bool {
+    let Some(rest) = uri.strip_prefix(LOOPBACK).filter(|_| uri.len() <= MAX_REDIRECT_BYTES) else { return false };
+    let (port, path) = rest.split_once('/').unwrap_or((rest, ""));
+    let is_port = |digits: &str| !digits.starts_with(['+', '0']) && digits.parse::<u16>().is_ok();
+    (port.is_empty() || port.strip_prefix(':').is_some_and(is_port)) && path.bytes().all(|byte| is_unreserved(byte) || byte == b'/')
+}
+
+fn is_unreserved(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || b"-._~".contains(&byte)
+}
+
+/// RFC 7636, 4.1.
+pub(super) fn is_verifier(text: &str) -> bool {
+    (43..=128).contains(&text.len()) && text.bytes().all(is_unreserved)
+}
+
+/// The method S256 of RFC 7636, 4.2.
+pub(crate) fn challenge_of(verifier: &str) -> String {
+    URL_SAFE_NO_PAD.encode(digest(&SHA256, verifier.as_bytes()))
+}
+
+/// Keeps a query that `url` already has (RFC 6749, 3.1).
+pub(crate) fn with_query(url: &str, pairs: &[(&str, &str)]) -> String {
+    let query = serde_urlencoded::to_string(pairs).expect("pairs of strings serialise");
+    format!("{url}{}{query}", if url.contains('?') { '&' } else { '?' })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The example of RFC 7636, appendix B.
+    const VERIFIER: &str = "dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk";
+    const CHALLENGE: &str = "E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM";
+
+    fn parse(name: &str, value: &str) -> Result<Authorization, Invalid> {
+        let mut query = vec![
+            ("response_type", "code"),
+            ("client_id", CLIENT_ID),
+            ("redirect_uri", "http://127.0.0.1:5000/callback"),
+            ("state", "a&b"),
+            ("code_challenge", CHALLENGE),
+            ("code_challenge_method", "S256"),
+            ("account", "abcdefghij"),
+        ];
+        query.retain(|(other, _)| *other != name);
+        query.push((name, value));
+        Authorization::parse(&serde_urlencoded::to_string(query).unwrap())
+    }
+
+    #[test]
+    fn the_challenge_is_the_rfcs() {
+        assert_eq!(challenge_of(VERIFIER), CHALLENGE);
+        assert!(is_verifier(VERIFIER) && !is_verifier(&VERIFIER[1..]));
+    }
+
+    #[test]
+    fn a_response_has_the_state_and_the_issuer() {
+        let client = parse("unknown", "ignored").unwrap().client;
+        assert_eq!(client.origin(), "http://127.0.0.1:5000");
+        assert_eq!(client.response(Ok("c"), "https://w"), "http://127.0.0.1:5000/callback?code=c&state=a%26b&iss=https%3A%2F%2Fw");
+        assert_eq!(with_query("https://a/b?p=1", &[("q", "2")]), "https://a/b?p=1&q=2");
+    }
+
+    #[test]
+    fn the_browser_is_sent_only_to_its_own_machine() {
+        for uri in ["http://127.0.0.1", "http://127.0.0.1:1", "http://127.0.0.1:65535/a/b.c"] {
+            assert!(parse("redirect_uri", uri).is_ok(), "{uri}");
+        }
+        for uri in [
+            "",
+            "http://localhost:1/",
+            "https://127.0.0.1:1/",
+            "http://127.0.0.10:1/",
+            "http://127.0.0.1.example/",
+            "http://127.0.0.1:1@a.example/",
+            "http://127.0.0.1:1\\@a.example/",
+            "http://127.0.0.1:65536/",
+            "http://127.0.0.1:+1/",
+            "http://127.0.0.1:1/?a",
+            "http://127.0.0.1:1/#a",
+            "http://127.0.0.1:1/; script-src *",
+        ] {
+            assert!(matches!(parse("redirect_uri", uri), Err(Invalid::ForPerson(_))), "{uri}");
+        }
+        assert!(matches!(parse("client_id", "other"), Err(Invalid::ForPerson(_))));
+        assert!(matches!(Authorization::parse("state=a&state=b"), Err(Invalid::ForPerson(message)) if message.contains("duplicate")));
+    }
+
+    #[test]
+    fn other_errors_go_to_the_client() {
+        for (name, value, code) in [
+            ("response_type", "token", "unsupported_response_type"),
+            ("code_challenge_method", "plain", "invalid_request"),
+            ("code_challenge_method", "", "invalid_request"),
+            ("code_challenge", "", "invalid_request"),
+            ("scope", "admin", "invalid_scope"),
+            ("account", "", "invalid_request"),
+        ] {
+            assert!(matches!(parse(name, value), Err(Invalid::ForClient(sent)) if sent.1.code == code), "{name}={value}");
+        }
+    }
+}
