@@ -56,7 +56,7 @@ pub struct Config {
     pub signups_per_hour: u32,
     /// Maximum requests per second from one IP address. Requests with a valid API key count separately for each account.
     /// Bursts may be ten times as large.
-    #[arg(long, default_value_t = 50)]
+    #[arg(long, env = "WHEELHOUSE_REQUESTS_PER_SECOND", default_value_t = 50)]
     pub requests_per_second: u32,
     /// Addresses or CIDRs of load balancers. Their connections must start with a PROXY protocol v2 header, which names the client.
     #[arg(long, value_name = "CIDR", value_delimiter = ',')]

@@ -449,7 +449,7 @@ fn strangers_find_nothing(first: &Tenant, second: &Tenant) {
     let mut asked = BTreeSet::new();
     for line in ROUTES.lines().filter(|line| line.contains(".route(") && line.contains('{') && !line.contains("/assets/")) {
         let route = line.split('"').nth(1).expect("a path");
-        let id = ids.iter().find(|(part, _)| route.contains(part)).map_or("", |(_, id)| id);
+        let id = ids.iter().find(|(part, _)| route.contains(part)).map_or("none", |(_, id)| id);
         let path = route.replace("{name}", "alpha").replace("{id}", id).replace("{group}", "workers");
         if line.contains("post(") {
             let answer =

@@ -29,6 +29,15 @@ const ROUTES: &[(&str, &str, &str, Stranger)] = &[
     ("post", "/v1/tenants", r#"{"name":"third","email":"third@example.com"}"#, Open(201)),
     ("get", "/v1/tenants/me", "", OwnOnly(200)),
     ("delete", "/v1/tenants/me", "", OwnOnly(202)),
+    ("get", "/v1/whoami", "", OwnOnly(200)),
+    // Before the stranger has a second key.
+    ("delete", "/v1/whoami", "", OwnOnly(409)),
+    ("post", "/v1/members", r#"{"user":"acme:ada","role":"owner"}"#, OwnOnly(422)),
+    ("get", "/v1/members", "", OwnOnly(200)),
+    ("delete", "/v1/members/{id}", "", NotFound),
+    ("get", "/v1/settings", "", OwnOnly(200)),
+    ("patch", "/v1/settings", r#"{"maxCredentialDays":0}"#, OwnOnly(200)),
+    ("delete", "/v1/api-keys", "", OwnOnly(400)),
     ("post", "/v1/api-keys", r#"{"description":"made by a stranger"}"#, OwnOnly(201)),
     ("get", "/v1/api-keys", "", OwnOnly(200)),
     ("delete", "/v1/api-keys/{id}", "", NotFound),
@@ -55,6 +64,8 @@ const ROUTES: &[(&str, &str, &str, Stranger)] = &[
     ("get", "/v1/clusters/{name}", "", NotFound),
     ("patch", "/v1/clusters/{name}", r#"{"suspended":true}"#, NotFound),
     ("delete", "/v1/clusters/{name}", "", NotFound),
+    ("post", "/v1/clusters/{name}/tokens", "", NotFound),
+    ("get", "/v1/clusters/{name}/connection", "", NotFound),
     ("post", "/v1/clusters/{name}/kubeconfigs", r#"{"description":"made by a stranger"}"#, NotFound),
     ("get", "/v1/clusters/{name}/kubeconfigs", "", NotFound),
     ("delete", "/v1/clusters/{name}/kubeconfigs/{id}", "", NotFound),
@@ -211,8 +222,11 @@ impl World {
     /// A row's path with the first tenant's names and ids.
     fn path(&self, path: &str) -> String {
         let id = [("/api-keys/", &self.api_key), ("/kubeconfigs/", &self.kubeconfig), ("/node-tokens/", &self.node_token)];
-        let id =
-            id.into_iter().chain([("/deleted-clusters/", &self.cluster_id)]).find(|(part, _)| path.contains(part)).map_or("", |(_, id)| id.as_str());
+        let id = id
+            .into_iter()
+            .chain([("/deleted-clusters/", &self.cluster_id)])
+            .find(|(part, _)| path.contains(part))
+            .map_or("none", |(_, id)| id.as_str());
         path.replace("{name}", "alpha").replace("{group}", "workers").replace("{id}", id)
     }
 

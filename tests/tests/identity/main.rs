@@ -4,3 +4,4 @@ mod addresses;
 mod fleet;
 mod issuer;
 mod replicas;
+mod roles;
