@@ -30,7 +30,7 @@ pub enum Command {
         /// Name of the provider.
         name: String,
     },
-    /// Remove a provider with all its members and logins.
+    /// Remove a provider that has no members, and revoke its logins.
     #[command(visible_alias = "rm")]
     Remove {
         /// Name of the provider.
@@ -83,11 +83,7 @@ pub async fn run(connection: &Connection, output: Output, command: Command) -> R
         Command::Get { name } => output::result(if output.is_table() { Output::Yaml } else { output }, &api.identity_provider(&name).await?, ""),
         Command::Remove { name } => {
             api.delete_identity_provider(&name).await?;
-            output::result(
-                output,
-                &json!({"name": name, "state": "Removed"}),
-                &format!("Identity provider {name} removed, with its members and logins."),
-            );
+            output::result(output, &json!({"name": name, "state": "Removed"}), &format!("Identity provider {name} removed."));
         }
         Command::Test { name } => test(&api, output, &name).await?,
     }

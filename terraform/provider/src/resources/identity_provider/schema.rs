@@ -24,7 +24,7 @@ pub fn schema() -> Schema {
     ];
     let user_rule = vec![Attribute::text("expression", "CEL over `user` that must be true.").required(), message()];
     Schema::new(
-        "Manages an OpenID Connect provider, for people or CI jobs. Destroying it also removes its members and logins.",
+        "Manages an OpenID Connect provider, for people or CI jobs. It cannot be destroyed while it has members.",
         vec![
             Attribute::text("name", "Name of the provider, unique within the account.").required().replaces().check(NAME),
             Attribute::new("issuer", Kind::Object(issuer()), "Who issues the tokens, and for whom.").required(),
