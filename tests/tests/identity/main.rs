@@ -1,6 +1,7 @@
 //! People, machines and workloads: roles, logins, cluster tokens, the public issuer and allowed addresses.
 
 mod addresses;
+mod cli;
 mod fleet;
 mod issuer;
 mod replicas;

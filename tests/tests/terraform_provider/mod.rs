@@ -3,6 +3,7 @@
 pub mod backups;
 pub mod children;
 mod edge_values;
+mod identity;
 pub mod old_states;
 mod plugin;
 mod releases;

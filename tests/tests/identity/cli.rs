@@ -1,0 +1,156 @@
+//! The command line as an owner and a CI job use it, on a service that got its settings from the flags of `wheelhouse up`.
+
+use std::fs;
+
+use serde_json::{Value, json};
+use wheelhouse_tests::identity::{Account, Company, Provider, Reply, SOON};
+use wheelhouse_tests::{Options, Ran, Service, Tenant, free_port, until};
+
+const JOB: &str = "github:repo:acme/shop:pull_request";
+
+#[test]
+fn an_owner_admits_a_ci_job_with_the_command_line_alone() {
+    let provider = Provider::start();
+    let issuer = format!("127.0.0.1:{}", free_port());
+    let mut service = Service::stopped(Options::default());
+    service.up_with(&["--egress-allow", provider.address(), "--issuer-listen", &issuer]);
+    let company = Company { service, provider };
+    let account = company.sign_up("acme");
+    let job = company.service.visitor("job");
+    account.cluster("pr-1");
+
+    the_preset_refuses_another_owner(&company, &account);
+    a_job_logs_in_with_githubs_token(&company, &account, &job);
+    the_kubeconfig_outlasts_logins(&company, &account, &job);
+    a_key_from_the_environment_never_falls_back_to_the_profile(&account.tenant);
+    up_serves_the_issuer(&account, &issuer);
+    the_address_list_is_set_and_removed(&account.tenant);
+    a_removed_member_is_refused(&company, &account, &job);
+}
+
+fn run(tenant: &Tenant, line: &str) -> Ran {
+    tenant.run(&line.split(' ').collect::<Vec<_>>())
+}
+
+/// Runs a command with more variables.
+fn run_with(tenant: &Tenant, line: &str, variables: &[(&str, &str)]) -> Ran {
+    let mut command = tenant.command(&line.split(' ').collect::<Vec<_>>());
+    Ran::of_output(command.env_remove("ACTIONS_ID_TOKEN_REQUEST_URL").envs(variables.iter().copied()).output().expect("the program runs"))
+}
+
+/// Writes a file next to the tenant's configuration, and returns its path.
+fn file(tenant: &Tenant, name: &str, content: &str) -> String {
+    let path = tenant.config().join(name);
+    fs::write(&path, content).expect("the file is written");
+    path.display().to_string()
+}
+
+fn job_token(company: &Company, account: &Account, owner_id: &str) -> String {
+    company.provider.sign(&json!({"aud": account.audience, "sub": "repo:acme/shop:pull_request", "repository_owner_id": owner_id}))
+}
+
+fn log_in(company: &Company, account: &Account, job: &Tenant) -> Ran {
+    let line = format!("login --account {} --provider github -o json", account.id);
+    run_with(job, &line, &[("WHEELHOUSE_ID_TOKEN", format!("{}\r\n", job_token(company, account, "42")).as_str())])
+}
+
+fn the_preset_refuses_another_owner(company: &Company, account: &Account) {
+    let owner = &account.tenant;
+    let settings = file(owner, "github.json", &json!({"issuer": {"certificateAuthority": company.provider.ca()}}).to_string());
+    let added = run(owner, &format!("provider add github --github-owner-id 42 --url {} -f {settings} -o json", company.provider.url())).json();
+    assert_eq!(added["issuer"]["audiences"], json!([account.audience]));
+    run(owner, &format!("member add --user {JOB} --role admin --cluster pr-*")).ok();
+    let test = |owner_id: &str| {
+        let token = fs::File::open(file(owner, "token", &format!("\u{feff}{}\r\n", job_token(company, account, owner_id)))).expect("the token");
+        Ran::of_output(owner.command(&["provider", "test", "github"]).stdin(token).output().expect("the program runs"))
+    };
+    let accepted = test("42").ok();
+    assert!(accepted.contains(JOB) && accepted.contains("admin on pr-*"), "{accepted}");
+    let refused = test("43");
+    assert!(refused.code == 1 && refused.err.contains("claimValidationRules[0]"), "{refused:?}");
+}
+
+/// The test's provider also stands in for the runner's token service.
+fn a_job_logs_in_with_githubs_token(company: &Company, account: &Account, job: &Tenant) {
+    let line = format!("login --account {} --provider github -o json", account.id);
+    let missing = run_with(job, &line, &[]);
+    assert!(missing.code == 2 && missing.err.contains("id-token: write") && missing.err.contains(&account.audience), "{missing:?}");
+
+    company.provider.reply("/idtoken", Reply::Json(json!({"value": job_token(company, account, "42")})));
+    let url = format!("{}/idtoken?api-version=2.0", company.provider.url());
+    let roots = file(job, "roots.crt", company.provider.ca());
+    let runner = [("ACTIONS_ID_TOKEN_REQUEST_URL", url.as_str()), ("ACTIONS_ID_TOKEN_REQUEST_TOKEN", "runner"), ("SSL_CERT_FILE", roots.as_str())];
+    let login = run_with(job, &line, &runner).json();
+    assert_eq!([&login["user"], &login["profile"]], [JOB, "acme-login"]);
+    assert_eq!(run(job, "whoami -o json").json()["grants"], json!([{"role": "admin", "clusters": ["pr-*"]}]));
+    run(job, "cluster events pr-1").ok();
+    assert_eq!(run(job, "cluster kubeconfig pr-1 --certificate").code, 4);
+}
+
+fn the_kubeconfig_outlasts_logins(company: &Company, account: &Account, job: &Tenant) {
+    let kubectl = job.kubectl_with("pr-1", &[]);
+    let name = || kubectl.run(&["auth", "whoami", "-o", "jsonpath={.status.userInfo.username}"]);
+    assert!(!kubectl.kubeconfig().contains("whr_"));
+    assert_eq!(name().ok(), JOB);
+
+    let token = |flags: &str| run(job, &format!("cluster token pr-1 -o name{flags}")).ok();
+    let first = token("");
+    assert_eq!(token(""), first, "it is cached");
+    assert_ne!(token(" --refresh"), first);
+
+    run(&account.tenant, &format!("api-key revoke --user {JOB}")).ok();
+    let revoked = until("the login is refused", SOON, || Some(run(job, "cluster list")).filter(|ran| ran.code == 4));
+    assert!(revoked.err.contains(&format!("wheelhouse login --account {}", account.id)), "{revoked:?}");
+    // The first replaces a revoked login, and the second a valid one.
+    for _ in 0..2 {
+        assert_eq!(log_in(company, account, job).json()["profile"], "acme-login");
+    }
+    run(job, "profile use local").ok();
+    assert_eq!(name().ok(), JOB);
+
+    run(job, "profile use acme-login").ok();
+    let key = run(job, "whoami -o json").json()["keyId"].clone();
+    run(job, "logout").ok();
+    let keys = run(&account.tenant, "api-key list -o json").json();
+    assert!(keys["items"].as_array().expect("a list").iter().all(|listed| listed["id"] != key), "logging out revokes the login: {keys}");
+    assert_ne!(name().code, 0);
+}
+
+fn a_key_from_the_environment_never_falls_back_to_the_profile(owner: &Tenant) {
+    let key = run(owner, "api-key create --role viewer --cluster pr-* --ttl 1h").ok();
+    let viewer = [("WHEELHOUSE_API_KEY", key.trim())];
+    let kubeconfig = run_with(owner, "cluster kubeconfig pr-1", &viewer).ok();
+    assert!(!kubeconfig.contains(key.trim()) && kubeconfig.contains("--key-from-env"), "{kubeconfig}");
+    assert_eq!(run(owner, "cluster token pr-1 --key-from-env").code, 4);
+    assert_eq!(run_with(owner, "cluster token pr-1 --key-from-env", &viewer).json()["kind"], "ExecCredential");
+    assert_eq!(run_with(owner, "cluster delete pr-1 --yes", &viewer).code, 4);
+}
+
+fn up_serves_the_issuer(account: &Account, listen: &str) {
+    let url = run(&account.tenant, "cluster issuer pr-1").ok();
+    let path = url.trim().strip_prefix(&format!("https://{listen}")).expect("the issuer is below the listener");
+    let mut verifier = account.api.anonymous();
+    listen.clone_into(&mut verifier.address);
+    let discovery = format!("{path}/.well-known/openid-configuration");
+    let document = until("the issuer is published", SOON, || Some(verifier.get(discovery.as_str())).filter(|answer| answer.status == 200)).json();
+    assert_eq!(document["issuer"], url.trim());
+    assert_ne!(run(&account.tenant, "cluster issuer pr-1 disable").ok(), url);
+    assert_eq!(run(&account.tenant, "cluster issuer pr-1 enable").ok(), url);
+}
+
+fn the_address_list_is_set_and_removed(owner: &Tenant) {
+    let list = |words: &str| -> Value { run(owner, &format!("cluster allow pr-1 -o json{words}")).json()["allowedAddresses"].clone() };
+    assert_eq!(list(" 127.0.0.0/8 192.0.2.7"), json!(["127.0.0.0/8", "192.0.2.7"]));
+    assert_eq!(list(""), json!(["127.0.0.0/8", "192.0.2.7"]));
+    assert_eq!(list(" --all"), json!([]));
+}
+
+fn a_removed_member_is_refused(company: &Company, account: &Account, job: &Tenant) {
+    let owner = &account.tenant;
+    let removed = run(owner, &format!("member remove --user {JOB}"));
+    assert!(removed.code == 0 && removed.err.contains("audit.log"), "{removed:?}");
+    assert_eq!(run(owner, &format!("member remove --user {JOB}")).code, 3);
+    until("the job cannot log in", SOON, || (log_in(company, account, job).code != 0).then_some(()));
+    run(owner, "provider remove github").ok();
+    assert_eq!(run(owner, "provider list -o json").json()["items"], json!([]));
+}
