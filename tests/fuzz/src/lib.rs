@@ -6,6 +6,7 @@
 #![allow(clippy::unwrap_used, reason = "a target fails by panicking")]
 
 mod documents;
+mod logins;
 mod requests;
 pub mod shortcuts;
 mod streams;
@@ -46,7 +47,7 @@ pub struct Target {
 impl Target {
     /// Returns all targets.
     pub fn all() -> impl Iterator<Item = &'static Self> {
-        [streams::TARGETS, tunnel::TARGETS, requests::TARGETS, documents::TARGETS, shortcuts::TARGETS].into_iter().flatten()
+        [streams::TARGETS, tunnel::TARGETS, requests::TARGETS, logins::TARGETS, documents::TARGETS, shortcuts::TARGETS].into_iter().flatten()
     }
 
     /// Returns the target of this name, and panics if there is none.
