@@ -4,5 +4,6 @@ mod addresses;
 mod cli;
 mod fleet;
 mod issuer;
+mod providers;
 mod replicas;
 mod roles;

@@ -1,0 +1,270 @@
+//! Identity providers and logins against a provider whose every response the test sets. The tests with oidc-provider show that a real one works.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+use wheelhouse_tests::identity::{Account, Company, Provider, Reply, SOON, merged};
+use wheelhouse_tests::{Answer, Https, Options, Process, Request, until};
+
+const PROVIDERS: &str = "/v1/identity-providers";
+const ACME: &str = "/v1/identity-providers/acme";
+
+/// The example of RFC 7636, appendix B.
+const VERIFIER: &str = "dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk";
+const CHALLENGE: &str = "E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM";
+
+/// Nothing listens there: the test reads redirects and does not follow them.
+const CLI: &str = "http://127.0.0.1:1/callback";
+
+#[test]
+fn providers_are_checked_and_vouch_only_for_their_account() {
+    let second = Provider::start();
+    let company = Company::allowing(&[second.address()], Options::default());
+    a_bad_provider_is_refused_with_its_cause(&company, &second);
+    a_test_names_the_user_or_the_rule(&company);
+    an_account_gains_nothing_by_naming_the_issuer_of_another(&company, &second);
+    unknown_keys_and_a_hanging_provider_stop_no_login(&company, &second);
+    a_removed_provider_takes_its_logins(&company);
+
+    let account = company.account_with("browser", json!({"issuer": {"audiences": ["app"]}, "login": {"clientID": "app", "clientSecret": "hunter2"}}));
+    account.add_user("ada", "viewer", &["*"]);
+    let shown = account.api.get(ACME);
+    assert!(shown.json()["login"]["hasClientSecret"] == true && !shown.body.contains("hunter2") && !shown.body.contains("sealed"), "{shown:?}");
+    a_callback_counts_only_for_the_login_that_began(&company, &account);
+    a_code_works_once_in_any_process(&company, &account);
+}
+
+#[track_caller]
+fn assert_refused(answer: &Answer, status: u16, cause: &str) {
+    assert!(answer.status == status && answer.body.contains(cause), "expected {status} with {cause:?}: {answer:?}");
+}
+
+fn key_count(account: &Account) -> usize {
+    account.api.get("/v1/api-keys").json()["items"].as_array().expect("a list").len()
+}
+
+fn a_bad_provider_is_refused_with_its_cause(company: &Company, second: &Provider) {
+    let account = company.sign_up("careless");
+    let add = |changes: Value| account.add_provider(&merged(company.provider_for(&account.id), &changes));
+    // The service has no exception for this one.
+    let private = Provider::start();
+    let url = company.provider.url();
+    for (changes, cause) in [
+        (json!({"name": "system"}), "is reserved"),
+        (json!({"issuer": {"url": format!("{url}/")}}), "trailing slash"),
+        (json!({"issuer": {"url": format!("{url}/other")}}), "status 404"),
+        (json!({"issuer": {"url": private.url(), "certificateAuthority": private.ca()}}), "--egress-allow"),
+        (json!({"issuer": {"certificateAuthority": second.ca()}}), "TLS handshake"),
+        (json!({"issuer": {"certificateAuthority": "text"}}), "issuer.certificateAuthority"),
+        (json!({"claimValidationRules": [{"expression": "claims.a =="}]}), "claimValidationRules[0].expression"),
+        (json!({"jwks": {"keys": []}}), "jwks"),
+    ] {
+        assert_refused(&add(changes), 422, cause);
+    }
+
+    let at_second = || add(json!({"issuer": {"url": second.url(), "certificateAuthority": second.ca()}}));
+    let private_keys = format!("{}{}", private.url(), Provider::KEYS);
+    second.reply(Provider::DISCOVERY, Reply::Json(merged(second.discovery(), &json!({"jwks_uri": private_keys}))));
+    assert_refused(&at_second(), 422, "not a public address");
+    second.reply(Provider::DISCOVERY, Reply::Json(second.discovery()));
+    second.reply(Provider::KEYS, Reply::Raw(format!("HTTP/1.1 302 Found\r\nLocation: {private_keys}\r\nContent-Length: 8\r\n\r\ninternal")));
+    let redirected = at_second();
+    assert_refused(&redirected, 422, "redirects are not followed");
+    assert!(!redirected.body.contains("internal"), "{redirected:?}");
+    second.reply(Provider::KEYS, Reply::Json(second.jwks()));
+
+    assert!(private.requests().is_empty());
+    assert_eq!(account.api.get(PROVIDERS).json()["items"], json!([]));
+}
+
+fn a_test_names_the_user_or_the_rule(company: &Company) {
+    let account = company.account_with("tester", json!({"claimValidationRules": [{"expression": "claims.sub != 'root'"}]}));
+    account.add_group("sre", "admin", &["pr-*"]);
+    let test = |token: String| account.api.send(&Request::new("POST", format!("{ACME}/test"), json!({"token": token}).to_string())).json();
+    let accepted = test(account.id_token("ada", &["sre", "system:masters"]) + "\r\n");
+    assert_eq!((&accepted["user"], &accepted["groups"]), (&json!("acme:ada"), &json!(["acme:sre", "acme:system:masters"])));
+    assert_eq!(accepted["grants"], json!([{"role": "admin", "clusters": ["pr-*"]}]));
+    let refused = test(account.id_token("root", &["sre"]));
+    assert_eq!((&refused["accepted"], &refused["rule"]), (&json!(false), &json!("claimValidationRules[0]")));
+    assert!(refused["message"].to_string().contains("claims.sub != 'root'"), "{refused}");
+
+    let exchanged = account.exchange(&account.id_token("root", &["sre"]));
+    assert_refused(&exchanged, 400, "claimValidationRules[0]");
+    assert!(!exchanged.body.contains("claims.sub"), "a stranger does not see the rule's text: {exchanged:?}");
+    assert_refused(&account.exchange(&account.id_token("bob", &[])), 400, "not a member");
+    assert_eq!(key_count(&account), 1);
+}
+
+fn an_account_gains_nothing_by_naming_the_issuer_of_another(company: &Company, second: &Provider) {
+    let issuer = company.provider.url();
+    second.reply("/copy", Reply::Json(merged(second.discovery(), &json!({"issuer": issuer}))));
+    let victim = company.account("victim");
+    let copier =
+        company.account_with("copier", json!({"issuer": {"discoveryURL": format!("{}/copy", second.url()), "certificateAuthority": second.ca()}}));
+    let replayer = company.account_with("replayer", json!({"issuer": {"audiences": [victim.audience]}}));
+    for account in [&victim, &copier, &replayer] {
+        account.add_user("ada", "admin", &["*"]);
+    }
+    // Both providers call their key `key-1`.
+    let forged = |account: &Account| account.exchange(&second.sign(&json!({"iss": issuer, "aud": account.audience, "sub": "ada"})));
+    assert_eq!(forged(&copier).status, 200);
+    assert_refused(&forged(&victim), 400, "signature");
+    let token = victim.id_token("ada", &[]);
+    assert_eq!(victim.exchange(&token).status, 200);
+    assert_refused(&replayer.exchange(&token), 400, "audience");
+}
+
+fn unknown_keys_and_a_hanging_provider_stop_no_login(company: &Company, second: &Provider) {
+    let at_second = json!({"issuer": {"url": second.url(), "certificateAuthority": second.ca()}});
+    let (warm, cold) = (company.account_with("warm", at_second.clone()), company.account_with("cold", at_second));
+    warm.add_user("ada", "viewer", &["*"]);
+    let exchange =
+        |account: &Account, header: Value| account.exchange(&second.sign_with_header(&header, &json!({"aud": account.audience, "sub": "ada"})));
+    let before = second.requests().len();
+    assert_eq!(exchange(&warm, json!({})).status, 200);
+    for id in 0..5 {
+        assert_refused(&exchange(&warm, json!({"kid": format!("random-{id}")})), 400, "no key");
+    }
+    assert_eq!(second.requests()[before..], [Provider::DISCOVERY, Provider::KEYS]);
+
+    second.reply(Provider::DISCOVERY, Reply::Hang);
+    std::thread::scope(|scope| {
+        let (anonymous, request) = (cold.api.anonymous(), cold.exchange_request(&second.sign(&json!({"aud": cold.audience, "sub": "ada"}))));
+        let hanging = scope.spawn(move || anonymous.send(&request));
+        until("the provider is asked", SOON, || (second.requests().len() > before + 2).then_some(()));
+        assert_eq!(exchange(&warm, json!({})).status, 200);
+        assert_refused(&hanging.join().expect("curl ends"), 503, "no response within 10 seconds");
+    });
+    assert_refused(&exchange(&cold, json!({})), 503, "temporarily_unavailable");
+    assert_eq!(second.requests().len(), before + 3, "a failure is remembered too");
+}
+
+fn a_removed_provider_takes_its_logins(company: &Company) {
+    let account = company.account("leaving");
+    let member = account.add_user("ada", "viewer", &["*"]);
+    let ada = account.log_in("ada", &[]);
+    let remove = || account.api.send(&Request::new("DELETE", ACME, ""));
+    assert_refused(&remove(), 409, "acme:ada");
+    account.remove_member(&member);
+    assert_eq!(remove().status, 204);
+    account.add_provider(&company.provider_for(&account.id)).json();
+    account.add_user("ada", "viewer", &["*"]);
+    assert_eq!(ada.get("/v1/whoami").status, 401);
+}
+
+/// Keeps cookies, and follows no redirect.
+#[derive(Clone)]
+struct Browser {
+    api: Https,
+    cookies: BTreeMap<String, String>,
+}
+
+impl Browser {
+    fn of(account: &Account) -> Self {
+        Self { api: account.api.anonymous(), cookies: BTreeMap::new() }
+    }
+
+    fn send(&mut self, request: &Request) -> Answer {
+        let cookies: Vec<_> = self.cookies.iter().map(|(name, value)| format!("{name}={value}")).collect();
+        let answer = self.api.with_header(format!("Cookie: {}", cookies.join("; "))).send(request);
+        let set = answer.headers.get("set-cookie").into_iter().flatten().filter_map(|cookie| cookie.split(';').next()?.split_once('='));
+        self.cookies.extend(set.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        answer
+    }
+
+    /// Begins a login at `path`, and lets the provider vouch with `claims`. Returns the request with which the provider sends the browser back.
+    fn visit_provider(&mut self, company: &Company, path: &str, claims: &Value) -> Request {
+        let query = redirect_query(&self.send(&Request::get(path)));
+        assert_eq!((query["client_id"].as_str(), query["code_challenge_method"].as_str()), ("app", "S256"));
+        let token = company.provider.sign(&merged(json!({"aud": "app", "sub": "ada", "nonce": query["nonce"]}), claims));
+        company.provider.reply("/token", Reply::Json(json!({"id_token": token})));
+        let callback = query["redirect_uri"].strip_prefix(&company.service.api_url()).expect("the callback is below the public URL");
+        Request::get(format!("{callback}?code=c&state={}", query["state"]))
+    }
+}
+
+#[track_caller]
+fn redirect_query(answer: &Answer) -> BTreeMap<String, String> {
+    assert_eq!(answer.status, 303, "{answer:?}");
+    let (_, query) = answer.header("location").split_once('?').expect("the redirect has a query");
+    form_urlencoded::parse(query.as_bytes()).into_owned().collect()
+}
+
+fn a_callback_counts_only_for_the_login_that_began(company: &Company, account: &Account) {
+    let start = format!("/sign-in/{}/acme", account.id);
+    let mut browser = Browser::of(account);
+    for (claims, cause) in [(json!({"nonce": "other"}), "nonce"), (json!({"azp": "other"}), "azp"), (json!({"sub": "bob"}), "not a member")] {
+        let callback = browser.visit_provider(company, &start, &claims);
+        assert_refused(&browser.send(&callback), 403, cause);
+    }
+    let other = company.account_with("mixed", json!({"issuer": {"audiences": ["app"]}, "login": {"clientID": "app"}}));
+    let callback = browser.visit_provider(company, &format!("{start}?next=/usage"), &json!({}));
+    let redeemed = || company.provider.requests().iter().filter(|path| *path == "/token").count();
+    let before = redeemed();
+    assert_refused(&Browser::of(account).send(&callback), 400, "another browser");
+    assert_refused(&browser.send(&Request::get(format!("{}x", callback.path))), 400, "another browser");
+    assert_refused(&browser.clone().send(&Request::get(format!("{}&iss=https://other.example", callback.path))), 403, "iss");
+    assert_refused(&browser.clone().send(&Request::get(callback.path.replace(&account.id, &other.id))), 403, "did not begin");
+    assert_eq!((redeemed(), key_count(account)), (before, 1), "no code was sent on, and nothing was stored");
+
+    let signed_in = browser.send(&callback);
+    assert_eq!((signed_in.status, signed_in.header("location")), (303, "/usage"), "{signed_in:?}");
+    assert_eq!(["/clusters", "/identity-providers"].map(|path| browser.send(&Request::get(path)).status), [200, 403]);
+}
+
+fn a_code_works_once_in_any_process(company: &Company, account: &Account) {
+    let api = account.api.anonymous();
+    let restart = || {
+        let running = || Process::of_api(&company.service.data(), &api.address);
+        let process = running().expect("the API runs");
+        process.signal("KILL").expect("the API takes a signal");
+        until("the API is started again", SOON, || running().filter(|now| *now != process));
+        until("the API answers again", SOON, || (api.get("/readyz").status == 200).then_some(()));
+    };
+    let start = format!(
+        "/oauth/authorize?response_type=code&client_id=wheelhouse-cli&redirect_uri={CLI}&state=s&code_challenge={CHALLENGE}\
+         &code_challenge_method=S256&account={}",
+        account.id
+    );
+    let decide = |browser: &mut Browser, page: &Answer, decision: &str| {
+        let value = |name: &str| {
+            let (_, rest) = page.body.split_once(&format!(r#"name="{name}" value=""#)).unwrap_or_else(|| panic!("no field {name}: {page:?}"));
+            rest.split('"').next().unwrap_or_default().to_owned()
+        };
+        let (token, question) = (value("idempotency-key"), value("question"));
+        let fields = [("idempotency-key", token.as_str()), ("question", question.as_str()), ("decision", decision)];
+        redirect_query(&browser.send(&Request::form("/oauth/authorize", &fields)))
+    };
+    let redeem = |code: &str, verifier: &str, redirect_uri: &str| {
+        let grant = [("grant_type", "authorization_code"), ("client_id", "wheelhouse-cli")];
+        api.send(&Request::form(
+            "/oauth/token",
+            &[&grant[..], &[("code", code), ("code_verifier", verifier), ("redirect_uri", redirect_uri)]].concat(),
+        ))
+    };
+    let (mut browser, keys) = (Browser::of(account), key_count(account));
+
+    let callback = browser.visit_provider(company, &start, &json!({}));
+    let page = browser.send(&callback);
+    assert!(page.header("content-security-policy").contains("form-action 'self' http://127.0.0.1:1;"), "{page:?}");
+    assert_eq!(decide(&mut browser, &page, "deny")["error"], "access_denied");
+    assert_refused(&redeem(&decide(&mut browser, &page, "allow")["code"], VERIFIER, CLI), 400, "invalid_grant");
+    assert_eq!(key_count(account), keys);
+
+    let callback = browser.visit_provider(company, &start, &json!({}));
+    restart();
+    let page = browser.send(&callback);
+    let response = decide(&mut browser, &page, "allow");
+    assert_eq!((response["state"].as_str(), &response["iss"]), ("s", &company.service.api_url()));
+    let code = &response["code"];
+    assert_refused(&redeem(code, &VERIFIER.to_uppercase(), CLI), 400, "code_verifier");
+    assert_refused(&redeem(code, VERIFIER, "http://127.0.0.1:2/callback"), 400, "redirect_uri");
+    let ada = api.with_bearer(redeem(code, VERIFIER, CLI).json()["access_token"].as_str().expect("a key"));
+    assert_eq!((ada.get("/v1/whoami").status, key_count(account)), (200, keys + 1));
+
+    restart();
+    for _ in 0..2 {
+        assert_refused(&redeem(code, VERIFIER, CLI), 400, "used before");
+        assert_eq!(ada.get("/v1/whoami").status, 401);
+    }
+}
