@@ -24,6 +24,12 @@ enum Stranger {
 
 use Stranger::{NotFound, Open, OwnOnly};
 
+/// An identity provider with the name of the first tenant's cluster. It has its own key, a public one of RFC 7517, so its issuer is not called.
+const PROVIDER: &str = concat!(
+    r#"{"name":"alpha","issuer":{"url":"https://issuer.invalid"},"claimMappings":{"username":{"claim":"sub"}},"jwks":{"keys":[{"kty":"EC","#,
+    r#""crv":"P-256","x":"MKBCTNIcKUSDii11ySs3526iDZ8AiTo7Tu6KPAqv7D4","y":"4Etl6SRW2YiLUrN5vfvVHuhp7x8PxltmWWlbbM4IFyM"}]}}"#
+);
+
 /// The tenant API: method, path, body. `{name}` is the first tenant's cluster, `{group}` its node group and `{id}` its own key, kubeconfig or node token.
 const ROUTES: &[(&str, &str, &str, Stranger)] = &[
     ("post", "/v1/tenants", r#"{"name":"third","email":"third@example.com"}"#, Open(201)),
@@ -41,6 +47,12 @@ const ROUTES: &[(&str, &str, &str, Stranger)] = &[
     ("post", "/v1/api-keys", r#"{"description":"made by a stranger"}"#, OwnOnly(201)),
     ("get", "/v1/api-keys", "", OwnOnly(200)),
     ("delete", "/v1/api-keys/{id}", "", NotFound),
+    ("post", "/v1/identity-providers", PROVIDER, OwnOnly(201)),
+    ("get", "/v1/identity-providers", "", OwnOnly(200)),
+    ("get", "/v1/identity-providers/{name}", "", NotFound),
+    ("put", "/v1/identity-providers/{name}", PROVIDER, NotFound),
+    ("delete", "/v1/identity-providers/{name}", "", NotFound),
+    ("post", "/v1/identity-providers/{name}/test", r#"{"token":"a.b.c"}"#, NotFound),
     ("get", "/v1/providers", "", OwnOnly(200)),
     ("get", "/v1/clusters/{name}/usage", "", NotFound),
     ("get", "/v1/clusters/{name}/backup", "", NotFound),
@@ -206,6 +218,7 @@ impl World {
         // Nobody makes its machine here, so it stays as it is.
         first.run(&["node-group", "create", "alpha", "workers", "--instance-types", "t3.micro", "--labels", "of=the-first"]).ok();
         let (first, second) = (first.api(), second.api());
+        first.send(&Request::new("POST", "/v1/identity-providers", PROVIDER)).json();
         let text = |path: &str, pointer: &str| {
             let answer = first.get(path).json();
             answer.pointer(pointer).and_then(Value::as_str).unwrap_or_else(|| panic!("{path} has no {pointer}: {answer}")).to_owned()
@@ -241,6 +254,7 @@ impl World {
         json!([
             read("/v1/tenants/me"),
             read("/v1/api-keys"),
+            read("/v1/identity-providers"),
             names,
             cluster,
             read("/v1/clusters/alpha/kubeconfigs"),
