@@ -174,3 +174,30 @@ pub fn refused(detail: impl Into<String>) -> Problem {
 fn unavailable(provider: &str, cause: &dyn std::fmt::Display) -> Problem {
     Problem::unavailable(format!("provider {provider:?} is unavailable: {cause}"))
 }
+
+#[cfg(test)]
+mod tests {
+    use std::future::{pending, ready};
+
+    use clap::Parser;
+    use futures::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn an_account_with_a_full_queue_is_refused_and_delays_no_other() {
+        let oidc = Oidc::new(&Config::parse_from(["api", "--kubeconfig=a", "--operator-key=b", "--tls-cert=c", "--tls-key=d"]));
+        let status =
+            |account: &str| oidc.in_turn(account, ready(Ok(200))).now_or_never().map(|step| step.unwrap_or_else(|problem| problem.status.as_u16()));
+        let mut flood = Vec::new();
+        for waiting in 1..=MAX_WAITING {
+            let mut step = Box::pin(oidc.in_turn("flooded", pending::<Result<(), Problem>>()));
+            assert!(step.as_mut().now_or_never().is_none());
+            flood.push(step);
+            assert_eq!(status("flooded"), (waiting == MAX_WAITING).then_some(429));
+        }
+        assert_eq!(status("other"), Some(200));
+        drop(flood);
+        assert_eq!(status("flooded"), Some(200));
+    }
+}
