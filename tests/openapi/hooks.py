@@ -43,6 +43,8 @@ def group_of(cluster: str) -> str:
 def real_id(operation: str) -> str:
     if operation == "undeleteCluster":
         return str(random.choice(api.call("GET", "/v1/deleted-clusters")["items"] or [{"id": "none"}])["id"])
+    if operation == "removeMember":
+        return "none"
     path = {"revokeApiKey": "api-keys", "revokeKubeconfig": "clusters/ready/kubeconfigs", "revokeNodeToken": "clusters/ready/node-tokens"}[operation]
     return str(api.call("POST", f"/v1/{path}", {})["id"])
 
@@ -71,6 +73,15 @@ def fill(fields: object) -> None:
             fill(value)
 
 
+def keep_local(body: object) -> None:
+    """The service calls a new provider's issuer, so a generated URL is replaced by the service's own, which it refuses."""
+    issuer = body.get("issuer") if isinstance(body, dict) else None
+    if isinstance(issuer, dict):
+        for field in ("url", "discoveryURL"):
+            if "://" in str(issuer.get(field)):
+                issuer[field] = f"{api.url}/{field}"
+
+
 def before_call(_context: Any, case: Any, _kwargs: dict[str, Any]) -> None:
     operation, path = case.operation.definition.raw["operationId"], case.path_parameters or {}
     if "name" in path and random.random() < REAL_SHARE:
@@ -84,6 +95,7 @@ def before_call(_context: Any, case: Any, _kwargs: dict[str, Any]) -> None:
     case.headers["Authorization"] = f"Bearer {doomed.key if operation == 'deleteTenant' else api.key}"
     fill(case.query)
     fill(case.body)
+    keep_local(case.body)
 
 
 def replace_newest(kind: str, name: str) -> None:
