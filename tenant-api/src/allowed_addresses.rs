@@ -10,7 +10,7 @@ use wheelhouse_kinds::fleet::{Cluster, NodeGroup, Role};
 
 use crate::account_settings::require_new_hosts;
 use crate::auth::Caller;
-use crate::cluster_access::bundle;
+use crate::cluster_access::{Connection, bundle};
 use crate::cluster_reader::ClusterReader;
 use crate::problem::Problem;
 use crate::state::App;
@@ -45,18 +45,18 @@ pub(crate) async fn require_nodes_pass(app: &App, caller: &Caller, cluster: &Clu
     let allowed = AddressList::new(list.iter().chain(own.flat_map(|group| &group.status).flat_map(|status| &status.addresses)));
     let mut nodes = connected_nodes(app, cluster).await?;
     nodes.retain(|_, address| {
-        let is_service = *address == Ipv4Addr::LOCALHOST || *address == Ipv6Addr::LOCALHOST;
+        let is_service = *address == Ipv4Addr::LOCALHOST || *address == Ipv6Addr::LOCALHOST || app.oidc.egress.filter().is_service_address(*address);
         !is_service && !allowed.allows(*address)
     });
     if nodes.is_empty() { Ok(()) } else { Err(Problem::conflict(lock_out(&nodes))) }
 }
 
-/// Asks every replica, because one that has just started has no nodes yet.
+/// Asks every replica, because one that has just started has no nodes yet. The caller may be outside the present list.
 async fn connected_nodes(app: &App, cluster: &Cluster) -> Result<BTreeMap<String, IpAddr>, Problem> {
     let bundle = bundle(app, cluster).await?;
     let mut reads = Vec::new();
     for member in cluster.status.iter().flat_map(|status| &status.members).filter(|member| member.ready) {
-        let reader = ClusterReader::of_replica(app, cluster, &bundle, member.replica_id.0)?;
+        let reader = ClusterReader::new(app, cluster, Connection::as_service(app, cluster, &bundle, &format!("r{}.", member.replica_id))?);
         reads.push(async move { reader.json::<BTreeMap<String, IpAddr>>(SOURCES_PATH, "application/json").await });
     }
     let answers: Vec<_> = join_all(reads).await.into_iter().flatten().collect();

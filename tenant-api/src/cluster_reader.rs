@@ -68,7 +68,8 @@ impl ClusterReader {
         Ok(Self::new(app, cluster, Connection::as_service(app, cluster, bundle, &prefix)?))
     }
 
-    fn new(app: &App, cluster: &Cluster, connection: Connection) -> Self {
+    /// Does not check the caller's address.
+    pub fn new(app: &App, cluster: &Cluster, connection: Connection) -> Self {
         Self { connection, permits: app.read_permits.of(cluster.namespace()) }
     }
 
