@@ -108,8 +108,16 @@ fn new_id() -> Id {
 
 /// `Set-Cookie` headers that begin a session under a new id and end the visit.
 pub fn begin(app: &App, caller: &Caller) -> Result<[HeaderValue; 2], Problem> {
-    let context = if caller.has_role_key() { ROLE_SEAL_CONTEXT } else { SEAL_CONTEXT };
-    let sealed = Sealed { id: new_id(), key: caller.key().clone(), since: app.clock.now().as_secs() };
+    seal(app, caller.key().clone(), if caller.has_role_key() { ROLE_SEAL_CONTEXT } else { SEAL_CONTEXT })
+}
+
+/// [`begin`] with the `whk_` key of an account that was just created.
+pub fn begin_with_first_key(app: &App, key: KeyId) -> Result<[HeaderValue; 2], Problem> {
+    seal(app, key, SEAL_CONTEXT)
+}
+
+fn seal(app: &App, key: KeyId, context: &str) -> Result<[HeaderValue; 2], Problem> {
+    let sealed = Sealed { id: new_id(), key, since: app.clock.now().as_secs() };
     let plain = serde_json::to_vec(&sealed).expect("text and numbers serialise");
     let sealed = app.session_key.seal(&plain, context).map_err(|_| Problem::internal("failed to encrypt the session"))?;
     Ok([cookies::set(cookies::SESSION, &URL_SAFE_NO_PAD.encode(sealed), LIFE.as_secs()), cookies::clear(cookies::VISIT)])

@@ -56,7 +56,7 @@ pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Subm
     Ok(match start(&app, &form, cluster.clone()).await {
         Ok(cluster) => Redirect::to(&format!("/clusters/{}/backups", cluster.name())).into_response(),
         Err(problem) => {
-            let picker = Picker::load(&app, &session.caller, &cluster).await;
+            let picker = Picker::load(&app, &form.holder.caller, &cluster).await;
             shown(&app, &form.holder, &cluster, Some(&problem), |token, cluster| view(token, cluster, &picker, &form.fields, Some(&problem)))
         }
     })
