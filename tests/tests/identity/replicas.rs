@@ -10,7 +10,7 @@ use wheelhouse_tests::{Answer, Https, Kubectl, Machine, Options, Request, Runnin
 
 const PODS: &str = "/api/v1/namespaces/default/pods";
 
-/// A watch that ends within this was closed: its own timeout is twice as long. The benchmark holds the real target.
+/// A watch that ends within this was closed: its own timeout is four times as long. The benchmark holds the real target.
 const CLOSED: Duration = Duration::from_secs(30);
 
 /// The three replicas of a new cluster, each under its own server name.
@@ -61,7 +61,7 @@ impl Replicas {
             });
             let path = self.admin.path().with_file_name(format!("{name}-{}.json", replica.server_name));
             std::fs::write(&path, kubeconfig.to_string()).expect("the kubeconfig is written");
-            let path_of_watch = format!("/api/v1/namespaces?watch=true&fieldSelector=metadata.name=default&timeoutSeconds={}", 2 * CLOSED.as_secs());
+            let path_of_watch = format!("/api/v1/namespaces?watch=true&fieldSelector=metadata.name=default&timeoutSeconds={}", 4 * CLOSED.as_secs());
             let mut watch = Kubectl::with_kubeconfig(path).start(&["get", "--raw", &path_of_watch]);
             assert!(watch.line().contains("ADDED"), "{name} watches {}", replica.server_name);
             watch
