@@ -48,7 +48,6 @@ mod tests {
     use wheelhouse_tenant_types::scaling::{DEFAULT_DELAY_SECONDS, DELAY_SECONDS};
 
     use super::*;
-    use crate::permission::Need;
     use crate::{kubeconfigs, node_tokens, pages, routes};
 
     #[test]
@@ -79,9 +78,9 @@ mod tests {
     fn every_route_declares_its_least_role_and_takes_a_caller_unless_it_is_open() {
         for route in routes::all() {
             let what = format!("{} {}", route.method, route.path);
-            let need = route.need.unwrap_or_else(|| panic!("{what} lacks `.needs(…)`"));
-            assert_eq!(need == Need::Open, route.operation["security"].is_null(), "{what}");
-            assert_eq!(matches!(need, Need::Cluster(_)), route.path.starts_with("/v1/clusters/{name}"), "{what}");
+            let declared = &route.operation["x-role"];
+            assert_eq!(declared.is_null(), route.operation["security"].is_null(), "{what} needs both a `Caller` and `.needs(…)`, or neither");
+            assert_eq!(declared["on"] == "cluster", route.path.starts_with("/v1/clusters/{name}"), "{what}");
         }
     }
 

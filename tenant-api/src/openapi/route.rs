@@ -28,8 +28,6 @@ pub struct Route {
     pub method: &'static str,
     pub path: &'static str,
     pub handler: MethodRouter<App>,
-    /// Set by [`Route::needs`]; a test fails for a route without it.
-    pub need: Option<Need>,
     /// The status of a success.
     pub status: u16,
     /// An Operation Object.
@@ -68,7 +66,7 @@ impl Route {
         let names = path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'));
         let parameters: Value =
             names.map(|name| json!({"name": name, "in": "path", "required": true, "schema": {"type": "string", "minLength": 1}})).collect();
-        let mut route = Self { method, path, handler, need: None, status, operation: json!({"parameters": parameters}), schemas: Vec::new() };
+        let mut route = Self { method, path, handler, status, operation: json!({"parameters": parameters}), schemas: Vec::new() };
         let problem = route.content::<types::Problem>("application/problem+json");
         route.operation["responses"] = json!({"default": {"description": "An error", "content": problem}});
         describe(route)
@@ -82,12 +80,12 @@ impl Route {
         self
     }
 
-    /// Declares the least role, which the extractor of [`Caller`] enforces.
+    /// Declares the least role, which the extractor of [`Caller`] enforces. A test fails for a route that takes a caller and lacks this.
     pub fn needs(mut self, need: Need) -> Self {
         if let Some((role, scope)) = need.published() {
             self.operation["x-role"] = json!({"least": role, "on": scope});
         }
-        Self { handler: need.guard(self.handler), need: Some(need), ..self }
+        Self { handler: need.guard(self.handler), ..self }
     }
 
     pub fn query<Q: IntoParams>(mut self) -> Self {

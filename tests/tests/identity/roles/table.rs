@@ -155,7 +155,7 @@ struct Caller {
 fn rows(table: &str) -> Vec<Row<'_>> {
     let lines = table.lines().filter_map(|line| <[&str; 4]>::try_from(line.split_whitespace().collect::<Vec<_>>()).ok());
     lines
-        .flat_map(|[methods, path, least, on]| methods.split(',').map(move |method| Row { method, path, least: least.parse().unwrap(), on }))
+        .flat_map(|[methods, path, least, on]| methods.split(',').map(move |method| Row { method, path, least: least.parse().expect("a role"), on }))
         .collect()
 }
 
