@@ -182,10 +182,12 @@ pub(crate) async fn patch_spec(caller: &Caller, name: &str, spec: Value) -> Resu
     if spec == json!({}) {
         return Err(Problem::bad_request("the patch is empty; set `replicas` or `suspended`, or `deletionProtection`, or `additionalPodCIDRs`"));
     }
-    if spec["suspended"] == true {
-        crate::upgrades::require_none(&find(caller, name).await?)?;
-    }
     let patched = caller.clusters().patch::<Cluster>(name, "", PatchKind::Merge, "", &json!({"spec": spec})).await;
+    if let Err(ClientError::Status(status)) = &patched
+        && let Some(message) = upgrades::refused_suspension(&json!(status))
+    {
+        return Err(Problem::conflict(message));
+    }
     patched.map_err(|error| Problem::from_client("cluster", name, &error))
 }
 

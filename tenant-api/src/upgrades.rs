@@ -11,7 +11,7 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, Method, StatusCode};
-use serde_json::json;
+use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::PatchKind;
 use wheelhouse_kinds::fleet::Cluster;
@@ -206,10 +206,10 @@ impl Wish {
     }
 }
 
-/// Fails with 409 while an order runs. A suspended cluster would carry it out when it resumes, which may be weeks later.
-pub(crate) fn require_none(cluster: &Cluster) -> Result<(), Problem> {
-    let Some(Upgrade { from, to, .. }) = cluster.pending_upgrade() else { return Ok(()) };
-    Err(Problem::conflict(format!("cannot suspend cluster {:?} while it changes from {from} to {to}; wait until that has ended", cluster.name())))
+/// The message with which the system control plane refused to suspend a cluster during an order, if `status` is that refusal.
+pub(crate) fn refused_suspension(status: &Value) -> Option<&str> {
+    let cause = status["details"]["causes"].as_array()?.iter().find(|cause| cause["field"] == "spec.suspended")?;
+    cause["message"].as_str()?.strip_prefix("Forbidden: ")
 }
 
 fn history(cluster: &Cluster) -> impl Iterator<Item = &str> {
@@ -240,9 +240,19 @@ fn public_finding(finding: upgrade::Finding) -> types::Finding {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::Value;
+    use wheelhouse_meta::field::{FieldError, Path};
 
     use super::*;
+
+    #[test]
+    fn a_refused_suspension_is_told_from_other_invalid_fields() {
+        let status = |field: &str| {
+            let error = FieldError::forbidden(&Path::new("spec").child(field), "cannot suspend");
+            json!({"details": {"causes": [{"field": error.field, "message": error.body()}]}})
+        };
+        assert_eq!(refused_suspension(&status("suspended")), Some("cannot suspend"));
+        assert_eq!([refused_suspension(&status("restore")), refused_suspension(&Value::Null)], [None; 2]);
+    }
 
     /// Order `b`, which request `c` joined, takes it from v1.35 to v1.36. The rollback window ends at second 60.
     fn cluster(version: &str, phase: &str) -> Cluster {

@@ -35,9 +35,6 @@ pub async fn take(call: &Call, sent: &mut Value, current: &Value) -> Result<Opti
     }
     let cluster = decode(current)?;
     let suspends = sent["spec"]["suspended"] == true && !cluster.spec.suspended;
-    if suspends {
-        upgrades::require_none(&cluster).map_err(refusal)?;
-    }
     let Some(to) = keep_stored(sent, &cluster)? else { return Ok(None) };
     if suspends {
         return Err(Failure::new(403, "spec.version: a cluster cannot be upgraded and suspended at once; upgrade it first"));

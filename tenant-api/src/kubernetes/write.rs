@@ -15,7 +15,7 @@ use super::status::Failure;
 use super::view::{Kind, public, select};
 use super::{Call, rules};
 use crate::limits::MAX_BODY_BYTES;
-use crate::{deletion_protection, versions};
+use crate::{deletion_protection, upgrades, versions};
 
 const JSON: &str = "application/json";
 const APPLY: &str = "application/apply-patch+yaml";
@@ -218,7 +218,12 @@ async fn send(call: &Call, method: Method, url: &str, body: &Value) -> Result<Wr
         return Err(Failure::new(413, "the patched object is too large"));
     }
     let content_type = if method == Method::PATCH { APPLY } else { JSON };
-    decode_response(call.caller.client().send(method, url, Some(content_type), body.into()).await?).await
+    let written = decode_response(call.caller.client().send(method, url, Some(content_type), body.into()).await?).await;
+    // Flux recreates an object after a 422.
+    written.map_err(|failure| {
+        let refused = upgrades::refused_suspension(&failure.0).map(|message| Failure::new(403, format!("spec.version: {message}")));
+        refused.unwrap_or(failure)
+    })
 }
 
 /// Reads a response of the system control plane. A failure keeps its `Status`.
