@@ -11,8 +11,10 @@ use super::Error;
 /// Not `localhost`, which a machine may resolve to something else (RFC 8252, 8.3).
 const LOOPBACK: &str = "http://127.0.0.1";
 
-/// With these limits, a request fits into a cookie.
-const MAX_REDIRECT_BYTES: usize = 256;
+/// Only the port may vary (RFC 8252, 8.4), so a code cannot be sent to another page of a local server.
+const CALLBACK: &str = "/callback";
+
+/// With this limit, a request fits into a cookie.
 const MAX_STATE_BYTES: usize = 512;
 
 /// The query. An empty parameter is an omitted one, and unknown ones are ignored (RFC 6749, 3.1).
@@ -61,7 +63,7 @@ impl Authorization {
             return Err(Invalid::ForPerson(format!("client_id must be {CLIENT_ID}")));
         }
         if !is_loopback(&sent.redirect_uri) {
-            return Err(Invalid::ForPerson(format!("redirect_uri must be {LOOPBACK}:PORT/PATH, without a query")));
+            return Err(Invalid::ForPerson(format!("redirect_uri must be {LOOPBACK}:PORT{CALLBACK}")));
         }
         if sent.state.len() > MAX_STATE_BYTES || !sent.state.bytes().all(|byte| matches!(byte, b' '..=b'~')) {
             return Err(Invalid::ForPerson(format!("state must be at most {MAX_STATE_BYTES} printable ASCII characters")));
@@ -98,8 +100,7 @@ pub(super) const NO_SCOPES: &str = "there are no scopes: a login has the roles o
 impl Waiting {
     /// `http://127.0.0.1:PORT`
     pub fn origin(&self) -> &str {
-        let path = self.redirect_uri[LOOPBACK.len()..].find('/');
-        path.map_or(self.redirect_uri.as_str(), |start| &self.redirect_uri[..LOOPBACK.len() + start])
+        self.redirect_uri.strip_suffix(CALLBACK).unwrap_or_default()
     }
 
     /// Where the browser brings the code or the error. `issuer` is the service's public URL (RFC 9207).
@@ -115,19 +116,14 @@ impl Waiting {
 }
 
 fn is_loopback(uri: &str) -> bool {
-    let Some(rest) = uri.strip_prefix(LOOPBACK).filter(|_| uri.len() <= MAX_REDIRECT_BYTES) else { return false };
-    let (port, path) = rest.split_once('/').unwrap_or((rest, ""));
+    let Some(port) = uri.strip_prefix(LOOPBACK).and_then(|rest| rest.strip_suffix(CALLBACK)) else { return false };
     let is_port = |digits: &str| !digits.starts_with(['+', '0']) && digits.parse::<u16>().is_ok();
-    (port.is_empty() || port.strip_prefix(':').is_some_and(is_port)) && path.bytes().all(|byte| is_unreserved(byte) || byte == b'/')
-}
-
-fn is_unreserved(byte: u8) -> bool {
-    byte.is_ascii_alphanumeric() || b"-._~".contains(&byte)
+    port.is_empty() || port.strip_prefix(':').is_some_and(is_port)
 }
 
 /// RFC 7636, 4.1.
 pub(super) fn is_verifier(text: &str) -> bool {
-    (43..=128).contains(&text.len()) && text.bytes().all(is_unreserved)
+    (43..=128).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte))
 }
 
 /// The method S256 of RFC 7636, 4.2.
@@ -180,22 +176,22 @@ mod tests {
 
     #[test]
     fn the_browser_is_sent_only_to_its_own_machine() {
-        for uri in ["http://127.0.0.1", "http://127.0.0.1:1", "http://127.0.0.1:65535/a/b.c"] {
+        for uri in ["http://127.0.0.1/callback", "http://127.0.0.1:1/callback", "http://127.0.0.1:65535/callback"] {
             assert!(parse("redirect_uri", uri).is_ok(), "{uri}");
         }
         for uri in [
             "",
-            "http://localhost:1/",
-            "https://127.0.0.1:1/",
-            "http://127.0.0.10:1/",
-            "http://127.0.0.1.example/",
-            "http://127.0.0.1:1@a.example/",
-            "http://127.0.0.1:1\\@a.example/",
-            "http://127.0.0.1:65536/",
-            "http://127.0.0.1:+1/",
-            "http://127.0.0.1:1/?a",
-            "http://127.0.0.1:1/#a",
-            "http://127.0.0.1:1/; script-src *",
+            "http://localhost:1/callback",
+            "https://127.0.0.1:1/callback",
+            "http://127.0.0.10:1/callback",
+            "http://127.0.0.1.example/callback",
+            "http://127.0.0.1:1@a.example/callback",
+            "http://127.0.0.1:65536/callback",
+            "http://127.0.0.1:+1/callback",
+            "http://127.0.0.1:1/other",
+            "http://127.0.0.1:1/other/callback",
+            "http://127.0.0.1:1/callback?a",
+            "http://127.0.0.1:1; script-src */callback",
         ] {
             assert!(matches!(parse("redirect_uri", uri), Err(Invalid::ForPerson(_))), "{uri}");
         }

@@ -57,7 +57,10 @@ pub const TARGETS: &[Target] = &[
         name: "authorization-request",
         seeds: || {
             let fixed = "response_type=code&client_id=wheelhouse-cli&code_challenge_method=S256&account=a&state=s";
-            texts(soup(URL_WORDS, 3).prop_map(move |rest| format!("{fixed}&code_challenge={}&redirect_uri=http://127.0.0.1{rest}", "A".repeat(43))))
+            texts(
+                soup(URL_WORDS, 3)
+                    .prop_map(move |rest| format!("{fixed}&code_challenge={}&redirect_uri=http://127.0.0.1{rest}/callback", "A".repeat(43))),
+            )
         },
         check: |bytes| check_authorization(&String::from_utf8_lossy(bytes)),
     },
