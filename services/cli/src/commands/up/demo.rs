@@ -11,12 +11,13 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use wheelhouse_client::{Client, ClientError, ListOptions, kubeconfig};
 use wheelhouse_kinds::fleet::node_group::NODE_LABEL;
-use wheelhouse_tenant_client::types::{ClusterRequest, NodeGroupPatch, NodeGroupRequest, SignUp};
-use wheelhouse_tenant_client::{Config, Overrides};
+use wheelhouse_tenant_client::types::{ClusterRequest, NodeGroupPatch, NodeGroupRequest, SignUp, parse};
+use wheelhouse_tenant_client::{Config, Overrides, Profile};
 
 use super::layout::Layout;
 use super::{LOOK, START_LIMIT};
 use crate::api::Api;
+use crate::commands::login::account::account_of;
 use crate::commands::{cluster, node_group, signup};
 use crate::error::CliError;
 use crate::{output, profiles, server_name};
@@ -56,7 +57,7 @@ pub async fn run(layout: &Layout, config: &Config) -> Result<(), CliError> {
 
 /// A client for the current profile's account, or for a new one. Ignores the environment, which may point at another service.
 async fn account(config: &Config) -> Result<Api, CliError> {
-    let mut profile = config.profile(&Overrides::default())?;
+    let mut profile = with_lasting_key(config, config.profile(&Overrides::default())?);
     match Api::with_profile(&profile)?.account().await {
         Ok(_) => {}
         Err(error) if error.code() == 401 => {
@@ -69,6 +70,14 @@ async fn account(config: &Config) -> Result<Api, CliError> {
         Err(error) => return Err(error.into()),
     }
     Ok(Api::with_profile(&profile)?)
+}
+
+/// Prefers a saved `whk_` key of a login's account. A login may lack rights, and an expired one would cause a second sign-up.
+fn with_lasting_key(config: &Config, profile: Profile) -> Profile {
+    let Some(account) = account_of(&profile.api_key) else { return profile };
+    let is_lasting = |saved: &&Profile| parse::api_key(&saved.api_key).is_ok_and(|key| !key.has_role() && key.id.starts_with(account));
+    let api_key = config.profiles.values().find(is_lasting).unwrap_or(&profile).api_key.clone();
+    Profile { api_key, ..profile }
 }
 
 /// Returns a sentence about the result.
@@ -155,4 +164,18 @@ fn print_next_steps(binaries: &Path, kubeconfig: &Path) {
         println!("  export PATH={}:\"$PATH\"", quote(binaries));
     }
     println!("  export KUBECONFIG={}\n  kubectl get nodes,pods\n  wheelhouse cluster list\n", quote(kubeconfig));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_login_gives_way_to_a_lasting_key_of_the_same_account() {
+        let profile =
+            |prefix: &str, account: &str| Profile { api_key: format!("{prefix}_{}_{}", account.repeat(18), "s".repeat(43)), ..Profile::default() };
+        let config = Config { profiles: [("a".into(), profile("whk", "a")), ("b".into(), profile("whk", "b"))].into(), ..Config::default() };
+        assert_eq!(with_lasting_key(&config, profile("whr", "b")), profile("whk", "b"));
+        assert_eq!(with_lasting_key(&config, profile("whr", "c")), profile("whr", "c"));
+    }
 }
