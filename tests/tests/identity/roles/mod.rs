@@ -49,7 +49,7 @@ fn is_refusal(answer: &Answer) -> bool {
 }
 
 /// The console with a session of the key of `caller`. It does not ask for HTML, so errors are problem documents.
-fn signed_in(caller: &Https) -> Https {
+pub(super) fn signed_in(caller: &Https) -> Https {
     let with_cookie = |answer: &Answer, name: &str| {
         let cookie = answer.headers.get("set-cookie").into_iter().flatten().find(|cookie| cookie.contains(name));
         caller.with_header(format!("Cookie: {}", cookie.and_then(|cookie| cookie.split(';').next()).unwrap_or_else(|| panic!("{answer:?}"))))
