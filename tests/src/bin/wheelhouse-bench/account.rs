@@ -46,7 +46,10 @@ pub enum Way {
 
 impl Account {
     pub fn sign_up(service: &Service, name: &str) -> Result<Self> {
-        let tenant = service.tenant(name);
+        Self::of(service.tenant(name))
+    }
+
+    pub fn of(tenant: Tenant) -> Result<Self> {
         let config: Config = serde_json::from_slice(&std::fs::read(tenant.config().join("wheelhouse/config.json"))?)?;
         Ok(Self { api: Api::with_profile(&config.profile(&Overrides::default())?)?, tenant })
     }

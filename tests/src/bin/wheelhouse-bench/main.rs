@@ -9,6 +9,7 @@
 //!   endpoint   three machines behind keepalived and HAProxy: the gap in writes when one restarts, is cut off or dies
 //!   neighbours a service for each load: one cluster's latency while another gets the most expensive requests
 //!   upgrade    a service of its own: upgrades and rollbacks of a cluster with nodes, a writer and watches
+//!   identity   services of its own: removals, cluster tokens, a flood of logins, the public issuer with Vault, idle clusters with providers
 //!   backup     services of its own: the archive's lag and cost, a clone, an export and a restore of a gigabyte
 //!   console    a service of its own: the console's pages in Chromium
 //!   nodes      a service of its own: machines that join, pods that start on one of them, what the agent holds, commands in a pod, names
@@ -35,6 +36,7 @@ mod faults;
 mod figure;
 mod go_load;
 mod hollow;
+mod identity;
 mod inside;
 mod life;
 mod load;
@@ -55,7 +57,7 @@ use tokio::runtime::Runtime;
 
 type Part = fn(&Runtime) -> Result<()>;
 
-const PARTS: [(&str, Part); 14] = [
+const PARTS: [(&str, Part); 15] = [
     ("clusters", clusters::run),
     ("api", api::run),
     ("life", life::run),
@@ -63,6 +65,7 @@ const PARTS: [(&str, Part); 14] = [
     ("endpoint", endpoint::run),
     ("neighbours", neighbours::run),
     ("upgrade", upgrade::run),
+    ("identity", identity::run),
     ("backup", backup::run),
     ("console", console::run),
     ("nodes", nodes::run),
