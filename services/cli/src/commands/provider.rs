@@ -112,7 +112,7 @@ impl Add {
         }
         request.name.clone_from(&self.name);
         if let Some(url) = &self.url {
-            trim(url).trim_end_matches('/').clone_into(&mut request.issuer.url);
+            trim(url).clone_into(&mut request.issuer.url);
         }
         // These issuers sign for all their customers, and a name passes to whoever registers it next. So the rule is on the numeric ID.
         let github = self.github_owner_id.map(|id| ("https://token.actions.githubusercontent.com", "repository_owner_id", id));
@@ -120,9 +120,9 @@ impl Add {
         if let Some((url, claim, id)) = github.or(gitlab) {
             let rule = ClaimValidationRule { claim: claim.to_owned(), required_value: id.to_string(), ..ClaimValidationRule::default() };
             request.claim_validation_rules.push(rule);
-            if request.issuer.url.is_empty() {
-                url.clone_into(&mut request.issuer.url);
-            }
+            // Unlike some other issuers, these have no slash at the end.
+            let own = request.issuer.url.trim_end_matches('/');
+            request.issuer.url = if own.is_empty() { url.to_owned() } else { own.to_owned() };
             let username = &mut request.claim_mappings.username;
             if username.claim.is_empty() && username.expression.is_empty() {
                 "sub".clone_into(&mut username.claim);
