@@ -3,6 +3,7 @@
 use axum::extract::{Query, State};
 use axum::http::StatusCode;
 use axum::http::header::SET_COOKIE;
+use axum::http::request::Parts;
 use axum::response::{AppendHeaders, IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -13,6 +14,7 @@ use super::form::{Submitted, token};
 use super::layout::{Shell, page_with};
 use super::parts::{Field, done, field, hidden, trouble};
 use super::session::{Session, SessionCookie, Visit, begin};
+use crate::api_keys;
 use crate::auth::Caller;
 use crate::problem::Problem;
 use crate::state::App;
@@ -110,7 +112,14 @@ pub(super) fn own_page(next: &str) -> &str {
     if plain && !next.contains("..") && known.iter().any(is_own) { next } else { "/clusters" }
 }
 
-pub async fn sign_out(_: Submitted<SessionCookie, Nothing>) -> Response {
+/// Also revokes a login, which would otherwise count against its user's limit. The cookie goes even if that fails.
+pub async fn sign_out(State(app): State<App>, parts: Parts, _: Submitted<SessionCookie, Nothing>) -> Response {
+    if let Ok(session) = Session::of_request(&app, &parts).await
+        && session.caller.stored_key().is_login()
+        && let Err(problem) = api_keys::end(&app, &session.caller).await
+    {
+        tracing::warn!(key = %session.key_id, reason = %problem.detail, "failed to revoke a login at sign-out");
+    }
     ([(SET_COOKIE, cookies::clear(cookies::SESSION))], Redirect::to("/sign-in?done=signed-out")).into_response()
 }
 

@@ -190,6 +190,11 @@ fn redirect_query(answer: &Answer) -> BTreeMap<String, String> {
     form_urlencoded::parse(query.as_bytes()).into_owned().collect()
 }
 
+fn hidden_field(page: &Answer, name: &str) -> String {
+    let (_, rest) = page.body.split_once(&format!(r#"name="{name}" value=""#)).unwrap_or_else(|| panic!("no field {name}: {page:?}"));
+    rest.split('"').next().unwrap_or_default().to_owned()
+}
+
 fn a_callback_counts_only_for_the_login_that_began(company: &Company, account: &Account) {
     let start = format!("/sign-in/{}/acme", account.id);
     let mut browser = Browser::of(account);
@@ -210,6 +215,10 @@ fn a_callback_counts_only_for_the_login_that_began(company: &Company, account: &
     let signed_in = browser.send(&callback);
     assert_eq!((signed_in.status, signed_in.header("location")), (303, "/usage"), "{signed_in:?}");
     assert_eq!(["/clusters", "/identity-providers"].map(|path| browser.send(&Request::get(path)).status), [200, 403]);
+
+    let token = hidden_field(&browser.send(&Request::get("/clusters")), "idempotency-key");
+    assert_eq!(browser.send(&Request::form("/sign-out", &[("idempotency-key", &token)])).status, 303);
+    assert_eq!(key_count(account), 1, "signing out revokes the login");
 }
 
 fn a_code_works_once_in_any_process(company: &Company, account: &Account) {
@@ -227,11 +236,7 @@ fn a_code_works_once_in_any_process(company: &Company, account: &Account) {
         account.id
     );
     let decide = |browser: &mut Browser, page: &Answer, decision: &str| {
-        let value = |name: &str| {
-            let (_, rest) = page.body.split_once(&format!(r#"name="{name}" value=""#)).unwrap_or_else(|| panic!("no field {name}: {page:?}"));
-            rest.split('"').next().unwrap_or_default().to_owned()
-        };
-        let (token, question) = (value("idempotency-key"), value("question"));
+        let (token, question) = (hidden_field(page, "idempotency-key"), hidden_field(page, "question"));
         let fields = [("idempotency-key", token.as_str()), ("question", question.as_str()), ("decision", decision)];
         redirect_query(&browser.send(&Request::form("/oauth/authorize", &fields)))
     };
