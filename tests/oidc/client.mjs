@@ -29,7 +29,7 @@ config[client.customFetch] = async (...request) => {
 // RFC 8252, 7.3: any port.
 const listener = createServer((_, response) => response.end("received")).listen(0, "127.0.0.1");
 await once(listener, "listening");
-const redirect = `http://127.0.0.1:${listener.address().port}/any/path`;
+const redirect = `http://127.0.0.1:${listener.address().port}/callback`;
 
 /// An authorization request, and what its response is checked with. A change to undefined omits the parameter.
 async function request(changes = {}) {
@@ -84,7 +84,8 @@ async function refusalsReachTheClient(browser) {
 
 /// RFC 6749, 4.1.2.1 again. No redirect is followed here.
 async function strangeClientsGetNoRedirect() {
-  const uris = [undefined, "https://app.invalid/", "http://localhost:8000/", "http://127.0.0.1.invalid/", "http://127.0.0.1:80@app.invalid/"];
+  const origins = ["https://app.invalid", "http://localhost:8000", "http://127.0.0.1.invalid", "http://127.0.0.1:80@app.invalid"];
+  const uris = [undefined, "http://127.0.0.1:8000/other", ...origins.map((other) => `${other}/callback`)];
   for (const changes of [{ client_id: "other" }, ...uris.map((redirect_uri) => ({ redirect_uri }))]) {
     const response = await fetch((await request(changes)).url, { redirect: "manual" });
     assert.deepEqual([response.status, response.headers.get("location")], [400, null], JSON.stringify(changes));
