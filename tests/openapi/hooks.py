@@ -82,6 +82,13 @@ def keep_local(body: object) -> None:
                 issuer[field] = f"{api.url}/{field}"
 
 
+def key_for(operation: str) -> str:
+    """Two operations end the key that they are sent with."""
+    if operation == "logOut":
+        return str(api.call("POST", "/v1/api-keys", {})["key"])
+    return doomed.key if operation == "deleteTenant" else api.key
+
+
 def before_call(_context: Any, case: Any, _kwargs: dict[str, Any]) -> None:
     operation, path = case.operation.definition.raw["operationId"], case.path_parameters or {}
     if "name" in path and random.random() < REAL_SHARE:
@@ -92,7 +99,7 @@ def before_call(_context: Any, case: Any, _kwargs: dict[str, Any]) -> None:
         path["id"] = real_id(operation)
     if path.get("name") in KEPT and operation in CHANGES_A_CLUSTER:
         path["name"] = newest["cluster"]
-    case.headers["Authorization"] = f"Bearer {doomed.key if operation == 'deleteTenant' else api.key}"
+    case.headers["Authorization"] = f"Bearer {key_for(operation)}"
     fill(case.query)
     fill(case.body)
     keep_local(case.body)
