@@ -4,14 +4,16 @@
 
 use std::time::Duration;
 
+use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Api, ClientError, ListOptions};
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, NAME, PLURAL};
 use wheelhouse_kinds::fleet::host::all_know_identity;
-use wheelhouse_kinds::fleet::{self, AccountSettings, Host};
+use wheelhouse_kinds::fleet::{self, AccountSettings, Host, Role};
 
 use crate::auth::{Caller, impersonate};
 use crate::draw::random_bytes;
 use crate::last_owner;
+use crate::limits::Buckets;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -19,6 +21,30 @@ const WHAT: &str = "account's settings";
 
 /// One process writes an account's settings one request at a time, so conflicts come only from other processes and the fleet.
 const ATTEMPTS: usize = 16;
+
+/// Enough to add 500 members one by one, and a quarter of the system cluster's history.
+const BURST_BYTES: f64 = 16.0 * 1024.0 * 1024.0;
+/// The largest settings can be written again after ten seconds.
+const BYTES_PER_SECOND: f64 = 64.0 * 1024.0;
+
+/// Limits the bytes that each account writes. Every change sends the whole object through the system cluster to its archive and to every host.
+///
+/// Owners have a budget of their own, so that members who log in and out cannot delay their own removal.
+pub(crate) struct WriteBudget(Buckets<(String, bool)>);
+
+impl Default for WriteBudget {
+    fn default() -> Self {
+        Self(Buckets::new(BYTES_PER_SECOND, BURST_BYTES))
+    }
+}
+
+impl WriteBudget {
+    fn charge(&self, account: &str, is_owner: bool, settings: &AccountSettingsSpec, now: Timestamp) -> Result<(), Problem> {
+        let bytes = serde_json::to_vec(settings).map_or(0, |json| json.len());
+        let taken = self.0.take_many((account.to_owned(), is_owner), bytes as f64, now);
+        taken.map_err(|seconds| Problem::too_many("the account's settings have changed too often; try again later", seconds))
+    }
+}
 
 /// The settings of the account with this id. They are empty, and have no resourceVersion, until their first change.
 pub(crate) async fn read(app: &App, account: &str) -> Result<AccountSettings, Problem> {
@@ -58,6 +84,7 @@ pub(crate) async fn write<T>(
             return Ok(result);
         }
         last_owner::check(caller, &before.spec, &after.spec, app.clock.now()).await?;
+        app.settings_budget.charge(caller.id(), caller.account_role() == Some(Role::Owner), &after.spec, app.clock.now())?;
         match store(&api, &after).await {
             // Up to 63 ms of jitter, or two processes in lockstep would keep failing each other.
             Err(error) if error.code() == 409 => tokio::time::sleep(Duration::from_millis((random_bytes(1)[0] / 4).into())).await,
@@ -103,6 +130,17 @@ pub(crate) fn capped(settings: &AccountSettingsSpec, asked: Option<Duration>) ->
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn rewriting_large_settings_holds_up_neither_the_owners_nor_another_account() {
+        let (budget, now) = (WriteBudget::default(), Timestamp::from_secs(100));
+        let mut large = AccountSettingsSpec::default();
+        large.revoke(&"k".repeat(250 << 10), now);
+        let refusals: Vec<Problem> = (0..66).filter_map(|_| budget.charge("a", false, &large, now).err()).collect();
+        assert_eq!(refusals.iter().map(|problem| problem.retry_after).collect::<Vec<_>>(), [Some(2)]);
+        assert!(budget.charge("a", true, &large, now).is_ok() && budget.charge("b", false, &large, now).is_ok());
+        assert!(budget.charge("a", false, &large, now.plus(Duration::from_secs(2))).is_ok());
+    }
 
     #[test]
     fn the_limit_is_the_default_lifetime_and_refuses_a_longer_one() {

@@ -116,7 +116,11 @@ pub async fn end(app: &App, caller: &Caller) -> Result<(), Problem> {
     if caller.stored_key().is_login() && account_settings::read(app, caller.id()).await?.spec.revoked.len() >= MAX_REVOKED_FOR_LOGOUT {
         return delete(caller, &caller.key().id).await;
     }
-    remove(app, caller, &caller.key().id).await
+    match remove(app, caller, &caller.key().id).await {
+        // A login ends even if the account may not write its settings now.
+        Err(problem) if problem.status == StatusCode::TOO_MANY_REQUESTS && caller.stored_key().is_login() => delete(caller, &caller.key().id).await,
+        removed => removed,
+    }
 }
 
 /// The fleet deletes the keys that an interrupted request leaves.

@@ -48,6 +48,11 @@ impl<K: Eq + Hash> Buckets<K> {
 
     /// Takes a token, or says in how many whole seconds there will be one.
     pub fn take(&self, key: K, now: Timestamp) -> Result<(), u32> {
+        self.take_many(key, 1.0, now)
+    }
+
+    /// Like [`Buckets::take`], for at most a burst of tokens.
+    pub(crate) fn take_many(&self, key: K, count: f64, now: Timestamp) -> Result<(), u32> {
         let mut buckets = self.buckets.lock();
         if buckets.len() >= REMEMBERED {
             let (rate, burst) = (self.rate_per_second, self.burst);
@@ -59,11 +64,11 @@ impl<K: Eq + Hash> Buckets<K> {
         let (tokens, at) = buckets.entry(key).or_insert((self.burst, now));
         *tokens = (*tokens + now.since(*at).as_secs_f64() * self.rate_per_second).min(self.burst);
         *at = now;
-        if *tokens >= 1.0 {
-            *tokens -= 1.0;
+        if *tokens >= count {
+            *tokens -= count;
             return Ok(());
         }
-        Err((((1.0 - *tokens) / self.rate_per_second).ceil() as u32).max(1))
+        Err((((count - *tokens) / self.rate_per_second).ceil() as u32).max(1))
     }
 }
 

@@ -8,6 +8,7 @@ use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::Client;
 use wheelhouse_pki::SealingKey;
 
+use crate::account_settings::WriteBudget;
 use crate::cluster_reader::ReadPermits;
 use crate::config::Config;
 use crate::console::Live;
@@ -45,6 +46,7 @@ pub struct Parts {
     pub(crate) read_permits: ReadPermits,
     pub(crate) relay_permits: ReadPermits,
     pub(crate) settings_writers: ReadPermits,
+    pub(crate) settings_budget: WriteBudget,
     pub(crate) login_writers: ReadPermits,
     pub(crate) oidc: Oidc,
     pub(crate) uploads: Uploads,
@@ -90,6 +92,7 @@ impl App {
             read_permits: ReadPermits::default(),
             relay_permits: ReadPermits::default(),
             settings_writers: ReadPermits::default(),
+            settings_budget: WriteBudget::default(),
             login_writers: ReadPermits::default(),
             oidc: Oidc::new(config),
             uploads: Uploads::default(),
