@@ -74,6 +74,10 @@ pub async fn bring_back(app: &App, caller: &Caller, id: &str, name: Option<&str>
     let deleted = deleted.filter(|deleted| caller.role_on(&deleted.name).is_some()).ok_or_else(|| Problem::not_found(WHAT, id.as_str()))?;
     let name = name.unwrap_or(&deleted.name);
     require_on_both(caller, &deleted.name, name)?;
+    // An older host would drop these fields, and so open the cluster or change its issuer.
+    if deleted.spec.allowed_addresses.is_some() || deleted.spec.public_issuer.is_some() {
+        crate::account_settings::require_new_hosts(app).await?;
+    }
     crate::versions::require_offered(app, &deleted.spec.version).await?;
     claim::acquire(app, caller, &id, name).await?;
     let created = create(caller, &deleted, name, idempotency).await;

@@ -105,6 +105,7 @@ fn new_names_give_no_higher_role(own: &Account) {
         let backup: Value = serde_json::from_str(&own.api.get("/v1/clusters/pr-old/backup").body).ok()?;
         backup["spans"].as_array()?.first().map(drop)
     });
+    send(&own.api, "PATCH", "/v1/clusters/pr-old", json!({"allowedAddresses": ["127.0.0.0/8"], "force": true})).json();
     assert_eq!(delete(&admin, "/v1/clusters/pr-old").status, 202);
     let id = until("the cluster can be undeleted", SOON, || admin.get("/v1/deleted-clusters").json()["items"][0]["id"].as_str().map(str::to_owned));
     let undelete = |caller, name| send(caller, "POST", &format!("/v1/deleted-clusters/{id}/undelete"), json!({"name": name}));
@@ -218,7 +219,9 @@ fn older_host_blocks_only_what_is_new(company: &Company, own: &Account) {
     spec["unschedulable"] = true.into();
     operator.apply(&json!({"apiVersion": "fleet.wheelhouse.dev/v1", "kind": "Host", "metadata": {"name": "older"}, "spec": spec}));
     operator.run(&["patch", "hosts", "older", "--subresource=status", "--type=merge", "-p", r#"{"status":{"incarnation":"older"}}"#]).ok();
+    let undelete_with_list = format!("/v1/deleted-clusters/{}/undelete", text(&own.api.get("/v1/deleted-clusters").json()["items"][0]["id"]));
     for (path, body) in [
+        (undelete_with_list.as_str(), json!({})),
         ("/v1/api-keys", json!({"role": "viewer"})),
         ("/v1/api-keys", json!({"ttlSeconds": 60})),
         ("/v1/members", json!({"user": "acme:new", "role": "viewer"})),
