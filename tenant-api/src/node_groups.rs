@@ -72,6 +72,7 @@ pub async fn make(caller: &Caller, cluster: &str, request: Create, idempotency: 
     if owner.is_deleting() {
         return Err(Problem::conflict(format!("cluster {cluster:?} is being deleted")));
     }
+    check_image(caller, cluster, request.settings.image.as_deref(), "").await?;
     let name = NodeGroup::object_name(cluster, &request.name);
     let mut spec = spec_fields(&request.settings);
     spec.insert("clusterRef".into(), json!(cluster));
@@ -92,6 +93,15 @@ pub async fn make(caller: &Caller, cluster: &str, request: Create, idempotency: 
     idempotency.check_reuse(&caller.node_groups(), WHAT, &format!("spec.clusterRef={cluster}")).await?;
     let made = idempotency.create(&caller.node_groups(), &name, &mut object).await;
     made.map_err(|error| problem(caller, &request.name, &error))
+}
+
+/// Fails with 403 if a caller outside the cluster's address list chooses a new image. Its machines would get a join token, and pass the list.
+pub(crate) async fn check_image(caller: &Caller, cluster: &str, wanted: Option<&str>, current: &str) -> Result<(), Problem> {
+    if wanted.is_none_or(|image| image.is_empty() || image == current) {
+        return Ok(());
+    }
+    let found: Option<fleet::Cluster> = caller.clusters().find(cluster).await.map_err(|error| Problem::from_client("cluster", cluster, &error))?;
+    found.map_or(Ok(()), |cluster| caller.check_address(&cluster))
 }
 
 pub(crate) fn owner_reference(owner: &fleet::Cluster) -> Value {
@@ -148,6 +158,7 @@ pub async fn change(caller: &Caller, cluster: &str, name: &str, request: &Settin
     let mut attempt = 1;
     loop {
         let group: NodeGroup = caller.node_groups().get(&object).await.map_err(|error| problem(caller, name, &error))?;
+        check_image(caller, cluster, request.image.as_deref(), &group.spec.image).await?;
         let update = node_group_scaling::update(&group, request)?;
         let mut changes = fields.clone();
         // Only a change that depends on what was read is conditional.

@@ -15,7 +15,8 @@ use super::status::Failure;
 use super::view::{Kind, public, select};
 use super::{Call, rules};
 use crate::limits::MAX_BODY_BYTES;
-use crate::{deletion_protection, upgrades, versions};
+use crate::problem::Problem;
+use crate::{deletion_protection, node_groups, upgrades, versions};
 
 const JSON: &str = "application/json";
 const APPLY: &str = "application/apply-patch+yaml";
@@ -119,6 +120,7 @@ async fn update(call: &Call, sent: &Value, current: &Value) -> Result<Written, F
     let mut sent = sent.clone();
     let upgrade = super::version::take(call, &mut sent, current).await?;
     let mut object = rules::replacement(call.kind, &sent, current)?;
+    check_image(call, &object, current).await?;
     pin_version(call, &mut object, current)?;
     with_upgrade(call, send(call, Method::PUT, &call.url(&PARAMETERS), &object).await?, upgrade).await
 }
@@ -146,6 +148,7 @@ async fn apply(call: &Call, sent: &Value) -> Result<Written, Failure> {
     let mut sent = sent.clone();
     let upgrade = super::version::take(call, &mut sent, &current).await?;
     let mut object = rules::admit(call.kind, &sent, &current)?;
+    check_image(call, &object, &current).await?;
     pin_version(call, &mut object, &current)?;
     let dry_run = send(call, Method::PATCH, &format!("{url}dryRun=All"), &object).await?;
     rules::check_applied(call.kind, &dry_run.1, &current)?;
@@ -156,10 +159,18 @@ async fn apply(call: &Call, sent: &Value) -> Result<Written, Failure> {
 
 async fn new_object(call: &Call, sent: &Value) -> Result<Value, Failure> {
     let mut object = rules::admit(call.kind, sent, &initial(call, sent).await?)?;
+    check_image(call, &object, &Value::Null).await?;
     if call.kind == Kind::Cluster {
         crate::issuer::add_to_new(&call.app, &mut object["spec"], None).await?;
     }
     Ok(object)
+}
+
+/// Only a NodeGroup has an image. `current` is null for a new object.
+async fn check_image(call: &Call, object: &Value, current: &Value) -> Result<(), Problem> {
+    let (new, old) = (&object["spec"], &current["spec"]);
+    let cluster = old["clusterRef"].as_str().or(new["clusterRef"].as_str()).unwrap_or_default();
+    node_groups::check_image(&call.caller, cluster, new["image"].as_str(), old["image"].as_str().unwrap_or_default()).await
 }
 
 /// The service's part of a new object, as the REST API sets it.
@@ -176,7 +187,7 @@ async fn initial(call: &Call, sent: &Value) -> Result<Value, Failure> {
     let name = name.ok_or_else(|| Failure::new(422, "spec.clusterRef must be the name of a cluster"))?;
     match call.caller.clusters().find::<Cluster>(name).await? {
         Some(cluster) if cluster.is_deleting() => Err(Failure::new(403, format!("cluster {name:?} is being deleted"))),
-        Some(cluster) => Ok(json!({"metadata": {"ownerReferences": [crate::node_groups::owner_reference(&cluster)]}})),
+        Some(cluster) => Ok(json!({"metadata": {"ownerReferences": [node_groups::owner_reference(&cluster)]}})),
         // GitOps tools dry-run a whole commit before they create its cluster.
         None if is_dry_run(call) => Ok(Value::Null),
         None => Err(Failure::new(422, format!("spec.clusterRef: cluster {name:?} not found; create it first"))),

@@ -163,11 +163,22 @@ fn stolen_key_reads_nothing_from_outside_the_address_list(own: &Account) {
         let page = signed_in(caller).get("/clusters/shop/logs?namespace=default&pod=web");
         assert!(page.body.contains("does not allow your address (127.0.0.1)"), "{page:?}");
         let reads = ["usage", "backup", "backup/export", "backup/diff", "node-tokens"].map(|path| caller.get(format!("/v1/clusters/shop/{path}")));
-        let writes = [("kubeconfigs", json!({})), ("restore", json!({"at": "latest"}))];
+        let own_image = json!({"name": "own", "instanceTypes": ["t3.micro"], "image": "ami-1"});
+        let writes = [("kubeconfigs", json!({})), ("restore", json!({"at": "latest"})), ("node-groups", own_image)];
         for answer in reads.into_iter().chain(writes.map(|(path, body)| send(caller, "POST", &format!("/v1/clusters/shop/{path}"), body))) {
             assert!(answer.status == 403 && answer.body.contains("address-not-allowed"), "{answer:?}");
         }
     }
+    let (admin, workers) = (own.key("admin", &["*"]), "/v1/clusters/shop/node-groups/workers");
+    let spec = json!({"clusterRef": "shop", "instanceTypes": ["t3.micro"], "image": "ami-1"});
+    let manifest = json!({"apiVersion": "fleet.wheelhouse.dev/v1", "kind": "NodeGroup", "metadata": {"name": "shop.own"}, "spec": spec});
+    for answer in [
+        send(&admin, "PATCH", workers, json!({"image": "ami-1"})),
+        send(&admin, "POST", "/apis/fleet.wheelhouse.dev/v1/namespaces/default/nodegroups", manifest),
+    ] {
+        assert!(answer.status == 403 && answer.body.contains("does not allow your address"), "{answer:?}");
+    }
+    send(&admin, "PATCH", workers, json!({"diskGiB": 40})).json();
     allow(json!([]));
     until("the cluster is open again", SOON, || (own.api.get("/v1/clusters/shop/node-tokens").status == 200).then_some(()));
 }
