@@ -136,7 +136,7 @@ async fn revoke_all(app: &App, caller: &Caller, keys: &[ApiKey]) -> Result<(), P
     Ok(())
 }
 
-async fn delete(caller: &Caller, id: &str) -> Result<(), Problem> {
+pub(crate) async fn delete(caller: &Caller, id: &str) -> Result<(), Problem> {
     match caller.api_keys().delete(id, &DeleteOptions::default()).await {
         Err(error) if !error.is_not_found() => Err(Problem::from_client(WHAT, id, &error)),
         _ => Ok(()),

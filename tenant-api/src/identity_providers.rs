@@ -7,7 +7,6 @@ use wheelhouse_access::authn::jwt::{Authenticator, KeySet, Purpose, Token};
 use wheelhouse_client::ListOptions;
 use wheelhouse_kinds::fleet::ApiKey;
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_PROVIDERS, Provider};
-use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_runtime::egress::issuers;
 use wheelhouse_runtime::tls;
 use wheelhouse_tenant_types::parse::trim;
@@ -18,7 +17,7 @@ use crate::oidc::{self, Failure};
 use crate::pages::{Items, MAX_LIMIT, Page, Sent};
 use crate::problem::Problem;
 use crate::state::App;
-use crate::{account_settings, operator_key};
+use crate::{account_settings, api_keys, operator_key};
 
 const WHAT: &str = "identity provider";
 
@@ -145,26 +144,25 @@ fn place(spec: &mut AccountSettingsSpec, mut provider: Provider, mode: Mode, kee
     Ok(provider)
 }
 
-/// Removes a provider that has no members, and then deletes its logins, which a later provider of the same name must not inherit.
+/// Removes a provider that has no members, and revokes its logins. A later provider of the same name must inherit neither them nor their
+/// cluster tokens.
 pub async fn remove(app: &App, caller: &Caller, name: &str) -> Result<(), Problem> {
+    let (options, prefix) = (ListOptions { limit: MAX_LIMIT, ..ListOptions::default() }, format!("{name}:"));
+    let mut logins: Vec<ApiKey> = caller.api_keys().items(&options).await.map_err(|error| Problem::from_client("login", "", &error))?;
+    logins.retain(|key| key.spec.user.starts_with(&prefix));
     let take = |spec: &mut AccountSettingsSpec| {
-        let prefix = find(spec, name)?.prefixed("");
+        find(spec, name)?;
         if let Some(member) = spec.members.iter().find(|member| member.provider() == name) {
             let detail = format!("{WHAT} {name:?} still has members, such as {:?}; remove them with `wheelhouse member remove`", member.name());
             return Err(Problem::conflict(detail));
         }
         spec.providers.retain(|provider| provider.name != name);
-        Ok(prefix)
+        logins.iter().for_each(|key| spec.revoke(key.name(), app.clock.now()));
+        Ok(())
     };
-    let prefix = account_settings::update(app, caller, take).await?;
-    let (keys, problem) = (caller.api_keys(), |error| Problem::from_client("login", "", &error));
-    let mut logins: Vec<ApiKey> = keys.items(&ListOptions { limit: MAX_LIMIT, ..ListOptions::default() }).await.map_err(problem)?;
-    logins.retain(|key| key.spec.user.starts_with(&prefix));
-    for key in logins {
-        match keys.delete(key.name(), &DeleteOptions::default()).await {
-            Err(error) if !error.is_not_found() => return Err(problem(error)),
-            _ => {}
-        }
+    account_settings::update(app, caller, take).await?;
+    for key in &logins {
+        api_keys::delete(caller, key.name()).await?;
     }
     Ok(())
 }

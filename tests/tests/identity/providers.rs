@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
+use wheelhouse_kinds::fleet::tenant_namespace;
 use wheelhouse_tests::identity::{Account, Company, Provider, Reply, SOON, merged};
 use wheelhouse_tests::{Answer, Https, Options, Process, Request, until};
 
@@ -145,8 +146,11 @@ fn a_removed_provider_takes_its_logins(company: &Company) {
     let ada = account.log_in("ada", &[]);
     let remove = || account.api.send(&Request::new("DELETE", ACME, ""));
     assert_refused(&remove(), 409, "acme:ada");
+    let key = ada.get("/v1/whoami").json()["keyId"].take();
     account.remove_member(&member);
     assert_eq!(remove().status, 204);
+    let settings = company.service.operator().object(&["accountsettings", "settings", "-n", &tenant_namespace(&account.id)]);
+    assert_eq!(settings["spec"]["revoked"][0]["key"], key, "the replicas learn to refuse its cluster tokens");
     account.add_provider(&company.provider_for(&account.id)).json();
     account.add_user("ada", "viewer", &["*"]);
     assert_eq!(ada.get("/v1/whoami").status, 401);
