@@ -25,6 +25,7 @@ fn an_owner_admits_a_ci_job_with_the_command_line_alone() {
     a_key_from_the_environment_never_falls_back_to_the_profile(&account.tenant);
     up_serves_the_issuer(&account, &issuer);
     the_address_list_is_set_and_removed(&account.tenant);
+    events_wait_for_a_cluster_that_resumes(&account.tenant);
     a_removed_member_is_refused(&company, &account, &job);
 }
 
@@ -143,6 +144,13 @@ fn the_address_list_is_set_and_removed(owner: &Tenant) {
     assert_eq!(list(" 127.0.0.0/8 192.0.2.7"), json!(["127.0.0.0/8", "192.0.2.7"]));
     assert_eq!(list(""), json!(["127.0.0.0/8", "192.0.2.7"]));
     assert_eq!(list(" --all"), json!([]));
+}
+
+fn events_wait_for_a_cluster_that_resumes(owner: &Tenant) {
+    run(owner, "cluster suspend pr-1").ok();
+    until("the cluster has stopped", SOON, || run(owner, "cluster events pr-1").err.contains("cluster resume pr-1").then_some(()));
+    run(owner, "cluster resume pr-1").ok();
+    run(owner, "cluster events pr-1").ok();
 }
 
 fn a_removed_member_is_refused(company: &Company, account: &Account, job: &Tenant) {

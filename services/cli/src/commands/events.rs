@@ -19,6 +19,9 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 const REPLICATION_LAG: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
+/// How long to wait for a cluster that is starting or has no leader. Issuing a token does not wait for it.
+const PATIENCE: Duration = Duration::from_secs(10);
+
 /// Events per request, as in kubectl.
 const PAGE_SIZE: u32 = 500;
 
@@ -55,7 +58,7 @@ pub async fn list(api: &Api, output: Output, cluster: &str, namespace: &str, onl
 }
 
 async fn read(kubeconfig: &str, namespace: &str) -> Result<Vec<Value>, String> {
-    let client = kubeconfig::client(kubeconfig).map_err(|error| error.to_string())?;
+    let client = kubeconfig::client(kubeconfig).map_err(|error| error.to_string())?.patient(PATIENCE);
     let mut options = ListOptions { limit: PAGE_SIZE, ..ListOptions::default() };
     let mut events = Vec::new();
     let started = Instant::now();
