@@ -125,7 +125,7 @@ pub struct ApiKeyRequest {
 
 /// An API key to create.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[serde(deny_unknown_fields, rename_all = "camelCase", from = "FlatKeyRequest")]
 #[schema(as = ApiKeyRequest)]
 pub struct RoleKeyRequest {
     #[serde(flatten)]
@@ -142,6 +142,23 @@ pub struct RoleKeyRequest {
     /// Lifetime. Defaults to the account's `maxCredentialDays`; without that, the key does not expire.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ttl_seconds: Option<u64>,
+}
+
+/// How a `RoleKeyRequest` is read. With `flatten`, the error for an unknown field would not list the valid ones.
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields, rename_all = "camelCase", expecting = "struct ApiKeyRequest")]
+struct FlatKeyRequest {
+    description: String,
+    scope: Scope,
+    role: Option<Role>,
+    clusters: Option<Vec<String>>,
+    ttl_seconds: Option<u64>,
+}
+
+impl From<FlatKeyRequest> for RoleKeyRequest {
+    fn from(FlatKeyRequest { description, scope, role, clusters, ttl_seconds }: FlatKeyRequest) -> Self {
+        Self { key: ApiKeyRequest { description, scope }, role, clusters, ttl_seconds }
+    }
 }
 
 /// An API key, without its secret.

@@ -38,7 +38,7 @@ pub struct ClusterRequest {
 
 /// A cluster to create.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[serde(deny_unknown_fields, rename_all = "camelCase", from = "FlatClusterRequest")]
 #[schema(as = ClusterRequest)]
 pub struct ClusterAccessRequest {
     #[serde(flatten)]
@@ -51,6 +51,30 @@ pub struct ClusterAccessRequest {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(max_items = 64)]
     pub allowed_addresses: Option<Vec<String>>,
+}
+
+/// How a `ClusterAccessRequest` is read. With `flatten`, the error for an unknown field would not list the valid ones.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "camelCase", expecting = "struct ClusterRequest")]
+struct FlatClusterRequest {
+    name: String,
+    replicas: Option<i64>,
+    version: Option<String>,
+    network: Option<NetworkRequest>,
+    #[serde(rename = "additionalPodCIDRs")]
+    additional_pod_cidrs: Option<Vec<String>>,
+    from: Option<CloneSource>,
+    deletion_protection: Option<bool>,
+    public_issuer: Option<bool>,
+    allowed_addresses: Option<Vec<String>>,
+}
+
+impl From<FlatClusterRequest> for ClusterAccessRequest {
+    fn from(flat: FlatClusterRequest) -> Self {
+        let FlatClusterRequest { name, replicas, version, network, additional_pod_cidrs, from, deletion_protection, .. } = flat;
+        let cluster = ClusterRequest { name, replicas, version, network, additional_pod_cidrs, from, deletion_protection };
+        Self { cluster, public_issuer: flat.public_issuer, allowed_addresses: flat.allowed_addresses }
+    }
 }
 
 /// The address ranges of a new cluster. Loopback and multicast ranges are refused.

@@ -93,6 +93,15 @@ mod tests {
         assert_eq!([ClusterAccessRequest::name(), RoleKeyRequest::name()], [ClusterRequest::name(), ApiKeyRequest::name()]);
     }
 
+    #[test]
+    fn wrapped_requests_list_their_fields_for_an_unknown_one() {
+        let cluster = from_value::<ClusterAccessRequest>(json!({"name": "a", "x": 5})).unwrap_err().to_string();
+        let plain = from_value::<ClusterRequest>(json!({"name": "a", "x": 5})).unwrap_err().to_string();
+        assert_eq!(cluster, format!("{plain}, `publicIssuer`, `allowedAddresses`"));
+        let key = from_value::<RoleKeyRequest>(json!({"x": 5})).unwrap_err().to_string();
+        assert_eq!(key, "unknown field `x`, expected one of `description`, `scope`, `role`, `clusters`, `ttlSeconds`");
+    }
+
     /// Clusters store a hash of this JSON.
     #[test]
     fn an_import_request_keeps_its_nulls() {
