@@ -21,6 +21,8 @@ use crate::{account_settings, api_keys, operator_key};
 
 const WHAT: &str = "identity provider";
 
+const WELL_KNOWN: &str = "/.well-known/openid-configuration";
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Mode {
     Create,
@@ -68,6 +70,8 @@ fn default_audience(app: &App, caller: &Caller, provider: &Provider) -> Result<O
 }
 
 async fn validate(app: &App, caller: &Caller, provider: &Provider) -> Result<(), Problem> {
+    check_url("issuer.url", &provider.issuer.url)?;
+    check_url("issuer.discoveryURL", &provider.issuer.discovery_url)?;
     Problem::unless_empty(&provider.validate())?;
     Problem::unless_empty(&app.oidc.compute(caller.id(), || Authenticator::check(provider)).await?)?;
     let authority = &provider.issuer.certificate_authority;
@@ -80,6 +84,23 @@ async fn validate(app: &App, caller: &Caller, provider: &Provider) -> Result<(),
     }
 }
 
+/// Explains the common mistakes better than the kind's validation and the issuer's 404 do.
+fn check_url(field: &str, url: &str) -> Result<(), Problem> {
+    if !url.is_empty() && !url.to_ascii_lowercase().starts_with("https://") {
+        return Err(Problem::invalid(field, "must start with https://"));
+    }
+    if field == "issuer.url" && url.trim_end_matches('/').ends_with(WELL_KNOWN) {
+        return Err(Problem::invalid(field, format!("must be the issuer, not its discovery document; remove {WELL_KNOWN}")));
+    }
+    Ok(())
+}
+
+/// Why a call to the issuer failed, with the remedy for a private CA.
+fn explain(error: &impl ToString) -> String {
+    let cause = error.to_string();
+    if cause.contains("UnknownIssuer") { format!("{cause}; set issuer.certificateAuthority to the issuer's CA certificate, in PEM") } else { cause }
+}
+
 /// What [`check_issuer`] depends on. Rules can be changed while the issuer is down.
 fn reachable_parts(caller: &Caller, provider: &Provider) -> (issuers::Source, bool, bool) {
     (oidc::source(caller.id(), provider), provider.jwks.is_some(), provider.login.is_some())
@@ -90,7 +111,7 @@ async fn check_issuer(app: &App, caller: &Caller, provider: &Provider) -> Result
         return Ok(());
     }
     let fetched = issuers::fetch(&app.oidc.egress, &oidc::source(caller.id(), provider), KeySet::parse).await;
-    let discovery = fetched.map_err(|error| Problem::invalid("issuer.url", error.to_string()))?.discovery;
+    let discovery = fetched.map_err(|error| Problem::invalid("issuer.url", explain(&error)))?.discovery;
     if provider.login.is_some() && (discovery.authorization_endpoint.is_none() || discovery.token_endpoint.is_none()) {
         return Err(Problem::invalid("login", "the issuer offers no browser login: it has no https authorization_endpoint or token_endpoint"));
     }
@@ -181,8 +202,8 @@ pub async fn try_token(app: &App, caller: &Caller, name: &str, text: &str) -> Re
             return Ok(ProviderTest { accepted: true, user: user.name, groups: user.groups, grants, ..ProviderTest::default() });
         }
         Err(Failure::Refused(refusal)) if refusal.expected.is_empty() => (refusal.rule, refusal.message),
-        Err(Failure::Refused(refusal)) => (refusal.rule, format!("{} (the provider has: {})", refusal.message, refusal.expected)),
-        Err(Failure::Issuer(error)) => ("issuer.url".to_owned(), error.to_string()),
+        Err(Failure::Refused(refusal)) => (refusal.rule, format!("{} (the rule is: {})", refusal.message, refusal.expected)),
+        Err(Failure::Issuer(error)) => ("issuer.url".to_owned(), explain(&error)),
         Err(Failure::Other(problem)) => return Err(problem),
     };
     Ok(ProviderTest { rule, message, ..ProviderTest::default() })
@@ -277,5 +298,23 @@ mod tests {
         assert_eq!(secret("", "app", true).as_deref(), Some("sealed"));
         assert_eq!(secret("", "app", false).as_deref(), Some(""));
         assert_eq!([secret("https://b", "app", true), secret("", "other", true)], [None, None]);
+    }
+
+    #[test]
+    fn a_mistaken_url_gets_one_error_with_the_remedy() {
+        let check = |field: &str, url: &str| check_url(field, url).map_err(|problem| problem.detail);
+        for url in ["127.0.0.1:9000", "http://a"] {
+            assert_eq!(check("issuer.url", url), Err("issuer.url: must start with https://".to_owned()));
+        }
+        let document = format!("https://a{WELL_KNOWN}");
+        assert!(check("issuer.url", &document).unwrap_err().ends_with("remove /.well-known/openid-configuration"));
+        assert!(check("issuer.url", "https://a/b").is_ok() && check("issuer.discoveryURL", &document).is_ok());
+        assert!(check("issuer.discoveryURL", "").is_ok());
+    }
+
+    #[test]
+    fn an_unknown_ca_names_the_field_for_it() {
+        assert!(explain(&"invalid peer certificate: UnknownIssuer").contains("issuer.certificateAuthority"));
+        assert_eq!(explain(&"no response"), "no response");
     }
 }

@@ -55,7 +55,8 @@ pub async fn revoke_unless_last(keys: &Api<'_>, id: &str) -> Result<(), Problem>
 
 pub fn refusal() -> Problem {
     let detail = "cannot revoke the account's last API key that is an owner's and does not expire; create another one first with \
-                  `wheelhouse api-key create`, which needs maxCredentialDays unset, or log in as an owner";
+                  `wheelhouse api-key create`, after `wheelhouse account settings --max-credential-days 0` if that limit is set, \
+                  or log in as an owner";
     Problem::new(StatusCode::CONFLICT, "last-api-key", "This is the last API key", detail)
 }
 

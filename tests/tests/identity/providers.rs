@@ -56,6 +56,8 @@ fn a_bad_provider_is_refused_with_its_cause(company: &Company, second: &Provider
         (json!({"issuer": {"url": format!("{url}/other")}}), "status 404"),
         (json!({"issuer": {"url": private.url(), "certificateAuthority": private.ca()}}), "--egress-allow"),
         (json!({"issuer": {"certificateAuthority": second.ca()}}), "TLS handshake"),
+        (json!({"issuer": {"url": "127.0.0.1:9000"}}), "must start with https://"),
+        (json!({"issuer": {"url": format!("{url}/.well-known/openid-configuration")}}), "not its discovery document"),
         (json!({"issuer": {"certificateAuthority": "text"}}), "issuer.certificateAuthority"),
         (json!({"claimValidationRules": [{"expression": "claims.a =="}]}), "claimValidationRules[0].expression"),
         (json!({"jwks": {"keys": []}}), "jwks"),
