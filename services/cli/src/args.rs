@@ -68,7 +68,7 @@ pub enum Command {
         #[arg(short, long)]
         yes: bool,
     },
-    /// Show the account that you are logged in to, and your roles.
+    /// Show the account that you are logged in to. A login or a `whr_` key also shows its roles; a `whk_` key is an owner's.
     Whoami,
     /// Show, configure or delete your account.
     Account {

@@ -29,7 +29,7 @@ pub enum Command {
     Rotate {
         #[command(flatten)]
         keys: Keys,
-        /// Do not wait for nodes to trust a new CA and to renew their certificates.
+        /// Do not wait for nodes to trust a new CA and to renew their certificates, nor for the verifiers of a public issuer to learn a new key.
         #[arg(long)]
         force: bool,
         #[command(flatten)]

@@ -93,7 +93,8 @@ pub async fn run(connection: &Connection, output: Output, command: Command) -> R
 async fn add(api: &Api, output: Output, options: &Add) -> Result<(), CliError> {
     let written = options.file.as_deref().map(read_provider).transpose()?;
     let request = options.request(written.unwrap_or_default())?;
-    let provider = if options.replace { api.replace_identity_provider(&request).await? } else { api.create_identity_provider(&request).await? };
+    let saved = if options.replace { api.replace_identity_provider(&request).await } else { api.create_identity_provider(&request).await };
+    let provider = saved.map_err(|error| suggest_replace(error.into()))?;
     output::one(output, &provider, &COLUMNS);
     if let Some(login) = &provider.login {
         output::hint(&format!("Register this redirect URI at the provider: {}", login.redirect_uri));
@@ -102,6 +103,15 @@ async fn add(api: &Api, output: Output, options: &Add) -> Result<(), CliError> {
         output::hint(&format!("Next: wheelhouse member add --user {}:NAME --role viewer", provider.name));
     }
     Ok(())
+}
+
+fn suggest_replace(error: CliError) -> CliError {
+    match error {
+        CliError::Refused { code: 409, detail } if detail.ends_with("already exists") => {
+            CliError::Refused { code: 409, detail: format!("{detail}; pass --replace to change it") }
+        }
+        other => other,
+    }
 }
 
 impl Add {
@@ -146,7 +156,16 @@ async fn test(api: &Api, output: Output, name: &str) -> Result<(), CliError> {
 
 fn read_provider(file: &Path) -> Result<IdentityProviderRequest, CliError> {
     let text = if file == Path::new("-") { read_input()? } else { text_file::read(file).map_err(|error| CliError::file(file, error))? };
+    let text = without_read_only_fields(&text).unwrap_or(text);
     serde_norway::from_str(&text).map_err(|error| CliError::Failed(format!("{} is not a valid identity provider: {error}", file.display())))
+}
+
+/// Drops what `provider get` shows and a request must not have. `None` if there is nothing to drop, so that errors name the file's own lines.
+fn without_read_only_fields(text: &str) -> Option<String> {
+    let mut provider: serde_norway::Value = serde_norway::from_str(text).ok()?;
+    let login = provider.get_mut("login")?.as_mapping_mut()?;
+    let dropped = ["hasClientSecret", "redirectURI"].map(|field| login.shift_remove(field).is_some());
+    if dropped.contains(&true) { serde_norway::to_string(&provider).ok() } else { None }
 }
 
 fn read_input() -> Result<String, CliError> {
@@ -207,5 +226,22 @@ mod tests {
     fn a_misspelt_field_and_another_name_are_refused() {
         assert!(request("-f x", "claimValidationRule: []").unwrap_err().contains("unknown field `claimValidationRule`"));
         assert!(request("-f x", "name: other").unwrap_err().contains("for provider \"other\""));
+    }
+
+    #[test]
+    fn the_output_of_get_is_read_back_without_a_secret() {
+        let shown = json!({"name": "ci", "issuer": {"url": "https://a"}, "login": {"clientID": "12", "hasClientSecret": true, "hours": 8}});
+        let shown: IdentityProvider = serde_json::from_value(shown).unwrap();
+        let yaml = serde_norway::to_string(&shown).unwrap();
+        for content in [&yaml, &json!(shown).to_string()] {
+            assert_eq!(request("-f x --replace", content).unwrap()["login"], json!({"clientID": "12", "hours": 8}));
+        }
+        assert!(request("-f x", &yaml.replace("hours", "huors")).unwrap_err().contains("unknown field `huors`"));
+    }
+
+    #[test]
+    fn only_a_duplicate_suggests_replace() {
+        let suggests = |detail: &str| suggest_replace(CliError::Refused { code: 409, detail: detail.into() }).to_string().contains("--replace");
+        assert_eq!(["identity provider \"ci\" already exists", "an account can have at most 8 identity providers"].map(suggests), [true, false]);
     }
 }

@@ -96,11 +96,16 @@ pub fn account_of(key: &str) -> Option<&str> {
 
 /// Adds the command that renews a login to a 401.
 pub fn with_advice(connection: &Connection, error: CliError) -> CliError {
-    let CliError::Refused { code: 401, mut detail } = error else { return error };
-    if let Some(account) = account_of(&resolve(&connection.into()).unwrap_or_default().api_key) {
-        detail += &format!("\n  if your login has expired, run `wheelhouse login --account {account}`");
+    let CliError::Refused { code: 401, detail } = error else { return error };
+    CliError::Refused { code: 401, detail: advised(detail, &resolve(&connection.into()).unwrap_or_default().api_key) }
+}
+
+/// Another login does not help someone who was removed.
+fn advised(detail: String, key: &str) -> String {
+    match account_of(key).filter(|_| !detail.contains("is no longer a member")) {
+        Some(account) => format!("{detail}\n  if your login has expired, run `wheelhouse login --account {account}`"),
+        None => detail,
     }
-    CliError::Refused { code: 401, detail }
 }
 
 /// Whether the key can be dropped without a loss. A key with a role looks like a login, so the service is asked.
@@ -141,5 +146,13 @@ mod tests {
     fn an_account_is_named_by_its_id() {
         assert_eq!(account_id(" abcdefgh23\r\n"), Ok("abcdefgh23".into()));
         assert!(["acme", "ABCDEFGH23", "abcdefgh/.", ""].into_iter().all(|text| account_id(text).is_err()));
+    }
+
+    #[test]
+    fn a_removed_member_is_not_told_to_log_in() {
+        let key = format!("whr_abcdefgh23aaaaaaaa_{}", "s".repeat(43));
+        let removed = "\"acme:ada\" is no longer a member of this account";
+        assert_eq!(advised(removed.into(), &key), removed);
+        assert!(advised("unknown key".into(), &key).ends_with("`wheelhouse login --account abcdefgh23`"));
     }
 }
