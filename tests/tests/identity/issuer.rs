@@ -65,8 +65,7 @@ fn new_cluster_publishes_its_key(world: &World) {
 fn annotated_account_gives_its_pod_a_token(world: &World) -> u64 {
     let metadata = json!({"name": "web", "annotations": {"eks.amazonaws.com/role-arn": "arn:aws:iam::111122223333:role/web"}});
     world.shop.apply(&json!({"apiVersion": "v1", "kind": "ServiceAccount", "metadata": metadata}));
-    let spec = json!({"serviceAccountName": "web", "containers": [{"name": "web", "image": "web"}]});
-    world.shop.apply(&json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": spec}));
+    create_pod(&world.shop);
     let pod = world.shop.object(&["pod", "web"]);
     assert_eq!(pod["spec"]["containers"][0]["env"][0], json!({"name": "AWS_ROLE_ARN", "value": "arn:aws:iam::111122223333:role/web"}));
     assert_eq!(pod["spec"]["volumes"][1]["projected"]["sources"][0]["serviceAccountToken"]["audience"], "sts.amazonaws.com");
@@ -89,7 +88,10 @@ fn clone_has_its_own_url_and_key(world: &World, revision: u64) {
         (backup["spans"].as_array()?.last()?["to"]["revision"].as_u64()? >= revision).then_some(())
     });
     world.tenant.run(&["cluster", "create", "copy", "--from", &format!("shop@{revision}"), WAIT]).ok();
-    let token = pod_token(&world.tenant.kubectl("copy"));
+    // A clone has no pods.
+    let copy = world.tenant.kubectl("copy");
+    create_pod(&copy);
+    let token = pod_token(&copy);
     let url = text(&part(&token, 1)["iss"]);
     assert!(url.starts_with(&world.issuer.url()) && url != world.url, "{url}");
     assert_eq!(part(&token, 1)["sub"], SUBJECT);
@@ -189,6 +191,11 @@ impl World {
 }
 
 /// What a kubelet requests for the pod's projected volume. Waits for a cluster whose replicas have just restarted.
+fn create_pod(cluster: &Kubectl) {
+    let spec = json!({"serviceAccountName": "web", "containers": [{"name": "web", "image": "web"}]});
+    cluster.apply(&json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "web"}, "spec": spec}));
+}
+
 fn pod_token(cluster: &Kubectl) -> String {
     let request = ["create", "token", "web", "--audience", VAULT_AUDIENCE, "--bound-object-kind=Pod", "--bound-object-name=web"];
     until("the pod gets a token", SOON, || Some(cluster.run(&request)).filter(|ran| ran.code == 0)).out.trim().to_owned()
