@@ -8,7 +8,7 @@ use super::saved::{Saved, TIMEOUT};
 
 /// `certificate` is the saved kubeconfig of `shop`.
 pub fn account_takes_roles(saved: &Saved, certificate: &Kubectl) {
-    let read_secret = |kubectl: &Kubectl| kubectl.run(&["-n", "apps", "get", "secret", "login"]);
+    let read_secret = |kubectl: &Kubectl| kubectl.run(&["-n", "apps", "get", "secrets"]);
     let owner = saved.person("owner");
     let alice = viewer_logs_in(saved, &owner);
     read_secret(&owner.kubectl_with("shop", &["--exec"])).ok();
