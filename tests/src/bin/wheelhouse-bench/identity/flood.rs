@@ -54,7 +54,7 @@ pub fn run(runtime: &Runtime, company: &Company) -> Result<()> {
 /// One rule that runs into the cost limit, and as many long ones to parse as fit into a request.
 fn costliest_rules() -> Vec<Value> {
     let names: Vec<String> = (0..550).map(|number| format!("'u{number}'")).collect();
-    let long = std::iter::repeat_n(format!("claims.sub in [{}]", names.join(",")), 15);
+    let long = (0..15).map(|number| format!("claims.sub in ['r{number}',{}]", names.join(",")));
     let costly = "claims.list.all(a, claims.list.all(b, claims.list.all(c, a + b + c >= 0)))".to_owned();
     std::iter::once(costly).chain(long).map(|expression| json!({"expression": expression})).collect()
 }
