@@ -176,7 +176,7 @@ fn add_form(view: &View<'_>) -> Markup {
 
 fn test_form(view: &View<'_>) -> Markup {
     let options: Vec<(&str, &str)> = view.providers.iter().map(|provider| (provider.name.as_str(), provider.name.as_str())).collect();
-    let jwt = Field { name: "jwt", label: "ID token", kind: "password", required: true, hint: "Nobody is logged in.", ..Field::default() };
+    let jwt = Field { name: "jwt", label: "ID token", kind: "password", required: true, hint: "The test creates no login.", ..Field::default() };
     html! {
         section aria-labelledby="test-title" {
             h2 id="test-title" { "Test a token" }

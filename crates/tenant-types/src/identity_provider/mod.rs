@@ -140,7 +140,7 @@ impl IdentityProvider {
     }
 }
 
-/// A token to try. Nobody is logged in.
+/// A token to check against a provider. The check creates no login.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ProviderTestRequest {

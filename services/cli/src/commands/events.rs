@@ -37,7 +37,7 @@ const COLUMNS: [output::Column; 6] = [
 /// Prints the events of `namespace`, or of all namespaces if it is empty.
 pub async fn list(api: &Api, output: Output, cluster: &str, namespace: &str, only_warnings: bool) -> Result<(), CliError> {
     let (kubeconfig, certificate) = match temporary(api, cluster).await {
-        // An older service has no tokens, and a newer one has none until all its hosts are upgraded.
+        // An older service answers 404, and a newer one 409 until all its hosts are upgraded. Both still issue certificates.
         Err(refusal @ CliError::Refused { code: 404 | 409, .. }) => match issue(api, cluster, Some(TIMEOUT)).await {
             Ok(issued) => (issued.kubeconfig.clone(), Some(issued)),
             Err(CliError::Refused { code: 403, .. }) => return Err(refusal),

@@ -20,7 +20,7 @@ const MAX_INPUT_BYTES: u64 = 1 << 20;
 
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
-    /// Trust an OpenID Connect provider, for people or for CI jobs. It gives nobody access until `member add`.
+    /// Trust an OpenID Connect provider, for people or for CI jobs. Its users get access only through `member add`.
     Add(Add),
     /// List identity providers.
     #[command(visible_alias = "ls")]
