@@ -41,6 +41,7 @@ use crate::directory::{Directory, DirectoryError, HostFile, HostKeys, ReplicaFil
 use crate::inventory::{Inventory, QUARANTINE};
 use crate::memory::Memory;
 use crate::node_peers::PeerDialer;
+use crate::peer_calls::PeerCalls;
 use crate::plan::{Action, Assigned, Place, Stored, plan};
 use crate::registration::Vitals;
 use crate::replica::{Replica, ReplicaError};
@@ -86,6 +87,8 @@ pub struct Host {
     pub egress: Egress,
     /// Where clusters run that are over their CPU budget.
     pub lanes: Arc<Lanes>,
+    /// Requests to and from other hosts.
+    pub calls: Arc<PeerCalls>,
     pub(crate) accounts: Arc<Accounts>,
     tenant: Profiled,
     own: Profiled,
@@ -203,6 +206,7 @@ impl Host {
             backups,
         } = parts;
         Arc::new(Self {
+            calls: PeerCalls::new(file.name.clone(), &node_peers),
             accounts: Arc::new(Accounts::load(directory.clone(), egress.clone())),
             directory,
             file,

@@ -40,6 +40,7 @@ pub mod membership;
 pub mod memory;
 pub mod node_peers;
 mod operator_key;
+pub mod peer_calls;
 pub mod peers;
 pub mod plan;
 pub mod process;

@@ -5,6 +5,7 @@
 //! | `wheelhouse-raft/1` | hosts | frames between replicas |
 //! | `wheelhouse-routes/1` | endpoints, hosts | the routes stream |
 //! | `wheelhouse-node/1` | hosts | a connection to a node, through a tunnel that is here |
+//! | `wheelhouse-calls/1` | hosts | requests and responses, routed by path |
 //! | `wheelhouse-witness/1` | hosts | how far their databases have come |
 //! | `wheelhouse-join/1` | anybody with a token | becoming a host |
 //! | `h2` | hosts | the system API, where a system replica serves here |
@@ -28,6 +29,7 @@ use crate::clients::Serving;
 use crate::identity::Peer;
 use crate::join::{self, Registrar};
 use crate::node_peers;
+use crate::peer_calls::{self, PeerCalls};
 use crate::routes::Routes;
 use crate::transport::{self, MtlsTransport};
 use crate::witness;
@@ -46,6 +48,7 @@ pub struct PeersPort {
     pub routes: Routes,
     pub registrar: Registrar,
     pub serving: Serving,
+    pub calls: Arc<PeerCalls>,
     /// Told of a host that has joined.
     pub joined: Box<dyn Fn(wheelhouse_base::routes::KnownHost) + Send + Sync>,
     /// With and without the system API: a host that does not serve it refuses the protocol, so that a client tries the next.
@@ -59,14 +62,15 @@ impl PeersPort {
         routes: Routes,
         registrar: Registrar,
         serving: Serving,
+        calls: Arc<PeerCalls>,
         certificate: CertificateSlot,
         joined: Box<dyn Fn(wheelhouse_base::routes::KnownHost) + Send + Sync>,
     ) -> Result<Self, TlsError> {
         let authority = registrar.authority.certificate_pem();
-        let base = [transport::ALPN, routes::ALPN, node_peers::ALPN, join::ALPN, witness::ALPN];
+        let base = [transport::ALPN, routes::ALPN, node_peers::ALPN, join::ALPN, witness::ALPN, peer_calls::ALPN];
         let without_api = tls::joining_server_config(certificate.clone(), &authority, &base)?;
         let with_api = tls::joining_server_config(certificate, &authority, &[base.as_slice(), &[H2]].concat())?;
-        Ok(Self { transport, routes, registrar, serving, joined, with_api, without_api })
+        Ok(Self { transport, routes, registrar, serving, calls, joined, with_api, without_api })
     }
 
     /// Accepts until stopped. Handshakes and Raft connections run on the runtime of `tasks`, all other protocols on the caller's.
@@ -113,6 +117,7 @@ impl PeersPort {
             (witness::ALPN, Peer::Host(_)) => self.transport.witness.serve(stream).await,
             (routes::ALPN, Peer::Host(_) | Peer::Endpoint) => self.routes.stream(stream).await,
             (node_peers::ALPN, Peer::Host(_)) => node_peers::serve(stream, &self.serving).await,
+            (peer_calls::ALPN, Peer::Host(host)) => Arc::clone(&self.calls).accept(host, stream).await,
             (join::ALPN, _) => self.registrar.serve(stream, self.routes.hosts(), |host| (self.joined)(host)).await,
             (H2, Peer::Host(_)) => {
                 let Some(system) = system else { return Ok(()) };

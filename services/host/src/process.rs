@@ -127,7 +127,15 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     let keeping = Arc::clone(&kept);
     // On disk before the new host has its answer: from then on it may be one of a quorum that this host must find again after a restart.
     let joined = Box::new(move |known: KnownHost| keeping.keep(&learned.learn(known)));
-    let port = PeersPort::new(Arc::clone(&transport), routes.clone(), registrar, host.serving.clone(), certificate.clone(), joined)?;
+    let port = PeersPort::new(
+        Arc::clone(&transport),
+        routes.clone(),
+        registrar,
+        host.serving.clone(),
+        Arc::clone(&host.calls),
+        certificate.clone(),
+        joined,
+    )?;
     let peers_listener = consensus.enter(|| TcpListener::from_std(peers_listener.into_std()?)).context("failed to register the peers port")?;
     Arc::new(port).serve(&consensus_tasks, peers_listener);
     clients::serve(&tasks, clients_listener, host.serving.clone(), file.base_domain.clone());

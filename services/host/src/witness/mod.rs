@@ -224,7 +224,7 @@ impl Witness {
     }
 }
 
-fn is_unknown_protocol(error: &io::Error) -> bool {
+pub(crate) fn is_unknown_protocol(error: &io::Error) -> bool {
     let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>());
     matches!(cause, Some(rustls::Error::AlertReceived(AlertDescription::NoApplicationProtocol)))
 }
