@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HOST, USER_AGENT};
-use http::{HeaderValue, Method, Request, StatusCode, Uri};
+use http::{HeaderMap, HeaderValue, Method, Request, Response, StatusCode, Uri};
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
@@ -142,7 +142,20 @@ impl Egress {
         self.send(target, request).await
     }
 
-    async fn send(&self, target: Target<'_>, mut request: Request<Full<Bytes>>) -> Result<Reply, EgressError> {
+    /// Posts a body, and returns a response of any status. Its body is `None` if it is too large.
+    pub async fn post(&self, target: Target<'_>, headers: HeaderMap, body: Bytes) -> Result<Response<Option<Bytes>>, EgressError> {
+        let mut request = Request::new(Full::new(body));
+        *request.method_mut() = Method::POST;
+        *request.headers_mut() = headers;
+        self.call(target, request).await
+    }
+
+    async fn send(&self, target: Target<'_>, request: Request<Full<Bytes>>) -> Result<Reply, EgressError> {
+        let (head, body) = self.call(target, request).await?.into_parts();
+        Ok(Reply { status: head.status, body: body.ok_or(EgressError::TooLarge)? })
+    }
+
+    async fn call(&self, target: Target<'_>, mut request: Request<Full<Bytes>>) -> Result<Response<Option<Bytes>>, EgressError> {
         let url = https_url(target.url)?;
         let authority = url.authority().ok_or(EgressError::Url)?;
         let (host, port) = (authority.host(), authority.port_u16().unwrap_or(443));
@@ -210,13 +223,13 @@ pub fn client_config(authority: &str) -> Result<Arc<ClientConfig>, String> {
     tls::client_config(roots, None, &[b"http/1.1"]).map_err(|error| error.to_string())
 }
 
-async fn exchange(stream: tokio_rustls::client::TlsStream<TcpStream>, request: Request<Full<Bytes>>) -> Result<Reply, EgressError> {
+async fn exchange(stream: tokio_rustls::client::TlsStream<TcpStream>, request: Request<Full<Bytes>>) -> Result<Response<Option<Bytes>>, EgressError> {
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(|_| EgressError::Protocol)?;
     let mut reading = pin!(async move {
         let (head, body) = sender.send_request(request).await.map_err(|_| EgressError::Protocol)?.into_parts();
         match Limited::new(body, MAX_BODY_BYTES).collect().await {
-            Ok(body) => Ok(Reply { status: head.status, body: body.to_bytes() }),
-            Err(error) if error.is::<LengthLimitError>() => Err(EgressError::TooLarge),
+            Ok(body) => Ok(Response::from_parts(head, Some(body.to_bytes()))),
+            Err(error) if error.is::<LengthLimitError>() => Ok(Response::from_parts(head, None)),
             Err(_) => Err(EgressError::Protocol),
         }
     });
