@@ -6,7 +6,7 @@ use object_store::aws::AmazonS3Builder;
 use tokio::runtime::Handle;
 
 use crate::Bucket;
-use crate::objects::{Remote, prefixed, retries};
+use crate::objects::{Objects, Remote, prefixed, retries};
 
 /// Bounds the memory of a listing to about 60 MiB. That is a week of 400 KiB of changes a second.
 const MAX_LISTED: usize = 250_000;
@@ -39,6 +39,11 @@ pub enum TenantBucketError {
 impl TenantBucket<'_> {
     /// Reads nothing from the environment, so the tenant never acts with the host's credentials. Requests run on `runtime`.
     pub fn open(&self, allowed_endpoints: &[String], runtime: Handle) -> Result<Bucket, TenantBucketError> {
+        self.objects(allowed_endpoints, runtime).map(Bucket::new)
+    }
+
+    /// Like [`Self::open`], for objects that are not an archive's.
+    pub fn objects(&self, allowed_endpoints: &[String], runtime: Handle) -> Result<Arc<dyn Objects>, TenantBucketError> {
         let is_word =
             |text: &str, marks: &str| (1..=256).contains(&text.len()) && text.chars().all(|c| c.is_ascii_alphanumeric() || marks.contains(c));
         let path = self.url.strip_prefix("s3://").map(|path| path.trim_end_matches('/')).unwrap_or_default();
@@ -61,7 +66,7 @@ impl TenantBucket<'_> {
             builder = builder.with_endpoint(endpoint).with_allow_http(endpoint.starts_with("http://"));
         }
         let store = builder.build().map_err(|_| TenantBucketError::Client)?;
-        Ok(Bucket::new(Arc::new(Remote::new(prefixed(Arc::new(store), prefix.into()), runtime, MAX_LISTED))))
+        Ok(Arc::new(Remote::new(prefixed(Arc::new(store), prefix.into()), runtime, MAX_LISTED)))
     }
 }
 
