@@ -17,6 +17,7 @@ mod terraform;
 mod traffic;
 mod vm;
 mod wait;
+pub mod webhook;
 pub mod workload;
 mod writer;
 
