@@ -42,3 +42,5 @@ mod terraform;
 mod terraform_modules;
 #[path = "versions/main.rs"]
 mod versions;
+#[path = "visibility/mod.rs"]
+mod visibility;

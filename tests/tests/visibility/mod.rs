@@ -1,0 +1,38 @@
+//! Audit logs, their destinations, metrics, notifications and usage.
+
+#![allow(clippy::unwrap_used, reason = "helpers of tests may panic")]
+
+use std::time::Duration;
+
+use serde_json::Value;
+use wheelhouse_tests::{Https, Kubectl, Tenant, until};
+
+const SOON: Duration = Duration::from_secs(120);
+
+fn create(tenant: &Tenant, name: &str) -> Kubectl {
+    tenant.run(&["cluster", "create", name, "--wait"]).ok();
+    tenant.kubectl(name)
+}
+
+/// All pages of a log of the tenant API, such as `/v1/audit` or `/v1/clusters/shop/audit?verb=delete`. Retries while it is unavailable.
+fn events(api: &Https, path: &str) -> Vec<Value> {
+    let (mut all, mut url) = (Vec::new(), path.to_owned());
+    loop {
+        let page = until("the log is readable", SOON, || Some(api.get(url.as_str())).filter(|answer| answer.status == 200)).json();
+        all.extend(page["items"].as_array().cloned().unwrap_or_default());
+        if page["more"] != true {
+            return all;
+        }
+        url = format!("{path}{}after={}", if path.contains('?') { '&' } else { '?' }, page["after"]);
+    }
+}
+
+/// Waits for the first event of a log that `is_wanted` accepts.
+fn until_event(api: &Https, path: &str, what: &str, is_wanted: impl Fn(&Value) -> bool) -> Value {
+    until(what, SOON, || events(api, path).into_iter().find(&is_wanted))
+}
+
+/// An event's annotation `wheelhouse.dev/NAME`; empty if it is absent.
+fn annotation<'a>(event: &'a Value, name: &str) -> &'a str {
+    event["annotations"][format!("wheelhouse.dev/{name}")].as_str().unwrap_or_default()
+}
