@@ -100,8 +100,12 @@ async fn store(api: &Api<'_>, settings: &AccountSettings) -> Result<AccountSetti
 
 /// Whether all hosts know roles, settings and cluster tokens. An older one drops or ignores them.
 pub(crate) async fn hosts_are_new(app: &App) -> Result<bool, Problem> {
+    hosts_know(app, |hosts| all_know_identity(hosts)).await
+}
+
+async fn hosts_know(app: &App, all_know: fn(&[Host]) -> bool) -> Result<bool, Problem> {
     match app.system.api(fleet::GROUP, fleet::VERSION, "hosts", "").items::<Host>(&ListOptions::default()).await {
-        Ok(hosts) => Ok(all_know_identity(&hosts)),
+        Ok(hosts) => Ok(all_know(&hosts)),
         // The oldest builds do not grant this read.
         Err(error) if error.code() == 403 => Ok(false),
         Err(error) => Err(Problem::from_client("list of hosts", "", &error)),
@@ -110,7 +114,12 @@ pub(crate) async fn hosts_are_new(app: &App) -> Result<bool, Problem> {
 
 /// Fails with 409 unless [`hosts_are_new`].
 pub(crate) async fn require_new_hosts(app: &App) -> Result<(), Problem> {
-    if hosts_are_new(app).await? {
+    require_hosts(app, |hosts| all_know_identity(hosts)).await
+}
+
+/// Fails with 409 unless the hosts' builds pass a check such as `all_know_visibility`.
+pub(crate) async fn require_hosts(app: &App, all_know: fn(&[Host]) -> bool) -> Result<(), Problem> {
+    if hosts_know(app, all_know).await? {
         return Ok(());
     }
     Err(Problem::conflict("some hosts of the service run an older build that does not support this; ask the operator to upgrade all hosts"))

@@ -139,8 +139,8 @@ const RESOURCES: &[(&str, &str)] = &[
 /// The system control plane has these besides.
 const FLEET: &[(&str, &str)] = &[(
     "fleet.wheelhouse.dev/v1",
-    "accountsettings apikeys clusters clusters/status controlplanereplicas controlplanereplicas/status hosts hosts/status nodegroups \
-     nodegroups/status tenants tenants/status",
+    "accountsettings apikeys auditpolicies clusters clusters/status controlplanereplicas controlplanereplicas/status destinations hosts \
+     hosts/status meters nodegroups nodegroups/status notifications tenants tenants/status",
 )];
 
 /// Paths outside the groups, and what nobody in particular gets there: upstream's `system:public-info-viewer` alone is bound to the unauthenticated.

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use wheelhouse_base::ClusterId;
 use wheelhouse_kinds::fleet::account_settings::PLURAL as SETTINGS;
 use wheelhouse_kinds::fleet::cluster::{ClusterSpec, DEFAULT_REPLICAS, FINALIZER, Member};
-use wheelhouse_kinds::fleet::{Cluster, GROUP, Object, SYSTEM_NAMESPACE};
+use wheelhouse_kinds::fleet::{Cluster, GROUP, Object, SYSTEM_NAMESPACE, audit_policy, destinations, meter, notification};
 
 use crate::names::{
     CLUSTER_ADMINS_GROUP, HOSTS_GROUP, NODE_BOOTSTRAPPERS_GROUP, NODE_GROUP_ACCESS_NAMESPACE, NODE_GROUPS_USER, OPERATORS_GROUP, SERVICE_SETTINGS,
@@ -142,6 +142,7 @@ pub fn system_cluster() -> Vec<Wanted> {
                 {"apiGroups": [GROUP], "resources": ["hosts/status"], "verbs": ["get", "patch", "update"]},
                 {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [SERVICE_SETTINGS], "verbs": ["get", "patch"]},
                 {"apiGroups": [GROUP], "resources": [SETTINGS], "verbs": ["get", "list", "watch"]},
+                {"apiGroups": [GROUP], "resources": [audit_policy::PLURAL, destinations::PLURAL], "verbs": ["get", "list", "watch"]},
             ]),
         ),
         binding(HOST_ROLE, HOST_ROLE, group(HOSTS_GROUP)),
@@ -164,6 +165,10 @@ pub fn system_cluster() -> Vec<Wanted> {
                 {"apiGroups": [GROUP], "resources": ["clusters", "nodegroups", "apikeys"], "verbs": ["get", "list", "watch", "create", "patch", "update", "delete"]},
                 {"apiGroups": [GROUP], "resources": ["clusters/status", "nodegroups/status"], "verbs": ["get"]},
                 settings_rule,
+                {"apiGroups": [GROUP], "resources": [audit_policy::PLURAL], "verbs": all},
+                // Without `delete`: a removed destination must still learn of its removal.
+                {"apiGroups": [GROUP], "resources": [destinations::PLURAL], "verbs": ["get", "list", "watch", "create", "update", "patch"]},
+                {"apiGroups": [GROUP], "resources": [notification::PLURAL], "verbs": ["get", "list"]},
                 // They describe the clusters that can be undeleted.
                 {"apiGroups": [""], "resources": ["configmaps"], "verbs": ["get", "list"]},
             ]),
@@ -174,6 +179,7 @@ pub fn system_cluster() -> Vec<Wanted> {
                 {"apiGroups": [GROUP], "resources": ["tenants", "apikeys"], "verbs": all},
                 {"apiGroups": [GROUP], "resources": ["clusters", "nodegroups"], "verbs": ["get", "list", "watch"]},
                 settings_rule,
+                {"apiGroups": [GROUP], "resources": [meter::PLURAL], "verbs": ["get"]},
                 // They list the minors that are offered.
                 {"apiGroups": [GROUP], "resources": ["hosts"], "verbs": ["get", "list"]},
                 {"apiGroups": [""], "resources": ["namespaces"], "verbs": ["get", "list", "watch", "create"]},

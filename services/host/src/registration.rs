@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Client, PatchKind};
 use wheelhouse_kinds::fleet::conditions::{self, ARCHIVE_MISSING, MEMORY_PRESSURE, READY, Reading, reason};
-use wheelhouse_kinds::fleet::host::{HostMinors, HostSpec};
+use wheelhouse_kinds::fleet::host::{HostMinors, HostSpec, VISIBILITY_ANNOTATION};
 use wheelhouse_kinds::fleet::{GROUP, Host, VERSION};
 use wheelhouse_runtime::Stop;
 
@@ -126,7 +126,8 @@ impl Registration {
         status.minors = Some(HostMinors::of_this_build(&self.incarnation));
         status.replicas = vitals.replicas;
         status.leaders = vitals.leaders;
-        hosts.patch::<Host>(name, "status", PatchKind::Merge, MANAGER, &json!({"status": status})).await?;
+        let annotations = json!({VISIBILITY_ANNOTATION: self.incarnation});
+        hosts.patch::<Host>(name, "status", PatchKind::Merge, MANAGER, &json!({"metadata": {"annotations": annotations}, "status": status})).await?;
         Ok(())
     }
 }

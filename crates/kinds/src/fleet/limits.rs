@@ -20,6 +20,11 @@ const TIB: u64 = 1 << 40;
 pub const NODES: &str = "nodes";
 const MAX_NODES: u64 = 100_000;
 
+/// The key in `spec.limits` that [`Limits::audit_bytes`] reads.
+pub const AUDIT_BYTES: &str = "auditBytes";
+/// A month of a busy cluster's events at the default policy.
+const DEFAULT_AUDIT_BYTES: u64 = 10 << 30;
+
 /// Nodes are counted in steps of this size, because every new limit is reported. No limit grows in the first step.
 pub const NODE_STEP: u64 = 100;
 
@@ -137,6 +142,11 @@ impl Limits {
         self.0.get(NODES).and_then(|value| u64::try_from(*value).ok()).unwrap_or(0).min(MAX_NODES)
     }
 
+    /// The size beyond which the audit log loses its oldest events. It is no [`Limit`], because the log is in the bucket and not on a host.
+    pub fn audit_bytes(&self) -> u64 {
+        self.0.get(AUDIT_BYTES).and_then(|value| u64::try_from(*value).ok()).unwrap_or(DEFAULT_AUDIT_BYTES)
+    }
+
     /// The size that limits follow in a cluster with this many Node objects.
     pub fn counted_nodes(&self, objects: u64) -> u64 {
         objects.next_multiple_of(NODE_STEP).min(self.max_nodes())
@@ -154,8 +164,10 @@ impl Limits {
     pub(super) fn validate(&self, old: &Self, path: &Path<'_>) -> Vec<FieldError> {
         let changed = self.0.iter().filter(|(name, value)| old.0.get(*name) != Some(value));
         let check = |(name, value): (&String, &i64)| {
-            let Some(range) = Limit::named(name).map(Limit::range).or((name == NODES).then_some(0..=MAX_NODES)) else {
-                return Some(FieldError::not_supported(path, name, &[&Limit::ALL.map(Limit::name)[..], &[NODES]].concat()));
+            let others = [(NODES, 0..=MAX_NODES), (AUDIT_BYTES, MIB..=TIB)];
+            let other = others.into_iter().find(|(other, _)| *other == name.as_str()).map(|(_, range)| range);
+            let Some(range) = Limit::named(name).map(Limit::range).or(other) else {
+                return Some(FieldError::not_supported(path, name, &[&Limit::ALL.map(Limit::name)[..], &[NODES, AUDIT_BYTES]].concat()));
             };
             let detail = format!("must be between {} and {}", range.start(), range.end());
             (!u64::try_from(*value).is_ok_and(|value| range.contains(&value))).then(|| FieldError::invalid(&path.key(name), *value, detail))
@@ -227,5 +239,8 @@ mod tests {
         assert_eq!(fields, ["limits[streams]", "limits[transitBytes]", "limits"]);
         assert!(errors[2].body().contains("\"streams\""), "{}", errors[2].body());
         assert!(new.validate(&new, &Path::new("limits")).is_empty());
+        let audit = |bytes| limits(&[(AUDIT_BYTES, bytes)]);
+        assert_eq!([0, 1 << 30].map(|bytes| audit(bytes).validate(&Limits::default(), &Path::new("limits")).len()), [1, 0]);
+        assert_eq!((audit(1 << 30).audit_bytes(), Limits::default().audit_bytes()), (1 << 30, 10 << 30));
     }
 }

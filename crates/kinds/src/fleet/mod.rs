@@ -1,7 +1,7 @@
 //! `fleet.wheelhouse.dev/v1`: the service's own kinds, served by the system control plane and never visible to tenants.
 //!
 //! ```text
-//! Tenant ──owns──▶ namespace tenant-<id> ──holds──▶ Cluster, ApiKey, NodeGroup, AccountSettings
+//! Tenant ──owns──▶ namespace tenant-<id> ──holds──▶ Cluster, ApiKey, NodeGroup, AccountSettings, AuditPolicy, Destinations, Notification
 //!                                                     │ placement (spec.members)
 //!                                                     ▼
 //! Host ◀──watches what is assigned to it──── ControlPlaneReplica   (namespace wheelhouse-system)
@@ -15,12 +15,16 @@
 
 pub mod account_settings;
 pub mod api_key;
+pub mod audit_policy;
 pub mod cluster;
 pub mod conditions;
 pub mod control_plane_replica;
+pub mod destinations;
 pub mod host;
 pub mod limits;
+pub mod meter;
 pub mod node_group;
+pub mod notification;
 mod object;
 mod quota;
 pub mod role;
@@ -29,10 +33,14 @@ pub mod tenant;
 
 pub use account_settings::AccountSettings;
 pub use api_key::ApiKey;
+pub use audit_policy::AuditPolicy;
 pub use cluster::Cluster;
 pub use control_plane_replica::ControlPlaneReplica;
+pub use destinations::Destinations;
 pub use host::Host;
+pub use meter::Meter;
 pub use node_group::NodeGroup;
+pub use notification::Notification;
 pub use object::Object;
 pub use role::{Grant, Grants, Role};
 pub use tenant::Tenant;
@@ -47,7 +55,7 @@ pub const GROUP: &str = "fleet.wheelhouse.dev";
 pub const VERSION: &str = "v1";
 pub const API_VERSION: &str = "fleet.wheelhouse.dev/v1";
 
-/// Where the service's own objects live: replicas, wrapped bundles, the system cluster's Cluster.
+/// Where the service's own objects live: replicas, wrapped bundles, meters, the system cluster's Cluster.
 pub const SYSTEM_NAMESPACE: &str = "wheelhouse-system";
 
 /// What fleet kinds have in common: a status with its own way in, a generation, and updates that name the version they change.
@@ -70,10 +78,14 @@ pub fn kinds() -> Vec<Arc<dyn Kind>> {
     vec![
         Arc::new(Typed::<account_settings::AccountSettingsKind>::new()),
         Arc::new(Typed::<api_key::ApiKeyKind>::new()),
+        Arc::new(Typed::<audit_policy::AuditPolicyKind>::new()),
         Arc::new(Typed::<cluster::ClusterKind>::new()),
         Arc::new(Typed::<control_plane_replica::ControlPlaneReplicaKind>::new()),
+        Arc::new(Typed::<destinations::DestinationsKind>::new()),
         Arc::new(Typed::<host::HostKind>::new()),
+        Arc::new(Typed::<meter::MeterKind>::new()),
         Arc::new(Typed::<node_group::NodeGroupKind>::new()),
+        Arc::new(Typed::<notification::NotificationKind>::new()),
         Arc::new(Typed::<tenant::TenantKind>::new()),
     ]
 }

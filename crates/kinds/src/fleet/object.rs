@@ -2,8 +2,9 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::{Deserialize, Serialize};
+use wheelhouse_meta::field::{FieldError, Path};
 
-use super::API_VERSION;
+use super::{API_VERSION, tenant_of_namespace};
 use crate::framework::status::restore_other_part;
 use crate::kind::RequestContext;
 
@@ -59,6 +60,12 @@ impl<Spec, Status> Object<Spec, Status> {
 
     pub fn annotation(&self, key: &str) -> Option<&str> {
         self.metadata.annotations.as_ref()?.get(key).map(String::as_str)
+    }
+
+    /// The error of a kind that belongs in a tenant's namespace and is elsewhere.
+    pub(super) fn outside_tenant_namespace(&self) -> Option<FieldError> {
+        let error = || FieldError::invalid(&Path::new("metadata.namespace"), self.namespace(), "must be a tenant's namespace");
+        tenant_of_namespace(self.namespace()).is_none().then(error)
     }
 
     /// `None` removes it.

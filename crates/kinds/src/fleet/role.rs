@@ -109,7 +109,7 @@ impl Grants {
 }
 
 /// Takes each part between two stars at its first occurrence, so it never backtracks.
-fn matches(pattern: &str, name: &str) -> bool {
+pub(super) fn matches(pattern: &str, name: &str) -> bool {
     let Some((first, rest)) = pattern.split_once('*') else { return pattern == name };
     let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
     let Some(between) = name.strip_prefix(first).and_then(|name| name.strip_suffix(last)) else { return false };

@@ -13,7 +13,6 @@ use crate::admissionregistration::client_config::url;
 use crate::domain_names::prefixed_path;
 use crate::fleet::api_key::MAX_NAME;
 use crate::fleet::role::validate_patterns;
-use crate::fleet::tenant_of_namespace;
 use crate::kind::Verdict;
 
 /// Prefixes of the names that Kubernetes and the service give out.
@@ -30,9 +29,7 @@ pub(super) fn settings(new: &AccountSettings, old: &AccountSettingsSpec) -> Verd
     if new.name() != NAME {
         errors.push(FieldError::invalid(&Path::new("metadata.name"), new.name(), format!("must be {NAME:?}")));
     }
-    if tenant_of_namespace(new.namespace()).is_none() {
-        errors.push(FieldError::invalid(&Path::new("metadata.namespace"), new.namespace(), "must be a tenant's namespace"));
-    }
+    errors.extend(new.outside_tenant_namespace());
     let spec = &new.spec;
     providers(spec, old, &mut errors);
     members(spec, &mut errors);

@@ -25,6 +25,9 @@ resource!(Host, "Host", "hosts", k8s_openapi::ClusterResourceScope);
 /// On a host whose replicas must leave it: set by `wheelhouse host evacuate`, with `spec.unschedulable`.
 pub const EVACUATE_ANNOTATION: &str = "fleet.wheelhouse.dev/evacuate";
 
+/// The last `status.incarnation` that knew audit policies and destinations. An older build leaves it behind.
+pub const VISIBILITY_ANNOTATION: &str = "fleet.wheelhouse.dev/visibility-incarnation";
+
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct HostSpec {
@@ -137,6 +140,12 @@ pub fn all_know_identity<'a>(hosts: impl IntoIterator<Item = &'a Host>) -> bool 
     reports.all(|status| status.identity_incarnation == status.incarnation)
 }
 
+/// Like [`all_know_identity`], for `AuditPolicy` and `Destinations`. An older build would ignore them.
+pub fn all_know_visibility(hosts: &[Host]) -> bool {
+    let knows = |host: &Host| host.status.as_ref().is_none_or(|status| host.annotation(VISIBILITY_ANNOTATION) == Some(status.incarnation.as_str()));
+    hosts.iter().all(knows)
+}
+
 pub struct HostKind;
 
 impl TypedKind for HostKind {
@@ -215,6 +224,15 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn host_that_returns_to_an_older_build_no_longer_knows_audit_policies() {
+        let host = |status: Value| {
+            serde_json::from_value::<Host>(json!({"metadata": {"annotations": {VISIBILITY_ANNOTATION: "a"}}, "status": status})).unwrap()
+        };
+        assert!(all_know_visibility(&[host(json!({"incarnation": "a"})), host(Value::Null)]));
+        assert!(!all_know_visibility(&[host(json!({"incarnation": "b"}))]));
+    }
 
     #[test]
     fn host_that_returns_to_an_older_build_no_longer_knows_identity() {
