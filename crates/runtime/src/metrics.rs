@@ -28,12 +28,22 @@ pub struct Metrics(Arc<Mutex<Families>>);
 struct Families {
     by_name: BTreeMap<&'static str, Family>,
     dropped: u64,
+    overflow: Option<(usize, Fold)>,
 }
+
+/// Takes a label and its value, and returns the value that an overflow series has instead.
+pub type Fold = for<'a> fn(&'static str, &'a str) -> &'a str;
 
 struct Family {
     help: &'static str,
     /// Sorted by labels, so that borrowed labels find a series without an allocation.
     series: Vec<(Labels, Series)>,
+}
+
+impl Family {
+    fn find(&self, labels: &[(&'static str, &str)]) -> Result<usize, usize> {
+        self.series.binary_search_by(|(known, _)| known.iter().map(|(k, v)| (*k, v.as_str())).cmp(labels.iter().copied()))
+    }
 }
 
 #[derive(Clone)]
@@ -89,8 +99,13 @@ struct HistogramCells {
     bounds: &'static [f64],
     /// One for each bound and one for the rest.
     counts: Vec<AtomicU64>,
-    /// Of the observed values, in millionths.
+    /// Of the observed values, times [`sum_scale`].
     sum: AtomicU64,
+}
+
+/// A sum counts millionths, unless the values are so large that it would overflow.
+fn sum_scale(bounds: &[f64]) -> f64 {
+    if bounds.last().is_some_and(|bound| *bound >= 1e6) { 1.0 } else { 1e6 }
 }
 
 impl Histogram {
@@ -103,11 +118,16 @@ impl Histogram {
     pub fn observe(&self, value: f64) {
         let at = self.0.bounds.iter().position(|bound| value <= *bound).unwrap_or(self.0.bounds.len());
         self.0.counts[at].fetch_add(1, Ordering::Relaxed);
-        self.0.sum.fetch_add((value.max(0.0) * 1e6) as u64, Ordering::Relaxed);
+        self.0.sum.fetch_add((value.max(0.0) * sum_scale(self.0.bounds)) as u64, Ordering::Relaxed);
     }
 }
 
 impl Metrics {
+    /// Metrics whose families, once they have `limit` series, count each further label set in the series that `fold` turns it into.
+    pub fn with_overflow(limit: usize, fold: Fold) -> Self {
+        Self(Arc::new(Mutex::new(Families { overflow: Some((limit, fold)), ..Families::default() })))
+    }
+
     pub fn counter(&self, name: &'static str, help: &'static str, labels: &[(&'static str, &str)]) -> Counter {
         match self.series(name, help, labels, || Series::Counter(Counter::default())) {
             Series::Counter(counter) => counter,
@@ -132,8 +152,14 @@ impl Metrics {
 
     fn series(&self, name: &'static str, help: &'static str, labels: &[(&'static str, &str)], new: impl FnOnce() -> Series) -> Series {
         let mut families = self.0.lock();
+        let overflow = families.overflow;
         let family = families.by_name.entry(name).or_insert_with(|| Family { help, series: Vec::new() });
-        let at = match family.series.binary_search_by(|(known, _)| known.iter().map(|(k, v)| (*k, v.as_str())).cmp(labels.iter().copied())) {
+        if let Ok(at) = family.find(labels) {
+            return family.series[at].1.clone();
+        }
+        let fold = overflow.filter(|(limit, _)| family.series.len() >= *limit).map(|(_, fold)| fold);
+        let labels: Vec<(&'static str, &str)> = labels.iter().map(|&(label, value)| (label, fold.map_or(value, |fold| fold(label, value)))).collect();
+        let at = match family.find(&labels) {
             Ok(at) => return family.series[at].1.clone(),
             Err(at) => at,
         };
@@ -161,20 +187,29 @@ impl Metrics {
     /// The same with what clusters count for themselves, by name of the cluster. Of their labels those of [`KEPT`] stay, and series that differ
     /// in the others are added up.
     pub fn render_with(&self, clusters: &[(String, Metrics)]) -> String {
-        let mut text = Text::default();
-        text.take(self, None);
+        let mut collection = Collection::default();
+        collection.add(self, |_, _| true);
         for (cluster, metrics) in clusters {
-            text.take(metrics, Some(cluster));
+            collection.add(metrics, |_, labels| {
+                labels.retain(|(label, _)| KEPT.contains(label));
+                labels.insert(0, (CLUSTER, cluster.clone()));
+                true
+            });
         }
-        text.render(self.0.lock().dropped)
+        collection.render(&[])
     }
 }
 
-type Labels = Vec<(&'static str, String)>;
+/// The names and values of one series' labels.
+pub type Labels = Vec<(&'static str, String)>;
 
-/// Values at one moment, on their way to text: help and series by family.
+/// The values of several [`Metrics`] at one moment, on their way to one page.
 #[derive(Default)]
-struct Text(BTreeMap<&'static str, (&'static str, BTreeMap<Labels, Value>)>);
+pub struct Collection {
+    /// Help and series, by name.
+    families: BTreeMap<&'static str, (&'static str, BTreeMap<Labels, Value>)>,
+    dropped: u64,
+}
 
 enum Value {
     Counter(u64),
@@ -217,18 +252,19 @@ impl Value {
     }
 }
 
-impl Text {
-    fn take(&mut self, metrics: &Metrics, cluster: Option<&str>) {
-        for (name, family) in &metrics.0.lock().by_name {
-            let (_, series) = self.0.entry(name).or_insert_with(|| (family.help, BTreeMap::new()));
+impl Collection {
+    /// Adds the current values of `metrics`. `rewrite` gets each series' family and labels, may change the labels, and returns `false` to leave
+    /// the series out. Series that end with the same labels are added up.
+    pub fn add(&mut self, metrics: &Metrics, rewrite: impl Fn(&str, &mut Labels) -> bool) {
+        let families = metrics.0.lock();
+        self.dropped += families.dropped;
+        for (name, family) in &families.by_name {
+            let (_, series) = self.families.entry(name).or_insert_with(|| (family.help, BTreeMap::new()));
             for (labels, value) in &family.series {
-                let labels = match cluster {
-                    None => labels.clone(),
-                    Some(cluster) => {
-                        let kept = labels.iter().filter(|(label, _)| KEPT.contains(label)).cloned();
-                        std::iter::once((CLUSTER, cluster.to_owned())).chain(kept).collect()
-                    }
-                };
+                let mut labels = labels.clone();
+                if !rewrite(name, &mut labels) {
+                    continue;
+                }
                 let value = Value::of(value);
                 match series.entry(labels) {
                     Entry::Occupied(mut there) => there.get_mut().add(value),
@@ -240,39 +276,74 @@ impl Text {
         }
     }
 
-    fn render(&self, dropped: u64) -> String {
+    /// The text exposition format, with the labels `common` on every series.
+    pub fn render(&self, common: &[(&str, &str)]) -> String {
         let mut page = Exposition::default();
-        for (name, (help, series)) in &self.0 {
+        for (name, (help, series)) in &self.families {
             let Some(first) = series.values().next() else { continue };
             page.family(name, first.kind(), help);
             for (labels, value) in series {
-                write_series(&mut page, name, labels, value);
+                let labels: Vec<(&str, &str)> = labels.iter().map(|(label, value)| (*label, value.as_str())).chain(common.iter().copied()).collect();
+                write_series(&mut page, name, &labels, value);
             }
         }
-        if dropped > 0 {
+        if self.dropped > 0 {
             page.family("wheelhouse_metrics_dropped_series", "counter", "Series that are not exported because their family is full.");
-            page.sample("wheelhouse_metrics_dropped_series", &[], dropped, None);
+            page.sample("wheelhouse_metrics_dropped_series", common, self.dropped, None);
         }
         page.0
     }
 }
 
-fn write_series(page: &mut Exposition, name: &str, labels: &[(&'static str, String)], value: &Value) {
-    let labels: Vec<(&str, &str)> = labels.iter().map(|(label, value)| (*label, value.as_str())).collect();
+fn write_series(page: &mut Exposition, name: &str, labels: &[(&str, &str)], value: &Value) {
     match value {
-        Value::Counter(count) => page.sample(name, &labels, count, None),
-        Value::Gauge(value) => page.sample(name, &labels, value, None),
+        Value::Counter(count) => page.sample(name, labels, count, None),
+        Value::Gauge(value) => page.sample(name, labels, value, None),
         Value::Histogram { bounds, counts, sum } => {
+            // Buckets are most of a page, so their labels are escaped once.
+            let mut start = format!("{name}_bucket");
+            open_labels(&mut start, labels);
+            start.push(if labels.is_empty() { '{' } else { ',' });
             let mut total = 0;
             for (at, count) in counts.iter().enumerate() {
                 total += count;
-                let bound = bounds.get(at).map_or_else(|| "+Inf".to_owned(), f64::to_string);
-                page.sample(&format!("{name}_bucket"), &[labels.as_slice(), &[("le", bound.as_str())]].concat(), total, None);
+                let _ = match bounds.get(at) {
+                    Some(bound) => writeln!(page.0, "{start}le=\"{bound}\"}} {total}"),
+                    None => writeln!(page.0, "{start}le=\"+Inf\"}} {total}"),
+                };
             }
-            page.sample(&format!("{name}_sum"), &labels, *sum as f64 / 1e6, None);
-            page.sample(&format!("{name}_count"), &labels, total, None);
+            page.sample(&format!("{name}_sum"), labels, *sum as f64 / sum_scale(bounds), None);
+            page.sample(&format!("{name}_count"), labels, total, None);
         }
     }
+}
+
+/// Writes `labels` without the closing brace.
+fn open_labels(text: &mut String, labels: &[(&str, &str)]) {
+    for (at, &(label, value)) in labels.iter().enumerate() {
+        text.extend([if at == 0 { "{" } else { "," }, label, "=\""]);
+        if value.contains(['\\', '"', '\n']) {
+            text.push_str(&value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n"));
+        } else {
+            text.push_str(value);
+        }
+        text.push('"');
+    }
+}
+
+/// Joins pages that this module wrote, so that each family appears once. The pages' series must differ in a label.
+pub fn merge_pages<'a>(pages: impl IntoIterator<Item = &'a str>) -> String {
+    let mut families: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for page in pages {
+        // A label's value cannot hold a line break, so this splits only between families.
+        for family in page.trim_end().strip_prefix("# HELP ").into_iter().flat_map(|page| page.split("\n# HELP ")) {
+            let mut parts = family.splitn(3, '\n');
+            let (Some(help), Some(kind), Some(samples)) = (parts.next(), parts.next(), parts.next()) else { continue };
+            let name = help.split(' ').next().unwrap_or_default();
+            families.entry(name).or_insert_with(|| vec!["# HELP ", help, "\n", kind, "\n"]).extend([samples, "\n"]);
+        }
+    }
+    families.into_values().flatten().collect()
 }
 
 /// Writes Prometheus' text format, family by family. Use it directly for values that are measured at each scrape.
@@ -289,10 +360,7 @@ impl Exposition {
     /// Adds a sample to the last family. `millis` is the time of the measurement, since the Unix epoch.
     pub fn sample(&mut self, name: &str, labels: &[(&str, &str)], value: impl Display, millis: Option<i64>) {
         self.0.push_str(name);
-        for (at, (label, value)) in labels.iter().enumerate() {
-            let value = value.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
-            let _ = write!(self.0, "{}{label}=\"{value}\"", if at == 0 { "{" } else { "," });
-        }
+        open_labels(&mut self.0, labels);
         let _ = write!(self.0, "{} {value}", if labels.is_empty() { "" } else { "}" });
         if let Some(millis) = millis {
             let _ = write!(self.0, " {millis}");
@@ -343,6 +411,37 @@ mod tests {
         assert!(text.contains("a_total 1\na_total{cluster=\"c-1\",verb=\"GET\"} 4\n"), "{text}");
         assert!(text.contains("b_seconds_bucket{cluster=\"c-1\",le=\"1\"} 2\n"), "{text}");
         assert_eq!(text.matches("# TYPE a_total").count(), 1);
+    }
+
+    #[test]
+    fn label_sets_past_the_limit_count_in_an_overflow_series() {
+        let metrics = Metrics::with_overflow(1, |label, value| if label == "resource" { "other" } else { value });
+        for resource in ["a", "b", "c", "a"] {
+            metrics.counter("a_total", "", &[("verb", "GET"), ("resource", resource)]).increment();
+        }
+        let expected = "counter\na_total{verb=\"GET\",resource=\"a\"} 2\na_total{verb=\"GET\",resource=\"other\"} 2\n";
+        assert!(metrics.render().ends_with(expected), "{}", metrics.render());
+    }
+
+    #[test]
+    fn merged_pages_have_each_family_once() {
+        let page = |replica: &str, names: &[&'static str]| {
+            let (metrics, mut collection) = (Metrics::default(), Collection::default());
+            names.iter().for_each(|name| metrics.counter(name, "Things.", &[]).increment());
+            collection.add(&metrics, |_, _| true);
+            collection.render(&[("replica", replica)])
+        };
+        let expected = "# HELP a Things.\n# TYPE a counter\na{replica=\"1\"} 1\na{replica=\"2\"} 1\n\
+            # HELP b Things.\n# TYPE b counter\nb{replica=\"1\"} 1\n";
+        assert_eq!(merge_pages([page("1", &["a", "b"]).as_str(), "", page("2", &["a"]).as_str()]), expected);
+    }
+
+    #[test]
+    fn a_sum_of_years_does_not_overflow() {
+        let metrics = Metrics::default();
+        let histogram = metrics.histogram("a_seconds", "", &[3e7], &[]);
+        (0..1_000_000).for_each(|_| histogram.observe(3e7));
+        assert!(metrics.render().contains("a_seconds_sum 30000000000000\n"));
     }
 
     #[test]
