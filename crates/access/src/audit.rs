@@ -1,12 +1,18 @@
-//! Audit events at level Metadata: who asked for what, when, and what came of it.
+//! Audit events: who asked for what, when, and what came of it.
 //!
-//! An event never holds a body, so a Secret's data or a token in an answer cannot get into the log; credentials that a client put into the
-//! query are masked.
+//! An [`Event`] is a line of the operator's file, and never holds a body. A tenant's log follows a [`Policy`], which may ask for bodies
+//! ([`Detail`]). In both, credentials that a client put into the query are masked.
+
+pub mod annotation;
+mod entry;
+mod policy;
+mod receipt;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde::Serialize;
+use serde_json::Value;
 use serde_json::value::RawValue;
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::Status;
@@ -14,6 +20,31 @@ use wheelhouse_meta::Status;
 use crate::attributes::{Attributes, Decision, Target};
 use crate::time::rfc3339_micro;
 use crate::user::User;
+
+pub use entry::{Entry, EntryStatus, ObjectRef};
+pub use policy::{EventStage, Level, Policy, PolicyError, Verdict};
+pub use receipt::Receipt;
+
+/// The user of the operator's credentials, whom no policy hides.
+pub const OPERATOR: &str = "wheelhouse:operator";
+
+/// The user of the events that the service writes itself: gaps and notifications.
+pub const SERVICE_USER: &str = "wheelhouse:service";
+
+const API_VERSION: &str = "audit.k8s.io/v1";
+
+/// Holds most events without a second allocation.
+const USUAL_LINE_BYTES: usize = 1024;
+
+/// Whether a certificate with this name is the operator's, the tenant API's or a host's.
+pub fn is_service(user: &str) -> bool {
+    matches!(user, OPERATOR | "wheelhouse:tenant-api") || user.starts_with("wheelhouse:host:")
+}
+
+/// The longest beginning of `text` that has at most `bytes` bytes.
+pub fn cut(text: &str, bytes: usize) -> &str {
+    (0..=bytes.min(text.len())).rev().find_map(|end| text.get(..end)).unwrap_or_default()
+}
 
 /// Query parameters whose values are credentials.
 const SECRET_PARAMETERS: [&str; 2] = ["token", "access_token"];
@@ -69,6 +100,16 @@ pub struct Record<'a> {
     pub annotations: BTreeMap<String, String>,
 }
 
+/// What a policy adds to a [`Record`]. The default is level `Metadata` at `ResponseComplete`.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Detail<'a> {
+    pub level: Level,
+    /// Replaces the record's stage.
+    pub stage: EventStage,
+    pub request_object: Option<&'a Value>,
+    pub response_object: Option<&'a Value>,
+}
+
 /// An `audit.k8s.io/v1 Event`. Every request has one, so it is encoded straight from the borrowed [`Record`].
 #[derive(Clone, Debug, Serialize)]
 #[serde(transparent)]
@@ -86,10 +127,10 @@ impl PartialEq for Event {
 struct Fields<'a> {
     kind: &'static str,
     api_version: &'static str,
-    level: &'static str,
+    level: Level,
     #[serde(rename = "auditID")]
     audit_id: &'a str,
-    stage: Stage,
+    stage: EventStage,
     #[serde(rename = "requestURI")]
     request_uri: Cow<'a, str>,
     verb: &'a str,
@@ -104,7 +145,12 @@ struct Fields<'a> {
     user_agent: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     object_ref: Option<ObjectReference<'a>>,
-    response_status: ResponseStatus<'a>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    response_status: Option<ResponseStatus<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    request_object: Option<&'a Value>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    response_object: Option<&'a Value>,
     request_received_timestamp: String,
     stage_timestamp: String,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -146,7 +192,8 @@ struct ResponseStatus<'a> {
 
 impl Event {
     pub fn new(record: Record<'_>) -> Self {
-        Self(serde_json::value::to_raw_value(&record.fields()).expect("an event has only string keys and plain values"))
+        let detail = Detail { stage: record.stage.into(), ..Detail::default() };
+        Self(serde_json::value::to_raw_value(&record.fields(detail)).expect("an event has only string keys and plain values"))
     }
 
     /// One line of the log, with its line feed.
@@ -156,7 +203,14 @@ impl Event {
 }
 
 impl Record<'_> {
-    fn fields(&self) -> Fields<'_> {
+    /// The event as JSON on one line, without a line feed.
+    pub fn to_line(&self, detail: Detail<'_>) -> Vec<u8> {
+        let mut line = Vec::with_capacity(USUAL_LINE_BYTES);
+        serde_json::to_writer(&mut line, &self.fields(detail)).expect("an event has only string keys and plain values");
+        line
+    }
+
+    fn fields<'s>(&'s self, detail: Detail<'s>) -> Fields<'s> {
         let mut annotations: BTreeMap<_, _> = self.annotations.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect();
         if let Some(decision) = self.decision {
             annotations.insert("authorization.k8s.io/decision", if decision.allowed() { "allow" } else { "forbid" });
@@ -165,10 +219,10 @@ impl Record<'_> {
         let impersonation_constraint = self.impersonation_constraint;
         Fields {
             kind: "Event",
-            api_version: "audit.k8s.io/v1",
-            level: "Metadata",
+            api_version: API_VERSION,
+            level: detail.level,
             audit_id: self.id,
-            stage: self.stage,
+            stage: detail.stage,
             request_uri: mask(self.uri),
             verb: self.attributes.verb,
             user: self.attributes.user,
@@ -177,7 +231,9 @@ impl Record<'_> {
             source_ips: self.source_ips,
             user_agent: self.user_agent,
             object_ref: object(self.attributes),
-            response_status: response(self.code, self.failure),
+            response_status: (detail.stage != EventStage::RequestReceived).then(|| response(self.code, self.failure)),
+            request_object: detail.request_object,
+            response_object: detail.response_object,
             request_received_timestamp: rfc3339_micro(self.received),
             stage_timestamp: rfc3339_micro(self.now),
             annotations,
@@ -208,7 +264,7 @@ fn mask(uri: &str) -> Cow<'_, str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     #[test]
     fn only_noise_is_left_out() {

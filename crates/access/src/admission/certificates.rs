@@ -87,18 +87,26 @@ fn may(user: &User, verb: &str, signer: &str, decide: &dyn Fn(&Attributes<'_>) -
 }
 
 fn restrict_subject(request: &Request<'_>, object: &Value, signer: &str) -> Answer<()> {
-    if signer == CLIENT_SIGNER && organizations(object).iter().any(|organization| organization == User::MASTERS) {
+    let (names, organizations) = if signer == CLIENT_SIGNER { subject(object) } else { Default::default() };
+    if organizations.iter().any(|organization| organization == User::MASTERS) {
         return Err(request.forbidden(Some(object), format!("use of {signer} signer with {} group is not allowed", User::MASTERS)));
+    }
+    // Such a certificate would open the host's routes, and its holder would pass for the service in the audit log.
+    if let Some(name) = names.iter().find(|name| crate::audit::is_service(name)) {
+        return Err(request.forbidden(Some(object), format!("the user name {name} is reserved for the service")));
     }
     Ok(())
 }
 
-/// Of the subject that is asked for. What cannot be read is refused by validation.
-fn organizations(object: &Value) -> Vec<String> {
+/// The common names and organizations that are asked for. What cannot be read is refused by validation.
+fn subject(object: &Value) -> (Vec<String>, Vec<String>) {
     let pem = STANDARD.decode(object["spec"]["request"].as_str().unwrap_or_default()).unwrap_or_default();
-    let Some(Ok(block)) = Pem::iter_from_buffer(&pem).next() else { return Vec::new() };
-    let Ok((_, csr)) = X509CertificationRequest::from_der(&block.contents) else { return Vec::new() };
-    csr.certification_request_info.subject.iter_organization().filter_map(|o| o.as_str().ok().map(str::to_owned)).collect()
+    let Some(Ok(block)) = Pem::iter_from_buffer(&pem).next() else { return Default::default() };
+    let Ok((_, csr)) = X509CertificationRequest::from_der(&block.contents) else { return Default::default() };
+    let subject = &csr.certification_request_info.subject;
+    let names = subject.iter_common_name().filter_map(|name| name.as_str().ok().map(str::to_owned)).collect();
+    let organizations = subject.iter_organization().filter_map(|o| o.as_str().ok().map(str::to_owned)).collect();
+    (names, organizations)
 }
 
 #[cfg(test)]
