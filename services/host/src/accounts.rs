@@ -1,29 +1,36 @@
-//! The accounts' settings on this host: providers, members and revoked keys.
+//! The accounts' settings on this host: providers, members, revoked keys, audit policies and destinations.
 //!
 //! ```text
 //! AccountSettings in the system cluster ─watch─▶ Account, shared by the account's replicas ─▶ accounts/NAMESPACE.json ─▶ the next start
+//! AuditPolicy, Destinations             ─watch─▶ a channel for each object                 ─▶ audit-policies/, destinations/
 //! ```
 //!
 //! Every account is in memory, so that a new replica knows its members at once. Only accounts with a replica here are on disk, from where a host
-//! starts while the system cluster is down. A copy that cannot be brought up to date is deleted, because it may list a removed member.
+//! starts while the system cluster is down.
+
+mod copies;
+mod watched;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use wheelhouse_access::authn::jwt::KeySet;
 use wheelhouse_apiserver::security::Account;
-use wheelhouse_base::{Clock, SystemClock};
+use wheelhouse_base::{Clock, ClusterId, SystemClock};
 use wheelhouse_client::informer::Objects;
-use wheelhouse_kinds::fleet::AccountSettings;
 use wheelhouse_kinds::fleet::account_settings::NAME;
+use wheelhouse_kinds::fleet::audit_policy::AuditPolicySpec;
+use wheelhouse_kinds::fleet::destinations::{self, DestinationsSpec};
+use wheelhouse_kinds::fleet::{AccountSettings, AuditPolicy, Destinations};
 use wheelhouse_runtime::Stop;
 use wheelhouse_runtime::egress::Egress;
 use wheelhouse_runtime::egress::issuers::KeyCache;
 
+use self::copies::Copies;
+use self::watched::Watched;
 use crate::directory::{Directory, DirectoryError};
 
 /// Of the data directory.
@@ -34,13 +41,13 @@ const RETRY: Duration = Duration::from_secs(10);
 
 /// The accounts, by the name of their namespace.
 pub(crate) struct Accounts {
-    directory: Directory,
     keys: Arc<KeyCache<KeySet>>,
     known: Mutex<BTreeMap<String, Arc<Account>>>,
     /// The accounts that have a replica here; `None` until the host has listed its replicas.
     local: Mutex<Option<BTreeSet<String>>>,
-    /// The copies on disk, with their resource versions; `None` for one that is unreadable.
-    saved: Mutex<BTreeMap<String, Option<String>>>,
+    copies: Copies,
+    policies: Watched<AuditPolicySpec>,
+    destinations: Watched<DestinationsSpec>,
     changed: Notify,
 }
 
@@ -48,24 +55,34 @@ impl Accounts {
     /// Starts from the copies on disk. An account whose copy is unreadable has no members until the system cluster answers.
     pub fn load(directory: Directory, egress: Egress) -> Self {
         let keys = Arc::new(KeyCache::new(egress, KeySet::parse));
-        let accounts = Self { directory, keys, known: Mutex::default(), local: Mutex::default(), saved: Mutex::default(), changed: Notify::new() };
-        for entry in std::fs::read_dir(accounts.directory.path(FOLDER)).into_iter().flatten().flatten() {
-            let name = entry.file_name();
-            let Some(namespace) = name.to_str().and_then(|name| name.strip_suffix(".json")) else { continue };
-            let version = match accounts.directory.read_json::<AccountSettings>(&file(namespace)) {
-                Ok(settings) => {
-                    let settings = Arc::new(settings);
-                    accounts.of(namespace).update(&settings, SystemClock.now());
-                    settings.metadata.resource_version.clone()
-                }
-                Err(error) => {
-                    tracing::warn!(%error, "failed to read the copy of an account's settings; waiting for the system cluster");
-                    None
-                }
-            };
-            accounts.saved.lock().insert(namespace.to_owned(), version);
-        }
-        accounts
+        let mut known = BTreeMap::new();
+        let copies = Copies::load(directory.clone(), FOLDER, |namespace, settings: Arc<AccountSettings>| {
+            let account = Account::new(namespace, Arc::clone(&keys));
+            account.update(&settings, SystemClock.now());
+            known.insert(namespace.to_owned(), Arc::new(account));
+        });
+        let (policies, destinations) = (Watched::load(directory.clone(), "audit-policies"), Watched::load(directory, "destinations"));
+        Self { keys, known: Mutex::new(known), local: Mutex::default(), copies, policies, destinations, changed: Notify::new() }
+    }
+
+    /// The audit policy of a cluster in an account's namespace.
+    pub fn audit_policy(&self, namespace: &str, cluster: &ClusterId) -> watch::Receiver<Arc<AuditPolicy>> {
+        self.policies.subscribe(namespace, cluster.as_str())
+    }
+
+    /// The destinations of the account of a namespace.
+    pub fn destinations(&self, namespace: &str) -> watch::Receiver<Arc<Destinations>> {
+        self.destinations.subscribe(namespace, destinations::NAME)
+    }
+
+    pub fn receive_audit_policies(&self, objects: &Objects<AuditPolicy>) {
+        self.policies.receive(objects);
+        self.changed.notify_one();
+    }
+
+    pub fn receive_destinations(&self, objects: &Objects<Destinations>) {
+        self.destinations.receive(objects);
+        self.changed.notify_one();
     }
 
     /// The account of a namespace. It may get its settings later.
@@ -130,51 +147,12 @@ impl Accounts {
     /// Writes the copies that are behind and deletes those that are not needed. One failure does not hold up the others.
     fn save(&self) -> Result<(), DirectoryError> {
         let Some(local) = self.local.lock().clone() else { return Ok(()) };
-        let mut saved = self.saved.lock();
-        let mut outcome = Ok(());
-        for namespace in saved.keys().chain(&local).cloned().collect::<BTreeSet<_>>() {
-            let settings = self.known.lock().get(&namespace).map(|account| account.settings());
-            let wanted = settings.filter(|settings| local.contains(&namespace) && settings.metadata.resource_version.is_some());
-            if saved.get(&namespace) == wanted.as_ref().map(|settings| &settings.metadata.resource_version) {
-                continue;
-            }
-            if let Some(settings) = wanted {
-                match self.write(&namespace, &settings) {
-                    Ok(()) => {
-                        saved.insert(namespace, settings.metadata.resource_version.clone());
-                        continue;
-                    }
-                    Err(error) => outcome = Err(error),
-                }
-            }
-            match self.delete(&namespace) {
-                Ok(()) => drop(saved.remove(&namespace)),
-                Err(error) => outcome = Err(error),
-            }
-        }
-        outcome
-    }
-
-    fn write(&self, namespace: &str, settings: &AccountSettings) -> Result<(), DirectoryError> {
-        let folder = self.directory.path(FOLDER);
-        wheelhouse_rocks::create_dir_durably(&folder).map_err(|source| DirectoryError::Write { path: folder, source })?;
-        let mut settings = settings.clone();
+        let settings_of = |namespace: &String| Some((namespace.clone(), self.known.lock().get(namespace)?.settings()));
+        let wanted: BTreeMap<String, Arc<AccountSettings>> = local.iter().filter_map(settings_of).collect();
         // Only the tenant API needs the clients' secrets.
-        settings.spec.providers.iter_mut().for_each(|provider| provider.login = None);
-        self.directory.write_json(&file(namespace), &settings)
+        let settings = self.copies.save(&wanted, |settings| settings.spec.providers.iter_mut().for_each(|provider| provider.login = None));
+        settings.and(self.policies.save(&local)).and(self.destinations.save(&local))
     }
-
-    fn delete(&self, namespace: &str) -> Result<(), DirectoryError> {
-        let path = self.directory.path(&file(namespace));
-        match std::fs::remove_file(&path) {
-            Err(source) if source.kind() != io::ErrorKind::NotFound => Err(DirectoryError::Write { path, source }),
-            _ => Ok(()),
-        }
-    }
-}
-
-fn file(namespace: &str) -> String {
-    format!("{FOLDER}/{namespace}.json")
 }
 
 #[cfg(test)]
@@ -215,7 +193,7 @@ mod tests {
         let accounts = host_with_alice(&folder);
         accounts.receive(&listed(&["a", "b"], "2", "acme:bob"));
         accounts.save().unwrap();
-        assert!(!accounts.directory.text(&file("a")).unwrap().contains("console"), "the login is left out");
+        assert!(!std::fs::read_to_string(folder.path().join("accounts/a.json")).unwrap().contains("console"), "the login is left out");
 
         let restarted = start(&folder);
         restarted.save().unwrap();
@@ -256,9 +234,29 @@ mod tests {
     #[test]
     fn damaged_copy_admits_nobody_and_is_replaced() {
         let folder = tempfile::tempdir().unwrap();
-        host_with_alice(&folder).directory.write_text(&file("a"), "{").unwrap();
+        host_with_alice(&folder);
+        std::fs::write(folder.path().join("accounts/a.json"), "{").unwrap();
         assert!(members(&start(&folder), "a").is_empty());
         host_with_alice(&folder);
         assert_eq!(members(&start(&folder), "a"), ["acme:alice"]);
+    }
+
+    #[test]
+    fn restarted_host_applies_the_last_audit_policy_until_it_is_deleted() {
+        let (folder, cluster) = (tempfile::tempdir().unwrap(), ClusterId::from_random(7));
+        let policy: AuditPolicy = serde_json::from_value(json!({"metadata": {"resourceVersion": "1"}, "spec": {"strict": true}})).unwrap();
+        let accounts = host_with_alice(&folder);
+        accounts.receive_audit_policies(&[(("a".to_owned(), cluster.to_string()), Arc::new(policy))].into());
+        accounts.save().unwrap();
+
+        let restarted = start(&folder);
+        let mut policy = restarted.audit_policy("a", &cluster);
+        assert!(policy.borrow_and_update().spec.strict);
+        assert!(!restarted.audit_policy("b", &cluster).borrow().spec.strict, "another account's object does not apply");
+        restarted.receive_audit_policies(&Objects::new());
+        assert!(policy.has_changed().unwrap() && !policy.borrow().spec.strict);
+        restarted.set_local(["a".to_owned()].into());
+        restarted.save().unwrap();
+        assert!(!start(&folder).audit_policy("a", &cluster).borrow().spec.strict);
     }
 }

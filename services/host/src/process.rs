@@ -16,7 +16,9 @@ use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_controllers::Selection;
 use wheelhouse_fleet::cluster::Settings;
 use wheelhouse_fleet::host::Patience;
-use wheelhouse_kinds::fleet::{AccountSettings, GROUP, Host as HostObject, VERSION, account_settings};
+use wheelhouse_kinds::fleet::{
+    AccountSettings, AuditPolicy, Destinations, GROUP, Host as HostObject, VERSION, account_settings, audit_policy, destinations,
+};
 use wheelhouse_replication::{GroupManager, HostParts as ReplicationParts, Limits};
 use wheelhouse_runtime::egress::{Egress, Filter};
 use wheelhouse_runtime::status_server::{self, Page};
@@ -155,6 +157,12 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     tasks.spawn("account-copies", Arc::clone(&accounts).keep_copies(tasks.stop_signal()));
     let received = move |objects: &Objects<AccountSettings>| accounts.receive(objects);
     tasks.spawn("accounts", follow(system.clone(), account_settings::PLURAL, ListOptions::default(), received, tasks.stop_signal()));
+    let accounts = Arc::clone(&host.accounts);
+    let received = move |objects: &Objects<AuditPolicy>| accounts.receive_audit_policies(objects);
+    tasks.spawn("audit-policies", follow(system.clone(), audit_policy::PLURAL, ListOptions::default(), received, tasks.stop_signal()));
+    let accounts = Arc::clone(&host.accounts);
+    let received = move |objects: &Objects<Destinations>| accounts.receive_destinations(objects);
+    tasks.spawn("destinations", follow(system.clone(), destinations::PLURAL, ListOptions::default(), received, tasks.stop_signal()));
     tasks.spawn("operator-key", crate::operator_key::follow(Arc::clone(&host), tasks.stop_signal()));
     host.vitals.send_modify(|vitals| vitals.archive_gap = settings.first_gap());
     tasks.spawn("service-settings", settings.run(Arc::clone(&host), tasks.stop_signal()));
