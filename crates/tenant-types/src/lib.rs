@@ -10,6 +10,7 @@ mod account;
 mod backup;
 mod cluster;
 mod credential;
+mod destination;
 mod foreign;
 mod identity_provider;
 mod import;
@@ -44,6 +45,10 @@ pub use cluster::{
     Version, Versions,
 };
 pub use credential::{ClusterToken, Connection, Credential, CredentialRequest, NewKubeconfig, NewNodeToken, NodeTokenRequest};
+pub use destination::{
+    Destination, DestinationRequest, DestinationState, DestinationStatus, DestinationTest, OtlpRequest, OtlpTarget, S3Request, S3Target,
+    WebhookRequest, WebhookTarget,
+};
 pub use identity_provider::{IdentityProvider, IdentityProviderRequest, ProviderLogin, ProviderLoginRequest, ProviderTest, ProviderTestRequest};
 pub use import::{Import, ImportAttempt, ImportBatch, ImportKeys, ImportRecord, ImportReport, ImportRequest, ImportStart};
 pub use list::{ApiKeyList, ClusterList, CredentialList, Items, NodeGroupList};
