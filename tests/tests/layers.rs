@@ -33,6 +33,7 @@ const LAYERS: &[(u8, &[&str])] = &[
         4,
         &[
             "wheelhouse-apiserver",
+            "wheelhouse-delivery",
             "wheelhouse-scheduler",
             "wheelhouse-endpoint",
             "wheelhouse-fleet",
