@@ -20,6 +20,7 @@ pub fn parse<T: Parser>() -> T {
 }
 
 fn matches(program: Command) -> ArgMatches {
+    wheelhouse_runtime::telemetry::set_version(VERSION);
     let program = program.version(VERSION);
     let needs_completion = program.find_subcommand("completion").is_none();
     let mut public = program.clone();

@@ -20,6 +20,7 @@ use serde_json::Value;
 use wheelhouse_client::{Client, HttpsTransport, ResponseBody, Target, TlsOptions, Transport, TransportError};
 use wheelhouse_kinds::fleet::{Cluster, SYSTEM_NAMESPACE};
 use wheelhouse_pki::{ClusterBundle, Subject};
+use wheelhouse_runtime::trace_context;
 
 use crate::auth::Caller;
 use crate::problem::Problem;
@@ -115,11 +116,12 @@ impl Connection {
 
     pub async fn send(&self, mut request: Request<Bytes>) -> Result<Response<ResponseBody>, TransportError> {
         request.headers_mut().extend(self.authorization.clone().map(|value| (AUTHORIZATION, value)));
+        wheelhouse_client::continue_trace(&mut request, trace_context::current());
         self.transport.send(request).await
     }
 
     pub fn into_client(self) -> Client {
-        let client = Client::new(Arc::new(self.transport)).user_agent("wheelhouse-api");
+        let client = Client::new(Arc::new(self.transport)).user_agent("wheelhouse-api").traced(trace_context::current);
         self.authorization.into_iter().fold(client, |client, value| client.header(AUTHORIZATION, value))
     }
 }

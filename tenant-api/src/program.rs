@@ -26,7 +26,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let handover = Handover::inherit();
     handover.retain(|address| address == config.listen || (config.issuer.issuer_url.is_some() && address == config.issuer.issuer_listen));
     let system = wheelhouse_client::kubeconfig::client_of_file(&config.kubeconfig).context("--kubeconfig")?;
-    let system = system.user_agent("wheelhouse-api").patient(PATIENCE);
+    let system = system.user_agent("wheelhouse-api").traced(wheelhouse_runtime::trace_context::current).patient(PATIENCE);
     let operator_key = crate::operator_key::read(&config.operator_key)?;
     let files = CertificateFiles { certificate: config.tls_cert.clone(), key: config.tls_key.clone() };
     let certificate = files.load().context("--tls-cert and --tls-key")?;

@@ -104,6 +104,11 @@ impl Client {
         Self { transport: Arc::new(Patient { transport: self.transport, patience }), ..self }
     }
 
+    /// Continues the trace that `current` names as a W3C `traceparent` when a request is sent. Call it before [`Client::patient`].
+    pub fn traced(self, current: fn() -> Option<String>) -> Self {
+        Self { transport: Arc::new(crate::traced::Traced { transport: self.transport, current }), ..self }
+    }
+
     /// Acts as `identity` on an in-process transport.
     pub fn identity(self, identity: Identity) -> Self {
         self.extension(identity)

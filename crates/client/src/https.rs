@@ -19,6 +19,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use crate::dial::dial;
+use crate::traced::SampledProtocol;
 use crate::{ResponseBody, Transport, TransportError};
 
 /// How long connecting, TLS included, may take.
@@ -26,6 +27,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// HTTP/2 pings tell a dead peer from a quiet watch.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
+
+/// At most one sampled request in this time gets its own connection, because any caller can ask to be sampled.
+const SAMPLED_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Where to connect and whom to expect there.
 #[derive(Clone, Debug)]
@@ -66,8 +70,10 @@ impl TlsOptions {
 pub struct HttpsTransport {
     target: Target,
     name: ServerName<'static>,
-    connector: TlsConnector,
+    tls: Arc<rustls::ClientConfig>,
     held: Mutex<Held>,
+    /// When a sampled request last got its own connection.
+    sampled_at: parking_lot::Mutex<Option<Instant>>,
 }
 
 /// The connection of all clients, and how the last attempt at one failed.
@@ -93,11 +99,25 @@ impl HttpsTransport {
     pub fn new(target: Target, tls: TlsOptions) -> Result<Self, rustls::Error> {
         let config = tls.config(&[b"h2", b"http/1.1"])?;
         let name = ServerName::try_from(target.server_name.clone()).map_err(|e| rustls::Error::General(e.to_string()))?;
-        Ok(Self { target, name, connector: TlsConnector::from(Arc::new(config)), held: Mutex::default() })
+        Ok(Self { target, name, tls: Arc::new(config), held: Mutex::default(), sampled_at: parking_lot::Mutex::default() })
+    }
+
+    /// A transport for one sampled request, unless another has just had one. Its connection closes with the response.
+    fn for_sampled(&self, protocol: &SampledProtocol) -> Option<Self> {
+        let mut sampled_at = self.sampled_at.lock();
+        if sampled_at.is_some_and(|at| at.elapsed() < SAMPLED_INTERVAL) {
+            return None;
+        }
+        *sampled_at = Some(Instant::now());
+        let mut tls = rustls::ClientConfig::clone(&self.tls);
+        tls.alpn_protocols.push(protocol.0.clone());
+        let (held, sampled_at) = Default::default();
+        Some(Self { target: self.target.clone(), name: self.name.clone(), tls: Arc::new(tls), held, sampled_at })
     }
 
     async fn connect(&self) -> Result<TlsStream<TcpStream>, TransportError> {
-        let connecting = async { self.connector.connect(self.name.clone(), dial(&self.target.address).await?).await };
+        let connector = TlsConnector::from(Arc::clone(&self.tls));
+        let connecting = async { connector.connect(self.name.clone(), dial(&self.target.address).await?).await };
         let timed_out = |_| Err(io::ErrorKind::TimedOut.into());
         tokio::time::timeout(CONNECT_TIMEOUT, connecting).await.unwrap_or_else(timed_out).map_err(|source| self.unreachable(source))
     }
@@ -199,7 +219,8 @@ impl HttpsTransport {
 impl Transport for HttpsTransport {
     async fn send(&self, request: Request<Bytes>) -> Result<Response<ResponseBody>, TransportError> {
         let (parts, body) = request.into_parts();
-        let answered = match self.exchange(parts, body.clone()).await {
+        let own = parts.extensions.get::<SampledProtocol>().and_then(|protocol| self.for_sampled(protocol));
+        let answered = match own.as_ref().unwrap_or(self).exchange(parts, body.clone()).await {
             // A server that drains closes its connections, and the news of it can cross a request.
             Err(Failed::Unsent(parts)) => self.exchange(*parts, body).await,
             answered => answered,

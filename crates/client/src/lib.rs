@@ -23,6 +23,7 @@ mod patient;
 pub mod queue;
 pub mod resources;
 pub mod text_file;
+mod traced;
 mod watch;
 pub mod yaml;
 
@@ -32,6 +33,7 @@ pub use dial::dial;
 pub use error::{ClientError, TransportError};
 pub use https::{HttpsTransport, Target, TlsOptions};
 pub use patient::may_repeat;
+pub use traced::continue_trace;
 pub use watch::{WatchEvent, Watcher};
 
 use async_trait::async_trait;

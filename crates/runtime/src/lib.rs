@@ -7,6 +7,7 @@
 //! Nothing here is global but the log subscriber, which the `tracing` crate wants to be, and what a thread knows about the task that it polls.
 
 pub mod budget;
+pub mod certificate_expiry;
 pub mod certificate_files;
 pub mod delay;
 pub mod egress;

@@ -3,7 +3,10 @@
 //! Logs go to standard error, for people or as JSON lines; spans carry the cluster, so every line of a request or task names it. Traces are
 //! exported over OTLP when `OTEL_EXPORTER_OTLP_ENDPOINT` is set, and cost next to nothing when it is not.
 
+use std::sync::OnceLock;
+
 use opentelemetry::trace::TracerProvider as _;
+use opentelemetry::{Key, KeyValue};
 use opentelemetry_otlp::SpanExporter;
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::{Sampler, SdkTracerProvider};
@@ -50,6 +53,18 @@ const SAMPLED: f64 = 0.01;
 /// What is logged without `RUST_LOG`. The libraries' own chatter is of no use to an operator.
 const DEFAULT_FILTER: &str = "info,openraft=error,h2=warn,hyper=warn,rustls=warn,tonic=warn";
 
+static VERSION: OnceLock<&'static str> = OnceLock::new();
+
+/// Names the running build. Only programs know their commit, so that a commit does not rebuild every library.
+pub fn set_version(version: &'static str) {
+    VERSION.get_or_init(|| version);
+}
+
+/// The version of the running build, as `--version` prints it.
+pub fn version() -> &'static str {
+    VERSION.get().copied().unwrap_or(env!("CARGO_PKG_VERSION"))
+}
+
 /// Sets up logs and traces for the process; call it once, inside the runtime.
 pub fn init(service: &'static str, format: LogFormat) -> Result<TelemetryGuard, TelemetryError> {
     let filter = EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new(DEFAULT_FILTER));
@@ -66,6 +81,9 @@ pub fn init(service: &'static str, format: LogFormat) -> Result<TelemetryGuard, 
     let of_requests = Targets::new().with_target("wheelhouse", LevelFilter::DEBUG);
     let traces = provider.as_ref().map(|p| tracing_opentelemetry::layer().with_tracer(p.tracer(service)).with_filter(of_requests));
     tracing_subscriber::registry().with(lines.with_filter(filter)).with(traces).try_init().map_err(TelemetryError::Subscriber)?;
+    if provider.is_some() && sampled_ratio().is_none() {
+        tracing::warn!("OTEL_TRACES_SAMPLER_ARG is not a number from 0 to 1; sampling {SAMPLED} of the traces");
+    }
     Ok(TelemetryGuard(provider))
 }
 
@@ -73,9 +91,27 @@ fn provider(service: &'static str) -> Result<SdkTracerProvider, TelemetryError> 
     let exporter = SpanExporter::builder().with_tonic().build().map_err(TelemetryError::Exporter)?;
     Ok(SdkTracerProvider::builder()
         .with_batch_exporter(exporter)
-        .with_sampler(Sampler::ParentBased(Box::new(Sampler::TraceIdRatioBased(SAMPLED))))
-        .with_resource(Resource::builder().with_service_name(service).build())
+        .with_sampler(Sampler::ParentBased(Box::new(Sampler::TraceIdRatioBased(sampled_ratio().unwrap_or(SAMPLED)))))
+        .with_resource(resource(service))
         .build())
+}
+
+/// `None` if the variable is invalid.
+fn sampled_ratio() -> Option<f64> {
+    match std::env::var("OTEL_TRACES_SAMPLER_ARG").unwrap_or_default().trim() {
+        "" => Some(SAMPLED),
+        text => text.parse().ok().filter(|ratio| (0.0..=1.0).contains(ratio)),
+    }
+}
+
+/// Names the program, its build and its machine. `OTEL_RESOURCE_ATTRIBUTES` can name the machine differently.
+fn resource(service: &'static str) -> Resource {
+    let machine = Key::from_static_str("host.name");
+    let is_named = Resource::builder().build().get(&machine).is_some();
+    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").ok().filter(|_| !is_named);
+    let process = [KeyValue::new("service.version", version()), KeyValue::new("process.pid", i64::from(std::process::id()))];
+    let attributes = process.into_iter().chain(name.map(|name| KeyValue::new(machine, name.trim().to_owned())));
+    Resource::builder().with_service_name(service).with_attributes(attributes).build()
 }
 
 impl Drop for TelemetryGuard {

@@ -164,6 +164,8 @@ pub struct ApiServer {
     nodes: Nodes,
     past: OnceLock<Arc<dyn crate::backup::Past>>,
     held: AtomicBool,
+    /// The cluster's ID, for spans.
+    cluster: OnceLock<String>,
     cpu: CpuShare,
     transit: Account,
     /// For calls from inside the process: the cluster's controllers delete what fills a cluster, so they are never refused.
@@ -213,6 +215,7 @@ impl ApiServer {
             nodes: Nodes::default(),
             past: OnceLock::new(),
             held: AtomicBool::new(false),
+            cluster: OnceLock::new(),
         })
     }
 
@@ -234,6 +237,11 @@ impl ApiServer {
     /// with the leader, so that none is served under the old minor after the switch.
     pub fn expect_minor(&self, minor: Option<Minor>) {
         self.served.expect(minor);
+    }
+
+    /// Names the cluster in the spans of requests, once.
+    pub fn set_cluster_id(&self, id: &str) {
+        self.cluster.get_or_init(|| id.to_owned());
     }
 
     /// The keys that sign and verify service-account tokens.
@@ -369,7 +377,13 @@ impl ApiServer {
         B::Data: Send,
         B::Error: std::error::Error + Send + Sync + 'static,
     {
-        let span = tracing::debug_span!("request", method = %request.method(), path = request.uri().path(), code = tracing::field::Empty);
+        let span = tracing::debug_span!(
+            "request",
+            cluster = self.cluster.get().map(String::as_str),
+            method = %request.method(),
+            path = request.uri().path(),
+            code = tracing::field::Empty
+        );
         if !span.is_disabled() {
             let named = request.headers().get(TRACEPARENT).and_then(|value| value.to_str().ok());
             if let Some(parent) = named.or(origin.traceparent()) {

@@ -64,6 +64,11 @@ pub(crate) async fn carry(endpoint: Arc<Endpoint>, mut admitted: Admitted, mut c
                 Some(route) => {
                     // Ends with the connection; what is asked over it are the replica's spans below this one.
                     let span = tracing::debug_span!("connection", cluster = %route.cluster, host = tracing::field::Empty);
+                    if !span.is_disabled()
+                        && let Some(parent) = hello::traceparent(&received)
+                    {
+                        trace_context::adopt(&span, &parent);
+                    }
                     pass_on(&endpoint, &mut admitted, &route, client, address, &received).instrument(span).await
                 }
             }

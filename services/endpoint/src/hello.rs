@@ -9,6 +9,9 @@ pub const MAX_HELLO: usize = 32 * 1024;
 const HANDSHAKE_RECORD: u8 = 22;
 const CLIENT_HELLO: u8 = 1;
 const SERVER_NAME_EXTENSION: u16 = 0;
+const ALPN_EXTENSION: u16 = 16;
+/// Starts the ALPN protocol in which the tenant API names its span.
+const TRACEPARENT_PREFIX: &[u8] = b"traceparent/";
 const HOST_NAME: u8 = 0;
 /// A record carries at most 2^14 bytes in the clear.
 const MAX_RECORD: usize = 1 << 14;
@@ -95,8 +98,31 @@ fn client_hello(message: &[u8], complete: bool) -> Hello {
     }
 }
 
+/// The `traceparent` that a whole hello offers as an ALPN protocol (RFC 7301).
+pub(crate) fn traceparent(received: &[u8]) -> Option<String> {
+    let (message, _) = handshake_bytes(received).ok()?;
+    let offered = extension(message.get(4..)?, ALPN_EXTENSION)??;
+    let mut protocols = Reader(Reader(offered).sized_u16()?);
+    let text = std::iter::from_fn(|| protocols.sized_u8()).find_map(|protocol| protocol.strip_prefix(TRACEPARENT_PREFIX))?;
+    String::from_utf8(text.to_vec()).ok()
+}
+
 /// Inner `None`: no name. Outer: the message contradicts itself.
 fn server_name(body: &[u8]) -> Option<Option<String>> {
+    let Some(content) = extension(body, SERVER_NAME_EXTENSION)? else { return Some(None) };
+    let mut names = Reader(Reader(content).sized_u16()?);
+    while !names.0.is_empty() {
+        let kind = names.take(1)?[0];
+        let name = names.sized_u16()?;
+        if kind == HOST_NAME {
+            return host_name(name).map(Some);
+        }
+    }
+    Some(None)
+}
+
+/// The content of an extension. Inner `None`: it is absent. Outer: the message contradicts itself.
+fn extension(body: &[u8], wanted: u16) -> Option<Option<&[u8]>> {
     let mut body = Reader(body);
     // Version and random.
     body.take(2 + 32)?;
@@ -110,16 +136,8 @@ fn server_name(body: &[u8]) -> Option<Option<String>> {
     while !extensions.0.is_empty() {
         let kind = extensions.u16()?;
         let content = extensions.sized_u16()?;
-        if kind == SERVER_NAME_EXTENSION {
-            let mut names = Reader(Reader(content).sized_u16()?);
-            while !names.0.is_empty() {
-                let kind = names.take(1)?[0];
-                let name = names.sized_u16()?;
-                if kind == HOST_NAME {
-                    return host_name(name).map(Some);
-                }
-            }
-            return Some(None);
+        if kind == wanted {
+            return Some(Some(content));
         }
     }
     Some(None)
@@ -175,15 +193,28 @@ mod tests {
 
     /// What rustls sends for a name.
     fn real(name: &str) -> Vec<u8> {
-        let config = rustls::ClientConfig::builder_with_provider(wheelhouse_runtime::tls::provider())
+        offering(name, &[])
+    }
+
+    fn offering(name: &str, protocols: &[&str]) -> Vec<u8> {
+        let mut config = rustls::ClientConfig::builder_with_provider(wheelhouse_runtime::tls::provider())
             .with_safe_default_protocol_versions()
             .unwrap()
             .with_root_certificates(rustls::RootCertStore::empty())
             .with_no_client_auth();
+        config.alpn_protocols = protocols.iter().map(|protocol| protocol.as_bytes().to_vec()).collect();
         let mut client = rustls::ClientConnection::new(Arc::new(config), name.to_owned().try_into().unwrap()).unwrap();
         let mut bytes = Vec::new();
         client.write_tls(&mut bytes).unwrap();
         bytes
+    }
+
+    #[test]
+    fn traceparent_is_read_from_the_offered_protocols() {
+        let hello = offering("a.example", &["h2", "traceparent/00-a-b-01"]);
+        assert_eq!(traceparent(&refragment(&hello, 7)).as_deref(), Some("00-a-b-01"));
+        assert_eq!(traceparent(&offering("a.example", &["h2"])), None);
+        assert_eq!(traceparent(&real("a.example")), None);
     }
 
     /// The same handshake bytes in records of `size`.

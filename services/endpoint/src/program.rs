@@ -6,9 +6,10 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use tokio::net::TcpListener;
 use wheelhouse_base::routes::ALPN;
+use wheelhouse_pki::CertificateInfo;
 use wheelhouse_runtime::handover::Handover;
 use wheelhouse_runtime::status_server::{self, Page};
-use wheelhouse_runtime::{CertificateFiles, Metrics, Tasks, shutdown, telemetry, tls};
+use wheelhouse_runtime::{CertificateFiles, Metrics, Tasks, certificate_expiry, shutdown, telemetry, tls};
 
 use crate::config::Config;
 use crate::listener::{self, Endpoint, Limits};
@@ -48,7 +49,8 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     );
 
     let limits = Limits { per_cluster: config.cluster_connections, total: config.connections, new_per_second: config.cluster_connection_rate };
-    let metrics = EndpointMetrics::new(Metrics::default());
+    let all_metrics = Metrics::default();
+    let metrics = EndpointMetrics::new(all_metrics.clone());
     let endpoint = Endpoint::behind(config.proxy_protocol_from.clone(), config.base_domain.clone(), table, limits, metrics);
     endpoint.forward(&config.forward);
     let (accepting, connections, background) = (Tasks::new("accept"), Tasks::new("connections"), Tasks::new("endpoint"));
@@ -56,11 +58,16 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let clients = handover.bind(config.listen).with_context(|| format!("cannot listen on {}", config.listen))?;
     let status = TcpListener::bind(config.metrics_listen).await.with_context(|| format!("cannot listen on {}", config.metrics_listen))?;
     streams::run(&background, Arc::clone(&endpoint), tls, config.hosts.clone(), config.data_dir.clone())?;
-    background.spawn("certificate", files.follow(identity, background.stop_signal()));
+    background.spawn("certificate", files.follow(identity.clone(), background.stop_signal()));
     let (of_status, (begin_drain, draining)) = (Arc::clone(&endpoint), shutdown::stop_pair());
     let started = Instant::now();
     status_server::serve(&background, status, move |path| match path {
-        "/metrics" => Some(Page::ok(of_status.metrics.render())),
+        "/metrics" => {
+            if let Ok(info) = CertificateInfo::parse(&identity.leaf()) {
+                certificate_expiry::report(&all_metrics, "endpoint", info.validity.not_after);
+            }
+            Some(Page::ok(of_status.metrics.render()))
+        }
         _ => status::health(path, &of_status.table.read(), draining.is_stopped(), started.elapsed()),
     });
     if config.cluster_addresses {

@@ -114,6 +114,21 @@ impl HostDisk {
         Arc::new(Self { engine, writer, open: Mutex::default(), thread: Mutex::new(thread), on_thread, held_bytes: Arc::default() })
     }
 
+    /// Reports the duration of each synced write from now on. Only the first observer counts.
+    pub fn observe_syncs(&self, observer: impl Fn(Duration) + Send + Sync + 'static) {
+        self.writer.sync_observer.get_or_init(|| Box::new(observer));
+    }
+
+    /// The size and free space of the file system. `None` if they are unreadable.
+    pub fn space(&self) -> Option<crate::Space> {
+        self.engine.space().ok()
+    }
+
+    /// Writes other than deletes are refused when fewer bytes are free.
+    pub fn reserve(&self) -> u64 {
+        self.writer.reserve()
+    }
+
     /// Opens a group's part of the disk. A group is open at most once.
     pub fn group(self: &Arc<Self>, id: &GroupId, key: DataKey, expect: Expect) -> Result<GroupDisk, OpenGroupError> {
         if !self.open.lock().insert(id.clone()) {

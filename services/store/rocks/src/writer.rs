@@ -10,7 +10,7 @@
 //! while it is long, leaders refuse proposals and followers refuse entries.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use parking_lot::{Condvar, Mutex};
@@ -68,6 +68,8 @@ pub(crate) struct Writer {
     ready: Condvar,
     notify: tokio::sync::Notify,
     space: Mutex<SpaceCheck>,
+    /// Receives the duration of each synced write.
+    pub sync_observer: OnceLock<Box<dyn Fn(Duration) + Send + Sync>>,
 }
 
 #[derive(Default)]
@@ -92,7 +94,7 @@ impl Writer {
     /// `space_interval`: how long an answer about free space holds. `reserve`: bytes that stay free, if not the usual share.
     pub fn new(engine: Arc<dyn Engine>, space_interval: Duration, reserve: Option<u64>) -> Arc<Self> {
         let space = Mutex::new(SpaceCheck { interval: space_interval, looked: None, pressure: DiskPressure::None, reserve });
-        Arc::new(Self { engine, queue: Mutex::default(), ready: Condvar::new(), notify: tokio::sync::Notify::new(), space })
+        Arc::new(Self { engine, queue: Mutex::default(), ready: Condvar::new(), notify: tokio::sync::Notify::new(), space, sync_observer: OnceLock::new() })
     }
 
     pub fn submit(&self, mut job: Job) {
@@ -212,7 +214,11 @@ impl Writer {
             ops.extend(job.ops);
             waiting.push(job.done);
         }
+        let timed = self.sync_observer.get().filter(|_| durability == Durability::Synced).map(|observe| (observe, Instant::now()));
         let result = if self.is_poisoned() { Err(DiskError::Poisoned) } else { self.engine.write(ops, durability).map_err(DiskError::from) };
+        if let Some((observe, began)) = timed {
+            observe(began.elapsed());
+        }
         if let Err(error) = &result {
             let mut queue = self.queue.lock();
             if !queue.poisoned {
