@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
 use wheelhouse_base::{ClusterId, Revision, Timestamp};
 
@@ -13,6 +15,9 @@ use crate::{ArchiveError, Catalog};
 
 /// The 1 is the format of the layout.
 pub(crate) const ROOT: &str = "wheelhouse/1";
+
+/// Holds a folder for each audit log. A cluster's is named by its ID.
+pub const AUDIT_FOLDER: &str = "wheelhouse/1/audit";
 
 /// Nothing is deleted while the host's and the bucket's clocks differ by more.
 const MAX_CLOCK_DIFFERENCE: Duration = Duration::from_secs(5 * 60);
@@ -25,11 +30,29 @@ pub(crate) const AT_ONCE: usize = 8;
 pub struct Bucket {
     pub(crate) objects: Arc<dyn Objects>,
     pub(crate) canary: Arc<Canary>,
+    /// The store has refused to create an object twice.
+    is_conditional: Arc<AtomicBool>,
 }
 
 impl Bucket {
     pub fn new(objects: Arc<dyn Objects>) -> Self {
-        Self { objects, canary: Arc::default() }
+        Self { objects, canary: Arc::default(), is_conditional: Arc::default() }
+    }
+
+    pub fn objects(&self) -> &Arc<dyn Objects> {
+        &self.objects
+    }
+
+    /// [`Objects::create`], after a test that the store honours the condition. Older versions of MinIO, for example, overwrite the object.
+    pub async fn create(&self, name: &str, body: Bytes) -> Result<bool, ArchiveError> {
+        if !self.is_conditional.load(Ordering::Relaxed) {
+            let probe = format!("{ROOT}/conditional");
+            if self.objects.create(&probe, "\n".into()).await? && self.objects.create(&probe, "\n".into()).await? {
+                return Err(ArchiveError::Unconditional);
+            }
+            self.is_conditional.store(true, Ordering::Relaxed);
+        }
+        self.objects.create(name, body).await
     }
 
     /// Opens `s3://…`, `gs://…`, `az://…` or a folder, without a request. Must be called inside a tokio runtime, which then runs all requests.
@@ -71,7 +94,7 @@ impl Bucket {
 
     /// Deletes everything of a cluster. The keys go first, so that an interrupted purge leaves nothing that a recovery would adopt.
     pub async fn purge(&self, cluster: &ClusterId) -> Result<(), ArchiveError> {
-        for folder in [keys_folder(cluster), cluster_folder(cluster)] {
+        for folder in [keys_folder(cluster), cluster_folder(cluster), format!("{AUDIT_FOLDER}/{cluster}")] {
             self.delete_all(self.objects.list(&folder).await?.into_iter().map(|object| object.name).collect()).await?;
         }
         Ok(())
@@ -89,7 +112,7 @@ impl Bucket {
         Ok(agrees)
     }
 
-    pub(crate) async fn delete_all(&self, names: Vec<String>) -> Result<(), ArchiveError> {
+    pub async fn delete_all(&self, names: Vec<String>) -> Result<(), ArchiveError> {
         stream::iter(names).map(|name| async move { self.objects.delete(&name).await }).buffer_unordered(AT_ONCE).try_collect().await
     }
 }

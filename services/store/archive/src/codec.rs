@@ -89,7 +89,8 @@ pub(crate) fn decode_index(mut body: Bytes) -> Option<Index> {
     Some(Index { digest: Digest(body.try_get_u128().ok()?), first_keys: read_all(body, read_sized)? })
 }
 
-fn push_sized(out: &mut Vec<u8>, push: impl FnOnce(&mut Vec<u8>)) {
+/// Appends a length (u32), then what `push` appends.
+pub fn push_sized(out: &mut Vec<u8>, push: impl FnOnce(&mut Vec<u8>)) {
     let start = out.len() + 4;
     out.put_u32(0);
     push(out);
@@ -97,7 +98,8 @@ fn push_sized(out: &mut Vec<u8>, push: impl FnOnce(&mut Vec<u8>)) {
     out[start - 4..start].copy_from_slice(&length.to_be_bytes());
 }
 
-fn read_sized(body: &mut Bytes) -> Option<Bytes> {
+/// Reverses [`push_sized`].
+pub fn read_sized(body: &mut Bytes) -> Option<Bytes> {
     let length = usize::try_from(body.try_get_u32().ok()?).ok()?;
     (length <= body.len()).then(|| body.split_to(length))
 }
@@ -106,6 +108,7 @@ fn read_record(body: &mut Bytes) -> Option<KeyValue> {
     decode_record(&read_sized(body)?).ok()
 }
 
-fn read_all<T>(mut body: Bytes, mut read: impl FnMut(&mut Bytes) -> Option<T>) -> Option<Vec<T>> {
+/// Calls `read` until the body is used up.
+pub fn read_all<T>(mut body: Bytes, mut read: impl FnMut(&mut Bytes) -> Option<T>) -> Option<Vec<T>> {
     std::iter::from_fn(|| body.has_remaining().then(|| read(&mut body))).collect()
 }

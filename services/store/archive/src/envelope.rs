@@ -14,32 +14,44 @@ use crate::objects::MAX_OBJECT_BYTES;
 const FORMAT: u8 = 1;
 
 /// A cluster's archive keys with their fingerprints. The first one encrypts.
-pub(crate) struct Envelope(Vec<([u8; 8], SealingKey)>);
+pub struct Envelope(Vec<([u8; 8], SealingKey)>);
 
 impl Envelope {
-    pub(crate) fn new(keys: &[[u8; 32]]) -> Self {
+    /// Panics without a key.
+    pub fn new(keys: &[[u8; 32]]) -> Self {
         assert!(!keys.is_empty(), "a cluster has a data key");
         Self(keys.iter().map(|key| (fingerprint(&[key]), SealingKey::from_bytes(key).expect("the key has 32 bytes"))).collect())
     }
 
-    pub(crate) fn seal(&self, name: &str, body: &[u8]) -> Bytes {
+    pub fn seal(&self, name: &str, body: &[u8]) -> Bytes {
+        self.encrypt(name, &lz4_flex::compress_prepend_size(body))
+    }
+
+    /// Like [`Self::seal`], for a body that is already compressed.
+    pub fn encrypt(&self, name: &str, body: &[u8]) -> Bytes {
         let (fingerprint, key) = &self.0[0];
-        let sealed = key.seal(&lz4_flex::compress_prepend_size(body), name).expect("the system has random numbers");
+        let sealed = key.seal(body, name).expect("the system has random numbers");
         [&[FORMAT][..], fingerprint, &sealed].concat().into()
     }
 
     /// Decompresses only what is authentic.
-    pub(crate) fn open(&self, name: &str, object: &[u8]) -> Result<Bytes, ArchiveError> {
+    pub fn open(&self, name: &str, object: &[u8]) -> Result<Bytes, ArchiveError> {
+        let damaged = |reason| ArchiveError::damaged(name, reason);
+        let compressed = self.decrypt(name, object)?;
+        // A tenant has the key of the copy in its own bucket, so even an authentic size is bounded.
+        let (size, block) = lz4_flex::block::uncompressed_size(&compressed).map_err(|_| damaged("is malformed"))?;
+        lz4_flex::decompress(block, size.min(MAX_OBJECT_BYTES)).map(Bytes::from).map_err(|_| damaged("is malformed"))
+    }
+
+    /// Reverses [`Self::encrypt`].
+    pub fn decrypt(&self, name: &str, object: &[u8]) -> Result<Bytes, ArchiveError> {
         let damaged = |reason| ArchiveError::damaged(name, reason);
         let ([format, wanted @ ..], sealed) = object.split_first_chunk::<9>().ok_or_else(|| damaged("is truncated"))?;
         if *format != FORMAT {
             return Err(damaged("is damaged, or was written by a newer build"));
         }
         let (_, key) = self.0.iter().find(|(fingerprint, _)| fingerprint == wanted).ok_or_else(|| damaged("is encrypted with another key"))?;
-        let compressed = key.open(sealed, name).map_err(|_| damaged("is damaged"))?;
-        // A tenant has the key of the copy in its own bucket, so even an authentic size is bounded.
-        let (size, block) = lz4_flex::block::uncompressed_size(&compressed).map_err(|_| damaged("is malformed"))?;
-        lz4_flex::decompress(block, size.min(MAX_OBJECT_BYTES)).map(Bytes::from).map_err(|_| damaged("is malformed"))
+        key.open(sealed, name).map(Bytes::from).map_err(|_| damaged("is damaged"))
     }
 }
 

@@ -14,6 +14,8 @@ pub enum ArchiveError {
     Bucket(#[source] Box<dyn Error + Send + Sync>),
     #[error("the backup bucket belongs to another service")]
     ForeignBucket,
+    #[error("the backup bucket does not support conditional writes (If-None-Match, or hard links in a folder), which audit logs need")]
+    Unconditional,
     #[error("a newer copy of this cluster writes to its archive")]
     Superseded,
     #[error("the cluster has no quorum")]
@@ -31,8 +33,13 @@ pub enum ArchiveError {
 pub(crate) struct NoSuchBucket;
 
 impl ArchiveError {
-    pub(crate) fn damaged(name: &str, reason: &'static str) -> Self {
+    pub fn damaged(name: &str, reason: &'static str) -> Self {
         Self::Damaged { name: name.to_owned(), reason }
+    }
+
+    /// Whether an object is beyond repair. One that needs another key or a newer build is not.
+    pub fn is_corrupt(&self) -> bool {
+        matches!(self, Self::Damaged { reason: "is damaged" | "is truncated" | "is malformed", .. })
     }
 
     /// The message with its sources, for the operator.
@@ -43,7 +50,7 @@ impl ArchiveError {
     }
 }
 
-fn chain<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+pub(crate) fn chain<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
     std::iter::successors(Some(error), |error| (*error).source())
 }
 
@@ -59,7 +66,7 @@ fn public_cause(error: &(dyn Error + Send + Sync + 'static)) -> String {
 }
 
 /// The library keeps the body of S3's response only as a part of its message.
-fn error_code(message: &str) -> Option<&str> {
+pub(crate) fn error_code(message: &str) -> Option<&str> {
     let (code, _) = message.split_once("<Code>")?.1.split_once("</Code>")?;
     (code.len() <= 64 && code.chars().all(|letter| letter.is_ascii_alphanumeric())).then_some(code)
 }

@@ -5,6 +5,8 @@
 //!
 //! wheelhouse/1/service                                   which service writes here
 //!              watch/canary                              tells hosts that the bucket was emptied
+//!              conditional                               created twice, to test conditional writes
+//!              audit/<log>/…                             see `services/audit/log`
 //!              keys/<cluster>/<time>-<fingerprints>      the cluster's keys, for the recovery key alone
 //!              cluster/<cluster>/<run>/base/<point>      the index of a whole state; written after its parts
 //!                                     /part/<point>/<n>  its records in key order
@@ -45,11 +47,14 @@ mod timeline;
 
 pub use archive::Archive;
 pub use archiver::{Archiver, ArchiverParts, Escrow};
-pub use bucket::Bucket;
+pub use bucket::{AUDIT_FOLDER, Bucket};
 pub use canary::BucketWatch;
 pub use catalog::Catalog;
+pub use codec::{push_sized, read_all, read_sized};
+pub use envelope::Envelope;
 pub use error::ArchiveError;
 pub use escrow::{KeyFiles, Opened};
+pub use names::numbers;
 pub use objects::{Listed, Objects, OpenError};
 pub use pending::{CUT_AFTER, Urgency};
 pub use recall::{Recalled, Selection};

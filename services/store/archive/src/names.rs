@@ -43,10 +43,14 @@ pub(crate) enum Name {
     Idle(Base),
 }
 
+/// The numbers of a name such as `7-12`.
+pub fn numbers(text: &str) -> Option<Vec<u64>> {
+    text.split('-').map(|number| number.parse().ok()).collect()
+}
+
 impl Name {
     /// `None` for an object that this build does not know, which is then left alone.
     pub(crate) fn parse(text: &str) -> Option<Self> {
-        let numbers = |text: &str| text.split('-').map(|number| number.parse().ok()).collect::<Option<Vec<u64>>>();
         let point = |revision, micros| {
             Some(Point { revision: i64::try_from(revision).ok().and(Some(revision))?, time: Timestamp::from_micros(i64::try_from(micros).ok()?) })
         };

@@ -1,4 +1,4 @@
-//! The four requests that the archive makes, and their implementation on `object_store`.
+//! The five requests that the archive makes, and their implementation on `object_store`.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -11,13 +11,13 @@ use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::GoogleCloudStorageBuilder;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
-use object_store::{ObjectStore, ObjectStoreExt, RetryConfig};
+use object_store::{ObjectStore, ObjectStoreExt, PutMode, RetryConfig};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use url::Url;
 use wheelhouse_base::Timestamp;
 
-use crate::error::NoSuchBucket;
+use crate::error::{NoSuchBucket, chain, error_code};
 use crate::shared_folder::{self, SharedFolder};
 use crate::{ArchiveError, s3};
 
@@ -32,6 +32,10 @@ pub(crate) const MAX_OBJECT_BYTES: usize = 64 << 20;
 pub trait Objects: Send + Sync + 'static {
     /// Writes the whole object or nothing. An error leaves the outcome unknown.
     async fn put(&self, name: &str, body: Bytes) -> Result<(), ArchiveError>;
+
+    /// Like `put`, but only if the object is absent. `false` means that it exists, or that another request is creating it; that can be an
+    /// earlier attempt of this call. Some stores ignore the condition, which [`crate::Bucket::create`] detects.
+    async fn create(&self, name: &str, body: Bytes) -> Result<bool, ArchiveError>;
 
     async fn get(&self, name: &str) -> Result<Option<Bytes>, ArchiveError>;
 
@@ -129,6 +133,18 @@ impl Objects for Remote {
         put.map(drop).ok_or_else(no_such_bucket)
     }
 
+    async fn create(&self, name: &str, body: Bytes) -> Result<bool, ArchiveError> {
+        let create = |store: Arc<dyn ObjectStore>, path: Path| async move {
+            match store.put_opts(&path, body.into(), PutMode::Create.into()).await {
+                Ok(_) => Ok(Some(true)),
+                Err(object_store::Error::AlreadyExists { .. }) => Ok(Some(false)),
+                Err(error) if is_unsupported(&error) => Ok(None),
+                Err(error) => Err(error),
+            }
+        };
+        self.request(name, create).await?.ok_or_else(no_such_bucket)?.ok_or(ArchiveError::Unconditional)
+    }
+
     async fn get(&self, name: &str) -> Result<Option<Bytes>, ArchiveError> {
         let get = |store: Arc<dyn ObjectStore>, path| async move {
             let object = store.get(&path).await?;
@@ -152,6 +168,15 @@ impl Objects for Remote {
     async fn delete(&self, name: &str) -> Result<(), ArchiveError> {
         self.request(name, |store, path| async move { store.delete(&path).await }).await.map(drop)
     }
+}
+
+/// Conditions are turned off in the client, or refused by an S3 store, or a file system has no hard links.
+fn is_unsupported(error: &object_store::Error) -> bool {
+    let refuses = |cause: &(dyn std::error::Error + 'static)| match cause.downcast_ref::<std::io::Error>() {
+        Some(io) => io.kind() == std::io::ErrorKind::Unsupported,
+        None => error_code(&cause.to_string()) == Some("NotImplemented"),
+    };
+    matches!(error, object_store::Error::NotImplemented { .. }) || chain(error).any(refuses)
 }
 
 fn no_such_bucket() -> ArchiveError {
@@ -210,6 +235,24 @@ mod tests {
         objects.delete("a/b/c").await.unwrap();
         objects.delete("a/b/c").await.unwrap();
         assert_eq!(objects.get("a/b/c").await.unwrap(), None);
+    }
+
+    #[tokio::test]
+    async fn only_one_of_two_creations_in_a_folder_succeeds() {
+        let folder = tempfile::tempdir().unwrap();
+        let location = folder.path().to_str().unwrap();
+        let (own, shared) = (Remote::open(location).unwrap(), Remote::open_existing(location).unwrap());
+        let (first, second) = tokio::join!(own.create("a/b", "first".into()), shared.create("a/b", "second".into()));
+        let first = first.unwrap();
+        assert_ne!(first, second.unwrap());
+        assert_eq!(own.get("a/b").await.unwrap().unwrap(), if first { "first" } else { "second" });
+        assert_eq!(own.list("a").await.unwrap().len(), 1);
+    }
+
+    #[test]
+    fn refused_condition_is_told_from_other_failures() {
+        let refusal = |code: &str| object_store::Error::Generic { store: "S3", source: format!("<Error><Code>{code}</Code></Error>").into() };
+        assert!(is_unsupported(&refusal("NotImplemented")) && !is_unsupported(&refusal("SlowDown")));
     }
 
     #[tokio::test]

@@ -76,6 +76,14 @@ impl Objects for FaultyBucket {
         self.request(|| drop(self.objects.lock().insert(name.to_owned(), (body, self.clock.now())))).await
     }
 
+    async fn create(&self, name: &str, body: Bytes) -> Result<bool, ArchiveError> {
+        let create = || {
+            let mut objects = self.objects.lock();
+            !objects.contains_key(name) && objects.insert(name.to_owned(), (body, self.clock.now())).is_none()
+        };
+        self.request(create).await
+    }
+
     async fn get(&self, name: &str) -> Result<Option<Bytes>, ArchiveError> {
         self.request(|| self.objects.lock().get(name).map(|(body, _)| body.clone())).await
     }
