@@ -1,6 +1,6 @@
-//! Moves the client secrets of identity providers to a new operator key, in a rotation and in a recovery.
+//! Moves the client secrets of identity providers, and the secrets of destinations, to a new operator key, in a rotation and in a recovery.
 
-use wheelhouse_kinds::fleet::{AccountSettings, tenant_of_namespace};
+use wheelhouse_kinds::fleet::{AccountSettings, Destinations, tenant_of_namespace};
 use wheelhouse_pki::{SealError, SealingKey};
 
 /// Seals with `key` every secret that only its fallback opens. Returns whether `settings` changed.
@@ -20,6 +20,24 @@ pub fn reseal(settings: &mut AccountSettings, key: &SealingKey) -> Result<bool, 
             changed = true;
         } else {
             tracing::warn!(account = %tenant, provider = %name, "no operator key decrypts a client secret; the account must set it again");
+        }
+    }
+    Ok(changed)
+}
+
+/// [`reseal`] for an account's destinations.
+///
+/// # Errors
+/// If sealing fails.
+pub fn reseal_destinations(all: &mut Destinations, key: &SealingKey) -> Result<bool, SealError> {
+    let namespace = all.namespace().to_owned();
+    let (new, mut changed) = (key.without_fallback(), false);
+    for destination in all.spec.destinations.iter_mut().filter(|destination| destination.open(&namespace, &new).is_err()) {
+        if let Ok(secrets) = destination.open(&namespace, key) {
+            destination.seal(&secrets, &namespace, &new)?;
+            changed = true;
+        } else {
+            tracing::warn!(%namespace, destination = %destination.name, "no operator key decrypts a destination; the account must add it again");
         }
     }
     Ok(changed)

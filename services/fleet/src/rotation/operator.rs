@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! Staging      every host learns the new key from a Handover on its Host
-//! Activating   every host writes it to operator.key; then the bundles and the client secrets are wrapped again
+//! Activating   every host writes it to operator.key; then the bundles and the accounts' secrets are wrapped again
 //! Active       the old key still opens bundles and verifies host tokens
 //! Retiring     the Handover is deleted, so the old key no longer leads to the new one
 //! ```
@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wheelhouse_base::ClusterId;
 use wheelhouse_client::{ListOptions, PatchKind};
-use wheelhouse_kinds::fleet::{AccountSettings, GROUP, SYSTEM_NAMESPACE, VERSION, account_settings};
+use wheelhouse_kinds::fleet::{AccountSettings, Destinations, GROUP, SYSTEM_NAMESPACE, VERSION, account_settings, destinations};
 use wheelhouse_pki::{Handover, KeyPair, Stage};
 
 use super::driver::{MANAGER, status_patch};
@@ -161,6 +161,13 @@ impl Driver {
             if crate::client_secrets::reseal(&mut settings, &both)? {
                 let api = self.system.api(GROUP, VERSION, account_settings::PLURAL, settings.namespace());
                 api.update::<AccountSettings>(settings.name(), "", &settings).await?;
+            }
+        }
+        let all: Vec<Destinations> = self.system.api(GROUP, VERSION, destinations::PLURAL, "").items(&ListOptions::default()).await?;
+        for mut of_account in all {
+            if crate::client_secrets::reseal_destinations(&mut of_account, &both)? {
+                let api = self.system.api(GROUP, VERSION, destinations::PLURAL, of_account.namespace());
+                api.update::<Destinations>(of_account.name(), "", &of_account).await?;
             }
         }
         Ok(())

@@ -15,7 +15,7 @@ use wheelhouse_fleet::names::{BUNDLE_KEY, NODE_GROUP_ACCESS_NAMESPACE, SERVICE_S
 use wheelhouse_kinds::fleet::cluster::backup::{DeletedCluster, Origin};
 use wheelhouse_kinds::fleet::cluster::{FINALIZER, Member};
 use wheelhouse_kinds::fleet::tenant::TenantSpec;
-use wheelhouse_kinds::fleet::{API_VERSION, AccountSettings, Cluster, GROUP, Object, SYSTEM_NAMESPACE, Tenant, tenant_of_namespace};
+use wheelhouse_kinds::fleet::{API_VERSION, AccountSettings, Cluster, Destinations, GROUP, Object, SYSTEM_NAMESPACE, Tenant, tenant_of_namespace};
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_mvcc::{Command, DeleteRange, KeyRange, Op, Snapshot, State, Txn};
 use wheelhouse_pki::{ClusterBundle, SealingKey};
@@ -60,6 +60,7 @@ pub fn recover(
     edit.commit(Txn::default().delete(format!("/registry/core/configmaps/{SYSTEM_NAMESPACE}/{SERVICE_SETTINGS}")));
 
     edit.reseal_client_secrets(past, operator_key)?;
+    edit.keep_destinations(past, operator_key, is_rehearsal)?;
 
     let mut clusters: BTreeMap<ClusterId, (Cluster, bool)> =
         clusters(past)?.into_iter().map(|cluster| (cluster.cluster_id(), (cluster, false))).collect();
@@ -194,6 +195,21 @@ impl Edit {
         Ok(())
     }
 
+    /// Reseals them like the client secrets. A rehearsal drops them: it would send its own events under the real logs' sequence numbers.
+    fn keep_destinations(&mut self, past: &Snapshot, key: &SealingKey, is_rehearsal: bool) -> anyhow::Result<()> {
+        for record in past.records(&KeyRange::prefix(format!("/registry/{GROUP}/destinations/"))) {
+            let decoded = stored::decode(&record.value, API_VERSION, "Destinations", 0).ok();
+            if is_rehearsal {
+                self.commit(Txn::default().delete(record.key.clone()));
+            } else if let Some(mut all) = decoded.and_then(|object| serde_json::from_value::<Destinations>(object).ok())
+                && client_secrets::reseal_destinations(&mut all, key)?
+            {
+                self.commit(Txn::default().put(record.key.clone(), stored::encode(&json!(all))));
+            }
+        }
+        Ok(())
+    }
+
     fn stamp(&self, metadata: &mut ObjectMeta) {
         metadata.uid = Some(uuid::Uuid::new_v4().to_string());
         metadata.creation_timestamp = Some(api_time(self.now));
@@ -230,6 +246,7 @@ mod tests {
     use wheelhouse_base::{Clock, SystemClock};
     use wheelhouse_kinds::fleet::account_settings::{Login, Provider};
     use wheelhouse_kinds::fleet::cluster::ClusterSpec;
+    use wheelhouse_kinds::fleet::destinations::{Destination, Secrets};
     use wheelhouse_pki::RsaKey;
 
     use super::*;
@@ -259,6 +276,23 @@ mod tests {
         let recovered = serde_json::from_value::<AccountSettings>(object).unwrap().spec;
         assert!(recovered.is_revoked("k"));
         assert_eq!(recovered.providers[0].login.as_ref().unwrap().open_secret("a", "acme", &new), Ok(Some("hunter2".to_owned())));
+    }
+
+    #[test]
+    fn recovery_reseals_the_destinations_and_a_rehearsal_has_none() {
+        let (now, [old, new]) = (SystemClock.now(), [(); 2].map(|()| SealingKey::generate().unwrap()));
+        let (mut all, mut siem) = (Destinations::empty("a"), Destination::default());
+        siem.seal(&Secrets { secret: "hunter2".into(), ..Secrets::default() }, "tenant-a", &old).unwrap();
+        all.spec.destinations.push(siem);
+        let (mut past, key) = (Edit { state: State::default(), now }, format!("/registry/{GROUP}/destinations/tenant-a/destinations"));
+        past.put(cluster_key(SYSTEM_NAMESPACE, "system"), &json!(Cluster::new("Cluster", SYSTEM_NAMESPACE, "system", ClusterSpec::default())));
+        past.put(key.clone(), &json!(all));
+
+        let (past, both, host) = (past.state.snapshot(), new.with_fallback(&old), "host-a".parse::<HostName>().unwrap());
+        let [real, rehearsed] = [false, true].map(|is_rehearsal| recover(&past, &BTreeMap::new(), &both, &host, is_rehearsal, now).unwrap().state);
+        let object = stored::decode(&real.get(key.as_bytes()).unwrap().value, API_VERSION, "Destinations", 0).unwrap();
+        assert_eq!(serde_json::from_value::<Destinations>(object).unwrap().spec.destinations[0].open("tenant-a", &new).unwrap().secret, "hunter2");
+        assert!(rehearsed.get(key.as_bytes()).is_none());
     }
 
     #[test]
