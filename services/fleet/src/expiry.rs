@@ -16,7 +16,7 @@ use wheelhouse_kinds::view::{Key, ObjectChange, View};
 use crate::names::{ACCOUNT_SETTINGS, API_KEYS, NAMESPACES};
 
 /// An upgrade adds rules to stored roles, but no subjects to stored bindings. So these act as a controller that every release has.
-const SERVICE_ACCOUNT: &str = "fleet-tenant-controller";
+pub(crate) const SERVICE_ACCOUNT: &str = "fleet-tenant-controller";
 
 /// Entries are dropped at whole minutes, because every write of the settings goes to every host.
 const SWEEP_SECONDS: i64 = 60;

@@ -17,6 +17,8 @@ pub mod facts;
 pub mod host;
 mod import;
 pub mod key_pool;
+pub mod leftovers;
+pub mod meter;
 pub mod names;
 pub mod node_group_access;
 pub mod placement;
@@ -24,6 +26,8 @@ pub mod rebalance;
 pub mod rotation;
 pub mod service_settings;
 pub mod tenant;
+#[cfg(test)]
+mod testing;
 
 use std::sync::Arc;
 
@@ -39,5 +43,7 @@ pub fn reconcilers(settings: cluster::Settings) -> Vec<Arc<dyn AnyReconciler>> {
         Arc::new(tenant::TenantReconciler),
         Arc::new(expiry::KeyReconciler),
         Arc::new(expiry::SettingsReconciler),
+        Arc::new(leftovers::LeftoverReconciler),
+        Arc::new(meter::MeterReconciler),
     ]
 }

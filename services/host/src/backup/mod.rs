@@ -23,6 +23,7 @@ pub mod purge;
 pub mod recover;
 mod restore;
 mod rules;
+mod sizes;
 mod source;
 mod stopped;
 mod stopping;

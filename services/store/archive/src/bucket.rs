@@ -86,6 +86,11 @@ impl Bucket {
         Ok(Catalog::of_listing(&folder, &self.objects.list(&folder).await?).founding())
     }
 
+    /// The size of a cluster's backups, from one listing.
+    pub async fn archived_bytes(&self, cluster: &ClusterId) -> Result<u64, ArchiveError> {
+        Ok(self.objects.list(&cluster_folder(cluster)).await?.iter().map(|object| object.bytes).sum())
+    }
+
     /// The clusters whose keys are here.
     pub async fn clusters(&self) -> Result<BTreeSet<ClusterId>, ArchiveError> {
         let keys = self.objects.list(&format!("{ROOT}/keys")).await?;
