@@ -38,6 +38,7 @@ mod last_owner;
 pub mod limits;
 pub mod logins;
 mod members;
+mod monthly_usage;
 mod node_group_scaling;
 pub mod node_groups;
 pub mod node_tokens;

@@ -276,7 +276,17 @@ fn a_suspended_account_can_sign_out(service: &Service, api: &Https, browser: &mu
 
 fn pages_allow_nothing_inline(api: &Https) {
     let mut browser = Browser::signed_in(api);
-    let pages = ["/clusters", "/new-cluster", "/clusters/alpha", "/clusters/alpha/settings", "/usage", "/api-keys", "/clusters/nothing", "/nothing"];
+    let pages = [
+        "/clusters",
+        "/new-cluster",
+        "/clusters/alpha",
+        "/clusters/alpha/settings",
+        "/usage",
+        "/usage/monthly",
+        "/api-keys",
+        "/clusters/nothing",
+        "/nothing",
+    ];
     for path in pages {
         let answer = browser.get(path);
         let policy = answer.header("content-security-policy");

@@ -7,9 +7,9 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use wheelhouse_tenant_types::{
     ApiKey, ApiKeyRequest, Backup, Cluster, ClusterPatch, ClusterRequest, Credential, CredentialRequest, DeletedCluster, DiffQuery, ExportQuery,
-    Import, ImportAttempt, ImportBatch, ImportReport, ImportRequest, ImportStart, NewApiKey, NewKubeconfig, NewNodeToken, NewTenant, NodeGroup,
-    NodeGroupPatch, NodeGroupRequest, NodeTokenRequest, Providers, RestoreObjectsRequest, RestoreRequest, RestoredObjects, SignUp, Tenant,
-    UndeleteRequest, UpgradeRequest, UpgradeResult, Usage, Versions,
+    Import, ImportAttempt, ImportBatch, ImportReport, ImportRequest, ImportStart, MonthQuery, MonthlyUsage, NewApiKey, NewKubeconfig, NewNodeToken,
+    NewTenant, NodeGroup, NodeGroupPatch, NodeGroupRequest, NodeTokenRequest, Providers, RestoreObjectsRequest, RestoreRequest, RestoredObjects,
+    SignUp, Tenant, UndeleteRequest, UpgradeRequest, UpgradeResult, Usage, Versions,
 };
 
 use crate::url::{item, with_query};
@@ -53,6 +53,10 @@ impl Api {
 
     pub async fn providers(&self) -> One<Providers> {
         self.read("/v1/providers").await
+    }
+
+    pub async fn monthly_usage(&self, query: &MonthQuery) -> One<MonthlyUsage> {
+        self.read(&with_query("/v1/usage", &query.pairs())).await
     }
 
     /// Needs no API key.

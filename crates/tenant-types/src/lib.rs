@@ -16,6 +16,7 @@ mod identity_provider;
 mod import;
 mod list;
 mod member;
+mod monthly_usage;
 mod node_group;
 pub mod oauth;
 pub mod parse;
@@ -53,6 +54,7 @@ pub use identity_provider::{IdentityProvider, IdentityProviderRequest, ProviderL
 pub use import::{Import, ImportAttempt, ImportBatch, ImportKeys, ImportRecord, ImportReport, ImportRequest, ImportStart};
 pub use list::{ApiKeyList, ClusterList, CredentialList, Items, NodeGroupList};
 pub use member::{Grant, Identity, Member, MemberRequest, Settings, SettingsPatch};
+pub use monthly_usage::{MeteredCluster, MonthQuery, MonthlyUsage, UsageHours};
 pub use node_group::{
     Blocker, Instance, InstanceState, JoinFailure, NodeGroup, NodeGroupPatch, NodeGroupRequest, NodeGroupState, Provider, Providers,
 };

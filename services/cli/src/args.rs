@@ -17,9 +17,9 @@ const GLOBAL: &str = "Global options";
 pub struct Args {
     #[command(flatten)]
     pub connection: Connection,
-    /// Output format.
+    /// Output format. Only `usage` prints CSV.
     #[arg(short, long, global = true, help_heading = GLOBAL, value_enum, default_value_t, value_name = "FORMAT")]
-    pub output: Output,
+    pub output: Format,
     /// Do not print progress and hints.
     #[arg(short, long, global = true, help_heading = GLOBAL)]
     pub quiet: bool,
@@ -44,7 +44,34 @@ pub struct Connection {
     pub profile: Option<String>,
 }
 
+/// The values of `--output`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
+pub enum Format {
+    #[default]
+    Table,
+    Wide,
+    Json,
+    Yaml,
+    Name,
+    Csv,
+}
+
+impl Format {
+    /// `None` for CSV.
+    pub fn general(self) -> Option<Output> {
+        match self {
+            Self::Table => Some(Output::Table),
+            Self::Wide => Some(Output::Wide),
+            Self::Json => Some(Output::Json),
+            Self::Yaml => Some(Output::Yaml),
+            Self::Name => Some(Output::Name),
+            Self::Csv => None,
+        }
+    }
+}
+
+/// The formats that every command has.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Output {
     #[default]
     Table,

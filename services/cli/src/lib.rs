@@ -50,7 +50,11 @@ pub async fn run(parse: fn() -> Args) -> std::process::ExitCode {
 }
 
 async fn dispatch(args: Args) -> Result<(), CliError> {
-    let Args { connection, output, quiet, command } = args;
+    let Args { connection, output, quiet, mut command } = args;
+    if output.general().is_none() {
+        commands::monthly_usage::choose_csv(&mut command)?;
+    }
+    let output = output.general().unwrap_or_default();
     output::set_quiet(quiet);
     match command {
         Command::Up(up) => commands::up::run(up).await,

@@ -36,6 +36,7 @@ mod live;
 mod live_nodes;
 mod logs;
 mod members;
+mod monthly_usage;
 mod new_cluster;
 mod node_groups;
 mod node_tokens;
@@ -112,6 +113,8 @@ pub fn router() -> Router<App> {
         .route("/clusters/{name}/node-tokens/{id}/revoke", Cluster(Admin), post(node_tokens::revoke))
         .route("/search", Any, get(search::page))
         .route("/usage", Somewhere(Viewer), get(usage::page))
+        .route("/usage/monthly", Account(Viewer), get(monthly_usage::page))
+        .route("/usage/monthly.csv", Account(Viewer), get(monthly_usage::csv))
         .route("/api-keys", Account(Auditor), get(api_keys::page))
         .route("/api-keys", Account(Owner), post(api_keys::submit))
         .route("/api-keys/{id}/revoke", Account(Owner), post(api_keys::revoke))

@@ -30,12 +30,12 @@ struct Content {
     pods: Option<u64>,
 }
 
-fn view(tenant: &PublicTenant, clusters: &[(PublicCluster, Content)], may_create: bool) -> Markup {
+fn view(tenant: &PublicTenant, clusters: &[(PublicCluster, Content)], may_create: bool, sees_months: bool) -> Markup {
     let (used, allowed) = (clusters.len(), tenant.quota.clusters);
     let replicas: i64 = clusters.iter().map(|(cluster, _)| cluster.replicas).sum();
     let nodes: u64 = clusters.iter().filter_map(|(_, content)| content.nodes).sum();
     html! {
-        h1 { "Usage" }
+        div.title { h1 { "Usage" } @if sees_months { a.button href="/usage/monthly" { "By month" } } }
         div.figures {
             section.card aria-labelledby="quota-title" {
                 h2 id="quota-title" { "Clusters" }
@@ -121,7 +121,8 @@ pub async fn page(State(app): State<App>, session: Session) -> Result<Response, 
     let rest = std::iter::repeat(Content::default());
     let rows: Vec<_> = clusters.into_iter().zip(contents.into_iter().chain(rest)).collect();
     let account = Account::of(&session, token(&app, &session));
-    let body = view(&tenants::public(&session.caller.tenant), &rows, account.grants.highest() >= Some(Role::Admin));
+    let (may_create, sees_months) = (account.grants.highest() >= Some(Role::Admin), account.grants.on_account() >= Some(Role::Viewer));
+    let body = view(&tenants::public(&session.caller.tenant), &rows, may_create, sees_months);
     Ok(answer(&Shell { title: "Usage", account: Some(&account), section: "/usage", live: None, body }))
 }
 
@@ -136,9 +137,9 @@ mod tests {
         let tenant = PublicTenant { quota: Quota { clusters: 1, ..Quota::default() }, ..PublicTenant::default() };
         let cluster = PublicCluster { name: "demo".into(), replicas: 3, ..PublicCluster::default() };
         let content = Content { nodes: Some(2), ..Content::default() };
-        let text = view(&tenant, &[(cluster, content)], true).into_string();
+        let text = view(&tenant, &[(cluster, content)], true, true).into_string();
         assert!(text.contains("Quota reached") && text.contains("<b>1</b> of 1"), "{text}");
         assert!(text.contains(r#""Nodes">2</td>"#) && text.contains(r#""Pods">–</td>"#), "what is not known is no zero: {text}");
-        assert!(view(&tenant, &[], true).into_string().contains("No clusters yet"));
+        assert!(view(&tenant, &[], true, true).into_string().contains("No clusters yet"));
     }
 }

@@ -180,6 +180,12 @@ impl Part for Query<Wait> {
     }
 }
 
+impl Part for Query<types::MonthQuery> {
+    fn describe(route: Route) -> Route {
+        route.query::<types::MonthQuery>()
+    }
+}
+
 impl Part for Query<UserQuery> {
     fn describe(route: Route) -> Route {
         route.query::<UserQuery>()

@@ -25,6 +25,8 @@ pub enum Command {
         #[arg(long, value_name = "DAYS")]
         max_credential_days: Option<u32>,
     },
+    /// Show what the account used in a month, in hours by cluster.
+    Usage(super::monthly_usage::Options),
     /// Delete the account with all its clusters and node groups.
     Delete {
         /// Do not ask for confirmation.
@@ -57,6 +59,7 @@ pub async fn run(connection: &Connection, output: Output, command: Command) -> R
             output::result(output, &settings, &format!("Longest life of new credentials, in days: {limit}"));
         }
         Command::Kubeconfig(options) => account_kubeconfig::run(&api, &profile, &account.id, output, options).await?,
+        Command::Usage(options) => super::monthly_usage::of_account(&api, output, options).await?,
         Command::Delete { yes } => {
             let name = &account.name;
             if !yes {

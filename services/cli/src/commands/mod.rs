@@ -15,6 +15,7 @@ pub mod import;
 pub mod key;
 pub mod login;
 pub mod member;
+pub mod monthly_usage;
 pub mod node_group;
 pub mod node_token;
 pub mod profile;

@@ -18,6 +18,13 @@ pub enum Command {
     /// List tenants.
     #[command(visible_alias = "ls")]
     List,
+    /// Show what all tenants used in a month, deleted ones too; or one tenant's clusters.
+    Usage {
+        /// ID of a tenant.
+        id: Option<String>,
+        #[command(flatten)]
+        options: super::monthly_usage::Options,
+    },
     /// Create an API key for a tenant that has lost its keys; the key is printed once.
     IssueKey {
         /// ID of the tenant, from `tenant list`. Names are not unique.
@@ -49,6 +56,7 @@ pub async fn run(system: &System, output: Output, command: Command) -> Result<()
                 "There are no tenants.",
             );
         }
+        Command::Usage { id, options } => super::monthly_usage::of_tenants(&client, output, id, options).await?,
         Command::IssueKey { id, description } => {
             if tenants.find::<Value>(&id).await.map_err(refused)?.is_none() {
                 return Err(CliError::Refused { code: 404, detail: format!("no tenant has the ID {id:?}; see `wheelhouse tenant list`") });

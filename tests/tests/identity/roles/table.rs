@@ -27,6 +27,7 @@ const REST: &str = "
     GET              /v1/identity-providers/{name}               auditor account
     PUT,DELETE       /v1/identity-providers/{name}               owner   account
     POST             /v1/identity-providers/{name}/test          owner   account
+    GET              /v1/usage                                   viewer  account
     GET              /v1/versions                                user    any
     GET              /v1/providers                               user    any
     GET              /v1/clusters                                user    any
@@ -68,6 +69,8 @@ const CONSOLE: &str = "
     GET       /search                                      user    any
     GET       /live/clusters                               user    any
     GET       /usage                                       viewer  any
+    GET       /usage/monthly                               viewer  account
+    GET       /usage/monthly.csv                           viewer  account
     GET,POST  /new-cluster                                 admin   any
     GET,POST  /undelete                                    admin   any
     GET       /api-keys                                    auditor account
