@@ -8,6 +8,7 @@
 //! [`Api`] has a typed call for each route, which escapes names. Its untyped calls, such as [`Api::get`], send a path as it is.
 
 mod api;
+mod audit;
 mod destinations;
 mod download;
 mod error;

@@ -7,6 +7,7 @@
 //! - Times are strings in RFC 3339, as the server wrote them.
 
 mod account;
+mod audit;
 mod backup;
 mod cluster;
 mod credential;
@@ -37,6 +38,7 @@ pub use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
 pub use wheelhouse_kinds::fleet::limits::Usage as LimitUsage;
 
 pub use account::{ApiKey, ApiKeyRequest, FirstApiKey, NewApiKey, NewTenant, Quota, RoleKeyRequest, Scope, SignUp, Tenant};
+pub use audit::{AuditEvent, AuditPage, AuditPolicy, AuditPolicyRequest, AuditQuery, ISSUED_BY_GROUP, describe_author};
 pub use backup::{
     Backup, Change, ChangeKind, DeletedCluster, DeletedClusters, Diff, Export, ObjectName, RestoreAction, RestoreObjectsRequest, RestoreRequest,
     RestoredObject, RestoredObjects, UndeleteRequest,

@@ -5,6 +5,7 @@
 mod duration;
 mod key;
 mod moment;
+mod policy;
 
 use wheelhouse_kinds::fleet::node_group::MAX_GROUP_NAME;
 use wheelhouse_meta::validation::{dns1123_label, dns1123_subdomain};
@@ -12,6 +13,7 @@ use wheelhouse_meta::validation::{dns1123_label, dns1123_subdomain};
 pub use duration::duration;
 pub use key::{KEY_SUFFIX_LENGTH, Key, ROLE_KEY_PREFIX, TENANT_ID_LENGTH, api_key, bearer};
 pub use moment::{MOMENT_HELP, moment};
+pub use policy::audit_policy;
 pub use wheelhouse_kinds::fleet::account_settings::{member_name, provider_name};
 pub use wheelhouse_kinds::fleet::cluster::addresses::address_range;
 pub use wheelhouse_kinds::fleet::cluster::{pod_cidr, service_cidr};

@@ -1,0 +1,320 @@
+//! Audit logs: searches, pages of events, a cluster's policy, and the few fields of an event that the CLI and the console show.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use serde_json::value::RawValue;
+use utoipa::{IntoParams, ToSchema};
+
+/// The certificate of a kubeconfig has this group, followed by the key or person that created it.
+pub const ISSUED_BY_GROUP: &str = "wheelhouse:issued-by:";
+
+/// Selects audit events. A gap in the log passes every filter.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
+#[serde(default, deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct AuditQuery {
+    /// The earliest time of an event, in RFC 3339.
+    pub from: Option<String>,
+    /// The latest time of an event, in RFC 3339.
+    pub to: Option<String>,
+    /// Selects a user's events, with those of the kubeconfigs that the user created.
+    pub user: Option<String>,
+    /// Selects the events of a group's users.
+    pub group: Option<String>,
+    /// Selects a verb, such as `delete`.
+    pub verb: Option<String>,
+    /// Selects the objects of one namespace.
+    pub namespace: Option<String>,
+    /// Selects a resource, such as `deployments`.
+    pub resource: Option<String>,
+    /// Selects the account's events about one cluster.
+    pub cluster: Option<String>,
+    /// Selects refused requests.
+    pub denied: Option<bool>,
+    /// Leaves out reads.
+    pub writes: Option<bool>,
+    /// Selects the account's notifications.
+    pub notifications: Option<bool>,
+    /// The `after` of the previous page.
+    pub after: Option<u64>,
+    /// The most events of a page. Defaults to 500.
+    #[param(minimum = 1, maximum = 1000)]
+    pub limit: Option<u32>,
+    /// Seconds to wait at the end of the log for an event that matches.
+    #[param(maximum = 25)]
+    pub wait: Option<u32>,
+    /// Returns this many of the newest events. Excludes `after` and `wait`.
+    #[param(minimum = 1, maximum = 1000)]
+    pub last: Option<u32>,
+    /// With `last`, the `before` of the previous page.
+    pub before: Option<u64>,
+}
+
+impl AuditQuery {
+    /// The parameters that are set, unescaped.
+    pub fn pairs(&self) -> Vec<(&'static str, String)> {
+        let number = |number: Option<u64>| number.map(|number| number.to_string());
+        let flag = |flag: Option<bool>| (flag == Some(true)).then(|| "true".to_owned());
+        let all = [
+            ("from", self.from.clone()),
+            ("to", self.to.clone()),
+            ("user", self.user.clone()),
+            ("group", self.group.clone()),
+            ("verb", self.verb.clone()),
+            ("namespace", self.namespace.clone()),
+            ("resource", self.resource.clone()),
+            ("cluster", self.cluster.clone()),
+            ("denied", flag(self.denied)),
+            ("writes", flag(self.writes)),
+            ("notifications", flag(self.notifications)),
+            ("after", number(self.after)),
+            ("limit", number(self.limit.map(u64::from))),
+            ("wait", number(self.wait.map(u64::from))),
+            ("last", number(self.last.map(u64::from))),
+            ("before", number(self.before)),
+        ];
+        all.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+    }
+}
+
+/// A page of an audit log. It is also an `EventList` of `audit.k8s.io/v1`.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct AuditPage {
+    /// Kubernetes audit events, oldest first.
+    // Not decoded, because a cluster's users choose how deeply a recorded body nests.
+    #[schema(required, value_type = Vec<Object>)]
+    pub items: Vec<Box<RawValue>>,
+    /// Pass it as `after` to get the events that follow.
+    #[schema(required)]
+    pub after: u64,
+    /// With `last`, pass it as `before` to get older events.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub before: Option<u64>,
+    /// Whether the search has not reached the end of the log, or with `last` its start. The page may still be empty.
+    #[schema(required)]
+    pub more: bool,
+    /// Whether events that followed the request's `after` are no longer kept.
+    pub expired: bool,
+}
+
+impl AuditPage {
+    /// The events to show, oldest first. The start of a request is left out if its end is on the page too.
+    pub fn events(&self) -> Vec<AuditEvent> {
+        let unreadable = || AuditEvent { verb: "unreadable".to_owned(), ..AuditEvent::default() };
+        let mut events: Vec<AuditEvent> = self.items.iter().map(|item| serde_json::from_str(item.get()).unwrap_or_else(|_| unreadable())).collect();
+        let ended: BTreeSet<String> = events.iter().filter(|event| !event.is_start()).map(|event| event.audit_id.clone()).collect();
+        events.retain(|event| !event.is_start() || !ended.contains(&event.audit_id));
+        events
+    }
+}
+
+/// What a cluster's audit log records.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(default)]
+pub struct AuditPolicy {
+    /// The `Policy` of `audit.k8s.io/v1` that is in force.
+    #[schema(required, value_type = Object)]
+    pub policy: Value,
+    /// Whether the cluster has a policy of its own instead of the default.
+    #[schema(required)]
+    pub custom: bool,
+    /// Whether requests that cannot be recorded are refused.
+    #[schema(required)]
+    pub strict: bool,
+}
+
+/// A cluster's new audit settings.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct AuditPolicyRequest {
+    /// A `Policy` of `audit.k8s.io/v1`, at most 16 KiB. Omit it for the default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Object>)]
+    pub policy: Option<Value>,
+    /// Refuses requests that cannot be recorded, except those of nodes and controllers.
+    #[serde(default)]
+    pub strict: bool,
+}
+
+/// An audit event without its bodies. All its text may come from a cluster's users.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub struct AuditEvent {
+    #[serde(rename = "auditID")]
+    pub audit_id: String,
+    pub stage: String,
+    #[serde(rename = "requestURI")]
+    pub request_uri: String,
+    pub verb: String,
+    #[serde(rename = "sourceIPs")]
+    pub source_ips: Vec<String>,
+    pub user_agent: String,
+    pub stage_timestamp: String,
+    user: User,
+    impersonated_user: Option<User>,
+    object_ref: Option<ObjectRef>,
+    response_status: Option<ResponseStatus>,
+    annotations: BTreeMap<String, String>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(default)]
+struct User {
+    username: String,
+    groups: Vec<String>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct ObjectRef {
+    resource: String,
+    namespace: String,
+    name: String,
+    api_group: String,
+    subresource: String,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(default)]
+struct ResponseStatus {
+    code: u16,
+    message: String,
+}
+
+impl AuditEvent {
+    /// The annotation `wheelhouse.dev/<name>`.
+    pub fn annotation(&self, name: &str) -> Option<&str> {
+        self.annotations.get(&format!("wheelhouse.dev/{name}")).map(String::as_str)
+    }
+
+    /// The HTTP status of the response, once there is one.
+    pub fn code(&self) -> Option<u16> {
+        self.response_status.as_ref().map(|status| status.code)
+    }
+
+    fn is_start(&self) -> bool {
+        matches!(self.stage.as_str(), "RequestReceived" | "ResponseStarted")
+    }
+
+    /// The key or person behind the request. For a kubeconfig that is its creator.
+    pub fn principal(&self) -> &str {
+        let creator = self.user.groups.iter().find_map(|group| group.strip_prefix(ISSUED_BY_GROUP));
+        creator.filter(|_| kubeconfig_id(&self.user.username).is_some()).unwrap_or(&self.user.username)
+    }
+
+    /// Such as `key:abc (kubeconfig def) as jane`.
+    pub fn author(&self) -> String {
+        let creator = Some(self.principal()).filter(|principal| *principal != self.user.username);
+        describe_author(&self.user.username, creator, self.impersonated_user.as_ref().map(|user| user.username.as_str()))
+    }
+
+    /// Such as `deployments.apps/shop/web`, or the path of a request that names no resource.
+    pub fn object(&self) -> String {
+        let Some(object) = &self.object_ref else { return self.request_uri.split('?').next().unwrap_or_default().to_owned() };
+        let kind = object.kind();
+        let namespace = if object.resource == "namespaces" { "" } else { &object.namespace };
+        [kind.as_str(), namespace, &object.name, &object.subresource].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("/")
+    }
+
+    /// What a gap, a notification or a refusal says, or how settings changed.
+    pub fn note(&self) -> String {
+        let notification = self.annotation("notification").map(|kind| format!("{kind} {}:", self.annotation("state").unwrap_or_default()));
+        let count = self.annotation("count").map(|count| format!("{count} requests"));
+        let message = self.annotation("message").or(self.response_status.as_ref().map(|status| status.message.as_str()));
+        let parts = [notification.as_deref(), count.as_deref(), message, self.annotation("changes")];
+        parts.into_iter().flatten().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
+    }
+
+    /// The command that returns the objects of this kind and namespace to the moment before this write. A restore deletes nothing, so it
+    /// cannot undo a creation.
+    pub fn undo(&self, cluster: &str) -> Option<String> {
+        let (object, revision) = (self.object_ref.as_ref()?, self.annotation("revision")?.parse::<u64>().ok()?);
+        let is_undone = matches!(self.verb.as_str(), "update" | "patch" | "delete" | "deletecollection");
+        // A recovered event has no status, and its write was committed.
+        if !is_undone || self.code().is_some_and(|code| code >= 300) || !["", "scale"].contains(&object.subresource.as_str()) {
+            return None;
+        }
+        let (kind, is_namespace) = (object.kind(), object.resource == "namespaces" && object.api_group.is_empty());
+        let selection = match (is_namespace, object.namespace.as_str()) {
+            (true, _) if self.verb == "delete" => format!("--namespace {}", object.name),
+            (true, _) => return None,
+            (false, "") => format!("--kind {kind}"),
+            (false, namespace) => format!("--namespace {namespace} --kind {kind}"),
+        };
+        // Users paste it into a shell.
+        let is_plain = |word: &str| !word.starts_with('-') && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-".contains(&byte));
+        let words = [cluster, kind.as_str(), if is_namespace { object.name.as_str() } else { object.namespace.as_str() }];
+        words.into_iter().all(is_plain).then(|| format!("wheelhouse cluster restore {cluster} --at {revision} {selection} --yes"))
+    }
+}
+
+impl ObjectRef {
+    fn kind(&self) -> String {
+        if self.api_group.is_empty() { self.resource.clone() } else { format!("{}.{}", self.resource, self.api_group) }
+    }
+}
+
+/// The user of a kubeconfig is `tenant:<account>:<id>`.
+fn kubeconfig_id(user: &str) -> Option<&str> {
+    Some(user.strip_prefix("tenant:")?.split_once(':')?.1)
+}
+
+/// Names the author of a request. `creator` created the kubeconfig that `user` stands for.
+pub fn describe_author(user: &str, creator: Option<&str>, impersonated: Option<&str>) -> String {
+    let author = creator.zip(kubeconfig_id(user)).map_or_else(|| user.to_owned(), |(creator, id)| format!("{creator} (kubeconfig {id})"));
+    impersonated.iter().fold(author, |author, other| format!("{author} as {other}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn deletion(object: Value) -> Value {
+        json!({
+            "auditID": "1", "stage": "ResponseComplete", "verb": "delete", "objectRef": object, "responseStatus": {"code": 200},
+            "user": {"username": "tenant:acme:k1", "groups": ["wheelhouse:issued-by:key:abc"]}, "annotations": {"wheelhouse.dev/revision": "41"},
+        })
+    }
+
+    fn event(json: Value) -> AuditEvent {
+        serde_json::from_value(json).unwrap()
+    }
+
+    #[test]
+    fn a_kubeconfig_is_shown_with_its_creator_and_no_other_user_can_claim_one() {
+        let mut json = deletion(json!({}));
+        assert_eq!(event(json.clone()).author(), "key:abc (kubeconfig k1)");
+        json["user"]["username"] = "mallory".into();
+        json["impersonatedUser"] = json!({"username": "jane"});
+        assert_eq!((event(json.clone()).author().as_str(), event(json).principal()), ("mallory as jane", "mallory"));
+    }
+
+    #[test]
+    fn undo_selects_what_was_written_and_is_safe_to_paste() {
+        let undo = |object| event(deletion(object)).undo("shop").map(|line| line.replace("wheelhouse cluster restore shop --at 41 ", ""));
+        let web = json!({"resource": "deployments", "apiGroup": "apps", "namespace": "web", "name": "a"});
+        assert_eq!(undo(web.clone()).as_deref(), Some("--namespace web --kind deployments.apps --yes"));
+        assert_eq!(undo(json!({"resource": "namespaces", "namespace": "web", "name": "web"})).as_deref(), Some("--namespace web --yes"));
+        assert_eq!(undo(json!({"resource": "nodes", "name": "$(id)"})).as_deref(), Some("--kind nodes --yes"));
+        assert_eq!(undo(json!({"resource": "pods", "namespace": "a;id"})), None);
+        for (field, value) in [("verb", json!("create")), ("responseStatus", json!({"code": 403})), ("annotations", json!({}))] {
+            let mut json = deletion(web.clone());
+            json[field] = value;
+            assert_eq!(event(json).undo("shop"), None, "{field}");
+        }
+    }
+
+    #[test]
+    fn a_page_shows_a_request_once_however_deep_its_body_is() {
+        let deep = format!(r#"{{"auditID":"1","stage":"ResponseComplete","requestObject":{}{}}}"#, "[".repeat(500), "]".repeat(500));
+        let page = format!(r#"{{"items":[{{"auditID":"1","stage":"RequestReceived"}},{deep},{{"auditID":"2","stage":"RequestReceived"}}]}}"#);
+        let events = serde_json::from_str::<AuditPage>(&page).unwrap().events();
+        let shown: Vec<_> = events.iter().map(|event| (event.audit_id.as_str(), event.stage.as_str())).collect();
+        assert_eq!(shown, [("1", "ResponseComplete"), ("2", "RequestReceived")]);
+    }
+}
