@@ -3,6 +3,7 @@
 use wheelhouse_base::{HostName, Timestamp};
 use wheelhouse_kinds::fleet::cluster::VERSIONS;
 use wheelhouse_kinds::fleet::conditions::{self, ARCHIVE_MISSING, MEMORY_PRESSURE, READY, reason};
+use wheelhouse_kinds::fleet::host::HostStatus;
 use wheelhouse_kinds::fleet::{Host, conditions::since};
 use wheelhouse_kinds::view::View;
 
@@ -37,7 +38,7 @@ pub fn facts(host: &Host) -> Option<HostFacts> {
     let ready = conditions::find(&status.conditions, READY);
     let is_ready = ready.is_some_and(|c| c.status == "True");
     let created = || host.metadata.creation_timestamp.as_ref().map_or(Timestamp::from_secs(0), |t| Timestamp::from_secs(t.0.as_second()));
-    let capacity = status.capacity.as_ref().map_or(DEFAULT_CAPACITY, |c| if c.replicas > 0 { c.replicas } else { DEFAULT_CAPACITY });
+    let capacity = replica_capacity(&status);
     let reason = if !is_ready {
         match ready.map(|c| c.reason.as_str()) {
             Some(reason::DRAINING) => "draining",
@@ -69,6 +70,11 @@ pub fn facts(host: &Host) -> Option<HostFacts> {
         evacuates: host.evacuates(),
         load: status.replicas,
     })
+}
+
+/// The most replicas that a host takes.
+pub(crate) fn replica_capacity(status: &HostStatus) -> i64 {
+    status.capacity.as_ref().map_or(DEFAULT_CAPACITY, |c| if c.replicas > 0 { c.replicas } else { DEFAULT_CAPACITY })
 }
 
 /// Whether a change of a host can change any placement: heartbeats and counts cannot.

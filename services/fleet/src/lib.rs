@@ -9,6 +9,7 @@
 //! What a decision rests on is in objects, so that the next leader decides the same.
 
 pub mod bootstrap;
+pub mod capacity;
 pub mod client_secrets;
 pub mod cluster;
 pub mod effects;
@@ -21,6 +22,7 @@ pub mod leftovers;
 pub mod meter;
 pub mod names;
 pub mod node_group_access;
+pub mod notifications;
 pub mod placement;
 pub mod rebalance;
 pub mod rotation;

@@ -192,6 +192,9 @@ pub struct Run {
     /// Refuse to start unless the host has this name.
     #[arg(long)]
     pub name: Option<HostName>,
+    /// Listen address for /metrics and /healthz, in plain HTTP. Defaults to the one of `init` or `join`.
+    #[arg(long)]
+    pub metrics_listen: Option<SocketAddr>,
     /// Controllers to run: `*` for all, `name` to enable one, `-name` to disable one.
     #[arg(long, default_value = "*", value_delimiter = ',')]
     pub controllers: Vec<String>,

@@ -90,6 +90,7 @@ pub struct Host {
     /// Requests to and from other hosts.
     pub calls: Arc<PeerCalls>,
     pub(crate) accounts: Arc<Accounts>,
+    pub(crate) notices: crate::notify::Notices,
     tenant: Profiled,
     own: Profiled,
     /// Started with the first leadership of the system cluster; nobody else needs keys.
@@ -239,6 +240,7 @@ impl Host {
             restarts: Mutex::default(),
             changed: Notify::new(),
             reported: Notify::new(),
+            notices: crate::notify::Notices::default(),
         })
     }
 

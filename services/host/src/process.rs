@@ -55,7 +55,11 @@ const GRACE: Duration = Duration::from_secs(2);
 pub async fn run(flags: &Run) -> anyhow::Result<()> {
     let egress = Egress::new(Filter::from_flags(&flags.service_addresses, &flags.egress_allow)?);
     let directory = Directory::new(&flags.data_dir);
-    let file = directory.host()?;
+    let mut file = directory.host()?;
+    if let Some(listen) = flags.metrics_listen {
+        file.metrics_listen = listen;
+        file.addresses.metrics = file.addresses.metrics.rsplit_once(':').map(|(host, _)| format!("{host}:{}", listen.port())).unwrap_or_default();
+    }
     if let Some(name) = &flags.name {
         anyhow::ensure!(*name == file.name, "{} belongs to host {}, not {name}; check --data-dir and --name", flags.data_dir.display(), file.name);
     }
@@ -87,6 +91,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     let node_tls = tls::client_config(&authority.certificate_pem(), Some(certificate.clone()), &[node_peers::ALPN])?;
     let witness_tls = tls::client_config(&authority.certificate_pem(), Some(certificate.clone()), &[witness::ALPN])?;
     let disk = crate::disk::open(&directory, reserve).context("failed to open the database")?;
+    crate::capacity::measure_syncs(&disk, &metrics);
     let run = uuid::Uuid::new_v4().to_string();
     let witness = Witness::new(directory.clone(), file.clone(), run, Arc::clone(&disk), routes.clone(), witness_tls);
     let transport = MtlsTransport::new(routes.clone(), file.base_domain.clone(), peer_tls, Arc::clone(&witness), consensus_tasks.clone());
@@ -238,6 +243,7 @@ fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>, consensu
             unload::update_metrics(&host, &host.metrics);
             // Not kept between scrapes: the last lag of a replica that has stopped would stay for ever.
             let archiving = Metrics::default();
+            crate::capacity::report(&host, &archiving);
             for replica in host.running().values() {
                 replica.update_storage_metrics(&host.metrics);
                 replica.update_limit_metrics(&host.metrics);

@@ -7,6 +7,7 @@ use serde_json::json;
 use tokio::sync::watch;
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_client::{Client, PatchKind};
+use wheelhouse_fleet::capacity::{MACHINE_ANNOTATION, Machine};
 use wheelhouse_kinds::fleet::conditions::{self, ARCHIVE_MISSING, MEMORY_PRESSURE, READY, Reading, reason};
 use wheelhouse_kinds::fleet::host::{HostMinors, HostSpec, VISIBILITY_ANNOTATION};
 use wheelhouse_kinds::fleet::{GROUP, Host, VERSION};
@@ -52,11 +53,13 @@ impl Registration {
     /// Writes the object if it is missing or out of date, then a heartbeat at every interval and with every change that others act on.
     pub async fn run(mut self, mut stop: Stop) {
         let mut last_error = String::new();
+        let mut gauge = crate::capacity::Gauge::start();
         let called = async { drop(self.vitals.wait_for(|vitals| !vitals.unreachable).await) };
         stop.or(tokio::time::timeout(CALL_BACK, called)).await;
         loop {
             let vitals = *self.vitals.borrow_and_update();
-            let pause = match stop.or(self.beat(vitals)).await {
+            let machine = gauge.read(&self.owner, &self.incarnation);
+            let pause = match stop.or(self.beat(vitals, &machine)).await {
                 None => return,
                 Some(Ok(())) => {
                     last_error.clear();
@@ -87,7 +90,7 @@ impl Registration {
         }
     }
 
-    async fn beat(&self, vitals: Vitals) -> Result<(), EnrolmentError> {
+    async fn beat(&self, vitals: Vitals, machine: &Machine) -> Result<(), EnrolmentError> {
         let hosts = self.client.api(GROUP, VERSION, "hosts", "");
         let name = self.host.name.as_str();
         let wanted = HostSpec { zone: self.host.zone.clone(), unschedulable: false, addresses: self.host.addresses.clone() };
@@ -126,7 +129,7 @@ impl Registration {
         status.minors = Some(HostMinors::of_this_build(&self.incarnation));
         status.replicas = vitals.replicas;
         status.leaders = vitals.leaders;
-        let annotations = json!({VISIBILITY_ANNOTATION: self.incarnation});
+        let annotations = json!({VISIBILITY_ANNOTATION: self.incarnation, MACHINE_ANNOTATION: json!(machine).to_string()});
         hosts.patch::<Host>(name, "status", PatchKind::Merge, MANAGER, &json!({"metadata": {"annotations": annotations}, "status": status})).await?;
         Ok(())
     }

@@ -1,5 +1,6 @@
 //! `wheelhouse host …`: the operator's view, straight from the system control plane.
 
+mod capacity;
 mod rebalance;
 
 use std::path::Path;
@@ -54,7 +55,8 @@ type Column = fn(&Value) -> String;
 
 async fn list(client: &Client, output: Output) -> Result<(), CliError> {
     let list: Value = hosts(client).list(&ListOptions::default()).await.map_err(refused)?;
-    let items: Vec<Value> = list["items"].as_array().cloned().unwrap_or_default();
+    let mut items: Vec<Value> = list["items"].as_array().cloned().unwrap_or_default();
+    let clusters = capacity::add(&mut items);
     let columns: [(&str, Column); 7] = [
         ("NAME", |h| output::text(&h["metadata"], "name")),
         ("READY", |h| ready(h)),
@@ -72,7 +74,10 @@ async fn list(client: &Client, output: Output) -> Result<(), CliError> {
         ("LEADERS", |h| h["status"]["leaders"].as_i64().unwrap_or(0).to_string()),
         ("AGE", |h| age(&h["metadata"], "creationTimestamp")),
     ];
-    output::list(output, &items, &columns, "There are no hosts.");
+    output::list(output, &items, &[&columns[..], &capacity::COLUMNS[..]].concat(), "There are no hosts.");
+    if output.is_table() && !items.is_empty() {
+        output::hint(&format!("There is room for about {clusters} more small clusters of three replicas."));
+    }
     Ok(())
 }
 

@@ -1,7 +1,9 @@
-//! `wheelhouse tenant …`: account recovery for operators, directly on the system control plane.
+//! `wheelhouse tenant …`: quotas, suspension and account recovery for operators, directly on the system control plane.
 
+use clap::builder::NonEmptyStringValueParser;
 use serde_json::{Value, json};
-use wheelhouse_client::ListOptions;
+use wheelhouse_client::{Api, ClientError, ListOptions, PatchKind};
+use wheelhouse_kinds::fleet::tenant::Quota;
 use wheelhouse_kinds::fleet::{GROUP, VERSION, tenant_namespace};
 use wheelhouse_tenant_api::api_keys;
 use wheelhouse_tenant_api::auth::NewKey;
@@ -25,6 +27,21 @@ pub enum Command {
         #[command(flatten)]
         options: super::monthly_usage::Options,
     },
+    /// Show or change how many clusters and nodes a tenant may have. A lower quota deletes nothing.
+    Quota {
+        #[command(flatten)]
+        tenant: Id,
+        /// Most clusters.
+        #[arg(long, value_name = "N")]
+        clusters: Option<u32>,
+        /// Most nodes: the sum of the maximum sizes of its node groups.
+        #[arg(long, value_name = "N")]
+        nodes: Option<u32>,
+    },
+    /// Stop all clusters and node groups of a tenant, and refuse its API calls. Its data is kept.
+    Suspend(Id),
+    /// Undo `suspend`. Clusters that the tenant suspended itself stay suspended.
+    Resume(Id),
     /// Create an API key for a tenant that has lost its keys; the key is printed once.
     IssueKey {
         /// ID of the tenant, from `tenant list`. Names are not unique.
@@ -35,11 +52,21 @@ pub enum Command {
     },
 }
 
-const COLUMNS: [output::Column; 4] = [
+#[derive(Debug, clap::Args)]
+pub struct Id {
+    /// ID of the tenant, from `tenant list`. Names are not unique.
+    #[arg(value_parser = NonEmptyStringValueParser::new())]
+    id: String,
+}
+
+const COLUMNS: [output::Column; 7] = [
     ("ID", |tenant| text(&tenant["metadata"], "name")),
     ("NAME", |tenant| text(&tenant["spec"], "displayName")),
     ("EMAIL", |tenant| text(&tenant["spec"], "email")),
     ("AGE", |tenant| age(&tenant["metadata"], "creationTimestamp")),
+    ("CLUSTERS", |tenant| format!("{}/{}", tenant["status"]["clusters"].as_i64().unwrap_or(0), quota(tenant).clusters)),
+    ("NODE QUOTA", |tenant| quota(tenant).nodes.to_string()),
+    ("STATE", |tenant| state(tenant).to_owned()),
 ];
 
 pub async fn run(system: &System, output: Output, command: Command) -> Result<(), CliError> {
@@ -57,10 +84,23 @@ pub async fn run(system: &System, output: Output, command: Command) -> Result<()
             );
         }
         Command::Usage { id, options } => super::monthly_usage::of_tenants(&client, output, id, options).await?,
+        Command::Quota { tenant: Id { id }, clusters, nodes } => {
+            let changes: serde_json::Map<String, Value> =
+                [("clusters", clusters), ("nodes", nodes)].into_iter().filter_map(|(name, most)| Some((name.to_owned(), json!(most?)))).collect();
+            let tenant = if changes.is_empty() { get(&tenants, &id).await? } else { change(&tenants, &id, json!({"quota": changes})).await? };
+            let Quota { clusters, nodes } = quota(&tenant);
+            output::result(output, &tenant, &format!("Tenant {id} may have {clusters} clusters and {nodes} nodes."));
+        }
+        Command::Suspend(Id { id }) => {
+            let tenant = change(&tenants, &id, json!({"suspended": true})).await?;
+            output::result(output, &tenant, &format!("Tenant {id} is suspended; its clusters are stopping."));
+        }
+        Command::Resume(Id { id }) => {
+            let tenant = change(&tenants, &id, json!({"suspended": null})).await?;
+            output::result(output, &tenant, &format!("Tenant {id} is active."));
+        }
         Command::IssueKey { id, description } => {
-            if tenants.find::<Value>(&id).await.map_err(refused)?.is_none() {
-                return Err(CliError::Refused { code: 404, detail: format!("no tenant has the ID {id:?}; see `wheelhouse tenant list`") });
-            }
+            get(&tenants, &id).await?;
             let key = NewKey::for_tenant(&id, &mut Draw::fresh());
             let keys = client.api(GROUP, VERSION, "apikeys", &tenant_namespace(&id));
             keys.create::<Value>(&api_keys::object(&id, &key, &description)).await.map_err(refused)?;
@@ -68,4 +108,33 @@ pub async fn run(system: &System, output: Output, command: Command) -> Result<()
         }
     }
     Ok(())
+}
+
+async fn get(tenants: &Api<'_>, id: &str) -> Result<Value, CliError> {
+    tenants.get(id).await.map_err(|error| failed(id, error))
+}
+
+async fn change(tenants: &Api<'_>, id: &str, spec: Value) -> Result<Value, CliError> {
+    tenants.patch(id, "", PatchKind::Merge, "", &json!({"spec": spec})).await.map_err(|error| failed(id, error))
+}
+
+fn failed(id: &str, error: ClientError) -> CliError {
+    if error.is_not_found() {
+        return CliError::Refused { code: 404, detail: format!("no tenant has the ID {id:?}; see `wheelhouse tenant list`") };
+    }
+    refused(error)
+}
+
+fn quota(tenant: &Value) -> Quota {
+    serde_json::from_value(tenant["spec"]["quota"].clone()).unwrap_or_default()
+}
+
+fn state(tenant: &Value) -> &'static str {
+    if tenant["metadata"]["deletionTimestamp"].is_string() {
+        "Deleting"
+    } else if tenant["spec"]["suspended"] == true {
+        "Suspended"
+    } else {
+        "Active"
+    }
 }

@@ -43,6 +43,11 @@ impl Memory {
         Self { limit, directory, level: Mutex::default(), stopped: Mutex::new(stopped) }
     }
 
+    /// The bytes that the process may use.
+    pub(crate) fn limit(&self) -> u64 {
+        self.limit
+    }
+
     /// Whether large clusters may not grow.
     pub(crate) fn is_low(&self) -> bool {
         *self.level.lock() >= Level::NoGrowth

@@ -26,7 +26,7 @@ impl Level {
     fn start_percent(self) -> u64 {
         match self {
             Self::Normal => 0,
-            Self::NoNewReplicas => 70,
+            Self::NoNewReplicas => wheelhouse_fleet::capacity::MEMORY_PRESSURE_PERCENT,
             Self::NoGrowth => 80,
             Self::Stopping => 95,
         }
