@@ -74,6 +74,31 @@ pub struct Backend {
 #[derive(Default)]
 pub struct Backends {
     by_version: BTreeMap<(String, String), Backend>,
+    /// By the APIService's name.
+    pub availability: BTreeMap<String, Availability>,
+}
+
+/// An APIService's condition `Available`, for metrics.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Availability {
+    pub is_available: bool,
+    /// The time of the last transition.
+    pub since: String,
+    /// One of the `available-controller`'s reasons for a failure, or `UnknownReason`.
+    pub reason: &'static str,
+}
+
+impl Availability {
+    fn read(object: &Value) -> Self {
+        const REASONS: [&str; 5] = ["ServiceNotFound", "ServicePortError", "EndpointsNotFound", "MissingEndpoints", "FailedDiscoveryCheck"];
+        let mut conditions = object["status"]["conditions"].as_array().into_iter().flatten();
+        let condition = conditions.find(|condition| condition["type"] == "Available").unwrap_or(&Value::Null);
+        Self {
+            is_available: condition["status"] == "True",
+            since: condition["lastTransitionTime"].as_str().unwrap_or_default().to_owned(),
+            reason: REASONS.into_iter().find(|reason| condition["reason"] == *reason).unwrap_or("UnknownReason"),
+        }
+    }
 }
 
 impl Derived for Backends {
@@ -83,11 +108,13 @@ impl Derived for Backends {
         self.delete(key);
         if let Some(backend) = object.as_ref().and_then(Backend::read) {
             self.by_version.insert((backend.group.clone(), backend.version.clone()), backend);
+            self.availability.extend(object.as_ref().map(|object| (key.to_owned(), Availability::read(object))));
         }
     }
 
     /// The key is `<version>.<group>`.
     fn delete(&mut self, key: &str) {
+        self.availability.remove(key);
         if let Some((version, group)) = key.split_once('.') {
             self.by_version.remove(&(group.to_owned(), version.to_owned()));
         }

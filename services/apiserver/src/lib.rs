@@ -55,6 +55,7 @@ mod request;
 pub mod resource;
 mod respond;
 mod reviews;
+pub mod scrape;
 pub mod security;
 pub mod server;
 mod storage;

@@ -1,9 +1,10 @@
 //! The cluster's metrics, under upstream's names. One set per API server, gone with it.
 //!
-//! Labels are verbs, resources, scopes and codes that this server knows, never what a client sent, so the series are bounded.
+//! Labels are verbs, resources, scopes and codes that this server knows, never what a client sent, so the series are bounded. A cluster may
+//! define any number of resources, so past [`MAX_LABEL_SETS`] a family counts in `resource="other"`. [`crate::scrape`] builds the pages.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -11,8 +12,9 @@ use wheelhouse_access::authn::legacy_use::Class;
 use wheelhouse_base::Timestamp;
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::budget::Account;
-use wheelhouse_runtime::metrics::{Counter, Gauge};
+use wheelhouse_runtime::metrics::{Collection, Counter, Gauge, Histogram, Labels};
 
+use crate::aggregation::Availability;
 use crate::request::path::RequestInfo;
 
 /// Upstream's buckets, fewer of them.
@@ -26,13 +28,60 @@ const WAIT_SECONDS: &[f64] = &[0.0, 0.005, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 2.0, 
 /// A tenant may name any number of flow schemas; so many of them are labels, the rest are `other`.
 const MAX_FLOW_NAMES: usize = 100;
 
-#[derive(Clone, Default)]
+/// kube-apiserver's buckets. The alerts compare with a day and a week.
+const EXPIRY_SECONDS: &[f64] = &[
+    0.0,
+    1800.0,
+    3600.0,
+    7200.0,
+    21_600.0,
+    43_200.0,
+    86_400.0,
+    172_800.0,
+    345_600.0,
+    604_800.0,
+    2_592_000.0,
+    7_776_000.0,
+    15_552_000.0,
+    31_104_000.0,
+];
+
+/// Label sets of one family. A busy cluster with a hundred custom resources uses about half.
+const MAX_LABEL_SETS: usize = 2000;
+
+pub const SLI: &str = "apiserver_request_sli_duration_seconds";
+
 pub struct ServerMetrics {
     metrics: Metrics,
     /// Series that the host does not export for each of its clusters.
     tenant_only: Metrics,
     health: Metrics,
-    flow_names: Arc<FlowNames>,
+    flow_names: FlowNames,
+    certificate_expiry: OnceLock<Histogram>,
+    /// The aggregated APIServices at the last scrape, by name.
+    api_services: Mutex<BTreeMap<String, Availability>>,
+}
+
+impl Default for ServerMetrics {
+    fn default() -> Self {
+        Self {
+            metrics: Metrics::with_overflow(MAX_LABEL_SETS, fold),
+            tenant_only: Metrics::with_overflow(MAX_LABEL_SETS, fold),
+            health: Metrics::default(),
+            flow_names: FlowNames::default(),
+            certificate_expiry: OnceLock::new(),
+            api_services: Mutex::default(),
+        }
+    }
+}
+
+/// Replaces the values that a tenant can multiply.
+fn fold<'a>(label: &'static str, value: &'a str) -> &'a str {
+    match label {
+        "resource" | "name" | "reason" => "other",
+        "group" | "version" | "subresource" => "",
+        _ => value,
+    }
 }
 
 /// Names of flow schemas and priority levels that are labels.
@@ -66,15 +115,42 @@ impl ServerMetrics {
         self.metrics.clone()
     }
 
-    /// The text of `/metrics`.
-    pub fn render(&self) -> String {
-        [self.metrics.render(), self.tenant_only.render()].concat()
+    /// Adds the series of `/metrics` to `page`, as [`Collection::add`] does.
+    pub fn collect(&self, page: &mut Collection, rewrite: impl Fn(&str, &mut Labels) -> bool) {
+        let current = Metrics::with_overflow(MAX_LABEL_SETS, fold);
+        declare(&current);
+        for (name, availability) in &*self.api_services.lock() {
+            let gauge =
+                current.gauge("aggregator_unavailable_apiservice", "1 if an aggregated APIService is not available.", &[("name", name.as_str())]);
+            gauge.add(f64::from(u8::from(!availability.is_available)));
+        }
+        for metrics in [&self.metrics, &self.tenant_only, &current] {
+            page.add(metrics, &rewrite);
+        }
     }
 
-    /// The text of `/metrics/slis`.
-    pub fn render_slis(&self, started: Timestamp) -> String {
+    /// Adds the series of `/metrics/slis` to `page`.
+    pub fn collect_slis(&self, page: &mut Collection, started: Timestamp) {
         self.health.gauge("process_start_time_seconds", "Start of this replica, in seconds since 1970.", &[]).set(started.as_secs() as f64);
-        self.health.render()
+        page.add(&self.health, |_, _| true);
+    }
+
+    /// Counts a request whose client certificate has `remaining` left.
+    pub fn certificate_used(&self, remaining: Duration) {
+        self.certificate_expiry.get_or_init(|| certificate_expiry(&self.tenant_only)).observe(remaining.as_secs_f64());
+    }
+
+    /// Compares the aggregated APIServices with those of the last call, and counts each that was available then and has failed since.
+    pub fn api_services(&self, now: &BTreeMap<String, Availability>) {
+        let mut last = self.api_services.lock();
+        for (name, availability) in now {
+            if last.get(name).is_some_and(|before| before.is_available && before != availability) {
+                let help = "Times that an aggregated APIService became unavailable, at most one between two scrapes.";
+                let labels = [("name", name.as_str()), ("reason", availability.reason)];
+                self.tenant_only.counter("aggregator_unavailable_apiservice_total", help, &labels).increment();
+            }
+        }
+        last.clone_from(now);
     }
 
     /// Records one check of `livez`, `readyz` or `healthz`.
@@ -104,15 +180,16 @@ impl ServerMetrics {
             ("scope", scope),
             ("code", digits.format(code)),
         ];
-        self.metrics.counter("apiserver_request_total", "Requests by verb, resource and HTTP code.", &labels).increment();
+        requests(&self.metrics, &labels).increment();
+        // A disruption budget's refusal, or the status of a proxied server, is not this server's self-defence.
+        if (code == 429 && !matches!(info.subresource.as_str(), "eviction" | "proxy")) || (code == 504 && !info.is_long_running()) {
+            terminations(&self.tenant_only, &labels).increment();
+        }
         if !info.is_long_running() {
             let labels = [("verb", verb), ("group", group), ("resource", resource)];
             let help = "Time from a request's headers to its response, in seconds.";
             self.metrics.histogram("apiserver_request_duration_seconds", help, SECONDS, &labels).observe(took.as_secs_f64());
-            let labels = [("verb", verb), ("resource", resource), ("scope", scope)];
-            let help = "Time of a request without queueing and admission webhooks, in seconds.";
-            let own_time = took.saturating_sub(waited).as_secs_f64();
-            self.tenant_only.histogram("apiserver_request_sli_duration_seconds", help, SLI_SECONDS, &labels).observe(own_time);
+            sli(&self.tenant_only, [verb, resource, scope, subresource, group]).observe(took.saturating_sub(waited).as_secs_f64());
         }
     }
 
@@ -219,6 +296,41 @@ impl ServerMetrics {
     }
 }
 
+fn requests(metrics: &Metrics, labels: &[(&'static str, &str)]) -> Counter {
+    metrics.counter("apiserver_request_total", "Requests by verb, resource and HTTP code.", labels)
+}
+
+fn terminations(metrics: &Metrics, labels: &[(&'static str, &str)]) -> Counter {
+    metrics.counter("apiserver_request_terminations_total", "Requests that were refused for overload, or timed out.", labels)
+}
+
+fn sli(metrics: &Metrics, [verb, resource, scope, subresource, group]: [&str; 5]) -> Histogram {
+    let labels = [("verb", verb), ("resource", resource), ("scope", scope), ("subresource", subresource), ("group", group)];
+    let help = "Time of a request without queueing and admission webhooks, in seconds.";
+    metrics.histogram("apiserver_request_sli_duration_seconds", help, SLI_SECONDS, &labels)
+}
+
+fn certificate_expiry(metrics: &Metrics) -> Histogram {
+    let help = "Remaining life of each request's client certificate, except the service's own, in seconds.";
+    metrics.histogram("apiserver_client_certificate_expiration_seconds", help, EXPIRY_SECONDS, &[])
+}
+
+/// Creates series at zero. The burn-rate rules add up selections of series, and have no value while one selection is empty: in a healthy cluster,
+/// the errors.
+fn declare(metrics: &Metrics) {
+    let labels = |verb: &'static str, code: &'static str| {
+        [("verb", verb), ("group", ""), ("version", ""), ("resource", ""), ("subresource", ""), ("scope", ""), ("code", code)]
+    };
+    for (verb, code) in [("GET", "304"), ("GET", "404"), ("GET", "500"), ("POST", "500")] {
+        requests(metrics, &labels(verb, code));
+    }
+    terminations(metrics, &labels("GET", "429"));
+    for (verb, scope) in [("LIST", "namespace"), ("LIST", "cluster"), ("POST", "resource")] {
+        sli(metrics, [verb, "", scope, "", ""]);
+    }
+    certificate_expiry(metrics);
+}
+
 fn verb_label(info: &RequestInfo) -> &'static str {
     match info.verb.as_str() {
         "get" => "GET",
@@ -251,13 +363,67 @@ mod tests {
     use super::*;
     use crate::request::query::Query;
 
+    fn render(metrics: &ServerMetrics) -> String {
+        let mut page = Collection::default();
+        metrics.collect(&mut page, |_, _| true);
+        page.render(&[])
+    }
+
+    #[test]
+    fn five_thousand_custom_resources_do_not_multiply_the_series() {
+        let metrics = ServerMetrics::default();
+        for number in 0..5000 {
+            let info = RequestInfo::parse(&http::Method::GET, &format!("/apis/g{number}.example.com/v1/things{number}"), &Query::parse(""));
+            metrics.answered(&info, true, 200, Duration::ZERO, Duration::ZERO);
+            metrics.watch_events(&info.group, &info.version, &info.resource).increment();
+        }
+        let page = render(&metrics);
+        let counts = ["apiserver_request_duration_seconds_count{", "apiserver_request_sli_duration_seconds_count{"];
+        for family in ["apiserver_request_total{", "apiserver_watch_events_total{", counts[0], counts[1]] {
+            let series: Vec<&str> = page.lines().filter(|line| line.starts_with(family) && !line.ends_with(" 0")).collect();
+            assert_eq!(series.len(), MAX_LABEL_SETS + 1, "{family}");
+            assert!(series.iter().any(|line| line.contains(r#"resource="other""#) && line.ends_with(" 3000")), "{family}");
+        }
+    }
+
+    #[test]
+    fn overload_is_a_termination_and_a_refused_eviction_is_not() {
+        let metrics = ServerMetrics::default();
+        for path in ["/api/v1/namespaces/a/pods", "/api/v1/namespaces/a/pods/b/eviction"] {
+            metrics.answered(&RequestInfo::parse(&http::Method::POST, path, &Query::parse("")), true, 429, Duration::ZERO, Duration::ZERO);
+        }
+        let page = render(&metrics);
+        let counted: Vec<&str> =
+            page.lines().filter(|line| line.starts_with("apiserver_request_terminations_total") && line.ends_with(" 1")).collect();
+        assert!(counted.len() == 1 && !counted[0].contains("eviction"), "{counted:?}");
+    }
+
+    #[test]
+    fn an_api_service_counts_when_it_fails_after_it_was_available() {
+        let metrics = ServerMetrics::default();
+        let states =
+            [(false, "1", "ServiceNotFound"), (true, "2", "UnknownReason"), (false, "3", "MissingEndpoints"), (false, "3", "MissingEndpoints")];
+        for (is_available, since, reason) in states {
+            metrics.api_services(&BTreeMap::from([("v1.a".to_owned(), Availability { is_available, since: since.to_owned(), reason })]));
+        }
+        let page = render(&metrics);
+        let series: Vec<&str> = page.lines().filter(|line| line.starts_with("aggregator_")).collect();
+        let counter = r#"aggregator_unavailable_apiservice_total{name="v1.a",reason="MissingEndpoints"} 1"#;
+        assert_eq!(series, [r#"aggregator_unavailable_apiservice{name="v1.a"} 1"#, counter]);
+        metrics.api_services(&BTreeMap::new());
+        assert!(!render(&metrics).contains("aggregator_unavailable_apiservice{"), "a deleted APIService is not down");
+    }
+
     #[test]
     fn the_sli_has_a_scope_and_leaves_out_waiting() {
         let metrics = ServerMetrics::default();
         let info = RequestInfo::parse(&http::Method::GET, "/api/v1/namespaces/a/pods", &Query::parse(""));
         metrics.answered(&info, true, 200, Duration::from_secs(7), Duration::from_secs(4));
-        let page = metrics.render();
-        assert!(page.contains(r#"apiserver_request_sli_duration_seconds_sum{verb="LIST",resource="pods",scope="namespace"} 3"#), "{page}");
+        let page = render(&metrics);
+        assert!(
+            page.contains(r#"apiserver_request_sli_duration_seconds_sum{verb="LIST",resource="pods",scope="namespace",subresource="",group=""} 3"#),
+            "{page}"
+        );
         assert!(page.contains(r#"scope="namespace",code="200"} 1"#), "{page}");
         assert!(!metrics.all().render().contains("_sli_"));
     }

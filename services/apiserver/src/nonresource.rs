@@ -19,8 +19,6 @@ use crate::server::ApiServer;
 /// Verifiers may keep the issuer's documents this long; upstream's value.
 const ISSUER_CACHE: &str = "public, max-age=3600";
 
-const PROMETHEUS: &str = "text/plain; version=0.0.4; charset=utf-8";
-
 /// Answers a path outside the API groups.
 pub async fn serve(server: &ApiServer, minor: Minor, parts: &request::Parts, info: &RequestInfo, query: &Query) -> Answer<Reply> {
     let (method, headers, path) = (&parts.method, &parts.headers, info.path.as_str());
@@ -43,11 +41,7 @@ pub async fn serve(server: &ApiServer, minor: Minor, parts: &request::Parts, inf
         "/version" | "/version/" => return Ok(discovery::version(minor)),
         "/statusz" if minor.has(Gate::ComponentStatusz) => return crate::zpages::statusz(server, minor, headers),
         "/flagz" if minor.has(Gate::ComponentFlagz) => return crate::zpages::flagz(server, headers),
-        "/metrics" => {
-            server.observe();
-            return Ok(Reply::ok(PROMETHEUS, server.metrics.render()));
-        }
-        "/metrics/slis" => return Ok(Reply::ok(PROMETHEUS, server.metrics.render_slis(server.started))),
+        "/metrics" | "/metrics/slis" => return crate::scrape::answer(server, path, query).await,
         crate::usage_history::PATH => return Ok(Reply::ok(media::JSON, server.usage_history.report(&server.store().snapshot()).to_string())),
         crate::nodes::tunnels::SOURCES_PATH => return Ok(Reply::ok(media::JSON, json!(server.nodes().tunnels().sources()).to_string())),
         "/openid/v1/jwks" | "/openid/v1/jwks/" => return Ok(issuer("application/jwk-set+json", server.security.jwks().to_string())),

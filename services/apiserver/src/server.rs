@@ -152,6 +152,7 @@ pub struct ApiServer {
     /// What conversion webhooks made of custom resources.
     pub(crate) converted: conversion::Cache,
     pub(crate) metrics: ServerMetrics,
+    pub(crate) scrape_source: OnceLock<Box<dyn crate::scrape::Source>>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) started: Timestamp,
     draining: watch::Sender<bool>,
@@ -208,6 +209,7 @@ impl ApiServer {
             label_writes: LabelWrites::default(),
             converted: conversion::Cache::default(),
             metrics,
+            scrape_source: OnceLock::new(),
             started: clock.now(),
             clock,
             draining: watch::Sender::new(false),
@@ -406,6 +408,7 @@ impl ApiServer {
         let warnings = Mutex::new(Vec::new());
         let trail = AuditTrail::default();
         let class = OnceLock::new();
+        let counted = Counted::default();
         let received = self.clock.now();
         let mut minor = self.minor();
         if minor.is_ok_and(|applied| self.served.may_lag(applied)) && health::Endpoint::of(&info.path).is_none() {
@@ -420,6 +423,7 @@ impl ApiServer {
             warnings: &warnings,
             trail: &trail,
             class: &class,
+            counted: &counted,
             minor,
             catalogue,
         };
@@ -440,7 +444,11 @@ impl ApiServer {
         let warnings = std::mem::take(&mut *warnings.lock());
         let (mut response, failure) = self.response(&origin, &parts, answer, warnings).await;
         tracing::Span::current().record("code", response.status().as_u16());
-        self.metrics.answered(&info, known, response.status().as_u16(), began.elapsed(), trail.waited());
+        let took = began.elapsed();
+        self.metrics.answered(&info, known || counted.is_custom.load(Ordering::Relaxed), response.status().as_u16(), took, trail.waited());
+        if counted.is_usage.load(Ordering::Relaxed) {
+            self.usage_history.count_response(response.status().as_u16(), (!info.is_long_running()).then_some(took));
+        }
         // `new_v4` would make a system call.
         let mut id = uuid::Uuid::encode_buffer();
         let id = &*uuid::Builder::from_random_bytes(rand::random()).into_uuid().hyphenated().encode_lower(&mut id);
@@ -552,8 +560,14 @@ impl ApiServer {
             // Boxed, so that the futures of all other requests do not grow.
             return Box::pin(within(self.config.limits.request_timeout, work)).await;
         }
-        if !incoming.origin.is_in_process() {
-            self.usage_history.count_request(&authenticated.name);
+        // The service's own requests are not the tenant's usage, and their certificates last only minutes.
+        if let Origin::Network(connection) = incoming.origin
+            && self.usage_history.count_request(&authenticated.name)
+        {
+            incoming.counted.is_usage.store(true, Ordering::Relaxed);
+            if let Some(expiry) = connection.certificate_expiry(&authenticated.name) {
+                self.metrics.certificate_used(expiry.since(self.clock.now()));
+            }
         }
         let user = self.impersonate(incoming, authenticated)?;
         let _of_node = (user.in_group("system:nodes") && !incoming.info.is_long_running()).then(|| self.node_load.count());
@@ -750,7 +764,7 @@ impl ApiServer {
         } else {
             let routed = self.custom(catalogue.minor()).route(info, &parts.method);
             match routed {
-                Some(route) => route?,
+                Some(route) => route.inspect(|_| incoming.counted.is_custom.store(true, Ordering::Relaxed))?,
                 // Where a group is known, its router answers; where not, nobody's does.
                 None if catalogue.knows(&info.group) => return Err(Status::path_not_found().into()),
                 None => return Ok(nonresource::page_not_found()),
@@ -786,9 +800,19 @@ struct Incoming<'a> {
     trail: &'a AuditTrail,
     /// Where flow control puts it, once that is known.
     class: &'a OnceLock<Class>,
+    counted: &'a Counted,
     /// As the request began. It keeps this minor and its catalogue until it ends.
     minor: Result<Minor, Unreadable>,
     catalogue: &'a Catalogue,
+}
+
+/// What the metrics learn about a request while it is served.
+#[derive(Default)]
+struct Counted {
+    /// It is for a custom resource that exists.
+    is_custom: AtomicBool,
+    /// The usage history has counted it.
+    is_usage: AtomicBool,
 }
 
 /// What a stream has beside its head.

@@ -239,7 +239,7 @@ mod tests {
         drop(third);
         drop(fourth);
         assert!(flow.admit(&class, 1, &metrics).now_or_never().unwrap().is_ok());
-        assert!(metrics.render().contains(
+        assert!(metrics.all().render().contains(
             "apiserver_flowcontrol_rejected_requests_total{flow_schema=\"catch-all\",priority_level=\"catch-all\",reason=\"queue-full\"} 1"
         ));
     }

@@ -79,6 +79,11 @@ impl ConnectionInfo {
         is_alive
     }
 
+    /// When the client's certificate expires, if it has proved to be `user`'s.
+    pub(crate) fn certificate_expiry(&self, user: &str) -> Option<Timestamp> {
+        self.verified.lock().as_ref().filter(|known| known.verified.user.name == user).map(|known| known.verified.until)
+    }
+
     /// The user of the client's certificate; `None` without one.
     pub(super) fn user(&self, credentials: &Credentials, now: Timestamp) -> Option<Result<User, CertificateError>> {
         if self.certificates.is_empty() {

@@ -1,0 +1,157 @@
+//! The pages of `/metrics` and `/metrics/slis`.
+//!
+//! ```text
+//! no query                 ─▶ the series of the replica that answers
+//! ?replica=all, ?component ─▶ the host asks every replica for its page ─▶ one page, with the label `replica`
+//! ```
+//!
+//! Nothing is summed across replicas, so a restart resets only one replica's counters. A component always means all replicas: the scheduler and the
+//! controllers run at the leader, and a connection reaches any replica.
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use wheelhouse_meta::Status;
+use wheelhouse_runtime::Metrics;
+use wheelhouse_runtime::metrics::{Collection, Labels};
+
+use crate::metrics::SLI;
+use crate::request::Answer;
+use crate::request::query::Query;
+use crate::respond::Reply;
+use crate::server::ApiServer;
+
+const PROMETHEUS: &str = "text/plain; version=0.0.4; charset=utf-8";
+
+/// Which series a page has. Hosts send these names to each other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum View {
+    /// The API server's and some of the scheduler's.
+    Default,
+    ApiServer,
+    Scheduler,
+    ControllerManager,
+    Slis,
+}
+
+/// What the host adds to a cluster's metrics.
+#[async_trait]
+pub trait Source: Send + Sync {
+    /// Adds the series of this replica that the API server does not count.
+    fn collect(&self, view: View, page: &mut Collection);
+
+    /// The pages of all replicas, merged.
+    async fn all_replicas(&self, view: View) -> Result<Bytes, Box<Status>>;
+}
+
+pub(crate) async fn answer(server: &ApiServer, path: &str, query: &Query) -> Answer<Reply> {
+    let (view, is_of_all) = parse(path, query)?;
+    Ok(match (is_of_all, server.scrape_source.get()) {
+        (true, Some(source)) => Reply::ok(PROMETHEUS, source.all_replicas(view).await?),
+        (true, None) => Reply::ok(PROMETHEUS, server.replica_page(view)),
+        (false, _) => Reply::ok(PROMETHEUS, server.collect(view, |name, labels| as_plain(server, name, labels)).render(&[])),
+    })
+}
+
+/// The view, and whether it is of all replicas.
+fn parse(path: &str, query: &Query) -> Answer<(View, bool)> {
+    let (replica, component) = (query.text("replica"), query.text("component"));
+    if !matches!(replica, "" | "all") {
+        return Err(Status::bad_request(format!("invalid replica {replica:?}: must be \"all\"")).into());
+    }
+    let view = match (path == "/metrics/slis", component) {
+        (true, "" | "apiserver" | "scheduler" | "controller-manager") => View::Slis,
+        (_, "") => View::Default,
+        (_, "apiserver") => View::ApiServer,
+        (_, "scheduler") => View::Scheduler,
+        (_, "controller-manager") => View::ControllerManager,
+        _ => return Err(Status::bad_request(format!("invalid component {component:?}: must be apiserver, scheduler or controller-manager")).into()),
+    };
+    Ok((view, !(replica.is_empty() && component.is_empty())))
+}
+
+/// Keeps the label sets of a plain `/metrics` stable: its requests do not name custom resources, and its SLI has no group or subresource.
+fn as_plain(server: &ApiServer, name: &str, labels: &mut Labels) -> bool {
+    let is_custom = |(label, group): &(&str, String)| *label == "group" && !server.catalogue().is_ok_and(|catalogue| catalogue.knows(group));
+    if name.starts_with("apiserver_request_") && labels.iter().any(is_custom) {
+        let names = labels.iter_mut().filter(|(label, _)| matches!(*label, "group" | "version" | "resource" | "subresource"));
+        names.for_each(|(_, value)| value.clear());
+    }
+    if name == SLI {
+        labels.retain(|(label, _)| !matches!(*label, "group" | "subresource"));
+    }
+    true
+}
+
+impl ApiServer {
+    /// Sets the host's part of the metrics, once.
+    pub fn set_scrape_source(&self, source: Box<dyn Source>) {
+        self.scrape_source.get_or_init(|| source);
+    }
+
+    /// This replica's series, with the label `replica`. Does not load an unloaded store.
+    pub fn replica_page(&self, view: View) -> String {
+        // A former leader's queues are not the cluster's.
+        let is_leader = self.store().leadership().borrow().here;
+        let page = self.collect(view, |name, _| is_leader || name != "scheduler_pending_pods");
+        page.render(&[("replica", self.store().replica().to_string().as_str())])
+    }
+
+    fn collect(&self, view: View, rewrite: impl Fn(&str, &mut Labels) -> bool) -> Collection {
+        let mut page = Collection::default();
+        match view {
+            View::Slis => {
+                self.metrics.collect_slis(&mut page, self.started);
+                return page;
+            }
+            View::Default | View::ApiServer => {
+                self.observe_if_loaded();
+                self.metrics.collect(&mut page, |name, labels| (view == View::Default || !name.starts_with("scheduler_")) && rewrite(name, labels));
+            }
+            View::Scheduler => page.add(&self.metrics.all(), |name, labels| name.starts_with("scheduler_") && rewrite(name, labels)),
+            View::ControllerManager => {}
+        }
+        page.add(&self.identity(), |_, _| true);
+        if let Some(source) = self.scrape_source.get() {
+            source.collect(view, &mut page);
+        }
+        page
+    }
+
+    fn observe_if_loaded(&self) {
+        if self.store().snapshot_if_loaded().is_none() {
+            self.metrics_without_store();
+            return;
+        }
+        self.observe();
+        self.metrics.api_services(&self.backends().current(&**self.store()).availability);
+    }
+
+    /// The version and start time that every component reports.
+    fn identity(&self) -> Metrics {
+        let metrics = Metrics::default();
+        metrics.gauge("process_start_time_seconds", "Start of this replica, in seconds since 1970.", &[]).set(self.started.as_secs() as f64);
+        if let Ok(minor) = self.minor() {
+            let number = minor.number().to_string();
+            let labels = [("major", "1"), ("minor", number.as_str()), ("git_version", minor.git_version())];
+            metrics.gauge("kubernetes_build_info", "The Kubernetes version. The value is always 1.", &labels).set(1.0);
+        }
+        metrics
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_component_means_all_replicas_and_an_unknown_value_is_refused() {
+        let parsed = |path: &str, query: &str| parse(path, &Query::parse(query)).map_err(|status| status.code);
+        assert_eq!(parsed("/metrics", "timeout=5s"), Ok((View::Default, false)));
+        assert_eq!(parsed("/metrics", "replica=all"), Ok((View::Default, true)));
+        assert_eq!(parsed("/metrics", "component=scheduler"), Ok((View::Scheduler, true)));
+        assert_eq!(parsed("/metrics/slis", "replica=all"), Ok((View::Slis, true)));
+        assert_eq!([parsed("/metrics", "replica=2"), parsed("/metrics", "component=etcd")], [Err(400), Err(400)]);
+    }
+}
