@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use wheelhouse_kinds::view::{ObjectChange, View};
 use wheelhouse_mvcc::Snapshot;
+use wheelhouse_runtime::Metrics;
 
 use crate::driver::Driver;
 use crate::feed::{Consumer, REGISTRY_PREFIX};
@@ -21,6 +22,11 @@ pub struct Backlog {
 impl Backlog {
     pub(crate) fn new(drivers: Vec<Arc<Driver>>) -> Self {
         Self { drivers, queued: AtomicU64::new(0), is_lagging: Arc::default() }
+    }
+
+    /// Measures the controllers' queues in `metrics`. Call it before they run.
+    pub fn count_into(&self, metrics: &Metrics) {
+        self.drivers.iter().for_each(|driver| driver.count_into(metrics));
     }
 
     /// Whether the controllers have reconciled all of `state`, and have no retry or timer pending. They then do nothing until the next write.

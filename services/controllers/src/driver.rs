@@ -22,16 +22,17 @@ use tracing::{debug, warn};
 use wheelhouse_base::{Clock, Revision};
 use wheelhouse_client::events::EventRecorder;
 use wheelhouse_client::executor::Executor;
-use wheelhouse_client::queue::WorkQueue;
 use wheelhouse_kinds::plan::{EffectKind, EventType, MAX_OPERATIONS, Plan};
 use wheelhouse_kinds::reconciler::{ANY, AnyReconciler, Context, Failure, Trigger};
 use wheelhouse_kinds::view::{Key, ObjectChange, View};
+use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::cpu::CpuShare;
 use wheelhouse_runtime::cpu_time::inherit;
 use wheelhouse_store::Store;
 
 use crate::effects::EffectHandler;
 use crate::feed::{Consumer, DEFINITIONS};
+use crate::queue_metrics::MeteredQueue;
 pub(crate) use pace::Pace;
 
 /// Keys of one controller in flight at once: upstream's five workers, and some more since ours do not block on reads.
@@ -50,7 +51,7 @@ pub struct Driver {
     reconciler: Arc<dyn AnyReconciler>,
     triggers: Vec<Trigger>,
     clock: Arc<dyn Clock>,
-    queue: Mutex<WorkQueue<Key>>,
+    queue: Mutex<MeteredQueue>,
     wake: Notify,
     pace: Arc<Pace>,
     /// The revision that this controller had reconciled when it stopped for lack of work, or 0.
@@ -166,6 +167,10 @@ impl Driver {
 
     pub fn name(&self) -> &'static str {
         self.reconciler.name()
+    }
+
+    pub(crate) fn count_into(&self, metrics: &Metrics) {
+        self.queue.lock().count_into(metrics, self.name());
     }
 
     /// Whether it has nothing to do until the next change.

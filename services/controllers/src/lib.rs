@@ -17,6 +17,7 @@ pub mod effects;
 pub mod feed;
 pub mod garbage_collector;
 pub mod load_balancer;
+mod queue_metrics;
 pub mod resource_claim;
 pub mod resource_quota;
 pub mod storage;
@@ -39,6 +40,7 @@ use wheelhouse_store::Store;
 pub use backlog::Backlog;
 pub use catalog::{Selection, SelectionError};
 pub use feed::Standby;
+pub use queue_metrics::QueueSeries;
 
 use crate::driver::{Driver, Hands, Pace};
 use crate::effects::{ApiEffects, EffectHandler};
@@ -109,7 +111,8 @@ impl Controllers {
         consumers.push(backlog.clone());
         // A resumed driver recognises unchanged objects by the view's revision, so it must not lag.
         let is_lagging = stopped_at.is_none().then(|| backlog.is_lagging.clone());
-        let feed = Feed::new(self.store, resources, consumers).with_cpu(cpu.clone()).starting_at(stopped_at).with_lag(is_lagging).with_standby(standby);
+        let feed =
+            Feed::new(self.store, resources, consumers).with_cpu(cpu.clone()).starting_at(stopped_at).with_lag(is_lagging).with_standby(standby);
         let views = feed.subscribe();
         let subscription = views.clone();
         let running = async move {

@@ -132,6 +132,9 @@ struct Binding {
     node: Arc<str>,
     /// When it was taken up.
     since: Instant,
+    attempts: u32,
+    /// From its first attempt to this one.
+    waited: Duration,
 }
 
 /// What came of a pod's volumes.
@@ -267,7 +270,10 @@ impl Scheduler {
             }
             match step {
                 None => return false,
-                Some(Step::Bind { pod, node, volumes, claims }) => self.claim(running, Binding { pod, node, since }, claims, volumes),
+                Some(Step::Bind { pod, node, volumes, claims }) => {
+                    let (attempts, first) = running.engine.attempts(&pod).unwrap_or((1, now));
+                    self.claim(running, Binding { pod, node, since, attempts, waited: now.since(first) }, claims, volumes);
+                }
                 Some(Step::Report { pod, mut report }) => {
                     self.release(running, &pod, std::mem::take(&mut report.releases));
                     self.metrics.attempted(Attempt::Unschedulable, since.elapsed());
@@ -382,10 +388,13 @@ impl Scheduler {
             Ok((id, result)) => (id, result.map_err(|error| error.to_string())),
             Err(error) => (error.id(), Err(error.to_string())),
         };
-        let Some(Binding { pod, node, since }) = running.bound.remove(&id) else { return };
+        let Some(Binding { pod, node, since, attempts, waited }) = running.bound.remove(&id) else { return };
         self.metrics.attempted(if result.is_ok() { Attempt::Scheduled } else { Attempt::Error }, since.elapsed());
         match result {
-            Ok(()) => running.note(binder::scheduled_event(&pod, &node)),
+            Ok(()) => {
+                self.metrics.scheduled(attempts, waited + since.elapsed());
+                running.note(binder::scheduled_event(&pod, &node));
+            }
             // Gone, bound by another, or no answer: the feed tells which, and until then the pod is tried again after a back-off.
             Err(error) => {
                 debug!(pod = %pod.key, node = %node, error, "failed to bind a pod");

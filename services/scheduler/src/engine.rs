@@ -306,6 +306,11 @@ impl Engine {
         self.queue.wake(&pod.key, now);
     }
 
+    /// How often a waiting pod was tried, and when first.
+    pub fn attempts(&self, pod: &PodInfo) -> Option<(u32, Timestamp)> {
+        self.queue.attempts(&pod.key)
+    }
+
     /// How many pods wait, and for what.
     pub fn queues(&self) -> Waiting {
         self.queue.waiting()

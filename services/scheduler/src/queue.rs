@@ -52,6 +52,8 @@ struct Entry {
     /// When it was last queued.
     queued: Timestamp,
     attempts: u32,
+    /// When it was first popped, if `attempts` is not 0.
+    first_attempt: Timestamp,
     rejected_by: PluginSet,
     serial: u64,
 }
@@ -105,7 +107,15 @@ impl Queue {
         self.serial += 1;
         let gated = pod.is_gated();
         let key = pod.key.clone();
-        let entry = Entry { pod, place: Place::InFlight, queued: now, attempts: 0, rejected_by: PluginSet::default(), serial: self.serial };
+        let entry = Entry {
+            pod,
+            place: Place::InFlight,
+            queued: now,
+            attempts: 0,
+            first_attempt: now,
+            rejected_by: PluginSet::default(),
+            serial: self.serial,
+        };
         self.entries.insert(key.clone(), entry);
         self.move_to(&key, |entry| if gated { Place::Gated } else { Place::Active(rank(entry)) });
     }
@@ -123,6 +133,9 @@ impl Queue {
         let key = self.next(now)?;
         self.move_to(&key, |_| Place::InFlight);
         let entry = self.entries.get_mut(&key)?;
+        if entry.attempts == 0 {
+            entry.first_attempt = now;
+        }
         entry.attempts += 1;
         Some(entry.pod.clone())
     }
@@ -130,6 +143,11 @@ impl Queue {
     /// Whether this queue has handed the pod out only once.
     pub fn is_first_attempt(&self, key: &Key) -> bool {
         self.entries.get(key).is_some_and(|entry| entry.attempts == 1)
+    }
+
+    /// How often the pod was popped, and when first.
+    pub fn attempts(&self, key: &Key) -> Option<(u32, Timestamp)> {
+        self.entries.get(key).map(|entry| (entry.attempts, entry.first_attempt))
     }
 
     /// The pod that [`Queue::pop`] would return.
