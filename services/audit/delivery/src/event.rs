@@ -93,13 +93,10 @@ impl Event {
     /// Whether a destination that the log feeds wants this event.
     pub fn is_for(&self, destination: &Destination, source: &Source) -> bool {
         let sends = |topic| destination.send.contains(&topic);
-        match (&source.cluster, &self.marks.notification) {
-            (Some(_), _) => true,
-            (None, None) => sends(Topic::Audit) && destination.account,
-            (None, Some(_)) => {
-                sends(Topic::Notifications) && self.marks.cluster.as_ref().map_or(destination.account, |cluster| destination.covers(cluster))
-            }
-        }
+        // A call that changes access is a notification too, so the account's log is delivered whole.
+        let wants_all = source.cluster.is_some() || (sends(Topic::Audit) && destination.account);
+        let is_covered = || self.marks.cluster.as_ref().map_or(destination.account, |cluster| destination.covers(cluster));
+        wants_all || (self.marks.notification.is_some() && sends(Topic::Notifications) && is_covered())
     }
 
     /// Whether a failed delivery made this event. Its own loss makes no further one.
@@ -162,8 +159,9 @@ pub(crate) mod tests {
             let [call, of_cluster, of_account] = events.each_ref().map(|entry| event(1, entry).is_for(&destination, &source(None)));
             [source(Some("shop")).feeds(&destination), call, of_cluster, of_account]
         };
-        assert_eq!(selected(&[Topic::Audit], "sh*", true), [true, true, false, false]);
+        assert_eq!(selected(&[Topic::Audit], "sh*", true), [true, true, true, true]);
+        assert_eq!(selected(&[Topic::Audit], "sh*", false), [true, false, false, false]);
         assert_eq!(selected(&[Topic::Notifications], "*", false), [false, false, true, false]);
-        assert_eq!(selected(&[Topic::Audit, Topic::Notifications], "prod-*", true), [false, true, false, true]);
+        assert_eq!(selected(&[Topic::Notifications], "prod-*", true), [false, false, false, true]);
     }
 }
