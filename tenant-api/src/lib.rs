@@ -24,6 +24,7 @@ pub mod config;
 pub mod console;
 pub mod credentials;
 mod deletion_protection;
+mod destinations;
 pub mod draw;
 pub mod idempotency;
 mod identity_providers;

@@ -13,8 +13,8 @@ use crate::permission::Need::{Account, Any, Cluster, Open, Somewhere};
 use crate::problem::Problem;
 use crate::state::App;
 use crate::{
-    api_keys, cluster_tokens, clusters, identity_providers, import, kubeconfigs, members, node_groups, node_tokens, providers, tenants, upgrades,
-    usage, versions,
+    api_keys, cluster_tokens, clusters, destinations, identity_providers, import, kubeconfigs, members, node_groups, node_tokens, providers, tenants,
+    upgrades, usage, versions,
 };
 
 /// In the order of the reference page. A route's key, query, body and response come from its handler's signature.
@@ -49,6 +49,16 @@ pub(crate) fn all() -> Vec<Route> {
         delete("/v1/identity-providers/{name}", 204, identity_providers::delete)
             .named("deleteIdentityProvider", "Remove a provider that has no members").needs(Account(Owner)),
         post("/v1/identity-providers/{name}/test", 200, identity_providers::test).named("testIdentityProvider", "Try a token")
+            .creates_nothing().needs(Account(Owner)),
+
+        post("/v1/destinations", 201, destinations::create).named("createDestination", "Deliver audit events and notifications")
+            .creates_nothing().needs(Account(Owner)),
+        get("/v1/destinations", destinations::list).named("listDestinations", "List destinations with their lag").needs(Account(Auditor)),
+        get("/v1/destinations/{name}", destinations::get).named("getDestination", "Get a destination").needs(Account(Auditor)),
+        put("/v1/destinations/{name}", destinations::replace).named("replaceDestination", "Replace a destination's settings and secrets")
+            .needs(Account(Owner)),
+        delete("/v1/destinations/{name}", 204, destinations::delete).named("deleteDestination", "Remove a destination").needs(Account(Owner)),
+        post("/v1/destinations/{name}/test", 200, destinations::test).named("testDestination", "Send a test event")
             .creates_nothing().needs(Account(Owner)),
 
         get("/v1/versions", versions::list).named("listVersions", "List the offered Kubernetes versions").needs(Any),

@@ -21,6 +21,7 @@ mod cluster_list;
 mod company_sign_in;
 mod cookies;
 mod delete_cluster;
+mod destinations;
 mod disruption;
 mod edit_node_group;
 mod events;
@@ -122,6 +123,10 @@ pub fn router() -> Router<App> {
         .route("/members", Account(Owner), post(members::submit))
         .route("/members/limit", Account(Owner), post(members::set_limit))
         .route("/members/{id}/remove", Account(Owner), post(members::remove))
+        .route("/destinations", Account(Auditor), get(destinations::page))
+        .route("/destinations", Account(Owner), post(destinations::submit))
+        .route("/destinations/{name}/test", Account(Owner), post(destinations::test))
+        .route("/destinations/{name}/remove", Account(Owner), post(destinations::remove))
         .route("/identity-providers", Account(Auditor), get(identity_providers::page))
         .route("/identity-providers", Account(Owner), post(identity_providers::submit))
         .route("/identity-providers/test", Account(Owner), post(identity_providers::test))

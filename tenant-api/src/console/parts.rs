@@ -111,6 +111,9 @@ pub fn done(code: Option<&str>) -> Markup {
         Some("limited") => "The limit was changed. Existing credentials keep their expiry.",
         Some("provider-added") => "The provider was added. Add members to give its users a role.",
         Some("provider-removed") => "The provider was removed.",
+        Some("destination-added") => "The destination was added, and has accepted a test event.",
+        Some("destination-tested") => "The destination has accepted the test event.",
+        Some("destination-removed") => "The destination was removed.",
         Some("signed-out") => "You are signed out.",
         _ => return html! {},
     };

@@ -28,6 +28,11 @@ const REST: &str = "
     PUT,DELETE       /v1/identity-providers/{name}               owner   account
     POST             /v1/identity-providers/{name}/test          owner   account
     GET              /v1/usage                                   viewer  account
+    GET              /v1/destinations                            auditor account
+    POST             /v1/destinations                            owner   account
+    GET              /v1/destinations/{name}                     auditor account
+    PUT,DELETE       /v1/destinations/{name}                     owner   account
+    POST             /v1/destinations/{name}/test                owner   account
     GET              /v1/versions                                user    any
     GET              /v1/providers                               user    any
     GET              /v1/clusters                                user    any
@@ -80,6 +85,10 @@ const CONSOLE: &str = "
     POST      /members                                     owner   account
     POST      /members/limit                               owner   account
     POST      /members/{id}/remove                         owner   account
+    GET       /destinations                                auditor account
+    POST      /destinations                                owner   account
+    POST      /destinations/{name}/test                    owner   account
+    POST      /destinations/{name}/remove                  owner   account
     GET       /identity-providers                          auditor account
     POST      /identity-providers                          owner   account
     POST      /identity-providers/test                     owner   account

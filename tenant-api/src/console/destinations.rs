@@ -1,0 +1,217 @@
+//! An account's destinations: list with their status, add, test, remove. Buckets are added with the CLI or Terraform.
+
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::{Markup, html};
+use serde::Deserialize;
+use wheelhouse_kinds::fleet::Role;
+use wheelhouse_tenant_types::parse::trim;
+use wheelhouse_tenant_types::{Destination, DestinationRequest, DestinationState, DestinationStatus, OtlpRequest, WebhookRequest};
+
+use super::cluster_list::Done;
+use super::form::{Submitted, token};
+use super::layout::{Account, Shell, page_with};
+use super::parts::{Field, choice, confirmed, done, empty, field, hidden, time, trouble};
+use super::session::Session;
+use super::sign_in::Nothing;
+use crate::destinations;
+use crate::identity_providers::Mode;
+use crate::problem::Problem;
+use crate::state::App;
+
+const PATH: &str = "/destinations";
+
+const PROTOCOLS: [(&str, &str); 3] = [("EventList", "Webhook"), ("Slack", "Slack (notifications only)"), ("OTLP", "OTLP over HTTP")];
+const TOPICS: [(&str, &str); 3] = [("", "Everything"), ("audit", "Audit events"), ("notifications", "Notifications")];
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub struct NewDestination {
+    name: String,
+    protocol: String,
+    url: String,
+    authorization: String,
+    secret: String,
+    ca: String,
+    send: String,
+    clusters: String,
+}
+
+impl NewDestination {
+    fn request(&self) -> DestinationRequest {
+        let clusters: Vec<String> = self.clusters.split([' ', ',']).filter(|name| !name.is_empty()).map(str::to_owned).collect();
+        let mut request = DestinationRequest {
+            name: trim(&self.name).to_owned(),
+            send: (!self.send.is_empty()).then(|| vec![self.send.clone()]),
+            clusters: (!clusters.is_empty()).then_some(clusters),
+            ..DestinationRequest::default()
+        };
+        let headers = (!self.authorization.is_empty()).then(|| ("Authorization".to_owned(), self.authorization.clone())).into_iter().collect();
+        let (url, ca) = (self.url.clone(), self.ca.clone());
+        if self.protocol == "OTLP" {
+            request.otlp = Some(OtlpRequest { url, ca, headers });
+        } else {
+            request.webhook = Some(WebhookRequest { url, ca, headers, secret: self.secret.clone(), format: self.protocol.clone() });
+        }
+        request
+    }
+}
+
+/// What the request adds to the page.
+#[derive(Default)]
+struct Outcome<'a> {
+    done: Option<&'a str>,
+    refused: Option<(&'a NewDestination, &'a Problem)>,
+    /// Why a test event was not accepted.
+    failed_test: Option<&'a str>,
+}
+
+fn view(token: &str, all: &[Destination], is_owner: bool, outcome: &Outcome<'_>) -> Markup {
+    html! {
+        h1 { "Destinations" }
+        p.lead { "A destination receives audit events and notifications, in order and at least once." }
+        (done(outcome.done))
+        @if let Some(message) = outcome.failed_test { div.trouble role="alert" { p.what { "The test failed" } p { (message) } } }
+        section aria-labelledby="list-title" {
+            h2 id="list-title" { "Receivers" }
+            @if all.is_empty() {
+                (empty("No destinations yet", html! { p { "Add one to keep the audit log, or to hear when a cluster is down." } }))
+            } @else {
+                (table(token, all, is_owner))
+            }
+        }
+        @if is_owner { (add_form(token, outcome)) }
+    }
+}
+
+fn table(token: &str, all: &[Destination], is_owner: bool) -> Markup {
+    html! {
+        div.scroll tabindex="0" role="group" aria-label="Table of destinations" {
+            table {
+                thead { tr { @for title in ["Name", "Receiver", "Sends", "Status"] { th scope="col" { (title) } } th scope="col" { span.unseen { "Actions" } } } }
+                tbody {
+                    @for destination in all {
+                        @let name = &destination.name;
+                        tr {
+                            td { (name) }
+                            td data-label="Receiver" { (destination.target().0) " " code.breaks { (destination.target().1) } }
+                            td data-label="Sends" {
+                                (destination.send.join(" and "))
+                                @if !destination.clusters.is_empty() { " of " code { (destination.clusters.join(", ")) } }
+                            }
+                            td data-label="Status" { @if let Some(status) = &destination.status { (state(status)) } }
+                            td.actions {
+                                @if is_owner {
+                                    form method="post" action={ (PATH) "/" (name) "/test" } {
+                                        (hidden(token))
+                                        button.small type="submit" { "Test" span.unseen { " destination " (name) } }
+                                    }
+                                    @let question = "It still receives the events up to now.";
+                                    (confirmed("Remove", &format!("destination {name}"), question, &format!("{PATH}/{name}/remove"), token))
+                                }
+                            }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn state(status: &DestinationStatus) -> Markup {
+    html! {
+        span.pill.good[status.state == DestinationState::Healthy].bad[status.state == DestinationState::Failing] { (status.state.as_str()) }
+        @if !status.error.is_empty() { p.hint { (status.lag_seconds) " s behind: " (status.error) } }
+        @if let Some(at) = &status.last_delivered { p.hint { "Last delivery: " (time(at)) } }
+    }
+}
+
+fn add_form(token: &str, outcome: &Outcome<'_>) -> Markup {
+    let blank = NewDestination::default();
+    let (sent, problem) = outcome.refused.map_or((&blank, None), |(sent, problem)| (sent, Some(problem)));
+    let secret = |name: &str, label: &str, hint: &str| {
+        field(&Field { name, label, hint, kind: "password", autocomplete: "new-password", ..Field::default() }, None)
+    };
+    let clusters_hint = "Names or patterns such as prod-*. Defaults to all.";
+    html! {
+        section aria-labelledby="new-title" {
+            h2 id="new-title" { "Add a destination" }
+            form.card method="post" action=(PATH) {
+                (hidden(token))
+                (trouble(problem, &["name", "send"]))
+                (field(&Field { name: "name", label: "Name", value: &sent.name, required: true, ..Field::default() }, problem))
+                (choice("protocol", "Protocol", &PROTOCOLS, &sent.protocol, None))
+                (field(&Field { name: "url", label: "URL", hint: "It must accept a test event.", required: true, ..Field::default() }, None))
+                (secret("authorization", "Authorization header", "Such as Bearer and a token."))
+                (secret("secret", "Signing secret", "For a webhook: whsec_ and 24 to 64 bytes in base64."))
+                (choice("send", "Send", &TOPICS, &sent.send, problem))
+                (field(&Field { name: "clusters", label: "Clusters", value: &sent.clusters, hint: clusters_hint, ..Field::default() }, None))
+                div.field {
+                    label for="ca" { "CA certificates in PEM" span.dim { " (optional)" } }
+                    textarea id="ca" name="ca" rows="2" spellcheck="false" { (sent.ca) }
+                }
+                button.primary type="submit" { "Add destination" }
+                p.hint { "For S3 and other headers, use " code { "wheelhouse destination add" } "." }
+            }
+        }
+    }
+}
+
+async fn shown(app: &App, session: &Session, outcome: Outcome<'_>) -> Result<Response, Problem> {
+    let all = destinations::all(app, &session.caller).await?;
+    let account = Account::of(session, token(app, session));
+    let body = view(&account.token, &all, session.caller.account_role() == Some(Role::Owner), &outcome);
+    let shell = Shell { title: "Destinations", account: Some(&account), section: "/audit", live: None, body };
+    Ok(page_with(outcome.refused.map_or(StatusCode::OK, |(_, problem)| problem.status), &shell, []))
+}
+
+pub async fn page(State(app): State<App>, session: Session, Query(after): Query<Done>) -> Result<Response, Problem> {
+    shown(&app, &session, Outcome { done: after.done.as_deref(), ..Outcome::default() }).await
+}
+
+pub async fn submit(State(app): State<App>, form: Submitted<Session, NewDestination>) -> Result<Response, Problem> {
+    let Submitted { holder: session, fields, .. } = form;
+    match destinations::save(&app, &session.caller, fields.request(), Mode::Create).await {
+        Ok(_) => Ok(Redirect::to("/destinations?done=destination-added").into_response()),
+        Err(problem) => shown(&app, &session, Outcome { refused: Some((&fields, &problem)), ..Outcome::default() }).await,
+    }
+}
+
+pub async fn test(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Response, Problem> {
+    let test = destinations::send_test(&app, &form.holder.caller, &name).await?;
+    if test.accepted {
+        return Ok(Redirect::to("/destinations?done=destination-tested").into_response());
+    }
+    shown(&app, &form.holder, Outcome { failed_test: Some(&test.message), ..Outcome::default() }).await
+}
+
+pub async fn remove(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
+    destinations::remove(&app, &form.holder.caller, &name).await?;
+    Ok(Redirect::to("/destinations?done=destination-removed"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn text(is_owner: bool, outcome: &Outcome<'_>) -> String {
+        view("t", &[Destination { name: "siem".into(), ..Destination::default() }], is_owner, outcome).into_string()
+    }
+
+    #[test]
+    fn a_refused_form_keeps_its_values_but_no_secret() {
+        let form = "name=chat&protocol=Slack&url=https://a/hunter2&authorization=hunter2&secret=hunter2&clusters=a,+b";
+        let sent: NewDestination = serde_urlencoded::from_str(form).unwrap();
+        let request = sent.request();
+        assert_eq!((request.clusters.unwrap().join("|"), request.webhook.unwrap().format), ("a|b".to_owned(), "Slack".to_owned()));
+        let problem = Problem::invalid("webhook.url", "no response");
+        let page = text(true, &Outcome { refused: Some((&sent, &problem)), ..Outcome::default() });
+        assert!(page.contains(r#"value="chat""#) && page.contains("no response") && !page.contains("hunter2"), "{page}");
+    }
+
+    #[test]
+    fn only_an_owner_gets_forms() {
+        assert_eq!([true, false].map(|is_owner| text(is_owner, &Outcome::default()).matches("<form").count()), [3, 0]);
+    }
+}
