@@ -134,6 +134,11 @@ pub enum Command {
         #[command(subcommand)]
         command: provider::Command,
     },
+    /// Deliver audit events and notifications to webhooks, Slack, S3 or OTLP.
+    Destination {
+        #[command(subcommand)]
+        command: crate::commands::destination::Command,
+    },
     /// Give users and groups of your identity providers a role.
     Member {
         #[command(subcommand)]

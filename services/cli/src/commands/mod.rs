@@ -8,6 +8,7 @@ pub mod backup;
 pub mod cluster;
 pub mod cluster_access;
 pub mod completion;
+pub mod destination;
 pub mod etcd;
 pub mod events;
 pub mod host;

@@ -105,7 +105,7 @@ async fn add(api: &Api, output: Output, options: &Add) -> Result<(), CliError> {
     Ok(())
 }
 
-fn suggest_replace(error: CliError) -> CliError {
+pub(super) fn suggest_replace(error: CliError) -> CliError {
     match error {
         CliError::Refused { code: 409, detail } if detail.ends_with("already exists") => {
             CliError::Refused { code: 409, detail: format!("{detail}; pass --replace to change it") }
@@ -168,7 +168,7 @@ fn without_read_only_fields(text: &str) -> Option<String> {
     if dropped.contains(&true) { serde_norway::to_string(&provider).ok() } else { None }
 }
 
-fn read_input() -> Result<String, CliError> {
+pub(super) fn read_input() -> Result<String, CliError> {
     let mut bytes = Vec::new();
     let failed = |reason: &str| CliError::Usage(format!("cannot read standard input: {reason}"));
     let length = std::io::stdin().lock().take(MAX_INPUT_BYTES).read_to_end(&mut bytes).map_err(|error| failed(&error.to_string()))?;
