@@ -34,6 +34,7 @@ pub fn registry() -> Registry {
         .resource::<resources::api_key::ApiKeyResource>()
         .resource::<resources::identity_provider::IdentityProviderResource>()
         .resource::<resources::member::MemberResource>()
+        .resource::<resources::destination::DestinationResource>()
         .data_source::<data::cluster::ClusterData>()
         .data_source::<data::cluster_backups::ClusterBackupsData>()
         .data_source::<data::versions::VersionsData>()

@@ -38,13 +38,16 @@ fn the_examples_work_in_every_supported_release() {
     }
 }
 
-/// All examples of a category, concatenated. `identity` tests the two that would make the service dial GitHub.
+/// All examples of a category, concatenated. Those that would make the service dial another host are tested against listeners of the tests.
 fn examples(category: &str) -> String {
     let entries = |folder: &Path| fs::read_dir(folder).expect("a folder of examples").flatten().map(|entry| entry.path()).collect::<Vec<_>>();
-    let needs_github =
-        |folder: &Path| ["resources/wheelhouse_identity_provider", "resources/wheelhouse_member"].iter().any(|name| folder.ends_with(name));
+    let dials_out = |folder: &Path| {
+        ["resources/wheelhouse_identity_provider", "resources/wheelhouse_member", "resources/wheelhouse_destination"]
+            .iter()
+            .any(|name| folder.ends_with(name))
+    };
     let folders = entries(&Path::new(PROVIDER).join("examples").join(category));
-    let files = folders.into_iter().filter(|folder| !needs_github(folder)).flat_map(|folder| entries(&folder));
+    let files = folders.into_iter().filter(|folder| !dials_out(folder)).flat_map(|folder| entries(&folder));
     files.map(|file| fs::read_to_string(file).expect("an example")).collect()
 }
 

@@ -3,6 +3,7 @@
 pub mod api_key;
 pub mod cluster;
 pub mod cluster_restore;
+pub mod destination;
 pub mod identity_provider;
 pub mod member;
 pub mod node_group;

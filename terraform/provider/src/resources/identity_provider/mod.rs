@@ -3,7 +3,7 @@
 //! Everything but the name and the issuer's URL changes in place, which keeps its members and logins.
 
 mod schema;
-mod state;
+pub(super) mod state;
 
 use async_trait::async_trait;
 use serde_json::Value as Json;

@@ -45,7 +45,7 @@ pub fn key_set(text: &str) -> Option<Json> {
     serde_json::from_str::<Json>(parse::trim(text)).ok().filter(|set| set["keys"].is_array())
 }
 
-fn to_api(attributes: &[Attribute], state: &Json) -> Json {
+pub fn to_api(attributes: &[Attribute], state: &Json) -> Json {
     let mut fields = Map::new();
     for attribute in attributes.iter().filter(|attribute| attribute.presence != Presence::Computed) {
         let value = match (&attribute.kind, &state[attribute.name]) {
@@ -59,7 +59,7 @@ fn to_api(attributes: &[Attribute], state: &Json) -> Json {
     Json::Object(fields)
 }
 
-fn from_api(attributes: &[Attribute], reported: &Json, known: &Json) -> Json {
+pub fn from_api(attributes: &[Attribute], reported: &Json, known: &Json) -> Json {
     let mut state = Map::new();
     for attribute in attributes {
         let known = &known[attribute.name];

@@ -1,0 +1,3 @@
+list "wheelhouse_destination" "all" {
+  provider = wheelhouse
+}
