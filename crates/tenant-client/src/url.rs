@@ -1,6 +1,7 @@
 //! Paths and queries. What a user typed becomes one segment or one value, and never syntax.
 
 use wheelhouse_meta::uri::escape;
+pub(crate) use wheelhouse_tenant_types::url::form;
 
 use crate::{ApiError, Problem};
 
@@ -21,12 +22,7 @@ pub fn item(collection: &str, what: &str, name: &str) -> Result<String, ApiError
 
 /// Appends a query with escaped values to a path or a URL.
 pub fn with_query(path: &str, pairs: &[(&str, String)]) -> String {
-    format!("{path}?{}", form(pairs))
-}
-
-pub fn form(pairs: &[(&str, String)]) -> String {
-    let pairs: Vec<String> = pairs.iter().map(|(name, value)| format!("{name}={}", escape(value))).collect();
-    pairs.join("&")
+    wheelhouse_tenant_types::url::with_query(path, pairs)
 }
 
 #[cfg(test)]

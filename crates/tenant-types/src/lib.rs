@@ -25,6 +25,7 @@ mod problem;
 mod query;
 pub mod scaling;
 mod upgrade;
+pub mod url;
 mod words;
 
 pub use k8s_openapi::api::core::v1::Taint;

@@ -1,5 +1,8 @@
 //! The messages of the tenant API as an OAuth authorization server. Their names and forms are the RFCs', so requests ignore unknown parameters.
 
+use aws_lc_rs::digest::{SHA256, digest};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::{Deserialize, Serialize};
 
 pub const METADATA_PATH: &str = "/.well-known/oauth-authorization-server";
@@ -14,6 +17,11 @@ pub const AUTHORIZATION_CODE: &str = "authorization_code";
 pub const TOKEN_EXCHANGE: &str = "urn:ietf:params:oauth:grant-type:token-exchange";
 /// A `subject_token_type` of RFC 8693, 3.
 pub const ID_TOKEN: &str = "urn:ietf:params:oauth:token-type:id_token";
+
+/// The PKCE challenge of a verifier, by the method S256 of RFC 7636, 4.2.
+pub fn challenge_of(verifier: &str) -> String {
+    URL_SAFE_NO_PAD.encode(digest(&SHA256, verifier.as_bytes()))
+}
 
 /// What a client needs of RFC 8414's document.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -94,7 +94,7 @@ impl Arriving {
 
 async fn ask_for_account(Query(arriving): Query<Arriving>) -> Response {
     let account = arriving.account.as_deref().map(|text| text.trim().to_ascii_lowercase());
-    if let Some(account) = account.as_deref().filter(|account| oidc::is_account_id(account)) {
+    if let Some(account) = account.as_deref().filter(|account| wheelhouse_tenant_types::parse::is_account_id(account)) {
         return Redirect::to(&format!("/sign-in/{account}?next={}", arriving.next())).into_response();
     }
     let problem = account.as_ref().map(|_| Problem::invalid("account", "an account ID has 10 letters and digits"));

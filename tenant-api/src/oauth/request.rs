@@ -1,10 +1,11 @@
 //! The CLI's authorization request (RFC 6749, 4.1.1), with PKCE (RFC 7636) and a redirect to its own machine (RFC 8252, 7.3).
 
-use aws_lc_rs::digest::{SHA256, digest};
+use aws_lc_rs::digest::SHA256;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::{Deserialize, Serialize};
 use wheelhouse_tenant_types::oauth::CLIENT_ID;
+use wheelhouse_tenant_types::url::with_query;
 
 use super::Error;
 
@@ -126,19 +127,10 @@ pub(super) fn is_verifier(text: &str) -> bool {
     (43..=128).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte))
 }
 
-/// The method S256 of RFC 7636, 4.2.
-pub(crate) fn challenge_of(verifier: &str) -> String {
-    URL_SAFE_NO_PAD.encode(digest(&SHA256, verifier.as_bytes()))
-}
-
-/// Keeps a query that `url` already has (RFC 6749, 3.1).
-pub(crate) fn with_query(url: &str, pairs: &[(&str, &str)]) -> String {
-    let query = serde_urlencoded::to_string(pairs).expect("pairs of strings serialise");
-    format!("{url}{}{query}", if url.contains('?') { '&' } else { '?' })
-}
-
 #[cfg(test)]
 mod tests {
+    use wheelhouse_tenant_types::oauth::challenge_of;
+
     use super::*;
 
     /// The example of RFC 7636, appendix B.

@@ -12,7 +12,7 @@ use axum::response::{IntoResponse, Response};
 use wheelhouse_access::authn::jwt::{self, Purpose};
 use wheelhouse_tenant_types::oauth::{self as wire, AUTHORIZATION_CODE, CLIENT_ID, ID_TOKEN, TOKEN_EXCHANGE, Token, TokenRequest};
 
-use super::request::{NO_SCOPES, challenge_of, is_verifier};
+use super::request::{NO_SCOPES, is_verifier};
 use super::{Code, Error};
 use crate::auth::{Caller, NewKey, TENANT_ID_LENGTH};
 use crate::draw::Draw;
@@ -112,7 +112,7 @@ async fn redeem(app: &App, request: &TokenRequest) -> Result<Token, Problem> {
     if code.redirect_uri != request.redirect_uri {
         return Err(oidc::refused("redirect_uri is not that of the authorization request"));
     }
-    if !is_verifier(&request.code_verifier) || challenge_of(&request.code_verifier) != code.challenge {
+    if !is_verifier(&request.code_verifier) || wheelhouse_tenant_types::oauth::challenge_of(&request.code_verifier) != code.challenge {
         return Err(oidc::refused("code_verifier does not match the code_challenge"));
     }
     let account = &code.ticket.id[..TENANT_ID_LENGTH];

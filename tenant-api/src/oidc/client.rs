@@ -12,11 +12,12 @@ use wheelhouse_access::authn::jwt::{Purpose, Token};
 use wheelhouse_kinds::fleet::account_settings::{Login, Provider};
 use wheelhouse_meta::uri::escape;
 use wheelhouse_runtime::egress::issuers::Discovery;
+use wheelhouse_tenant_types::oauth::challenge_of;
+use wheelhouse_tenant_types::url::with_query;
 
 use super::{Failure, refused, source, unavailable, verify};
 use crate::auth::sha256;
 use crate::draw::random_bytes;
-use crate::oauth::request::{challenge_of, with_query};
 use crate::problem::Problem;
 use crate::state::App;
 

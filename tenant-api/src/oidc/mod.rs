@@ -22,9 +22,9 @@ use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::cpu::CpuPool;
 use wheelhouse_runtime::egress::issuers::{IssuerError, KeyCache, Source};
 use wheelhouse_runtime::egress::{Egress, Filter};
+use wheelhouse_tenant_types::parse::is_account_id;
 
 use crate::account_settings;
-use crate::auth::TENANT_ID_LENGTH;
 use crate::cluster_reader::ReadPermits;
 use crate::config::Config;
 use crate::draw::Draw;
@@ -124,10 +124,6 @@ pub async fn providers_of(app: &App, account: &str) -> Result<Vec<Provider>, Pro
         }
     };
     app.oidc.in_turn(account, read).await
-}
-
-pub fn is_account_id(text: &str) -> bool {
-    text.len() == TENANT_ID_LENGTH && text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'2'..=b'7'))
 }
 
 /// The user that `provider` vouches for with this token.

@@ -33,13 +33,22 @@ pub fn api_key(text: &str) -> Result<Key<'_>, String> {
     let text = super::trim(text);
     let with_prefix = |prefix: &str, scope: Scope| {
         let (id, secret) = text.strip_prefix(prefix)?.split_once('_')?;
-        let is_id = id.len() == TENANT_ID_LENGTH + KEY_SUFFIX_LENGTH && id.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'2'..=b'7'));
+        let is_id = id.len() == TENANT_ID_LENGTH + KEY_SUFFIX_LENGTH && is_base32(id);
         let is_secret = secret.len() == SECRET_LENGTH && secret.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_'));
         (is_id && is_secret).then_some(Key { text, scope, id })
     };
     let of_scope = |scope: Scope| with_prefix(scope.prefix(), scope);
     let key = of_scope(Scope::Account).or_else(|| of_scope(Scope::Kubernetes)).or_else(|| with_prefix(ROLE_KEY_PREFIX, Scope::Account));
     key.ok_or_else(|| "is not an API key; a key starts with whk_ or whr_ and has 66 characters".to_owned())
+}
+
+/// Whether `text` has the form of an account's ID.
+pub fn is_account_id(text: &str) -> bool {
+    text.len() == TENANT_ID_LENGTH && is_base32(text)
+}
+
+fn is_base32(text: &str) -> bool {
+    text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'2'..=b'7'))
 }
 
 /// The token of an `Authorization` header. The scheme's case does not matter (RFC 9110, 11.1).

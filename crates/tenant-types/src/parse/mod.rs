@@ -11,7 +11,7 @@ use wheelhouse_kinds::fleet::node_group::MAX_GROUP_NAME;
 use wheelhouse_meta::validation::{dns1123_label, dns1123_subdomain};
 
 pub use duration::duration;
-pub use key::{KEY_SUFFIX_LENGTH, Key, ROLE_KEY_PREFIX, TENANT_ID_LENGTH, api_key, bearer};
+pub use key::{KEY_SUFFIX_LENGTH, Key, ROLE_KEY_PREFIX, TENANT_ID_LENGTH, api_key, bearer, is_account_id};
 pub use moment::{MOMENT_HELP, moment};
 pub use policy::audit_policy;
 pub use wheelhouse_kinds::fleet::account_settings::{member_name, provider_name};

@@ -127,8 +127,8 @@ async fn metadata(api: &Api) -> Result<Metadata, CliError> {
 
 fn account_id(text: &str) -> Result<String, String> {
     let text = parse::trim(text);
-    let is_id = text.len() == TENANT_ID_LENGTH && text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'2'..=b'7'));
-    is_id.then(|| text.to_owned()).ok_or_else(|| "expected the account's ID of 10 characters, not its name; `wheelhouse whoami` shows it".into())
+    let id = parse::is_account_id(text).then(|| text.to_owned());
+    id.ok_or_else(|| "expected the account's ID of 10 characters, not its name; `wheelhouse whoami` shows it".into())
 }
 
 #[cfg(test)]

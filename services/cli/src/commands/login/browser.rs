@@ -3,11 +3,8 @@
 use std::process::Stdio;
 use std::time::Duration;
 
-use aws_lc_rs::digest::{SHA256, digest};
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use wheelhouse_tenant_api::draw::Draw;
-use wheelhouse_tenant_client::types::oauth::{CLIENT_ID, Metadata, TokenRequest};
+use wheelhouse_tenant_client::types::oauth::{CLIENT_ID, Metadata, TokenRequest, challenge_of};
 use wheelhouse_tenant_client::with_query;
 
 use super::callback::Callback;
@@ -36,7 +33,7 @@ pub async fn authorize(server: &Metadata, account: &str, port: u16, open_browser
         ("account", account.to_owned()),
         ("redirect_uri", redirect_uri.clone()),
         ("state", state.clone()),
-        ("code_challenge", challenge(&verifier)),
+        ("code_challenge", challenge_of(&verifier)),
         ("code_challenge_method", "S256".to_owned()),
     ];
     let url = with_query(&server.authorization_endpoint, &parameters);
@@ -51,10 +48,6 @@ pub async fn authorize(server: &Metadata, account: &str, port: u16, open_browser
     Ok(TokenRequest::of_code(&code, &verifier, &redirect_uri))
 }
 
-fn challenge(verifier: &str) -> String {
-    URL_SAFE_NO_PAD.encode(digest(&SHA256, verifier.as_bytes()))
-}
-
 /// A failure is ignored, because the address is printed too.
 fn open(url: &str) {
     let default = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
@@ -66,11 +59,6 @@ fn open(url: &str) {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_challenge_matches_the_example_of_rfc_7636() {
-        assert_eq!(challenge("dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk"), "E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM");
-    }
 
     #[tokio::test]
     async fn an_address_that_is_not_https_is_not_opened() {
