@@ -43,6 +43,7 @@ mod monthly_usage;
 mod node_group_scaling;
 pub mod node_groups;
 pub mod node_tokens;
+mod notifications;
 pub mod oauth;
 mod oidc;
 mod old_provider;

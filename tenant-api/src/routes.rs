@@ -24,6 +24,8 @@ pub(crate) fn all() -> Vec<Route> {
         post("/v1/tenants", 201, tenants::sign_up_once).named("signUp", "Create an account and its first API key").needs(Open),
         get("/v1/tenants/me", tenants::me).named("getTenant", "Get the account").needs(Any),
         delete("/v1/tenants/me", 202, tenants::leave).named("deleteTenant", "Delete the account and all its clusters").needs(Account(Owner)),
+        get("/v1/notifications", crate::notifications::list).named("listNotifications", "List the notifications that fire, and recent ones")
+            .needs(Somewhere(Viewer)),
         get("/v1/usage", crate::monthly_usage::get).named("getMonthlyUsage", "Get what the account used in a month").needs(Account(Viewer)),
 
         post("/v1/api-keys", 201, api_keys::create).named("createApiKey", "Create an API key").body_is_optional().needs(Account(Owner)),

@@ -14,6 +14,7 @@ mod download;
 mod error;
 mod health;
 mod identity;
+mod notifications;
 mod profile;
 mod reply;
 mod restore;

@@ -19,6 +19,7 @@ mod list;
 mod member;
 mod monthly_usage;
 mod node_group;
+mod notification;
 pub mod oauth;
 pub mod parse;
 mod problem;
@@ -61,6 +62,7 @@ pub use monthly_usage::{MeteredCluster, MonthQuery, MonthlyUsage, UsageHours};
 pub use node_group::{
     Blocker, Instance, InstanceState, JoinFailure, NodeGroup, NodeGroupPatch, NodeGroupRequest, NodeGroupState, Provider, Providers,
 };
+pub use notification::Notification;
 pub use problem::{FieldProblem, Problem};
 pub use query::{DiffQuery, ExportQuery, PageQuery, UserQuery, WaitQuery};
 pub use upgrade::{Finding, Severity, Upgrade, UpgradePhase, UpgradeRequest, UpgradeResult, VersionState};

@@ -144,6 +144,11 @@ pub enum Command {
         #[command(subcommand)]
         command: member::Command,
     },
+    /// See which clusters are down, near a limit or behind with their backup.
+    Notification {
+        #[command(subcommand)]
+        command: crate::commands::notification::Command,
+    },
     /// Manage the hosts that run control planes (operators only).
     Host {
         #[command(flatten)]

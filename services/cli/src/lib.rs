@@ -81,6 +81,7 @@ async fn dispatch(args: Args) -> Result<(), CliError> {
         Command::ApiKey { command } => commands::api_key::run(&connection, output, command).await,
         Command::Provider { command } => commands::provider::run(&connection, output, command).await,
         Command::Destination { command } => commands::destination::run(&connection, output, command).await,
+        Command::Notification { command } => commands::notification::run(&connection, output, command).await,
         Command::Member { command } => commands::member::run(&connection, output, command).await,
         Command::Host { system, command } => commands::host::run(&system, output, command).await,
     }

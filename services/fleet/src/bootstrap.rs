@@ -143,6 +143,7 @@ pub fn system_cluster() -> Vec<Wanted> {
                 {"apiGroups": [""], "resources": ["configmaps"], "resourceNames": [SERVICE_SETTINGS], "verbs": ["get", "patch"]},
                 {"apiGroups": [GROUP], "resources": [SETTINGS], "verbs": ["get", "list", "watch"]},
                 {"apiGroups": [GROUP], "resources": [audit_policy::PLURAL, destinations::PLURAL], "verbs": ["get", "list", "watch"]},
+                {"apiGroups": [GROUP], "resources": [notification::PLURAL], "verbs": ["get", "create", "update"]},
             ]),
         ),
         binding(HOST_ROLE, HOST_ROLE, group(HOSTS_GROUP)),

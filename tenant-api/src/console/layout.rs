@@ -43,13 +43,14 @@ pub struct Shell<'a> {
 }
 
 /// Entries of the main navigation.
-const SECTIONS: [(&str, &str); 4] = [("/clusters", "Clusters"), ("/usage", "Usage"), ("/api-keys", "API keys"), ("/members", "Members")];
+const SECTIONS: [(&str, &str); 5] =
+    [("/clusters", "Clusters"), ("/notifications", "Notifications"), ("/usage", "Usage"), ("/api-keys", "API keys"), ("/members", "Members")];
 
 /// The entries of the main navigation that `grants` can open.
 pub fn sections(grants: &Grants) -> impl Iterator<Item = (&'static str, &'static str)> {
     SECTIONS.into_iter().filter(move |(path, _)| match *path {
         "/clusters" => true,
-        "/usage" => grants.highest() >= Some(Role::Viewer),
+        "/notifications" | "/usage" => grants.highest() >= Some(Role::Viewer),
         _ => grants.on_account() >= Some(Role::Auditor),
     })
 }

@@ -42,6 +42,7 @@ mod new_cluster;
 mod node_groups;
 mod node_tokens;
 mod nodes;
+mod notifications;
 mod overview;
 mod parts;
 mod rollout;
@@ -113,6 +114,7 @@ pub fn router() -> Router<App> {
         .route("/clusters/{name}/node-tokens", Cluster(Admin), get(node_tokens::page).post(node_tokens::submit))
         .route("/clusters/{name}/node-tokens/{id}/revoke", Cluster(Admin), post(node_tokens::revoke))
         .route("/search", Any, get(search::page))
+        .route("/notifications", Somewhere(Viewer), get(notifications::page))
         .route("/usage", Somewhere(Viewer), get(usage::page))
         .route("/usage/monthly", Account(Viewer), get(monthly_usage::page))
         .route("/usage/monthly.csv", Account(Viewer), get(monthly_usage::csv))

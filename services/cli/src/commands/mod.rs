@@ -19,6 +19,7 @@ pub mod member;
 pub mod monthly_usage;
 pub mod node_group;
 pub mod node_token;
+pub mod notification;
 pub mod profile;
 pub mod provider;
 pub mod signup;

@@ -17,6 +17,7 @@ const REST: &str = "
     GET              /v1/api-keys                                auditor account
     POST,DELETE      /v1/api-keys                                owner   account
     DELETE           /v1/api-keys/{id}                           owner   account
+    GET              /v1/notifications                           viewer  any
     GET              /v1/members                                 auditor account
     POST             /v1/members                                 owner   account
     DELETE           /v1/members/{id}                            owner   account
@@ -73,6 +74,7 @@ const CONSOLE: &str = "
     GET       /clusters                                    user    any
     GET       /search                                      user    any
     GET       /live/clusters                               user    any
+    GET       /notifications                               viewer  any
     GET       /usage                                       viewer  any
     GET       /usage/monthly                               viewer  account
     GET       /usage/monthly.csv                           viewer  account
