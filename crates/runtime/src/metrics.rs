@@ -213,6 +213,7 @@ pub struct Collection {
 
 enum Value {
     Counter(u64),
+    Total(f64),
     Gauge(f64),
     Histogram { bounds: &'static [f64], counts: Vec<u64>, sum: u64 },
 }
@@ -245,7 +246,7 @@ impl Value {
 
     fn kind(&self) -> &'static str {
         match self {
-            Value::Counter(_) => "counter",
+            Value::Counter(_) | Value::Total(_) => "counter",
             Value::Gauge(_) => "gauge",
             Value::Histogram { .. } => "histogram",
         }
@@ -276,6 +277,11 @@ impl Collection {
         }
     }
 
+    /// Adds a counter without labels whose value is measured elsewhere, and need not be whole.
+    pub fn total(&mut self, name: &'static str, help: &'static str, value: f64) {
+        self.families.insert(name, (help, BTreeMap::from([(Labels::new(), Value::Total(value))])));
+    }
+
     /// The text exposition format, with the labels `common` on every series.
     pub fn render(&self, common: &[(&str, &str)]) -> String {
         let mut page = Exposition::default();
@@ -298,7 +304,7 @@ impl Collection {
 fn write_series(page: &mut Exposition, name: &str, labels: &[(&str, &str)], value: &Value) {
     match value {
         Value::Counter(count) => page.sample(name, labels, count, None),
-        Value::Gauge(value) => page.sample(name, labels, value, None),
+        Value::Gauge(value) | Value::Total(value) => page.sample(name, labels, value, None),
         Value::Histogram { bounds, counts, sum } => {
             // Buckets are most of a page, so their labels are escaped once.
             let mut start = format!("{name}_bucket");

@@ -281,6 +281,13 @@ impl Host {
         replicas.iter().filter_map(|(name, entry)| if let Entry::Running(r) = entry { Some((name.clone(), Arc::clone(r))) } else { None }).collect()
     }
 
+    pub(crate) fn running_replica(&self, id: &GroupId) -> Option<Arc<Replica>> {
+        self.replicas.lock().values().find_map(|entry| match entry {
+            Entry::Running(replica) if replica.id == *id => Some(Arc::clone(replica)),
+            _ => None,
+        })
+    }
+
     /// Replicas that lost their data, with the reason.
     pub fn lost(&self) -> BTreeMap<String, String> {
         let replicas = self.replicas.lock();

@@ -23,6 +23,7 @@ use wheelhouse_kinds::fleet::cluster::Member;
 use wheelhouse_kinds::fleet::{Cluster, GROUP, SYSTEM_NAMESPACE, VERSION};
 use wheelhouse_kinds::time::micro_time;
 use wheelhouse_mvcc::{Fence, Snapshot};
+use wheelhouse_runtime::Metrics;
 use wheelhouse_scheduler::{Scheduler, SchedulerMetrics};
 use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
@@ -30,6 +31,7 @@ use wheelhouse_store::Store;
 use crate::backup::{self, Restorer};
 use crate::host::Host;
 use crate::replica::Replica;
+use crate::replica_metrics::metered_transport;
 use crate::upgrade::Upgrader;
 
 /// Between attempts at the first objects, doubling up to the second: a failure here is a lost leadership, or a full disk, which may last.
@@ -166,17 +168,19 @@ impl LeaderContext {
 
     /// Returns the revision at which the controllers stopped for lack of work, or `None` if the store has stopped.
     async fn control_until_unused(&self, held: bool, minor: Minor, stopped_at: Option<Revision>) -> Option<Revision> {
-        let mut controllers = self.controllers(minor);
+        let measured = self.replica.scrapes.leader.hold();
+        let mut controllers = self.controllers(minor, self.metered_client(&measured.controllers));
         controllers.reconcilers.retain(|reconciler| !(held && HELD_CONTROLLERS.contains(&reconciler.name())));
         let host = self.host.file.name.as_str();
         let prepared = self.replica.standby.lock().await.take();
         let (standby, engine) = prepared.map(|prepared| (prepared.view, prepared.engine)).unwrap_or_default();
         let scheduler = (self.host.scheduler && !held).then(|| {
-            let metrics = SchedulerMetrics::new(self.replica.server.metrics());
-            Scheduler::with_standby(self.client(), Arc::new(SystemClock), metrics, host, engine)
+            let metrics = SchedulerMetrics::new(self.replica.server.metrics()).with_tenant_only(measured.scheduler.clone());
+            Scheduler::with_standby(self.metered_client(&measured.scheduler), Arc::new(SystemClock), metrics, host, engine)
         });
         controllers.consumers.extend(scheduler.iter().map(|s| Arc::clone(s) as Arc<dyn Consumer>));
         let (views, backlog, running) = controllers.prepare_with_backlog(Some(self.replica.server.cpu().clone()), stopped_at, standby);
+        backlog.count_into(&measured.controllers);
         let scheduling = async {
             match scheduler {
                 Some(scheduler) => scheduler.run_with(views, Some(self.replica.server.cpu().clone())).await,
@@ -213,6 +217,11 @@ impl LeaderContext {
     fn client(&self) -> Client {
         let transport = Arc::new(InProcess(Arc::clone(&self.replica.server)));
         Client::new(transport).extension(Fence { term: self.term })
+    }
+
+    /// As [`client`](Self::client), and counts its requests in `metrics`.
+    fn metered_client(&self, metrics: &Metrics) -> Client {
+        Client::new(metered_transport(&self.replica.server, metrics)).extension(Fence { term: self.term })
     }
 
     async fn bootstrap(&self) -> Result<(), FirstObjectsError> {
@@ -288,7 +297,7 @@ impl LeaderContext {
         Ok(())
     }
 
-    fn controllers(&self, minor: Minor) -> Controllers {
+    fn controllers(&self, minor: Minor, client: Client) -> Controllers {
         let clock: Arc<dyn Clock> = Arc::new(SystemClock);
         let server_names = self.replica.server_names();
         let mut reconcilers = catalog::of(minor, &self.replica.bundle().trusted_cas(), self.pod_ranges(), self.host.node_grace, server_names);
@@ -320,7 +329,7 @@ impl LeaderContext {
         Controllers {
             store,
             registry: self.host.registry_of(&self.replica.id.cluster, minor),
-            client: self.client(),
+            client,
             clock,
             effects,
             reconcilers,

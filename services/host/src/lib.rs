@@ -49,6 +49,7 @@ pub mod process;
 pub mod program;
 pub mod registration;
 pub mod replica;
+mod replica_metrics;
 pub mod report;
 mod restarts;
 mod revocation;

@@ -74,6 +74,12 @@ impl Meters {
         self.nodes.load(Ordering::Relaxed)
     }
 
+    /// All CPU time that was charged to the replica. `None` for the system cluster, which has no budget.
+    pub fn cpu_time(&self) -> Option<Duration> {
+        let of_connections = self.connection_cpu.get().map(|of| of.nodes.used() + of.clients.used());
+        Some(self.cpu.as_ref()?.used() + of_connections.unwrap_or_default())
+    }
+
     /// The usage of the busiest budget.
     fn cpu_usage(&self) -> Option<Usage> {
         let budget = self.cpu.as_ref()?;

@@ -128,6 +128,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
         backups,
     };
     let host = Host::with_egress(parts, egress);
+    crate::replica_metrics::serve(&host);
 
     let registrar = Registrar { authority, operator_key: keys.operator.clone(), host: file.clone(), directory: directory.clone() };
     let (learned, kept) = (routes.clone(), Arc::new(KeptHosts::new(directory.clone())));

@@ -102,6 +102,7 @@ pub struct Replica {
     pub(crate) backup: ReplicaBackup,
     pub(crate) residency: Residency,
     pub(crate) versions: Versions,
+    pub(crate) scrapes: crate::replica_metrics::Scrapes,
     pub(crate) standby: tokio::sync::Mutex<Option<Box<crate::standby::Prepared>>>,
     addresses: AddressGate,
     orders: watch::Sender<ReplicaSpec>,
@@ -209,6 +210,7 @@ impl Replica {
             backup,
             residency: Residency::default(),
             versions: Versions::default(),
+            scrapes: Default::default(),
             standby: Default::default(),
             addresses: addresses.clone(),
             orders,
@@ -218,6 +220,7 @@ impl Replica {
             front_proxy,
         });
         let served = Served { replica: id.replica, server, tls, etcd, tasks: tasks.clone(), addresses, handshakes, connection_cpu, ready: false };
+        crate::replica_metrics::attach(host, &replica);
         if serves {
             host.serving.insert(id.cluster.clone(), served);
             let (ready, mut stop) = (crate::standby::keep_ready(Arc::clone(host), Arc::clone(&replica)), tasks.stop_signal());

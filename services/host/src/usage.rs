@@ -12,12 +12,13 @@ use bytes::Bytes;
 use futures::StreamExt;
 use serde_json::Value;
 use wheelhouse_apiserver::nodes::Kubelet;
-use wheelhouse_apiserver::usage_history::{KEY_PREFIX, NodeTotals};
+use wheelhouse_apiserver::usage_history::{KEY_PREFIX, Levels, NodeTotals};
 use wheelhouse_apiserver::{ApiServer, stored};
 use wheelhouse_base::{Clock, Revision, SystemClock};
 use wheelhouse_meta::Quantity;
 use wheelhouse_mvcc::{KeyRange, KeyValue, Snapshot};
 use wheelhouse_runtime::Stop;
+use wheelhouse_scheduler::SchedulerMetrics;
 use wheelhouse_store::Store;
 
 use crate::replica::Replica;
@@ -65,11 +66,21 @@ async fn sample_forever(replica: &Replica) {
         }
         history.record(minute, nodes);
         let Some(snapshot) = replica.store.snapshot_if_loaded() else { continue };
-        if !replica.store.is_parked() && has_other_writes(&snapshot, seen) {
-            history.flush(&replica.store).await;
+        if has_other_writes(&snapshot, seen) {
+            if is_leader {
+                history.record_levels(minute, levels(replica));
+            }
+            if !replica.store.is_parked() {
+                history.flush(&replica.store).await;
+            }
         }
         seen = snapshot.revision();
     }
+}
+
+fn levels(leader: &Replica) -> Levels {
+    let pending_pods = SchedulerMetrics::new(leader.server.metrics_without_store()).pending_pods();
+    [pending_pods, u32::try_from(leader.store.outline().memory().live >> 10).unwrap_or(u32::MAX)]
 }
 
 /// Whether anything but usage samples was written after revision `after`.
@@ -146,6 +157,25 @@ mod tests {
         }
         let restarted = UsageHistory::default().report(&store.snapshot());
         assert_eq!(restarted, json!({"stored": {"100": [3, [250, 2000, 512, 4096]]}, "pending": {}}));
+    }
+
+    #[tokio::test]
+    async fn the_second_ring_adds_up_and_is_written_only_with_the_first() {
+        let store = MemoryStore::default();
+        let (leader, follower) = (UsageHistory::default(), UsageHistory::default());
+        leader.record_levels(100, [2, 300]);
+        leader.flush(&store).await;
+        assert_eq!(store.snapshot().len(), 0);
+        for (replica, code) in [(&leader, 503), (&follower, 429)] {
+            replica.count_request("alice");
+            replica.count_response(code, Some(Duration::from_millis(2)));
+            replica.record(100, None);
+            replica.flush(&store).await;
+        }
+        let report = leader.report(&store.snapshot());
+        assert_eq!(report["stored"], json!({"100": [2, null]}), "the first ring has the format that older builds read");
+        assert_eq!(report["api"]["stored"], json!({"100": [[0, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0], 1, 1, [2, 300]]}));
+        assert_eq!(report["api"]["pending"], json!({}));
     }
 
     #[tokio::test]
