@@ -307,6 +307,12 @@ pub enum Cluster {
         #[arg(long)]
         warnings: bool,
     },
+    /// Print Helm values with which kube-prometheus-stack monitors the control plane.
+    Monitoring {
+        /// Name of the cluster.
+        #[arg(value_name = "CLUSTER")]
+        name: String,
+    },
     /// Create a kubeconfig and print or save it; or list or revoke kubeconfigs.
     Kubeconfig {
         /// Name of the cluster.

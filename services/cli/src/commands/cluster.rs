@@ -141,6 +141,7 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             }
             show(output, &cluster);
         }
+        Cluster::Monitoring { name } => super::monitoring::values(&api, output, &name).await?,
         Cluster::Events { name, namespace, warnings } => events::list(&api, output, &name, &namespace.unwrap_or_default(), warnings).await?,
         Cluster::Kubeconfig { name, exec, by_name, save, certificate: false, ttl: None, list: false, revoke: None } if exec || has_role => {
             let file = save.map(|file| file.map_or_else(kubeconfig::default_path, Ok)).transpose()?;

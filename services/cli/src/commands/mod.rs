@@ -16,6 +16,7 @@ pub mod import;
 pub mod key;
 pub mod login;
 pub mod member;
+mod monitoring;
 pub mod monthly_usage;
 pub mod node_group;
 pub mod node_token;
