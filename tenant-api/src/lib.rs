@@ -17,6 +17,7 @@ mod availability;
 mod backups;
 pub mod changes;
 pub mod cluster_access;
+mod cluster_metrics;
 mod cluster_reader;
 mod cluster_tokens;
 pub mod clusters;

@@ -73,6 +73,8 @@ pub(crate) fn all() -> Vec<Route> {
             .needs(Cluster(Admin)),
         delete("/v1/clusters/{name}", 202, clusters::delete).named("deleteCluster", "Delete a cluster and everything in it").needs(Cluster(Admin)),
         get("/v1/clusters/{name}/usage", usage::get).named("getClusterUsage", "Get CPU, memory and requests for the last day").needs(Cluster(Viewer)),
+        get("/v1/clusters/{name}/metrics", crate::cluster_metrics::get).named("getClusterMetrics", "Get all replicas' metrics, in Prometheus' format")
+            .text_response().needs(Cluster(Viewer)),
         post("/v1/clusters/{name}/upgrade", 202, upgrades::upgrade).named("upgradeCluster", "Upgrade to the next Kubernetes version")
             .body_is_optional().or_200("A dry run, or the cluster has the version already").needs(Cluster(Admin)),
         post("/v1/clusters/{name}/rollback", 202, upgrades::rollback).named("rollBackCluster", "Undo an upgrade of the last 7 days")

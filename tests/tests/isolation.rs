@@ -62,6 +62,7 @@ const ROUTES: &[(&str, &str, &str, Stranger)] = &[
     ("post", "/v1/destinations/{name}/test", "", NotFound),
     ("get", "/v1/providers", "", OwnOnly(200)),
     ("get", "/v1/clusters/{name}/usage", "", NotFound),
+    ("get", "/v1/clusters/{name}/metrics", "", NotFound),
     ("get", "/v1/clusters/{name}/backup", "", NotFound),
     ("get", "/v1/clusters/{name}/backup/export", "", NotFound),
     ("get", "/v1/clusters/{name}/backup/diff", "", NotFound),

@@ -18,9 +18,15 @@ struct Metric {
     format: fn(f64) -> String,
     /// The top of the axis for a peak.
     ceiling: fn(f64) -> f64,
+    /// Replaces a plot without values.
+    no_data: &'static str,
 }
 
-const METRICS: [Metric; 3] = [
+const NO_NODES: &str = "No node has reported in this range";
+const NO_REQUESTS: &str = "No requests in this range";
+const NO_SAMPLES: &str = "Not measured in this range";
+
+const METRICS: [Metric; 8] = [
     Metric {
         title: "CPU",
         class: "cpu",
@@ -28,26 +34,88 @@ const METRICS: [Metric; 3] = [
         allocatable: |nodes| Some(nodes.cpu_allocatable),
         format: |millicores| if millicores == 1000.0 { "1 core".into() } else { format!("{} cores", (millicores / 10.0).round() / 100.0) },
         ceiling: round_up,
+        no_data: NO_NODES,
     },
     Metric {
         title: "Memory",
         class: "memory",
         value: |sample| Some(sample.nodes?.memory),
         allocatable: |nodes| Some(nodes.memory_allocatable),
-        format: |mib| if mib < 1024.0 { format!("{mib:.0} MiB") } else { format!("{} GiB", (mib / 102.4).round() / 10.0) },
-        ceiling: |peak| peak.max(64.0).log2().ceil().exp2(),
+        format: mebibytes,
+        ceiling: power_of_two,
+        no_data: NO_NODES,
     },
     Metric {
         title: "API requests",
         class: "requests",
         value: |sample| Some(sample.requests),
         allocatable: |_| None,
-        format: |count| if count < 10_000.0 { format!("{count:.0}/min") } else { format!("{:.0}k/min", count / 1000.0) },
+        format: per_minute,
         ceiling: round_up,
+        no_data: NO_REQUESTS,
+    },
+    Metric {
+        title: "API latency, 99th percentile",
+        class: "requests",
+        value: |sample| sample.api.latency_micros,
+        allocatable: |_| None,
+        format: |micros| {
+            if micros < 1e6 { format!("{} ms", (micros / 100.0).round() / 10.0) } else { format!("{} s", (micros / 1e5).round() / 10.0) }
+        },
+        ceiling: round_up,
+        no_data: NO_REQUESTS,
+    },
+    Metric {
+        title: "Server errors (5xx)",
+        class: "failures",
+        value: |sample| Some(sample.api.errors),
+        allocatable: |_| None,
+        format: per_minute,
+        ceiling: round_up,
+        no_data: NO_REQUESTS,
+    },
+    Metric {
+        title: "Throttled requests (429)",
+        class: "failures",
+        value: |sample| Some(sample.api.throttled),
+        allocatable: |_| None,
+        format: per_minute,
+        ceiling: round_up,
+        no_data: NO_REQUESTS,
+    },
+    Metric {
+        title: "Pods waiting for a node",
+        class: "cpu",
+        value: |sample| Some(sample.api.levels?.pending_pods),
+        allocatable: |_| None,
+        format: |pods| format!("{pods:.0}"),
+        ceiling: round_up,
+        no_data: NO_SAMPLES,
+    },
+    Metric {
+        title: "Stored objects",
+        class: "memory",
+        value: |sample| Some(sample.api.levels?.stored_kib),
+        allocatable: |_| None,
+        format: |kib| if kib < 10_240.0 { format!("{kib:.0} KiB") } else { mebibytes(kib / 1024.0) },
+        ceiling: power_of_two,
+        no_data: NO_SAMPLES,
     },
 ];
 
-/// The three graphs. They end before the minute `now`, which is still incomplete.
+fn per_minute(count: f64) -> String {
+    if count < 10_000.0 { format!("{count:.0}/min") } else { format!("{:.0}k/min", count / 1000.0) }
+}
+
+fn mebibytes(mib: f64) -> String {
+    if mib < 1024.0 { format!("{mib:.0} MiB") } else { format!("{} GiB", (mib / 102.4).round() / 10.0) }
+}
+
+fn power_of_two(peak: f64) -> f64 {
+    peak.max(64.0).log2().ceil().exp2()
+}
+
+/// The graphs. They end before the minute `now`, which is still incomplete.
 pub fn charts(history: &History, now: i64, range: (&str, i64)) -> Markup {
     html! { div.charts { @for metric in &METRICS { (chart(metric, history, now, range)) } } }
 }
@@ -82,7 +150,7 @@ fn chart(metric: &Metric, history: &History, now: i64, (label, minutes): (&str, 
                     }
                     div.axis { span { (label) " ago" } span { "now" } }
                 }
-            } @else { p.no-data { "No node has reported in this range" } }
+            } @else { p.no-data { (metric.no_data) } }
         }
     }
 }
@@ -112,6 +180,7 @@ fn round_up(peak: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::usage::{ApiFigures, Levels};
 
     #[test]
     fn missing_samples_leave_a_gap() {
@@ -121,9 +190,12 @@ mod tests {
     #[test]
     fn captions_show_the_last_complete_minute() {
         let nodes = Some(NodeTotals { cpu: 250, cpu_allocatable: 4000, memory: 1536, memory_allocatable: 8192 });
-        let history = History::from([(9999, Sample { requests: 80, nodes }), (10_000, Sample { requests: 1, nodes: None })]);
+        let levels = Some(Levels { pending_pods: 7, stored_kib: 340 });
+        let api = ApiFigures { latency_micros: Some(12_340), errors: 2, throttled: 3, levels };
+        let history = History::from([(9999, Sample { requests: 80, nodes, api }), (10_000, Sample { requests: 1, ..Sample::default() })]);
         let page = charts(&history, 10_000, RANGES[2]).into_string();
-        for expected in ["<b>0.25 cores</b> of 4 cores", "<b>1.5 GiB</b> of 8 GiB", "<b>80/min</b>", "peak 10/min"] {
+        let of_api = ["<b>12.3 ms</b>", "<b>2/min</b>", "<b>3/min</b>", "<b>7</b>", "<b>340 KiB</b>"];
+        for expected in ["<b>0.25 cores</b> of 4 cores", "<b>1.5 GiB</b> of 8 GiB", "<b>80/min</b>", "peak 10/min"].into_iter().chain(of_api) {
             assert!(page.contains(expected), "{expected}: {page}");
         }
     }

@@ -108,6 +108,11 @@ impl Route {
         self
     }
 
+    pub fn text_response(mut self) -> Self {
+        self.operation["responses"][self.status.to_string()]["content"] = json!({"text/plain": {"schema": {"type": "string"}}});
+        self
+    }
+
     /// Adds a 200 with the same body, for the case in `description`.
     pub fn or_200(mut self, description: &str) -> Self {
         let content = self.operation["responses"][self.status.to_string()]["content"].clone();

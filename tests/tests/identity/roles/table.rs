@@ -46,6 +46,7 @@ const REST: &str = "
     POST             /v1/clusters/{name}/tokens                  user    cluster
     GET              /v1/clusters/{name}/connection              user    cluster
     GET              /v1/clusters/{name}/usage                   viewer  cluster
+    GET              /v1/clusters/{name}/metrics                 viewer  cluster
     POST             /v1/clusters/{name}/issuer/rotate           admin   cluster
     POST             /v1/clusters/{name}/upgrade                 admin   cluster
     POST             /v1/clusters/{name}/rollback                admin   cluster
