@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests may panic")]
 
+mod metrics;
+mod prometheus;
 mod usage;
 
 use std::time::Duration;
