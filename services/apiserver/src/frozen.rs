@@ -44,7 +44,7 @@ pub(crate) fn check(state: &Snapshot) -> Answer<()> {
 
 /// Whether a frozen cluster serves this path.
 pub(crate) fn is_exempt(path: &str) -> bool {
-    path.strip_prefix(IMPORT_PATH).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    path.strip_prefix(IMPORT_PATH).is_some_and(|rest| rest.is_empty() || rest.starts_with('/')) || crate::audit::is_host_route(path)
 }
 
 /// Makes a transaction fail if the marker is committed before it, even if this replica has not applied the marker yet.

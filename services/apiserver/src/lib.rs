@@ -17,6 +17,7 @@
 
 mod abort;
 mod aggregation;
+pub mod audit;
 mod backlog;
 pub mod backup;
 pub mod body;

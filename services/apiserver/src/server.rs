@@ -22,6 +22,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::Instrument;
+use wheelhouse_access::audit::Level;
 use wheelhouse_access::authn::cluster_token::TokenKey;
 use wheelhouse_access::rbac::forbidden;
 use wheelhouse_access::{Decision, User, authn};
@@ -32,7 +33,7 @@ use wheelhouse_meta::Status;
 use wheelhouse_meta::duration::GoDuration;
 use wheelhouse_mvcc::Fence;
 use wheelhouse_runtime::Metrics;
-use wheelhouse_runtime::budget::{Account, Charge};
+use wheelhouse_runtime::budget::Account;
 use wheelhouse_runtime::cpu::{CpuPool, CpuShare};
 use wheelhouse_runtime::egress::Egress;
 use wheelhouse_runtime::trace_context::{self, TRACEPARENT};
@@ -40,6 +41,7 @@ use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 
 use crate::aggregation::{self, Answers, Backends};
+use crate::audit::{self, HostRoutes, StreamPermit};
 use crate::body::Body;
 use crate::config::Config;
 use crate::connection::Origin;
@@ -64,7 +66,7 @@ use crate::request::query::Query;
 use crate::resource::{Catalogue, Resource};
 use crate::respond::{Reply, status_response};
 use crate::security::derived::View;
-use crate::security::{self, AuditTrail, Exchange, Members, Security};
+use crate::security::{self, AuditTrail, Exchange, Members, Security, Unanswered};
 use crate::storage::Storage;
 use crate::version::{self, Refusals, Served, Unreadable};
 use crate::watch::cache::EventCache;
@@ -164,6 +166,7 @@ pub struct ApiServer {
     pub usage_history: crate::usage_history::UsageHistory,
     nodes: Nodes,
     past: OnceLock<Arc<dyn crate::backup::Past>>,
+    pub(crate) host_routes: OnceLock<Arc<dyn HostRoutes>>,
     held: AtomicBool,
     /// The cluster's ID, for spans.
     cluster: OnceLock<String>,
@@ -216,6 +219,7 @@ impl ApiServer {
             usage_history: Default::default(),
             nodes: Nodes::default(),
             past: OnceLock::new(),
+            host_routes: OnceLock::new(),
             held: AtomicBool::new(false),
             cluster: OnceLock::new(),
         })
@@ -406,10 +410,10 @@ impl ApiServer {
         let query = Query::parse(parts.uri.query().unwrap_or(""));
         let info = RequestInfo::parse(&parts.method, parts.uri.path(), &query);
         let warnings = Mutex::new(Vec::new());
-        let trail = AuditTrail::default();
+        let trail = AuditTrail::new(origin.peer());
         let class = OnceLock::new();
         let counted = Counted::default();
-        let received = self.clock.now();
+        let exchange = Exchange::new(&info, parts.uri.path_and_query().map_or("", |uri| uri.as_str()), &parts.headers, self.clock.now());
         let mut minor = self.minor();
         if minor.is_ok_and(|applied| self.served.may_lag(applied)) && health::Endpoint::of(&info.path).is_none() {
             minor = Box::pin(self.served.catch_up(&**self.store())).await;
@@ -422,6 +426,7 @@ impl ApiServer {
             info: &info,
             warnings: &warnings,
             trail: &trail,
+            exchange: &exchange,
             class: &class,
             counted: &counted,
             minor,
@@ -432,6 +437,7 @@ impl ApiServer {
         if matches!(info.verb.as_str(), "update" | "patch") && resource.is_some_and(|resource| heartbeats::applies_to(resource, &info.namespace)) {
             Box::pin(heartbeats::wait_to_handle(&*self.clock)).await;
         }
+        let unanswered = Unanswered { security: &self.security, trail: &trail, exchange: &exchange };
         let mut unread = Some(body);
         let answered = AssertUnwindSafe(self.answer_unless_frozen(&incoming, &mut unread)).catch_unwind().await;
         if let Some(body) = unread {
@@ -439,6 +445,7 @@ impl ApiServer {
         }
         let answer = answered.unwrap_or_else(|panic| {
             tracing::error!(path = %info.path, panic = panic_text(&*panic), "a request panicked");
+            trail.seen().has_panicked = true;
             Err(Status::internal_error("the request could not be served").into())
         });
         let warnings = std::mem::take(&mut *warnings.lock());
@@ -449,23 +456,10 @@ impl ApiServer {
         if counted.is_usage.load(Ordering::Relaxed) {
             self.usage_history.count_response(response.status().as_u16(), (!info.is_long_running()).then_some(took));
         }
-        // `new_v4` would make a system call.
-        let mut id = uuid::Uuid::encode_buffer();
-        let id = &*uuid::Builder::from_random_bytes(rand::random()).into_uuid().hyphenated().encode_lower(&mut id);
-        let exchange = Exchange {
-            id,
-            info: &info,
-            uri: parts.uri.path_and_query().map_or("", |uri| uri.as_str()),
-            headers: &parts.headers,
-            peer: origin.peer(),
-            code: response.status().as_u16(),
-            failure: failure.as_deref(),
-            received,
-        };
-        self.security.record(&trail, &exchange);
+        unanswered.answered(response.status().as_u16(), failure.as_deref());
         let class = class.get();
         let headers = [
-            ("audit-id", Some(id)),
+            ("audit-id", Some(trail.id())),
             ("x-kubernetes-pf-flowschema-uid", class.map(|class| class.schema_uid.as_str())),
             ("x-kubernetes-pf-prioritylevel-uid", class.map(|class| class.level_uid.as_str())),
         ];
@@ -551,6 +545,11 @@ impl ApiServer {
         }
         let authenticated = authenticated?;
         incoming.trail.authenticated(&authenticated);
+        if audit::is_host_route(&incoming.info.path) {
+            let work = Box::pin(audit::serve_host_route(self, incoming.parts, incoming.info, authenticated, incoming.trail, body));
+            return Box::pin(within(self.config.limits.request_timeout, work)).await;
+        }
+        self.security.auditor.begin(incoming.trail, *incoming.exchange).await?;
         if crate::import::is_route(&incoming.info.path) {
             crate::import::authorize(&authenticated)?;
             let work = async {
@@ -577,7 +576,7 @@ impl ApiServer {
         let seat = self.admit(incoming, &user).await?;
         self.authorize(incoming, &user)?;
         if incoming.info.is_long_running() {
-            let permit = Arc::new(self.streams.try_charge(1).map_err(|_| self.refuse(incoming))?);
+            let permit = StreamPermit::new(self.streams.try_charge(1).map_err(|_| self.refuse(incoming))?, incoming.trail);
             let streaming = Streaming {
                 upgrade: incoming.parts.extensions.get::<OnUpgrade>().cloned(),
                 body: Mutex::new(if incoming.info.verb == "watch" { None } else { body.take().map(proxy_body) }),
@@ -747,8 +746,8 @@ impl ApiServer {
                 return accept::answer(self, &info.path, &parts.headers, user, incoming.origin.peer(), upgrade);
             }
             if backup::is_route(&info.path) {
-                let Incoming { origin, query, warnings, trail, .. } = *incoming;
-                let request = backup::Request { server: self, catalogue, user, origin, query, body, warnings, trail };
+                let Incoming { query, warnings, trail, .. } = *incoming;
+                let request = backup::Request { server: self, catalogue, user, query, body, warnings, trail };
                 return Box::pin(backup::serve(request, &parts.method, &info.path)).await;
             }
             if version::routes::is_route(&info.path) {
@@ -786,7 +785,12 @@ impl ApiServer {
             warnings: incoming.warnings,
             trail: incoming.trail,
         };
-        dispatch::dispatch(&call, &parts.method).await
+        let verdict = self.security.auditor.verdict(incoming.trail, info);
+        if verdict.level >= Level::Request {
+            Box::pin(audit::bodies::keep_request(&call, verdict)).await;
+        }
+        let reply = dispatch::dispatch(&call, &parts.method).await?;
+        Ok(if verdict.level == Level::RequestResponse { Box::pin(audit::bodies::keep_response(&call, verdict, reply)).await } else { reply })
     }
 }
 
@@ -798,6 +802,7 @@ struct Incoming<'a> {
     info: &'a RequestInfo,
     warnings: &'a Mutex<Vec<String>>,
     trail: &'a AuditTrail,
+    exchange: &'a Exchange<'a>,
     /// Where flow control puts it, once that is known.
     class: &'a OnceLock<Class>,
     counted: &'a Counted,
@@ -822,7 +827,7 @@ pub struct Streaming {
     /// The request's body, which whoever answers may pass on.
     pub body: Mutex<Option<ProxyBody>>,
     /// Counts the stream while it is held.
-    pub permit: Arc<Charge>,
+    pub permit: Arc<StreamPermit>,
     pub(crate) is_in_process: bool,
 }
 

@@ -13,6 +13,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
 use tonic::service::Routes;
+use wheelhouse_access::audit::Receipt;
 use wheelhouse_access::authn::credential;
 use wheelhouse_apiserver::security::{Closable, SnapshotLookups};
 use wheelhouse_apiserver::{ApiServer, ClusterExecutor, ConnectionInfo};
@@ -64,7 +65,7 @@ impl EtcdAccess {
         serve_connection(self.routes(snapshots), server.transit().clone(), stream)
     }
 
-    /// Ranges and watches are neither authorized by RBAC nor audited, so they seal the values of Secrets.
+    /// Ranges and watches are not authorized by RBAC, so they seal the values of Secrets, and the receipts that name the authors of writes.
     fn routes(&self, snapshots: HostedSnapshots) -> Routes {
         let member = |m: Member| wheelhouse_etcd::Member {
             id: m.replica.0,
@@ -73,8 +74,9 @@ impl EtcdAccess {
             ..wheelhouse_etcd::Member::default()
         };
         let members = self.store.members().into_iter().map(member).collect();
+        let is_sealed = |key: &[u8]| wheelhouse_etcd::secrets(key) || key == Receipt::KEY.as_bytes();
         let identity = Identity { members, ..identity(self.store.id()) };
-        wheelhouse_etcd::hosted(Arc::new(self.store.clone()), identity, wheelhouse_etcd::secrets, Arc::new(snapshots))
+        wheelhouse_etcd::hosted(Arc::new(self.store.clone()), identity, is_sealed, Arc::new(snapshots))
     }
 
     /// Whether a certificate of the cluster's authority is an administrator's and still counts. Nodes and users have certificates too, and no

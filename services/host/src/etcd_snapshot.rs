@@ -1,4 +1,4 @@
-//! Admits `etcdctl snapshot save` on a hosted cluster.
+//! Admits `etcdctl snapshot save` on a hosted cluster, and audits its ranges and watches.
 //!
 //! A snapshot contains the Secrets that the rest of the etcd API seals. So RBAC must allow it, the audit log records it, and the client must have
 //! asked for it in the TLS handshake: `wheelhouse cluster etcd` lends its certificate to every process that reaches its port, and asks only for
@@ -8,10 +8,10 @@ use std::sync::Arc;
 
 use tonic::Code;
 use tonic::metadata::MetadataMap;
-use wheelhouse_apiserver::etcd_snapshot::{Export, ExportRequest, Exported};
+use wheelhouse_apiserver::etcd_snapshot::{Export, ExportRequest, Exported, audit_read};
 use wheelhouse_apiserver::version::minor_of;
 use wheelhouse_apiserver::{ApiServer, ConnectionInfo};
-use wheelhouse_etcd::{Admission, SnapshotPolicy};
+use wheelhouse_etcd::{Admission, Read, SnapshotPolicy};
 use wheelhouse_etcd_file::{SnapshotFile, Translated};
 use wheelhouse_meta::{GroupResource, Status};
 use wheelhouse_mvcc::Snapshot;
@@ -68,9 +68,21 @@ impl SnapshotPolicy for HostedSnapshots {
             charges,
         })
     }
+
+    async fn admit_read(&self, read: Read, key: &[u8], range_end: &[u8]) -> Result<(), tonic::Status> {
+        let (verb, path) = match read {
+            Read::Range => ("list", "/etcdserverpb.KV/Range"),
+            Read::Watch => ("watch", "/etcdserverpb.Watch/Watch"),
+        };
+        audit_read(&self.server, &self.connection, verb, path, key, range_end).await.map_err(|refusal| grpc_status(&refusal))
+    }
 }
 
 fn grpc_status(refusal: &Status) -> tonic::Status {
-    let code = if refusal.code == 429 { Code::ResourceExhausted } else { Code::PermissionDenied };
+    let code = match refusal.code {
+        429 => Code::ResourceExhausted,
+        503 => Code::Unavailable,
+        _ => Code::PermissionDenied,
+    };
     tonic::Status::new(code, format!("etcdserver: {}", refusal.message))
 }

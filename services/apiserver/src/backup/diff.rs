@@ -1,4 +1,4 @@
-//! `GET /wheelhouse/backup/diff`: the objects that differ between two moments, and the field managers that changed them.
+//! `GET /wheelhouse/backup/diff`: the objects that differ between two moments, and who changed them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,6 +6,7 @@ use bytes::Bytes;
 use serde_json::{Map, Value, json};
 use wheelhouse_meta::object::Object;
 
+use super::authors::Authors;
 use super::selection::Selection;
 use super::state::{State, Stored};
 use super::{Request, stream};
@@ -38,9 +39,26 @@ pub async fn diff(request: &Request<'_>) -> Answer<Reply> {
     let (after, after_charge) = to.objects(&selection, server.transit())?;
     let pairs = differing(before, after);
     let head = format!(r#"{{"from":{},"to":{},"changes":["#, json!(from.point), json!(to.point));
+    let revisions = (from.point.revision, to.point.revision);
     let from_charge = from.into_charge(pairs.iter().filter_map(|pair| pair.before.as_ref()), server.transit());
     let to_charge = to.into_charge(pairs.iter().filter_map(|pair| pair.after.as_ref()), server.transit());
-    Ok(stream::list_reply(server, head, pairs.into_iter().filter_map(change), [before_charge, after_charge, from_charge, to_charge]))
+    let keys = pairs.iter().filter_map(Pair::key).cloned().collect();
+    let (mut authors, authors_charge) = Authors::read(server, keys, revisions.0, revisions.1).await?;
+    let changes = pairs.into_iter().filter_map(move |pair| {
+        let authors = authors.take(pair.key()?);
+        let mut change = change(pair)?;
+        if let Some(authors) = authors {
+            change["authors"] = authors;
+        }
+        Some(change)
+    });
+    Ok(stream::list_reply(server, head, changes, [before_charge, after_charge, from_charge, to_charge, authors_charge]))
+}
+
+impl Pair {
+    fn key(&self) -> Option<&Bytes> {
+        self.after.as_ref().or(self.before.as_ref()).map(|object| &object.record.key)
+    }
 }
 
 fn differing(before: Vec<Stored>, after: Vec<Stored>) -> Vec<Pair> {

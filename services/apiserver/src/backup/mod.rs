@@ -8,6 +8,7 @@
 //!
 //! The routes read Secrets and write any object, so they require every verb on every resource (`attributes`).
 
+mod authors;
 mod diff;
 mod export;
 mod order;
@@ -30,7 +31,6 @@ use wheelhouse_access::{Attributes, Target, User};
 use wheelhouse_base::{Moment, Point};
 use wheelhouse_meta::{Reason, Status};
 
-use crate::connection::Origin;
 use crate::nonresource::page_not_found;
 use crate::request::query::Query;
 use crate::request::{Answer, media};
@@ -39,7 +39,7 @@ use crate::respond::Reply;
 use crate::security::AuditTrail;
 use crate::server::{ApiServer, RETRY_AFTER_REFUSAL};
 
-pub use source::{BackupStatus, Past, RecallError, Recalled};
+pub use source::{BackupStatus, Past, RecallError, Recalled, Visit};
 
 const PATH: &str = "/wheelhouse/backup";
 
@@ -55,7 +55,6 @@ pub(crate) struct Request<'a> {
     /// Of the minor that the request began with.
     pub catalogue: &'a Catalogue,
     pub user: &'a User,
-    pub origin: &'a Origin,
     pub query: &'a Query,
     pub body: &'a Bytes,
     pub warnings: &'a Mutex<Vec<String>>,

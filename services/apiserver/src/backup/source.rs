@@ -3,9 +3,12 @@
 use async_trait::async_trait;
 use bytes::Bytes;
 use serde::Serialize;
-use wheelhouse_base::{Moment, Point, Span};
-use wheelhouse_mvcc::Snapshot;
+use wheelhouse_base::{Moment, Point, Revision, Span};
+use wheelhouse_mvcc::{KeyValue, Snapshot};
 use wheelhouse_runtime::budget::Charge;
+
+/// Takes the records that one revision wrote, in the order of its operations. Returns whether it wants more.
+pub type Visit<'a> = dyn FnMut(Revision, &[&KeyValue]) -> bool + Send + 'a;
 
 #[async_trait]
 pub trait Past: Send + Sync + 'static {
@@ -13,6 +16,11 @@ pub trait Past: Send + Sync + 'static {
 
     /// The state at `moment`. It holds at least the records whose keys start with one of `prefixes`; fewer prefixes cost less time and memory.
     async fn recall(&self, moment: Moment, prefixes: &[Bytes]) -> Result<Recalled, RecallError>;
+
+    /// Visits the revisions in `after + 1..=until` that the archive has, in order.
+    async fn replay(&self, _after: Revision, _until: Revision, _visit: &mut Visit<'_>) -> Result<(), RecallError> {
+        Ok(())
+    }
 }
 
 /// What can be restored.

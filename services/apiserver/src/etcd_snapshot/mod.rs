@@ -34,7 +34,7 @@ use crate::resource::{Catalogue, ROOT, Resource, api_version};
 use crate::security::Derived;
 use crate::{repair, stored, version};
 
-pub use request::ExportRequest;
+pub use request::{ExportRequest, audit_read};
 
 /// Translates the records of one state.
 pub struct Export {

@@ -85,7 +85,7 @@ impl Call<'_> {
                 break (admitted, notes);
             }
         };
-        self.trail.annotated(notes.annotations);
+        self.trail.admitted(notes.annotations);
         self.warn(notes.warnings);
         admitted?;
         webhooks::validate(admission, object).await?;

@@ -24,11 +24,11 @@ use super::admission::Admitted;
 use super::transaction::{NO_LEASE, TxnExtras};
 use super::turns::Turn;
 use super::{Call, heartbeats, wording};
+use crate::audit::receipts;
 use crate::encode::{Item, read};
 use crate::request::Answer;
 use crate::resource::Resource;
-use crate::storage::{self, Receipt};
-use crate::{conversion, quota, repair};
+use crate::{conversion, quota, repair, storage};
 
 /// Attempts before a write fails with 409. Each conflict means that another write succeeded.
 const MAX_ATTEMPTS: usize = 32;
@@ -270,14 +270,16 @@ impl Writer<'_> {
             Some(ttl) => server.ttl_leases.current(&server.storage, ttl).await?,
             None => NO_LEASE,
         };
-        let unique = stored.clone().filter(|_| write.effect == Effect::Create).map(|value| Receipt { key: self.key.clone(), value });
+        let created = stored.clone().filter(|_| write.effect == Effect::Create);
         let txn = extras.into_txn(&self.key, write.replaced, stored, lease);
         // Controllers and kubelets retry by themselves, so their frequent writes do not pay for a receipt.
-        let outcome = if self.call.fence.is_some() || is_heartbeat {
-            server.storage.commit(txn, self.call.fence, &self.resource.group_resource).await?
-        } else {
-            server.storage.commit_resolving(txn, base, unique, &self.resource.group_resource).await?
-        };
+        if self.call.fence.is_none() && !(is_heartbeat && write.effect == Effect::Update) {
+            return receipts::commit(self.call, txn, base, &self.key, created, &self.resource.group_resource).await;
+        }
+        let outcome = server.storage.commit(txn, self.call.fence, &self.resource.group_resource).await?;
+        if outcome.succeeded {
+            self.call.trail.seen().committed(&self.key, outcome.revision);
+        }
         Ok(outcome.succeeded.then_some(outcome.revision))
     }
 }

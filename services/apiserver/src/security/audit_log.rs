@@ -1,4 +1,4 @@
-//! The audit log of one cluster: JSON lines in a file that is rotated by size.
+//! The operator's audit log of one cluster: JSON lines in a file that is rotated by size.
 //!
 //! ```text
 //! AuditSink::write (never waits) --bounded queue--> AuditLog::run --> audit.log, audit.log.1, audit.log.2 …
@@ -59,7 +59,17 @@ pub fn audit_log(path: PathBuf) -> (AuditSink, AuditLog) {
 
 impl AuditSink {
     pub fn write(&self, event: &Event) {
-        if self.queue.try_send(event.to_line()).is_err() {
+        self.send(event.to_line());
+    }
+
+    /// Takes an event without its line feed.
+    pub(crate) fn write_line(&self, mut line: Vec<u8>) {
+        line.push(b'\n');
+        self.send(line);
+    }
+
+    fn send(&self, line: Vec<u8>) {
+        if self.queue.try_send(line).is_err() {
             self.dropped.fetch_add(1, Ordering::Relaxed);
         }
     }

@@ -44,9 +44,12 @@ use wheelhouse_mvcc::{KeyRange, Snapshot};
 use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 
+use crate::audit::Auditor;
+
 pub use account::Account;
 pub use audit_log::{AuditLog, AuditSink, audit_log};
 pub use audit_trail::{AuditTrail, Exchange};
+pub(crate) use audit_trail::{Seen, Unanswered};
 pub use closable::{Closable, Closer};
 pub use connection::ConnectionInfo;
 use credentials::CredentialStore;
@@ -68,6 +71,7 @@ pub struct Security {
     policy: View<Policy>,
     pub(crate) nodes: View<crate::pods_by_node::PodsByNode>,
     audit: Option<AuditSink>,
+    pub(crate) auditor: Arc<Auditor>,
     /// Unset in a cluster that belongs to no account.
     pub(crate) members: OnceLock<Arc<Members>>,
     /// Whether nodes are held to their own objects.
@@ -77,6 +81,7 @@ pub struct Security {
 impl Security {
     pub fn new(store: Arc<dyn Store>, clock: Arc<dyn Clock>, credentials: Credentials) -> Self {
         Self {
+            auditor: Auditor::new(Arc::clone(&clock)),
             store,
             clock,
             credentials: CredentialStore::new(credentials),

@@ -9,6 +9,8 @@
 //! makes its compare fail. And another client may have written the same bytes, so that two increments of a counter would both be acknowledged;
 //! the receipt is unique to the transaction.
 //!
+//! The receipt of a client's write also names its author ([`crate::audit`]).
+//!
 //! Only the history of the two keys matters. Builds that do not know them ignore them.
 
 use std::time::Duration;
@@ -24,7 +26,7 @@ use crate::request::Answer;
 
 /// Written only after an unknown outcome. Other writes in flight then fail their compare and retry.
 const EPOCH: &str = "/registry/writes/epoch";
-const RECEIPT: &str = "/registry/writes/receipt";
+const RECEIPT: &str = wheelhouse_access::audit::Receipt::KEY;
 
 /// Long enough for an election. Without a leader after this time, the client gets a 504.
 const RESOLVE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -32,25 +34,24 @@ const RESOLVE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Attempts to advance the epoch. The store waits for a leader in each, so they need no back-off.
 const EPOCH_ATTEMPTS: usize = 4;
 
-/// A key and value that only one transaction writes.
-pub struct Receipt {
-    pub key: Bytes,
-    pub value: Bytes,
+/// A value that only one transaction writes.
+pub enum Receipt {
+    /// A put that the transaction has anyway: a new object with its uid.
+    Object { key: Bytes, value: Bytes },
+    /// A value to put under the key of receipts.
+    Added(Bytes),
 }
 
 impl Storage {
     /// Commits a transaction that was decided on `base`, and resolves an unknown outcome. A lost transaction is reported as a failed compare.
-    ///
-    /// `unique` names a put of the transaction that can serve as its receipt, such as a new object with its uid. Otherwise a receipt is added.
-    pub async fn commit_resolving(&self, txn: Txn, base: &Snapshot, unique: Option<Receipt>, resource: &GroupResource) -> Answer<TxnOutcome> {
+    pub async fn commit_resolving(&self, txn: Txn, base: &Snapshot, receipt: Receipt, resource: &GroupResource) -> Answer<TxnOutcome> {
         let epoch = base.get(EPOCH.as_bytes()).map_or(0, |record| record.mod_revision);
         let mut tracked = txn.clone().if_mod_revision(EPOCH, epoch);
-        let receipt = match unique {
-            Some(receipt) => receipt,
-            None => {
-                let value = Bytes::from(format!("{:x}", rand::random::<u64>()));
+        let (key, value) = match receipt {
+            Receipt::Object { key, value } => (key, value),
+            Receipt::Added(value) => {
                 tracked = tracked.put(RECEIPT, value.clone());
-                Receipt { key: RECEIPT.into(), value }
+                (Bytes::from(RECEIPT), value)
             }
         };
         let committed = self.propose(tracked, None, resource).await;
@@ -58,7 +59,7 @@ impl Storage {
             // A full disk still accepts deletes, but not the receipt.
             Err(CommitError::DiskFull) => Box::pin(self.commit(txn, None, resource)).await,
             Err(CommitError::Unknown(_)) => {
-                match tokio::time::timeout(RESOLVE_TIMEOUT, Box::pin(self.resolve(base.revision(), epoch, &receipt))).await {
+                match tokio::time::timeout(RESOLVE_TIMEOUT, Box::pin(self.resolve(base.revision(), epoch, &key, &value))).await {
                     Ok(Some(outcome)) => Ok(outcome),
                     Ok(None) | Err(_) => txn_outcome(committed, resource),
                 }
@@ -68,11 +69,11 @@ impl Storage {
     }
 
     /// Returns `None` if the outcome stays unknown.
-    async fn resolve(&self, base: Revision, epoch: Revision, receipt: &Receipt) -> Option<TxnOutcome> {
+    async fn resolve(&self, base: Revision, epoch: Revision, key: &Bytes, value: &Bytes) -> Option<TxnOutcome> {
         let advanced = self.advance_epoch(epoch).await?;
         let snapshot = self.store.wait_for(advanced, RESOLVE_TIMEOUT).await.ok()?;
         let mut events = snapshot.history_since(base).ok()?.flat_map(|batch| &batch.events);
-        let revision = events.find(|event| event.kv.key == receipt.key && event.kv.value == receipt.value).map(|event| event.kv.mod_revision);
+        let revision = events.find(|event| event.kv.key == *key && event.kv.value == *value).map(|event| event.kv.mod_revision);
         Some(TxnOutcome { succeeded: revision.is_some(), revision: revision.unwrap_or(advanced), responses: Vec::new() })
     }
 

@@ -196,7 +196,7 @@ impl<'h> Asked<'h> {
         let answer = answer.map_err(|error| Refusal::Failed(format!("failed to call webhook: {error}")))?;
         let mut notes = Notes::default();
         let answered = hook.read(&answer, &uid, &mut notes);
-        call.trail.annotated(notes.annotations);
+        call.trail.admitted(notes.annotations);
         call.warn(notes.warnings);
         answered
     }

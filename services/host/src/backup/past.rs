@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use wheelhouse_apiserver::backup::{BackupStatus, Past, RecallError, Recalled};
+use wheelhouse_apiserver::backup::{BackupStatus, Past, RecallError, Recalled, Visit};
 use wheelhouse_apiserver::frozen::is_frozen;
 use wheelhouse_archive::{Archive, ArchiveError, Archiver, Committed, Selection, Timeline};
 use wheelhouse_base::{Clock, Moment, Point, Revision, SystemClock, rfc3339};
@@ -45,6 +45,11 @@ impl Past for ClusterPast {
 
     async fn recall(&self, moment: Moment, prefixes: &[Bytes]) -> Result<Recalled, RecallError> {
         self.recall_charging(moment, prefixes, Some(&self.transit)).await
+    }
+
+    async fn replay(&self, after: Revision, until: Revision, visit: &mut Visit<'_>) -> Result<(), RecallError> {
+        let Some(archive) = &self.archive else { return Ok(()) };
+        archive.changes(after, until, visit).await.map_err(for_tenant)
     }
 }
 

@@ -29,6 +29,7 @@ mod archiver;
 mod bucket;
 mod canary;
 mod catalog;
+mod changes;
 mod codec;
 mod envelope;
 mod error;

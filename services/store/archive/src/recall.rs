@@ -116,7 +116,7 @@ impl Archive {
         Ok(Recalled { point, state, charge, is_last: false })
     }
 
-    fn downloads(&self, names: Vec<Name>) -> impl Stream<Item = (Name, Result<Bytes, ArchiveError>)> + Send + Unpin {
+    pub(crate) fn downloads(&self, names: Vec<Name>) -> impl Stream<Item = (Name, Result<Bytes, ArchiveError>)> + Send + Unpin {
         stream::iter(names).map(move |name| async move { (name, self.download(name).await) }).buffered(AT_ONCE).boxed()
     }
 

@@ -10,6 +10,7 @@ use crate::backend::Backend;
 use crate::convert::{self, range_answer, responses};
 use crate::generated::etcdserverpb::kv_server::Kv;
 use crate::generated::etcdserverpb::{self as pb, request_op};
+use crate::snapshot::Read;
 use crate::status::ApiError;
 
 /// A range is encoded in one piece, on a host that other clusters share.
@@ -108,6 +109,7 @@ fn is_serializable(request: &pb::TxnRequest) -> bool {
 #[tonic::async_trait]
 impl Kv for KvService {
     async fn range(&self, request: Request<pb::RangeRequest>) -> Result<Response<pb::RangeResponse>, Status> {
+        self.0.snapshots.admit_read(Read::Range, &request.get_ref().key, &request.get_ref().range_end).await?;
         Ok(Response::new(KvService::range(self, request.get_ref()).await?))
     }
 

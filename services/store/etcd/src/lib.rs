@@ -35,7 +35,7 @@ pub mod generated {
 pub use admin::ETCD_VERSION;
 pub use backend::{Identity, Member};
 pub use expiry::Expiry;
-pub use snapshot::{Admission, SnapshotPolicy};
+pub use snapshot::{Admission, Read, SnapshotPolicy};
 
 use std::sync::Arc;
 

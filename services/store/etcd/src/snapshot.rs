@@ -38,11 +38,23 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// Bounds a client that reads just enough. A cluster of 8 GiB needs 2.4 MB/s.
 const TOTAL_TIMEOUT: Duration = Duration::from_secs(3600);
 
-/// Decides who gets a snapshot, and what is in it.
+/// Decides who gets a snapshot, and what is in it. Also sees every other read of keys.
 #[tonic::async_trait]
 pub trait SnapshotPolicy: Send + Sync + 'static {
     /// Admits or refuses a request for a snapshot of `state`, which is current.
     async fn admit(&self, request: MetadataMap, state: &Snapshot) -> Result<Admission, Status>;
+
+    /// Admits or refuses a range or a new watch, before it runs. The keys are those of the request.
+    async fn admit_read(&self, _read: Read, _key: &[u8], _range_end: &[u8]) -> Result<(), Status> {
+        Ok(())
+    }
+}
+
+/// How a client reads keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Read {
+    Range,
+    Watch,
 }
 
 /// What one snapshot is written with.

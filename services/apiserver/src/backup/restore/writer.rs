@@ -160,7 +160,7 @@ impl<'a> Write<'a> {
             body: if method == Method::DELETE { Bytes::new() } else { object.to_string().into() },
             received: request.server.clock.now(),
             warnings: Mutex::default(),
-            trail: AuditTrail::default(),
+            trail: request.trail.child(),
         }
     }
 
@@ -194,18 +194,10 @@ impl<'a> Write<'a> {
         if dry_run {
             return;
         }
-        self.trail.authenticated(self.request.user);
+        self.request.trail.include(&self.trail);
         let failure = outcome.as_ref().err().map(Box::as_ref);
-        let exchange = Exchange {
-            id: &uuid::Uuid::new_v4().to_string(),
-            info: &self.info,
-            uri: &self.info.path,
-            headers: &self.headers,
-            peer: self.request.origin.peer(),
-            code: failure.map_or(success, |status| status.code),
-            failure,
-            received: self.received,
-        };
+        let code = failure.map_or(success, |status| status.code);
+        let exchange = Exchange { code, failure, ..Exchange::new(&self.info, &self.info.path, &self.headers, self.received) };
         self.request.server.security.record(&self.trail, &exchange);
     }
 }

@@ -14,6 +14,7 @@ use crate::convert::watch_range;
 use crate::generated::etcdserverpb as pb;
 use crate::generated::etcdserverpb::watch_create_request::FilterType;
 use crate::generated::etcdserverpb::watch_request::RequestUnion;
+use crate::snapshot::Read;
 
 /// Watches per stream. A kube-apiserver opens one per resource, a client library a few; this bounds the tasks that one peer can start.
 const MAX_WATCHES: usize = 10_000;
@@ -77,6 +78,9 @@ impl Session {
         }
         if self.watches.len() == MAX_WATCHES {
             return self.answer(refused("etcdserver: too many requests")).await;
+        }
+        if let Err(refusal) = self.backend.snapshots.admit_read(Read::Watch, &request.key, &request.range_end).await {
+            return self.answer(refused(refusal.message())).await;
         }
         let watch_id = self.id_for(request.watch_id);
         let after = match request.start_revision {

@@ -1,0 +1,200 @@
+//! Commits the author of a client's write with the write, and reads authors back from the history.
+//!
+//! The history is the store's own where that reaches, and the archive's before it. A daily state has no history, and so no authors.
+
+use bytes::Bytes;
+use wheelhouse_access::audit::{Entry, EventStage, Receipt, annotation};
+use wheelhouse_base::{Revision, Timestamp};
+use wheelhouse_meta::gvk::GroupResource;
+use wheelhouse_mvcc::{KeyValue, Snapshot, Txn};
+
+use crate::backup::RecallError;
+use crate::registry::Call;
+use crate::request::Answer;
+use crate::server::ApiServer;
+use crate::storage;
+
+/// Bounds the memory of [`Receipts`] to about 15 MB.
+const MAX_ENTRIES: usize = 50_000;
+
+/// Up to this many revisions are read without a CPU slot.
+const LIGHT_REVISIONS: Revision = 1000;
+
+/// A transaction that has been proposed and may still commit.
+pub struct InFlight {
+    /// It commits after this revision.
+    pub base: Revision,
+    pub key: Bytes,
+    pub receipt: Bytes,
+}
+
+/// The writes in a range of revisions that must have an audit event.
+#[derive(Debug, Default)]
+pub struct Receipts {
+    /// Oldest first. The writes of one request share an audit id.
+    pub entries: Vec<Committed>,
+    /// Receipts of older builds, which name no author.
+    pub anonymous: u64,
+    /// The last revision that this covers.
+    pub reached: Revision,
+    /// Some revisions are in neither the history nor the archive.
+    pub unknown: bool,
+}
+
+/// One write and its author.
+#[derive(Clone, Debug)]
+pub struct Committed {
+    pub revision: Revision,
+    key: Box<[u8]>,
+    /// Copied, so that it does not keep a segment of the archive in memory.
+    receipt: Box<[u8]>,
+}
+
+impl Committed {
+    pub(crate) fn new(revision: Revision, key: &[u8], receipt: &[u8]) -> Self {
+        Self { revision, key: key.into(), receipt: receipt.into() }
+    }
+
+    pub(crate) fn receipt(&self) -> Receipt<'_> {
+        Receipt::parse(&self.receipt).unwrap_or_default()
+    }
+
+    pub fn audit_id(&self) -> &str {
+        self.receipt().audit_id
+    }
+
+    pub fn time(&self) -> Timestamp {
+        self.receipt().time
+    }
+
+    /// The event that replaces a lost one.
+    pub fn to_entry(&self) -> Entry {
+        let receipt = self.receipt();
+        receipt.to_entry(&String::from_utf8_lossy(&self.key), self.revision).annotated(annotation::REPLICA, receipt.replica.to_string())
+    }
+}
+
+/// Commits a client's transaction, whose first operation is on `key`, together with its receipt. Returns its revision, or `None` after a conflict.
+///
+/// `created` is the value of a new object. A create from inside the process has no author, and uses that value as its receipt.
+pub async fn commit(
+    call: &Call<'_>,
+    txn: Txn,
+    base: &Snapshot,
+    key: &Bytes,
+    created: Option<Bytes>,
+    resource: &GroupResource,
+) -> Answer<Option<Revision>> {
+    let (storage, trail) = (&call.server.storage, call.trail);
+    let receipt = match (trail.peer(), created) {
+        (None, Some(value)) => storage::Receipt::Object { key: key.clone(), value },
+        (None, None) => storage::Receipt::Added(Receipt { nonce: rand::random(), ..Receipt::default() }.encode().into()),
+        (Some(peer), _) => {
+            let receipt = authored(call, &peer.ip().to_string());
+            trail.seen().in_flight = Some(InFlight { base: base.revision(), key: key.clone(), receipt: receipt.clone() });
+            storage::Receipt::Added(receipt)
+        }
+    };
+    let outcome = storage.commit_resolving(txn, base, receipt, resource).await;
+    let mut seen = trail.seen();
+    // Only an unknown outcome is a timeout.
+    if !outcome.as_ref().is_err_and(|status| status.code == 504) {
+        seen.in_flight = None;
+    }
+    let outcome = outcome?;
+    if outcome.succeeded {
+        seen.committed(key, outcome.revision);
+    }
+    Ok(outcome.succeeded.then_some(outcome.revision))
+}
+
+fn authored(call: &Call<'_>, address: &str) -> Bytes {
+    let (auditor, info) = (&call.server.security.auditor, call.info);
+    let has_event = auditor.verdict(call.trail, info).records(EventStage::ResponseComplete);
+    let seen = call.trail.seen();
+    let user = seen.user.as_ref().unwrap_or(call.user);
+    let receipt = Receipt {
+        nonce: rand::random(),
+        replica: auditor.recorder.get().filter(|_| has_event).map_or(0, |(_, replica)| *replica),
+        time: call.now,
+        audit_id: call.trail.id(),
+        user: &user.name,
+        impersonated: seen.impersonated.as_ref().map_or("", |impersonated| impersonated.user.name.as_str()),
+        verb: &info.verb,
+        version: &info.version,
+        // The object of a Binding is its pod.
+        subresource: if info.group.is_empty() && info.resource == "bindings" { "binding" } else { &info.subresource },
+        address,
+        issued_by: user.groups.iter().find_map(|group| group.strip_prefix(Receipt::ISSUED_BY_GROUP)).unwrap_or_default(),
+    };
+    receipt.encode().into()
+}
+
+/// The receipt among the records of one revision.
+pub fn receipt_of<'a>(records: &[&'a KeyValue]) -> Option<&'a [u8]> {
+    records.iter().copied().rfind(|record| record.key == Receipt::KEY).map(|record| &record.value[..])
+}
+
+/// Calls `visit` with the records of each revision in `after + 1..=until`, in order, until it returns false. Skips revisions that cannot be read.
+pub async fn replay(
+    server: &ApiServer,
+    after: Revision,
+    until: Revision,
+    mut visit: impl FnMut(Revision, &[&KeyValue]) -> bool + Send,
+) -> Result<(), RecallError> {
+    let state = server.store().wait_for(until, std::time::Duration::from_secs(3)).await;
+    let state = state.map_err(|error| RecallError::Unavailable(error.to_string()))?;
+    let compacted = state.history_start().saturating_sub(1).min(until);
+    if let Some(past) = server.past().filter(|_| after < compacted) {
+        let mut continues = true;
+        let mut visit_archived = |revision: Revision, records: &[&KeyValue]| {
+            continues = visit(revision, records);
+            continues
+        };
+        past.replay(after, compacted, &mut visit_archived).await?;
+        if !continues {
+            return Ok(());
+        }
+    }
+    let from = after.max(compacted);
+    let mut visit_history = move || {
+        let mut records: Vec<&KeyValue> = Vec::new();
+        for batch in state.history_since(from).into_iter().flatten().take_while(|batch| batch.revision <= until) {
+            records.clear();
+            records.extend(batch.events.iter().map(|event| &*event.kv));
+            if !visit(batch.revision, &records) {
+                return;
+            }
+        }
+    };
+    if until.saturating_sub(from) <= LIGHT_REVISIONS {
+        visit_history();
+    } else {
+        server.cpu().compute("history", visit_history).await;
+    }
+    Ok(())
+}
+
+impl ApiServer {
+    /// The writes of all replicas in `after + 1..=until` for which their policy asked for a `ResponseComplete` event. May stop before `until`.
+    pub async fn receipts(&self, after: Revision, until: Revision) -> Result<Receipts, RecallError> {
+        // No write has the first revision.
+        let mut found = Receipts { reached: after.max(1), ..Receipts::default() };
+        let visit = |revision: Revision, records: &[&KeyValue]| {
+            found.unknown |= revision > found.reached + 1;
+            found.reached = revision;
+            match receipt_of(records).map(|value| (value, Receipt::parse(value))) {
+                Some((value, Some(receipt))) if receipt.replica != 0 => found.entries.push(Committed::new(revision, &records[0].key, value)),
+                Some((_, None)) => found.anonymous += 1,
+                _ => {}
+            }
+            found.entries.len() < MAX_ENTRIES
+        };
+        replay(self, after, until, visit).await?;
+        if found.entries.len() < MAX_ENTRIES && found.reached < until {
+            found.unknown = true;
+            found.reached = until;
+        }
+        Ok(found)
+    }
+}
