@@ -4,6 +4,7 @@
 
 mod metrics;
 mod prometheus;
+mod operator;
 mod usage;
 
 use std::time::Duration;

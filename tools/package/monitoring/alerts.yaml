@@ -84,3 +84,50 @@ groups:
         for: 15m
         labels: {severity: info}
         annotations: {summary: "Cluster {{ $labels.cluster }} rejects requests with 429."}
+      - alert: WheelhouseDiskLow
+        expr: wheelhouse_host_disk_free_bytes - wheelhouse_host_disk_reserve_bytes < 0.1 * wheelhouse_host_disk_size_bytes
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Host {{ $labels.instance }} refuses writes once another tenth of its disk is used."}
+      - alert: WheelhouseDiskFillingUp
+        expr: predict_linear(wheelhouse_host_disk_free_bytes[6h], 86400) < wheelhouse_host_disk_reserve_bytes
+          and (wheelhouse_host_disk_free_bytes < 0.5 * wheelhouse_host_disk_size_bytes)
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: "At this rate, the disk of host {{ $labels.instance }} is full within a day."}
+      - alert: WheelhouseDiskSlow
+        expr: histogram_quantile(0.99, rate(wheelhouse_host_disk_sync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "The slowest 1 % of the disk syncs of host {{ $labels.instance }} take over 100 ms."}
+      - alert: WheelhouseCertificateExpiring
+        expr: wheelhouse_certificate_expiration_timestamp_seconds - time() < 14 * 86400
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "The certificate {{ $labels.certificate }} of {{ $labels.instance }} expires within 14 days."}
+      - alert: WheelhouseClusterCaExpiring
+        expr: max by (cluster) (wheelhouse_cluster_ca_expiration_timestamp_seconds) - time() < 90 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The CA of cluster {{ $labels.cluster }} expires within 90 days."}
+      - alert: WheelhouseAuditBehind
+        expr: max by (cluster) (wheelhouse_audit_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Audit events of cluster {{ $labels.cluster }} have waited over a minute for the bucket."}
+      - alert: WheelhouseAuditEventsLost
+        expr: increase(wheelhouse_audit_events_lost_total[15m]) > 0 or (increase(wheelhouse_api_audit_events_lost_total[15m]) > 0)
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} drops audit events."}
+      - alert: WheelhouseTenantApiDown
+        expr: up{job="wheelhouse-api"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "Tenant API {{ $labels.instance }} does not answer."}
+      - alert: WheelhouseTenantApiErrors
+        expr: sum by (instance) (rate(wheelhouse_api_requests_total{code=~"5.."}[5m]))
+          / sum by (instance) (rate(wheelhouse_api_requests_total[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "More than 5 % of the requests to tenant API {{ $labels.instance }} fail."}

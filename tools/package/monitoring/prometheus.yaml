@@ -9,3 +9,6 @@ scrape_configs:
   - job_name: wheelhouse-endpoint
     static_configs:
       - targets: ["127.0.0.1:9443"]
+  - job_name: wheelhouse-api
+    static_configs:
+      - targets: ["127.0.0.1:9442"]
