@@ -180,14 +180,13 @@ impl Delivery {
 
     async fn until(&self, is_done: impl Fn(&State, u64) -> bool) {
         self.wake();
-        let (wake, wanted) = (*self.wakes.borrow(), self.wanted());
-        // A worker that has not started yet has no state.
-        let is_over = |key: &Key, states: &BTreeMap<Key, State>| match states.get(key) {
-            Some(state) => is_done(state, wake),
-            None => !self.wanted().iter().any(|destination| key_of(destination) == *key),
+        let wake = *self.wakes.borrow();
+        let is_over = |states: &BTreeMap<Key, State>| {
+            let have_started = self.wanted().iter().all(|destination| states.contains_key(&key_of(destination)));
+            have_started && states.values().all(|state| is_done(state, wake))
         };
         let mut states = self.states.subscribe();
-        let _ = states.wait_for(|states| wanted.iter().all(|destination| is_over(&key_of(destination), states))).await;
+        let _ = states.wait_for(is_over).await;
     }
 
     /// Starts a worker for each new destination. Workers end by themselves.

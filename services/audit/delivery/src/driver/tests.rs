@@ -272,3 +272,14 @@ async fn a_mended_destination_receives_the_backlog() {
     pass(7200).await;
     assert_eq!((world.received("siem2"), world.losses().len()), (vec![2, 3], 0));
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_last_events_of_a_deleted_account_are_delivered_for_an_hour() {
+    let (world, _leader) = World::with_siem(Mood::Accepts);
+    world.events(1).await;
+    world.destinations.send_replace(Arc::default());
+    world.events(1).await;
+    pass(3600).await;
+    world.events(1).await;
+    assert_eq!(world.received("siem1"), [1, 2]);
+}

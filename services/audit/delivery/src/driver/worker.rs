@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 use wheelhouse_base::{Backoff, Timestamp};
-use wheelhouse_kinds::fleet::destinations::Destination;
+use wheelhouse_kinds::fleet::destinations::{Destination, REMOVED_FOR};
 
 use super::positions::Position;
 use super::{Delivery, Loss, Reader, State, key_of};
@@ -54,12 +54,25 @@ pub(super) struct Worker<'a> {
     /// Halved whenever the receiver finds a request too large.
     batch_bytes: usize,
     failing_since: Option<Timestamp>,
+    /// When the account was found deleted.
+    orphaned: Option<Timestamp>,
 }
 
 impl<'a> Worker<'a> {
     pub fn new(delivery: &'a Delivery, destination: Destination) -> Self {
         let batch_bytes = MAX_BATCH_BYTES;
-        Self { delivery, destination, position: None, skipped: 0, reader: None, outlet: None, retry_until: None, batch_bytes, failing_since: None }
+        Self {
+            delivery,
+            destination,
+            position: None,
+            skipped: 0,
+            reader: None,
+            outlet: None,
+            retry_until: None,
+            batch_bytes,
+            failing_since: None,
+            orphaned: None,
+        }
     }
 
     /// Returns when the destination's hour after its removal is over.
@@ -108,8 +121,14 @@ impl<'a> Worker<'a> {
     /// Takes the entry as it is now. Returns whether it is still owed events.
     fn refresh(&mut self) -> bool {
         let key = key_of(&self.destination);
-        let found = self.delivery.wanted().into_iter().find(|other| key_of(other) == key);
-        found.map(|destination| self.destination = destination).is_some()
+        if let Some(destination) = self.delivery.wanted().into_iter().find(|other| key_of(other) == key) {
+            (self.destination, self.orphaned) = (destination, None);
+            return true;
+        }
+        // The whole object goes only with its account, whose deletion is still to be delivered.
+        let (listed, now) = (self.delivery.listed(), self.delivery.clock.now());
+        let is_orphan = listed.metadata.resource_version.is_none() && listed.spec.destinations.is_empty();
+        is_orphan && now < self.destination.removed.unwrap_or(*self.orphaned.get_or_insert(now)).plus(REMOVED_FOR)
     }
 
     /// Delivers one page. Returns whether it was the last.
