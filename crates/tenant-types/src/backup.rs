@@ -41,6 +41,7 @@ pub struct Diff {
     #[schema(value_type = foreign::Point)]
     pub to: Point,
     /// The objects that differ.
+    #[schema(value_type = Vec<AuthoredChange>)]
     pub changes: Vec<Change>,
 }
 
@@ -78,6 +79,54 @@ pub struct Change {
     pub after: Option<Value>,
 }
 
+/// An object that differs between two moments, and who wrote it.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, ToSchema)]
+#[schema(as = Change)]
+pub struct AuthoredChange {
+    /// What happened to the object.
+    pub change: ChangeKind,
+    #[serde(flatten)]
+    pub object: ObjectName,
+    /// The field managers whose entries changed.
+    #[serde(default)]
+    pub by: Vec<String>,
+    /// The last ten requests of clients that wrote the object, oldest first. Controllers are not listed, nor is what only daily states cover.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub authors: Vec<Author>,
+    /// The object at `from`.
+    #[schema(value_type = Option<Object>)]
+    pub before: Option<Value>,
+    /// The object at `to`.
+    #[schema(value_type = Option<Object>)]
+    pub after: Option<Value>,
+}
+
+/// A request that wrote an object.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(default, rename_all = "camelCase")]
+pub struct Author {
+    /// The authenticated user.
+    pub user: String,
+    /// The user that the request acted as.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub impersonated_user: Option<String>,
+    /// The key or person that created the user's kubeconfig.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub issued_by: Option<String>,
+    /// The request's verb.
+    pub verb: String,
+    /// The request's subresource, such as `scale` or `eviction`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub subresource: Option<String>,
+    /// When the request ran, in RFC 3339.
+    pub time: String,
+    /// The ID of the request's audit event.
+    #[serde(rename = "auditID")]
+    pub audit_id: String,
+    /// The revision just before the write. Restoring it undoes the write.
+    pub revision: u64,
+}
+
 open_enum! {
     /// What happened to an object.
     ChangeKind { Created, Changed, Deleted }
@@ -104,7 +153,7 @@ pub struct RestoreObjectsRequest {
     /// Selects the objects of one namespace. Required without `kinds`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
-    /// Selects kinds, as kubectl names them, such as `deployments` or `widgets.example.com`. Defaults to all kinds.
+    /// Selects kinds, as kubectl names them, such as `deployments` or `widgets.example.com`, or one object, as `deployments/web`. Defaults to all kinds.
     #[serde(default)]
     pub kinds: Vec<String>,
     /// Deletes and creates objects whose immutable fields differ.

@@ -42,8 +42,8 @@ pub use wheelhouse_kinds::fleet::limits::Usage as LimitUsage;
 pub use account::{ApiKey, ApiKeyRequest, FirstApiKey, NewApiKey, NewTenant, Quota, RoleKeyRequest, Scope, SignUp, Tenant};
 pub use audit::{AuditEvent, AuditPage, AuditPolicy, AuditPolicyRequest, AuditQuery, ISSUED_BY_GROUP, describe_author};
 pub use backup::{
-    Backup, Change, ChangeKind, DeletedCluster, DeletedClusters, Diff, Export, ObjectName, RestoreAction, RestoreObjectsRequest, RestoreRequest,
-    RestoredObject, RestoredObjects, UndeleteRequest,
+    Author, AuthoredChange, Backup, Change, ChangeKind, DeletedCluster, DeletedClusters, Diff, Export, ObjectName, RestoreAction,
+    RestoreObjectsRequest, RestoreRequest, RestoredObject, RestoredObjects, UndeleteRequest,
 };
 pub use cluster::{
     CloneSource, Cluster, ClusterAccessRequest, ClusterPatch, ClusterRequest, ClusterState, Network, NetworkRequest, Restore, Usage, UsageSample,
