@@ -1,5 +1,6 @@
-//! Which objects a request is about: a namespace, and kinds as kubectl names them.
+//! Which objects a request is about: a namespace, and kinds or single objects as kubectl names them (`deployments`, `deploy/web`).
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use wheelhouse_meta::Status;
@@ -18,6 +19,8 @@ pub struct Selection {
     namespace: String,
     /// In lower case. Empty for all kinds.
     terms: Vec<String>,
+    /// For each term, the one object that it names, if it does.
+    names: Vec<Option<String>>,
     /// Kinds that are never selected, so that they are not even read.
     skips: fn(&ObjectType) -> bool,
 }
@@ -28,14 +31,22 @@ impl Selection {
         if let Some(why) = dns1123_label(namespace).first().filter(|_| !namespace.is_empty()) {
             return Err(Status::bad_request(format!("invalid namespace {namespace:?}: {why}")).into());
         }
-        let terms: Vec<String> = kinds.flat_map(|list| list.split(',')).take(MAX_KINDS + 1).map(|term| term.trim().to_lowercase()).collect();
+        let split = |term: &str| match term.split_once('/') {
+            Some((kind, name)) => (kind.to_lowercase(), Some(name.to_owned())),
+            None => (term.to_lowercase(), None),
+        };
+        let (terms, names): (Vec<String>, Vec<Option<String>>) =
+            kinds.flat_map(|list| list.split(',')).take(MAX_KINDS + 1).map(|term| split(term.trim())).unzip();
         if terms.len() > MAX_KINDS {
             return Err(Status::bad_request(format!("at most {MAX_KINDS} kinds can be named")).into());
         }
         if terms.iter().any(String::is_empty) {
             return Err(Status::bad_request("a kind must not be empty").into());
         }
-        Ok(Self { namespace: namespace.to_owned(), terms, skips: |_| false })
+        if let Some(name) = names.iter().flatten().find(|name| name.is_empty() || name.contains('/')) {
+            return Err(Status::bad_request(format!("invalid object name {name:?}: expected KIND or KIND/NAME")).into());
+        }
+        Ok(Self { namespace: namespace.to_owned(), terms, names, skips: |_| false })
     }
 
     pub fn from_query(query: &Query) -> Answer<Self> {
@@ -60,8 +71,15 @@ impl Selection {
         self.terms.is_empty() || !self.terms.iter().all(|term| builtin.iter().any(|known| known.is_named(term)))
     }
 
-    /// Refuses a term that names nothing in any of these states.
+    /// Refuses a term that names nothing in any of these states, and a namespaced object without its namespace.
     pub fn check(&self, states: &[&Types]) -> Answer<()> {
+        for (term, name) in self.terms.iter().zip(&self.names).filter(|_| self.namespace.is_empty()) {
+            if let Some(name) = name
+                && states.iter().flat_map(|types| resolve(term, types)).any(|known| known.namespaced)
+            {
+                return Err(Status::bad_request(format!("{term}/{name} needs a namespace")).into());
+            }
+        }
         match self.terms.iter().find(|term| states.iter().all(|types| resolve(term, types).is_empty())) {
             Some(term) => Err(Status::bad_request(format!("the cluster has no kind {term:?}, and had none at that moment")).into()),
             None => Ok(()),
@@ -75,9 +93,20 @@ impl Selection {
 
     /// The selected keys of each kind. As in kubectl, the namespace does not narrow a cluster-scoped kind that is named.
     pub fn ranges(&self, types: &Types) -> Vec<(Arc<ObjectType>, KeyRange)> {
-        let named: Vec<&Arc<ObjectType>> = self.terms.iter().flat_map(|term| resolve(term, types)).collect();
-        let selected = types.iter().filter(|known| self.terms.is_empty() || named.iter().any(|other| Arc::ptr_eq(known, other)));
-        selected.filter(|known| !(self.skips)(known)).filter_map(|known| Some((Arc::clone(known), self.range(known)?))).collect()
+        let mut named: Vec<(&Arc<ObjectType>, Option<&str>)> = Vec::new();
+        for (term, name) in self.terms.iter().zip(&self.names) {
+            named.extend(resolve(term, types).into_iter().map(|known| (known, name.as_deref())));
+        }
+        let mut ranges = Vec::new();
+        for known in types.iter().filter(|known| !(self.skips)(known)) {
+            let names: BTreeSet<Option<&str>> = named.iter().filter(|(other, _)| Arc::ptr_eq(known, other)).map(|(_, name)| *name).collect();
+            if self.terms.is_empty() || names.contains(&None) {
+                ranges.extend(self.range(known).map(|range| (Arc::clone(known), range)));
+            } else {
+                ranges.extend(names.into_iter().flatten().map(|name| (Arc::clone(known), KeyRange::key(known.key(&self.namespace, name)))));
+            }
+        }
+        ranges
     }
 
     fn range(&self, of: &ObjectType) -> Option<KeyRange> {
@@ -120,6 +149,9 @@ mod tests {
         assert_eq!(prefixes("events.events.k8s.io"), ["/registry/core/events/web/"]);
         assert_eq!(prefixes("ns,pv"), ["/registry/core/namespaces/web", "/registry/core/persistentvolumes/"]);
         assert!(prefixes("all").iter().any(|prefix| prefix == "/registry/core/services/web/"));
+        assert_eq!(prefixes("deploy/a,deployments/a,clusterroles/Ab"), prefixes("clusterroles/Ab,deploy/a"));
+        assert_eq!(prefixes("deploy/b,deploy/a"), ["/registry/apps/deployments/web/a", "/registry/apps/deployments/web/b"]);
+        assert_eq!(prefixes("deploy/a,deploy"), ["/registry/apps/deployments/web/"]);
         assert!(prefixes("deployments.batch").is_empty());
     }
 }

@@ -60,7 +60,7 @@ pub struct Restore {
     // An unset shell variable must not widen the restore.
     #[arg(short, long, value_parser = NonEmptyStringValueParser::new())]
     pub namespace: Option<String>,
-    /// Restore only objects of these kinds, such as deployments,configmaps
+    /// Restore only objects of these kinds, such as deployments,configmaps, or single ones, such as deployments/web
     #[arg(long = "kind", value_name = "KIND,…", value_delimiter = ',', value_parser = NonEmptyStringValueParser::new())]
     pub kinds: Vec<String>,
     /// Delete and create again the objects whose immutable fields differ. Needs --namespace or --kind.
@@ -119,7 +119,7 @@ pub struct Filter {
     /// Only objects of this namespace.
     #[arg(short, long, value_parser = NonEmptyStringValueParser::new())]
     pub namespace: Option<String>,
-    /// Only objects of these kinds, named as for kubectl. Defaults to all kinds.
+    /// Only objects of these kinds, or single ones (deploy/web), named as for kubectl. Defaults to all kinds.
     #[arg(value_name = "KIND", value_delimiter = ',', value_parser = NonEmptyStringValueParser::new())]
     pub kinds: Vec<String>,
 }
