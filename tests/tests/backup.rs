@@ -79,12 +79,14 @@ fn run(command: &mut Command) -> Ran {
     Ran::of_output(command.output().unwrap())
 }
 
-/// Waits until a host has logged a snapshot request with this status code, and returns its event.
-fn audit_event(service: &Service, cluster: &str, code: u16) -> Value {
-    until(&format!("a snapshot with code {code} is audited"), SOON, || {
+const SNAPSHOT: &str = "/etcdserverpb.Maintenance/Snapshot";
+
+/// Waits until a host has logged a request with this URI and status code, and returns its event.
+fn audit_event(service: &Service, cluster: &str, uri: &str, code: u16) -> Value {
+    until(&format!("{uri} with code {code} is audited"), SOON, || {
         let logs = HOSTS.map(|host| std::fs::read_to_string(service.data().join(host).join("audit").join(cluster).join("audit.log")));
         let mut events = logs.iter().flatten().flat_map(|log| log.lines()).filter_map(|line| serde_json::from_str::<Value>(line).ok());
-        events.find(|event| event["requestURI"] == "/etcdserverpb.Maintenance/Snapshot" && event["responseStatus"]["code"] == code)
+        events.find(|event| event["requestURI"] == uri && event["responseStatus"]["code"] == code)
     })
 }
 
@@ -106,7 +108,10 @@ fn a_snapshot_restores_in_etcd_and_is_authorized_and_audited() {
     until("the snapshot is saved", SOON, || (folder.etcdctl(&proxy, "snapshot save demo.db").code == 0).then_some(()));
     let sealed = folder.etcdctl(&proxy, "get /registry/core/secrets/default/login --print-value-only").ok();
     assert!(sealed.starts_with("sealed"), "{sealed}");
-    let event = audit_event(&service, cluster, 200);
+    let receipt = folder.etcdctl(&proxy, "get /registry/writes/receipt --print-value-only").ok();
+    assert!(receipt.starts_with("sealed"), "{receipt}");
+    audit_event(&service, cluster, "/etcdserverpb.KV/Range?key=/registry/core/secrets/default/login", 200);
+    let event = audit_event(&service, cluster, SNAPSHOT, 200);
     assert!(event["user"]["username"].as_str().unwrap().starts_with("tenant:"), "{event}");
     assert_eq!((&event["verb"], &event["objectRef"]["resource"]), (&json!("list"), &json!("*")));
 
@@ -134,7 +139,7 @@ fn a_snapshot_restores_in_etcd_and_is_authorized_and_audited() {
         until("another user is refused", SOON, || {
             as_another_user(&proxy, "snapshot save other.db").err.contains("--snapshots-for-all").then_some(())
         });
-        audit_event(&service, cluster, 403);
+        audit_event(&service, cluster, SNAPSHOT, 403);
         let shared = folder.proxy(&tenant, &["--snapshots-for-all"]);
         until("another user saves a snapshot", SOON, || (as_another_user(&shared, "snapshot save other.db").code == 0).then_some(()));
     } else {

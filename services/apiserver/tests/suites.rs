@@ -10,6 +10,8 @@ mod add_ons;
 mod aggregation;
 #[path = "as_sent.rs"]
 mod as_sent;
+#[path = "audit/main.rs"]
+mod audit;
 #[path = "backup/main.rs"]
 mod backup;
 #[path = "certificates/main.rs"]

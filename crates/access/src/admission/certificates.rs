@@ -148,15 +148,17 @@ mod tests {
 
     #[test]
     fn nobody_asks_for_a_master() {
-        let asking = |organization: &str, signer: &str| {
+        let asking_as = |name: &str, organization: &str, signer: &str| {
             let mut params = CertificateParams::default();
             params.distinguished_name = DistinguishedName::new();
-            params.distinguished_name.push(DnType::CommonName, "jane");
+            params.distinguished_name.push(DnType::CommonName, name);
             params.distinguished_name.push(DnType::OrganizationName, organization);
             let pem = params.serialize_request(&KeyPair::generate().unwrap()).unwrap().pem().unwrap();
             let object = json!({"metadata": {"name": "c"}, "spec": {"signerName": signer, "request": STANDARD.encode(pem)}});
             run(Operation::Create, "", None, &object, &[])
         };
+        assert!(asking_as("wheelhouse:tenant-api", "dev", CLIENT_SIGNER).unwrap_err().ends_with("is reserved for the service"));
+        let asking = |organization: &str, signer: &str| asking_as("jane", organization, signer);
         assert_eq!(asking("dev", CLIENT_SIGNER), Ok(()));
         assert_eq!(asking("system:masters", "example.com/x"), Ok(()));
         let why = "use of kubernetes.io/kube-apiserver-client signer with system:masters group is not allowed";

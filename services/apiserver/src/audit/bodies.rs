@@ -3,10 +3,10 @@
 //! Only the registry's requests have bodies in their events. Streams, aggregated APIs and paths outside the API groups have none, so neither do
 //! backups and imports. A body is measured before it is decoded, and a list is read only up to the cap.
 
-use std::io::Read;
+use std::io::Write;
 
 use bytes::Bytes;
-use flate2::read::MultiGzDecoder;
+use flate2::write::MultiGzDecoder;
 use http::header::CONTENT_ENCODING;
 use serde_json::Value;
 use wheelhouse_access::audit::Verdict;
@@ -58,8 +58,7 @@ pub async fn keep_request(call: &Call<'_>, verdict: Verdict) {
     // A patch is not an object.
     let omit_managed_fields = verdict.omit_managed_fields && call.info.verb != "patch";
     let content_type = media::content_type(call.headers);
-    let kept =
-        keep(call, Encoded { pieces: std::slice::from_ref(call.body), content_type: &content_type, is_gzip: false, omit_managed_fields }).await;
+    let kept = keep(call, Encoded { pieces: std::slice::from_ref(call.body), content_type: &content_type, omit_managed_fields }).await;
     call.trail.seen().request = Some(kept);
 }
 
@@ -68,11 +67,12 @@ pub async fn keep_response(call: &Call<'_>, verdict: Verdict, mut reply: Reply) 
     if call.streaming.is_some() {
         return reply;
     }
-    let (pieces, body) = peek(reply.body);
+    let is_gzip = reply.headers.iter().any(|(name, _)| *name == CONTENT_ENCODING);
+    let (pieces, body) = peek(reply.body, is_gzip);
     reply.body = body;
     if !pieces.is_empty() {
-        let (content_type, is_gzip) = (reply.content_type, reply.headers.iter().any(|(name, _)| *name == CONTENT_ENCODING));
-        let kept = keep(call, Encoded { pieces: &pieces, content_type, is_gzip, omit_managed_fields: verdict.omit_managed_fields }).await;
+        let content_type = reply.content_type;
+        let kept = keep(call, Encoded { pieces: &pieces, content_type, omit_managed_fields: verdict.omit_managed_fields }).await;
         call.trail.seen().response = Some(kept);
     }
     reply
@@ -89,8 +89,9 @@ pub fn of_failure(status: &Status, info: &RequestInfo) -> Kept {
     checked(serde_json::to_value(status).map_err(|_| Omitted::Undecodable)?)
 }
 
-/// The pieces of a body up to the first one beyond the cap, and the whole body again. Shares the bytes.
-fn peek(body: Body) -> (Vec<Bytes>, Body) {
+/// The pieces of a body up to the first one beyond the cap, and the whole body again. Shares the bytes, unless they are a list that
+/// the cache holds compressed.
+fn peek(body: Body, is_gzip: bool) -> (Vec<Bytes>, Body) {
     let body = match body.into_bytes() {
         Ok(bytes) => return (vec![bytes.clone()], bytes.into()),
         Err(body) => body,
@@ -99,20 +100,28 @@ fn peek(body: Body) -> (Vec<Bytes>, Body) {
         Ok(pieces) => pieces.fuse(),
         Err(body) => return (Vec::new(), body),
     };
-    let (mut head, mut bytes) = (Vec::new(), 0);
+    let mut unzipped = is_gzip.then(|| MultiGzDecoder::new(Vec::new()));
+    let (mut head, mut plain, mut bytes) = (Vec::new(), Vec::new(), 0);
     while bytes <= MAX_BYTES
         && let Some(piece) = rest.next()
     {
+        head.push(piece.clone());
+        let piece = match &mut unzipped {
+            None => piece,
+            Some(decoder) => match decoder.write_all(&piece).and_then(|()| decoder.flush()) {
+                Ok(()) => Bytes::from(std::mem::take(decoder.get_mut())),
+                Err(_) => break,
+            },
+        };
         bytes += piece.len();
-        head.push(piece);
+        plain.push(piece);
     }
-    (head.clone(), Body::pieces(head.into_iter().chain(rest)))
+    (plain, Body::pieces(head.into_iter().chain(rest)))
 }
 
 struct Encoded<'a> {
     pieces: &'a [Bytes],
     content_type: &'a str,
-    is_gzip: bool,
     omit_managed_fields: bool,
 }
 
@@ -125,23 +134,15 @@ async fn keep(call: &Call<'_>, body: Encoded<'_>) -> Kept {
         return Err(Omitted::TooLarge);
     }
     let (minor, schema) = (call.minor(), &call.resource().schema);
-    // Little gzip or YAML can stand for much.
-    let is_light = bytes <= LIGHT_BYTES && !body.is_gzip && !body.content_type.ends_with("yaml");
+    // Little YAML can stand for much.
+    let is_light = bytes <= LIGHT_BYTES && !body.content_type.ends_with("yaml");
     if is_light { body.decode(minor, schema) } else { call.server.cpu().compute("audit", || body.decode(minor, schema)).await }
 }
 
 impl Encoded<'_> {
     /// `schema` applies to protobuf that names no kind.
     fn decode(&self, minor: Minor, schema: &Schema) -> Kept {
-        let mut bytes: Vec<u8> = self.pieces.concat();
-        if self.is_gzip {
-            let mut plain = Vec::new();
-            MultiGzDecoder::new(&bytes[..]).take(MAX_BYTES as u64 + 1).read_to_end(&mut plain).map_err(|_| Omitted::Undecodable)?;
-            if plain.len() > MAX_BYTES {
-                return Err(Omitted::TooLarge);
-            }
-            bytes = plain;
-        }
+        let bytes: Vec<u8> = self.pieces.concat();
         let decoded = match self.content_type {
             media::PROTOBUF => from_protobuf(&bytes, minor, schema),
             media::YAML | media::APPLY_YAML => crate::yaml::parse(&bytes).ok().map(|document| document.value),
@@ -226,7 +227,7 @@ mod tests {
             counter.fetch_add(1, Ordering::Relaxed);
             Bytes::from(vec![b' '; MAX_BYTES / 4])
         });
-        let (head, body) = peek(Body::pieces(pieces));
+        let (head, body) = peek(Body::pieces(pieces), false);
         assert_eq!((head.len(), made.load(Ordering::Relaxed)), (5, 5));
         assert_eq!(body.into_pieces().ok().unwrap().count(), 1000);
     }

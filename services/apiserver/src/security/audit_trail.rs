@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use http::{HeaderMap, header};
 use parking_lot::{Mutex, MutexGuard};
+use uuid::fmt::Hyphenated;
 use wheelhouse_access::audit::{Verdict, is_recorded};
 use wheelhouse_access::impersonation::Impersonated;
 use wheelhouse_access::{Decision, User};
@@ -23,7 +24,7 @@ use crate::request::path::RequestInfo;
 /// Filled in by the steps of a request, in any order; a step that was not reached leaves its part empty.
 #[derive(Default)]
 pub struct AuditTrail {
-    id: OnceLock<String>,
+    id: OnceLock<[u8; Hyphenated::LENGTH]>,
     /// `None` for requests of this process.
     peer: Option<SocketAddr>,
     seen: Mutex<Seen>,
@@ -89,9 +90,16 @@ impl AuditTrail {
 
     /// The request's audit id, also sent in the `Audit-Id` header.
     pub fn id(&self) -> &str {
-        // `new_v4` would make a system call.
-        let random = || uuid::Builder::from_random_bytes(rand::random()).into_uuid();
-        self.id.get_or_init(|| String::from(&*random().hyphenated().encode_lower(&mut uuid::Uuid::encode_buffer())))
+        std::str::from_utf8(self.id_bytes()).unwrap_or_default()
+    }
+
+    fn id_bytes(&self) -> &[u8; Hyphenated::LENGTH] {
+        self.id.get_or_init(|| {
+            let mut id = [0; Hyphenated::LENGTH];
+            // `new_v4` would make a system call.
+            uuid::Builder::from_random_bytes(rand::random()).into_uuid().hyphenated().encode_lower(&mut id);
+            id
+        })
     }
 
     pub(crate) fn peer(&self) -> Option<SocketAddr> {
@@ -104,7 +112,7 @@ impl AuditTrail {
 
     /// A trail of the same request, which can outlive this one.
     pub(crate) fn with(&self, seen: Seen) -> Self {
-        Self { id: OnceLock::from(self.id().to_owned()), peer: self.peer, seen: Mutex::new(seen) }
+        Self { id: OnceLock::from(*self.id_bytes()), peer: self.peer, seen: Mutex::new(seen) }
     }
 
     /// The trail of a write that the server makes for this request, as the same user.
