@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use tokio::time::sleep;
 use wheelhouse_archive::{Archiver, ArchiverParts};
-use wheelhouse_base::{Clock, Moment, Point};
+use wheelhouse_base::{Clock, Moment, Point, Revision};
+use wheelhouse_mvcc::KeyValue;
 
 use crate::archived;
 use crate::world::HEARTBEAT;
@@ -49,4 +51,21 @@ async fn idle_time_before_a_group_was_rebuilt_stays_reachable() {
     world.put("founded", 1).await;
     Archiver::new(ArchiverParts { founded: 1, rebuilt_from, ..world.parts() }).flush().await.unwrap();
     assert_eq!(world.recall(Moment::Time(idle)).await.unwrap(), world.revision_at(idle));
+}
+
+#[tokio::test(start_paused = true)]
+async fn changes_of_a_range_come_once_and_in_order_across_leaders() {
+    let mut world = archived().await;
+    let after = world.put("before", 10).await;
+    let a = world.put("a", 10).await;
+    world.restart().await;
+    let b = world.put("b", 0).await;
+    world.put("beyond", 10).await;
+    let mut seen = Vec::new();
+    let mut visit = |revision: Revision, records: &[&KeyValue]| {
+        seen.push((revision, records[0].key.clone()));
+        true
+    };
+    world.archive.changes(after, b, &mut visit).await.unwrap();
+    assert_eq!(seen, [(a, Bytes::from("a")), (b, Bytes::from("b"))]);
 }
