@@ -8,7 +8,7 @@ use openraft::async_runtime::watch::WatchReceiver;
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::Instrument;
-use wheelhouse_base::{ReplicaId, Revision};
+use wheelhouse_base::{ReplicaId, Revision, Term};
 use wheelhouse_mvcc::{Command, Fence, KeyRange, Outcome, Outline, Snapshot};
 use wheelhouse_rocks::GroupId;
 use wheelhouse_runtime::cpu_time::CpuBudget;
@@ -75,6 +75,11 @@ impl ReplicatedStore {
     /// Changes when the replica becomes faulted; holds the reason.
     pub fn fault(&self) -> watch::Receiver<Option<String>> {
         self.group.machine.fault()
+    }
+
+    /// Whether this replica still leads `term`, as a quorum confirms. Unlike a barrier, it does not load the state.
+    pub async fn confirm_leadership(&self, term: Term) -> bool {
+        self.group.leads() == Some(term) && read_index::index(&self.group).await.is_ok() && self.group.leads() == Some(term)
     }
 
     /// Whether its group rests: nothing was written for a while, and no Raft timer runs.
