@@ -34,6 +34,7 @@ use wheelhouse_runtime::{Metrics, Stop, Tasks};
 use wheelhouse_schema::Minor;
 
 use crate::accounts::Accounts;
+use crate::audit::{Departure, HostAudit};
 use crate::backup::Backups;
 use crate::claim::{History, claim};
 use crate::clients::Serving;
@@ -90,6 +91,7 @@ pub struct Host {
     /// Requests to and from other hosts.
     pub calls: Arc<PeerCalls>,
     pub(crate) accounts: Arc<Accounts>,
+    pub(crate) audit: HostAudit,
     pub(crate) notices: crate::notify::Notices,
     tenant: Profiled,
     own: Profiled,
@@ -209,6 +211,7 @@ impl Host {
         Arc::new(Self {
             calls: PeerCalls::new(file.name.clone(), &node_peers),
             accounts: Arc::new(Accounts::load(directory.clone(), egress.clone())),
+            audit: HostAudit::default(),
             directory,
             file,
             keys,
@@ -286,6 +289,13 @@ impl Host {
             Entry::Running(replica) if replica.id == *id => Some(Arc::clone(replica)),
             _ => None,
         })
+    }
+
+    /// The running replicas of one cluster, without a look at the others.
+    pub(crate) fn replicas_of(&self, cluster: &ClusterId) -> Vec<Arc<Replica>> {
+        let (replicas, prefix) = (self.replicas.lock(), format!("{cluster}-"));
+        let named = replicas.range(prefix.clone()..).take_while(|(name, _)| name.starts_with(&prefix));
+        named.filter_map(|(_, entry)| if let Entry::Running(replica) = entry { Some(Arc::clone(replica)) } else { None }).collect()
     }
 
     /// Replicas that lost their data, with the reason.
@@ -460,6 +470,7 @@ impl Host {
             actions.retain(|action| self.is_enrolled() || !matches!(action, Action::Adopt { .. } | Action::Release { .. }));
             if actions.is_empty() {
                 self.find_missing_data(&files).await;
+                self.hand_over_quarantined(&files);
                 let has_formats = self.sync_formats(&mut files);
                 return self.sync_keys(orders.as_ref(), &files).await && has_formats;
             }
@@ -517,13 +528,14 @@ impl Host {
                 Ok(())
             }
             Action::Restore { name } => {
+                self.stop_hand_over(name).await;
                 self.directory.restore(name, SystemTime::now())?;
                 tracing::info!(replica = name, "restored a quarantined replica");
                 Ok(())
             }
             Action::Destroy { name, release } => {
                 if let Some(file) = files.get(name) {
-                    self.destroy(name, &file.spec).await?;
+                    self.destroy(name, file, *release).await?;
                 }
                 if *release { self.release(name).await } else { Ok(()) }
             }
@@ -592,6 +604,7 @@ impl Host {
         let all = std::mem::take(&mut *self.replicas.lock());
         let running = all.into_values().filter_map(|entry| if let Entry::Running(replica) = entry { Some(replica) } else { None });
         futures::future::join_all(running.map(|replica| async move { replica.stop(self).await })).await;
+        self.stop_hand_overs().await;
     }
 
     async fn stop(&self, name: &str) {
@@ -602,7 +615,13 @@ impl Host {
     }
 
     /// Data, keys and metrics go; only then the file that would bring the replica back.
-    async fn destroy(&self, name: &str, spec: &ReplicaSpec) -> Result<(), ActionError> {
+    async fn destroy(self: &Arc<Self>, name: &str, file: &ReplicaFile, has_object: bool) -> Result<(), ActionError> {
+        let spec = &file.spec;
+        let departure = match (has_object, self.lost().contains_key(name)) {
+            (false, _) => Departure::Expired,
+            (true, true) => Departure::Lost,
+            (true, false) => Departure::Removed,
+        };
         self.stop(name).await;
         let id = GroupId::new(spec.cluster_id.clone(), spec.replica_id);
         self.groups.destroy(&id).await.map_err(|e| ActionError::Destroy(e.to_string()))?;
@@ -613,7 +632,7 @@ impl Host {
             self.metrics.drop_cluster(spec.cluster_id.as_str());
         }
         self.memory.forget(name);
-        self.directory.remove_replica(name)?;
+        Box::pin(self.remove_with_spool(name, file, departure)).await?;
         tracing::info!(replica = name, "destroyed replica");
         Ok(())
     }

@@ -17,6 +17,7 @@ mod accounts;
 mod advertise;
 mod allowed_addresses;
 pub mod assignments;
+mod audit;
 pub mod backup;
 mod capacity;
 mod claim;

@@ -130,6 +130,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     let host = Host::with_egress(parts, egress);
     crate::replica_metrics::serve(&host);
 
+    crate::audit::serve(&host);
     let registrar = Registrar { authority, operator_key: keys.operator.clone(), host: file.clone(), directory: directory.clone() };
     let (learned, kept) = (routes.clone(), Arc::new(KeptHosts::new(directory.clone())));
     let keeping = Arc::clone(&kept);
@@ -223,7 +224,7 @@ async fn drain(host: &Arc<Host>, limit: Duration) {
             server.drain();
         }
         // Connections end within a round trip; who holds on is cut off when the tasks stop.
-        tokio::time::sleep(Duration::from_millis(200)).await;
+        tokio::join!(tokio::time::sleep(Duration::from_millis(200)), crate::audit::send_last_events(host));
     };
     if tokio::time::timeout(limit, handing).await.is_err() {
         tracing::warn!("timed out transferring leaderships");
@@ -249,6 +250,7 @@ fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>, consensu
                 replica.update_storage_metrics(&host.metrics);
                 replica.update_limit_metrics(&host.metrics);
                 replica.update_archive_metrics(&archiving);
+                replica.update_audit_metrics(&archiving);
             }
             let clusters: Vec<_> = host.running().into_values().map(|replica| (replica.id.cluster.to_string(), replica.server_metrics())).collect();
             Some(Page::ok(host.metrics.render_with(&clusters) + host.groups.metrics().render().as_str() + archiving.render().as_str()))

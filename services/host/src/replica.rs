@@ -26,6 +26,7 @@ use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 
 use crate::allowed_addresses::AddressGate;
+use crate::audit::{Leading, ReplicaAudit};
 use crate::backup::ReplicaBackup;
 use crate::clients::Served;
 use crate::directory::DirectoryError;
@@ -69,7 +70,7 @@ pub enum ReplicaError {
     Network(String),
     #[error("failed to start the store")]
     Store(#[from] StartError),
-    #[error("failed to create the audit log directory")]
+    #[error("failed to open the audit log")]
     Audit(#[from] DirectoryError),
     #[error("failed to configure TLS")]
     Tls(#[from] tls::TlsError),
@@ -100,6 +101,7 @@ pub struct Replica {
     pub serves: bool,
     pub(crate) meters: Meters,
     pub(crate) backup: ReplicaBackup,
+    pub(crate) audit: ReplicaAudit,
     pub(crate) residency: Residency,
     pub(crate) versions: Versions,
     pub(crate) scrapes: crate::replica_metrics::Scrapes,
@@ -130,7 +132,7 @@ impl Replica {
         let services = service_network(&spec)?;
         let key = data_key(&bundle);
         let store = host.groups.start(wheelhouse_replication::ReplicaSpec { cluster: id.cluster.clone(), replica: id.replica, key, start }).await?;
-        match Self::around(host, spec, bundle, store.clone(), services) {
+        match Self::around(host, spec, bundle, store.clone(), services).await {
             Ok(replica) => Ok(replica),
             Err(error) => {
                 host.groups.stop(&id).await;
@@ -139,7 +141,7 @@ impl Replica {
         }
     }
 
-    fn around(
+    async fn around(
         host: &Arc<Host>,
         spec: ReplicaSpec,
         bundle: ClusterBundle,
@@ -149,7 +151,7 @@ impl Replica {
         let id = store.id().clone();
         let clock: Arc<dyn Clock> = Arc::new(SystemClock);
         let shared_store: Arc<dyn Store> = Arc::new(store.clone());
-        let (sink, audit) = audit_log(host.directory.audit(&id.cluster)?.join("audit.log"));
+        let (sink, audit_file) = audit_log(host.directory.audit(&id.cluster)?.join("audit.log"));
         let security =
             Security::new(Arc::clone(&shared_store), Arc::clone(&clock), credentials(&spec, &bundle)?).with_audit(sink).with_node_restriction();
         let config = Config {
@@ -198,6 +200,9 @@ impl Replica {
             tasks: tasks.clone(),
             peers: Some(Arc::new(peers)),
         });
+        // After everything that can fail, because an open spool must be closed.
+        let spec = orders.borrow().clone();
+        let audit = ReplicaAudit::open(host, &spec, &bundle, &store, meters.cpu.clone()).await?;
         let (state, told) = watch::channel(State::default());
         let replica = Arc::new(Self {
             id: id.clone(),
@@ -208,6 +213,7 @@ impl Replica {
             serves,
             meters,
             backup,
+            audit,
             residency: Residency::default(),
             versions: Versions::default(),
             scrapes: Default::default(),
@@ -219,6 +225,7 @@ impl Replica {
             kubelet_client,
             front_proxy,
         });
+        replica.start_audit(host);
         let served = Served { replica: id.replica, server, tls, etcd, tasks: tasks.clone(), addresses, handshakes, connection_cpu, ready: false };
         crate::replica_metrics::attach(host, &replica);
         if serves {
@@ -230,7 +237,7 @@ impl Replica {
             tasks.spawn("watch-relay", async move { stop.or(store.relay_wakeups()).await.unwrap_or_default() });
         }
         // It ends by itself when the server is gone, with everything written.
-        host.background.spawn("audit-log", audit.run());
+        host.background.spawn("audit-log", audit_file.run());
 
         // Readiness and membership changes keep their priority however busy the cluster is.
         let unmetered = tasks.on(&tokio::runtime::Handle::current());
@@ -292,6 +299,7 @@ impl Replica {
         self.tasks.stop(STOP_GRACE).await;
         self.archive_last_changes().await;
         host.groups.stop(&self.id).await;
+        self.stop_audit().await;
     }
 
     /// New certificates, if two thirds of the old ones' life are over.
@@ -391,6 +399,7 @@ async fn watch_over(host: Arc<Host>, replica: Arc<Replica>, state: watch::Sender
         }
         if now.here && leading.is_none() {
             let tasks = Tasks::with_budget(format!("{} leader", replica.id), replica.tasks.budget());
+            Leading::start(&host, &replica, now.term, &tasks);
             if replica.serves {
                 let context = LeaderContext { host: Arc::clone(&host), replica: Arc::clone(&replica), term: now.term };
                 tasks.spawn("leader", leader::run(context));

@@ -37,8 +37,12 @@ pub(super) fn owner(secret: &Value) -> Option<(ClusterId, Owner)> {
 
 /// Fails unless the bucket belongs to the system cluster that returned `list`. The old hosts of a recovered service must change nothing there.
 pub(super) async fn check_ownership(backups: &Backups, list: &Value) -> anyhow::Result<()> {
+    check_ownership_at(backups, list["metadata"]["resourceVersion"].as_str().unwrap_or_default().parse()?).await
+}
+
+/// As `check_ownership`, for a system cluster that is at `revision`.
+pub(crate) async fn check_ownership_at(backups: &Backups, revision: Revision) -> anyhow::Result<()> {
     backups.bucket.claim(&backups.service).await?;
-    let revision: Revision = list["metadata"]["resourceVersion"].as_str().unwrap_or_default().parse()?;
     anyhow::ensure!(revision >= backups.bucket.founding(&ClusterId::system()).await?, "the service was recovered on other hosts");
     Ok(())
 }

@@ -70,7 +70,12 @@ async fn upload(host: &Host, replica: &Replica, is_whole: bool) -> Result<Replic
     let Some(archive) = &replica.backup.archive else { return Ok(ReplicaReport::Missing(NO_ARCHIVE.to_owned())) };
     let Some(archiver) = is_whole.then(|| replica.archiver(host)).flatten() else { return inspect(archive).await };
     archiver.flush().await?;
-    replica.try_flush(replica.backup.copy_archiver(), COPY_TIMEOUT).await;
+    let auditing = async {
+        if let Some(leading) = replica.audit.leading() {
+            leading.finish().await;
+        }
+    };
+    tokio::join!(replica.try_flush(replica.backup.copy_archiver(), COPY_TIMEOUT), auditing);
     Ok(ReplicaReport::Complete)
 }
 

@@ -107,6 +107,7 @@ impl Source for HostSource {
             View::Default | View::ApiServer | View::Slis => {
                 replica.update_limit_metrics(&current);
                 replica.update_archive_metrics(&current);
+                replica.update_audit_metrics(&current);
             }
         }
         // The tenant's Prometheus has its own label `cluster`, which the rules group by.

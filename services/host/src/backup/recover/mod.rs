@@ -27,6 +27,7 @@ use crate::init;
 pub use check::check;
 pub use rehearsal::Purpose;
 pub(super) use rehearsal::canonical;
+pub(crate) use system_state::clusters;
 pub(super) use system_state::decode_cluster;
 
 /// In the data directory, until the system cluster has loaded it.

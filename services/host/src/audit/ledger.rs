@@ -1,0 +1,63 @@
+//! What one leader leaves to the next: a small record beside the cluster's log.
+//!
+//! A deposed leader may overwrite it with an older value. That repeats events or a Gap, and loses nothing.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use wheelhouse_archive::ArchiveError;
+use wheelhouse_base::ReplicaId;
+
+use super::checklist::Checkpoint;
+use super::{Leading, Owner};
+
+const RECORD: &str = "ledger";
+
+/// An account that is idle for years still finds the system replicas that have left meanwhile.
+const MAX_EMPTIED: usize = 1024;
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Ledger {
+    /// `None` until a leader has verified a write.
+    pub verified: Option<Checkpoint>,
+    /// Replicas that had no event left when they stopped serving. Losing one is not a gap.
+    pub emptied: BTreeSet<ReplicaId>,
+    /// Members that record nothing, and that a Gap has named.
+    pub unrecorded: BTreeSet<ReplicaId>,
+}
+
+impl Leading {
+    pub(super) async fn ledger(&self) -> Result<Ledger, ArchiveError> {
+        self.edit_ledger(|_| {}).await
+    }
+
+    /// Uploads the record only if `edit` changes it. A damaged one counts as empty.
+    pub(super) async fn edit_ledger(&self, edit: impl FnOnce(&mut Ledger)) -> Result<Ledger, ArchiveError> {
+        let (mut cached, log) = (self.ledger.lock().await, self.log_of(&Owner::Cluster));
+        // Taken, because an upload that fails or is dropped may still have arrived.
+        let before = match cached.take() {
+            Some(ledger) => ledger,
+            None => match log.get_record(RECORD).await {
+                Err(error) if error.is_corrupt() => Ledger::default(),
+                record => record?.and_then(|record| serde_json::from_slice(&record).ok()).unwrap_or_default(),
+            },
+        };
+        let mut ledger = before.clone();
+        edit(&mut ledger);
+        if ledger != before {
+            log.put_record(RECORD, &serde_json::to_vec(&ledger).expect("a ledger has string keys")).await?;
+        }
+        Ok(cached.insert(ledger).clone())
+    }
+
+    pub(super) async fn note_emptied(&self, replicas: &[ReplicaId]) -> Result<(), ArchiveError> {
+        let note = |ledger: &mut Ledger| {
+            ledger.emptied.extend(replicas);
+            while ledger.emptied.len() > MAX_EMPTIED {
+                ledger.emptied.pop_first();
+            }
+        };
+        self.edit_ledger(note).await.map(drop)
+    }
+}
