@@ -121,6 +121,59 @@ fn rolling_upgrade_in_reverse_does_not_harm_a_cluster_of_another_minor() {
     assert_eq!(demo.replica_ids(), [1, 2, 3], "no replica was replaced");
 }
 
+#[test]
+#[ignore = "needs an older build; run by `make upgrade-test`"]
+fn rolling_upgrade_names_an_older_replica_in_a_gap_and_spools_wait_while_it_leads() {
+    let old = older_host();
+    if String::from_utf8_lossy(&std::fs::read(&old).unwrap()).contains("/audit/batch") {
+        wheelhouse_test_support::skip("the older build already has the audit log");
+        return;
+    }
+    let service = Service::start();
+    let tenant = service.tenant("first");
+    fix_system_size(&service);
+    let mut machines = NEW_HOSTS.map(|name| Machine::join(&service, name));
+    for host in UP {
+        tenant.run(&["host", "--kubeconfig", &service.operator().path().display().to_string(), "cordon", host]).ok();
+    }
+    let demo = World::create(&service, &tenant);
+    let (cluster, api, tenant_api) = (demo.cluster(), demo.kubectl.https(), tenant.api());
+    let replica_on =
+        |host: &str| cluster["spec"]["members"].as_array().unwrap().iter().find(|member| member["host"] == host).unwrap()["replicaID"].to_string();
+    let write_on = |host: &str, name: &str| {
+        let body = serde_json::json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}}).to_string();
+        let (api, request) =
+            (api.named(&format!("r{}.{}", replica_on(host), api.server_name)), Request::new("POST", "/api/v1/namespaces/default/configmaps", body));
+        until("the ConfigMap exists", SOON, || [201, 409].contains(&api.send(&request).status).then_some(()));
+    };
+    // An older replica refuses the read, so it is repeated.
+    let until_event = |what: &str, is_wanted: &dyn Fn(&Value) -> bool| {
+        until(what, SOON, || {
+            let page = Some(tenant_api.get("/v1/clusters/demo/audit?last=1000")).filter(|page| page.status == 200)?.json();
+            page["items"].as_array()?.iter().any(is_wanted).then_some(())
+        });
+    };
+
+    machines[0].restart_with(old.clone());
+    write_on(NEW_HOSTS[1], "beside-the-older-build");
+    until_event("a gap names the older replica", &|event| {
+        event["verb"] == "gap" && event["annotations"]["wheelhouse.dev/replica"] == replica_on(NEW_HOSTS[0])
+    });
+
+    machines[1].restart_with(old);
+    until("an older build leads", SOON, || {
+        if demo.leader() == NEW_HOSTS[2] {
+            machines[2].restart_with(binary("wheelhouse-host"));
+        }
+        NEW_HOSTS[..2].contains(&demo.leader().as_str()).then_some(())
+    });
+    write_on(NEW_HOSTS[2], "under-the-older-leader");
+    machines[..2].iter_mut().for_each(|machine| machine.restart_with(binary("wheelhouse-host")));
+    until_event("the spool is sent", &|event| {
+        event["objectRef"]["name"] == "under-the-older-leader" && event["annotations"]["wheelhouse.dev/recovered"].is_null()
+    });
+}
+
 fn older_host() -> PathBuf {
     PathBuf::from(std::env::var_os("WHEELHOUSE_BASE_BIN").expect("WHEELHOUSE_BASE_BIN names the older programs")).join("wheelhouse-host")
 }

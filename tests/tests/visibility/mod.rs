@@ -2,9 +2,10 @@
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests may panic")]
 
+mod log;
 mod metrics;
-mod prometheus;
 mod operator;
+mod prometheus;
 mod usage;
 
 use std::time::Duration;
