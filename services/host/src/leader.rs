@@ -18,10 +18,12 @@ use wheelhouse_controllers::{Controllers, catalog};
 use wheelhouse_fleet::bootstrap::{self as fleet, Wanted};
 use wheelhouse_fleet::effects::FleetEffects;
 use wheelhouse_fleet::names::{BUNDLE_KEY, BUNDLE_TYPE, CLUSTER_ADMINS_GROUP, CLUSTER_LABEL, bundle_name};
+use wheelhouse_fleet::notifications;
 use wheelhouse_kinds::core::node::reconcile::NodeIpamController;
 use wheelhouse_kinds::fleet::cluster::Member;
 use wheelhouse_kinds::fleet::{Cluster, GROUP, SYSTEM_NAMESPACE, VERSION};
 use wheelhouse_kinds::time::micro_time;
+use wheelhouse_kinds::view::View;
 use wheelhouse_mvcc::{Fence, Snapshot};
 use wheelhouse_runtime::Metrics;
 use wheelhouse_scheduler::{Scheduler, SchedulerMetrics};
@@ -179,8 +181,11 @@ impl LeaderContext {
             Scheduler::with_standby(self.metered_client(&measured.scheduler), Arc::new(SystemClock), metrics, host, engine)
         });
         controllers.consumers.extend(scheduler.iter().map(|s| Arc::clone(s) as Arc<dyn Consumer>));
+        let notifications = self.is_system().then(|| notifications::Driver::new(Arc::new(SystemClock)));
+        controllers.consumers.extend(notifications.iter().map(|driver| Arc::clone(driver) as Arc<dyn Consumer>));
         let (views, backlog, running) = controllers.prepare_with_backlog(Some(self.replica.server.cpu().clone()), stopped_at, standby);
         backlog.count_into(&measured.controllers);
+        let notifying = notifications.map(|driver| Box::pin(self.notify(driver, views.clone())));
         let scheduling = async {
             match scheduler {
                 Some(scheduler) => scheduler.run_with(views, Some(self.replica.server.cpu().clone())).await,
@@ -191,10 +196,16 @@ impl LeaderContext {
         tokio::select! {
             () = running => None,
             () = scheduling => None,
+            Some(()) = futures::future::OptionFuture::from(notifying) => None,
             () = self.rotate_keys(), if self.is_system() => None,
             () = self.purge_deleted_clusters(), if self.is_system() => None,
             revision = self.replica.until_controllers_may_stop(&backlog) => Some(revision),
         }
+    }
+
+    async fn notify(&self, driver: Arc<notifications::Driver>, views: tokio::sync::watch::Receiver<Arc<View>>) {
+        let system = self.client().identity(Identity::loopback()).user_agent("wheelhouse-notifications");
+        driver.run(&system, &*self.host, views).await;
     }
 
     async fn purge_deleted_clusters(&self) {

@@ -3,6 +3,10 @@
 //! Occurrences are counted in memory. The first is sent at once, and those of the next ten minutes as one. The events themselves are in the
 //! cluster's log, so a host that is killed loses only the pointer to them.
 
+mod send;
+
+pub(crate) use send::run;
+
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
@@ -31,6 +35,8 @@ struct Pending {
     /// Of the latest.
     message: String,
     not_before: Timestamp,
+    /// This host has taken the ten minutes, and then failed to send.
+    has_turn: bool,
 }
 
 /// The occurrences that wait to be sent.
@@ -47,7 +53,7 @@ impl Notices {
         let mut all = self.pending.lock();
         let pending = all.entry(topic).or_insert_with(|| {
             self.raised.notify_one();
-            Pending { count: 0, message: String::new(), not_before: Timestamp::from_secs(0) }
+            Pending { count: 0, message: String::new(), not_before: Timestamp::from_secs(0), has_turn: false }
         });
         pending.count += 1;
         pending.message = message;
@@ -62,11 +68,12 @@ impl Notices {
     }
 
     /// Drops `sent` occurrences. The rest waits until `not_before`.
-    fn settle(&self, topic: &Topic, sent: u64, not_before: Timestamp) {
+    fn settle(&self, topic: &Topic, sent: u64, not_before: Timestamp, has_turn: bool) {
         let mut all = self.pending.lock();
         let Some(pending) = all.get_mut(topic) else { return };
         pending.count -= sent;
         pending.not_before = not_before;
+        pending.has_turn = has_turn;
         if pending.count == 0 {
             all.remove(topic);
         }
@@ -85,11 +92,11 @@ mod tests {
         for message in ["second", "third"] {
             notices.raise(Occurrence::AuditGap, "t", "shop", message.to_owned());
         }
-        notices.settle(&topic, first.count, at(601));
+        notices.settle(&topic, first.count, at(601), false);
         assert_eq!((notices.due(at(600)).len(), notices.next_due()), (0, Some(at(601))));
         let (_, rest) = notices.due(at(601)).remove(0);
         assert_eq!((rest.count, rest.message.as_str()), (2, "third"));
-        notices.settle(&topic, rest.count, at(1201));
+        notices.settle(&topic, rest.count, at(1201), false);
         assert_eq!(notices.next_due(), None);
     }
 }
