@@ -4,17 +4,19 @@
 
 use std::time::Duration;
 
+use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Api, ClientError, ListOptions};
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, NAME, PLURAL};
 use wheelhouse_kinds::fleet::host::all_know_identity;
 use wheelhouse_kinds::fleet::{self, AccountSettings, Host, Role};
 
-use crate::auth::{Caller, impersonate};
+use crate::auth::{Caller, impersonate, sha256};
 use crate::draw::random_bytes;
 use crate::last_owner;
 use crate::limits::Buckets;
 use crate::problem::Problem;
+use crate::record;
 use crate::state::App;
 
 const WHAT: &str = "account's settings";
@@ -88,10 +90,30 @@ pub(crate) async fn write<T>(
         match store(&api, &after).await {
             // Up to 63 ms of jitter, or two processes in lockstep would keep failing each other.
             Err(error) if error.code() == 409 => tokio::time::sleep(Duration::from_millis((random_bytes(1)[0] / 4).into())).await,
-            stored => return stored.map(|_| result).map_err(|error| Problem::from_client(WHAT, NAME, &error)),
+            Err(error) => return Err(Problem::from_client(WHAT, NAME, &error)),
+            Ok(_) => {
+                let (before, after) = (recorded(&before.spec), recorded(&after.spec));
+                if before != after {
+                    record::difference("", &before, &after);
+                    record::access_changed();
+                }
+                return Ok(result);
+            }
         }
     }
     Err(Problem::too_many("other requests are changing the account's settings; try again", 1))
+}
+
+/// The settings as the account's log shows them. A client secret is a short hash of its ciphertext, which only tells that it has changed.
+fn recorded(settings: &AccountSettingsSpec) -> Value {
+    let providers = settings.providers.iter().cloned().map(|mut provider| {
+        if let Some(login) = provider.login.as_mut().filter(|login| !login.sealed_client_secret.is_empty()) {
+            login.sealed_client_secret = format!("[elided {}]", &sha256(&login.sealed_client_secret)[..8]);
+        }
+        (provider.name.clone(), json!(provider))
+    });
+    let providers: Value = providers.collect::<serde_json::Map<_, _>>().into();
+    json!({"providers": providers, "members": settings.members, "maxCredentialDays": settings.max_credential_days})
 }
 
 async fn store(api: &Api<'_>, settings: &AccountSettings) -> Result<AccountSettings, ClientError> {
@@ -149,6 +171,16 @@ mod tests {
         assert_eq!(refusals.iter().map(|problem| problem.retry_after).collect::<Vec<_>>(), [Some(2)]);
         assert!(budget.charge("a", true, &large, now).is_ok() && budget.charge("b", false, &large, now).is_ok());
         assert!(budget.charge("a", false, &large, now.plus(Duration::from_secs(2))).is_ok());
+    }
+
+    #[test]
+    fn the_log_shows_that_a_client_secret_has_changed_but_not_its_ciphertext() {
+        let with = |sealed: &str| {
+            let mut settings: AccountSettingsSpec = serde_json::from_value(json!({"providers": [{"name": "acme", "login": {}}]})).unwrap();
+            settings.providers[0].login.as_mut().unwrap().sealed_client_secret = sealed.to_owned();
+            recorded(&settings).to_string()
+        };
+        assert!(with("sealed-1") != with("sealed-2") && !with("sealed-1").contains("sealed-1"));
     }
 
     #[test]

@@ -24,7 +24,7 @@ use crate::idempotency::Idempotency;
 use crate::pages::{Items, Page, Sent, page};
 use crate::problem::Problem;
 use crate::state::App;
-use crate::{account_settings, logins};
+use crate::{account_settings, logins, record};
 
 const WHAT: &str = "API key";
 
@@ -93,7 +93,11 @@ pub async fn make(app: &App, caller: &Caller, request: &RoleKeyRequest, draw: &m
         }
         answer => answer.map_err(problem)?,
     };
-    Ok(MadeKey { key: public(&stored), text: key.text })
+    let made = public(&stored);
+    record::created(&key.id);
+    record::difference("key", &Value::Null, &made);
+    record::access_changed();
+    Ok(MadeKey { key: made, text: key.text })
 }
 
 pub async fn all(caller: &Caller, query: &Page) -> Result<Items<PublicKey>, Problem> {
@@ -106,7 +110,7 @@ pub async fn remove(app: &App, caller: &Caller, id: &str) -> Result<(), Problem>
     let key: ApiKey = caller.api_keys().get(id).await.map_err(|error| Problem::from_client(WHAT, id, &error))?;
     let has_settings = account_settings::revision(&account_settings::read(app, caller.id()).await?) > 0;
     if !has_settings && !account_settings::hosts_are_new(app).await? {
-        return crate::last_key::revoke_unless_last(&caller.api_keys(), id).await;
+        return crate::last_key::revoke_unless_last(&caller.api_keys(), id).await.inspect(|()| record::access_changed());
     }
     revoke_all(app, caller, &[key]).await
 }
@@ -125,11 +129,16 @@ pub async fn end(app: &App, caller: &Caller) -> Result<(), Problem> {
 
 /// The fleet deletes the keys that an interrupted request leaves.
 async fn revoke_all(app: &App, caller: &Caller, keys: &[ApiKey]) -> Result<(), Problem> {
-    let record = |settings: &mut AccountSettingsSpec| {
+    let revoke = |settings: &mut AccountSettingsSpec| {
         keys.iter().for_each(|key| settings.revoke(key.name(), app.clock.now()));
         Ok(())
     };
-    account_settings::write(app, caller, record).await?;
+    account_settings::write(app, caller, revoke).await?;
+    record::difference("keys", &keys.iter().map(|key| key.name()).collect::<Vec<_>>(), &Value::Null);
+    let is_logout = matches!(keys, [key] if key.is_login() && key.name() == caller.key().id);
+    if !is_logout {
+        record::access_changed();
+    }
     for key in keys {
         delete(caller, key.name()).await?;
     }

@@ -26,11 +26,11 @@ pub use wheelhouse_tenant_types::Scope;
 pub use wheelhouse_tenant_types::parse::TENANT_ID_LENGTH;
 use wheelhouse_tenant_types::parse::{KEY_SUFFIX_LENGTH, Key, ROLE_KEY_PREFIX, api_key, bearer, trim};
 
-use crate::account_settings;
 use crate::draw::Draw;
 use crate::permission::{self, Need};
 use crate::problem::Problem;
 use crate::state::App;
+use crate::{account_settings, record};
 
 const SECRET_BYTES: usize = 32;
 /// How exact `lastUsedAt` is.
@@ -141,6 +141,16 @@ impl Caller {
 
     /// The tenant of a key that was shown before: it counts as long as the key does.
     pub async fn of(app: &App, key: &KeyId) -> Result<Self, Problem> {
+        let found = Self::authenticate(app, key).await;
+        match &found {
+            Ok(caller) => record::authenticated(caller),
+            Err(problem) if problem.status == StatusCode::UNAUTHORIZED => record::refused_key(app, &key.id, problem).await,
+            Err(_) => {}
+        }
+        found
+    }
+
+    async fn authenticate(app: &App, key: &KeyId) -> Result<Self, Problem> {
         let tenant = key.id.get(..TENANT_ID_LENGTH).ok_or_else(refused)?;
         let stored: Option<ApiKey> = app
             .system
@@ -204,9 +214,10 @@ impl Caller {
         Ok(caller)
     }
 
-    /// Checks the role that the request's route declares, and notes where the request comes from.
+    /// Checks the role that the request's route declares, waits until a change is in the account's log, and notes where it comes from.
     pub(crate) async fn admit(mut self, parts: &mut Parts) -> Result<Self, Problem> {
-        permission::check_route(&self.grants, parts).await?;
+        permission::check_route(&self.grants, parts).await.inspect_err(record::refused)?;
+        record::admit().await?;
         self.address = parts.extensions.get::<ConnectInfo<SocketAddr>>().map(|peer| peer.0.ip().to_canonical());
         Ok(self)
     }

@@ -3,8 +3,8 @@
 //! A cluster's key bundle is a Secret of the system control plane, sealed with the operator's key. It is opened for the length of one request and
 //! never kept.
 //!
-//! A `whr_` key acts there with a cluster token, so that RBAC and the audit log see its holder. Other keys act as this service, which also works
-//! with hosts of an older build.
+//! A caller acts there with a cluster token, so that RBAC and the audit log see the key or person. While a host's build is too old for
+//! tokens, keys without a role act as this service.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,13 +25,16 @@ use wheelhouse_runtime::trace_context;
 use crate::auth::Caller;
 use crate::problem::Problem;
 use crate::state::App;
-use crate::{cluster_tokens, clusters};
+use crate::{account_settings, cluster_tokens, clusters};
 
 /// The group that is bound to cluster-admin in every cluster.
 pub const ADMINS_GROUP: &str = "wheelhouse:cluster-admins";
 
 /// This service's own credential in a tenant's cluster lasts for one request; clocks may differ by some minutes.
 const OWN_LIFE: Duration = Duration::from_secs(600);
+
+/// How long the hosts are taken to be new, so that a console page does not list them again and again.
+const HOSTS_CHECK_LIFE: Duration = Duration::from_secs(10);
 
 /// The name of the Secret that holds a cluster's sealed bundle; its data key is `bundle`.
 pub fn bundle_secret(cluster: &Cluster) -> String {
@@ -69,19 +72,29 @@ pub fn client(app: &App, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Cl
 }
 
 /// A client of the tenant's cluster, as the caller.
-pub(crate) fn client_as(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Client, Problem> {
+pub(crate) async fn client_as(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Client, Problem> {
     refuse_suspended(cluster)?;
-    Ok(Connection::as_caller(app, caller, cluster, bundle)?.into_client())
+    Ok(Connection::as_caller(app, caller, cluster, bundle).await?.into_client())
 }
 
 /// A client of the caller's cluster of that name, as the caller.
 pub async fn open(app: &App, caller: &Caller, name: &str) -> Result<Client, Problem> {
     let cluster = clusters::find(caller, name).await?;
-    client_as(app, caller, &cluster, &bundle(app, &cluster).await?)
+    client_as(app, caller, &cluster, &bundle(app, &cluster).await?).await
 }
 
 pub(crate) fn refuse_suspended(cluster: &Cluster) -> Result<(), Problem> {
     if cluster.spec.suspended && !cluster.is_ready() { crate::availability::refuse_lasting_state(cluster) } else { Ok(()) }
+}
+
+async fn hosts_take_tokens(app: &App) -> Result<bool, Problem> {
+    let (now, checked_at) = (app.clock.now(), *app.tokens_checked_at.lock());
+    if checked_at.is_some_and(|at| now.since(at) < HOSTS_CHECK_LIFE) {
+        return Ok(true);
+    }
+    let are_new = account_settings::hosts_are_new(app).await?;
+    *app.tokens_checked_at.lock() = are_new.then_some(now);
+    Ok(are_new)
 }
 
 /// A connection to a cluster, with its credential.
@@ -93,9 +106,9 @@ pub(crate) struct Connection {
 
 impl Connection {
     /// Fails with 403 if the cluster does not allow the caller's address.
-    pub fn as_caller(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Self, Problem> {
+    pub async fn as_caller(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Self, Problem> {
         caller.check_address(cluster)?;
-        if !caller.has_role_key() {
+        if !caller.has_role_key() && !hosts_take_tokens(app).await? {
             return Self::as_service(app, cluster, bundle, "");
         }
         let (token, _) = cluster_tokens::seal(caller, cluster, bundle, app.clock.now())?;

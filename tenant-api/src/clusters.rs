@@ -22,7 +22,7 @@ use crate::openapi::types::check_types;
 use crate::pages::{Items, Page, Sent, body, page};
 use crate::problem::Problem;
 use crate::state::App;
-use crate::{allowed_addresses, issuer, upgrades, versions};
+use crate::{allowed_addresses, issuer, record, upgrades, versions};
 
 /// How often a conditional write is tried. Controllers update a new cluster's status several times in its first second.
 pub(crate) const WRITE_ATTEMPTS: usize = 8;
@@ -77,6 +77,7 @@ async fn make_empty(app: &App, caller: &Caller, request: Create, extras: Extras,
 
 /// Creates a Cluster with this spec, within the account's quota.
 pub(crate) async fn submit(caller: &Caller, name: &str, spec: Value, idempotency: &Idempotency) -> Result<Cluster, Problem> {
+    record::about_cluster(name);
     caller.require(Role::Admin, name)?;
     let mut object = json!({
         "apiVersion": fleet::API_VERSION, "kind": "Cluster",
@@ -182,7 +183,17 @@ pub(crate) async fn patch_spec(caller: &Caller, name: &str, spec: Value) -> Resu
     if spec == json!({}) {
         return Err(Problem::bad_request("the patch is empty; set `replicas` or `suspended`, or `deletionProtection`, or `additionalPodCIDRs`"));
     }
+    let before = json!(find(caller, name).await?.spec);
     let patched = caller.clusters().patch::<Cluster>(name, "", PatchKind::Merge, "", &json!({"spec": spec})).await;
+    if let Ok(cluster) = &patched {
+        let after = json!(cluster.spec);
+        for field in spec.as_object().into_iter().flat_map(|fields| fields.keys()).filter(|field| before[*field] != after[*field]) {
+            record::difference(field, &before[field], &after[field]);
+            if ["allowedAddresses", "publicIssuer"].contains(&field.as_str()) {
+                record::access_changed();
+            }
+        }
+    }
     if let Err(ClientError::Status(status)) = &patched
         && let Some(message) = upgrades::refused_suspension(&json!(status))
     {

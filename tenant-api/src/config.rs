@@ -14,6 +14,9 @@ pub struct Config {
     /// Address to serve HTTPS on.
     #[arg(long, default_value = "127.0.0.1:7443")]
     pub listen: SocketAddr,
+    /// Listen address for /metrics and /healthz, in plain HTTP. Without it there is no such listener.
+    #[arg(long, env = "WHEELHOUSE_API_METRICS_LISTEN", value_name = "ADDRESS")]
+    pub metrics_listen: Option<SocketAddr>,
     /// Kubeconfig of the system cluster, from `wheelhouse-host credentials tenant-api`. Reloaded when it changes.
     #[arg(long, value_name = "FILE")]
     pub kubeconfig: PathBuf,

@@ -89,6 +89,9 @@ impl Credentials {
         let secrets = tenant_cluster.api("", "v1", "secrets", KUBE_SYSTEM);
         let deleted = secrets.delete(&self.secret_name(id), &DeleteOptions::default()).await;
         deleted.map_err(|error| Problem::from_client(self.what, id, &error))?;
+        if self.secret_type == crate::kubeconfigs::KUBECONFIGS.secret_type {
+            crate::record::access_changed();
+        }
         Ok(())
     }
 

@@ -72,6 +72,7 @@ pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<ImportReq
     if let Some(keys) = request.keys {
         object["metadata"]["annotations"][IMPORTED_KEYS_ANNOTATION] = seal(&app, &caller, &request.name, keys).await?.into();
     }
+    crate::record::about_cluster(&request.name);
     // The cluster of an earlier attempt counts against the quota, so a creation can fail with either error.
     let cluster: Cluster = match caller.clusters().create(&object).await {
         Ok(cluster) => cluster,

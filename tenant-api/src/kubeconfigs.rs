@@ -9,6 +9,7 @@ use axum::http::{HeaderMap, StatusCode};
 use serde_json::json;
 use wheelhouse_pki::Subject;
 use wheelhouse_pki::{Credential, Kubeconfig};
+use wheelhouse_tenant_types::ISSUED_BY_GROUP;
 pub use wheelhouse_tenant_types::NewKubeconfig as MadeKubeconfig;
 
 use crate::account_settings;
@@ -20,6 +21,7 @@ use crate::draw::Draw;
 use crate::idempotency::Idempotency;
 use crate::pages::{Items, Page, Sent};
 use crate::problem::Problem;
+use crate::record;
 use crate::state::App;
 
 /// A month: as long as a person may forget that it exists.
@@ -47,9 +49,13 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw
         secret["stringData"]["ca"] = bundle.authority().map_err(|_| Problem::internal("failed to parse the cluster's CA"))?.hash().into();
     }
     // The Secret first: a certificate without one is refused, so a break in between leaves nothing that works.
-    let tenant_cluster = client_as(app, caller, &cluster, &bundle)?;
+    let tenant_cluster = client_as(app, caller, &cluster, &bundle).await?;
     let stored = KUBECONFIGS.create(&tenant_cluster, &id, &secret, draw, now).await?;
-    let issued = bundle.issue_client(Subject::new(user.clone(), &[ADMINS_GROUP]), ttl, now);
+    record::created(&id);
+    record::access_changed();
+    // The group names the creator in every audit event, also after the Secret is gone.
+    let creator = format!("{ISSUED_BY_GROUP}{}", caller.user());
+    let issued = bundle.issue_client(Subject::new(user.clone(), &[ADMINS_GROUP, &creator]), ttl, now);
     let (certificate, key) = issued.map_err(|_| Problem::internal("failed to issue a client certificate"))?;
     let server = app.kubeconfig_server.server(&cluster.cluster_id(), &app.base_domain, &app.endpoint).await;
     let kubeconfig = Kubeconfig {

@@ -12,6 +12,8 @@
 mod account_settings;
 mod allowed_addresses;
 pub mod api_keys;
+mod audit;
+mod audit_policy;
 pub mod auth;
 mod availability;
 mod backups;
@@ -55,6 +57,7 @@ mod permission;
 pub mod problem;
 pub mod program;
 mod providers;
+mod record;
 mod rejections;
 mod routes;
 pub mod serve;
@@ -85,6 +88,7 @@ pub fn router(app: App) -> Router {
         .layer(axum::middleware::map_response(rejections::as_problem))
         .layer(axum::middleware::from_fn(limits::whole_body))
         .layer(axum::middleware::from_fn_with_state(app.clone(), limits::per_address))
+        .layer(axum::middleware::from_fn_with_state(app.clone(), record::observe))
         .layer(axum::middleware::from_fn(kubernetes::as_status))
         .layer(axum::middleware::from_fn_with_state(app.clone(), console::as_pages))
         .with_state(app)

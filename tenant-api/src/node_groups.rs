@@ -91,6 +91,7 @@ pub async fn make(caller: &Caller, cluster: &str, request: Create, idempotency: 
         object["metadata"]["annotations"] = json!(annotations);
     }
     idempotency.check_reuse(&caller.node_groups(), WHAT, &format!("spec.clusterRef={cluster}")).await?;
+    crate::record::created(&request.name);
     let made = idempotency.create(&caller.node_groups(), &name, &mut object).await;
     made.map_err(|error| problem(caller, &request.name, &error))
 }
@@ -169,7 +170,11 @@ pub async fn change(caller: &Caller, cluster: &str, name: &str, request: &Settin
         }
         match caller.node_groups().patch::<NodeGroup>(&object, "", PatchKind::Json, "", &changes).await {
             Err(error) if error.is_conflict() && attempt < ATTEMPTS => attempt += 1,
-            patched => return patched.map_err(|error| problem(caller, name, &error)),
+            Err(error) => return Err(problem(caller, name, &error)),
+            Ok(patched) => {
+                crate::record::difference("", &group.spec, &patched.spec);
+                return Ok(patched);
+            }
         }
     }
 }

@@ -39,8 +39,9 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw
     let (made, now) = (BootstrapToken::generate(|length| draw.bytes(length)), app.clock.now());
     let expires = time_text(now.plus(ttl));
     let object = made.secret(&expires, &request.description);
-    let tenant_cluster = client_as(app, caller, &cluster, &bundle)?;
+    let tenant_cluster = client_as(app, caller, &cluster, &bundle).await?;
     let stored = NODE_TOKENS.create(&tenant_cluster, &made.id, &object, draw, now).await?;
+    crate::record::created(&made.id);
     let authority = bundle.authority().map_err(|_| Problem::internal("failed to parse the cluster's CA"))?;
     let hash = authority.hash();
     let token = made.text();

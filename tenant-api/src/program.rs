@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use wheelhouse_runtime::handover::Handover;
+use wheelhouse_runtime::status_server::{self, Page};
 use wheelhouse_runtime::telemetry::{self, LogFormat};
 use wheelhouse_runtime::tls::api_server_config;
 use wheelhouse_runtime::{CertificateFiles, Tasks, shutdown};
@@ -13,7 +14,7 @@ use crate::config::Config;
 use crate::state::App;
 use crate::{router, serve};
 
-/// What runs beside the requests needs no time to end.
+/// For the last batch of audit events. What else runs beside the requests needs no time to end.
 const GRACE: Duration = Duration::from_secs(1);
 
 /// How long the system control plane may have nobody to serve a request before its tenant is told. An election takes a second, a restart a few.
@@ -24,7 +25,8 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let _telemetry = telemetry::init("wheelhouse-api", if config.json_logs { LogFormat::Json } else { LogFormat::Human })?;
     let stop_requested = shutdown::listen()?;
     let handover = Handover::inherit();
-    handover.retain(|address| address == config.listen || (config.issuer.issuer_url.is_some() && address == config.issuer.issuer_listen));
+    let issuer_listen = config.issuer.issuer_url.as_ref().map(|_| config.issuer.issuer_listen);
+    handover.retain(|address| [Some(config.listen), issuer_listen, config.metrics_listen].contains(&Some(address)));
     let system = wheelhouse_client::kubeconfig::client_of_file(&config.kubeconfig).context("--kubeconfig")?;
     let system = system.user_agent("wheelhouse-api").traced(wheelhouse_runtime::trace_context::current).patient(PATIENCE);
     let operator_key = crate::operator_key::read(&config.operator_key)?;
@@ -37,6 +39,14 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     tracing::info!(address = %config.listen, "serving the tenant API");
     let app = App::new(system, operator_key, &config);
     crate::issuer::listener::start(&app, &config, &handover, &background)?;
+    if let Some(address) = config.metrics_listen {
+        let (status, metrics) = (handover.bind(address).with_context(|| format!("cannot listen on {address}"))?, app.metrics.clone());
+        status_server::serve(&background, status, move |path| match path {
+            "/metrics" => Some(Page::ok(metrics.render())),
+            "/healthz" => Some(Page::ok("ok")),
+            _ => None,
+        });
+    }
     let following = Arc::clone(&app.live).run(app.system.clone());
     let mut stopped = background.stop_signal();
     background.spawn("live", async move {
@@ -48,7 +58,8 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
         // Streams have no end of their own.
         live.close();
     };
-    serve::serve(listener, &handover, &config.proxy_protocol_from, tls, router(app), stop).await;
+    serve::serve(listener, &handover, &config.proxy_protocol_from, tls, router(app.clone()), stop).await;
+    app.account_log.close(GRACE).await;
     background.stop(GRACE).await;
     Ok(())
 }

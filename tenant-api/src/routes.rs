@@ -5,7 +5,7 @@ use axum::extract::Request;
 use axum::middleware::{Next, from_fn};
 use axum::response::Response;
 use wheelhouse_kinds::fleet::Role::{Admin, Auditor, Owner, User, Viewer};
-use wheelhouse_tenant_types::{Diff, DiffQuery, Export, ExportQuery, ImportAttempt, ImportBatch, ImportReport, RestoredObjects};
+use wheelhouse_tenant_types::{AuditPage, Diff, DiffQuery, Export, ExportQuery, ImportAttempt, ImportBatch, ImportReport, RestoredObjects};
 
 use crate::backups::{clone, deleted, past, restore};
 use crate::openapi::route::{Route, delete, get, patch, post, put};
@@ -13,7 +13,7 @@ use crate::permission::Need::{Account, Any, Cluster, Open, Somewhere};
 use crate::problem::Problem;
 use crate::state::App;
 use crate::{
-    api_keys, cluster_tokens, clusters, destinations, identity_providers, import, kubeconfigs, members, node_groups, node_tokens, providers, tenants,
+    api_keys, audit, audit_policy, cluster_tokens, clusters, destinations, identity_providers, import, kubeconfigs, members, node_groups, node_tokens, providers, tenants,
     upgrades, usage, versions,
 };
 
@@ -95,6 +95,15 @@ pub(crate) fn all() -> Vec<Route> {
         get("/v1/deleted-clusters", deleted::list).named("listDeletedClusters", "List the clusters that can be undeleted").needs(Somewhere(Viewer)),
         post("/v1/deleted-clusters/{id}/undelete", 202, deleted::undelete).named("undeleteCluster", "Undelete a cluster").body_is_optional()
             .needs(Somewhere(Admin)),
+
+        get("/v1/audit", audit::of_account).named("searchAccountAudit", "Search the account's audit log").response::<AuditPage>()
+            .needs(Account(Auditor)),
+        get("/v1/clusters/{name}/audit", audit::of_cluster).named("searchClusterAudit", "Search a cluster's audit log").response::<AuditPage>()
+            .needs(Cluster(Auditor)),
+        get("/v1/clusters/{name}/audit-policy", audit_policy::get).named("getAuditPolicy", "Get a cluster's audit policy").needs(Cluster(Auditor)),
+        put("/v1/clusters/{name}/audit-policy", audit_policy::put).named("replaceAuditPolicy", "Replace the audit policy").needs(Cluster(Owner)),
+        delete("/v1/clusters/{name}/audit-policy", 204, audit_policy::delete).named("resetAuditPolicy", "Return to the default audit policy")
+            .needs(Cluster(Owner)),
 
         post("/v1/imports", 202, import::create).named("createImport", "Create a cluster to import into").needs(Somewhere(Admin)),
         post("/v1/clusters/{name}/import/start", 200, import::start).named("startImport", "Start an import, or start it again")

@@ -4,9 +4,11 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use aws_lc_rs::hmac;
-use wheelhouse_base::{Clock, SystemClock};
+use parking_lot::Mutex;
+use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_client::Client;
 use wheelhouse_pki::SealingKey;
+use wheelhouse_runtime::Metrics;
 
 use crate::account_settings::WriteBudget;
 use crate::cluster_reader::ReadPermits;
@@ -17,6 +19,7 @@ use crate::known_keys::KnownKeys;
 use crate::kubernetes::Gateway;
 use crate::limits::Buckets;
 use crate::oidc::Oidc;
+use crate::record::Sender;
 
 /// Cloning is cheap.
 #[derive(Clone)]
@@ -50,6 +53,11 @@ pub struct Parts {
     pub(crate) login_writers: ReadPermits,
     pub(crate) oidc: Oidc,
     pub(crate) uploads: Uploads,
+    pub(crate) audit_searches: ReadPermits,
+    pub(crate) account_log: Arc<Sender>,
+    pub(crate) metrics: Metrics,
+    /// When all hosts were last found to take cluster tokens.
+    pub(crate) tokens_checked_at: Mutex<Option<Timestamp>>,
     pub clock: Arc<dyn Clock>,
     /// What the console's viewers see change.
     pub live: Arc<Live>,
@@ -71,7 +79,12 @@ impl App {
     pub fn new(system: Client, operator_key: SealingKey, config: &Config) -> Self {
         let rate = f64::from(config.requests_per_second);
         let signups = f64::from(config.signups_per_hour);
+        let metrics = Metrics::default();
         Self(Arc::new(Parts {
+            account_log: Sender::new(system.clone(), &metrics),
+            metrics,
+            audit_searches: ReadPermits::default(),
+            tokens_checked_at: Mutex::default(),
             live: Arc::default(),
             session_key: operator_key.derive("console sessions"),
             form_key: hmac::Key::new(hmac::HMAC_SHA256, operator_key.derive("console forms").as_bytes()),

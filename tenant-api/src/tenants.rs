@@ -72,7 +72,10 @@ pub async fn make(app: &App, from: IpAddr, request: SignUp, draw: &mut Draw) -> 
         answer => answer.map_err(problem)?,
     };
     match furnish(app, &tenant, draw).await {
-        Ok(key) => Ok(Welcome { tenant: public(&tenant), key }),
+        Ok(key) => {
+            crate::record::logged_in(&id, &format!("key:{}", key.id), &[], &key.id);
+            Ok(Welcome { tenant: public(&tenant), key })
+        }
         Err(error) => {
             // What was made already goes with its owner; but sending a form again goes on with it.
             if !draw.repeats() {

@@ -144,7 +144,7 @@ pub fn free_port() -> u16 {
 /// A start for the hosts' ports, of which several in a row and another row 3000 higher are used.
 fn free_row() -> u16 {
     let usable = |base: u16| {
-        let ports = (0..9u16).flat_map(|i| [base + 10 * i, base + 10 * i + 1, base + 10 * i + 3000]).chain([base + 2999]);
+        let ports = (0..9u16).flat_map(|i| [base + 10 * i, base + 10 * i + 1, base + 10 * i + 3000]).chain([base + 2998, base + 2999]);
         ports.into_iter().all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok())
     };
     let start = 20_000 + u16::try_from(std::process::id() % 80).unwrap_or(0) * 100;

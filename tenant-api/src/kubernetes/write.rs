@@ -16,7 +16,7 @@ use super::view::{Kind, public, select};
 use super::{Call, rules};
 use crate::limits::MAX_BODY_BYTES;
 use crate::problem::Problem;
-use crate::{deletion_protection, node_groups, upgrades, versions};
+use crate::{deletion_protection, node_groups, record, upgrades, versions};
 
 const JSON: &str = "application/json";
 const APPLY: &str = "application/apply-patch+yaml";
@@ -122,10 +122,13 @@ async fn update(call: &Call, sent: &Value, current: &Value) -> Result<Written, F
     let mut object = rules::replacement(call.kind, &sent, current)?;
     check_image(call, &object, current).await?;
     pin_version(call, &mut object, current)?;
-    with_upgrade(call, send(call, Method::PUT, &call.url(&PARAMETERS), &object).await?, upgrade).await
+    with_upgrade(call, current, send(call, Method::PUT, &call.url(&PARAMETERS), &object).await?, upgrade).await
 }
 
-async fn with_upgrade(call: &Call, (code, written): Written, upgrade: Option<super::version::Pending>) -> Result<Written, Failure> {
+async fn with_upgrade(call: &Call, before: &Value, (code, written): Written, upgrade: Option<super::version::Pending>) -> Result<Written, Failure> {
+    if !is_dry_run(call) {
+        record::difference("", &public(call.kind, before)["spec"], &public(call.kind, &written)["spec"]);
+    }
     let Some(upgrade) = upgrade else { return Ok((code, written)) };
     Ok((code, upgrade.order(call, written, is_dry_run(call)).await?))
 }
@@ -154,10 +157,13 @@ async fn apply(call: &Call, sent: &Value) -> Result<Written, Failure> {
     rules::check_applied(call.kind, &dry_run.1, &current)?;
     let is_unchanged = public(call.kind, &dry_run.1) == public(call.kind, &current);
     let written = if is_dry_run(call) || is_unchanged { dry_run } else { send(call, Method::PATCH, &url, &object).await? };
-    with_upgrade(call, written, upgrade).await
+    with_upgrade(call, &current, written, upgrade).await
 }
 
 async fn new_object(call: &Call, sent: &Value) -> Result<Value, Failure> {
+    let name = sent["metadata"]["name"].as_str().unwrap_or_default();
+    record::created(name);
+    record::about_cluster(sent["spec"]["clusterRef"].as_str().filter(|_| call.kind != Kind::Cluster).unwrap_or(name));
     let mut object = rules::admit(call.kind, sent, &initial(call, sent).await?)?;
     check_image(call, &object, &Value::Null).await?;
     if call.kind == Kind::Cluster {

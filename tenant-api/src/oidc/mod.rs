@@ -30,6 +30,7 @@ use crate::config::Config;
 use crate::draw::Draw;
 use crate::logins::{self, Login, MadeLogin};
 use crate::problem::Problem;
+use crate::record;
 use crate::state::App;
 
 /// Steps of one account that may wait: enough for a large CI matrix that starts at once.
@@ -117,6 +118,9 @@ pub async fn providers_of(app: &App, account: &str) -> Result<Vec<Provider>, Pro
     let read = async {
         let tenants = app.system.api(fleet::GROUP, fleet::VERSION, "tenants", "");
         let tenant: Option<Tenant> = tenants.find(account).await.map_err(|error| Problem::from_client("account", account, &error))?;
+        if tenant.is_some() {
+            record::concerns(account);
+        }
         match tenant.filter(|tenant| !tenant.is_deleting()) {
             None => Ok(Vec::new()),
             Some(tenant) if tenant.spec.suspended => Err(Problem::suspended()),
@@ -146,7 +150,8 @@ pub async fn verify(app: &App, account: &str, provider: &Provider, token: &Token
 
 /// Stores a login in the account's turn.
 pub async fn log_in(app: &App, account: &str, login: &Login, draw: &mut Draw) -> Result<MadeLogin, Problem> {
-    let made = app.oidc.in_turn(account, logins::create(app, account, login, draw)).await?;
+    let made = app.oidc.in_turn(account, logins::create(app, account, login, draw)).await.inspect_err(record::refused)?;
+    record::logged_in(account, &login.user, &login.groups, &made.key.id);
     tracing::info!(account, user = %login.user, key = %made.key.id, purpose = %login.description, "created a login");
     Ok(made)
 }
@@ -164,7 +169,10 @@ impl Failure {
 
 /// Not a 401, which the console answers with its sign-in page.
 pub fn refused(detail: impl Into<String>) -> Problem {
-    Problem::new(StatusCode::FORBIDDEN, "login-refused", "The login was refused", detail)
+    let problem = Problem::new(StatusCode::FORBIDDEN, "login-refused", "The login was refused", detail);
+    // OAuth reports it as a 400 or a redirect.
+    record::refused(&problem);
+    problem
 }
 
 fn unavailable(provider: &str, cause: &dyn std::fmt::Display) -> Problem {

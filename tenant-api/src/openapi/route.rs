@@ -191,6 +191,12 @@ impl Part for Query<types::MonthQuery> {
     }
 }
 
+impl Part for Query<types::AuditQuery> {
+    fn describe(route: Route) -> Route {
+        route.query::<types::AuditQuery>()
+    }
+}
+
 impl Part for Query<UserQuery> {
     fn describe(route: Route) -> Route {
         route.query::<UserQuery>()

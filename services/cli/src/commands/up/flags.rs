@@ -43,7 +43,7 @@ pub struct Up {
     #[arg(long, value_name = "CIDR", value_delimiter = ',')]
     pub service_addresses: Vec<String>,
     /// First internal port, fixed at the first start. The first host uses PORT, PORT+1 and PORT+3000 (metrics), and each further host
-    /// adds 10. The endpoint's metrics use PORT+2999.
+    /// adds 10. The endpoint's metrics use PORT+2999, and the tenant API's PORT+2998.
     #[arg(long, value_name = "PORT", default_value_t = 6444, value_parser = clap::value_parser!(u16).range(1..=MAX_HOST_PORT))]
     pub host_port: u16,
     /// Domain of the clusters' DNS names, fixed at the first start. Point a wildcard record for it at this machine.

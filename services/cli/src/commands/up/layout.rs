@@ -129,6 +129,7 @@ impl Layout {
         let flag = (!self.is_joined("host-a")).then_some("--host-port");
         let internal = |port: u16, purpose: String| Port { address: (Ipv4Addr::LOCALHOST, port).into(), purpose, flag };
         let mut ports = vec![internal(self.up.host_port + METRICS_OFFSET - 1, "the endpoint's metrics".into())];
+        ports.push(internal(self.up.host_port + METRICS_OFFSET - 2, "the tenant API's metrics".into()));
         for name in self.host_names() {
             let (clients, peers, metrics) = self.ports(&name);
             ports.extend([internal(clients, name.clone()), internal(peers, name.clone()), internal(metrics, format!("the metrics of {name}"))]);
@@ -151,6 +152,7 @@ impl Layout {
         let urls = urls.into_iter().filter(|(name, _)| std::env::var_os(name).is_none_or(|value| value.is_empty()));
         let list = |values: &[String]| (!values.is_empty()).then(|| values.join(","));
         let flags = [
+            ("WHEELHOUSE_API_METRICS_LISTEN", Some(format!("127.0.0.1:{}", self.up.host_port + METRICS_OFFSET - 2))),
             ("WHEELHOUSE_ISSUER_LISTEN", self.up.issuer_listen.map(|address| address.to_string())),
             ("WHEELHOUSE_EGRESS_ALLOW", list(&self.up.egress_allow)),
             ("WHEELHOUSE_SERVICE_ADDRESSES", list(&self.up.service_addresses)),

@@ -1,0 +1,206 @@
+//! Records every call: as a metric and a span, as a line of this process's log if it is a change, and in the log of its account.
+//!
+//! ```text
+//! observe ─▶ a Call for the request's task ─▶ authenticated ─▶ admit ─▶ handler ─▶ difference, access_changed ─▶ the Call ends
+//!                                                                └─ a change waits until its RequestReceived is on a replica's disk
+//! ```
+//!
+//! The call is task-local, so the code that REST, console and GitOps share reports what it did without knowing who called it. No handler can
+//! skip the wait, because it is part of the check of the caller's role. Outside a request these functions do nothing.
+
+mod call;
+mod difference;
+mod route;
+mod sender;
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Instant;
+
+use axum::extract::{ConnectInfo, FromRequestParts, MatchedPath, RawPathParams, Request, State};
+use axum::http::Method;
+use axum::http::header::USER_AGENT;
+use axum::middleware::Next;
+use axum::response::Response;
+use parking_lot::Mutex;
+use serde::Serialize;
+use serde_json::{Value, json};
+use tracing::Instrument;
+use tracing::field::Empty;
+use wheelhouse_kinds::fleet;
+use wheelhouse_runtime::trace_context::{self, TRACEPARENT};
+
+use self::call::{Call, Origin};
+use self::route::{Effect, Target};
+use self::sender::Class;
+pub(crate) use self::sender::Sender;
+use crate::auth::{Caller, TENANT_ID_LENGTH};
+use crate::problem::Problem;
+use crate::state::App;
+
+/// The status of a request whose client left before the response, as nginx logs it.
+const CLIENT_LEFT: u16 = 499;
+
+const SECONDS: [f64; 10] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0, 2.5, 10.0, 60.0];
+
+/// Others count as one label value, because clients can invent methods.
+const METHODS: [&str; 6] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"];
+
+tokio::task_local! {
+    static CURRENT: Arc<Current>;
+}
+
+struct Current {
+    app: App,
+    call: Mutex<Call>,
+}
+
+/// Ends the call when it is dropped, which also happens if the client leaves.
+struct Ending {
+    current: Arc<Current>,
+    span: tracing::Span,
+    method: &'static str,
+    route: String,
+    started: Instant,
+    code: u16,
+}
+
+/// Middleware. It must see a response while that still carries its [`Problem`].
+pub(crate) async fn observe(State(app): State<App>, request: Request, next: Next) -> Response {
+    let (mut parts, body) = request.into_parts();
+    let route = parts.extensions.get::<MatchedPath>().map_or("none", MatchedPath::as_str).to_owned();
+    let parameters = RawPathParams::from_request_parts(&mut parts, &()).await.ok();
+    let method = METHODS.into_iter().find(|method| *method == parts.method.as_str()).unwrap_or("OTHER");
+    let span = tracing::debug_span!("request", method, route = route.as_str(), account = Empty, cluster = Empty, status = Empty);
+    if let Some(parent) = parts.headers.get(TRACEPARENT).and_then(|value| value.to_str().ok()) {
+        trace_context::adopt(&span, parent);
+    }
+    let call = {
+        let parameters: Vec<(&str, &str)> = parameters.iter().flat_map(RawPathParams::iter).collect();
+        let is_read = [Method::GET, Method::HEAD].contains(&parts.method);
+        let origin = Origin {
+            path: parts.uri.path(),
+            query: parts.uri.query().unwrap_or_default(),
+            address: parts.extensions.get::<ConnectInfo<SocketAddr>>().map(|peer| peer.0.ip().to_canonical()),
+            user_agent: parts.headers.get(USER_AGENT).and_then(|value| value.to_str().ok()).unwrap_or_default(),
+        };
+        Call::new(Target::of(if is_read { "GET" } else { method }, &route, &parameters), &origin, app.clock.now())
+    };
+    let current = Arc::new(Current { app, call: Mutex::new(call) });
+    let mut ending = Ending { current: Arc::clone(&current), span: span.clone(), method, route, started: Instant::now(), code: CLIENT_LEFT };
+    let response = CURRENT.scope(current, next.run(Request::from_parts(parts, body))).instrument(span).await;
+    ending.end_with(&response);
+    response
+}
+
+impl Ending {
+    fn end_with(&mut self, response: &Response) {
+        self.code = response.status().as_u16();
+        if let Some(problem) = response.extensions().get::<Problem>() {
+            self.current.call.lock().fail(problem);
+        }
+    }
+}
+
+impl Drop for Ending {
+    fn drop(&mut self) {
+        let (app, call) = (&self.current.app, self.current.call.lock());
+        let (code, labels) = (self.code.to_string(), [("method", self.method), ("route", self.route.as_str())]);
+        let counted = [labels[0], labels[1], ("code", code.as_str())];
+        app.metrics.counter("wheelhouse_api_requests_total", "Requests to the tenant API and the console.", &counted).increment();
+        let help = "Time until the tenant API starts a response. Some requests wait for a change on purpose.";
+        app.metrics.histogram("wheelhouse_api_request_duration_seconds", help, &SECONDS, &labels).observe(self.started.elapsed().as_secs_f64());
+        self.span.record("account", call.account.as_str()).record("cluster", call.target.cluster.as_str()).record("status", self.code);
+        if call.account.is_empty() || (call.is_repeated && self.code < 400) {
+            return;
+        }
+        if call.class() == Class::Change {
+            call.log(self.code);
+        }
+        app.account_log.queue(&call.account, call.class(), &call.completed(self.code, app.clock.now()));
+    }
+}
+
+fn with(update: impl FnOnce(&mut Call)) {
+    // Outside a request there is no call to update.
+    let _ = CURRENT.try_with(|current| update(&mut current.call.lock()));
+}
+
+/// The request is about an account that exists. Its caller is anonymous until [`authenticated`].
+pub(crate) fn concerns(account: &str) {
+    with(|call| account.clone_into(&mut call.account));
+}
+
+pub(crate) fn authenticated(caller: &Caller) {
+    with(|call| call.identify(caller.id(), caller.user(), &caller.stored_key().spec.groups, &caller.key().id));
+}
+
+/// The request has created a login, or an account with its first key.
+pub(crate) fn logged_in(account: &str, user: &str, groups: &[String], key: &str) {
+    with(|call| {
+        call.identify(account, user, groups, key);
+        call.is_admitted_change = true;
+    });
+}
+
+/// Marks the request as denied, whatever status its response has.
+pub(crate) fn refused(problem: &Problem) {
+    with(|call| call.refusal = Some(problem.detail.clone()));
+}
+
+/// A key was refused. Its id names an account, but anybody can make one up.
+pub(crate) async fn refused_key(app: &App, id: &str, problem: &Problem) {
+    let Some(account) = id.get(..TENANT_ID_LENGTH).filter(|_| CURRENT.try_with(|_| ()).is_ok()) else { return };
+    let tenants = app.system.api(fleet::GROUP, fleet::VERSION, "tenants", "");
+    if matches!(tenants.find::<Value>(account).await, Ok(Some(_))) {
+        with(|call| call.refuse_key(account, id, &problem.detail));
+    }
+}
+
+/// Lets a request run whose caller has the role for it. A change fails with 503 unless its event is on a replica's disk.
+pub(crate) async fn admit() -> Result<(), Problem> {
+    let Ok(current) = CURRENT.try_with(Arc::clone) else { return Ok(()) };
+    let (account, effect, event) = {
+        let call = current.call.lock();
+        // A request to a cluster that is starting is repeated within its call.
+        if call.target.effect == Effect::Read || call.is_admitted_change {
+            return Ok(());
+        }
+        (call.account.clone(), call.target.effect, call.received())
+    };
+    if effect == Effect::Revocation {
+        current.app.account_log.queue(&account, Class::Change, &event);
+    } else {
+        current.app.account_log.store(&account, &event).await?;
+    }
+    current.call.lock().is_admitted_change = true;
+    Ok(())
+}
+
+/// Names the cluster of a request whose path does not.
+pub(crate) fn about_cluster(name: &str) {
+    with(|call| call.target.name_cluster(name));
+}
+
+/// Names what the request has created.
+pub(crate) fn created(name: &str) {
+    with(|call| call.target.object.name = route::short(name));
+}
+
+/// Notes how the setting `name` has changed. Neither value may hold a secret.
+pub(crate) fn difference(name: &str, before: &impl Serialize, after: &impl Serialize) {
+    with(|call| difference::collect(&mut call.changes, name, &json!(before), &json!(after)));
+}
+
+/// Marks the event as the notification `AccessChanged`.
+pub(crate) fn access_changed() {
+    with(|call| call.changed_access = true);
+}
+
+/// The request polls a log. Those of one key for one log are recorded once a minute, or a follower would keep waking itself.
+pub(crate) fn follows() {
+    let _ = CURRENT.try_with(|current| {
+        let mut call = current.call.lock();
+        call.is_repeated = current.app.account_log.is_repeated_poll(&call.key, &call.target.cluster);
+    });
+}

@@ -1,0 +1,3 @@
+list "wheelhouse_audit_policy" "all" {
+  provider = wheelhouse
+}
