@@ -35,6 +35,7 @@ pub fn registry() -> Registry {
         .resource::<resources::identity_provider::IdentityProviderResource>()
         .resource::<resources::member::MemberResource>()
         .resource::<resources::destination::DestinationResource>()
+        .resource::<resources::audit_policy::AuditPolicyResource>()
         .data_source::<data::cluster::ClusterData>()
         .data_source::<data::cluster_backups::ClusterBackupsData>()
         .data_source::<data::versions::VersionsData>()

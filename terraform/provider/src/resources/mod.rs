@@ -1,6 +1,7 @@
 //! What Terraform makes, changes and unmakes. One folder each.
 
 pub mod api_key;
+pub mod audit_policy;
 pub mod cluster;
 pub mod cluster_restore;
 pub mod destination;
