@@ -228,25 +228,27 @@ impl AuditEvent {
         parts.into_iter().flatten().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
     }
 
-    /// The command that returns the objects of this kind and namespace to the moment before this write. A restore deletes nothing, so it
-    /// cannot undo a creation.
+    /// The command that returns the object to the moment before this write. A restore deletes nothing, so it cannot undo a creation.
     pub fn undo(&self, cluster: &str) -> Option<String> {
+        // Only a write that was committed has a revision.
         let (object, revision) = (self.object_ref.as_ref()?, self.annotation("revision")?.parse::<u64>().ok()?);
         let is_undone = matches!(self.verb.as_str(), "update" | "patch" | "delete" | "deletecollection");
-        // A recovered event has no status, and its write was committed.
-        if !is_undone || self.code().is_some_and(|code| code >= 300) || !["", "scale"].contains(&object.subresource.as_str()) {
+        // Nodes and controllers would write it again.
+        let system_user = self.user.username.strip_prefix("system:");
+        let is_automatic = system_user.is_some_and(|user| !user.starts_with("serviceaccount:") || user.starts_with("serviceaccount:kube-system:"));
+        if !is_undone || is_automatic || !["", "scale"].contains(&object.subresource.as_str()) {
             return None;
         }
-        let (kind, is_namespace) = (object.kind(), object.resource == "namespaces" && object.api_group.is_empty());
-        let selection = match (is_namespace, object.namespace.as_str()) {
-            (true, _) if self.verb == "delete" => format!("--namespace {}", object.name),
-            (true, _) => return None,
-            (false, "") => format!("--kind {kind}"),
-            (false, namespace) => format!("--namespace {namespace} --kind {kind}"),
+        let (kind, name) = (object.kind(), &object.name);
+        let term = if name.is_empty() { kind.clone() } else { format!("{kind}/{name}") };
+        let selection = match (kind.as_str(), object.namespace.as_str()) {
+            ("namespaces", _) if self.verb == "delete" => format!("--namespace {name}"),
+            ("namespaces", _) | (_, "") => format!("--kind {term}"),
+            (_, namespace) => format!("--namespace {namespace} --kind {term}"),
         };
         // Users paste it into a shell.
-        let is_plain = |word: &str| !word.starts_with('-') && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-".contains(&byte));
-        let words = [cluster, kind.as_str(), if is_namespace { object.name.as_str() } else { object.namespace.as_str() }];
+        let is_plain = |word: &str| !word.starts_with('-') && word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_:".contains(&byte));
+        let words = [cluster, kind.as_str(), name.as_str(), object.namespace.as_str()];
         words.into_iter().all(is_plain).then(|| format!("wheelhouse cluster restore {cluster} --at {revision} {selection} --yes"))
     }
 }
@@ -257,13 +259,26 @@ impl ObjectRef {
     }
 }
 
+impl crate::AuthoredChange {
+    /// Each author once, with the latest last. Empty if none is known.
+    pub fn author_names(&self) -> String {
+        let mut names: Vec<String> = Vec::new();
+        for author in &self.authors {
+            let name = describe_author(&author.user, author.issued_by.as_deref(), author.impersonated_user.as_deref());
+            names.retain(|other| *other != name);
+            names.push(name);
+        }
+        names.join(", ")
+    }
+}
+
 /// The user of a kubeconfig is `tenant:<account>:<id>`.
 fn kubeconfig_id(user: &str) -> Option<&str> {
     Some(user.strip_prefix("tenant:")?.split_once(':')?.1)
 }
 
 /// Names the author of a request. `creator` created the kubeconfig that `user` stands for.
-pub fn describe_author(user: &str, creator: Option<&str>, impersonated: Option<&str>) -> String {
+fn describe_author(user: &str, creator: Option<&str>, impersonated: Option<&str>) -> String {
     let author = creator.zip(kubeconfig_id(user)).map_or_else(|| user.to_owned(), |(creator, id)| format!("{creator} (kubeconfig {id})"));
     impersonated.iter().fold(author, |author, other| format!("{author} as {other}"))
 }
@@ -298,11 +313,13 @@ mod tests {
     fn undo_selects_what_was_written_and_is_safe_to_paste() {
         let undo = |object| event(deletion(object)).undo("shop").map(|line| line.replace("wheelhouse cluster restore shop --at 41 ", ""));
         let web = json!({"resource": "deployments", "apiGroup": "apps", "namespace": "web", "name": "a"});
-        assert_eq!(undo(web.clone()).as_deref(), Some("--namespace web --kind deployments.apps --yes"));
+        assert_eq!(undo(web.clone()).as_deref(), Some("--namespace web --kind deployments.apps/a --yes"));
         assert_eq!(undo(json!({"resource": "namespaces", "namespace": "web", "name": "web"})).as_deref(), Some("--namespace web --yes"));
-        assert_eq!(undo(json!({"resource": "nodes", "name": "$(id)"})).as_deref(), Some("--kind nodes --yes"));
+        assert_eq!(undo(json!({"resource": "nodes", "name": "a"})).as_deref(), Some("--kind nodes/a --yes"));
+        assert_eq!(undo(json!({"resource": "pods", "namespace": "web"})).as_deref(), Some("--namespace web --kind pods --yes"));
+        assert_eq!(undo(json!({"resource": "roles", "namespace": "web", "name": "$(id)"})), None);
         assert_eq!(undo(json!({"resource": "pods", "namespace": "a;id"})), None);
-        for (field, value) in [("verb", json!("create")), ("responseStatus", json!({"code": 403})), ("annotations", json!({}))] {
+        for (field, value) in [("verb", json!("create")), ("user", json!({"username": "system:node:a"})), ("annotations", json!({}))] {
             let mut json = deletion(web.clone());
             json[field] = value;
             assert_eq!(event(json).undo("shop"), None, "{field}");

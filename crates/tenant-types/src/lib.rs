@@ -40,7 +40,7 @@ pub use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
 pub use wheelhouse_kinds::fleet::limits::Usage as LimitUsage;
 
 pub use account::{ApiKey, ApiKeyRequest, FirstApiKey, NewApiKey, NewTenant, Quota, RoleKeyRequest, Scope, SignUp, Tenant};
-pub use audit::{AuditEvent, AuditPage, AuditPolicy, AuditPolicyRequest, AuditQuery, ISSUED_BY_GROUP, describe_author};
+pub use audit::{AuditEvent, AuditPage, AuditPolicy, AuditPolicyRequest, AuditQuery, ISSUED_BY_GROUP};
 pub use backup::{
     Author, AuthoredChange, Backup, Change, ChangeKind, DeletedCluster, DeletedClusters, Diff, Export, ObjectName, RestoreAction,
     RestoreObjectsRequest, RestoreRequest, RestoredObject, RestoredObjects, UndeleteRequest,

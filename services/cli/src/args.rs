@@ -313,6 +313,11 @@ pub enum Cluster {
         #[arg(value_name = "CLUSTER")]
         name: String,
     },
+    /// Search or follow a cluster's audit log: who did what.
+    #[command(after_help = crate::moment::HELP)]
+    Audit(Box<crate::commands::audit::OfCluster>),
+    /// Show or change what a cluster's audit log records.
+    AuditPolicy(crate::commands::audit_policy::Options),
     /// Create a kubeconfig and print or save it; or list or revoke kubeconfigs.
     Kubeconfig {
         /// Name of the cluster.

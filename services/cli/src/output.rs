@@ -110,8 +110,13 @@ pub fn print(value: &Value) {
 
 /// Pretty JSON in which every character that could control a terminal is escaped.
 pub fn json(value: &Value) -> String {
+    escape_json(&format!("{value:#}"))
+}
+
+/// The same for JSON that is already text.
+pub fn escape_json(json: &str) -> String {
     let mut escaped = String::new();
-    for c in format!("{value:#}").chars() {
+    for c in json.chars() {
         if c != '\n' && is_unprintable(c) { escaped.push_str(&format!("\\u{:04x}", u32::from(c))) } else { escaped.push(c) }
     }
     escaped

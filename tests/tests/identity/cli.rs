@@ -156,7 +156,7 @@ fn events_wait_for_a_cluster_that_resumes(owner: &Tenant) {
 fn a_removed_member_is_refused(company: &Company, account: &Account, job: &Tenant) {
     let owner = &account.tenant;
     let removed = run(owner, &format!("member remove --user {JOB}"));
-    assert!(removed.code == 0 && removed.err.contains("audit.log"), "{removed:?}");
+    assert!(removed.code == 0 && removed.err.contains("wheelhouse cluster audit"), "{removed:?}");
     assert_eq!(run(owner, &format!("member remove --user {JOB}")).code, 3);
     until("the job cannot log in", SOON, || (log_in(company, account, job).code != 0).then_some(()));
     run(owner, "provider remove github").ok();

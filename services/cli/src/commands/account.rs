@@ -27,6 +27,9 @@ pub enum Command {
     },
     /// Show what the account used in a month, in hours by cluster.
     Usage(super::monthly_usage::Options),
+    /// Search or follow the account's audit log: the calls to the API and the console.
+    #[command(after_help = crate::moment::HELP)]
+    Audit(Box<super::audit::OfAccount>),
     /// Delete the account with all its clusters and node groups.
     Delete {
         /// Do not ask for confirmation.
@@ -58,6 +61,7 @@ pub async fn run(connection: &Connection, output: Output, command: Command) -> R
             let limit = settings.max_credential_days.map_or_else(|| "no limit".to_owned(), |days| days.to_string());
             output::result(output, &settings, &format!("Longest life of new credentials, in days: {limit}"));
         }
+        Command::Audit(args) => super::audit::of_account(&api, output, *args).await?,
         Command::Kubeconfig(options) => account_kubeconfig::run(&api, &profile, &account.id, output, options).await?,
         Command::Usage(options) => super::monthly_usage::of_account(&api, output, options).await?,
         Command::Delete { yes } => {

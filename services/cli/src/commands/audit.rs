@@ -23,7 +23,9 @@ const RETRY: Duration = Duration::from_secs(2);
 const MAX_WIDTH: usize = 56;
 
 const COLUMNS: [Column<AuditEvent>; 6] = [
-    ("TIME", |event| moment::local_time(&event.stage_timestamp.split_once('.').map_or(event.stage_timestamp.clone(), |(time, _)| format!("{time}Z")))),
+    ("TIME", |event| {
+        moment::local_time(&event.stage_timestamp.split_once('.').map_or(event.stage_timestamp.clone(), |(time, _)| format!("{time}Z")))
+    }),
     ("USER", AuditEvent::author),
     ("VERB", |event| event.verb.clone()),
     ("CODE", |event| event.code().map(|code| code.to_string()).unwrap_or_default()),
@@ -34,11 +36,8 @@ const COLUMNS: [Column<AuditEvent>; 6] = [
 const OF_CLUSTER: Column<AuditEvent> = ("REVISION", |event| event.annotation("revision").unwrap_or_default().to_owned());
 const OF_ACCOUNT: Column<AuditEvent> = ("CLUSTER", |event| event.annotation("cluster").unwrap_or_default().to_owned());
 
-const WIDE: [Column<AuditEvent>; 3] = [
-    ("ADDRESS", |event| event.source_ips.join(",")),
-    ("AGENT", |event| event.user_agent.clone()),
-    ("AUDIT ID", |event| event.audit_id.clone()),
-];
+const WIDE: [Column<AuditEvent>; 3] =
+    [("ADDRESS", |event| event.source_ips.join(",")), ("AGENT", |event| event.user_agent.clone()), ("AUDIT ID", |event| event.audit_id.clone())];
 
 #[derive(Debug, clap::Args)]
 pub struct Search {
@@ -254,7 +253,7 @@ impl<'a> Printer<'a> {
             output::hint("No events match. A request appears within about ten seconds.");
         }
         if let Some((write, command)) = &self.undo {
-            output::hint(&format!("To return the objects to the moment before `{}`:\n  {command}", output::printable(write)));
+            output::hint(&format!("To undo `{}`:\n  {command}", output::printable(write)));
         }
     }
 }

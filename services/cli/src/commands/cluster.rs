@@ -49,6 +49,8 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
     let has_role = parse::api_key(&profile.api_key).is_ok_and(|key| key.has_role());
     match command {
         Cluster::Token(_) => unreachable!("it has returned above"),
+        Cluster::Audit(args) => super::audit::of_cluster(&api, output, *args).await?,
+        Cluster::AuditPolicy(options) => super::audit_policy::run(&api, output, options).await?,
         Cluster::Issuer(options) => cluster_access::issuer(&api, output, options).await?,
         Cluster::Allow(options) => cluster_access::allow(&api, output, options).await?,
         Cluster::Create { name, replicas, version, from, pod_cidr, service_cidr, dns, deletion_protection, wait } => {

@@ -92,16 +92,15 @@ async fn remove(api: &Api, output: Output, id: Option<String>, user: Option<Stri
     let grants: Vec<Grant> = members.iter().map(|member| Grant { role: member.role.clone(), clusters: member.clusters.clone() }).collect();
     let removed = json!({"id": first.id, "state": "Removed", "items": members});
     output::result(output, &removed, &format!("Removed from {name}: {}.", describe(&grants)));
-    output::hint("Tokens, certificates and role bindings that they created stay valid. Your operator finds their writes in the audit log:");
+    output::hint("Tokens, certificates and role bindings that they created stay valid. To find their writes:");
     output::hint(&format!("  {}", audit_query(name, first.user.is_some())));
     Ok(())
 }
 
 /// A shell command that selects the writes of a user, or of a group's users.
 fn audit_query(name: &str, is_user: bool) -> String {
-    let subject = if is_user { ".user.username == $name" } else { "any(.user.groups[]?; . == $name)" };
-    let quoted = name.replace('\'', r"'\''");
-    format!(r#"jq -c --arg name '{quoted}' 'select({subject} and (.verb | IN("create", "update", "patch")))' audit/CLUSTER_ID/audit.log*"#)
+    let (flag, quoted) = (if is_user { "--user" } else { "--group" }, name.replace('\'', r"'\''"));
+    format!("wheelhouse cluster audit CLUSTER --since 30d --writes {flag} '{quoted}'")
 }
 
 #[cfg(test)]
@@ -124,6 +123,6 @@ mod tests {
 
     #[test]
     fn a_name_stays_text_in_the_audit_query() {
-        assert!(audit_query("acme:o'neil$(id)", true).starts_with(r"jq -c --arg name 'acme:o'\''neil$(id)' 'select(.user.username == $name"));
+        assert!(audit_query("acme:o'neil$(id)", true).ends_with(r"--writes --user 'acme:o'\''neil$(id)'"));
     }
 }

@@ -3,6 +3,8 @@
 pub mod account;
 pub mod account_kubeconfig;
 pub mod api_key;
+pub mod audit;
+pub mod audit_policy;
 mod autoscaler_provider;
 pub mod backup;
 pub mod cluster;

@@ -155,7 +155,7 @@ async fn test(api: &Api, output: Output, name: &str) -> Result<(), CliError> {
 }
 
 fn read_provider(file: &Path) -> Result<IdentityProviderRequest, CliError> {
-    let text = if file == Path::new("-") { read_input()? } else { text_file::read(file).map_err(|error| CliError::file(file, error))? };
+    let text = read_file(file)?;
     let text = without_read_only_fields(&text).unwrap_or(text);
     serde_norway::from_str(&text).map_err(|error| CliError::Failed(format!("{} is not a valid identity provider: {error}", file.display())))
 }
@@ -166,6 +166,11 @@ fn without_read_only_fields(text: &str) -> Option<String> {
     let login = provider.get_mut("login")?.as_mapping_mut()?;
     let dropped = ["hasClientSecret", "redirectURI"].map(|field| login.shift_remove(field).is_some());
     if dropped.contains(&true) { serde_norway::to_string(&provider).ok() } else { None }
+}
+
+/// `-` is standard input.
+pub(super) fn read_file(file: &Path) -> Result<String, CliError> {
+    if file == Path::new("-") { read_input() } else { text_file::read(file).map_err(|error| CliError::file(file, error)) }
 }
 
 pub(super) fn read_input() -> Result<String, CliError> {

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use similar::TextDiff;
 use wheelhouse_client::yaml;
-use wheelhouse_tenant_client::types::{self, Change, DiffQuery, ObjectName};
+use wheelhouse_tenant_client::types::{self, AuthoredChange as Change, DiffQuery, ObjectName};
 
 use super::args::Diff;
 use super::object_name;
@@ -75,9 +75,10 @@ impl Printer for Changes {
     }
 }
 
-/// `Changed deployment.apps/shop/web by kubectl-edit`
+/// `Changed deployment.apps/shop/web by kubectl-edit for acme:ada`. A deletion has no field manager, and a controller is no author.
 fn headline(change: &Change) -> String {
-    let by = if change.by.is_empty() { String::new() } else { format!(" by {}", change.by.join(", ")) };
+    let known = [change.by.join(", "), change.author_names()].into_iter().filter(|names| !names.is_empty());
+    let by: String = [" by ", " for "].into_iter().zip(known).map(|(word, names)| format!("{word}{names}")).collect();
     printable(&format!("{} {}{by}", change.change, object_name(&change.object)))
 }
 
@@ -134,6 +135,14 @@ mod tests {
     }
 
     #[test]
+    fn headline_names_the_tool_and_each_author_once() {
+        let (ada, kubeconfig) = (json!({"user": "acme:ada"}), json!({"user": "tenant:t:k1", "issuedBy": "key:abc"}));
+        let change = json!({"change": "Changed", "kind": "Node", "name": "a", "by": ["helm"], "authors": [ada, kubeconfig, ada]});
+        let text = printed(Output::Table, change);
+        assert!(text.starts_with("Changed node/a by helm for key:abc (kubeconfig k1), acme:ada\n"), "{text}");
+    }
+
+    #[test]
     fn secret_values_appear_in_no_format() {
         let secret = |password: &str| {
             let applied = json!({"stringData": {"password": password}}).to_string();
@@ -149,7 +158,7 @@ mod tests {
     #[test]
     fn cluster_text_cannot_control_the_terminal() {
         let evil = "a\u{1b}[2J\u{9b}2J\r\u{202e}\nb";
-        let change = json!({"change": "Created", "kind": "Role", "name": evil, "by": [evil], "before": null, "after": {evil: evil}});
+        let change = json!({"change": "Created", "kind": "Role", "name": evil, "by": [evil], "authors": [{"user": evil}], "before": null, "after": {evil: evil}});
         for output in [Output::Table, Output::Name, Output::Json, Output::Yaml] {
             let text = printed(output, change.clone());
             assert!(!text.contains(['\u{1b}', '\u{9b}', '\r', '\u{202e}']), "{text:?}");
