@@ -13,8 +13,8 @@ use crate::permission::Need::{Account, Any, Cluster, Open, Somewhere};
 use crate::problem::Problem;
 use crate::state::App;
 use crate::{
-    api_keys, audit, audit_policy, cluster_tokens, clusters, destinations, identity_providers, import, kubeconfigs, members, node_groups, node_tokens, providers, tenants,
-    upgrades, usage, versions,
+    api_keys, audit, audit_policy, cluster_tokens, clusters, destinations, identity_providers, import, kubeconfigs, members, node_groups,
+    node_tokens, providers, tenants, upgrades, usage, versions,
 };
 
 /// In the order of the reference page. A route's key, query, body and response come from its handler's signature.

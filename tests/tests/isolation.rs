@@ -63,6 +63,11 @@ const ROUTES: &[(&str, &str, &str, Stranger)] = &[
     ("get", "/v1/providers", "", OwnOnly(200)),
     ("get", "/v1/clusters/{name}/usage", "", NotFound),
     ("get", "/v1/clusters/{name}/metrics", "", NotFound),
+    ("get", "/v1/audit", "", OwnOnly(200)),
+    ("get", "/v1/clusters/{name}/audit", "", NotFound),
+    ("get", "/v1/clusters/{name}/audit-policy", "", NotFound),
+    ("put", "/v1/clusters/{name}/audit-policy", r#"{"strict":true}"#, NotFound),
+    ("delete", "/v1/clusters/{name}/audit-policy", "", NotFound),
     ("get", "/v1/clusters/{name}/backup", "", NotFound),
     ("get", "/v1/clusters/{name}/backup/export", "", NotFound),
     ("get", "/v1/clusters/{name}/backup/diff", "", NotFound),
@@ -322,7 +327,13 @@ fn strangers_of_the_tenant_api(world: &World) {
         let caller = Https { headers: [caller.headers, vec!["Idempotency-Key: once".into()]].concat(), ..caller };
         let answer = caller.send(&Request::new(method, *path, *body));
         assert_eq!(answer.status, *status, "{what}: {answer:?}");
-        world.shows_nothing(&what, &answer);
+        if *path == "/v1/audit" {
+            // The stranger's log quotes the ids that it has just asked for.
+            let own = json!(format!("key:{}", world.api_key));
+            assert!(answer.json()["items"].as_array().expect("events").iter().all(|event| event["user"]["username"] != own), "{answer:?}");
+        } else {
+            world.shows_nothing(&what, &answer);
+        }
         if matches!(row, Open(_)) {
             let key = answer.json()["apiKey"]["key"].as_str().expect("a key").to_owned();
             leaver = Some(world.second.with_bearer(&key));

@@ -10,6 +10,7 @@ use serde_json::json;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_meta::uri::escape;
+use wheelhouse_tenant_types::AuthoredChange;
 pub use wheelhouse_tenant_types::{Backup as BackupStatus, RestoreObjectsRequest as RestoreObjects};
 
 use super::past_moment;
@@ -50,6 +51,16 @@ pub async fn diff(State(app): State<App>, caller: Caller, Path(name): Path<Strin
     let cluster = find(&caller, &name).await?;
     let path = format!("{BASE}/diff?{}", query(&given, &["from", "to"], app.clock.now())?);
     relay::send(&app, &caller, &cluster, Method::GET, &path, Bytes::new()).await
+}
+
+/// Who has written the objects of a namespace since a revision.
+pub(crate) async fn changes_since(app: &App, caller: &Caller, cluster: &Cluster, from: u64, namespace: &str) -> Result<Vec<AuthoredChange>, Problem> {
+    #[derive(serde::Deserialize)]
+    struct Diff {
+        changes: Vec<AuthoredChange>,
+    }
+    let path = format!("{BASE}/diff?from={from}&namespace={}", escape(namespace));
+    Ok(relay::send(app, caller, cluster, Method::GET, &path, Bytes::new()).await?.json::<Diff>().await?.changes)
 }
 
 pub async fn put_back(app: &App, caller: &Caller, cluster: &Cluster, request: RestoreObjects) -> Result<Relayed, Problem> {

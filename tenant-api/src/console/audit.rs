@@ -126,8 +126,13 @@ pub async fn of_cluster(
 /// `cluster` is `None` for the account's log.
 fn view(cluster: Option<&str>, filter: &Filter, events: Markup) -> Markup {
     let place = if cluster.is_some() { ("namespace", "Namespace", &filter.namespace) } else { ("cluster", "Cluster", &filter.cluster) };
-    let inputs =
-        [("user", "User", &filter.user), ("verb", "Verb", &filter.verb), place, ("resource", "Resource", &filter.resource), ("until", "Until", &filter.until)];
+    let inputs = [
+        ("user", "User", &filter.user),
+        ("verb", "Verb", &filter.verb),
+        place,
+        ("resource", "Resource", &filter.resource),
+        ("until", "Until", &filter.until),
+    ];
     html! {
         form.toolbar.filters {
             @for (name, label, value) in inputs {
@@ -200,7 +205,8 @@ mod tests {
             "verb": "delete", "user": {"username": "key:abc"}, "responseStatus": {"code": 200}, "annotations": {"wheelhouse.dev/revision": "7"},
             "objectRef": {"resource": "deployments", "apiGroup": "apps", "namespace": "web", "name": "<script>"},
         });
-        let found = Found { events: vec![serde_json::from_value(event).unwrap()], before: Some(9), keys: [("key:abc".into(), "<i>ci".into())].into() };
+        let found =
+            Found { events: vec![serde_json::from_value(event).unwrap()], before: Some(9), keys: [("key:abc".into(), "<i>ci".into())].into() };
         let page = list(Some("shop"), &Filter { user: "a&b".into(), ..Filter::default() }, &found).into_string();
         assert!(page.contains("<b>key:abc</b> “&lt;i&gt;ci”") && !page.contains("<script>"), "{page}");
         assert!(page.contains("wheelhouse cluster restore shop --at 7 --namespace web --kind deployments.apps --yes"), "{page}");

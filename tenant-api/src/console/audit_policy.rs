@@ -34,10 +34,13 @@ pub struct Fields {
 
 impl Fields {
     fn request(&self) -> Result<AuditPolicyRequest, Problem> {
-        // Aliases can expand a small document to gigabytes, and this process serves all tenants.
+        // This process serves all tenants. Aliases can expand a small document to gigabytes, and escapes can hide any nesting.
         let has_anchor = self.policy.match_indices('&').any(|(at, _)| self.policy[at + 1..].starts_with(|next: char| !next.is_whitespace()));
-        if has_anchor || self.policy.matches(['[', '{']).count() > MAX_BRACKETS {
-            return Err(Problem::invalid("policy", "has YAML anchors or too many brackets for this form; use `wheelhouse cluster audit-policy`"));
+        if has_anchor || self.policy.contains('\\') || self.policy.matches(['[', '{']).count() > MAX_BRACKETS {
+            return Err(Problem::invalid(
+                "policy",
+                "has YAML anchors, backslashes or too many brackets; set it with `wheelhouse cluster audit-policy`",
+            ));
         }
         let policy = (!parse::trim(&self.policy).is_empty()).then(|| parse::audit_policy(&self.policy)).transpose();
         let policy = policy.map_err(|rule| Problem::invalid("policy", rule))?;

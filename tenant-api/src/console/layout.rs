@@ -43,8 +43,14 @@ pub struct Shell<'a> {
 }
 
 /// Entries of the main navigation.
-const SECTIONS: [(&str, &str); 5] =
-    [("/clusters", "Clusters"), ("/notifications", "Notifications"), ("/usage", "Usage"), ("/api-keys", "API keys"), ("/members", "Members")];
+const SECTIONS: [(&str, &str); 6] = [
+    ("/clusters", "Clusters"),
+    ("/notifications", "Notifications"),
+    ("/usage", "Usage"),
+    ("/audit", "Audit"),
+    ("/api-keys", "API keys"),
+    ("/members", "Members"),
+];
 
 /// The entries of the main navigation that `grants` can open.
 pub fn sections(grants: &Grants) -> impl Iterator<Item = (&'static str, &'static str)> {
@@ -56,12 +62,13 @@ pub fn sections(grants: &Grants) -> impl Iterator<Item = (&'static str, &'static
 }
 
 /// Pages of one cluster: what follows its own path, and how it is called.
-const TABS: [(&str, &str); 9] = [
+const TABS: [(&str, &str); 10] = [
     ("", "Overview"),
     ("/workloads", "Workloads"),
     ("/services", "Services"),
     ("/nodes", "Nodes"),
     ("/events", "Events"),
+    ("/audit", "Audit"),
     ("/kubeconfigs", "Kubeconfigs"),
     ("/node-tokens", "Node tokens"),
     ("/backups", "Backups"),
@@ -72,6 +79,7 @@ const TABS: [(&str, &str); 9] = [
 pub fn tabs(role: Option<Role>) -> impl Iterator<Item = (&'static str, &'static str)> {
     TABS.into_iter().filter(move |(path, _)| match *path {
         "/kubeconfigs" => role.is_some(),
+        "/audit" => role >= Some(Role::Auditor),
         "" | "/workloads" | "/services" | "/nodes" | "/events" | "/backups" => role >= Some(Role::Viewer),
         _ => role >= Some(Role::Admin),
     })

@@ -13,6 +13,8 @@
 mod access;
 mod api_keys;
 mod assets;
+mod audit;
+mod audit_policy;
 mod authorize;
 mod backups;
 mod charts;
@@ -108,6 +110,9 @@ pub fn router() -> Router<App> {
         .route("/clusters/{name}/node-groups/{group}/resize", Cluster(Admin), post(edit_node_group::submit))
         .route("/clusters/{name}/node-groups/{group}/delete", Cluster(Admin), post(node_groups::delete))
         .route("/clusters/{name}/events", Cluster(Viewer), get(events::page))
+        .route("/clusters/{name}/audit", Cluster(Auditor), get(audit::of_cluster))
+        .route("/clusters/{name}/audit-policy", Cluster(Auditor), get(audit_policy::page))
+        .route("/clusters/{name}/audit-policy", Cluster(Owner), post(audit_policy::submit))
         .route("/clusters/{name}/kubeconfigs", Cluster(User), get(kubeconfigs::page))
         .route("/clusters/{name}/kubeconfigs", Cluster(Owner), post(kubeconfigs::submit))
         .route("/clusters/{name}/kubeconfigs/{id}/revoke", Cluster(Owner), post(kubeconfigs::revoke))
@@ -118,6 +123,7 @@ pub fn router() -> Router<App> {
         .route("/usage", Somewhere(Viewer), get(usage::page))
         .route("/usage/monthly", Account(Viewer), get(monthly_usage::page))
         .route("/usage/monthly.csv", Account(Viewer), get(monthly_usage::csv))
+        .route("/audit", Account(Auditor), get(audit::of_account))
         .route("/api-keys", Account(Auditor), get(api_keys::page))
         .route("/api-keys", Account(Owner), post(api_keys::submit))
         .route("/api-keys/{id}/revoke", Account(Owner), post(api_keys::revoke))

@@ -78,6 +78,11 @@ fn view(token: &str, cluster: &PublicCluster, code: Option<&str>, problem: Optio
             p { "Choose which addresses may connect, and let pods log in to clouds and Vault." }
             p { a.button href={ (base) "/access" } { "Change access…" } }
         }
+        section.card.form aria-labelledby="audit-title" {
+            h2 id="audit-title" { "Audit policy" }
+            p { "Choose which requests the audit log records, and whether it keeps their bodies." }
+            p { a.button href={ (base) "/audit-policy" } { "Open the policy…" } }
+        }
         section.card.form aria-labelledby="suspend-title" {
             h2 id="suspend-title" { (if cluster.suspended { "Resume" } else { "Suspend" }) }
             @if cluster.suspended {

@@ -197,7 +197,7 @@ if (address.searchParams.has("done")) {
 
 document.addEventListener("keydown", (event) => {
   const search = document.getElementById("search");
-  const isShortcut = event.metaKey || event.ctrlKey ? event.key === "k" : event.key === "/" && !event.target.matches("input, select");
+  const isShortcut = event.metaKey || event.ctrlKey ? event.key === "k" : event.key === "/" && !event.target.matches("input, select, textarea");
   if (!search || !isShortcut) return;
   event.preventDefault();
   search.focus();

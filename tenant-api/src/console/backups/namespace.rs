@@ -1,5 +1,7 @@
 //! Restoring one namespace: a dry run first, then a second form that applies it.
 
+use std::collections::BTreeMap;
+
 use axum::extract::{Path, State};
 use axum::response::Response;
 use maud::{Markup, html};
@@ -10,7 +12,7 @@ use wheelhouse_kinds::fleet::Cluster;
 use super::moment::{Choice, Picker};
 use super::{point, shown};
 use crate::auth::Caller;
-use crate::backups::past::{RestoreObjects, put_back};
+use crate::backups::past::{RestoreObjects, changes_since, put_back};
 use crate::clusters::{PublicCluster, find};
 use crate::console::form::Submitted;
 use crate::console::parts::{Field, choice, count, field, hidden, shortened, trouble};
@@ -47,9 +49,14 @@ struct Report {
 #[serde(default)]
 struct Outcome {
     action: String,
+    #[serde(rename = "apiVersion")]
+    api_version: String,
     kind: String,
     name: String,
     message: String,
+    /// Who has written it since the moment. Only a preview has them.
+    #[serde(skip)]
+    authors: String,
 }
 
 pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
@@ -75,10 +82,19 @@ async fn run(app: &App, caller: &Caller, cluster: &Cluster, fields: &Fields) -> 
     if namespace.is_empty() {
         return Err(Problem::invalid("namespace", "must not be empty"));
     }
-    let namespace = Some(namespace.to_owned());
     let at = fields.choice.required("at", &fields.at, app.clock.now())?.to_string();
-    let request = RestoreObjects { at, namespace, kinds: Vec::new(), replace: fields.replace, dry_run: !fields.apply };
-    put_back(app, caller, cluster, request).await?.json().await
+    let request = RestoreObjects { at, namespace: Some(namespace.to_owned()), kinds: Vec::new(), replace: fields.replace, dry_run: !fields.apply };
+    let mut report: Report = put_back(app, caller, cluster, request).await?.json().await?;
+    if report.dry_run {
+        // The preview is still of use if the diff is too large.
+        let changes = changes_since(app, caller, cluster, report.at.revision, namespace).await.unwrap_or_default();
+        let by_name: BTreeMap<_, _> = changes.iter().map(|c| (format!("{} {} {}", c.object.api_version, c.object.kind, c.object.name), c)).collect();
+        for object in report.objects.iter_mut().chain(&mut report.created_since) {
+            let authors = by_name.get(&format!("{} {} {}", object.api_version, object.kind, object.name)).map(|change| change.author_names());
+            object.authors = authors.unwrap_or_default();
+        }
+    }
+    Ok(report)
 }
 
 fn selection(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, problem: Option<&Problem>) -> Markup {
@@ -149,7 +165,11 @@ fn table(rows: &[&Outcome]) -> Markup {
                 tbody {
                     @for object in rows.iter().take(MAX_ROWS) {
                         tr {
-                            th scope="row" { (shortened(&object.name)) @if !object.message.is_empty() { p.hint { (shortened(&object.message)) } } }
+                            th scope="row" {
+                                (shortened(&object.name))
+                                @if !object.message.is_empty() { p.hint { (shortened(&object.message)) } }
+                                @if !object.authors.is_empty() { p.hint { "Written since by " (shortened(&object.authors)) } }
+                            }
                             td.state { span.pill.(if object.action == "Failed" { "bad" } else { "good" }) { (object.action) } }
                             td data-label="Kind" { (shortened(&object.kind)) }
                         }

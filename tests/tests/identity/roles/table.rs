@@ -67,6 +67,10 @@ const REST: &str = "
     PATCH,DELETE     /v1/clusters/{name}/node-groups/{group}     admin   cluster
     GET,POST         /v1/clusters/{name}/node-tokens             admin   cluster
     DELETE           /v1/clusters/{name}/node-tokens/{id}        admin   cluster
+    GET              /v1/audit                                   auditor account
+    GET              /v1/clusters/{name}/audit                   auditor cluster
+    GET              /v1/clusters/{name}/audit-policy            auditor cluster
+    PUT,DELETE       /v1/clusters/{name}/audit-policy            owner   cluster
     GET,DELETE       /v1/whoami                                  user    any
 ";
 
@@ -105,6 +109,10 @@ const CONSOLE: &str = "
     GET       /clusters/{name}/logs                        viewer  cluster
     GET       /clusters/{name}/nodes                       viewer  cluster
     GET       /clusters/{name}/events                      viewer  cluster
+    GET       /audit                                       auditor account
+    GET       /clusters/{name}/audit                       auditor cluster
+    GET       /clusters/{name}/audit-policy                auditor cluster
+    POST      /clusters/{name}/audit-policy                owner   cluster
     GET       /clusters/{name}/backups                     viewer  cluster
     GET       /clusters/{name}/kubeconfigs                 user    cluster
     POST      /clusters/{name}/kubeconfigs                 owner   cluster
