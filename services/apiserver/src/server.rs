@@ -560,7 +560,9 @@ impl ApiServer {
             return Box::pin(within(self.config.limits.request_timeout, work)).await;
         }
         // The service's own requests are not the tenant's usage, and their certificates last only minutes.
+        // The console's have its viewer's name.
         if let Origin::Network(connection) = incoming.origin
+            && incoming.exchange.user_agent != "wheelhouse-api"
             && self.usage_history.count_request(&authenticated.name)
         {
             incoming.counted.is_usage.store(true, Ordering::Relaxed);

@@ -220,7 +220,7 @@ impl Queues {
     fn report_strangers(&mut self, account: &str, now: Timestamp, is_closing: bool) {
         let is_due = |(_, since): &mut (u64, Timestamp)| is_closing || now.since(*since) >= COUNT_EVERY;
         let Some((count, received)) = self.of(account).counted.take_if(is_due) else { return };
-        let event = Entry { received, response_status: Some(EntryStatus::new(401)), ..Entry::new(&new_id(), anonymous(), "login", now) };
+        let event = Entry { received, response_status: Some(EntryStatus::new(401)), ..Entry::new(&new_id(), anonymous(), "flood", now) };
         let event = event.annotated(annotation::COUNT, count.to_string()).annotated(annotation::MESSAGE, "without a valid key");
         self.push(account, Class::Change, &event.to_line());
     }
