@@ -279,6 +279,11 @@ impl Service {
         page(&format!("http://127.0.0.1:{}/metrics", self.hosts + 10 * index + 3000))
     }
 
+    /// The page of the tenant API's metrics.
+    pub fn api_metrics(&self) -> String {
+        page(&format!("http://127.0.0.1:{}/metrics", self.hosts + 2998))
+    }
+
     /// What one run of `wheelhouse-host` printed; panics if it failed.
     pub fn host_tool(&self, arguments: &[&str]) -> String {
         let ran = Command::new(binary("wheelhouse-host")).args(arguments).envs(self.environment()).output();

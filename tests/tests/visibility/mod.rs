@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "helpers of tests may panic")]
 
 mod log;
+mod account;
 mod metrics;
 mod operator;
 mod prometheus;
