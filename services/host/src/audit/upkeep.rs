@@ -12,7 +12,7 @@ use wheelhouse_base::{Clock, ClusterId, SystemClock};
 use wheelhouse_client::{Client, Identity, PatchKind};
 use wheelhouse_kinds::fleet::cluster::backup::UNDELETE_WINDOW;
 use wheelhouse_kinds::fleet::limits::Limits;
-use wheelhouse_kinds::fleet::meter::AUDIT_GIB_ANNOTATION;
+use wheelhouse_kinds::fleet::meter::{ARCHIVED_GIB_ANNOTATION, AUDIT_GIB_ANNOTATION};
 use wheelhouse_kinds::fleet::{Cluster, GROUP, VERSION};
 use wheelhouse_store::Store;
 
@@ -82,12 +82,14 @@ impl Leading {
         result
     }
 
+    /// Also notes the sizes of the log and of the backups on the Cluster, for its account's meter.
     async fn expire_cluster(&self, cluster: &Cluster) -> anyhow::Result<()> {
         let log = LogId::cluster(&cluster.cluster_id());
-        let gib = Log::expire(&self.bucket, &log, cluster.spec.limits.audit_bytes(), SystemClock.now()).await?.bytes >> 30;
-        let gib = (gib > 0).then(|| gib.to_string());
-        if cluster.annotation(AUDIT_GIB_ANNOTATION) != gib.as_deref() {
-            let patch = json!({"metadata": {"uid": cluster.uid(), "annotations": {AUDIT_GIB_ANNOTATION: gib}}});
+        let audit = Log::expire(&self.bucket, &log, cluster.spec.limits.audit_bytes(), SystemClock.now()).await?.bytes;
+        let archived = self.bucket.archived_bytes(&cluster.cluster_id()).await?;
+        let [audit, archived] = [audit >> 30, archived >> 30].map(|gib| (gib > 0).then(|| gib.to_string()));
+        if cluster.annotation(AUDIT_GIB_ANNOTATION) != audit.as_deref() || cluster.annotation(ARCHIVED_GIB_ANNOTATION) != archived.as_deref() {
+            let patch = json!({"metadata": {"uid": cluster.uid(), "annotations": {AUDIT_GIB_ANNOTATION: audit, ARCHIVED_GIB_ANNOTATION: archived}}});
             let system = Client::new(Arc::new(InProcess(Arc::clone(&self.replica.server)))).identity(Identity::loopback());
             system.api(GROUP, VERSION, "clusters", cluster.namespace()).patch::<Value>(cluster.name(), "", PatchKind::Merge, "", &patch).await?;
         }

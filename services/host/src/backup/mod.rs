@@ -23,7 +23,6 @@ pub mod purge;
 pub mod recover;
 mod restore;
 mod rules;
-mod sizes;
 mod source;
 mod stopped;
 mod stopping;

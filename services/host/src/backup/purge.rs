@@ -22,11 +22,11 @@ const INTERVAL: Duration = Duration::from_secs(3600);
 /// Between the end of the window and the purge, so that an undelete at its last moment still finds everything.
 const GRACE: Duration = Duration::from_secs(2 * 3600);
 
-/// Purges, checks the archives of stopped clusters and measures all, until it is dropped.
+/// Purges, and checks the archives of stopped clusters, until it is dropped.
 pub async fn run(host: &Host, system: Client) {
     let Some(backups) = &host.backups else { return std::future::pending().await };
     let checker = Checker { host, backups, system: &system };
-    tokio::join!(checker.run(), purge(backups, &system), super::sizes::run(backups, &system));
+    tokio::join!(checker.run(), purge(backups, &system));
 }
 
 /// The cluster whose keys a Secret holds.
