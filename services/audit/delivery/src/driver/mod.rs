@@ -10,6 +10,7 @@ mod worker;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -56,7 +57,7 @@ pub trait Reader: Send {
 
 #[derive(Debug, Default)]
 pub struct Page {
-    /// The first and last sequence number of events before `lines` that retention has removed.
+    /// The first and last sequence number of events before `lines` that the log no longer has.
     pub expired: Option<(u64, u64)>,
     /// With their sequence numbers.
     pub lines: Vec<(u64, Vec<u8>)>,
@@ -95,8 +96,7 @@ struct State {
     progress: Progress,
     /// The value of `Delivery::wakes` before the worker last reached the end of the log.
     caught_up: Option<u64>,
-    /// The same before its last failure.
-    failed: Option<u64>,
+    is_retrying: bool,
 }
 
 pub struct Delivery {
@@ -106,6 +106,8 @@ pub struct Delivery {
     clock: Arc<dyn Clock>,
     /// Counts the times that the log has grown.
     wakes: watch::Sender<u64>,
+    /// The value of `wakes` when the last wait began.
+    awaited: AtomicU64,
     /// Has an entry for each running worker.
     states: watch::Sender<BTreeMap<Key, State>>,
     /// Loaded by the first worker.
@@ -115,8 +117,8 @@ pub struct Delivery {
 
 impl Delivery {
     pub fn new(source: Source, log: Box<dyn Log>, destinations: watch::Receiver<Arc<Destinations>>, clock: Arc<dyn Clock>) -> Self {
-        let (wakes, states, is_unsaved) = Default::default();
-        Self { source, log, destinations, clock, wakes, states, positions: OnceCell::new(), is_unsaved }
+        let (wakes, awaited, states, is_unsaved) = Default::default();
+        Self { source, log, destinations, clock, wakes, awaited, states, positions: OnceCell::new(), is_unsaved }
     }
 
     pub fn source(&self) -> &Source {
@@ -140,9 +142,9 @@ impl Delivery {
         tokio::join!(self.supervise(), saving);
     }
 
-    /// Waits until each destination has received the whole log, or has failed at a new attempt.
+    /// Waits until each destination has received the whole log, or has failed.
     pub async fn until_attempted(&self) {
-        self.until(|state, wake| state.caught_up.max(state.failed) >= Some(wake)).await;
+        self.until(|state, wake| state.caught_up >= Some(wake) || state.is_retrying).await;
     }
 
     /// Waits until each destination has received the whole log.
@@ -150,9 +152,9 @@ impl Delivery {
         self.until(|state, wake| state.caught_up >= Some(wake)).await;
     }
 
-    /// The names of the destinations that have not reached the end of the log since it last grew.
+    /// The names of the destinations that have not reached the end of the log since the last wait for them began.
     pub fn behind(&self) -> Vec<String> {
-        let wake = *self.wakes.borrow();
+        let wake = self.awaited.load(Ordering::Relaxed);
         self.states.borrow().values().filter(|state| state.caught_up < Some(wake)).map(|state| state.name.clone()).collect()
     }
 
@@ -181,6 +183,7 @@ impl Delivery {
     async fn until(&self, is_done: impl Fn(&State, u64) -> bool) {
         self.wake();
         let wake = *self.wakes.borrow();
+        self.awaited.store(wake, Ordering::Relaxed);
         let is_over = |states: &BTreeMap<Key, State>| {
             let have_started = self.wanted().iter().all(|destination| states.contains_key(&key_of(destination)));
             have_started && states.values().all(|state| is_done(state, wake))

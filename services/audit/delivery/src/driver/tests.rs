@@ -199,6 +199,7 @@ async fn a_new_leader_of_an_idle_log_delivers_what_is_pending_and_resolves_the_n
     pass(3600).await;
     let attempts = world.facts.lock().attempts.clone();
     assert!(attempts.len() < 30 && attempts[1..].iter().all(|batch| *batch == [2, 3]), "retries back off and stay the same: {attempts:?}");
+    first.until_attempted().await;
     let progress = first.progress().remove(0).2;
     assert_eq!((progress.error.as_deref(), progress.oldest.is_some(), first.behind()), (Some("down"), true, vec!["siem".to_owned()]));
     drop(task);

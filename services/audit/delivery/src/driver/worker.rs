@@ -85,6 +85,7 @@ impl<'a> Worker<'a> {
                 break;
             }
             let wake = *wakes.borrow_and_update();
+            self.update(|state| state.is_retrying = false);
             // Boxed, so that an idle worker is small.
             match Box::pin(self.step()).await {
                 Ok(false) => pause = Duration::ZERO,
@@ -103,7 +104,7 @@ impl<'a> Worker<'a> {
                     }
                 }
                 Err(retry) => {
-                    Box::pin(self.note_failure(&retry.message, wake)).await;
+                    Box::pin(self.note_failure(&retry.message)).await;
                     pause = BACKOFF.after(pause);
                     // The jitter keeps an account's clusters from retrying together.
                     let delay = pause.mul_f64(rand::random_range(0.75..1.0)).max(retry.not_before.min(BACKOFF.max));
@@ -232,7 +233,7 @@ impl<'a> Worker<'a> {
         Ok(batch.len())
     }
 
-    async fn note_failure(&mut self, message: &str, wake: u64) {
+    async fn note_failure(&mut self, message: &str) {
         let now = self.delivery.clock.now();
         if self.failing_since.is_none() {
             tracing::info!(log = %self.delivery.source.log, destination = %self.destination.name, error = message, "delivery failed; retrying");
@@ -241,7 +242,7 @@ impl<'a> Worker<'a> {
             self.set_failing(true, &format!("does not accept events: {message}")).await;
         }
         self.reader = None;
-        self.update(|state| (state.progress.error, state.failed) = (Some(message.to_owned()), Some(wake)));
+        self.update(|state| (state.progress.error, state.is_retrying) = (Some(message.to_owned()), true));
     }
 
     /// Records the loss of a removed destination's backlog, unless a later generation has taken it over.
