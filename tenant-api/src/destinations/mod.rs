@@ -5,6 +5,7 @@
 mod convert;
 mod hosts;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::Json;
@@ -23,7 +24,7 @@ use crate::identity_providers::Mode;
 use crate::pages::{Items, Page, Sent};
 use crate::problem::Problem;
 use crate::state::App;
-use crate::{account_settings, operator_key};
+use crate::{account_settings, operator_key, record};
 
 const WHAT: &str = "destination";
 
@@ -129,16 +130,26 @@ async fn read(caller: &Caller) -> Result<Destinations, Problem> {
     }
 }
 
+fn by_name(spec: &DestinationsSpec) -> BTreeMap<String, Destination> {
+    spec.live().map(|entry| (entry.name.clone(), public(entry))).collect()
+}
+
 /// `change` runs again after a conflict.
 async fn update<T>(caller: &Caller, mut change: impl FnMut(&mut DestinationsSpec) -> Result<T, Problem>) -> Result<T, Problem> {
     let api = caller.client().api(fleet::GROUP, fleet::VERSION, PLURAL, &caller.namespace());
     for _ in 0..ATTEMPTS {
         let mut object = read(caller).await?;
+        let before = by_name(&object.spec);
         let result = change(&mut object.spec)?;
         let is_new = object.metadata.resource_version.is_none();
         let stored = if is_new { api.create::<Destinations>(&object).await } else { api.update(NAME, "", &object).await };
         match stored {
-            Ok(_) => return Ok(result),
+            Ok(_) => {
+                record::difference("destinations", &before, &by_name(&object.spec));
+                // A destination reads the audit log.
+                record::access_changed();
+                return Ok(result);
+            }
             Err(error) if error.code() == 409 => tokio::time::sleep(Duration::from_millis((random_bytes(1)[0] / 4).into())).await,
             Err(error) => return Err(Problem::from_client("list of destinations", "", &error)),
         }
