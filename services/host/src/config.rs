@@ -103,7 +103,7 @@ pub struct ArchiveFlags {
     /// Days of which one state each can be restored.
     #[arg(long, env = "WHEELHOUSE_ARCHIVE_DAILY_DAYS", value_name = "DAYS", default_value_t = Retention::default().daily_days)]
     pub archive_daily_days: u32,
-    /// S3-compatible endpoints at which tenants may keep a copy of their archive, besides Amazon S3.
+    /// S3-compatible endpoints at which tenants may keep a copy of their archive or receive events, besides Amazon S3.
     #[arg(long, env = "WHEELHOUSE_TENANT_BUCKET_ENDPOINTS", value_name = "URL,…", value_delimiter = ',')]
     pub tenant_bucket_endpoints: Vec<String>,
 }

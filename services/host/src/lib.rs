@@ -24,6 +24,7 @@ mod claim;
 pub mod clients;
 pub mod config;
 mod consensus_runtime;
+mod destinations;
 pub mod directory;
 mod disk;
 mod enrolment;

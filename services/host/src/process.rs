@@ -131,6 +131,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     crate::replica_metrics::serve(&host);
 
     crate::audit::serve(&host);
+    crate::destinations::serve(&host);
     let registrar = Registrar { authority, operator_key: keys.operator.clone(), host: file.clone(), directory: directory.clone() };
     let (learned, kept) = (routes.clone(), Arc::new(KeptHosts::new(directory.clone())));
     let keeping = Arc::clone(&kept);

@@ -144,11 +144,11 @@ impl Leading {
             sleep(Duration::from_millis(START_DELAY_MILLIS.0 + jitter)).await;
             tokio::join!(self.follow_members(), self.survey_members(), self.repair_writes(), self.follow_bucket());
         };
-        tokio::join!(checking, self.merge_logs());
+        tokio::join!(checking, self.merge_logs(), crate::destinations::run(&self, self.term));
     }
 
     /// Brings every event into the bucket, as far as the replicas answer. For a cluster that serves no clients and is about to stop.
-    pub async fn finish(&self) {
+    pub async fn finish(self: &Arc<Self>) {
         let finishing = async {
             // After an outage, the sequencer may still be waiting for its next attempt.
             self.sequencer(&Owner::Cluster).flush().await?;
@@ -160,6 +160,7 @@ impl Leading {
         if let Err(error) = finished {
             tracing::warn!(cluster = %self.replica.id.cluster, error = format!("{error:#}"), "failed to store the last audit events");
         }
+        crate::destinations::finish(self, self.term).await;
     }
 
     /// A tenant cluster's log, or those of all accounts.

@@ -40,6 +40,7 @@ const TENANTS: &str = "tenants";
 type Answer = Result<Response<Bytes>, Box<Status>>;
 
 struct Routes {
+    host: Weak<Host>,
     replica: Weak<Replica>,
     bucket: Option<Bucket>,
 }
@@ -77,9 +78,9 @@ pub(crate) async fn append_to_account(host: &Host, account: &str, entries: &[Ent
     })
 }
 
-pub(super) fn install(host: &Host, replica: &Arc<Replica>) {
+pub(super) fn install(host: &Arc<Host>, replica: &Arc<Replica>) {
     let bucket = host.backups.as_ref().map(|backups| backups.bucket().clone());
-    replica.server.set_host_routes(Arc::new(Routes { replica: Arc::downgrade(replica), bucket }));
+    replica.server.set_host_routes(Arc::new(Routes { host: Arc::downgrade(host), replica: Arc::downgrade(replica), bucket }));
 }
 
 #[async_trait]
@@ -90,6 +91,10 @@ impl HostRoutes for Routes {
         let owner = match (path.as_slice(), replica.id.cluster.is_system()) {
             (["audit"], false) => Owner::Cluster,
             (["accounts", id, "audit"], true) => account(&replica, id).await?,
+            (["accounts", id, "destinations", verb], true) if request.method == Method::POST => {
+                let host = self.host.upgrade().ok_or_else(|| Status::service_unavailable("the host is stopping"))?;
+                return crate::destinations::answer(&host, &replica, id, verb, &request.body).await;
+            }
             _ => return Err(Status::path_not_found().into()),
         };
         if request.method == Method::GET {

@@ -85,6 +85,11 @@ impl Backups {
         Self { bucket, location, recipient, retention, service, tenant_endpoints, runtime: Handle::current() }
     }
 
+    /// The clients of destinations, whose buckets follow the rules of tenants' own archives.
+    pub(crate) fn outlets(&self, egress: wheelhouse_runtime::egress::Egress) -> wheelhouse_delivery::Outlets {
+        wheelhouse_delivery::Outlets::new(egress, self.tenant_endpoints.clone(), self.runtime.clone())
+    }
+
     pub(crate) fn bucket(&self) -> &Bucket {
         &self.bucket
     }

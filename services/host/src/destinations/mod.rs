@@ -1,0 +1,159 @@
+//! Runs `wheelhouse_delivery` for the audit logs that this host leads.
+//!
+//! ```text
+//! Leading ─grown─▶ Delivery, one for each log ─▶ source.rs: the bucket, Gaps, notifications ─▶ the host's outlets
+//! tenant API ─▶ routes.rs: a test event; the status, gathered from the leaders' hosts
+//! ```
+//!
+//! A held clone has a log of its own, which is delivered like any other. A rehearsal of a recovery has no destinations.
+
+mod failing;
+mod routes;
+mod source;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use parking_lot::Mutex;
+use tokio::time::timeout;
+use wheelhouse_base::{ClusterId, SystemClock, Term};
+use wheelhouse_client::ListOptions;
+use wheelhouse_delivery::{Delivery, Log as _, Loss, Outlets, Source};
+use wheelhouse_kinds::fleet::{ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE, VERSION};
+
+pub(crate) use self::routes::{answer, serve};
+use self::source::HostedLog;
+use crate::audit::{Leading, Subject};
+use crate::host::Host;
+
+/// The longest that destinations hold up a suspension or a deletion.
+const FINISH_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long this host offers the last events of a cluster that has stopped.
+const LINGER: Duration = Duration::from_secs(3600);
+
+/// The host's part.
+#[derive(Default)]
+pub(crate) struct Deliveries {
+    outlets: OnceLock<Outlets>,
+    /// By the account's namespace.
+    running: Mutex<BTreeMap<String, Vec<Running>>>,
+    /// The stopped clusters whose last events are being offered.
+    lingering: Mutex<BTreeSet<ClusterId>>,
+    failing: failing::Sent,
+}
+
+struct Running {
+    /// `None` after the cluster has stopped.
+    term: Option<Term>,
+    delivery: Weak<Delivery>,
+}
+
+impl Host {
+    /// `None` without an archive.
+    fn outlets(&self) -> Option<&Outlets> {
+        let backups = self.backups.as_ref()?;
+        Some(self.deliveries.outlets.get_or_init(|| backups.outlets(self.egress.clone())))
+    }
+}
+
+impl Deliveries {
+    /// The delivery of a log in a term. It is created if nothing holds it.
+    fn of(&self, log: HostedLog, term: Option<Term>) -> Arc<Delivery> {
+        let source = Source { log: log.subject.log.to_string(), cluster: log.subject.cluster.clone() };
+        let mut all = self.running.lock();
+        let of_account = all.entry(log.subject.namespace.clone()).or_default();
+        of_account.retain(|running| running.delivery.strong_count() > 0);
+        let mut in_term = of_account.iter().filter(|running| running.term == term).filter_map(|running| running.delivery.upgrade());
+        if let Some(delivery) = in_term.find(|delivery| *delivery.source() == source) {
+            return delivery;
+        }
+        let destinations = log.host.accounts.destinations(&log.subject.namespace);
+        let delivery = Arc::new(Delivery::new(source, Box::new(log), destinations, Arc::new(SystemClock)));
+        of_account.push(Running { term, delivery: Arc::downgrade(&delivery) });
+        delivery
+    }
+
+    fn of_account(&self, namespace: &str) -> Vec<Arc<Delivery>> {
+        self.running.lock().get(namespace).into_iter().flatten().filter_map(|running| running.delivery.upgrade()).collect()
+    }
+}
+
+/// Delivers a leadership's logs, until it is dropped.
+pub(crate) async fn run(leading: &Arc<Leading>, term: Term) {
+    let (mut deliveries, mut running) = (BTreeMap::<Subject, Arc<Delivery>>::new(), FuturesUnordered::new());
+    let mut grown = leading.logs();
+    loop {
+        for subject in grown {
+            let start = |subject: &Subject| {
+                let delivery = leading.host.deliveries.of(HostedLog::of(leading, subject), Some(term));
+                let driven = Arc::clone(&delivery);
+                running.push(async move { driven.run().await });
+                delivery
+            };
+            deliveries.entry(subject).or_insert_with_key(start).wake();
+        }
+        grown = tokio::select! {
+            grown = leading.grown() => grown,
+            Some(()) = running.next() => Vec::new(),
+        };
+    }
+}
+
+/// Delivers the last events of a cluster that is being suspended or deleted. What is not accepted in time is offered after it has stopped.
+pub(crate) async fn finish(leading: &Arc<Leading>, term: Term) {
+    let (host, cluster) = (&leading.host, &leading.replica.id.cluster);
+    for subject in leading.logs() {
+        let log = HostedLog::of(leading, &subject);
+        let delivery = host.deliveries.of(log.clone(), Some(term));
+        let _ = timeout(FINISH_TIMEOUT, delivery.until_attempted()).await;
+        let _ = timeout(FINISH_TIMEOUT, delivery.save()).await;
+        let behind = delivery.behind();
+        if !behind.is_empty() && host.deliveries.lingering.lock().insert(cluster.clone()) {
+            let (cluster, mut stop) = (cluster.clone(), host.background.stop_signal());
+            host.background.spawn("last-deliveries", async move {
+                stop.or(linger(&log, &cluster, behind)).await;
+                log.host.deliveries.lingering.lock().remove(&cluster);
+            });
+        }
+    }
+}
+
+/// It notifies first, because a restart of this host would end it without a Gap.
+async fn linger(log: &HostedLog, cluster: &ClusterId, behind: Vec<String>) {
+    let of_cluster = format!("the last events of cluster {}", log.subject.cluster.as_deref().unwrap_or_default());
+    for name in &behind {
+        let _ = log.notify(name, true, &format!("destination {name} has not accepted {of_cluster} yet")).await;
+    }
+    let delivery = log.host.deliveries.of(log.clone(), None);
+    let delivering = async {
+        tokio::select! {
+            () = delivery.run() => {}
+            () = delivery.until_delivered() => {}
+        }
+    };
+    let _ = timeout(LINGER, delivering).await;
+    let still_behind = delivery.behind();
+    for name in behind.iter().filter(|name| !still_behind.contains(name)) {
+        let _ = log.notify(name, false, &format!("destination {name} no longer waits for {of_cluster}")).await;
+    }
+    if still_behind.is_empty() || has_replicas(&log.host, cluster).await {
+        return;
+    }
+    for destination in still_behind {
+        let message = format!("destination {destination}: {of_cluster} were not delivered; undelete the cluster to deliver them");
+        if let Err(error) = log.record_in_account(&Loss { destination, message, events: None }).await {
+            tracing::warn!(%cluster, %error, "failed to record that a deleted cluster's last events were not delivered");
+        }
+    }
+}
+
+/// A cluster that was only suspended keeps them, and delivers the rest when it is resumed.
+async fn has_replicas(host: &Host, cluster: &ClusterId) -> bool {
+    let options = ListOptions { field_selector: format!("spec.clusterID={cluster}"), ..ListOptions::default() };
+    let replicas = host.system.api(GROUP, VERSION, "controlplanereplicas", SYSTEM_NAMESPACE).items::<ControlPlaneReplica>(&options).await;
+    replicas.is_ok_and(|replicas| replicas.iter().any(|replica| !replica.is_deleting()))
+}

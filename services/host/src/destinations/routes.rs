@@ -1,0 +1,110 @@
+//! What the tenant API asks of a replica of the system cluster, as `POST /wheelhouse/host/accounts/ID/destinations/VERB`.
+//!
+//! | Verb | Body | Answer |
+//! |---|---|---|
+//! | `test` | `{destination, user}` | `{refusal}`, which is null if the event was accepted |
+//! | `status` | `{hosts}` that lead the account's clusters | `{items, complete}`, with an item for each host and destination |
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use http::{Response, StatusCode};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use wheelhouse_access::User;
+use wheelhouse_access::audit::{Entry, annotation};
+use wheelhouse_base::{Clock, ClusterId, HostName, SystemClock};
+use wheelhouse_delivery::{Invalid, Progress};
+use wheelhouse_kinds::fleet::destinations::Destination;
+use wheelhouse_kinds::fleet::tenant_namespace;
+use wheelhouse_meta::Status;
+use wheelhouse_meta::status::Reason;
+use wheelhouse_store::Store;
+
+use super::source::{new_id, secrets};
+use crate::host::Host;
+use crate::peer_calls::Refusal;
+use crate::replica::Replica;
+
+/// Between hosts. The body is the account's namespace.
+const STATUS: &str = "/destinations/status";
+const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
+
+#[derive(Deserialize)]
+struct Test {
+    destination: Destination,
+    user: String,
+}
+
+#[derive(Deserialize)]
+struct Leaders {
+    hosts: BTreeSet<HostName>,
+}
+
+/// `system` is this host's replica of the system cluster.
+pub(crate) async fn answer(host: &Host, system: &Replica, account: &str, verb: &str, body: &[u8]) -> Result<Response<Bytes>, Box<Status>> {
+    let namespace = tenant_namespace(account);
+    let answer = match verb {
+        "test" => test(host, &namespace, decode(body)?).await?,
+        "status" => status(host, system, &namespace, decode(body)?).await,
+        _ => return Err(Status::path_not_found().into()),
+    };
+    Ok(Response::new(answer.to_string().into()))
+}
+
+/// Registers this host's handler of other hosts' calls.
+pub(crate) fn serve(host: &Arc<Host>) {
+    let weak = Arc::downgrade(host);
+    host.calls.serve(STATUS, move |call| {
+        let report = weak.upgrade().map(|host| own_status(&host, &String::from_utf8_lossy(&call.body)));
+        std::future::ready(report.ok_or_else(|| Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "the host is stopping")))
+    });
+}
+
+fn decode<T: DeserializeOwned>(body: &[u8]) -> Result<T, Box<Status>> {
+    serde_json::from_slice(body).map_err(|error| Status::bad_request(format!("failed to decode the request: {error}")).into())
+}
+
+async fn test(host: &Host, namespace: &str, Test { destination, user }: Test) -> Result<Value, Box<Status>> {
+    let Some(outlets) = host.outlets() else {
+        let message = "this service keeps no audit logs, because its operator has not set up an archive";
+        return Err(Status::failure(409, Reason::Conflict, message, None).into());
+    };
+    let entry = Entry::new(&new_id(), User { name: user, ..User::default() }, "test", SystemClock.now());
+    let entry = entry.annotated(annotation::MESSAGE, format!("a test of destination {}", destination.name));
+    let sent = match secrets(host, namespace, &destination) {
+        Ok(secrets) => outlets.test(namespace, &destination, &secrets, &entry).await,
+        Err(message) => Err(Invalid::new("name", message)),
+    };
+    Ok(json!({"refusal": sent.err()}))
+}
+
+async fn status(host: &Host, system: &Replica, namespace: &str, Leaders { mut hosts }: Leaders) -> Value {
+    // It leads the account's own log.
+    let leader = system.store.leadership().borrow().leader;
+    hosts.extend(system.store.members().into_iter().filter(|member| Some(member.replica) == leader).map(|member| member.host));
+    let cluster = ClusterId::system();
+    let calls = hosts.iter().map(|name| host.calls.call(name, STATUS, &cluster, namespace.to_owned().into(), STATUS_TIMEOUT));
+    let answers = futures::future::join_all(calls).await;
+    let reports: Vec<Vec<Value>> = answers.iter().flatten().filter_map(|answer| serde_json::from_slice(answer).ok()).collect();
+    json!({"complete": leader.is_some() && reports.len() == hosts.len(), "items": reports.concat()})
+}
+
+/// For each destination, the worst of this host's logs.
+fn own_status(host: &Host, namespace: &str) -> Bytes {
+    let mut all: BTreeMap<(String, u32), Progress> = BTreeMap::new();
+    for delivery in host.deliveries.of_account(namespace) {
+        let log = delivery.source().cluster.as_ref().map_or_else(|| "the account's log".to_owned(), |name| format!("cluster {name}"));
+        for (id, generation, progress) in delivery.progress() {
+            let worst = all.entry((id, generation)).or_default();
+            worst.oldest = worst.oldest.into_iter().chain(progress.oldest).min();
+            worst.delivered = worst.delivered.max(progress.delivered);
+            worst.error = worst.error.take().or(progress.error.map(|error| format!("{error} ({log})")));
+        }
+    }
+    let item = |((id, generation), Progress { oldest, delivered, error }): ((String, u32), Progress)| json!({"id": id, "generation": generation, "oldest": oldest, "delivered": delivered, "error": error});
+    all.into_iter().map(item).collect::<Value>().to_string().into()
+}
