@@ -4,6 +4,7 @@
 
 mod log;
 mod account;
+mod destinations;
 mod metrics;
 mod operator;
 mod prometheus;
