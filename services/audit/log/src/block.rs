@@ -16,7 +16,7 @@ const BLOCK_BYTES: usize = 64 << 10;
 const MAX_BLOCK_BYTES: usize = 16 << 20;
 
 /// Most blocks hold the few events of 20 ms, which alone would hardly compress. Part of the format: never change it.
-const DICTIONARY: &[u8] = concat!(
+pub(crate) const DICTIONARY: &[u8] = concat!(
     r#""verb":"delete","verb":"patch","verb":"watch","verb":"list","verb":"create","stage":"ResponseStarted","subresource":"status","#,
     r#""apiGroup":"apps","resource":"configmaps","status":"Failure","message":"","reason":"Forbidden","impersonatedUser":{"#,
     r#""wheelhouse.dev/committed-revision":"","wheelhouse.dev/revision":"","username":"system:node:","groups":["system:nodes","#,

@@ -56,6 +56,9 @@ mod spool;
 mod upkeep;
 mod wire;
 
+#[cfg(test)]
+mod simulation;
+
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -129,8 +129,7 @@ impl Sequencer {
         if must_start {
             let (shared, mut stop) = (Arc::clone(&self.shared), self.tasks.stop_signal());
             self.tasks.spawn("audit sequencer", async move {
-                // Boxed, because the group keeps the memory of a task that has ended.
-                if stop.or(Box::pin(shared.run())).await.is_none() {
+                if stop.or(shared.run()).await.is_none() {
                     let mut inbox = shared.inbox.lock();
                     inbox.deposed();
                     inbox.is_running = false;
@@ -159,7 +158,10 @@ impl Shared {
                 Ok(()) => retries = 0,
                 Err(Failure::Deposed) => {
                     inbox.deposed();
-                    losses.clear();
+                    inbox.is_running = inbox.due.is_some();
+                    if !inbox.is_running {
+                        return;
+                    }
                 }
                 Err(Failure::Bucket(error)) => {
                     if inbox.error.replace(error.to_string()).is_none() {

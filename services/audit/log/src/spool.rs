@@ -207,8 +207,7 @@ impl Spool {
         let must_start = has_work && !std::mem::replace(&mut state.is_running, true);
         drop(state);
         if must_start {
-            // Boxed, because the group keeps the memory of a task that has ended.
-            self.tasks.spawn("audit spool", Box::pin(Running(Some(Arc::clone(&self.shared))).run(self.tasks.stop_signal())));
+            self.tasks.spawn("audit spool", Running(Some(Arc::clone(&self.shared))).run(self.tasks.stop_signal()));
         } else {
             self.shared.work.notify_one();
         }

@@ -106,7 +106,9 @@ impl Plan {
                     self.items.push(Item::Block(block));
                 }
                 Record::Loss(cause, times) => {
-                    stream.latest = stream.latest.max(times.latest);
+                    if stream.latest == Timestamp::default() {
+                        stream.latest = times.earliest;
+                    }
                     self.items.push(loss(&replica, cause, times));
                 }
                 Record::Retired => stream.latest = now,
