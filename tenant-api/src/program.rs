@@ -34,15 +34,22 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let certificate = files.load().context("--tls-cert and --tls-key")?;
     let tls = api_server_config(certificate.clone(), &[b"h2", b"http/1.1"])?;
     let background = Tasks::new("tenant API");
-    background.spawn("certificate", files.follow(certificate, background.stop_signal()));
+    background.spawn("certificate", files.follow(certificate.clone(), background.stop_signal()));
     let listener = handover.bind(config.listen).with_context(|| format!("cannot listen on {}", config.listen))?;
     tracing::info!(address = %config.listen, "serving the tenant API");
     let app = App::new(system, operator_key, &config);
-    crate::issuer::listener::start(&app, &config, &handover, &background)?;
+    let issuer_certificate = crate::issuer::listener::start(&app, &config, &handover, &background)?;
     if let Some(address) = config.metrics_listen {
         let (status, metrics) = (handover.bind(address).with_context(|| format!("cannot listen on {address}"))?, app.metrics.clone());
         status_server::serve(&background, status, move |path| match path {
-            "/metrics" => Some(Page::ok(metrics.render())),
+            "/metrics" => {
+                for (name, slot) in [("tenant-api", Some(&certificate)), ("issuer", issuer_certificate.as_ref())] {
+                    if let Some(info) = slot.and_then(|slot| wheelhouse_pki::CertificateInfo::parse(&slot.leaf()).ok()) {
+                        wheelhouse_runtime::certificate_expiry::report(&metrics, name, info.validity.not_after);
+                    }
+                }
+                Some(Page::ok(metrics.render()))
+            }
             "/healthz" => Some(Page::ok("ok")),
             _ => None,
         });

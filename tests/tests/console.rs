@@ -283,6 +283,7 @@ fn pages_allow_nothing_inline(api: &Https) {
         "/clusters/alpha/settings",
         "/usage",
         "/usage/monthly",
+        "/notifications",
         "/api-keys",
         "/clusters/nothing",
         "/nothing",

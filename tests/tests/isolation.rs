@@ -35,6 +35,7 @@ const ROUTES: &[(&str, &str, &str, Stranger)] = &[
     ("post", "/v1/tenants", r#"{"name":"third","email":"third@example.com"}"#, Open(201)),
     ("get", "/v1/tenants/me", "", OwnOnly(200)),
     ("delete", "/v1/tenants/me", "", OwnOnly(202)),
+    ("get", "/v1/notifications", "", OwnOnly(200)),
     ("get", "/v1/usage", "", OwnOnly(200)),
     ("get", "/v1/whoami", "", OwnOnly(200)),
     // Before the stranger has a second key.

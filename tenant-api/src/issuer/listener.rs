@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::cluster::IssuerKey;
 use wheelhouse_kinds::fleet::tenant_namespace;
 use wheelhouse_runtime::handover::Handover;
-use wheelhouse_runtime::tls::api_server_config;
+use wheelhouse_runtime::tls::{CertificateSlot, api_server_config};
 use wheelhouse_runtime::{CertificateFiles, Tasks};
 
 use crate::config::Config;
@@ -28,9 +28,11 @@ const KEYS_PATH: &str = "/openid/v1/jwks";
 const CACHE: &str = "public, max-age=300";
 
 /// Serves until `tasks` stop, if the service has an issuer. The tenant API's own listener passes the socket on, through `handover`.
-pub(crate) fn start(app: &App, config: &Config, handover: &Handover, tasks: &Tasks) -> anyhow::Result<()> {
+///
+/// Returns the issuer's certificate.
+pub(crate) fn start(app: &App, config: &Config, handover: &Handover, tasks: &Tasks) -> anyhow::Result<Option<CertificateSlot>> {
     let flags = &config.issuer;
-    let Some(url) = &flags.issuer_url else { return Ok(()) };
+    let Some(url) = &flags.issuer_url else { return Ok(None) };
     let files = CertificateFiles {
         certificate: flags.issuer_cert.clone().unwrap_or_else(|| config.tls_cert.clone()),
         key: flags.issuer_key.clone().unwrap_or_else(|| config.tls_key.clone()),
@@ -38,7 +40,7 @@ pub(crate) fn start(app: &App, config: &Config, handover: &Handover, tasks: &Tas
     let certificate = files.load().context("--issuer-cert and --issuer-key")?;
     let tls = api_server_config(certificate.clone(), &[b"h2", b"http/1.1"])?;
     let listener = handover.bind(flags.issuer_listen).with_context(|| format!("cannot listen on {}", flags.issuer_listen))?;
-    tasks.spawn("issuer-certificate", files.follow(certificate, tasks.stop_signal()));
+    tasks.spawn("issuer-certificate", files.follow(certificate.clone(), tasks.stop_signal()));
     let router = Router::new()
         .route("/{account}/{cluster}/.well-known/openid-configuration", get(discovery))
         .route(&format!("/{{account}}/{{cluster}}{KEYS_PATH}"), get(key_set))
@@ -48,7 +50,7 @@ pub(crate) fn start(app: &App, config: &Config, handover: &Handover, tasks: &Tas
         stop.or(serve(listener, &Handover::default(), &[], tls, router, std::future::pending())).await;
     });
     tracing::info!(address = %flags.issuer_listen, url, "serving the public issuer");
-    Ok(())
+    Ok(Some(certificate))
 }
 
 async fn discovery(State(app): State<App>, Path((account, cluster)): Path<(String, String)>) -> Result<Response, Problem> {

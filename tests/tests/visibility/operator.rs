@@ -115,6 +115,7 @@ fn hosts_report_their_capacity(world: &World) {
         let value = page.lines().find_map(|line| line.strip_prefix(series.as_str())?.trim().parse::<f64>().ok());
         assert!(value > Some(0.0), "{series} is {value:?}");
     }
+    assert!(world.service.api_metrics().contains(r#"wheelhouse_certificate_expiration_timestamp_seconds{certificate="tenant-api"}"#));
 }
 
 fn operators_access_is_notified(world: &World) {
