@@ -20,6 +20,7 @@ mod query;
 mod reading;
 mod recorder;
 mod repair;
+mod reserve;
 mod roster;
 mod routes;
 mod spools;

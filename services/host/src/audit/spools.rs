@@ -20,6 +20,7 @@ use wheelhouse_runtime::cpu_time::CpuBudget;
 
 use super::Owner;
 use super::peers::{LogLink, Route};
+use super::reserve::Reserving;
 use crate::directory::{Directory, DirectoryError};
 use crate::host::Host;
 
@@ -30,6 +31,7 @@ pub(super) struct Spools {
     pub keys: Keys,
     id: GroupId,
     folder: PathBuf,
+    is_low_on_space: Arc<dyn Fn() -> bool + Send + Sync>,
     route: Arc<Route>,
     /// Not the replica's, because a watch writes its last event while those stop.
     tasks: Tasks,
@@ -51,10 +53,13 @@ impl Spools {
         let id = GroupId::new(spec.cluster_id.clone(), spec.replica_id);
         let folder = folder(&host.directory, &ControlPlaneReplica::object_name(&id.cluster, id.replica));
         let tasks = Tasks::with_budget(format!("{id} audit"), budget);
+        let disk = Arc::clone(host.groups.disk());
+        let is_low_on_space = Arc::new(move || disk.is_low_on_space());
         let spools = Self {
             keys: keys_of(bundle),
             id,
             folder,
+            is_low_on_space,
             route,
             tasks,
             open: Mutex::default(),
@@ -98,7 +103,7 @@ impl Spools {
             return Ok(spool);
         }
         let parts = SpoolParts {
-            disk: Arc::new(Folder::new(self.folder.join(owner.name()))),
+            disk: Arc::new(Reserving { folder: Folder::new(self.folder.join(owner.name())), is_low_on_space: Arc::clone(&self.is_low_on_space) }),
             log: owner.log(&self.id.cluster),
             replica: self.id.replica.to_string(),
             keys: Arc::clone(&self.keys),
