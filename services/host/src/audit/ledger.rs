@@ -19,7 +19,7 @@ const MAX_EMPTIED: usize = 1024;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Ledger {
-    /// `None` until a leader has verified a write.
+    /// `None` until the first leader has compared log and store.
     pub verified: Option<Checkpoint>,
     /// Replicas that had no event left when they stopped serving. Losing one is not a gap.
     pub emptied: BTreeSet<ReplicaId>,

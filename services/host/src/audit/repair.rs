@@ -39,9 +39,10 @@ const UPLOAD_TIMEOUT: Duration = Duration::from_secs(10);
 /// About 40 MB, reached only while the bucket is away. Further receipts wait in the store and its archive.
 const MAX_OPEN_WRITES: usize = 100_000;
 
-/// The checkpoint is saved this long after writes were verified, or once a next leader would read this many events again.
+/// The checkpoint is saved this long after writes were verified, or once a next leader would read this many events or revisions again.
 const SAVE_AFTER: Duration = Duration::from_secs(10);
 const SAVE_AFTER_EVENTS: u64 = 10_000;
+const SAVE_AFTER_REVISIONS: Revision = 100_000;
 
 pub(super) struct Repair {
     list: Checklist<Committed>,
@@ -187,9 +188,7 @@ impl Repair {
             leading.anonymous_writes.fetch_add(receipts.anonymous, Ordering::Relaxed);
             leading.survey_due.notify_one();
         }
-        if receipts.anonymous > 0 || !receipts.entries.is_empty() {
-            self.unsaved = Some((receipts.reached, self.unsaved.map_or_else(Instant::now, |(_, since)| since)));
-        }
+        self.unsaved = Some((receipts.reached, self.unsaved.map_or_else(Instant::now, |(_, since)| since)));
         let since = SystemClock.now();
         let write = |receipt: Committed| (receipt.revision, Write { audit_id: receipt.audit_id().to_owned(), receipt, since });
         self.list.add(receipts.entries.into_iter().map(write), receipts.reached);
@@ -235,8 +234,8 @@ impl Repair {
 
     async fn save(&mut self, leading: &Leading, occasion: Occasion) -> anyhow::Result<()> {
         let (verified, saved) = (self.list.verified(), self.saved.unwrap_or_default());
-        let is_due = self.unsaved.is_some_and(|(_, since)| occasion == Occasion::Stop || since.elapsed() >= SAVE_AFTER);
-        if !is_due && verified.sequence < saved.sequence + SAVE_AFTER_EVENTS {
+        let is_due = self.saved.is_none() || occasion == Occasion::Stop || self.unsaved.is_some_and(|(_, since)| since.elapsed() >= SAVE_AFTER);
+        if !is_due && verified.sequence < saved.sequence + SAVE_AFTER_EVENTS && verified.revision < saved.revision + SAVE_AFTER_REVISIONS {
             return Ok(());
         }
         // The old hosts of a recovered service must not move the checkpoint back.
