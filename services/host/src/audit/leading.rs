@@ -136,7 +136,7 @@ impl Leading {
     async fn run(self: Arc<Self>) {
         let checking = async {
             if self.is_system() {
-                tokio::join!(self.follow_members(), Box::pin(self.expire_logs()));
+                tokio::join!(self.follow_members(), self.survey_members(), Box::pin(self.expire_logs()));
                 return;
             }
             Box::pin(self.note_serving()).await;
@@ -209,7 +209,7 @@ impl Leading {
         self.sequencers.lock().entry(owner.clone()).or_insert_with(create).clone()
     }
 
-    /// Compares the logs in use with the bucket and the roster. An idle account's log is compared at its next event.
+    /// Compares the logs in use with the bucket and the roster.
     pub(super) fn check_logs(&self) {
         if !self.is_system() {
             self.sequencer(&Owner::Cluster);

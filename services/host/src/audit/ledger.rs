@@ -25,6 +25,8 @@ pub(super) struct Ledger {
     pub emptied: BTreeSet<ReplicaId>,
     /// Members that record nothing, and that a Gap has named.
     pub unrecorded: BTreeSet<ReplicaId>,
+    /// In the system cluster: the roster that every account's log has noted.
+    pub roster: BTreeSet<ReplicaId>,
 }
 
 impl Leading {

@@ -15,6 +15,7 @@ use futures::future::join_all;
 use tokio::time::{Instant, sleep};
 use wheelhouse_access::audit::annotation;
 use wheelhouse_base::{Backoff, HostName, ReplicaId};
+use wheelhouse_store::Store;
 
 use super::leading::gap;
 use super::peers::{self, Presence};
@@ -86,19 +87,36 @@ impl Leading {
         join_all(self.members().into_iter().map(empty)).await.into_iter().flatten().collect()
     }
 
-    /// Names the members that record nothing, until it is dropped.
+    /// Brings the members into the logs, until it is dropped.
     pub(super) async fn survey_members(&self) {
         loop {
             self.survey_due.notified().await;
             if let Err(error) = Box::pin(self.survey()).await {
-                tracing::debug!(cluster = %self.replica.id.cluster, %error, "failed to note the replicas that record no audit events; retrying");
+                tracing::debug!(cluster = %self.replica.id.cluster, %error, "failed to note the members in the audit log; retrying");
                 self.survey_due.notify_one();
             }
             sleep(SURVEY_INTERVAL).await;
         }
     }
 
+    /// Notes a changed roster in the log of every account. A new system replica may be lost with events that no leader has heard of.
+    async fn update_accounts(&self) -> anyhow::Result<()> {
+        let roster: BTreeSet<ReplicaId> = self.roster.lock().keys().copied().collect();
+        if self.ledger().await?.roster != roster {
+            let accounts = Owner::accounts(&self.replica.store.snapshot());
+            for account in accounts {
+                self.sequencer(&account).flush().await?;
+            }
+            self.edit_ledger(|ledger| ledger.roster = roster).await?;
+        }
+        Ok(())
+    }
+
+    /// Names the members that record nothing.
     async fn survey(&self) -> anyhow::Result<()> {
+        if self.is_system() {
+            return self.update_accounts().await;
+        }
         if !self.replica.serves {
             return Ok(());
         }
