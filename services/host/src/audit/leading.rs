@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use wheelhouse_access::audit::{Entry, annotation};
-use wheelhouse_archive::Bucket;
+use wheelhouse_archive::{ArchiveError, Bucket};
 use wheelhouse_audit_log::{Cause, Event, Keys, Lead, Leader, Log, LogId, Loss, NotLeader, Sequencer, Timing};
 use wheelhouse_base::{Clock, HostName, ReplicaId, SystemClock, Term, rfc3339};
 use wheelhouse_kinds::fleet::{tenant_namespace, tenant_of_namespace};
@@ -193,6 +193,12 @@ impl Leading {
         now.here && now.term == self.term
     }
 
+    /// Nothing is written to another service's bucket.
+    pub(super) async fn claim_bucket(&self) -> Result<(), ArchiveError> {
+        let Some(backups) = &self.host.backups else { return Ok(()) };
+        self.host.audit.claimed.get_or_try_init(|| backups.claim()).await.copied()
+    }
+
     pub(super) fn is_system(&self) -> bool {
         self.replica.id.cluster.is_system()
     }
@@ -259,6 +265,7 @@ impl Leading {
 impl Leader for LogLeader {
     async fn confirm(&self) -> Option<Lead> {
         let leading = self.leading.upgrade()?;
+        leading.claim_bucket().await.ok()?;
         if !leading.replica.store.confirm_leadership(leading.term).await {
             return None;
         }

@@ -36,6 +36,7 @@ impl Leading {
 
     /// Uploads the record only if `edit` changes it. A damaged one counts as empty.
     pub(super) async fn edit_ledger(&self, edit: impl FnOnce(&mut Ledger)) -> Result<Ledger, ArchiveError> {
+        self.claim_bucket().await?;
         let (mut cached, log) = (self.ledger.lock().await, self.log_of(&Owner::Cluster));
         // Taken, because an upload that fails or is dropped may still have arrived.
         let before = match cached.take() {

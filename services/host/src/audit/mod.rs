@@ -60,6 +60,8 @@ const LAST_SEND: Duration = Duration::from_millis(500);
 pub(crate) struct HostAudit {
     /// The replicas that no longer run and whose spools are being handed over.
     leaving: Mutex<BTreeMap<String, Tasks>>,
+    /// Set once the bucket is known to be this service's.
+    claimed: tokio::sync::OnceCell<()>,
 }
 
 /// One replica's part.

@@ -94,6 +94,11 @@ impl Backups {
         &self.bucket
     }
 
+    /// Fails if the bucket is another service's.
+    pub(crate) async fn claim(&self) -> Result<(), wheelhouse_archive::ArchiveError> {
+        self.bucket.claim(&self.service).await
+    }
+
     /// Makes this host's leaders seal their clusters' keys for `key`, unless they do already.
     pub(crate) fn set_recipient(&self, key: &RecoveryPublicKey) {
         if self.recipient.send_if_modified(|recipient| std::mem::replace(recipient, key.clone()) != *key) {
