@@ -165,6 +165,17 @@ pub struct AuditEvent {
 struct User {
     username: String,
     groups: Vec<String>,
+    extra: BTreeMap<String, Vec<String>>,
+}
+
+impl User {
+    /// Whether a certificate has a name like `key:ID` or `PROVIDER:NAME`. Keys and logins use tokens, and a cluster's admin can have
+    /// any such name signed.
+    fn resembles_a_member(&self) -> bool {
+        let mut credentials = self.extra.get("authentication.kubernetes.io/credential-id").into_iter().flatten();
+        let has_members_name = self.username.split_once(':').is_some_and(|(prefix, _)| !["system", "wheelhouse", "tenant"].contains(&prefix));
+        has_members_name && credentials.any(|id| id.starts_with("X509SHA256="))
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
@@ -199,8 +210,11 @@ impl AuditEvent {
         matches!(self.stage.as_str(), "RequestReceived" | "ResponseStarted")
     }
 
-    /// The key or person behind the request. For a kubeconfig that is its creator.
+    /// The key or person behind the request. For a kubeconfig that is its creator. Empty for a certificate that only has such a name.
     pub fn principal(&self) -> &str {
+        if self.user.resembles_a_member() {
+            return "";
+        }
         let creator = self.user.groups.iter().find_map(|group| group.strip_prefix(ISSUED_BY_GROUP));
         creator.filter(|_| kubeconfig_id(&self.user.username).is_some()).unwrap_or(&self.user.username)
     }
@@ -208,7 +222,10 @@ impl AuditEvent {
     /// Such as `key:abc (kubeconfig def) as jane`.
     pub fn author(&self) -> String {
         let creator = Some(self.principal()).filter(|principal| *principal != self.user.username);
-        describe_author(&self.user.username, creator, self.impersonated_user.as_ref().map(|user| user.username.as_str()))
+        let name = &self.user.username;
+        // In front, because a long name is cut.
+        let name = if self.user.resembles_a_member() { format!("certificate named {name}") } else { name.clone() };
+        describe_author(&name, creator, self.impersonated_user.as_ref().map(|user| user.username.as_str()))
     }
 
     /// Such as `deployments.apps/shop/web`, or the path of a request that names no resource.
@@ -307,6 +324,19 @@ mod tests {
         json["user"]["username"] = "mallory".into();
         json["impersonatedUser"] = json!({"username": "jane"});
         assert_eq!((event(json.clone()).author().as_str(), event(json).principal()), ("mallory as jane", "mallory"));
+    }
+
+    #[test]
+    fn a_certificate_does_not_pass_for_the_key_or_person_of_its_name() {
+        for (name, credential, author, principal) in [
+            ("key:abc", "key=abc", "key:abc", "key:abc"),
+            ("key:abc", "X509SHA256=00", "certificate named key:abc", ""),
+            ("acme:ada", "X509SHA256=00", "certificate named acme:ada", ""),
+            ("system:node:a", "X509SHA256=00", "system:node:a", "system:node:a"),
+        ] {
+            let event = event(json!({"user": {"username": name, "extra": {"authentication.kubernetes.io/credential-id": [credential]}}}));
+            assert_eq!((event.author().as_str(), event.principal()), (author, principal));
+        }
     }
 
     #[test]

@@ -16,6 +16,7 @@ use x509_parser::prelude::FromDer;
 
 use super::{Operation, Request};
 use crate::attributes::{Attributes, Decision, Target};
+use crate::audit::{Receipt, SERVICE_USER, is_service};
 use crate::lookups::Answer;
 use crate::user::User;
 
@@ -92,8 +93,12 @@ fn restrict_subject(request: &Request<'_>, object: &Value, signer: &str) -> Answ
         return Err(request.forbidden(Some(object), format!("use of {signer} signer with {} group is not allowed", User::MASTERS)));
     }
     // Such a certificate would open the host's routes, and its holder would pass for the service in the audit log.
-    if let Some(name) = names.iter().find(|name| crate::audit::is_service(name)) {
+    if let Some(name) = names.iter().find(|name| is_service(name) || *name == SERVICE_USER) {
         return Err(request.forbidden(Some(object), format!("the user name {name} is reserved for the service")));
+    }
+    // The audit log would attribute the certificate's requests to the key or person that the group names.
+    if let Some(group) = organizations.iter().find(|group| group.starts_with(Receipt::ISSUED_BY_GROUP)) {
+        return Err(request.forbidden(Some(object), format!("the group {group} is reserved for the service")));
     }
     Ok(())
 }
@@ -157,7 +162,9 @@ mod tests {
             let object = json!({"metadata": {"name": "c"}, "spec": {"signerName": signer, "request": STANDARD.encode(pem)}});
             run(Operation::Create, "", None, &object, &[])
         };
-        assert!(asking_as("wheelhouse:tenant-api", "dev", CLIENT_SIGNER).unwrap_err().ends_with("is reserved for the service"));
+        for (name, group) in [("wheelhouse:tenant-api", "dev"), (SERVICE_USER, "dev"), ("tenant:t:k1", "wheelhouse:issued-by:acme:ada")] {
+            assert!(asking_as(name, group, CLIENT_SIGNER).unwrap_err().ends_with("is reserved for the service"), "{name}");
+        }
         let asking = |organization: &str, signer: &str| asking_as("jane", organization, signer);
         assert_eq!(asking("dev", CLIENT_SIGNER), Ok(()));
         assert_eq!(asking("system:masters", "example.com/x"), Ok(()));
