@@ -1,6 +1,7 @@
 //! Who wrote the objects of a diff, from the receipts between its two moments.
 
 use std::collections::{HashMap, VecDeque};
+use std::time::Duration;
 
 use bytes::Bytes;
 use serde_json::{Value, json};
@@ -9,6 +10,7 @@ use wheelhouse_base::{Revision, rfc3339};
 use wheelhouse_mvcc::KeyValue;
 use wheelhouse_runtime::budget::Charge;
 
+use super::Request;
 use crate::audit::Committed;
 use crate::audit::receipts::{receipt_of, replay};
 use crate::request::Answer;
@@ -21,12 +23,27 @@ const MAX_AUTHORS: usize = 10;
 /// What holding one costs besides its receipt.
 const BYTES_PER_AUTHOR: usize = 64;
 
+/// Authors need every segment between the two moments, which for a busy cluster is far more than the two states.
+const TIMEOUT: Duration = Duration::from_secs(15);
+
 /// The last writes of each key, oldest first.
 pub struct Authors(HashMap<Bytes, VecDeque<Committed>>);
 
 impl Authors {
     /// Reads the writes of `keys` between two revisions, in either order. Also returns the charge for their memory.
-    pub async fn read(server: &ApiServer, keys: Vec<Bytes>, from: Revision, to: Revision) -> Answer<(Self, Charge)> {
+    ///
+    /// A diff is of use without authors, so a failure is only a warning. A partial result would pass for the latest writes.
+    pub async fn read(request: &Request<'_>, keys: Vec<Bytes>, from: Revision, to: Revision) -> (Self, Charge) {
+        let why = match tokio::time::timeout(TIMEOUT, Self::try_read(request.server, keys, from, to)).await {
+            Ok(Ok(read)) => return read,
+            Ok(Err(status)) => status.message,
+            Err(_) => "reading them took too long; compare moments that are closer".to_owned(),
+        };
+        request.warnings.lock().push(format!("the diff names no authors: {why}"));
+        (Self(HashMap::new()), request.server.transit().charge(0))
+    }
+
+    async fn try_read(server: &ApiServer, keys: Vec<Bytes>, from: Revision, to: Revision) -> Answer<(Self, Charge)> {
         let mut writes: HashMap<Bytes, VecDeque<Committed>> = keys.into_iter().map(|key| (key, VecDeque::new())).collect();
         let mut charge = server.transit().charge(0);
         let mut refusal = None;

@@ -43,7 +43,7 @@ pub async fn diff(request: &Request<'_>) -> Answer<Reply> {
     let from_charge = from.into_charge(pairs.iter().filter_map(|pair| pair.before.as_ref()), server.transit());
     let to_charge = to.into_charge(pairs.iter().filter_map(|pair| pair.after.as_ref()), server.transit());
     let keys = pairs.iter().filter_map(Pair::key).cloned().collect();
-    let (mut authors, authors_charge) = Authors::read(server, keys, revisions.0, revisions.1).await?;
+    let (mut authors, authors_charge) = Authors::read(request, keys, revisions.0, revisions.1).await;
     let changes = pairs.into_iter().filter_map(move |pair| {
         let authors = authors.take(pair.key()?);
         let mut change = change(pair)?;

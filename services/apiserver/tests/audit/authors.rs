@@ -38,6 +38,18 @@ async fn diff_names_who_created_changed_and_deleted_each_object() {
 }
 
 #[tokio::test]
+async fn diff_lists_its_changes_when_the_authors_cannot_be_read() {
+    let cluster = Cluster::start().await;
+    let (jane, from) = (cluster.admin("jane"), cluster.revision());
+    for name in ["a", "b", "c"] {
+        jane.call("POST", MAPS, config_map(name, "1"), 201).await;
+    }
+    cluster.store.only_state.get_or_init(|| cluster.store.snapshot());
+    cluster.store.commit(Command::Compact { revision: cluster.revision() }).await.unwrap();
+    assert_eq!(authors(&jane, from, "configmaps").await, ["a: ", "b: ", "c: "]);
+}
+
+#[tokio::test]
 async fn binding_eviction_and_scale_have_authors() {
     let cluster = Cluster::start().await;
     let (jane, core) = (cluster.admin("jane"), "/api/v1/namespaces/default");

@@ -6,8 +6,8 @@ mod authors;
 mod bodies;
 mod delivery;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -19,7 +19,7 @@ use tokio::sync::{Notify, watch};
 use wheelhouse_access::audit::Policy;
 use wheelhouse_access::token::{Issuer, SigningKey};
 use wheelhouse_apiserver::audit::{Recorder, Room};
-use wheelhouse_apiserver::backup::{BackupStatus, Past, RecallError, Recalled};
+use wheelhouse_apiserver::backup::{BackupStatus, Past, RecallError, Recalled, Visit};
 use wheelhouse_apiserver::body::Body;
 use wheelhouse_apiserver::{ApiServer, Catalogue, Config, ConnectionInfo, Credentials, Origin, Security, Shared, bootstrap};
 use wheelhouse_base::{Clock, Moment, Point, ReplicaId, Revision, SystemClock, Timestamp};
@@ -68,6 +68,8 @@ struct Stalling {
     inner: MemoryStore,
     stalls_next: AtomicBool,
     stalled: Notify,
+    /// Once set, moments are read from this state, and the revisions between them cannot be read.
+    only_state: OnceLock<Snapshot>,
 }
 
 #[async_trait]
@@ -113,9 +115,13 @@ impl Past for Stalling {
     }
 
     async fn recall(&self, moment: Moment, _: &[Bytes]) -> Result<Recalled, RecallError> {
-        let newest = self.snapshot();
+        let newest = self.only_state.get().cloned().unwrap_or_else(|| self.snapshot());
         let revision = if let Moment::Revision(revision) = moment { revision } else { newest.revision() };
         Ok(Recalled { point: Point { revision, time: SystemClock.now() }, state: newest.at(revision).unwrap().without_history(), charge: None })
+    }
+
+    async fn replay(&self, _: Revision, _: Revision, _: &mut Visit<'_>) -> Result<(), RecallError> {
+        self.only_state.get().map_or(Ok(()), |_| Err(RecallError::Unavailable("the bucket does not answer".to_owned())))
     }
 }
 
