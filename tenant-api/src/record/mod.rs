@@ -157,7 +157,7 @@ pub(crate) async fn refused_key(app: &App, id: &str, problem: &Problem) {
     }
 }
 
-/// Lets a request run whose caller has the role for it. A change fails with 503 unless its event is on a replica's disk.
+/// Lets a request run whose caller has the role for it. An [`Effect::Change`] fails with 503 unless its event is on a replica's disk.
 pub(crate) async fn admit() -> Result<(), Problem> {
     let Ok(current) = CURRENT.try_with(Arc::clone) else { return Ok(()) };
     let (account, effect, event) = {
@@ -168,11 +168,7 @@ pub(crate) async fn admit() -> Result<(), Problem> {
         }
         (call.account.clone(), call.target.effect, call.received())
     };
-    if effect == Effect::Revocation {
-        current.app.account_log.queue(&account, Class::Change, &event);
-    } else {
-        current.app.account_log.store(&account, &event).await?;
-    }
+    current.app.account_log.announce(&account, effect, &event).await?;
     current.call.lock().is_admitted_change = true;
     Ok(())
 }

@@ -5,6 +5,9 @@ use wheelhouse_access::audit::ObjectRef;
 /// Deleting one of these takes access away.
 const REVOCABLE: [&str; 6] = ["api-keys", "whoami", "members", "identity-providers", "kubeconfigs", "node-tokens"];
 
+/// Deleting one of these ends its cost, and may free the disk that the log lacks.
+const METERED: [&str; 3] = ["clusters", "node-groups", "tenants"];
+
 /// Collections below a cluster. Other paths there are subresources of the cluster.
 const OF_CLUSTER: [&str; 4] = ["kubeconfigs", "node-groups", "node-tokens", "new-node-group"];
 
@@ -18,6 +21,8 @@ pub(super) enum Effect {
     /// Stores nothing.
     Read,
     Change,
+    /// A change that waits for its event, but also runs if that cannot be stored.
+    Release,
     /// A change that must work while the log does not.
     Revocation,
 }
@@ -84,6 +89,7 @@ impl Target {
         let effect = match verb {
             "get" | "list" => Effect::Read,
             "delete" if REVOCABLE.contains(&object.resource.as_str()) => Effect::Revocation,
+            "delete" if METERED.contains(&object.resource.as_str()) && object.subresource.is_empty() => Effect::Release,
             _ if ["tokens", "test"].contains(&object.subresource.as_str()) => Effect::Read,
             _ => Effect::Change,
         };
@@ -119,7 +125,8 @@ mod tests {
     fn rest_console_and_gitops_name_the_same_action_alike() {
         let gitops = "DELETE /apis/fleet.wheelhouse.dev/v1/namespaces/{namespace}/{kind}/{name}";
         for (requests, expected) in [
-            (&["DELETE /v1/clusters/{name}", "POST /clusters/{name}/delete", gitops][..], "Change delete clusters/shop/ shop"),
+            (&["DELETE /v1/clusters/{name}", "POST /clusters/{name}/delete", gitops][..], "Release delete clusters/shop/ shop"),
+            (&["DELETE /v1/clusters/{name}/audit-policy"], "Change delete clusters/shop/audit-policy shop"),
             (&["POST /v1/clusters", "POST /new-cluster"], "Change create clusters// "),
             (&["DELETE /v1/api-keys/{id}", "POST /api-keys/{id}/revoke"], "Revocation delete api-keys/k1/ "),
             (&["DELETE /v1/clusters/{name}/kubeconfigs/{id}"], "Revocation delete kubeconfigs/k1/ shop"),

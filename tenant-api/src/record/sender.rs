@@ -18,6 +18,7 @@ use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::metrics::Counter;
 
 use super::call::anonymous;
+use super::route::Effect;
 use crate::limits::Buckets;
 use crate::problem::Problem;
 
@@ -100,8 +101,20 @@ impl Sender {
         })
     }
 
+    /// Records that a request begins. An error means that it must not run.
+    pub(super) async fn announce(self: &Arc<Self>, account: &str, effect: Effect, event: &Entry) -> Result<(), Problem> {
+        if effect != Effect::Revocation {
+            let stored = self.store(account, event).await;
+            if stored.is_ok() || effect != Effect::Release {
+                return stored;
+            }
+        }
+        self.queue(account, Class::Change, event);
+        Ok(())
+    }
+
     /// Returns once the event is on a replica's disk. A replica that keeps no logs must not stop changes, so it counts as a loss.
-    pub(super) async fn store(&self, account: &str, event: &Entry) -> Result<(), Problem> {
+    async fn store(&self, account: &str, event: &Entry) -> Result<(), Problem> {
         match self.append(account, event.to_line(), true).await {
             Outcome::Taken => {}
             Outcome::Declined => self.queues.lock().of(account).lost += 1,
@@ -322,14 +335,16 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_full_spool_stops_a_change_and_keeps_the_queue() {
+    async fn a_full_spool_stops_a_change_but_no_deletion_and_keeps_the_queue() {
         let (replica, sender) = start(507);
-        sender.queue("acme", Class::Change, &event("delete"));
-        assert_eq!(sender.store("acme", &event("create")).await.unwrap_err().status, 503);
+        for effect in [Effect::Release, Effect::Revocation] {
+            sender.announce("acme", effect, &event("delete")).await.unwrap();
+        }
+        assert_eq!(sender.announce("acme", Effect::Change, &event("create")).await.unwrap_err().status, 503);
         assert!(sender.send("acme", Class::Change).await == Outcome::Failed);
         replica.status.store(204, Ordering::Relaxed);
         sender.close(TIMEOUT).await;
-        assert_eq!([replica.count("acme", "delete"), replica.count("acme", "create"), replica.count("acme", "gap")], [1, 0, 0]);
+        assert_eq!([replica.count("acme", "delete"), replica.count("acme", "create"), replica.count("acme", "gap")], [2, 0, 0]);
     }
 
     #[tokio::test]
