@@ -13,12 +13,13 @@ use http_body_util::{BodyExt, Limited};
 use wheelhouse_client::Client;
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_meta::Status;
-use wheelhouse_meta::uri::escape;
+use wheelhouse_tenant_types::url::with_query;
 use wheelhouse_tenant_types::{AuditPage, AuditQuery};
 
 use crate::auth::Caller;
 use crate::availability::refuse_lasting_state;
 use crate::cluster_access::{self, bundle};
+use crate::cluster_reader::holding;
 use crate::problem::Problem;
 use crate::state::App;
 use crate::{clusters, record};
@@ -66,20 +67,22 @@ pub(crate) async fn page(app: &App, caller: &Caller, cluster: Option<&Cluster>, 
 
 async fn search(app: &App, caller: &Caller, cluster: Option<&Cluster>, query: &AuditQuery) -> Result<Bytes, Problem> {
     let permit = app.audit_searches.limited_to(caller.id(), MAX_SEARCHES).try_acquire_owned();
-    let _permit = permit.map_err(|_| Problem::too_many(format!("this account already runs {MAX_SEARCHES} searches of audit logs"), 2))?;
-    let Some(cluster) = cluster else { return get(&app.system, &account_path(caller.id()), query).await };
-    caller.check_address(cluster)?;
-    refuse_lasting_state(cluster)?;
-    get(&cluster_access::client(app, cluster, &bundle(app, cluster).await?)?, "/wheelhouse/host/audit", query).await
+    let permit = permit.map_err(|_| Problem::too_many(format!("this account already runs {MAX_SEARCHES} searches of audit logs"), 2))?;
+    let page = match cluster {
+        None => get(&app.system, &account_path(caller.id()), query).await?,
+        Some(cluster) => {
+            caller.check_address(cluster)?;
+            refuse_lasting_state(cluster)?;
+            get(&cluster_access::client(app, cluster, &bundle(app, cluster).await?)?, "/wheelhouse/host/audit", query).await?
+        }
+    };
+    Ok(holding(page, permit))
 }
 
 async fn get(client: &Client, path: &str, query: &AuditQuery) -> Result<Bytes, Problem> {
-    let pair = |(name, value): (&str, String)| match name {
-        // An unescaped `+` of a time zone offset arrives as a space.
-        "from" | "to" => format!("{name}={}", escape(&value.trim().replace(' ', "+"))),
-        _ => format!("{name}={}", escape(&value)),
-    };
-    let path = format!("{path}?{}", query.pairs().into_iter().map(pair).collect::<Vec<_>>().join("&"));
+    // An unescaped `+` of a time zone offset arrives as a space.
+    let time = |time: &Option<String>| time.as_ref().map(|time| time.trim().replace(' ', "+"));
+    let path = with_query(path, &AuditQuery { from: time(&query.from), to: time(&query.to), ..query.clone() }.pairs());
     let exchange = async {
         let (head, body) = client.send(Method::GET, &path, None, Bytes::new()).await.ok()?.into_parts();
         Some((head.status, Limited::new(Body::new(body), MAX_BYTES).collect().await.ok()?.to_bytes()))

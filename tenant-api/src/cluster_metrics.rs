@@ -7,11 +7,14 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use crate::auth::Caller;
-use crate::cluster_reader::ClusterReader;
+use crate::cluster_reader::{ClusterReader, holding};
 use crate::clusters;
 use crate::openapi::route::{Part, Route};
 use crate::problem::Problem;
 use crate::state::App;
+
+/// Scrapes of one account in this process, each of which may hold a page. Further ones wait.
+const MAX_SCRAPES: usize = 8;
 
 #[derive(Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
@@ -33,6 +36,8 @@ pub async fn get(State(app): State<App>, caller: Caller, Path(name): Path<String
     if !matches!(component, "apiserver" | "scheduler" | "controller-manager") {
         return Err(Problem::bad_request(format!("invalid component {component:?}: must be apiserver, scheduler or controller-manager")));
     }
+    let permit = app.read_permits.limited_to(&format!("scrapes/{}", caller.id()), MAX_SCRAPES).acquire_owned().await;
+    let permit = permit.expect("the semaphore is never closed");
     let page = ClusterReader::open(&app, &caller, &cluster).await?.bytes(&format!("/metrics?component={component}"), "text/plain").await?;
-    Ok(([(CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], page).into_response())
+    Ok(([(CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], holding(page, permit)).into_response())
 }

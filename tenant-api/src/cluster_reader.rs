@@ -12,7 +12,7 @@ use axum::http::{Request, StatusCode};
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_meta::Status;
 use wheelhouse_pki::ClusterBundle;
@@ -46,6 +46,20 @@ impl ReadPermits {
         accounts.insert(namespace.to_owned(), Arc::downgrade(&permits));
         permits
     }
+}
+
+/// Keeps `permit` until the last byte of `body` is dropped, so that a client that does not read its responses cannot pile them up.
+pub fn holding(body: Bytes, permit: OwnedSemaphorePermit) -> Bytes {
+    struct Held {
+        body: Bytes,
+        _permit: OwnedSemaphorePermit,
+    }
+    impl AsRef<[u8]> for Held {
+        fn as_ref(&self) -> &[u8] {
+            &self.body
+        }
+    }
+    Bytes::from_owner(Held { body, _permit: permit })
 }
 
 /// One connection to a cluster.
@@ -122,4 +136,20 @@ pub fn unreachable() -> Problem {
 
 fn failed(detail: String) -> Problem {
     Problem::new(StatusCode::BAD_GATEWAY, "cluster-error", "Cannot read from the cluster", detail)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_response_counts_until_its_last_byte_is_sent() {
+        let accounts = ReadPermits::default();
+        let permit = || accounts.limited_to("acme", 1).try_acquire_owned();
+        let mut unsent = holding(Bytes::from_static(b"page"), permit().unwrap());
+        assert_eq!(unsent.split_to(2), "pa");
+        assert!(permit().is_err());
+        drop(unsent);
+        assert!(permit().is_ok());
+    }
 }
