@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use wheelhouse_base::Timestamp;
+use wheelhouse_base::rfc3339;
 use wheelhouse_kinds::fleet::destinations::{Destination as Stored, Format, Otlp, S3, Secrets, Topic, Webhook};
 use wheelhouse_runtime::egress::https_url;
 use wheelhouse_tenant_types::parse::trim;
@@ -87,10 +87,6 @@ pub fn public(entry: &Stored) -> Destination {
         updated: rfc3339(since),
         status: None,
     }
-}
-
-pub fn rfc3339(time: Timestamp) -> String {
-    jiff::Timestamp::from_microsecond(time.as_micros()).unwrap_or_default().to_string()
 }
 
 #[cfg(test)]

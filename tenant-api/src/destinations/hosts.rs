@@ -7,13 +7,12 @@ use axum::http::Method;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use wheelhouse_base::Timestamp;
+use wheelhouse_base::{Timestamp, rfc3339};
 use wheelhouse_client::{ClientError, ListOptions};
 use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_kinds::fleet::destinations::Destination as Stored;
 use wheelhouse_tenant_types::{DestinationState, DestinationStatus};
 
-use super::convert::rfc3339;
 use crate::auth::Caller;
 use crate::problem::Problem;
 use crate::state::App;

@@ -11,13 +11,13 @@ use std::time::Duration;
 use axum::http::Method;
 use parking_lot::Mutex;
 use tokio::sync::watch;
+use wheelhouse_access::User;
 use wheelhouse_access::audit::{Entry, EntryStatus, annotation};
 use wheelhouse_base::{Backoff, Clock, SystemClock, Timestamp};
 use wheelhouse_client::Client;
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::metrics::Counter;
 
-use super::call::anonymous;
 use super::route::Effect;
 use crate::limits::Buckets;
 use crate::problem::Problem;
@@ -233,7 +233,7 @@ impl Queues {
     fn report_strangers(&mut self, account: &str, now: Timestamp, is_closing: bool) {
         let is_due = |(_, since): &mut (u64, Timestamp)| is_closing || now.since(*since) >= COUNT_EVERY;
         let Some((count, received)) = self.of(account).counted.take_if(is_due) else { return };
-        let event = Entry { received, response_status: Some(EntryStatus::new(401)), ..Entry::new(&new_id(), anonymous(), "flood", now) };
+        let event = Entry { received, response_status: Some(EntryStatus::new(401)), ..Entry::new(&new_id(), User::anonymous(), "flood", now) };
         let event = event.annotated(annotation::COUNT, count.to_string()).annotated(annotation::MESSAGE, "without a valid key");
         self.push(account, Class::Change, &event.to_line());
     }
@@ -263,7 +263,7 @@ impl Queues {
     }
 }
 
-fn new_id() -> String {
+pub(super) fn new_id() -> String {
     uuid::Uuid::new_v4().to_string()
 }
 
@@ -313,7 +313,7 @@ mod tests {
     }
 
     fn event(verb: &str) -> Entry {
-        Entry::new("id", anonymous(), verb, Timestamp::from_secs(1))
+        Entry::new("id", User::anonymous(), verb, Timestamp::from_secs(1))
     }
 
     #[tokio::test]

@@ -3,10 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::json;
-use wheelhouse_client::text_file;
 use wheelhouse_tenant_client::types::{Destination, DestinationRequest};
 
-use super::provider::{read_input, suggest_replace};
+use super::provider::{read_file, suggest_replace};
 use crate::api::{self, Reply};
 use crate::args::{Connection, Output};
 use crate::error::CliError;
@@ -82,7 +81,7 @@ pub async fn run(connection: &Connection, output: Output, command: Command) -> R
 }
 
 fn read_request(name: String, file: &Path) -> Result<DestinationRequest, CliError> {
-    let text = if file == Path::new("-") { read_input()? } else { text_file::read(file).map_err(|error| CliError::file(file, error))? };
+    let text = read_file(file)?;
     let request: DestinationRequest =
         serde_norway::from_str(&text).map_err(|error| CliError::Failed(format!("{} is not a valid destination: {error}", file.display())))?;
     if !request.name.is_empty() && request.name != name {

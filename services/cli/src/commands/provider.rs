@@ -173,7 +173,7 @@ pub(super) fn read_file(file: &Path) -> Result<String, CliError> {
     if file == Path::new("-") { read_input() } else { text_file::read(file).map_err(|error| CliError::file(file, error)) }
 }
 
-pub(super) fn read_input() -> Result<String, CliError> {
+fn read_input() -> Result<String, CliError> {
     let mut bytes = Vec::new();
     let failed = |reason: &str| CliError::Usage(format!("cannot read standard input: {reason}"));
     let length = std::io::stdin().lock().take(MAX_INPUT_BYTES).read_to_end(&mut bytes).map_err(|error| failed(&error.to_string()))?;
