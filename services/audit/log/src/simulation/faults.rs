@@ -140,6 +140,35 @@ async fn bucket_that_is_away_for_a_day_fills_the_spool_and_the_overflow_is_count
 }
 
 #[tokio::test(start_paused = true)]
+async fn long_outage_moves_no_events_and_slows_a_hand_over_down() {
+    for is_bucket in [true, false] {
+        let mut world = new_world().await;
+        let fail = |world: &World, chance: f64| {
+            if is_bucket {
+                world.bucket.faults.lock().failures = chance;
+            } else {
+                world.control.lock().link_failures = chance;
+            }
+        };
+        fail(&world, 1.0);
+        world.append(1, 1).await;
+        let spool = world.replicas[&1].spool.clone();
+        let handing_over = tokio::spawn(async move { spool.drained().await });
+        sleep(120 * SECOND).await;
+        world.control.lock().sent.clear();
+        world.append(1, 1).await;
+        sleep(400 * SECOND).await;
+        let sent = std::mem::take(&mut world.control.lock().sent);
+        assert!((90..=110).contains(&sent.len()) && sent.iter().all(|bytes| *bytes < 40), "{sent:?}");
+
+        fail(&world, 0.0);
+        world.drain(1).await;
+        handing_over.await.unwrap();
+        assert_eq!((ids(&world.read().await.0), world.causes()), (vec![0, 1], vec![]));
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn full_disk_is_reported_holds_up_no_request_and_loses_nothing_that_fits_in_memory() {
     let mut world = new_world().await;
     let (disk, spool) = (Arc::clone(&world.replicas[&1].disk), world.replicas[&1].spool.clone());

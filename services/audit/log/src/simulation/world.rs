@@ -41,6 +41,8 @@ pub struct Control {
     pub pause: Duration,
     /// Every loss that a leader has described.
     pub losses: Vec<Loss>,
+    /// The length of every batch.
+    pub sent: Vec<usize>,
     sequencers: BTreeMap<usize, Sequencer>,
     random: StdRng,
 }
@@ -78,8 +80,17 @@ impl World {
         let keys = Arc::new(Mutex::new(vec![[1; 32]]));
         let log = Log::new(Bucket::new(bucket.clone()), LogId::account("a"), current(&keys));
         let (members, losses, sequencers, random) = (Vec::new(), Vec::new(), BTreeMap::new(), StdRng::seed_from_u64(seed));
-        let control =
-            Arc::new(Mutex::new(Control { leader: 0, term: 1, members, link_failures: 0.0, pause: Duration::ZERO, losses, sequencers, random }));
+        let control = Arc::new(Mutex::new(Control {
+            leader: 0,
+            term: 1,
+            members,
+            link_failures: 0.0,
+            pause: Duration::ZERO,
+            losses,
+            sent: Vec::new(),
+            sequencers,
+            random,
+        }));
         let mut world = Self { clock, bucket, log, control, replicas: BTreeMap::new(), keys, appended: Vec::new(), limit, joined: 0 };
         for slot in 0..3 {
             world.replace(slot).await;
@@ -225,6 +236,7 @@ impl Control {
 #[async_trait]
 impl Link for Peer {
     async fn send(&self, batch: Bytes) -> Result<Bytes, String> {
+        self.control.lock().sent.push(batch.len());
         self.travel().await?;
         let reply = {
             let mut control = self.control.lock();

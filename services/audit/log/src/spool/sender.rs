@@ -1,6 +1,8 @@
 //! Sends a spool's records to the leader, and asks until they are in the bucket.
 //!
 //! A record may be sent before it is synced, because no position is used again after a power cut.
+//! After a failure, batches are empty until one is answered without an error. So an outage of the bucket moves no events, and they do not
+//! pile up in the leaders' memory.
 
 use std::time::Duration;
 
@@ -24,6 +26,9 @@ const SEND_TIMEOUT: Duration = Duration::from_secs(10);
 /// While a caller waits for the spool to be empty.
 const HURRIED: Backoff = Backoff { first: Duration::from_millis(20), max: Duration::from_millis(500) };
 
+/// About a minute. A quarantined replica may wait for weeks, if its cluster is suspended.
+const HURRIED_SENDS: u32 = 128;
+
 impl Shared {
     /// Never returns.
     pub(super) async fn send_all(&self) {
@@ -31,7 +36,8 @@ impl Shared {
         let (mut cursor, mut failures, mut hurried) = (0, 0, 0);
         loop {
             self.until(State::has_unacknowledged).await;
-            let outcome = self.send(cursor).await;
+            let is_probe = failures > 0;
+            let outcome = self.send(cursor, is_probe).await;
             let is_draining = {
                 let mut state = self.state.lock();
                 state.link_error = outcome.as_ref().map_or_else(|error| Some(error.clone()), |(reply, _)| reply.error.clone());
@@ -45,13 +51,13 @@ impl Shared {
             self.changed.notify_waiters();
             if let Ok((reply, has_more)) = outcome {
                 let from = std::mem::replace(&mut cursor, reply.received);
-                if has_more && cursor > from {
+                if failures == 0 && (is_probe || (has_more && cursor > from)) {
                     continue;
                 }
             }
             hurried = if is_draining { hurried + 1 } else { 0 };
             if is_draining {
-                sleep(HURRIED.delay(hurried / 4)).await;
+                sleep(if hurried < HURRIED_SENDS { HURRIED.delay(hurried / 4) } else { paced.delay(failures) }).await;
             } else {
                 let _ = timeout(paced.delay(failures), self.until(|state| state.draining > 0)).await;
             }
@@ -59,7 +65,7 @@ impl Shared {
     }
 
     /// Returns the reply, and whether the spool has more to send.
-    async fn send(&self, cursor: u64) -> Result<(Reply, bool), String> {
+    async fn send(&self, cursor: u64, is_probe: bool) -> Result<(Reply, bool), String> {
         let (mut batch, files) = {
             let state = self.state.lock();
             let (stream, acknowledged, from) = (state.stream, state.acknowledged, cursor.max(state.acknowledged));
@@ -70,7 +76,7 @@ impl Shared {
         let mut bytes = 0;
         for file in files {
             let unsent = file.bytes_after(batch.from);
-            if bytes > 0 && bytes + unsent > BATCH_BYTES {
+            if is_probe || (bytes > 0 && bytes + unsent > BATCH_BYTES) {
                 batch.has_more = true;
                 break;
             }
