@@ -130,3 +130,31 @@ fn a_frozen_host_is_down(service: &Service, kubectl: &Kubectl, cluster: &Https) 
     assert!(page.contains(&format!("wheelhouse_replica_up{{replica=\"{number}\"}} 0\n")), "{page}");
     assert_eq!(values(&page, "scheduler_pod_scheduling_sli_duration_seconds_count", "").len(), 2, "{page}");
 }
+
+#[test]
+#[ignore = "takes half a minute"]
+fn events_of_a_follower_leave_the_leader_unloaded() {
+    let environment = ["WHEELHOUSE_UNLOAD_AFTER_SECONDS", "WHEELHOUSE_PARK_AFTER_SECONDS"].map(|name| (name, "1".to_owned())).into();
+    let service = Service::start_with(Options { environment, ..Options::default() });
+    let kubectl = create(&service.tenant("idle"), "shop");
+    kubectl.run(&["create", "configmap", "written"]).ok();
+    let (shop, leader) = until("the cluster has three members and a leader", SOON, || {
+        let clusters = service.operator().object(&["clusters", "-A"]);
+        let shop = clusters["items"].as_array()?.iter().find(|cluster| cluster["metadata"]["name"] == "shop")?.clone();
+        let leader = HOSTS.into_iter().find(|host| shop["status"]["leader"] == *host)?;
+        (shop["spec"]["members"].as_array()?.len() == 3).then_some((shop, leader))
+    });
+    let follower = shop["spec"]["members"].as_array().unwrap().iter().find(|member| member["host"] != leader).unwrap();
+    let (follower, label) = (replica(&kubectl.https(), follower["replicaID"].as_u64().unwrap()), format!("cluster={}", shop["status"]["clusterID"]));
+    let read = || {
+        until("the follower answers", SOON, || (follower.get("/api/v1/podtemplates").status == 200).then_some(()));
+        let is_stored = || HOSTS.iter().all(|host| sum(&service.metrics(host), "wheelhouse_audit_spool_bytes", &label) == 0);
+        until("the event is stored and all replicas are unloaded", SOON, || {
+            (is_stored() && of_hosts(&service, "wheelhouse_host_replicas_unloaded") == 3).then_some(())
+        });
+        sum(&service.metrics(leader), "wheelhouse_store_load_seconds_count", "")
+    };
+    // Each takes five seconds, so they also span the saving of the write's checkpoint.
+    let loads = [(); 4].map(|()| read());
+    assert_eq!(loads, [loads[0]; 4]);
+}

@@ -77,7 +77,7 @@ impl Leading {
         while let Some(revision) = self.awaits_origin() {
             Box::pin(keys::changed(store, FOUNDED, revision)).await;
         }
-        let (mut occasion, mut pause) = (Occasion::Writes, PAUSE.first);
+        let (mut occasion, mut pause, mut watch) = (Occasion::Writes, PAUSE.first, None);
         loop {
             let stepped = Box::pin(self.step(occasion)).await;
             if let Err(error) = &stepped
@@ -87,14 +87,19 @@ impl Leading {
             }
             pause = if stepped.is_ok() { PAUSE.first } else { PAUSE.after(pause) };
             occasion = match stepped.ok().flatten() {
-                Some(revision) => tokio::select! {
-                    biased;
-                    () = Box::pin(keys::changed(store, Receipt::KEY, revision)) => Occasion::Writes,
-                    () = self.repair_due.notified() => Occasion::Events,
-                },
+                Some(revision) => {
+                    // Kept until the next write, because a new watch would load an unloaded store.
+                    let written = watch.get_or_insert_with(|| Box::pin(self.until_receipt_after(revision)));
+                    tokio::select! {
+                        biased;
+                        () = written.as_mut() => Occasion::Writes,
+                        () = self.repair_due.notified() => Occasion::Events,
+                    }
+                }
                 None => Occasion::Writes,
             };
             if occasion == Occasion::Writes {
+                watch = None;
                 sleep(pause).await;
             }
         }
@@ -104,6 +109,12 @@ impl Leading {
     pub(super) async fn repair_now(&self) -> anyhow::Result<()> {
         while self.step(Occasion::Stop).await?.is_none() {}
         Ok(())
+    }
+
+    /// Leaves the store unloaded while `revision` is its last.
+    async fn until_receipt_after(&self, revision: Revision) {
+        self.replica.until_write_after(revision).await;
+        keys::changed(&self.replica.store, Receipt::KEY, revision).await;
     }
 
     /// The store's revision, while a new group has not loaded its first state.
