@@ -47,9 +47,10 @@ pub(crate) enum Departure {
 impl Host {
     /// Hands over the spool of a replica whose objects are destroyed, and removes it together with the replica's file.
     pub(crate) async fn remove_with_spool(self: &Arc<Self>, name: &str, file: &ReplicaFile, departure: Departure) -> Result<(), DirectoryError> {
-        // Only a deletion destroys a member, and the last upload has emptied it before.
-        let is_deleted = file.spec.suspended && file.spec.members.iter().any(|member| member.replica_id == file.spec.replica_id);
-        if is_deleted || departure == Departure::Expired || self.backups.is_none() {
+        // Members are destroyed by a deletion, whose last upload has emptied them, and after a lost quorum, when the survivors still hold events.
+        let is_member = file.spec.suspended && file.spec.members.iter().any(|member| member.replica_id == file.spec.replica_id);
+        let is_emptied = is_member && !spools::holds_events(&spools::folder(&self.directory, name));
+        if is_emptied || departure == Departure::Expired || self.backups.is_none() {
             self.stop_hand_over(name).await;
             self.remove_spool(name)?;
             return self.directory.remove_replica(name);

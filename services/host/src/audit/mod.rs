@@ -27,7 +27,7 @@ mod spools;
 mod upkeep;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -60,6 +60,7 @@ const LAST_SEND: Duration = Duration::from_millis(500);
 pub(crate) struct HostAudit {
     /// The replicas that no longer run and whose spools are being handed over.
     leaving: Mutex<BTreeMap<String, Tasks>>,
+    spare: OnceLock<Arc<reserve::Spare>>,
     /// Set once the bucket is known to be this service's.
     claimed: tokio::sync::OnceCell<()>,
 }

@@ -1,4 +1,4 @@
-//! Keeps spools out of the disk's reserve, which the database needs. During a long outage of the bucket they could otherwise fill the disk.
+//! Keeps spools away from the disk's reserve, at which every cluster's writes are refused. A long outage of the bucket would fill any disk.
 
 use std::io;
 use std::sync::Arc;
@@ -6,20 +6,32 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use bytes::Bytes;
 use wheelhouse_audit_log::{Disk, Folder};
+use wheelhouse_rocks::HostDisk;
 
-/// What a spool may hold while the disk is low on space. One that is being sent stays below it, so deletions are still recorded.
+/// What a spool may always hold. One that is being sent stays below it, so deletions are still recorded on a full disk.
 const ALLOWANCE: u64 = 6 << 20;
 
-/// Refuses writes beyond the allowance. The spool then counts as full.
+/// The bytes that a host's spools may still take. Each spool holds a reference, so their count bounds the number of spools.
+pub(super) struct Spare(Box<dyn Fn() -> u64 + Send + Sync>);
+
+/// Refuses writes beyond the allowance once the spare bytes only cover the allowances of all spools. The spool then counts as full.
 pub(super) struct Reserving {
     pub folder: Folder,
-    pub is_low_on_space: Arc<dyn Fn() -> bool + Send + Sync>,
+    pub spare: Arc<Spare>,
+}
+
+impl Spare {
+    /// Leaves the database half a reserve to grow in.
+    pub fn of(disk: Arc<HostDisk>) -> Self {
+        Self(Box::new(move || disk.space().map_or(u64::MAX, |space| space.free.saturating_sub((disk.reserve() / 2).saturating_mul(3)))))
+    }
 }
 
 #[async_trait]
 impl Disk for Reserving {
     async fn write(&self, name: &str, offset: u64, bytes: Bytes) -> io::Result<()> {
-        if (self.is_low_on_space)() && self.list().await?.iter().map(|(_, length)| length).sum::<u64>() >= ALLOWANCE {
+        let is_short = (self.spare.0)() < ALLOWANCE * Arc::strong_count(&self.spare) as u64;
+        if is_short && self.list().await?.iter().map(|(_, length)| length).sum::<u64>() >= ALLOWANCE {
             return Err(io::ErrorKind::StorageFull.into());
         }
         self.folder.write(name, offset, bytes).await
@@ -51,12 +63,18 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn low_disk_takes_a_small_spool_and_refuses_a_large_one() {
-        let folder = tempfile::tempdir().unwrap();
-        let disk = |is_low: bool| Reserving { folder: Folder::new(folder.path()), is_low_on_space: Arc::new(move || is_low) };
-        disk(true).create("file").await.unwrap();
-        disk(true).write("file", ALLOWANCE - 1, "x".into()).await.unwrap();
-        assert_eq!(disk(true).write("file", ALLOWANCE, "x".into()).await.unwrap_err().kind(), io::ErrorKind::StorageFull);
-        disk(false).write("file", ALLOWANCE, "x".into()).await.unwrap();
+    async fn large_spool_stops_while_the_disk_still_has_room_for_the_small_ones() {
+        let (root, spare) = (tempfile::tempdir().unwrap(), Arc::new(Spare(Box::new(|| 10 * ALLOWANCE))));
+        let disk = |name: usize| Reserving { folder: Folder::new(root.path().join(name.to_string())), spare: Arc::clone(&spare) };
+        let large = disk(0);
+        large.create("file").await.unwrap();
+        for offset in [ALLOWANCE, ALLOWANCE + 1] {
+            large.write("file", offset, "x".into()).await.unwrap();
+        }
+
+        let small: Vec<Reserving> = (1..=10).map(disk).collect();
+        assert_eq!(large.write("file", ALLOWANCE + 2, "x".into()).await.unwrap_err().kind(), io::ErrorKind::StorageFull);
+        small[0].create("file").await.unwrap();
+        small[0].write("file", 0, "x".into()).await.unwrap();
     }
 }

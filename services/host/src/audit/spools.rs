@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -20,7 +20,7 @@ use wheelhouse_runtime::cpu_time::CpuBudget;
 
 use super::Owner;
 use super::peers::{LogLink, Route};
-use super::reserve::Reserving;
+use super::reserve::{Reserving, Spare};
 use crate::directory::{Directory, DirectoryError};
 use crate::host::Host;
 
@@ -31,7 +31,7 @@ pub(super) struct Spools {
     pub keys: Keys,
     id: GroupId,
     folder: PathBuf,
-    is_low_on_space: Arc<dyn Fn() -> bool + Send + Sync>,
+    spare: Arc<Spare>,
     route: Arc<Route>,
     /// Not the replica's, because a watch writes its last event while those stop.
     tasks: Tasks,
@@ -53,13 +53,12 @@ impl Spools {
         let id = GroupId::new(spec.cluster_id.clone(), spec.replica_id);
         let folder = folder(&host.directory, &ControlPlaneReplica::object_name(&id.cluster, id.replica));
         let tasks = Tasks::with_budget(format!("{id} audit"), budget);
-        let disk = Arc::clone(host.groups.disk());
-        let is_low_on_space = Arc::new(move || disk.is_low_on_space());
+        let spare = Arc::clone(host.audit.spare.get_or_init(|| Arc::new(Spare::of(Arc::clone(host.groups.disk())))));
         let spools = Self {
             keys: keys_of(bundle),
             id,
             folder,
-            is_low_on_space,
+            spare,
             route,
             tasks,
             open: Mutex::default(),
@@ -103,7 +102,7 @@ impl Spools {
             return Ok(spool);
         }
         let parts = SpoolParts {
-            disk: Arc::new(Reserving { folder: Folder::new(self.folder.join(owner.name())), is_low_on_space: Arc::clone(&self.is_low_on_space) }),
+            disk: Arc::new(Reserving { folder: Folder::new(self.folder.join(owner.name())), spare: Arc::clone(&self.spare) }),
             log: owner.log(&self.id.cluster),
             replica: self.id.replica.to_string(),
             keys: Arc::clone(&self.keys),
@@ -150,4 +149,26 @@ pub(super) fn keys_of(bundle: &ClusterBundle) -> Keys {
 /// Holds the spools of the replica `name`, if it ever had an event.
 pub(super) fn folder(directory: &Directory, name: &str) -> PathBuf {
     directory.path("spool").join(name)
+}
+
+/// Whether a replica's closed spools may have something to send. One that is drained has only an empty file.
+pub(super) fn holds_events(folder: &Path) -> bool {
+    let entries = |folder: &Path| std::fs::read_dir(folder).into_iter().flatten().flatten();
+    entries(folder).any(|spool| entries(&spool.path()).any(|file| file.metadata().is_ok_and(|file| file.len() > 0)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_file_with_records_is_worth_a_hand_over() {
+        let replica = tempfile::tempdir().unwrap();
+        let spool = replica.path().join("cluster");
+        std::fs::create_dir(&spool).unwrap();
+        std::fs::write(spool.join("1"), "").unwrap();
+        assert!(!holds_events(replica.path()) && !holds_events(&replica.path().join("absent")));
+        std::fs::write(spool.join("2"), "record").unwrap();
+        assert!(holds_events(replica.path()));
+    }
 }
