@@ -126,7 +126,7 @@ pub(crate) fn serve(host: &Arc<Host>) {
             async move {
                 let host = host.ok_or_else(|| Refusal::new(StatusCode::SERVICE_UNAVAILABLE, "the host is stopping"))?;
                 match path {
-                    BATCH => receive_batch(&host, &call),
+                    BATCH => receive_batch(&host, &call).await,
                     REPLICA => Ok(serde_json::to_vec(&own_presence(&host, &call.cluster, replica_id(&call)?).await).unwrap_or_default().into()),
                     _ => note_emptied(&host, &call).await,
                 }
@@ -135,12 +135,15 @@ pub(crate) fn serve(host: &Arc<Host>) {
     }
 }
 
-fn receive_batch(host: &Host, call: &Call) -> Result<Bytes, Refusal> {
+async fn receive_batch(host: &Host, call: &Call) -> Result<Bytes, Refusal> {
     let end = call.body.iter().position(|byte| *byte == b'\n').unwrap_or(0);
     let owner = std::str::from_utf8(&call.body[..end]).ok().and_then(Owner::parse);
     let owner = owner.filter(|owner| (*owner == Owner::Cluster) != call.cluster.is_system());
     let owner = owner.ok_or_else(|| Refusal::new(StatusCode::BAD_REQUEST, "the batch names no log of this cluster"))?;
-    leading(host, call)?.sequencer(&owner).receive(call.body.slice(end + 1..)).map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, error))
+    let leading = leading(host, call)?;
+    // The sequencer would drop the batch without an error, and the spool would send it again and again.
+    leading.claim_bucket().await.map_err(|error| Refusal::new(StatusCode::SERVICE_UNAVAILABLE, error))?;
+    leading.sequencer(&owner).receive(call.body.slice(end + 1..)).map_err(|error| Refusal::new(StatusCode::BAD_REQUEST, error))
 }
 
 async fn note_emptied(host: &Host, call: &Call) -> Result<Bytes, Refusal> {
