@@ -15,6 +15,7 @@ pub mod site;
 mod stream;
 mod terraform;
 mod traffic;
+pub mod trail;
 mod vm;
 mod wait;
 pub mod webhook;

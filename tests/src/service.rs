@@ -28,6 +28,8 @@ pub struct Service {
     api: u16,
     pub(crate) hosts: u16,
     options: Options,
+    /// The folder of another build.
+    programs: Option<PathBuf>,
 }
 
 /// What is unlike a plain `wheelhouse up`.
@@ -174,14 +176,14 @@ impl Service {
     /// A service with an empty data directory, which [`Self::up`] starts.
     pub fn stopped(options: Options) -> Self {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let service = Self { folder, child: None, endpoint: free_port(), api: free_port(), hosts: free_row(), options };
+        let service = Self { folder, child: None, endpoint: free_port(), api: free_port(), hosts: free_row(), options, programs: None };
         std::fs::create_dir(service.data()).expect("the data directory is created");
         service
     }
 
     /// `wheelhouse up` with this service's data and ports.
     pub fn up_command(&self) -> Command {
-        let mut command = Command::new(binary("wheelhouse"));
+        let mut command = Command::new(self.programs.as_ref().map_or_else(|| binary("wheelhouse"), |folder| folder.join("wheelhouse")));
         command
             .arg("up")
             .args(["--data-dir", &self.data().display().to_string()])
@@ -198,6 +200,11 @@ impl Service {
     /// Moves the endpoint to another IP address, from the next start on.
     pub fn set_address(&mut self, address: &str) {
         self.options.address = Some(address.to_owned());
+    }
+
+    /// Runs the build in this folder, or else the usual one, from the next start on.
+    pub fn set_programs(&mut self, folder: Option<PathBuf>) {
+        self.programs = folder;
     }
 
     /// Starts it on the data that is there.

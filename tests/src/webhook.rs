@@ -8,6 +8,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use serde_json::{Value, json};
+use wheelhouse_base::{Clock, SystemClock, Timestamp};
 use wheelhouse_runtime::tls::{CertificateSlot, api_server_config};
 
 use crate::identity::server_certificate;
@@ -38,6 +39,7 @@ pub struct Received {
     pub headers: BTreeMap<String, String>,
     pub body: String,
     pub was_accepted: bool,
+    pub at: Timestamp,
 }
 
 #[derive(Default)]
@@ -92,6 +94,11 @@ impl Webhook {
         self.paths.lock().get(name).map(|receiver| receiver.requests.clone()).unwrap_or_default()
     }
 
+    /// Like [`Self::requests`], and forgets them.
+    pub fn take_requests(&self, name: &str) -> Vec<Received> {
+        self.paths.lock().get_mut(name).map(|receiver| std::mem::take(&mut receiver.requests)).unwrap_or_default()
+    }
+
     /// The events of the `EventList`s that the receiver has accepted, with duplicates.
     pub fn events(&self, name: &str) -> Vec<Value> {
         let accepted = self.requests(name).into_iter().filter(|request| request.was_accepted);
@@ -111,7 +118,7 @@ impl Webhook {
         let behaviour = {
             let mut paths = self.paths.lock();
             let receiver = paths.entry(path.trim_start_matches('/').to_owned()).or_default();
-            receiver.requests.push(Received { headers, body, was_accepted: matches!(receiver.behaviour, Behaviour::Accept) });
+            receiver.requests.push(Received { headers, body, was_accepted: matches!(receiver.behaviour, Behaviour::Accept), at: SystemClock.now() });
             receiver.behaviour.clone()
         };
         let (status, body) = match behaviour {

@@ -14,7 +14,7 @@ use super::world::{LIMIT, World, run};
 const RESERVE: &str = "WHEELHOUSE_DISK_RESERVE_MIB";
 
 /// Ten heartbeats. A longer step would leave more times unchecked.
-const CLOCK_STEP: Duration = Duration::from_secs(20);
+pub const CLOCK_STEP: Duration = Duration::from_secs(20);
 
 /// libfaketime reads its file once a second.
 const CLOCK_DELAY: Duration = Duration::from_secs(2);

@@ -1,4 +1,4 @@
-//! The clients of one cluster: a writer that notes every outcome, with its watcher, and a reader of the whole state.
+//! The clients of one cluster: a writer that notes every outcome and reads its objects back, with its watcher, and a reader of the whole state.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -11,6 +11,7 @@ use tokio::time::{sleep, timeout};
 use wheelhouse_base::{Clock, Point, Revision, SystemClock};
 use wheelhouse_client::ListOptions;
 use wheelhouse_client::kubeconfig::Connection;
+use wheelhouse_tests::trail::{Acknowledged, author};
 
 use super::history::{Names, Write};
 use super::watcher::Watcher;
@@ -27,22 +28,25 @@ const READ_TIMEOUT: Duration = Duration::from_secs(10);
 /// Names are unique among all clusters, so that an object in the wrong cluster shows.
 static NEXT_NAME: AtomicUsize = AtomicUsize::new(0);
 
+/// All attempts to write, and the writes and reads that have succeeded.
+type Outcomes = (Vec<(String, Write)>, Vec<Acknowledged>);
+
 pub struct Writer {
     attempts: Arc<AtomicUsize>,
     is_stopped: Arc<AtomicBool>,
-    task: JoinHandle<Vec<(String, Write)>>,
+    task: JoinHandle<Outcomes>,
     watcher: Watcher,
 }
 
 impl Writer {
     /// `revision` is one that the cluster has reached.
     pub fn start(runtime: &Runtime, kubeconfig: &str, mut revision: Revision) -> Self {
-        let connection = Connection::parse(kubeconfig).unwrap();
+        let (connection, user) = (Connection::parse(kubeconfig).unwrap(), author(kubeconfig));
         let (attempts, is_stopped) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicBool::new(false)));
         let watcher = Watcher::start(runtime, kubeconfig, revision);
         let (counted, stopped) = (Arc::clone(&attempts), Arc::clone(&is_stopped));
         let task = runtime.spawn(async move {
-            let (mut client, mut writes) = (connection.client().unwrap(), Vec::new());
+            let (mut client, mut writes, mut acknowledged) = (connection.client().unwrap(), Vec::new(), Vec::new());
             while !stopped.load(Ordering::Relaxed) {
                 let name = format!("{PREFIX}{}", NEXT_NAME.fetch_add(1, Ordering::Relaxed));
                 let object = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}});
@@ -50,7 +54,13 @@ impl Writer {
                 let answer = timeout(WRITE_TIMEOUT, client.api("", "v1", "configmaps", "default").create::<Value>(&object)).await;
                 if let Ok(Ok(created)) = answer {
                     revision = revision_of(&created);
-                    writes.push((name, Write { sent: Point { revision, time: sent }, confirmed: Some(Point { revision, time: SystemClock.now() }) }));
+                    let (user, answered) = (user.clone(), SystemClock.now());
+                    let write = Acknowledged { verb: "create", name: name.clone(), user, revision: Some(revision), replica: None, sent, answered };
+                    acknowledged.push(write.clone());
+                    if let Ok(Ok(_)) = timeout(WRITE_TIMEOUT, client.api("", "v1", "configmaps", "default").get::<Value>(&name)).await {
+                        acknowledged.push(Acknowledged { verb: "get", revision: None, sent: answered, answered: SystemClock.now(), ..write });
+                    }
+                    writes.push((name, Write { sent: Point { revision, time: sent }, confirmed: Some(Point { revision, time: answered }) }));
                 } else {
                     writes.push((name, Write { sent: Point { revision: revision + 1, time: sent }, confirmed: None }));
                     // A new connection may reach another replica.
@@ -59,7 +69,7 @@ impl Writer {
                 counted.fetch_add(1, Ordering::Relaxed);
                 sleep(PAUSE).await;
             }
-            writes
+            (writes, acknowledged)
         });
         Self { attempts, is_stopped, task, watcher }
     }
@@ -68,11 +78,11 @@ impl Writer {
         self.attempts.load(Ordering::Relaxed)
     }
 
-    pub fn stop(self, runtime: &Runtime) -> Vec<(String, Write)> {
+    pub fn stop(self, runtime: &Runtime) -> Outcomes {
         self.is_stopped.store(true, Ordering::Relaxed);
-        let writes = runtime.block_on(self.task).unwrap();
+        let (writes, acknowledged) = runtime.block_on(self.task).unwrap();
         self.watcher.check(&writes);
-        writes
+        (writes, acknowledged)
     }
 }
 

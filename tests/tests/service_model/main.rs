@@ -10,6 +10,7 @@
 #![allow(clippy::unwrap_used, reason = "helpers of tests may panic")]
 
 mod checks;
+mod delivered;
 mod failures;
 mod history;
 mod load;
@@ -95,6 +96,9 @@ fn passes(steps: &[Step]) -> bool {
                 world.take(*step);
                 eprintln!("  held, after {:?}", started.elapsed());
             }
+            let started = std::time::Instant::now();
+            world.clusters.iter().for_each(|cluster| world.check_delivered(cluster));
+            eprintln!("delivered, after {:?}", started.elapsed());
         }));
         if let Err(violation) = taken {
             world.machines.keys().for_each(|name| eprintln!("--- {name}\n{}", world.service.log(name)));

@@ -9,6 +9,7 @@ use serde_json::Value;
 use wheelhouse_base::{Clock, Moment, SystemClock};
 use wheelhouse_schema::Minor;
 use wheelhouse_tests::process::HOSTS;
+use wheelhouse_tests::trail::{Acknowledged, author};
 use wheelhouse_tests::{Machine, Options, Process, Service, holds, until};
 
 use super::history::Bounds;
@@ -22,7 +23,7 @@ const CLUSTER_KEYS: [&str; 4] = ["data", "ca", "service-account", "front-proxy-c
 
 impl World {
     pub fn take(&mut self, step: Step) {
-        let index = step.pick % self.clusters.len();
+        let (index, started) = (step.pick % self.clusters.len(), SystemClock.now());
         let (name, tenant) = (self.clusters[index].name.clone(), self.clusters[index].tenant);
         let name = name.as_str();
         match step.operation {
@@ -76,6 +77,10 @@ impl World {
                 kubectl
                     .run(&["delete", "--ignore-not-found", "configmap"].into_iter().chain(names.iter().map(String::as_str)).collect::<Vec<_>>())
                     .ok();
+                let (user, answered) = (author(&self.clusters[index].kubeconfig), SystemClock.now());
+                let deletion =
+                    |name| Acknowledged { verb: "delete", name, user: user.clone(), revision: None, replica: None, sent: started, answered };
+                self.clusters[index].acknowledged.extend(names.into_iter().filter(|name| name != "absent").map(deletion));
                 let restore = ["cluster", "restore", name, "--at", &at, "-n", "default", "--kind=configmaps", "--yes"];
                 self.during(step, Some(index), |world| drop(world.tenants[tenant].run(&restore)));
                 self.until_done(tenant, &restore);
@@ -123,8 +128,10 @@ impl World {
             Operation::Rehearse => self.rehearse(step),
         }
         self.check(step.pick);
+        self.losses.note(step, started);
         while self.clusters.len() > MAX_CLUSTERS {
             let cluster = self.clusters.remove(step.pick % self.clusters.len());
+            self.check_delivered(&cluster);
             self.delete(cluster.tenant, &cluster.name);
         }
     }

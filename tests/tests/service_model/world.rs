@@ -2,6 +2,7 @@
 //!
 //! `wheelhouse up` runs the first three hosts, which are cordoned. Tenants' replicas run on further machines, which the test can stop and erase.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::process::Command;
@@ -12,8 +13,10 @@ use tokio::runtime::Runtime;
 use wheelhouse_base::{Point, Span, Timestamp};
 use wheelhouse_schema::Minor;
 use wheelhouse_tests::process::HOSTS;
+use wheelhouse_tests::trail::{Acknowledged, Trail};
 use wheelhouse_tests::{Machine, Options, Ran, Service, Tenant, binary, observe, until};
 
+use super::delivered::Losses;
 use super::history::{Bounds, History, Names};
 use super::load::{self, Writer};
 use super::minors::Minors;
@@ -41,6 +44,9 @@ pub struct World {
     pub wrong_clocks: Vec<(Timestamp, Timestamp)>,
     /// Requests to the bucket hang until it is closed.
     pub hanging_bucket: Option<File>,
+    /// The destination of both tenants.
+    pub trail: RefCell<Trail>,
+    pub losses: Losses,
 }
 
 pub struct Cluster {
@@ -50,12 +56,17 @@ pub struct Cluster {
     pub history: History,
     pub minors: Minors,
     pub writer: Option<Writer>,
+    /// The requests that must reach the webhook, also those that a restore has undone.
+    pub acknowledged: Vec<Acknowledged>,
 }
 
 impl World {
     pub fn start() -> Self {
-        let service = Service::start_with(Options { environment: vec![("WHEELHOUSE_HEARTBEAT_SECONDS", "2".to_owned())], ..Options::default() });
+        let trail = Trail::start();
+        let environment = vec![("WHEELHOUSE_HEARTBEAT_SECONDS", "2".to_owned()), trail.allowance()];
+        let service = Service::start_with(Options { environment, ..Options::default() });
         let tenants = ["first", "second"].map(|name| service.tenant(name));
+        tenants.iter().for_each(|tenant| trail.subscribe(&tenant.api()));
         let mut world = Self {
             clusters: Vec::new(),
             machines: BTreeMap::new(),
@@ -66,6 +77,8 @@ impl World {
             healed: Timestamp::default(),
             wrong_clocks: Vec::new(),
             hanging_bucket: None,
+            trail: RefCell::new(trail),
+            losses: Losses::default(),
         };
         world.add_first_machines();
         for tenant in 0..2 {
@@ -108,7 +121,8 @@ impl World {
     pub fn adopt(&mut self, tenant: usize, name: String, expected: &Bounds, minor: Minor) {
         self.until_done(tenant, &["cluster", "get", &name, "--wait=20s"]);
         let kubeconfig = self.until_done(tenant, &["cluster", "kubeconfig", &name]);
-        self.clusters.push(Cluster { name, tenant, kubeconfig, history: History::default(), minors: Minors::new(minor), writer: None });
+        let (history, minors) = (History::default(), Minors::new(minor));
+        self.clusters.push(Cluster { name, tenant, kubeconfig, history, minors, writer: None, acknowledged: Vec::new() });
         self.begin_epoch(self.clusters.len() - 1, expected);
     }
 
@@ -140,7 +154,9 @@ impl World {
     pub fn stop_writer(&mut self, index: usize) {
         let cluster = &mut self.clusters[index];
         if let Some(writer) = cluster.writer.take() {
-            cluster.history.extend(writer.stop(&self.runtime));
+            let (writes, acknowledged) = writer.stop(&self.runtime);
+            cluster.history.extend(writes);
+            cluster.acknowledged.extend(acknowledged);
         }
     }
 
