@@ -149,8 +149,12 @@ func patchObject(f fixture, number int) request {
 
 func closedLoop(next func(fixture, int) request) func(*api, row, *result) (step, error) {
 	return func(a *api, r row, _ *result) (step, error) {
+		// A step that runs again continues the numbers, so that it creates new names.
+		first := 0
 		return func(outcome *result) error {
-			return a.repeat(r.clients, outcome, func(worker, number int) error { return a.client(worker).do(next(r.fixture, number)) })
+			err := a.repeat(r.clients, outcome, func(worker, number int) error { return a.client(worker).do(next(r.fixture, first+number)) })
+			first += outcome.Operations
+			return err
 		}, nil
 	}
 }

@@ -54,6 +54,10 @@ impl Account {
         Ok(Self { api: Api::with_profile(&config.profile(&Overrides::default())?)?, tenant })
     }
 
+    pub fn api(&self) -> &Api {
+        &self.api
+    }
+
     pub fn kubectl(&self, cluster: &str) -> Kubectl {
         self.tenant.kubectl(cluster)
     }
@@ -187,10 +191,15 @@ impl Operator {
         Ok(())
     }
 
+    /// The Cluster with this id. `None` while the system control plane does not answer.
+    pub async fn cluster(&self, id: &str) -> Option<Value> {
+        let list: Value = self.client.api(FLEET.0, FLEET.1, "clusters", "").list(&ListOptions::default()).await.ok()?;
+        list["items"].as_array()?.iter().find(|cluster| cluster["status"]["clusterID"] == id).cloned()
+    }
+
     /// The host that leads a cluster, and how many of its replicas are ready. `None` while the system control plane does not answer.
     pub async fn leadership(&self, id: &str) -> Option<(String, usize)> {
-        let list: Value = self.client.api(FLEET.0, FLEET.1, "clusters", "").list(&ListOptions::default()).await.ok()?;
-        let cluster = list["items"].as_array()?.iter().find(|cluster| cluster["status"]["clusterID"] == id)?;
+        let cluster = self.cluster(id).await?;
         let ready = cluster["status"]["members"].as_array()?.iter().filter(|member| member["ready"] == true).count();
         Some((cluster["status"]["leader"].as_str().filter(|host| !host.is_empty())?.to_owned(), ready))
     }

@@ -10,6 +10,7 @@
 //!   neighbours a service for each load: one cluster's latency while another gets the most expensive requests
 //!   upgrade    a service of its own: upgrades and rollbacks of a cluster with nodes, a writer and watches
 //!   identity   services of its own: removals, cluster tokens, a flood of logins, the public issuer with Vault, idle clusters with providers
+//!   visibility services of its own: the audit log's delay, cost and search, 200 kills, scrapes, usage, idle clusters
 //!   backup     services of its own: the archive's lag and cost, a clone, an export and a restore of a gigabyte
 //!   console    a service of its own: the console's pages in Chromium
 //!   nodes      a service of its own: machines that join, pods that start on one of them, what the agent holds, commands in a pod, names
@@ -37,6 +38,7 @@ mod figure;
 mod go_load;
 mod hollow;
 mod identity;
+mod idle;
 mod inside;
 mod life;
 mod load;
@@ -49,6 +51,7 @@ mod store;
 mod terraform;
 mod upgrade;
 mod upstream;
+mod visibility;
 
 use std::process::ExitCode;
 
@@ -57,7 +60,7 @@ use tokio::runtime::Runtime;
 
 type Part = fn(&Runtime) -> Result<()>;
 
-const PARTS: [(&str, Part); 15] = [
+const PARTS: [(&str, Part); 16] = [
     ("clusters", clusters::run),
     ("api", api::run),
     ("life", life::run),
@@ -66,6 +69,7 @@ const PARTS: [(&str, Part); 15] = [
     ("neighbours", neighbours::run),
     ("upgrade", upgrade::run),
     ("identity", identity::run),
+    ("visibility", visibility::run),
     ("backup", backup::run),
     ("console", console::run),
     ("nodes", nodes::run),
@@ -76,7 +80,7 @@ const PARTS: [(&str, Part); 15] = [
 ];
 
 /// Each would take a plain `make bench` past half an hour.
-const ONLY_BY_NAME: [&str; 2] = ["backup", "life"];
+const ONLY_BY_NAME: [&str; 3] = ["backup", "life", "visibility"];
 
 fn main() -> ExitCode {
     // A thousand nodes are a thousand connections, here and in the servers, which get their limits from this process.

@@ -8,17 +8,15 @@ use anyhow::{Context, Result};
 use serde_json::json;
 use tokio::runtime::Runtime;
 use wheelhouse_tests::identity::{Company, merged};
-use wheelhouse_tests::process::{self, HOSTS};
-use wheelhouse_tests::{Options, Service};
+use wheelhouse_tests::{Options, process};
 
-use crate::account::{Account, Operator};
 use crate::figure::Figure;
+use crate::idle::{ACCOUNTS, create_clusters, wakeups};
 
 /// Sets the number of clusters. A thousand take four minutes to create.
 const COUNT_VARIABLE: &str = "WHEELHOUSE_IDENTITY_CLUSTERS";
 const COUNT: usize = 200;
 
-const ACCOUNTS: usize = 10;
 const MEMBERS: usize = 20;
 
 /// Before each reading. The clusters hibernate after 10 s, and the hosts have returned freed pages by then.
@@ -28,12 +26,8 @@ pub fn run(runtime: &Runtime) -> Result<()> {
     let count = std::env::var(COUNT_VARIABLE).map_or(Ok(COUNT), |count| count.parse()).context(COUNT_VARIABLE)?;
     let company = Company::start_with(Options { environment: vec![("WHEELHOUSE_PARK_AFTER_SECONDS", "10".to_owned())], ..Options::default() });
     let accounts: Vec<_> = (0..ACCOUNTS).map(|number| company.sign_up(&format!("idle-{number}"))).collect();
-    runtime.block_on(Operator::of(&company.service)?.lift_quotas())?;
-    let names: Vec<_> = (0..count.div_ceil(ACCOUNTS).max(1)).map(|number| format!("idle-{number}")).collect();
-    for account in &accounts {
-        runtime.block_on(Account::of(account.cli(&account.api))?.create_at_once(&names))?;
-    }
-    let (clusters, data) = (ACCOUNTS * names.len(), company.service.data());
+    let clusters = create_clusters(runtime, &company.service, accounts.iter().map(|account| account.cli(&account.api)).collect(), count)?;
+    let data = company.service.data();
     let settle = || runtime.block_on(async { tokio::time::sleep(SETTLE).await });
     settle();
     let (wakeups_before, memory_before) = (wakeups(&company.service), process::memory(&data)?.pss);
@@ -55,10 +49,4 @@ pub fn run(runtime: &Runtime) -> Result<()> {
     Figure::new(name("wakeups"), wakeups(&company.service) - wakeups_before, "replicas").target("0").print();
     Figure::new(name("memory_growth"), growth, "KiB PSS for each cluster, over three hosts").target("<= 20").print();
     Ok(())
-}
-
-/// Over all hosts. The counter appears with the first wake-up.
-fn wakeups(service: &Service) -> f64 {
-    let value = |line: &str| line.strip_prefix("wheelhouse_consensus_wakeups_total")?.rsplit(' ').next()?.parse::<f64>().ok();
-    HOSTS.iter().map(|host| service.metrics(host).lines().filter_map(value).sum::<f64>()).sum()
 }
