@@ -29,6 +29,8 @@ use crate::outlet::Outlet;
 
 /// A new leader repeats the events of at most this time.
 const SAVE_AFTER: Duration = Duration::from_secs(30);
+/// A leader's first save comes sooner. Otherwise a series of short leaderships would repeat ever more events.
+const FIRST_SAVE_AFTER: Duration = Duration::from_secs(2);
 
 /// What delivery needs of a log and its host. Errors are messages for the tenant.
 #[async_trait]
@@ -133,9 +135,9 @@ impl Delivery {
     /// Delivers until it is dropped.
     pub async fn run(&self) {
         let saving = async {
-            let mut is_unsaved = self.is_unsaved.subscribe();
+            let (mut is_unsaved, mut pause) = (self.is_unsaved.subscribe(), FIRST_SAVE_AFTER);
             while is_unsaved.wait_for(|is_unsaved| *is_unsaved).await.is_ok() {
-                tokio::time::sleep(SAVE_AFTER).await;
+                tokio::time::sleep(std::mem::replace(&mut pause, SAVE_AFTER)).await;
                 self.save().await;
             }
         };

@@ -11,7 +11,7 @@ use crate::event::Source;
 pub(super) struct Position {
     /// The sequence number up to which nothing is owed. `None` until the log has been read up to `since`.
     pub after: Option<u64>,
-    /// Earlier events are not delivered.
+    /// Delivery starts at the first event from this time on.
     pub since: Timestamp,
     /// Whether `DestinationFailing` fires, so that the next leader resolves it.
     pub is_failing: bool,

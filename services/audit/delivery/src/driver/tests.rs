@@ -186,7 +186,28 @@ async fn a_new_destination_starts_at_its_creation_and_an_idle_log_makes_no_reque
     assert_eq!(world.facts.lock().requests, 1, "one read and no write");
     world.events(2).await;
     pass(86_400).await;
-    assert_eq!((world.received("siem1"), world.facts.lock().requests), (vec![3, 4], 3));
+    assert_eq!((world.received("siem1"), world.facts.lock().requests), (vec![3, 4], 4));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_event_of_a_replica_whose_clock_is_behind_is_delivered() {
+    let (world, _leader) = World::with_siem(Mood::Accepts);
+    world.append(&Entry::gap("id", "any event", world.now()));
+    world.append(&Entry::gap("id", "dated before the destination", Timestamp::from_secs(1)));
+    pass(1).await;
+    assert_eq!(world.received("siem1"), [1, 2]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn short_leaderships_repeat_no_event() {
+    let (world, first) = World::with_siem(Mood::Accepts);
+    drop(first);
+    for _ in 0..3 {
+        let _leader = world.lead();
+        world.events(1).await;
+        pass(3).await;
+    }
+    assert_eq!(world.received("siem1"), [1, 2, 3]);
 }
 
 #[tokio::test(start_paused = true)]

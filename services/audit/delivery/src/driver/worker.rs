@@ -145,20 +145,25 @@ impl<'a> Worker<'a> {
         self.outlet = Some(Arc::clone(&outlet));
         let _turn = outlet.turns.acquire().await;
         let reader = self.reader.get_or_insert_with(|| delivery.log.reader());
-        let page = reader.page(position.after.unwrap_or(self.skipped), position.since, PAGE_BYTES).await?;
+        // The time only finds the first event. After it, a replica whose clock is behind must not be left out.
+        let since = if position.after.is_none() { position.since } else { Timestamp::default() };
+        let page = reader.page(position.after.unwrap_or(self.skipped), since, PAGE_BYTES).await?;
         if let Some((first, last)) = page.expired.filter(|_| position.after.is_some()) {
             self.lose(format!("events {first} to {last} left the log before they were delivered"), None).await?;
             self.move_to(last);
         }
-        let mut events = self.parse(page.lines, position.since);
-        let has_begun = position.after.is_some() || !events.is_empty();
+        let mut events = self.parse(page.lines, since);
+        if let (None, Some(first)) = (position.after, events.first()) {
+            self.move_to(first.sequence.saturating_sub(1));
+            return Ok(false);
+        }
         events.retain(|event| self.wants(event));
         let mut rest = events.as_slice();
         while !rest.is_empty() {
             let sent = self.send(&outlet, rest).await?;
             rest = &rest[sent..];
         }
-        if has_begun {
+        if position.after.is_some() {
             self.move_to(page.after);
         } else {
             // Not saved, so that a new destination makes no idle cluster upload.
