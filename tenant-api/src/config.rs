@@ -36,7 +36,7 @@ pub struct Config {
     /// Public addresses or CIDRs of the service's machines. Tenants' URLs cannot lead to them.
     #[arg(long, env = "WHEELHOUSE_SERVICE_ADDRESSES", value_name = "CIDR", value_delimiter = ',', value_parser = service_address)]
     pub service_addresses: Vec<String>,
-    /// Private destinations that every tenant's identity providers may name, with the host as in their URL.
+    /// Private addresses that every tenant's identity providers and audit destinations may name, with the host as in their URL.
     #[arg(long, env = "WHEELHOUSE_EGRESS_ALLOW", value_name = "HOST:PORT", value_delimiter = ',', value_parser = egress_exception)]
     pub egress_allow: Vec<String>,
     /// `host:port` at which tenants reach wheelhouse-endpoint; used in kubeconfigs and join commands.

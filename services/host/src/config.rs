@@ -231,7 +231,7 @@ pub struct Run {
     /// Public addresses or CIDRs of the service's machines. Tenants' URLs cannot lead to them, and they pass every cluster's address list.
     #[arg(long, env = "WHEELHOUSE_SERVICE_ADDRESSES", value_name = "CIDR", value_delimiter = ',')]
     pub service_addresses: Vec<String>,
-    /// Private destinations that every tenant's webhooks and identity providers may name, with the host as in their URL.
+    /// Private addresses that every tenant's webhooks, identity providers and audit destinations may name, with the host as in their URL.
     #[arg(long, env = "WHEELHOUSE_EGRESS_ALLOW", value_name = "HOST:PORT", value_delimiter = ',')]
     pub egress_allow: Vec<String>,
     /// Run without backups. Without this flag and --archive, the host uses the service's archive.

@@ -36,14 +36,14 @@ pub struct Up {
     /// the tokens of new clusters, so pass it at every start.
     #[arg(long, value_name = "ADDR")]
     pub issuer_listen: Option<SocketAddr>,
-    /// Private destinations that identity providers and webhooks may name, such as a provider on this machine.
+    /// Private addresses that identity providers, webhooks and audit destinations may name, such as a provider on this machine.
     #[arg(long, value_name = "HOST:PORT", value_delimiter = ',')]
     pub egress_allow: Vec<String>,
     /// Public addresses or CIDRs of this machine. Tenants' URLs cannot lead to them, and they pass every cluster's address list.
     #[arg(long, value_name = "CIDR", value_delimiter = ',')]
     pub service_addresses: Vec<String>,
     /// First internal port, fixed at the first start. The first host uses PORT, PORT+1 and PORT+3000 (metrics), and each further host
-    /// adds 10. The endpoint's metrics use PORT+2999, and the tenant API's PORT+2998.
+    /// adds 10. The endpoint's metrics use PORT+2999, and the tenant API's PORT+2998 if it is free.
     #[arg(long, value_name = "PORT", default_value_t = 6444, value_parser = clap::value_parser!(u16).range(1..=MAX_HOST_PORT))]
     pub host_port: u16,
     /// Domain of the clusters' DNS names, fixed at the first start. Point a wildcard record for it at this machine.
