@@ -1,6 +1,6 @@
 //! Where the parts of a local service lie and how each is invoked.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -124,12 +124,11 @@ impl Layout {
         }
     }
 
-    /// Every address that the service listens on.
+    /// Every address that the service needs.
     pub fn listeners(&self) -> Vec<Port> {
         let flag = (!self.is_joined("host-a")).then_some("--host-port");
         let internal = |port: u16, purpose: String| Port { address: (Ipv4Addr::LOCALHOST, port).into(), purpose, flag };
         let mut ports = vec![internal(self.up.host_port + METRICS_OFFSET - 1, "the endpoint's metrics".into())];
-        ports.push(internal(self.up.host_port + METRICS_OFFSET - 2, "the tenant API's metrics".into()));
         for name in self.host_names() {
             let (clients, peers, metrics) = self.ports(&name);
             ports.extend([internal(clients, name.clone()), internal(peers, name.clone()), internal(metrics, format!("the metrics of {name}"))]);
@@ -138,6 +137,16 @@ impl Layout {
         ports.push(Port { address: self.up.api_listen, purpose: "the tenant API".into(), flag: Some("--api-listen") });
         ports.extend(self.up.issuer_listen.map(|address| Port { address, purpose: "the issuer".into(), flag: Some("--issuer-listen") }));
         ports
+    }
+
+    /// Warns if the port is taken, because the service runs without it.
+    fn api_metrics_listen(&self) -> Option<SocketAddr> {
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, self.up.host_port + METRICS_OFFSET - 2));
+        let rival = self.listeners().into_iter().find(|port| port.address.port() == address.port());
+        let needed = rival.map(|port| format!("the port is needed for {}", port.purpose));
+        let Some(cause) = needed.or_else(|| TcpListener::bind(address).err().map(|error| error.to_string())) else { return Some(address) };
+        eprintln!("warning: the tenant API serves no metrics, because it cannot listen on {address}: {cause}");
+        None
     }
 
     pub fn api_url(&self) -> String {
@@ -152,7 +161,7 @@ impl Layout {
         let urls = urls.into_iter().filter(|(name, _)| std::env::var_os(name).is_none_or(|value| value.is_empty()));
         let list = |values: &[String]| (!values.is_empty()).then(|| values.join(","));
         let flags = [
-            ("WHEELHOUSE_API_METRICS_LISTEN", Some(format!("127.0.0.1:{}", self.up.host_port + METRICS_OFFSET - 2))),
+            ("WHEELHOUSE_API_METRICS_LISTEN", self.api_metrics_listen().map(|address| address.to_string())),
             ("WHEELHOUSE_ISSUER_LISTEN", self.up.issuer_listen.map(|address| address.to_string())),
             ("WHEELHOUSE_EGRESS_ALLOW", list(&self.up.egress_allow)),
             ("WHEELHOUSE_SERVICE_ADDRESSES", list(&self.up.service_addresses)),
