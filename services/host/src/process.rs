@@ -175,6 +175,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     host.vitals.send_modify(|vitals| vitals.archive_gap = settings.first_gap());
     tasks.spawn("service-settings", settings.run(Arc::clone(&host), tasks.stop_signal()));
     tasks.spawn("reports", report::run(Arc::clone(&host), tasks.stop_signal()));
+    tasks.spawn("audit-bucket", crate::audit::check_bucket(Arc::clone(&host), metrics.clone(), tasks.stop_signal()));
     tasks.spawn("notices", crate::notify::run(Arc::clone(&host), tasks.stop_signal()));
     tasks.spawn("disk-space", Arc::clone(&host).watch_disk(tasks.stop_signal()));
     tasks.spawn("memory", memory::guard(Arc::clone(&host), tasks.stop_signal()));

@@ -167,13 +167,13 @@ fn terraform_manages_a_destination_and_notices_a_change_outside() {
     assert_eq!(tenant.api().get("/v1/destinations").json()["items"], json!([]));
 }
 
-struct Moto {
+pub(super) struct Moto {
     server: Child,
-    url: String,
+    pub url: String,
 }
 
 impl Moto {
-    fn start() -> Option<Self> {
+    pub fn start() -> Option<Self> {
         let (program, port) = (wheelhouse_test_support::installed("moto", &[])?, free_port());
         let mut command = Command::new(program);
         command.args(["-H", "127.0.0.1", "-p", &port.to_string()]).env("AWS_EC2_METADATA_DISABLED", "true");
@@ -189,7 +189,7 @@ impl Moto {
         curl
     }
 
-    fn send(&self, method: &str, path: &str) -> String {
+    pub fn send(&self, method: &str, path: &str) -> String {
         Ran::of_output(self.curl(method, path).output().unwrap()).ok()
     }
 

@@ -2,12 +2,13 @@
 
 #![allow(clippy::unwrap_used, reason = "helpers of tests may panic")]
 
-mod log;
 mod account;
 mod destinations;
+mod log;
 mod metrics;
 mod operator;
 mod prometheus;
+mod support;
 mod usage;
 
 use std::time::Duration;

@@ -50,7 +50,7 @@ impl Host {
         // Members are destroyed by a deletion, whose last upload has emptied them, and after a lost quorum, when the survivors still hold events.
         let is_member = file.spec.suspended && file.spec.members.iter().any(|member| member.replica_id == file.spec.replica_id);
         let is_emptied = is_member && !spools::holds_events(&spools::folder(&self.directory, name));
-        if is_emptied || departure == Departure::Expired || self.backups.is_none() {
+        if is_emptied || departure == Departure::Expired || self.backups.is_none() || self.audit.is_off() {
             self.stop_hand_over(name).await;
             self.remove_spool(name)?;
             return self.directory.remove_replica(name);
@@ -81,7 +81,7 @@ impl Host {
     /// Starts to send the spools of the quarantined replicas among `files`.
     pub(crate) fn hand_over_quarantined(self: &Arc<Self>, files: &BTreeMap<String, ReplicaFile>) {
         let quarantined = std::fs::read_dir(self.directory.path(QUARANTINED)).into_iter().flatten().flatten();
-        for entry in quarantined.filter(|_| self.backups.is_some()) {
+        for entry in quarantined.filter(|_| self.backups.is_some() && !self.audit.is_off()) {
             let entry = entry.file_name();
             let Some((name, file)) = entry.to_str().and_then(|entry| files.get_key_value(entry.strip_suffix(".json")?)) else { continue };
             if spools::folder(&self.directory, name).exists() && !self.directory.path(&format!("{ACTIVE}/{name}.json")).exists() {

@@ -144,7 +144,11 @@ impl Leading {
             sleep(Duration::from_millis(START_DELAY_MILLIS.0 + jitter)).await;
             tokio::join!(self.follow_members(), self.survey_members(), self.repair_writes(), self.follow_bucket());
         };
-        tokio::join!(checking, self.merge_logs(), crate::destinations::run(&self, self.term));
+        tokio::select! {
+            biased;
+            () = self.host.audit.until_off() => {}
+            _ = async { tokio::join!(checking, self.merge_logs(), crate::destinations::run(&self, self.term)) } => {}
+        }
     }
 
     /// Brings every event into the bucket, as far as the replicas answer. For a cluster that serves no clients and is about to stop.
@@ -190,7 +194,7 @@ impl Leading {
 
     pub(super) fn is_current(&self) -> bool {
         let now = *self.replica.store.leadership().borrow();
-        now.here && now.term == self.term
+        now.here && now.term == self.term && !self.host.audit.is_off()
     }
 
     /// Nothing is written to another service's bucket.

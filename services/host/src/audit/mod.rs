@@ -9,7 +9,7 @@
 //! ```
 //!
 //! `wheelhouse_audit_log` has the formats and moves the events. This module connects it to replicas, leaderships and the store.
-//! Without an archive, nothing here runs.
+//! Without an archive, nothing here runs. With a bucket that has no conditional writes, support.rs turns it off.
 
 mod checklist;
 mod hand_over;
@@ -24,6 +24,7 @@ mod reserve;
 mod roster;
 mod routes;
 mod spools;
+mod support;
 mod upkeep;
 
 use std::collections::BTreeMap;
@@ -48,6 +49,7 @@ pub(crate) use self::leading::{Leading, Subject};
 pub(crate) use self::peers::serve;
 pub(crate) use self::routes::append_to_account;
 use self::spools::Spools;
+pub(crate) use self::support::check_bucket;
 use crate::directory::DirectoryError;
 use crate::host::Host;
 use crate::replica::Replica;
@@ -63,6 +65,8 @@ pub(crate) struct HostAudit {
     spare: OnceLock<Arc<reserve::Spare>>,
     /// Set once the bucket is known to be this service's.
     claimed: tokio::sync::OnceCell<()>,
+    /// True once the bucket is known to have no conditional writes.
+    off: tokio::sync::watch::Sender<bool>,
 }
 
 /// One replica's part.
@@ -180,6 +184,9 @@ impl Replica {
 
 /// Sends what the spools hold, before the host shuts down. It may not return, or return as an older build.
 pub(crate) async fn send_last_events(host: &Host) {
+    if host.audit.is_off() {
+        return;
+    }
     let spools: Vec<Arc<Spools>> = host.running().values().filter_map(|replica| replica.audit.spools.clone()).collect();
     let _ = tokio::time::timeout(LAST_SEND, futures::future::join_all(spools.iter().map(|spools| spools.drained()))).await;
 }

@@ -158,7 +158,7 @@ async fn own_presence(host: &Host, cluster: &ClusterId, id: ReplicaId) -> Presen
         let is_stored = host.directory.path(&format!("{ACTIVE}/{name}.json")).exists() && !host.lost().contains_key(&name);
         return if is_stored || host.audit.leaving.lock().contains_key(&name) { Presence::Present } else { Presence::Absent };
     };
-    let Some(spools) = &replica.audit.spools else { return Presence::Unrecorded };
+    let Some(spools) = replica.audit.spools.as_ref().filter(|_| !host.audit.is_off()) else { return Presence::Unrecorded };
     let is_emptied = !replica.serves && tokio::time::timeout(DRAIN_TIMEOUT, spools.drained()).await.is_ok();
     if is_emptied { Presence::Emptied } else { Presence::Present }
 }

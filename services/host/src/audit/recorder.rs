@@ -3,6 +3,7 @@
 use std::sync::{Arc, Weak};
 
 use async_trait::async_trait;
+use tokio::sync::watch;
 use wheelhouse_access::audit::Policy;
 use wheelhouse_apiserver::ApiServer;
 use wheelhouse_apiserver::audit::{Recorder, Room};
@@ -20,6 +21,7 @@ struct SpoolRecorder {
     spool: Spool,
     spools: Arc<Spools>,
     host: Weak<Host>,
+    is_off: watch::Receiver<bool>,
     account: String,
     cluster: String,
 }
@@ -38,7 +40,8 @@ pub(super) fn install(host: &Arc<Host>, replica: &Replica) {
         && let Some(spool) = spools.get(&Owner::Cluster)
     {
         let account = orders.account().unwrap_or_default().to_owned();
-        let recorder = SpoolRecorder { spool, spools, host: Arc::downgrade(host), account, cluster: orders.cluster_ref.name };
+        let is_off = host.audit.off.subscribe();
+        let recorder = SpoolRecorder { spool, spools, host: Arc::downgrade(host), is_off, account, cluster: orders.cluster_ref.name };
         replica.server.set_recorder(Arc::new(recorder), replica.id.replica.0);
     }
 }
@@ -56,13 +59,17 @@ fn apply(server: &ApiServer, object: &AuditPolicy) {
 impl Recorder for SpoolRecorder {
     fn record(&self, time: Timestamp, line: &[u8]) {
         // Only a write that was cut off can end after the close, and its receipt covers it.
-        if !self.spools.is_closed() {
+        if !self.spools.is_closed() && !*self.is_off.borrow() {
             // The spool counts what it refuses, for a Gap.
             let _ = self.spool.append(time, line);
         }
     }
 
     fn room(&self) -> Room {
+        // Only a strict policy refuses requests then.
+        if *self.is_off.borrow() {
+            return Room::Full;
+        }
         match (self.spool.is_ready(), self.spool.is_full()) {
             (false, _) => Room::Busy,
             (true, true) => Room::Full,

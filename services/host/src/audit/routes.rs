@@ -87,20 +87,20 @@ pub(super) fn install(host: &Arc<Host>, replica: &Arc<Replica>) {
 impl HostRoutes for Routes {
     async fn serve(&self, request: HostRequest) -> Result<Response<Bytes>, Box<Status>> {
         let replica = self.replica.upgrade().ok_or_else(|| Status::service_unavailable("the replica is stopping"))?;
+        let host = self.host.upgrade().ok_or_else(|| Status::service_unavailable("the host is stopping"))?;
         let path: Vec<&str> = request.path.strip_prefix(HOST_PREFIX).unwrap_or_default().split('/').collect();
         let owner = match (path.as_slice(), replica.id.cluster.is_system()) {
             (["audit"], false) => Owner::Cluster,
             (["accounts", id, "audit"], true) => account(&replica, id).await?,
             (["accounts", id, "destinations", verb], true) if request.method == Method::POST => {
-                let host = self.host.upgrade().ok_or_else(|| Status::service_unavailable("the host is stopping"))?;
                 return crate::destinations::answer(&host, &replica, id, verb, &request.body).await;
             }
             _ => return Err(Status::path_not_found().into()),
         };
         if request.method == Method::GET {
-            self.read(&replica, &owner, &request.query).await
+            self.read(&host, &replica, &owner, &request.query).await
         } else if request.method == Method::POST && owner != Owner::Cluster {
-            append(&replica, &owner, &request).await
+            append(&host, &replica, &owner, &request).await
         } else {
             Err(Status::method_not_allowed().into())
         }
@@ -108,11 +108,10 @@ impl HostRoutes for Routes {
 }
 
 impl Routes {
-    async fn read(&self, replica: &Replica, owner: &Owner, query: &str) -> Answer {
+    async fn read(&self, host: &Host, replica: &Replica, owner: &Owner, query: &str) -> Answer {
         let read = query::parse(query).map_err(Status::bad_request)?;
-        let (Some(bucket), Some(spools)) = (&self.bucket, &replica.audit.spools) else {
-            let message = "this service keeps no audit logs, because its operator has not set up an archive";
-            return Err(Status::failure(409, Reason::Conflict, message, None).into());
+        let (Some(bucket), Some(spools), false) = (&self.bucket, &replica.audit.spools, host.audit.is_off()) else {
+            return Err(host.audit.no_logs());
         };
         let log = Log::new(bucket.clone(), owner.log(&replica.id.cluster), Arc::clone(&spools.keys)).charged_to(replica.server.cpu().clone());
         let mut response = Response::new(Bytes::from(replica.audit.gates.of(owner).read(&log, &read).await?));
@@ -130,7 +129,7 @@ async fn account(replica: &Replica, id: &str) -> Result<Owner, Box<Status>> {
     Owner::account(&state, id).ok_or_else(|| Status::not_found(&GroupResource::new(GROUP, TENANTS), id).into())
 }
 
-async fn append(replica: &Replica, owner: &Owner, request: &HostRequest) -> Answer {
+async fn append(host: &Host, replica: &Replica, owner: &Owner, request: &HostRequest) -> Answer {
     let waits = match request.query.as_str() {
         "" | "sync=true" => true,
         "sync=false" => false,
@@ -139,7 +138,7 @@ async fn append(replica: &Replica, owner: &Owner, request: &HostRequest) -> Answ
     let events = parse_lines(&request.body)?;
     let mut response = Response::new(Bytes::new());
     *response.status_mut() = StatusCode::NO_CONTENT;
-    let Some(spools) = &replica.audit.spools else { return Ok(response) };
+    let Some(spools) = replica.audit.spools.as_ref().filter(|_| !host.audit.is_off()) else { return Ok(response) };
     let spool = spools.of(owner).await.map_err(insufficient_storage)?;
     spool.ready().await;
     if !waits {

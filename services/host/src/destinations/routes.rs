@@ -21,7 +21,6 @@ use wheelhouse_delivery::{Invalid, Progress};
 use wheelhouse_kinds::fleet::destinations::Destination;
 use wheelhouse_kinds::fleet::tenant_namespace;
 use wheelhouse_meta::Status;
-use wheelhouse_meta::status::Reason;
 use wheelhouse_store::Store;
 
 use super::source::{new_id, secrets};
@@ -69,10 +68,7 @@ fn decode<T: DeserializeOwned>(body: &[u8]) -> Result<T, Box<Status>> {
 }
 
 async fn test(host: &Host, namespace: &str, Test { destination, user }: Test) -> Result<Value, Box<Status>> {
-    let Some(outlets) = host.outlets() else {
-        let message = "this service keeps no audit logs, because its operator has not set up an archive";
-        return Err(Status::failure(409, Reason::Conflict, message, None).into());
-    };
+    let Some(outlets) = host.outlets().filter(|_| !host.audit.is_off()) else { return Err(host.audit.no_logs()) };
     let entry = Entry::new(&new_id(), User { name: user, ..User::default() }, "test", SystemClock.now());
     let entry = entry.annotated(annotation::MESSAGE, format!("a test of destination {}", destination.name));
     let sent = match secrets(host, namespace, &destination) {

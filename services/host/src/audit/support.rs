@@ -1,0 +1,82 @@
+//! Turns the audit logs off if the bucket has no conditional writes, which backups do not need.
+//!
+//! The host then behaves like one without an archive until it restarts. Before the bucket has answered, it counts as merely away.
+
+use std::error::Error;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::time::sleep;
+use wheelhouse_archive::{ArchiveError, Bucket};
+use wheelhouse_base::Backoff;
+use wheelhouse_meta::Status;
+use wheelhouse_meta::status::Reason;
+use wheelhouse_runtime::{Metrics, Stop};
+
+use super::HostAudit;
+use crate::host::Host;
+
+/// The object that `Bucket::create` tests with.
+const PROBE: &str = "wheelhouse/1/conditional";
+
+const RETRY: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(30) };
+
+/// What link(2) returns on most file systems without hard links.
+const EPERM: i32 = 1;
+
+impl HostAudit {
+    pub(crate) fn is_off(&self) -> bool {
+        *self.off.borrow()
+    }
+
+    pub(super) async fn until_off(&self) {
+        // The sender is a field of `self`, so the wait cannot fail.
+        let _ = self.off.subscribe().wait_for(|is_off| *is_off).await;
+    }
+
+    /// The answer to a request that needs a log, on a host that keeps none.
+    pub(crate) fn no_logs(&self) -> Box<Status> {
+        let cause = if self.is_off() { "its archive's bucket does not support conditional writes" } else { "its operator has not set up an archive" };
+        Box::new(Status::failure(409, Reason::Conflict, format!("this service keeps no audit logs, because {cause}"), None))
+    }
+}
+
+/// Ends once the bucket has answered.
+pub(crate) async fn check_bucket(host: Arc<Host>, metrics: Metrics, mut stop: Stop) {
+    let Some(backups) = &host.backups else { return };
+    let gauge = metrics.gauge("wheelhouse_audit_bucket_unsupported", "1 if audit logs are off because the bucket has no conditional writes.", &[]);
+    let checking = async {
+        let mut pause = RETRY.first;
+        loop {
+            if host.audit.claimed.get_or_try_init(|| backups.claim()).await.is_ok()
+                && let Ok(answer) = is_conditional(backups.bucket()).await
+            {
+                return answer;
+            }
+            sleep(pause).await;
+            pause = RETRY.after(pause);
+        }
+    };
+    if stop.or(checking).await == Some(false) {
+        tracing::error!("audit logs are off: {}; upgrade the bucket, then restart the hosts", ArchiveError::Unconditional);
+        host.audit.off.send_replace(true);
+        gauge.set(1.0);
+    }
+}
+
+async fn is_conditional(bucket: &Bucket) -> Result<bool, ArchiveError> {
+    let body = Bytes::from_static(b"\n");
+    match bucket.create(PROBE, body.clone()).await {
+        Ok(_) => Ok(true),
+        Err(ArchiveError::Unconditional) => Ok(false),
+        // Only if a plain write is permitted.
+        Err(error) if is_not_permitted(&error) => bucket.objects().put(PROBE, body).await.map(|()| false),
+        Err(error) => Err(error),
+    }
+}
+
+fn is_not_permitted(error: &(dyn Error + 'static)) -> bool {
+    error.downcast_ref::<io::Error>().is_some_and(|error| error.raw_os_error() == Some(EPERM)) || error.source().is_some_and(is_not_permitted)
+}
