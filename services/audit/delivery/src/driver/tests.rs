@@ -231,6 +231,19 @@ async fn a_new_leader_of_an_idle_log_delivers_what_is_pending_and_resolves_the_n
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_notification_fires_after_two_minutes_whatever_the_back_off() {
+    let (world, _leader) = World::with_siem(Mood::Accepts);
+    world.events(1).await;
+    world.set("siem1", Mood::Fails);
+    let failed = Instant::now();
+    world.events(1).await;
+    for (seconds, expected) in [(119, vec![]), (121, vec![true])] {
+        tokio::time::sleep_until(failed + Duration::from_secs(seconds)).await;
+        assert_eq!(world.facts.lock().notifications, expected, "after {seconds} s");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_destination_that_hangs_holds_up_no_other() {
     let (world, _leader) = World::with_siem(Mood::Hangs);
     world.add("other", 1);

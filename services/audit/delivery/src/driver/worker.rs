@@ -107,7 +107,8 @@ impl<'a> Worker<'a> {
                     Box::pin(self.note_failure(&retry.message)).await;
                     pause = BACKOFF.after(pause);
                     // The jitter keeps an account's clusters from retrying together.
-                    let delay = pause.mul_f64(rand::random_range(0.75..1.0)).max(retry.not_before.min(BACKOFF.max));
+                    let delay = pause.mul_f64(rand::random_range(0.75..1.0));
+                    let delay = delay.min(self.until_notification().unwrap_or(delay)).max(retry.not_before.min(BACKOFF.max));
                     tokio::select! {
                         () = tokio::time::sleep(delay) => {}
                         Ok(()) = changes.changed() => {}
@@ -236,6 +237,11 @@ impl<'a> Worker<'a> {
         (self.retry_until, self.failing_since) = (None, None);
         self.move_to(last);
         Ok(batch.len())
+    }
+
+    /// Only a failed attempt notifies, so the back-off must not skip that moment. `None` once it has passed.
+    fn until_notification(&self) -> Option<Duration> {
+        NOTIFY_AFTER.checked_sub(self.delivery.clock.now().since(self.failing_since?)).filter(|left| !left.is_zero())
     }
 
     async fn note_failure(&mut self, message: &str) {
