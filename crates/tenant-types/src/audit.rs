@@ -27,7 +27,7 @@ pub struct AuditQuery {
     pub verb: Option<String>,
     /// Selects the objects of one namespace.
     pub namespace: Option<String>,
-    /// Selects a resource, such as `deployments`.
+    /// Selects a resource, such as `deployments` or `deployments.apps`.
     pub resource: Option<String>,
     /// Selects the account's events about one cluster.
     pub cluster: Option<String>,
@@ -35,6 +35,8 @@ pub struct AuditQuery {
     pub denied: Option<bool>,
     /// Leaves out reads.
     pub writes: Option<bool>,
+    /// Leaves out the control plane's own requests and those of nodes.
+    pub clients: Option<bool>,
     /// Selects the account's notifications.
     pub notifications: Option<bool>,
     /// The `after` of the previous page.
@@ -68,6 +70,7 @@ impl AuditQuery {
             ("cluster", self.cluster.clone()),
             ("denied", flag(self.denied)),
             ("writes", flag(self.writes)),
+            ("clients", flag(self.clients)),
             ("notifications", flag(self.notifications)),
             ("after", number(self.after)),
             ("limit", number(self.limit.map(u64::from))),

@@ -24,7 +24,8 @@ use crate::{api_keys, audit, record};
 
 const SHOWN: u32 = 100;
 
-const SELECTIONS: [(&str, &str); 4] = [("", "Changes"), ("all", "All requests"), ("denied", "Denied"), ("notifications", "Notifications")];
+const SELECTIONS: [(&str, &str); 5] =
+    [("", "Changes"), ("writes", "Changes, with system"), ("all", "All requests"), ("denied", "Denied"), ("notifications", "Notifications")];
 
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -73,7 +74,9 @@ impl Filter {
             cluster: text(&self.cluster),
             resource: text(&self.resource),
             // A verb may be one that reads.
-            writes: Some(self.selection().is_empty() && text(&self.verb).is_none()),
+            writes: Some(matches!(self.selection(), "" | "writes") && text(&self.verb).is_none()),
+            // A user may be a controller or a node.
+            clients: Some(self.selection().is_empty() && text(&self.user).is_none()),
             denied: Some(self.selection() == "denied"),
             notifications: Some(self.selection() == "notifications"),
             last: Some(SHOWN),
@@ -126,6 +129,7 @@ pub async fn of_cluster(
 /// `cluster` is `None` for the account's log.
 fn view(cluster: Option<&str>, filter: &Filter, events: Markup) -> Markup {
     let place = if cluster.is_some() { ("namespace", "Namespace", &filter.namespace) } else { ("cluster", "Cluster", &filter.cluster) };
+    let of_other_log = if cluster.is_some() { "notifications" } else { "writes" };
     let inputs = [
         ("user", "User", &filter.user),
         ("verb", "Verb", &filter.verb),
@@ -139,7 +143,7 @@ fn view(cluster: Option<&str>, filter: &Filter, events: Markup) -> Markup {
                 input type="text" name=(name) value=(value) placeholder=(label) aria-label=(label) spellcheck="false" autocapitalize="none";
             }
             select name="show" aria-label="Show" {
-                @for (value, label) in SELECTIONS.into_iter().filter(|(value, _)| cluster.is_none() || *value != "notifications") {
+                @for (value, label) in SELECTIONS.into_iter().filter(|(value, _)| *value != of_other_log) {
                     option value=(value) selected[value == filter.selection()] { (label) }
                 }
             }
@@ -154,7 +158,7 @@ fn list(cluster: Option<&str>, filter: &Filter, found: &Found) -> Markup {
     let older = found.before.and_then(|before| serde_urlencoded::to_string(Filter { before: Some(before), follow: false, ..filter.clone() }).ok());
     html! {
         @if found.events.is_empty() {
-            (empty("No events found", html! { p { "A request appears here within about ten seconds." } }))
+            (empty("No events found", html! { p { "A resource is plural, such as pods, and an API key is the user key:ID. A request appears here within about ten seconds." } }))
         } @else {
             ul.rows.events { @for event in found.events.iter().rev() { (row(cluster, event, &found.keys)) } }
         }
@@ -214,10 +218,11 @@ mod tests {
     }
 
     #[test]
-    fn the_default_is_changes_unless_a_verb_is_named() {
+    fn the_default_is_changes_by_clients_unless_a_verb_or_user_is_named() {
         let pairs = |query: &str| serde_urlencoded::from_str::<Filter>(query).unwrap().query(jiff::Timestamp::UNIX_EPOCH).map(|query| query.pairs());
         let names = |query: &str| pairs(query).unwrap().into_iter().map(|(name, _)| name).collect::<Vec<_>>().join(" ");
-        assert_eq!(["user=&show=", "verb=get", "notifications=true"].map(names), ["writes last", "verb last", "notifications last"]);
+        assert_eq!(["user=&show=", "verb=get", "notifications=true"].map(names), ["writes clients last", "verb clients last", "notifications last"]);
+        assert_eq!(["show=writes", "user=system:node:a", "show=all"].map(names), ["writes last", "user writes last", "last"]);
         assert!(pairs("until=17").is_err());
     }
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use memchr::memmem::Finder;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::Value;
 use serde_json::value::RawValue;
 use wheelhouse_access::audit::{Receipt, annotation};
@@ -27,6 +28,7 @@ pub struct Query {
     pub group: Option<String>,
     pub verb: Option<String>,
     pub namespace: Option<String>,
+    /// `deployments` in any API group, or `deployments.apps`.
     pub resource: Option<String>,
     /// The cluster that an event of an account's log is about.
     pub cluster: Option<String>,
@@ -34,7 +36,17 @@ pub struct Query {
     pub denied: bool,
     /// Any verb but `get`, `list`, `watch` and `head`.
     pub writes: bool,
+    /// Leaves out the control plane's own requests and those of nodes, unless their events were recovered.
+    pub clients: bool,
     pub notifications: bool,
+}
+
+impl Query {
+    /// The resource, and its API group if one is named.
+    fn resource_and_group(&self) -> (Option<&str>, Option<&str>) {
+        let resource = self.resource.as_deref();
+        resource.and_then(|text| text.split_once('.')).map_or((resource, None), |(resource, group)| (Some(resource), Some(group)))
+    }
 }
 
 pub(crate) struct Filter<'a> {
@@ -56,6 +68,8 @@ struct Fields {
     verb: String,
     user: User,
     impersonated_user: Option<User>,
+    #[serde(rename = "sourceIPs")]
+    source_ips: Vec<IgnoredAny>,
     object_ref: Option<ObjectRef>,
     response_status: Option<Status>,
     annotations: BTreeMap<String, Value>,
@@ -69,8 +83,9 @@ struct User {
 }
 
 #[derive(Default, Deserialize)]
-#[serde(default)]
+#[serde(default, rename_all = "camelCase")]
 struct ObjectRef {
+    api_group: String,
     resource: String,
     namespace: String,
 }
@@ -79,6 +94,15 @@ struct ObjectRef {
 #[serde(default)]
 struct Status {
     code: u16,
+}
+
+impl Fields {
+    /// The service's reports have no address either, nor has an account's count of anonymous calls.
+    fn is_of_control_plane_or_node(&self) -> bool {
+        let name = self.user.username.as_str();
+        let is_control_plane = self.source_ips.is_empty() && name.starts_with("system:") && name != "system:anonymous";
+        is_control_plane || (name.starts_with("system:node:") && self.user.groups.iter().any(|group| group == "system:nodes"))
+    }
 }
 
 impl Needle {
@@ -91,11 +115,16 @@ impl<'a> Filter<'a> {
     pub(crate) fn new(query: &'a Query) -> Self {
         let quoted = |value: &str| Value::from(value).to_string();
         let field = |key: &str, value: &str| format!("\"{key}\":{}", quoted(value));
-        let fields = [("verb", &query.verb), ("namespace", &query.namespace), ("resource", &query.resource), (annotation::CLUSTER, &query.cluster)];
+        let fields = [
+            ("verb", query.verb.as_deref()),
+            ("namespace", query.namespace.as_deref()),
+            ("resource", query.resource_and_group().0),
+            (annotation::CLUSTER, query.cluster.as_deref()),
+        ];
         let mut needles: Vec<Vec<String>> = Vec::new();
         needles.extend(query.user.as_deref().map(|user| vec![field("username", user), quoted(&format!("{}{user}", Receipt::ISSUED_BY_GROUP))]));
         needles.extend(query.group.as_deref().map(|group| vec![quoted(group)]));
-        needles.extend(fields.into_iter().filter_map(|(key, value)| Some(vec![field(key, value.as_deref()?)])));
+        needles.extend(fields.into_iter().filter_map(|(key, value)| Some(vec![field(key, value?)])));
         needles.extend(query.denied.then(|| vec![r#""code":401"#.to_owned(), r#""code":403"#.to_owned(), quoted("forbid")]));
         needles.extend(query.notifications.then(|| vec![quoted(annotation::NOTIFICATION)]));
         Self {
@@ -119,7 +148,7 @@ impl<'a> Filter<'a> {
         if !self.overlaps(Times::at(time)) {
             return false;
         }
-        if self.needles.is_empty() && !self.query.writes {
+        if self.needles.is_empty() && !self.query.writes && !self.query.clients {
             return true;
         }
         let occurs = |needle: &Needle| needle.finder.find(line).is_some();
@@ -143,14 +172,17 @@ impl<'a> Filter<'a> {
         };
         let is_denied = event.response_status.as_ref().is_some_and(|status| matches!(status.code, 401 | 403))
             || annotated("authorization.k8s.io/decision") == Some("forbid");
+        let (resource, api_group) = query.resource_and_group();
+        let is_resource = |object: &ObjectRef| resource == Some(object.resource.as_str()) && api_group.is_none_or(|group| group == object.api_group);
         let meets_all = query.user.as_deref().is_none_or(is_user)
             && query.group.as_ref().is_none_or(|group| event.user.groups.contains(group))
             && equals(&query.verb, Some(event.verb.as_str()))
             && equals(&query.namespace, event.object_ref.as_ref().map(|object| object.namespace.as_str()))
-            && equals(&query.resource, event.object_ref.as_ref().map(|object| object.resource.as_str()))
+            && (resource.is_none() || event.object_ref.as_ref().is_some_and(is_resource))
             && equals(&query.cluster, annotated(annotation::CLUSTER))
             && (!query.denied || is_denied)
             && (!query.writes || !READS.contains(&event.verb.as_str()))
+            && (!query.clients || !event.is_of_control_plane_or_node() || annotated(annotation::RECOVERED).is_some())
             && (!query.notifications || annotated(annotation::NOTIFICATION).is_some());
         meets_all || (self.gap.is_some() && annotated(annotation::GAP).is_some())
     }
@@ -194,6 +226,39 @@ mod tests {
         assert_eq!([annotated("not JSON"), annotated("[]")], ["not JSON", "[]"]);
     }
 
+    /// Each event's time is its index, in seconds.
+    fn matching(events: &[Value], query: &Query) -> Vec<usize> {
+        let filter = Filter::new(query);
+        let matches = |number: &usize| {
+            let event = Event { time: Timestamp::from_secs(*number as i64), line: events[*number].to_string().into_bytes() };
+            filter.may_match(&Block::of(std::slice::from_ref(&event))[0]) && filter.matches(event.time, &event.line)
+        };
+        (0..events.len()).filter(matches).collect()
+    }
+
+    #[test]
+    fn a_resource_may_name_its_group() {
+        let events = ["apps", "example.com"].map(|group| json!({"objectRef": {"resource": "deployments", "apiGroup": group}}));
+        let found = |resource: &str| matching(&events, &Query { resource: Some(resource.to_owned()), ..Query::default() });
+        assert_eq!(["deployments", "deployments.apps", "deployments.example.com", "pods.apps"].map(found), [vec![0, 1], vec![0], vec![1], vec![]]);
+    }
+
+    #[test]
+    fn clients_leaves_out_only_the_control_plane_and_nodes() {
+        let node = json!({"username": "system:node:a", "groups": ["system:nodes"]});
+        let controller = json!({"username": "system:serviceaccount:kube-system:job-controller"});
+        let events = [
+            json!({"user": controller, "requestObject": {"sourceIPs": ["10.0.0.1"]}}),
+            json!({"user": node, "sourceIPs": ["10.0.0.1"]}),
+            json!({"user": controller, "sourceIPs": ["10.0.0.1"]}),
+            json!({"user": {"username": "ann"}, "impersonatedUser": node, "sourceIPs": ["10.0.0.1"]}),
+            json!({"user": node, "annotations": {(annotation::RECOVERED): "true"}}),
+            json!({"user": {"username": "wheelhouse:service"}, "annotations": {(annotation::GAP): "true"}}),
+            json!({"user": {"username": "system:anonymous"}, "verb": "flood"}),
+        ];
+        assert_eq!(matching(&events, &Query { clients: true, ..Query::default() }), [2, 3, 4, 5, 6]);
+    }
+
     #[test]
     fn each_condition_selects_its_events_and_is_not_fooled_by_a_body() {
         let odd = "a \"quoted\", {long} name ".repeat(5);
@@ -205,14 +270,7 @@ mod tests {
             json!({"verb": "notify", "annotations": {(annotation::NOTIFICATION): "ClusterDown", (annotation::CLUSTER): "shop"}}),
             json!({"verb": "gap", "annotations": {(annotation::GAP): "true"}}),
         ];
-        let found = |query: Query| {
-            let filter = Filter::new(&query);
-            let matches = |number: &usize| {
-                let event = Event { time: Timestamp::from_secs(*number as i64), line: events[*number].to_string().into_bytes() };
-                filter.may_match(&Block::of(std::slice::from_ref(&event))[0]) && filter.matches(event.time, &event.line)
-            };
-            (0..events.len()).filter(matches).collect::<Vec<_>>()
-        };
+        let found = |query: Query| matching(&events, &query);
         let (all, some) = (Query::default, |value: &str| Some(value.to_owned()));
         assert_eq!(found(all()), [0, 1, 2, 3, 4, 5]);
         assert_eq!(found(Query { from: Some(Timestamp::from_secs(1)), to: Some(Timestamp::from_secs(2)), ..all() }), [1, 2]);

@@ -62,7 +62,7 @@ pub struct Search {
     /// Only objects of this namespace.
     #[arg(short, long, value_parser = NonEmptyStringValueParser::new())]
     namespace: Option<String>,
-    /// Only this resource, in the plural, such as deployments.
+    /// Only this resource, in the plural, such as deployments or deployments.apps.
     #[arg(long, value_parser = NonEmptyStringValueParser::new())]
     resource: Option<String>,
     /// Only refused requests.
@@ -71,6 +71,9 @@ pub struct Search {
     /// Leave out reads.
     #[arg(long)]
     writes: bool,
+    /// Leave out the control plane's own requests and those of nodes.
+    #[arg(long)]
+    clients: bool,
     /// Keep printing new events. With `-o json`, each is one line.
     #[arg(short, long)]
     follow: bool,
@@ -116,6 +119,7 @@ impl Search {
             resource: self.resource.clone(),
             denied: Some(self.denied),
             writes: Some(self.writes),
+            clients: Some(self.clients),
             ..AuditQuery::default()
         }
     }
@@ -250,7 +254,9 @@ impl<'a> Printer<'a> {
 
     fn hint(&self) {
         if self.output.is_table() && self.count == 0 {
-            output::hint("No events match. A request appears within about ten seconds.");
+            output::hint(
+                "No events match. A resource is plural, such as pods, and an API key is the user key:ID. A request appears within about ten seconds.",
+            );
         }
         if let Some((write, command)) = &self.undo {
             output::hint(&format!("To undo `{}`:\n  {command}", output::printable(write)));
@@ -302,7 +308,7 @@ mod tests {
     fn both_commands_take_the_same_filters() {
         let is_valid = |line: String| Args::try_parse_from(line.split(' ')).is_ok();
         for command in ["w cluster audit shop", "w account audit"] {
-            assert!(is_valid(format!("{command} --since 1h --user u --verb get -n web --resource pods --denied --follow")));
+            assert!(is_valid(format!("{command} --since 1h --user u --verb get -n web --resource pods --denied --clients --follow")));
             for flags in ["--since 1234", "--until 1h --follow", "--user=", "--tail 0"] {
                 assert!(!is_valid(format!("{command} {flags}")), "{flags}");
             }

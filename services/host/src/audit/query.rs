@@ -58,6 +58,7 @@ pub(super) fn parse(text: &str) -> Result<Read, String> {
             "cluster" => query.cluster = text(),
             "denied" => query.denied = flag()?,
             "writes" => query.writes = flag()?,
+            "clients" => query.clients = flag()?,
             "notifications" => query.notifications = flag()?,
             "after" => after = number(ANY)?,
             "before" => before = number(ANY)?,
@@ -92,9 +93,9 @@ mod tests {
 
     #[test]
     fn filters_and_cursors_are_read() {
-        let read = parse("from=1970-01-01T01:00:09%2B01:00&user=acme%3Ajane&verb=&denied=true&after=7&wait=20").unwrap();
+        let read = parse("from=1970-01-01T01:00:09%2B01:00&user=acme%3Ajane&verb=&denied=true&clients=true&after=7&wait=20").unwrap();
         assert_eq!((read.query.from, read.query.user.as_deref()), (Some(Timestamp::from_secs(9)), Some("acme:jane")));
-        assert!(read.query.denied && read.query.verb.is_none());
+        assert!(read.query.denied && read.query.clients && read.query.verb.is_none());
         assert_eq!((read.events, read.direction), (500, Direction::After { sequence: 7, wait: Duration::from_secs(20) }));
         let read = parse("last=50").unwrap();
         assert_eq!((read.events, read.direction), (50, Direction::Before { sequence: u64::MAX }));
