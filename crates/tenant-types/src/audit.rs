@@ -10,6 +10,10 @@ use utoipa::{IntoParams, ToSchema};
 /// The certificate of a kubeconfig has this group, followed by the key or person that created it.
 pub const ISSUED_BY_GROUP: &str = "wheelhouse:issued-by:";
 
+/// The limits of a summary of changed settings.
+const MAX_PATHS: usize = 6;
+const MAX_VALUE_BYTES: usize = 40;
+
 /// Selects audit events. A gap in the log passes every filter.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, IntoParams)]
 #[serde(default, deny_unknown_fields)]
@@ -86,7 +90,7 @@ impl AuditQuery {
 #[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
 #[serde(default)]
 pub struct AuditPage {
-    /// Kubernetes audit events, oldest first.
+    /// Kubernetes audit events, in the order in which they reached the log.
     // Not decoded, because a cluster's users choose how deeply a recorded body nests.
     #[schema(required, value_type = Vec<Object>)]
     pub items: Vec<Box<RawValue>>,
@@ -110,6 +114,8 @@ impl AuditPage {
         let mut events: Vec<AuditEvent> = self.items.iter().map(|item| serde_json::from_str(item.get()).unwrap_or_else(|_| unreadable())).collect();
         let ended: BTreeSet<String> = events.iter().filter(|event| !event.is_start()).map(|event| event.audit_id.clone()).collect();
         events.retain(|event| !event.is_start() || !ended.contains(&event.audit_id));
+        // Replicas send in batches. All times are in UTC with six decimals, so they sort as text.
+        events.sort_by(|one, other| one.stage_timestamp.cmp(&other.stage_timestamp));
         events
     }
 }
@@ -244,7 +250,9 @@ impl AuditEvent {
         let notification = self.annotation("notification").map(|kind| format!("{kind} {}:", self.annotation("state").unwrap_or_default()));
         let count = self.annotation("count").map(|count| format!("{count} requests"));
         let message = self.annotation("message").or(self.response_status.as_ref().map(|status| status.message.as_str()));
-        let parts = [notification.as_deref(), count.as_deref(), message, self.annotation("changes")];
+        let changes =
+            self.annotation("changes").map(summarize).map(|text| if message.is_none_or(str::is_empty) { text } else { format!("({text})") });
+        let parts = [notification.as_deref(), count.as_deref(), message, changes.as_deref()];
         parts.into_iter().flatten().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
     }
 
@@ -289,6 +297,34 @@ impl crate::AuthoredChange {
             names.push(name);
         }
         names.join(", ")
+    }
+}
+
+/// Shortens the annotation `changes` to text such as `members: 1 added; replicas: 3 → 5`.
+fn summarize(changes: &str) -> String {
+    let Ok(changes) = serde_json::from_str::<BTreeMap<String, Value>>(changes) else { return "settings changed".to_owned() };
+    let shown = changes.iter().take(MAX_PATHS).map(|(path, change)| format!("{path}: {}", describe_change(change)));
+    let more = (changes.len() > MAX_PATHS).then(|| format!("and {} more", changes.len() - MAX_PATHS));
+    shown.chain(more).collect::<Vec<_>>().join("; ")
+}
+
+fn describe_change(change: &Value) -> String {
+    let short = |value: &Value| match value {
+        Value::Null => Some("none".to_owned()),
+        Value::String(text) if !text.is_empty() => (text.len() <= MAX_VALUE_BYTES).then(|| text.clone()),
+        Value::Array(_) | Value::Object(_) => None,
+        _ => Some(value.to_string()),
+    };
+    let Some((from, to)) = change.get("from").zip(change.get("to")) else {
+        let counts: Vec<String> =
+            ["added", "removed"].into_iter().filter_map(|how| Some(format!("{} {how}", change[how].as_array()?.len()))).collect();
+        return if counts.is_empty() { "changed".to_owned() } else { counts.join(", ") };
+    };
+    match short(from).zip(short(to)) {
+        Some((from, to)) => format!("{from} → {to}"),
+        None if from.is_null() => "added".to_owned(),
+        None if to.is_null() => "removed".to_owned(),
+        None => "changed".to_owned(),
     }
 }
 
@@ -357,6 +393,26 @@ mod tests {
             json[field] = value;
             assert_eq!(event(json).undo("shop"), None, "{field}");
         }
+    }
+
+    #[test]
+    fn changed_settings_are_summarized() {
+        let note = |changes: Value| event(json!({"annotations": {"wheelhouse.dev/changes": changes.to_string()}})).note();
+        let pem = "A".repeat(900);
+        let changes = json!({
+            "ca": {"from": "", "to": pem}, "destinations.siem": {"from": null, "to": {"ca": pem}}, "large": "too large to record",
+            "members": {"added": ["a", "b"], "removed": ["c"]}, "replicas": {"from": 3, "to": 5},
+        });
+        assert_eq!(note(changes), "ca: changed; destinations.siem: added; large: changed; members: 2 added, 1 removed; replicas: 3 → 5");
+        let many = note(Value::Object((0..8).map(|path| (path.to_string(), json!({"from": "a", "to": null}))).collect()));
+        assert!(many.ends_with("; 5: a → none; and 2 more"), "{many}");
+    }
+
+    #[test]
+    fn a_page_is_shown_in_the_order_of_time() {
+        let at = |verb: &str, second: u8| json!({"verb": verb, "stageTimestamp": format!("2026-01-01T00:00:{second:02}.000000Z")});
+        let page: AuditPage = serde_json::from_str(&json!({"items": [at("delete", 10), at("create", 9), at("patch", 9)]}).to_string()).unwrap();
+        assert_eq!(page.events().into_iter().map(|event| event.verb).collect::<Vec<_>>(), ["create", "patch", "delete"]);
     }
 
     #[test]

@@ -57,6 +57,9 @@ pub async fn save(app: &App, caller: &Caller, request: DestinationRequest, mode:
     let key = operator_key::current(app).await.map_err(failed)?;
     new.seal(&secrets, &caller.namespace(), &key).map_err(|error| failed(error.into()))?;
     Problem::unless_empty(&new.validate())?;
+    if mode == Mode::Create {
+        record::created(&new.name);
+    }
     let same_receiver = old.filter(|old| {
         (&old.webhook, &old.s3, &old.otlp) == (&new.webhook, &new.s3, &new.otlp)
             && old.open(&caller.namespace(), &key).is_ok_and(|old| old == secrets)
