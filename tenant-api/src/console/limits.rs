@@ -50,6 +50,7 @@ fn amount(name: &str, value: u64) -> String {
         _ if name == Limit::Cpu.name() => format!("{value}m"),
         _ if !name.ends_with("Bytes") => value.to_string(),
         mib if mib >= 1024.0 => format!("{:.1} GiB", mib / 1024.0),
+        mib if mib < 1.0 => format!("{} KiB", value >> 10),
         mib => format!("{mib:.0} MiB"),
     }
 }
@@ -61,6 +62,7 @@ mod tests {
     #[test]
     fn each_limit_is_shown_in_its_unit() {
         let stored = Usage { name: Usage::STORED_BYTES.into(), used: 12 << 20, limit: 8 << 30 };
+        assert_eq!(amount(Usage::STORED_BYTES, 303 << 10), "303 KiB");
         let newer = Usage { name: "<gadgets>".into(), used: 1, limit: 2 };
         let text = table(&[stored, Usage::of(Limit::Cpu, 250, 100), newer]).into_string();
         for expected in ["Stored objects", "12 MiB of 8.0 GiB", "250m of 100m", "&lt;gadgets&gt;", "1 of 2"] {

@@ -15,7 +15,8 @@ use crate::monthly_usage::read;
 use crate::problem::Problem;
 use crate::state::App;
 
-const COLUMNS: [&str; 6] = ["Running replicas", "Suspended replicas", "Nodes", "Stored GiB", "Archived GiB", "Audit GiB"];
+const COLUMNS: [&str; 6] =
+    ["Running replica hours", "Suspended replica hours", "Node hours", "Stored GiB hours", "Archived GiB hours", "Audit GiB hours"];
 
 fn view(usage: &MonthlyUsage, present: Month) -> Markup {
     let months: Vec<String> = (0..=KEPT_MONTHS).map(|back| present.plus(-back).to_string()).collect();
@@ -80,6 +81,6 @@ mod tests {
         let usage = MonthlyUsage { month: "2026-12".into(), clusters, ..MonthlyUsage::default() };
         let text = view(&usage, "2027-02".parse().unwrap()).into_string();
         assert!(text.contains(r#"value="2026-12" selected"#) && text.contains("2026-01") && !text.contains("2025-12"), "{text}");
-        assert!(text.contains(r#""Running replicas">1.50<"#) && text.contains(r#""Nodes">0.00<"#), "{text}");
+        assert!(text.contains(r#""Running replica hours">1.50<"#) && text.contains(r#""Node hours">0.00<"#), "{text}");
     }
 }

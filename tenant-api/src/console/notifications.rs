@@ -17,7 +17,11 @@ use crate::state::App;
 fn view(notifications: &[Notification], reads_log: bool) -> Markup {
     html! {
         div.title { h1 { "Notifications" } @if reads_log { a.button href="/audit?notifications=true" { "History" } } }
-        p.lead { "Problems that last, and what was sent in the last 10 minutes. A destination delivers them to a webhook or to Slack." }
+        p.lead {
+            "Problems that last, and what was sent in the last 10 minutes. "
+            @if reads_log { a href="/destinations" { "Destinations" } } @else { "Destinations" }
+            " deliver them to a webhook or to Slack."
+        }
         @if notifications.is_empty() {
             (empty("No notifications", html! { p { "A problem appears here once it has lasted for 2 minutes." } }))
         } @else {
@@ -68,6 +72,7 @@ mod tests {
         let firing = [Notification { state: "firing".into(), message: "API key k (<b>ci</b>) expires".into(), ..Notification::default() }];
         let page = view(&firing, false).into_string();
         assert!(page.contains("Firing") && page.contains("&lt;b&gt;ci") && !page.contains("/audit"), "{page}");
-        assert!(view(&[], true).into_string().contains("/audit?notifications=true"));
+        let page = view(&[], true).into_string();
+        assert!(page.contains("/audit?notifications=true") && page.contains(r#"href="/destinations""#), "{page}");
     }
 }
