@@ -183,6 +183,17 @@ fn print(text: &str) -> Result<bool, CliError> {
     }
 }
 
+/// The least width of a column when following, because later rows are not known yet.
+fn usual_width(title: &str) -> usize {
+    match title {
+        "USER" | "OBJECT" => MAX_WIDTH,
+        "AGENT" | "AUDIT ID" => 36,
+        "ADDRESS" | "CLUSTER" => 16,
+        "VERB" => 6,
+        _ => 0,
+    }
+}
+
 /// Renders page after page, so that a month of events needs no more memory than one page.
 struct Printer<'a> {
     output: Output,
@@ -202,7 +213,8 @@ impl<'a> Printer<'a> {
         let (first, last) = COLUMNS.split_at(4);
         let own = [if cluster.is_some() { OF_CLUSTER } else { OF_ACCOUNT }];
         let columns = [first, &own[..], if output == Output::Wide { &WIDE[..] } else { &[][..] }, last].concat();
-        Self { output, cluster, follows, widths: vec![0; columns.len()], columns, count: 0, undo: None }
+        let widths = columns.iter().map(|(title, _)| if follows { usual_width(title) } else { 0 }).collect();
+        Self { output, cluster, follows, widths, columns, count: 0, undo: None }
     }
 
     fn page(&mut self, page: &AuditPage) -> String {
@@ -231,14 +243,18 @@ impl<'a> Printer<'a> {
     fn table(&mut self, events: &[AuditEvent]) -> String {
         let cell = |text: String| if text.is_empty() { "-".to_owned() } else { output::printable(&text) };
         let mut rows: Vec<Vec<String>> = events.iter().map(|event| self.columns.iter().map(|(_, show)| cell(show(event))).collect()).collect();
-        if self.count == 0 && !rows.is_empty() {
+        let is_first = self.count == 0;
+        if is_first && !rows.is_empty() {
             rows.insert(0, self.columns.iter().map(|(title, _)| (*title).to_owned()).collect());
         }
         self.count += events.len();
         let undo = events.iter().rev().find_map(|event| Some((format!("{} {}", event.verb, event.object()), event.undo(self.cluster?)?)));
         self.undo = undo.or(self.undo.take());
-        for (index, width) in self.widths.iter_mut().enumerate() {
-            *width = rows.iter().map(|row| row[index].chars().count().min(MAX_WIDTH)).fold(*width, usize::max);
+        // A follower's rows stay under their titles.
+        if is_first || !self.follows {
+            for (index, width) in self.widths.iter_mut().enumerate() {
+                *width = rows.iter().map(|row| row[index].chars().count().min(MAX_WIDTH)).fold(*width, usize::max);
+            }
         }
         let line = |row: &Vec<String>| row.iter().zip(&self.widths).map(|(cell, &width)| format!("{cell:width$}")).collect::<Vec<_>>().join("   ");
         rows.iter().map(|row| line(row).trim_end().to_owned() + "\n").collect()
@@ -302,6 +318,14 @@ mod tests {
             let list: Value = serde_json::from_str(&printed(Output::Json, false, pages)).unwrap();
             assert_eq!(list["items"].as_array().map(Vec::len), Some(count));
         }
+    }
+
+    #[test]
+    fn a_followers_later_rows_stay_under_their_titles() {
+        let by = |user: &str| json!([{"verb": "get", "user": {"username": user}}]);
+        let text = printed(Output::Table, true, &[by("a"), by(&"b".repeat(50))]);
+        let columns: Vec<_> = text.lines().map(|line| line.find("VERB").or_else(|| line.find("get"))).collect();
+        assert_eq!(columns, [text.find("VERB"); 3], "{text}");
     }
 
     #[test]

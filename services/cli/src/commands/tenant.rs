@@ -89,7 +89,9 @@ pub async fn run(system: &System, output: Output, command: Command) -> Result<()
                 [("clusters", clusters), ("nodes", nodes)].into_iter().filter_map(|(name, most)| Some((name.to_owned(), json!(most?)))).collect();
             let tenant = if changes.is_empty() { get(&tenants, &id).await? } else { change(&tenants, &id, json!({"quota": changes})).await? };
             let Quota { clusters, nodes } = quota(&tenant);
-            output::result(output, &tenant, &format!("Tenant {id} may have {clusters} clusters and {nodes} nodes."));
+            let [clusters, nodes] =
+                [(clusters, "cluster"), (nodes, "node")].map(|(count, noun)| format!("{count} {noun}{}", if count == 1 { "" } else { "s" }));
+            output::result(output, &tenant, &format!("Tenant {id} may have {clusters} and {nodes}."));
         }
         Command::Suspend(Id { id }) => {
             let tenant = change(&tenants, &id, json!({"suspended": true})).await?;

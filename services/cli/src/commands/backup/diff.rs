@@ -75,10 +75,10 @@ impl Printer for Changes {
     }
 }
 
-/// `Changed deployment.apps/shop/web by kubectl-edit for acme:ada`. A deletion has no field manager, and a controller is no author.
+/// `Changed deployment.apps/shop/web by kubectl-edit; author: acme:ada`. A deletion has no field manager, and a controller is no author.
 fn headline(change: &Change) -> String {
-    let known = [change.by.join(", "), change.author_names()].into_iter().filter(|names| !names.is_empty());
-    let by: String = [" by ", " for "].into_iter().zip(known).map(|(word, names)| format!("{word}{names}")).collect();
+    let parts = [(" by ", change.by.join(", ")), ("; author: ", change.author_names())];
+    let by: String = parts.into_iter().filter(|(_, names)| !names.is_empty()).map(|(word, names)| format!("{word}{names}")).collect();
     printable(&format!("{} {}{by}", change.change, object_name(&change.object)))
 }
 
@@ -139,7 +139,9 @@ mod tests {
         let (ada, kubeconfig) = (json!({"user": "acme:ada"}), json!({"user": "tenant:t:k1", "issuedBy": "key:abc"}));
         let change = json!({"change": "Changed", "kind": "Node", "name": "a", "by": ["helm"], "authors": [ada, kubeconfig, ada]});
         let text = printed(Output::Table, change);
-        assert!(text.starts_with("Changed node/a by helm for key:abc (kubeconfig k1), acme:ada\n"), "{text}");
+        assert!(text.starts_with("Changed node/a by helm; author: key:abc (kubeconfig k1), acme:ada\n"), "{text}");
+        let text = printed(Output::Table, json!({"change": "Deleted", "kind": "Node", "name": "a", "authors": [ada]}));
+        assert!(text.starts_with("Deleted node/a; author: acme:ada\n"), "{text}");
     }
 
     #[test]
