@@ -102,6 +102,11 @@ impl Https {
         Self { headers: vec![header.into()], ..self.anonymous() }
     }
 
+    /// As the same caller, with one more header.
+    pub fn adding_header(&self, header: impl Into<String>) -> Self {
+        Self { headers: self.headers.iter().cloned().chain([header.into()]).collect(), ..self.clone() }
+    }
+
     pub fn with_bearer(&self, token: &str) -> Self {
         self.with_header(format!("Authorization: Bearer {token}"))
     }

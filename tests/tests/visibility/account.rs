@@ -106,7 +106,7 @@ fn the_console_names_the_key_and_its_command_brings_the_deployment_back(own: &Ac
     let command = row("web").split(">wheelhouse ").nth(1).and_then(|rest| rest.split('<').next()).unwrap_or_else(|| panic!("{page}"));
     let words: Vec<&str> = command.split(' ').collect();
 
-    let diff = own.tenant.run(&["cluster", "diff", "shop", "--from", words[4], "--kind=deployments", "--name-only"]).ok();
+    let diff = own.tenant.run(&["cluster", "diff", "shop", "--from", words[4], "deployments", "--name-only"]).ok();
     assert!(diff.contains(&format!("Deleted deployment.apps/default/web; author: {} (kubeconfig ", second.user)), "{diff}");
     let path = "/clusters/shop/restore-namespace";
     let preview = submit(&console(&own.api), path, path, &[("namespace", "default"), ("at", words[4])]);

@@ -80,7 +80,7 @@ impl World {
 }
 
 fn one_trace_crosses_tenant_api_endpoint_and_host(world: &World, collector: &Collector) {
-    assert_eq!(world.api.with_header(TRACEPARENT).get("/v1/clusters/shop/node-tokens").status, 200);
+    assert_eq!(world.api.adding_header(TRACEPARENT).get("/v1/clusters/shop/node-tokens").status, 200);
     // The attribute `cluster` with a string value.
     let length = u8::try_from(world.cluster.len()).unwrap();
     let of_cluster = format!("cluster\x12{}\n{}{}", char::from(length + 2), char::from(length), world.cluster);

@@ -189,6 +189,8 @@ async fn damaged_spool_file_and_oversized_event_are_gaps() {
     world.append(1, 1).await;
     let spool = world.replicas[&1].spool.clone();
     spool.close().await.unwrap();
+    // The batch that is on its way still has the intact record.
+    sleep(HOUR).await;
     world.replicas[&1].disk.files.lock().values_mut().for_each(|(bytes, _)| bytes[30] ^= 1);
     world.control.lock().link_failures = 0.0;
     world.drain(1).await;
