@@ -33,7 +33,7 @@ fn the_examples_work_in_every_supported_release() {
         terraform.settled();
         scenarios.iter().for_each(|scenario| scenario(&tenant, &terraform));
         terraform.configure("");
-        assert!(terraform.apply().ok().contains("4 destroyed"));
+        assert!(terraform.apply().ok().contains("5 destroyed"));
         assert_eq!(tenant.api().get("/v1/clusters").json()["items"], json!([]));
     }
 }
@@ -52,13 +52,14 @@ fn examples(category: &str) -> String {
 }
 
 /// Deletes the state, and returns the address and the import ID of each resource that was in it.
-fn forget(terraform: &Terraform) -> [(&'static str, String); 4] {
+fn forget(terraform: &Terraform) -> [(&'static str, String); 5] {
     let id = |address| text_of(&attribute(terraform, address, "id")).to_owned();
     let imports = [
         ("wheelhouse_cluster.shop", "shop".to_owned()),
         ("wheelhouse_node_group.workers", "shop/workers".to_owned()),
         ("wheelhouse_node_token.rack", format!("shop/{}", id("wheelhouse_node_token.rack"))),
         ("wheelhouse_api_key.ci", id("wheelhouse_api_key.ci")),
+        ("wheelhouse_audit_policy.shop", id("wheelhouse_cluster.shop")),
     ];
     fs::remove_file(terraform.folder().join("terraform.tfstate")).expect("a state file");
     imports
@@ -77,7 +78,7 @@ fn import_by_id(_: &Tenant, terraform: &Terraform) {
     let blocks = forget(terraform).map(|(address, id)| format!("import {{\n  to = {address}\n  id = \"{id}\"\n}}\n"));
     terraform.configure(&(examples("resources") + &blocks.concat()));
     let applied = terraform.apply().ok();
-    assert!(applied.contains("4 imported, 0 added") && applied.contains(" 0 destroyed"), "an import must replace nothing: {applied}");
+    assert!(applied.contains("5 imported, 0 added") && applied.contains(" 0 destroyed"), "an import must replace nothing: {applied}");
     terraform.settled();
 }
 
@@ -92,8 +93,8 @@ fn query_and_import_by_identity(tenant: &Tenant, owner: &Terraform) {
     query(examples("list-resources"));
     terraform.run(&["query", "-generate-config-out=generated.tf"]).ok();
     let applied = terraform.apply().ok();
-    // The fifth is the API key from signing up.
-    assert!(applied.contains("5 imported, 0 added") && applied.contains(" 0 destroyed"), "{applied}");
+    // The sixth is the API key from signing up.
+    assert!(applied.contains("6 imported, 0 added") && applied.contains(" 0 destroyed"), "{applied}");
     terraform.settled();
     let state = terraform.state();
     let identities: Vec<&Value> = state["resources"].as_array().into_iter().flatten().map(|one| &one["instances"][0]["identity"]).collect();
