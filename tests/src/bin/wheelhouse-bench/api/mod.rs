@@ -10,7 +10,7 @@
 
 mod meter;
 mod report;
-mod rows;
+pub mod rows;
 mod settings;
 mod side;
 

@@ -11,12 +11,10 @@ use anyhow::{Context, Result};
 use tokio::runtime::Runtime;
 use wheelhouse_tests::{Options, Process, Service, until};
 
-use super::{pause, size};
+use super::{BASE, pause, size};
 use crate::figure::Figure;
 use crate::idle::{ACCOUNTS, create_clusters, sum, wakeups};
 use crate::peers;
-
-const BASE: &str = "WHEELHOUSE_BASE_BIN";
 
 const PARK_AFTER: (&str, &str) = ("WHEELHOUSE_PARK_AFTER_SECONDS", "10");
 

@@ -27,9 +27,10 @@ use wheelhouse_tests::{Options, Service};
 use crate::Part;
 use crate::account::Account;
 
-const SECTIONS: [(&str, Part); 7] = [
+const SECTIONS: [(&str, Part); 8] = [
     ("latency", latency::run),
     ("cpu", cpu::run),
+    ("base", cpu::beside_base),
     ("scrape", scrape::run),
     ("search", search::run),
     ("usage", usage::run),
@@ -38,6 +39,9 @@ const SECTIONS: [(&str, Part); 7] = [
 ];
 
 const CLUSTER: &str = "shop";
+
+/// The folder of another build's programs.
+const BASE: &str = "WHEELHOUSE_BASE_BIN";
 
 pub fn run(runtime: &Runtime) -> Result<()> {
     let (known, variable) = (SECTIONS.map(|(name, _)| name), variable("SECTIONS"));
