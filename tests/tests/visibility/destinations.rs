@@ -51,7 +51,7 @@ fn a_destination_that_an_owner_removes_first_receives_everything_up_to_its_own_r
     let shop = create(&tenant, "shop");
     shop.run(&["create", "configmap", "too-early"]).ok();
     // An event that is still on its way may follow the destination's first in the log.
-    super::until_event(&tenant.api(), "/v1/clusters/shop/audit?verb=create&resource=configmaps", "the write is in the log", |event| {
+    until_event(&tenant.api(), "/v1/clusters/shop/audit?verb=create&resource=configmaps", "the write is in the log", |event| {
         is_about(event, "too-early")
     });
     let secret = format!("whsec_{}", STANDARD.encode(KEY));
