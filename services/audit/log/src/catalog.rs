@@ -45,7 +45,6 @@ pub(crate) struct Expiry {
     /// Oldest first.
     pub expired: Vec<Object>,
     pub bytes: u64,
-    pub next: Option<Timestamp>,
 }
 
 impl Piece {
@@ -117,26 +116,20 @@ impl Catalog {
 
     /// The newest segment stays however old it is, so that sequences continue.
     pub(crate) fn expire(&self, max_bytes: u64, now: Timestamp) -> Expiry {
-        let (mut expired, mut bytes) = (Vec::new(), self.bytes());
-        let mut next = Vec::new();
-        for (object, since) in &self.replaced {
-            match since.unwrap_or_default().plus(MERGED_STAY_FOR) {
-                due if due <= now => expired.push(*object),
-                due => next.push(due),
-            }
-        }
+        let replaced = self.replaced.iter().filter(|(_, since)| since.unwrap_or_default().plus(MERGED_STAY_FOR) <= now);
+        let mut expired: Vec<Object> = replaced.map(|(object, _)| *object).collect();
+        let mut bytes = self.bytes();
         for piece in &self.pieces[..self.pieces.len().saturating_sub(1)] {
             let kept = piece.stored().plus(if bytes > max_bytes { NEVER_CUT_WITHIN } else { KEPT_FOR });
             // A merged object must not go before the segments that it replaces.
             let due = piece.merged_until().and(piece.written).map_or(kept, |written| kept.max(written.plus(MERGED_STAY_FOR)));
             if due > now {
-                next.push(due);
                 break;
             }
             expired.push(piece.object);
             bytes -= piece.bytes;
         }
-        Expiry { expired, bytes, next: next.into_iter().min() }
+        Expiry { expired, bytes }
     }
 }
 
@@ -173,7 +166,7 @@ mod tests {
         assert_eq!([expired(0, DAY - 1), expired(0, 2 * DAY + HOUR), expired(9 << 20, 9 * DAY)], [0, 2, 1]);
         assert_eq!([expired(u64::MAX, 30 * DAY - 1), expired(u64::MAX, 30 * DAY), expired(0, 99 * DAY)], [0, 1, 3]);
         let expiry = catalog.expire(u64::MAX, Timestamp::from_secs(30 * DAY));
-        assert_eq!(expiry, Expiry { expired: vec![segment(0)], bytes: 9 << 20, next: Some(Timestamp::from_secs(31 * DAY)) });
+        assert_eq!(expiry, Expiry { expired: vec![segment(0)], bytes: 9 << 20 });
     }
 
     #[test]

@@ -70,7 +70,6 @@ pub use reader::{Limit, Missing, Older, Page, Reader, Stored};
 pub use record::{Cause, Loss};
 pub use sequencer::{Lead, Leader, NotLeader, Sequencer};
 pub use spool::{ACCOUNT_SPOOL_BYTES, CLUSTER_SPOOL_BYTES, Disk, Folder, Link, Spool, SpoolError, SpoolParts, SpoolStatus};
-pub use upkeep::Upkept;
 pub use wire::MalformedBatch;
 
 /// Returns the archive keys, of which the first encrypts. It is called at each use, so a rotation takes effect at once.

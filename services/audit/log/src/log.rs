@@ -126,21 +126,6 @@ impl Log {
         self.bucket.objects().get(&path).await?.map(|object| self.envelope().open(&path, &object)).transpose()
     }
 
-    pub async fn delete_record(&self, name: &str) -> Result<(), ArchiveError> {
-        self.bucket.objects().delete(&self.record_path(name)?).await
-    }
-
-    /// The names of the records. Recent ones may be missing.
-    pub async fn records(&self) -> Result<Vec<String>, ArchiveError> {
-        let listed = self.bucket.objects().list(&format!("{}/record", self.id.folder())).await?;
-        Ok(listed.iter().filter_map(|object| Some(object.name.rsplit_once('/')?.1.to_owned())).collect())
-    }
-
-    /// The bytes of a log's events in the bucket.
-    pub async fn size(bucket: &Bucket, id: &LogId) -> Result<u64, ArchiveError> {
-        Ok(catalog(bucket, id).await?.bytes())
-    }
-
     /// The UID of each account that has a log, and when the log was last written. It lists the objects of all logs, so call it rarely.
     pub async fn accounts(bucket: &Bucket) -> Result<Vec<(String, Timestamp)>, ArchiveError> {
         let (prefix, mut accounts) = (format!("{AUDIT_FOLDER}/{ACCOUNT_PREFIX}"), BTreeMap::<String, Timestamp>::new());

@@ -12,14 +12,6 @@ use crate::{Log, LogId};
 /// Downloads in flight. All clusters share the bucket's connections.
 const AT_ONCE: usize = 8;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Upkept {
-    /// What remains, without the segments that a merged object has replaced.
-    pub bytes: u64,
-    /// When there is something to delete, even if the log does not grow.
-    pub next_expiry: Option<Timestamp>,
-}
-
 /// Consecutive segments, joined.
 struct Joined {
     name: Merged,
@@ -28,7 +20,8 @@ struct Joined {
 
 impl Log {
     /// [`Self::merge`], then [`Self::expire`].
-    pub async fn upkeep(&self, max_bytes: u64, now: Timestamp) -> Result<Upkept, ArchiveError> {
+    #[cfg(test)]
+    pub(crate) async fn upkeep(&self, max_bytes: u64, now: Timestamp) -> Result<u64, ArchiveError> {
         self.merge().await?;
         Self::expire(&self.bucket, self.id(), max_bytes, now).await
     }
@@ -55,14 +48,15 @@ impl Log {
     }
 
     /// Deletes events after 30 days, and the oldest beyond `max_bytes` after one day. Deletes nothing unless the bucket's clock confirms `now`.
-    pub async fn expire(bucket: &Bucket, id: &LogId, max_bytes: u64, now: Timestamp) -> Result<Upkept, ArchiveError> {
+    /// Returns the bytes that remain, without the segments that a merged object has replaced.
+    pub async fn expire(bucket: &Bucket, id: &LogId, max_bytes: u64, now: Timestamp) -> Result<u64, ArchiveError> {
         let catalog = catalog(bucket, id).await?;
         let expiry = catalog.expire(max_bytes, now);
         if !expiry.expired.is_empty() && !bucket.confirms(now).await? {
-            return Ok(Upkept { bytes: catalog.bytes(), next_expiry: expiry.next });
+            return Ok(catalog.bytes());
         }
         bucket.delete_all(expiry.expired.iter().map(|object| format!("{}/{object}", id.folder())).collect()).await?;
-        Ok(Upkept { bytes: expiry.bytes, next_expiry: expiry.next })
+        Ok(expiry.bytes)
     }
 
     /// `None` for a segment that is gone or corrupt, or that starts after a hole. It stays as it is.

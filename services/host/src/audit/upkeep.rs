@@ -85,7 +85,7 @@ impl Leading {
     /// Also notes the sizes of the log and of the backups on the Cluster, for its account's meter.
     async fn expire_cluster(&self, cluster: &Cluster) -> anyhow::Result<()> {
         let log = LogId::cluster(&cluster.cluster_id());
-        let audit = Log::expire(&self.bucket, &log, cluster.spec.limits.audit_bytes(), SystemClock.now()).await?.bytes;
+        let audit = Log::expire(&self.bucket, &log, cluster.spec.limits.audit_bytes(), SystemClock.now()).await?;
         let archived = self.bucket.archived_bytes(&cluster.cluster_id()).await?;
         let [audit, archived] = [audit >> 30, archived >> 30].map(|gib| (gib > 0).then(|| gib.to_string()));
         if cluster.annotation(AUDIT_GIB_ANNOTATION) != audit.as_deref() || cluster.annotation(ARCHIVED_GIB_ANNOTATION) != archived.as_deref() {

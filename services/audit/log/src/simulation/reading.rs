@@ -83,12 +83,12 @@ async fn expired_and_lost_sequences_are_reported() {
     let newest = world.log.reader().page_before(&Query::default(), u64::MAX, limit(99)).await.unwrap();
     assert_eq!((newest.events.len(), newest.missing, newest.before), (50, Some(lost), 901));
 
-    let size = Log::size(&bucket, id).await.unwrap();
+    let size = world.log.catalog().await.unwrap().bytes();
     let ahead = world.clock.now().plus(31 * 24 * HOUR);
-    assert_eq!(Log::expire(&bucket, id, 0, ahead).await.unwrap().bytes, size, "a clock that is ahead deletes nothing");
-    assert_eq!(Log::expire(&bucket, id, 0, world.clock.now()).await.unwrap().bytes, size, "the last day stays");
+    assert_eq!(Log::expire(&bucket, id, 0, ahead).await.unwrap(), size, "a clock that is ahead deletes nothing");
+    assert_eq!(Log::expire(&bucket, id, 0, world.clock.now()).await.unwrap(), size, "the last day stays");
     sleep(25 * HOUR).await;
-    assert!(Log::expire(&bucket, id, 0, world.clock.now()).await.unwrap().bytes < size);
+    assert!(Log::expire(&bucket, id, 0, world.clock.now()).await.unwrap() < size);
     let (events, missing) = world.read().await;
     assert_eq!((events.len(), missing), (50, vec![Missing { first: 1, last: 950, expired: true }]));
     assert_eq!(world.log.last_sequence().await.unwrap(), 1000);
@@ -101,7 +101,7 @@ async fn records_and_segments_survive_a_rotation_and_go_with_a_purge() {
     log.put_record("positions", b"7").await.unwrap();
     world.keys.lock().insert(0, [2; 32]);
     assert_eq!((log.get_record("positions").await.unwrap().unwrap(), world.read().await.0.len()), ("7".into(), 1000));
-    assert_eq!((log.records().await.unwrap(), log.get_record("other").await.unwrap()), (vec!["positions".to_owned()], None));
+    assert_eq!(log.get_record("other").await.unwrap(), None);
     for name in ["", "..", "a/b"] {
         assert!(log.put_record(name, b"").await.is_err(), "{name}");
     }
