@@ -2,14 +2,11 @@
 //!
 //! The host then behaves like one without an archive until it restarts. Before the bucket has answered, it counts as merely away.
 
-use std::error::Error;
-use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use tokio::time::sleep;
-use wheelhouse_archive::{ArchiveError, Bucket};
+use wheelhouse_archive::ArchiveError;
 use wheelhouse_base::Backoff;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::status::Reason;
@@ -18,13 +15,7 @@ use wheelhouse_runtime::{Metrics, Stop};
 use super::HostAudit;
 use crate::host::Host;
 
-/// The object that `Bucket::create` tests with.
-const PROBE: &str = "wheelhouse/1/conditional";
-
 const RETRY: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(30) };
-
-/// What link(2) returns on most file systems without hard links.
-const EPERM: i32 = 1;
 
 impl HostAudit {
     pub(crate) fn is_off(&self) -> bool {
@@ -51,7 +42,7 @@ pub(crate) async fn check_bucket(host: Arc<Host>, metrics: Metrics, mut stop: St
         let mut pause = RETRY.first;
         loop {
             if host.audit.claimed.get_or_try_init(|| backups.claim()).await.is_ok()
-                && let Ok(answer) = is_conditional(backups.bucket()).await
+                && let Ok(answer) = backups.bucket().supports_conditions().await
             {
                 return answer;
             }
@@ -64,19 +55,4 @@ pub(crate) async fn check_bucket(host: Arc<Host>, metrics: Metrics, mut stop: St
         host.audit.off.send_replace(true);
         gauge.set(1.0);
     }
-}
-
-async fn is_conditional(bucket: &Bucket) -> Result<bool, ArchiveError> {
-    let body = Bytes::from_static(b"\n");
-    match bucket.create(PROBE, body.clone()).await {
-        Ok(_) => Ok(true),
-        Err(ArchiveError::Unconditional) => Ok(false),
-        // Only if a plain write is permitted.
-        Err(error) if is_not_permitted(&error) => bucket.objects().put(PROBE, body).await.map(|()| false),
-        Err(error) => Err(error),
-    }
-}
-
-fn is_not_permitted(error: &(dyn Error + 'static)) -> bool {
-    error.downcast_ref::<io::Error>().is_some_and(|error| error.raw_os_error() == Some(EPERM)) || error.source().is_some_and(is_not_permitted)
 }

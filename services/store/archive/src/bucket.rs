@@ -43,16 +43,33 @@ impl Bucket {
         &self.objects
     }
 
-    /// [`Objects::create`], after a test that the store honours the condition. Older versions of MinIO, for example, overwrite the object.
+    /// [`Objects::create`], in a store that passes [`Self::supports_conditions`].
     pub async fn create(&self, name: &str, body: Bytes) -> Result<bool, ArchiveError> {
-        if !self.is_conditional.load(Ordering::Relaxed) {
-            let probe = format!("{ROOT}/conditional");
-            if self.objects.create(&probe, "\n".into()).await? && self.objects.create(&probe, "\n".into()).await? {
-                return Err(ArchiveError::Unconditional);
-            }
-            self.is_conditional.store(true, Ordering::Relaxed);
+        if !self.supports_conditions().await? {
+            return Err(ArchiveError::Unconditional);
         }
         self.objects.create(name, body).await
+    }
+
+    /// Tests whether the store refuses to create an object twice. Older versions of MinIO, for example, overwrite it.
+    pub async fn supports_conditions(&self) -> Result<bool, ArchiveError> {
+        if self.is_conditional.load(Ordering::Relaxed) {
+            return Ok(true);
+        }
+        let probe = format!("{ROOT}/conditional");
+        for _ in 0..2 {
+            match self.objects.create(&probe, "\n".into()).await {
+                Ok(true) => {}
+                Ok(false) => {
+                    self.is_conditional.store(true, Ordering::Relaxed);
+                    return Ok(true);
+                }
+                // A folder that permits no write at all fails like one without hard links.
+                Err(ArchiveError::Unconditional) => return self.objects.put(&probe, "\n".into()).await.map(|()| false),
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(false)
     }
 
     /// Opens `s3://…`, `gs://…`, `az://…` or a folder, without a request. Must be called inside a tokio runtime, which then runs all requests.

@@ -27,6 +27,9 @@ const MAX_REQUESTS: usize = 32;
 /// A tenant can put anything into its own bucket. Our objects have at most about 6 MiB.
 pub(crate) const MAX_OBJECT_BYTES: usize = 64 << 20;
 
+/// What link(2) returns on most file systems without hard links.
+const EPERM: i32 = 1;
+
 /// An object store. Names are relative paths.
 #[async_trait]
 pub trait Objects: Send + Sync + 'static {
@@ -173,7 +176,7 @@ impl Objects for Remote {
 /// Conditions are turned off in the client, or refused by an S3 store, or a file system has no hard links.
 fn is_unsupported(error: &object_store::Error) -> bool {
     let refuses = |cause: &(dyn std::error::Error + 'static)| match cause.downcast_ref::<std::io::Error>() {
-        Some(io) => io.kind() == std::io::ErrorKind::Unsupported,
+        Some(io) => io.kind() == std::io::ErrorKind::Unsupported || io.raw_os_error() == Some(EPERM),
         None => error_code(&cause.to_string()) == Some("NotImplemented"),
     };
     matches!(error, object_store::Error::NotImplemented { .. }) || chain(error).any(refuses)
@@ -250,9 +253,12 @@ mod tests {
     }
 
     #[test]
-    fn refused_condition_is_told_from_other_failures() {
+    fn only_a_refused_condition_or_hard_link_is_unsupported() {
         let refusal = |code: &str| object_store::Error::Generic { store: "S3", source: format!("<Error><Code>{code}</Code></Error>").into() };
         assert!(is_unsupported(&refusal("NotImplemented")) && !is_unsupported(&refusal("SlowDown")));
+        let failure = |errno| object_store::Error::Generic { store: "LocalFileSystem", source: std::io::Error::from_raw_os_error(errno).into() };
+        // 13 is EACCES.
+        assert!(is_unsupported(&failure(EPERM)) && !is_unsupported(&failure(13)));
     }
 
     #[tokio::test]
