@@ -18,7 +18,7 @@ use wheelhouse_tenant_types::{AuditPage, AuditQuery};
 
 use crate::auth::Caller;
 use crate::availability::refuse_lasting_state;
-use crate::cluster_access::{self, bundle};
+use crate::cluster_access::{self, HOST_PREFIX, bundle};
 use crate::cluster_reader::holding;
 use crate::problem::Problem;
 use crate::state::App;
@@ -35,7 +35,7 @@ const MAX_SEARCHES: usize = 32;
 
 /// Where the system cluster serves an account's log, and takes its events.
 pub(crate) fn account_path(account: &str) -> String {
-    format!("/wheelhouse/host/accounts/{account}/audit")
+    format!("{HOST_PREFIX}accounts/{account}/audit")
 }
 
 /// `GET /v1/audit`
@@ -73,7 +73,7 @@ async fn search(app: &App, caller: &Caller, cluster: Option<&Cluster>, query: &A
         Some(cluster) => {
             caller.check_address(cluster)?;
             refuse_lasting_state(cluster)?;
-            get(&cluster_access::client(app, cluster, &bundle(app, cluster).await?)?, "/wheelhouse/host/audit", query).await?
+            get(&cluster_access::client(app, cluster, &bundle(app, cluster).await?)?, &format!("{HOST_PREFIX}audit"), query).await?
         }
     };
     Ok(holding(page, permit))
@@ -105,4 +105,17 @@ async fn get(client: &Client, path: &str, query: &AuditQuery) -> Result<Bytes, P
 
 fn failed(detail: String) -> Problem {
     Problem::new(StatusCode::BAD_GATEWAY, "cluster-error", "Cannot read the audit log", detail)
+}
+
+#[cfg(test)]
+mod tests {
+    use wheelhouse_access::audit::{Policy, Receipt};
+    use wheelhouse_kinds::fleet::audit_policy::MAX_POLICY_BYTES;
+    use wheelhouse_tenant_types::ISSUED_BY_GROUP;
+
+    #[test]
+    fn constants_that_two_crates_define_are_equal() {
+        assert_eq!(ISSUED_BY_GROUP, Receipt::ISSUED_BY_GROUP);
+        assert_eq!(MAX_POLICY_BYTES, Policy::MAX_BYTES);
+    }
 }

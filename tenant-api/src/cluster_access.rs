@@ -30,6 +30,9 @@ use crate::{account_settings, cluster_tokens, clusters};
 /// The group that is bound to cluster-admin in every cluster.
 pub const ADMINS_GROUP: &str = "wheelhouse:cluster-admins";
 
+/// Starts the routes that hosts serve only to this service, outside RBAC.
+pub(crate) const HOST_PREFIX: &str = "/wheelhouse/host/";
+
 /// This service's own credential in a tenant's cluster lasts for one request; clocks may differ by some minutes.
 const OWN_LIFE: Duration = Duration::from_secs(600);
 

@@ -14,6 +14,7 @@ use wheelhouse_kinds::fleet::destinations::Destination as Stored;
 use wheelhouse_tenant_types::{DestinationState, DestinationStatus};
 
 use crate::auth::Caller;
+use crate::cluster_access::HOST_PREFIX;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -78,7 +79,7 @@ pub async fn reports(app: &App, caller: &Caller) -> Reports {
 }
 
 async fn call<T: DeserializeOwned>(app: &App, caller: &Caller, verb: &str, body: Value) -> Result<T, ClientError> {
-    let path = format!("/wheelhouse/host/accounts/{}/destinations/{verb}", caller.id());
+    let path = format!("{HOST_PREFIX}accounts/{}/destinations/{verb}", caller.id());
     app.system.request(Method::POST, &path, Some("application/json"), body.to_string().into()).await
 }
 

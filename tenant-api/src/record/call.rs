@@ -9,7 +9,7 @@ use wheelhouse_base::Timestamp;
 
 use super::difference;
 use super::route::Target;
-use super::sender::{Class, new_id};
+use super::sender::Class;
 use crate::problem::Problem;
 
 /// Of a URI, a user agent or a message.
@@ -52,7 +52,7 @@ pub(super) struct Call {
 
 impl Call {
     pub fn new(target: Target, origin: &Origin<'_>, now: Timestamp) -> Self {
-        let mut entry = Entry::new(&new_id(), User::anonymous(), target.verb, now);
+        let mut entry = Entry::new(&uuid::Uuid::new_v4().to_string(), User::anonymous(), target.verb, now);
         let is_plain = |pair: &&str| pair.split_once('=').is_some_and(|(name, _)| PLAIN_PARAMETERS.contains(&name));
         let query = origin.query.split('&').filter(is_plain).collect::<Vec<_>>().join("&");
         entry.request_uri = cleaned(&format!("{}{}{query}", origin.path, if query.is_empty() { "" } else { "?" }), MAX_TEXT_CHARS);

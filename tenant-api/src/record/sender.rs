@@ -181,7 +181,7 @@ impl Sender {
         };
         let length = body.len();
         if lost > 0 {
-            let gap = Entry::gap(&new_id(), &format!("the tenant API could not record {lost} events"), SystemClock.now());
+            let gap = Entry::gap(&uuid::Uuid::new_v4().to_string(), &format!("the tenant API could not record {lost} events"), SystemClock.now());
             body.extend(gap.annotated(annotation::LOST, lost.to_string()).to_line());
         } else if body.pop().is_none() {
             return Outcome::Taken;
@@ -233,7 +233,11 @@ impl Queues {
     fn report_strangers(&mut self, account: &str, now: Timestamp, is_closing: bool) {
         let is_due = |(_, since): &mut (u64, Timestamp)| is_closing || now.since(*since) >= COUNT_EVERY;
         let Some((count, received)) = self.of(account).counted.take_if(is_due) else { return };
-        let event = Entry { received, response_status: Some(EntryStatus::new(401)), ..Entry::new(&new_id(), User::anonymous(), "flood", now) };
+        let event = Entry {
+            received,
+            response_status: Some(EntryStatus::new(401)),
+            ..Entry::new(&uuid::Uuid::new_v4().to_string(), User::anonymous(), "flood", now)
+        };
         let event = event.annotated(annotation::COUNT, count.to_string()).annotated(annotation::MESSAGE, "without a valid key");
         self.push(account, Class::Change, &event.to_line());
     }
@@ -261,10 +265,6 @@ impl Queues {
         }
         true
     }
-}
-
-pub(super) fn new_id() -> String {
-    uuid::Uuid::new_v4().to_string()
 }
 
 #[cfg(test)]

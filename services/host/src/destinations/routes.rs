@@ -23,7 +23,7 @@ use wheelhouse_kinds::fleet::tenant_namespace;
 use wheelhouse_meta::Status;
 use wheelhouse_store::Store;
 
-use super::source::{new_id, secrets};
+use super::source::secrets;
 use crate::host::Host;
 use crate::peer_calls::Refusal;
 use crate::replica::Replica;
@@ -69,7 +69,7 @@ fn decode<T: DeserializeOwned>(body: &[u8]) -> Result<T, Box<Status>> {
 
 async fn test(host: &Host, namespace: &str, Test { destination, user }: Test) -> Result<Value, Box<Status>> {
     let Some(outlets) = host.outlets().filter(|_| !host.audit.is_off()) else { return Err(host.audit.no_logs()) };
-    let entry = Entry::new(&new_id(), User { name: user, ..User::default() }, "test", SystemClock.now());
+    let entry = Entry::new(&uuid::Uuid::new_v4().to_string(), User { name: user, ..User::default() }, "test", SystemClock.now());
     let entry = entry.annotated(annotation::MESSAGE, format!("a test of destination {}", destination.name));
     let sent = match secrets(host, namespace, &destination) {
         Ok(secrets) => outlets.test(namespace, &destination, &secrets, &entry).await,

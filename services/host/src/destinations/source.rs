@@ -83,7 +83,8 @@ impl Log for HostedLog {
             Verdict::Known => Ok(()),
             Verdict::TooSoon => Err("the notification was resolved a moment ago".to_owned()),
             Verdict::Send => {
-                let entry = Entry::notification(&new_id(), FAILING, is_firing, message, now).annotated(DESTINATION, destination);
+                let entry =
+                    Entry::notification(&uuid::Uuid::new_v4().to_string(), FAILING, is_firing, message, now).annotated(DESTINATION, destination);
                 self.append_to_account(entry).await.inspect_err(|_| sent.release(&key))
             }
         }
@@ -115,12 +116,8 @@ pub(super) fn secrets(host: &Host, namespace: &str, destination: &Destination) -
     secrets.map_err(|_| "a host failed to decrypt the destination's secrets; replace the destination, or ask the operator".to_owned())
 }
 
-pub(super) fn new_id() -> String {
-    uuid::Uuid::new_v4().to_string()
-}
-
 fn gap(loss: &Loss) -> Entry {
-    let gap = Entry::gap(&new_id(), &loss.message, SystemClock.now()).annotated(DESTINATION, loss.destination.as_str());
+    let gap = Entry::gap(&uuid::Uuid::new_v4().to_string(), &loss.message, SystemClock.now()).annotated(DESTINATION, loss.destination.as_str());
     loss.events.iter().fold(gap, |gap, events| gap.annotated(annotation::LOST, events.to_string()))
 }
 
