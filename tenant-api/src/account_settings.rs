@@ -104,7 +104,7 @@ pub(crate) async fn write<T>(
     Err(Problem::too_many("other requests are changing the account's settings; try again", 1))
 }
 
-/// The settings as the account's log shows them. A client secret is a short hash of its ciphertext, which only tells that it has changed.
+/// The settings as the account's log shows them. A client secret is a short hash of its ciphertext, which only shows that it has changed.
 fn recorded(settings: &AccountSettingsSpec) -> Value {
     let providers = settings.providers.iter().cloned().map(|mut provider| {
         if let Some(login) = provider.login.as_mut().filter(|login| !login.sealed_client_secret.is_empty()) {

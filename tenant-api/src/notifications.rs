@@ -11,7 +11,7 @@ use crate::auth::Caller;
 use crate::pages::{Items, Page};
 use crate::problem::Problem;
 
-/// They tell of the audit log, which viewers cannot read.
+/// They reveal events of the audit log, which viewers cannot read.
 const FOR_AUDITORS: [&str; 2] = ["OperatorAccess", "AuditGap"];
 
 /// Those that the caller may see, by ID.

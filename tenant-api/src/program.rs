@@ -14,7 +14,7 @@ use crate::config::Config;
 use crate::state::App;
 use crate::{router, serve};
 
-/// For the last batch of audit events. What else runs beside the requests needs no time to end.
+/// For the last batch of audit events. Other background tasks stop at once.
 const GRACE: Duration = Duration::from_secs(1);
 
 /// How long the system control plane may have nobody to serve a request before its tenant is told. An election takes a second, a restart a few.

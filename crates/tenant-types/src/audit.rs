@@ -333,7 +333,7 @@ fn kubeconfig_id(user: &str) -> Option<&str> {
     Some(user.strip_prefix("tenant:")?.split_once(':')?.1)
 }
 
-/// Names the author of a request. `creator` created the kubeconfig that `user` stands for.
+/// Names the author of a request. `creator` created the kubeconfig of `user`.
 fn describe_author(user: &str, creator: Option<&str>, impersonated: Option<&str>) -> String {
     let author = creator.zip(kubeconfig_id(user)).map_or_else(|| user.to_owned(), |(creator, id)| format!("{creator} (kubeconfig {id})"));
     impersonated.iter().fold(author, |author, other| format!("{author} as {other}"))

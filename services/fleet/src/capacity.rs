@@ -38,7 +38,7 @@ impl Machine {
     }
 }
 
-/// The small replicas that the host takes before it is full or short of memory. 0 exactly if placement gives it none now.
+/// The small replicas that the host takes before it is full or short of memory. 0 exactly if placement would skip it now.
 pub fn room(host: &Host) -> u64 {
     if facts(host).is_some_and(|facts| facts.takes_replicas && !facts.evacuates) { room_when_ready(host).max(1) } else { 0 }
 }

@@ -293,7 +293,7 @@ impl Host {
         })
     }
 
-    /// The running replicas of one cluster, without a look at the others.
+    /// The running replicas of one cluster, without scanning the others.
     pub(crate) fn replicas_of(&self, cluster: &ClusterId) -> Vec<Arc<Replica>> {
         let (replicas, prefix) = (self.replicas.lock(), format!("{cluster}-"));
         let named = replicas.range(prefix.clone()..).take_while(|(name, _)| name.starts_with(&prefix));

@@ -42,7 +42,7 @@ pub(super) struct Call {
     pub changes: Map<String, Value>,
     pub changed_access: bool,
     pub is_admitted_change: bool,
-    /// A poll that an earlier event stands for.
+    /// A poll that an earlier event already covers.
     pub is_repeated: bool,
     is_authenticated: bool,
     /// The title of its problem. The detail can quote the body.

@@ -148,7 +148,7 @@ pub(crate) fn refused(problem: &Problem) {
     with(|call| call.refusal = Some(problem.detail.clone()));
 }
 
-/// A key was refused. Its id names an account, but anybody can make one up.
+/// A key was refused. Its id names an account, but any client can invent one.
 pub(crate) async fn refused_key(app: &App, id: &str, problem: &Problem) {
     let Some(account) = id.get(..TENANT_ID_LENGTH).filter(|_| CURRENT.try_with(|_| ()).is_ok()) else { return };
     let tenants = app.system.api(fleet::GROUP, fleet::VERSION, "tenants", "");

@@ -35,7 +35,7 @@ const MAX_BYTES: usize = 512 << 10;
 const MAX_TOTAL_BYTES: usize = 64 << 20;
 const MIN_BYTES: usize = 16 << 10;
 
-/// Anonymous calls about one account that get an event each: per second, and in a burst. Anybody can send them.
+/// Anonymous calls about one account that get an event each: per second, and in a burst. Any client can send them.
 const STRANGERS: (f64, f64) = (1.0, 60.0);
 
 /// The others are counted in one event this often.
@@ -166,7 +166,7 @@ impl Sender {
             self.queues.lock().report_strangers(&account, SystemClock.now(), is_closing);
             let outcomes = [self.send(&account, Class::Change).await, self.send(&account, Class::Read).await];
             pause = if outcomes.contains(&Outcome::Failed) { PAUSE.after(pause) } else { PAUSE.first };
-            if self.queues.lock().rest(&account, outcomes.contains(&Outcome::Declined)) {
+            if self.queues.lock().release_if_idle(&account, outcomes.contains(&Outcome::Declined)) {
                 self.tasks.send_modify(|count| *count -= 1);
                 return;
             }
@@ -254,7 +254,7 @@ impl Queues {
     }
 
     /// Whether the account's task ends. A loss that was declined waits for the account's next event.
-    fn rest(&mut self, account: &str, was_declined: bool) -> bool {
+    fn release_if_idle(&mut self, account: &str, was_declined: bool) -> bool {
         let queue = self.of(account);
         if !queue.changes.is_empty() || !queue.reads.is_empty() || queue.counted.is_some() || (queue.lost > 0 && !was_declined) {
             return false;

@@ -34,7 +34,7 @@ fn a_tenant_sees_who_did_what_and_undoes_it() {
 
     the_console_names_the_key_and_its_command_brings_the_deployment_back(&own, &second, &kubectl);
     the_accounts_log_has_changes_logins_and_refusals(&own, &second);
-    assert!(!json!(events(&other.api, "/v1/audit")).to_string().contains(&own.id), "another account's log has none of it");
+    assert!(!json!(events(&other.api, "/v1/audit")).to_string().contains(&own.id), "another account's log does not mention this account");
     the_operator_sees_the_change_and_the_metrics(&company, &second);
     follow_prints_the_newest_and_waits(&own);
     owners_set_the_policy(&own);

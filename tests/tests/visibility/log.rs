@@ -109,7 +109,7 @@ fn suspension_empties_the_spools(service: &Service, tenant: &Tenant, cluster: &H
 
 #[test]
 #[ignore = "takes a minute"]
-fn host_that_burns_just_after_a_deletion_hides_nothing_and_a_move_is_no_gap() {
+fn host_that_burns_just_after_a_deletion_hides_nothing_and_a_move_is_not_a_gap() {
     let service = Service::start();
     let tenant = service.tenant("acme");
     let (cluster, api) = (create(&tenant, "shop").https(), tenant.api());

@@ -79,7 +79,7 @@ fn control_plane_groups(file: &Path) -> Vec<Value> {
     groups
 }
 
-/// The job that the Prometheus operator makes of a ServiceMonitor, with the cluster's endpoint in place of the Service's.
+/// The job that the Prometheus operator generates from a ServiceMonitor, with the cluster's endpoint in place of the Service's.
 fn job(monitor: &Value, cluster: &Https, token: &str) -> Value {
     let endpoint = &monitor["endpoints"][0];
     let relabeling = &endpoint["relabelings"][0];

@@ -1,4 +1,4 @@
-//! An audit policy as people save it, in YAML or JSON.
+//! An audit policy as users save it, in YAML or JSON.
 
 use serde_json::Value;
 

@@ -99,7 +99,7 @@ impl Event {
         wants_all || (self.marks.notification.is_some() && sends(Topic::Notifications) && is_covered())
     }
 
-    /// Whether a failed delivery made this event. Its own loss makes no further one.
+    /// Whether a failed delivery caused this event. Losing it causes no further event.
     pub fn is_about_delivery(&self) -> bool {
         self.marks.destination.is_some() || self.marks.notification.as_deref() == Some(FAILING)
     }
@@ -127,7 +127,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn marks_are_read_from_the_events_that_the_service_makes() {
+    fn marks_are_read_from_the_events_that_the_service_creates() {
         let Event { marks, time, .. } = event(1, &notification("down"));
         let read = [marks.notification, marks.state, marks.message, marks.cluster].map(Option::unwrap);
         assert_eq!((read, time), (["ClusterDown", "firing", "down", "shop"].map(String::from), NOON));

@@ -29,7 +29,7 @@ pub(crate) struct Piece {
     pub bytes: u64,
     /// By the bucket's clock. `None` for a segment that was not listed, and may not exist.
     pub written: Option<Timestamp>,
-    /// The sequence after its last event, and its times. For a segment, only its successor's name or its body tells them.
+    /// The sequence after its last event, and its times. For a segment, they are only in its body and its successor's name.
     pub extent: Option<(u64, Times)>,
 }
 

@@ -12,7 +12,7 @@
 //!   merge has deleted. It then acknowledges nothing, and readers prefer the merged object.
 //! - **A listing may lag, by less than 30 minutes.** Readers and leaders follow the chain from the last listed segment. Merged segments are
 //!   deleted only after that time, and the newest segment never.
-//! - **No loss is silent.** A [`Loss`] becomes an event, and a reader is told of [`Missing`] sequences.
+//! - **No loss is silent.** A [`Loss`] becomes an event, and a reader reports [`Missing`] sequences.
 //! - **An event is compressed once**, in a *block*, which the leader and merges copy. The sequence annotation is added when it is read.
 //!
 //! # Formats
@@ -40,7 +40,7 @@
 //!
 //! # When the bucket loses objects
 //!
-//! A leader notices it when a spool was told that more is stored than the log has, or when the last segment is missing or corrupt. It records a
+//! A leader notices it when a spool has an acknowledgement for more than the log has, or when the last segment is missing or corrupt. It records a
 //! loss. If it no longer knows the last sequence, it continues at the time in microseconds, because receivers drop sequences that they have seen.
 //! Sequences can still repeat in between, if the first spool to send to a new leader was never acknowledged.
 

@@ -89,7 +89,7 @@ pub struct Reader {
 struct Scan<'a> {
     filter: Filter<'a>,
     is_backwards: bool,
-    /// Forwards, the next sequence to look at. Backwards, the one after it.
+    /// Forwards, the next sequence to read. Backwards, the one after it.
     cursor: u64,
     missing: Option<Missing>,
     scanned: usize,
@@ -252,7 +252,7 @@ impl Reader {
         Ok(Some(segment))
     }
 
-    /// Notes what a segment's body tells: its extent, and the name of its successor.
+    /// Notes a segment's extent and the name of its successor, from its body.
     fn note(&mut self, index: usize, segment: &Segment) {
         let Object::Segment(name) = self.pieces[index].object else { return };
         let next = segment.successor(name);

@@ -1,6 +1,6 @@
 //! `wheelhouse cluster monitoring`: values for the Helm chart kube-prometheus-stack.
 //!
-//! The chart looks for pods of the scheduler, the controller manager, etcd and kube-proxy, and there are none. Its monitor of the API server cannot
+//! The chart looks for pods of the scheduler, the controller manager, etcd and kube-proxy, which do not exist. Its monitor of the API server cannot
 //! send query parameters. So these monitors are off, and three others scrape the Service `kubernetes` under the job names that the rules expect.
 
 use serde_json::{Value, json};

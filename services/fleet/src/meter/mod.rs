@@ -1,7 +1,7 @@
 //! The reconciler that keeps each account's `Meter`. Its key is the tenant's id, also after the tenant is deleted.
 //!
 //! ```text
-//! Clusters, NodeGroups ─▶ levels ─▶ differ from the Meter's? ─▶ settle, set the levels, write if nobody else has
+//! Clusters, NodeGroups ─▶ levels ─▶ differ from the Meter's? ─▶ settle, set the levels, write conditionally
 //!                         a new month ─▶ create its Meter with the open rows; readers end the old one at midnight
 //! ```
 //!

@@ -19,7 +19,7 @@ pub const QUIET: Duration = Duration::from_secs(600);
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Step {
     /// Nothing until an object changes.
-    Rest,
+    Idle,
     Wait(Timestamp),
     /// Send this, then record it.
     Send(NotificationSpec),
@@ -48,19 +48,19 @@ pub(super) fn decide(view: &View, key: &Key, now: Timestamp, since: &mut Option<
     let last = view.get::<Notification>(&key.namespace, &key.name);
     let tenant = tenant_of_namespace(&key.namespace).and_then(|id| view.get::<Tenant>("", id));
     if tenant.is_none_or(|tenant| tenant.is_deleting()) {
-        return if last.is_some() { Step::Forget } else { Step::Rest };
+        return if last.is_some() { Step::Forget } else { Step::Idle };
     }
     let quiet_until = last.as_ref().and_then(|last| last.spec.sent_at.as_ref()).map_or(now, |at| timestamp(at).plus(QUIET));
     let not_before = |at: Timestamp, step: Step| if now < at { Step::Wait(at) } else { step };
     // Hosts record what has no end, such as an operator's access.
     let Some((kind, subject)) = Kind::of_object(&key.name) else {
-        return if last.is_some() { not_before(quiet_until, Step::Forget) } else { Step::Rest };
+        return if last.is_some() { not_before(quiet_until, Step::Forget) } else { Step::Idle };
     };
     let seen = kind.observe(view, &key.namespace, subject, now);
     let sent_at = Some(api_time(now));
     let fired = last.as_ref().map(|last| &last.spec).filter(|spec| spec.firing);
     match (seen.finding, fired) {
-        (Finding::Present(_) | Finding::Unknown | Finding::Later(_), Some(_)) => Step::Rest,
+        (Finding::Present(_) | Finding::Unknown | Finding::Later(_), Some(_)) => Step::Idle,
         (Finding::Present(message), None) => {
             let held_until = since.insert(began.unwrap_or(now)).plus(kind.hold());
             let (name, object) = (kind.name().to_owned(), kind.path(subject));
@@ -72,6 +72,6 @@ pub(super) fn decide(view: &View, key: &Key, now: Timestamp, since: &mut Option<
         }
         (_, None) if last.is_some() => not_before(quiet_until, Step::Forget),
         (Finding::Later(at), None) => Step::Wait(at),
-        (Finding::Absent(_) | Finding::Unknown, None) => Step::Rest,
+        (Finding::Absent(_) | Finding::Unknown, None) => Step::Idle,
     }
 }

@@ -102,7 +102,7 @@ impl Driver {
         let last = view.get::<Notification>(&key.namespace, &key.name);
         let mut due = None;
         let result = match step {
-            Step::Rest => Ok(0),
+            Step::Idle => Ok(0),
             Step::Wait(at) => {
                 due = Some(at);
                 Ok(0)

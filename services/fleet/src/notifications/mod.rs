@@ -1,4 +1,4 @@
-//! Tells tenants when a problem of theirs begins and ends.
+//! Notifies tenants when a problem of theirs begins and ends.
 //!
 //! ```text
 //! Cluster, NodeGroup, ApiKey ─▶ observe ─▶ decide ─▶ event in the account's log ─▶ Notification object

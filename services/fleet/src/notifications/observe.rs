@@ -41,7 +41,7 @@ pub(super) enum Finding {
     Absent(&'static str),
     /// It begins at this time.
     Later(Timestamp),
-    /// The cluster is down, so its last state stands.
+    /// The cluster is down, so its last state is kept.
     Unknown,
 }
 

@@ -54,7 +54,7 @@ impl World {
     fn step(&mut self, name: &str, second: i64) -> String {
         let key = Key::new(NAMESPACE, name);
         match decide(&self.view, &key, Timestamp::from_secs(second), &mut self.since) {
-            Step::Rest => "rest".to_owned(),
+            Step::Idle => "idle".to_owned(),
             Step::Wait(at) => format!("wait until {}", at.as_secs()),
             Step::Send(spec) => {
                 self.put(NOTIFICATIONS, "Notification", key, &json!(spec), &Value::Null);
@@ -96,7 +96,7 @@ fn problem_that_ends_within_two_minutes_is_not_sent() {
     world.ready("False", "NoQuorum");
     assert_eq!(world.down(0), "wait until 120");
     world.ready("True", "Proven");
-    assert_eq!(world.down(60), "rest");
+    assert_eq!(world.down(60), "idle");
     world.ready("False", "NoQuorum");
     assert_eq!(world.down(100), "wait until 220");
 }
@@ -106,7 +106,7 @@ fn flapping_sends_once_in_ten_minutes_and_ends_with_the_last_state() {
     let mut world = World::fired();
     for second in [130, 300, 500] {
         world.ready("False", "NoQuorum");
-        assert_eq!(world.down(second), "rest");
+        assert_eq!(world.down(second), "idle");
         world.ready("True", "Proven");
         assert_eq!(world.down(second + 1), "wait until 720");
     }
@@ -119,10 +119,10 @@ fn flapping_sends_once_in_ten_minutes_and_ends_with_the_last_state() {
 #[test]
 fn new_leader_resolves_what_the_old_one_sent_and_leaves_nothing_behind() {
     let mut world = World { since: None, ..World::fired() };
-    assert_eq!(world.down(5000), "rest");
+    assert_eq!(world.down(5000), "idle");
     world.ready("False", "Suspended");
     assert_eq!(world.down(5000), "resolved clusters/shop: the cluster is suspended");
-    assert_eq!([5001, 5600, 5601].map(|second| world.down(second)), ["wait until 5600", "forget", "rest"]);
+    assert_eq!([5001, 5600, 5601].map(|second| world.down(second)), ["wait until 5600", "forget", "idle"]);
 }
 
 #[test]
@@ -134,7 +134,7 @@ fn deleted_cluster_resolves_and_a_deleted_account_is_not_notified() {
 
     let mut world = World::fired();
     world.view.apply(ObjectRef { resource: TENANTS, key: Key::cluster("t") }, None);
-    assert_eq!([720, 721].map(|second| world.down(second)), ["forget", "rest"]);
+    assert_eq!([720, 721].map(|second| world.down(second)), ["forget", "idle"]);
 }
 
 #[test]
@@ -181,7 +181,7 @@ fn key_fires_a_week_before_it_expires_unless_it_is_a_login_or_short_lived() {
         let spec = json!({"user": user, "created": api_time(Timestamp::from_secs(0)), "expiresAt": api_time(Timestamp::from_secs(life))});
         world.put(API_KEYS, "ApiKey", Key::new(NAMESPACE, name), &spec, &Value::Null);
     }
-    assert_eq!(["keyexpiring.login", "keyexpiring.job"].map(|name| world.step(name, 0)), ["rest"; 2]);
+    assert_eq!(["keyexpiring.login", "keyexpiring.job"].map(|name| world.step(name, 0)), ["idle"; 2]);
     assert_eq!(world.step("keyexpiring.ci", 0), format!("wait until {}", 23 * DAY));
     assert_eq!(world.step("keyexpiring.ci", 23 * DAY), "firing api-keys/ci: API key ci expires at 1970-01-31T00:00:00Z");
 }

@@ -1,4 +1,4 @@
-//! What one leader leaves to the next: a small record beside the cluster's log.
+//! What one leader saves for the next: a small record next to the cluster's log.
 //!
 //! A deposed leader may overwrite it with an older value. That repeats events or a Gap, and loses nothing.
 

@@ -78,7 +78,7 @@ impl Route {
         *self.hosts.lock() = hosts;
     }
 
-    /// Tells the leader that a replica has left nothing behind.
+    /// Reports to the leader that a replica's spool is empty.
     pub async fn report_emptied(&self, replica: ReplicaId) -> Result<(), String> {
         self.call(EMPTIED, replica.to_string().into()).await.map(drop)
     }

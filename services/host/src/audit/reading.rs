@@ -34,7 +34,7 @@ const FOLLOW_PAUSE: Duration = Duration::from_millis(500);
 pub(super) struct Gates(Mutex<BTreeMap<Owner, Weak<Gate>>>);
 
 pub(super) struct Gate {
-    /// A follower holds none while it waits.
+    /// A follower does not hold one while it waits.
     pages: Semaphore,
     followers: Semaphore,
 }

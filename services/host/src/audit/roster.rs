@@ -1,4 +1,4 @@
-//! Tells the sequencers which replicas may hold events, so that losing one is a Gap and a clean move is not.
+//! Gives the sequencers the replicas that may hold events, so that losing one is a Gap and a clean move is not.
 //!
 //! | A replica | Result |
 //! |---|---|
@@ -24,7 +24,7 @@ use super::{Leading, Owner};
 /// Between polls of a former member's host, and between attempts while the bucket is away.
 const RETRY: Backoff = Backoff { first: Duration::from_millis(500), max: Duration::from_secs(30) };
 
-/// The shortest time between two surveys. An idle cluster has none.
+/// The shortest time between two surveys. An idle cluster is not surveyed.
 const SURVEY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// How long a stopping cluster waits for members to restart without clients and to empty their spools.

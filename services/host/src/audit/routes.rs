@@ -32,7 +32,7 @@ use crate::replica::Replica;
 
 const MAX_APPEND_BYTES: usize = 1 << 20;
 
-/// Events that nobody waits for, such as reads and refusals, leave the rest of a spool to changes.
+/// Events that no request waits for, such as reads and refusals, leave the rest of a spool to changes.
 const UNAWAITED_BYTES: u64 = ACCOUNT_SPOOL_BYTES / 2;
 
 const TENANTS: &str = "tenants";

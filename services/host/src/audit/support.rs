@@ -27,7 +27,7 @@ impl HostAudit {
         let _ = self.off.subscribe().wait_for(|is_off| *is_off).await;
     }
 
-    /// The answer to a request that needs a log, on a host that keeps none.
+    /// The answer to a request that needs a log, on a host that does not keep logs.
     pub(crate) fn no_logs(&self) -> Box<Status> {
         let cause = if self.is_off() { "its archive's bucket does not support conditional writes" } else { "its operator has not set up an archive" };
         Box::new(Status::failure(409, Reason::Conflict, format!("this service keeps no audit logs, because {cause}"), None))

@@ -41,7 +41,7 @@ impl Sink for Host {
     }
 }
 
-/// Sends this host's occurrences until stopped. Has no timer while none waits.
+/// Sends this host's occurrences until stopped. Runs no timer while the queue is empty.
 pub(crate) async fn run(host: Arc<Host>, mut stop: Stop) {
     stop.or(send_when_due(&host)).await;
     let waiting = host.notices.due(Timestamp::from_micros(i64::MAX));

@@ -167,7 +167,7 @@ impl<'a> Worker<'a> {
         if position.after.is_some() {
             self.move_to(page.after);
         } else {
-            // Not saved, so that a new destination makes no idle cluster upload.
+            // Not saved, so that an idle cluster does not upload for a new destination.
             self.skipped = page.after;
         }
         if page.is_last {

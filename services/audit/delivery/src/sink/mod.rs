@@ -1,4 +1,4 @@
-//! The protocols of destinations. Each sends one batch in one request, and says what a failure means.
+//! The protocols of destinations. Each sends one batch in one request, and classifies a failure.
 
 mod https;
 mod otlp;

@@ -75,7 +75,7 @@ impl Printer for Changes {
     }
 }
 
-/// `Changed deployment.apps/shop/web by kubectl-edit; author: acme:ada`. A deletion has no field manager, and a controller is no author.
+/// `Changed deployment.apps/shop/web by kubectl-edit; author: acme:ada`. A deletion has no field manager, and controllers are not authors.
 fn headline(change: &Change) -> String {
     let parts = [(" by ", change.by.join(", ")), ("; author: ", change.author_names())];
     let by: String = parts.into_iter().filter(|(_, names)| !names.is_empty()).map(|(word, names)| format!("{word}{names}")).collect();

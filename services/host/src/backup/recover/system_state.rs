@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn recovery_reseals_the_destinations_and_a_rehearsal_has_none() {
+    fn recovery_reseals_the_destinations_and_a_rehearsal_drops_them() {
         let (now, [old, new]) = (SystemClock.now(), [(); 2].map(|()| SealingKey::generate().unwrap()));
         let (mut all, mut siem) = (Destinations::empty("a"), Destination::default());
         siem.seal(&Secrets { secret: "hunter2".into(), ..Secrets::default() }, "tenant-a", &old).unwrap();
