@@ -25,7 +25,7 @@ use wheelhouse_runtime::trace_context;
 use crate::auth::Caller;
 use crate::problem::Problem;
 use crate::state::App;
-use crate::{account_settings, cluster_tokens, clusters};
+use crate::{account_settings, cluster_tokens, clusters, starting};
 
 /// The group that is bound to cluster-admin in every cluster.
 pub const ADMINS_GROUP: &str = "wheelhouse:cluster-admins";
@@ -52,10 +52,7 @@ pub async fn bundle(app: &App, cluster: &Cluster) -> Result<ClusterBundle, Probl
         .find(&bundle_secret(cluster))
         .await
         .map_err(|error| Problem::from_client("cluster", cluster.name(), &error))?;
-    let Some(secret) = secret else {
-        let detail = format!("cluster {:?} is still being created; wait with `wheelhouse cluster get {} --wait`", cluster.name(), cluster.name());
-        return Err(Problem::conflict(detail));
-    };
+    let Some(secret) = secret else { return Err(Problem::conflict(starting::message(cluster))) };
     let sealed = secret["data"]["bundle"].as_str().and_then(|text| STANDARD.decode(text).ok());
     let sealed = sealed.ok_or_else(|| Problem::internal("the cluster's key bundle is damaged"))?;
     if let Ok(bundle) = ClusterBundle::unwrap(&sealed, &cluster.cluster_id(), &app.operator_key) {
@@ -102,18 +99,24 @@ async fn hosts_take_tokens(app: &App) -> Result<bool, Problem> {
 
 /// A connection to a cluster, with its credential.
 pub(crate) struct Connection {
-    transport: HttpsTransport,
+    transport: Arc<dyn Transport>,
     /// `None` if the transport has this service's certificate.
     authorization: Option<HeaderValue>,
 }
 
 impl Connection {
-    /// Fails with 403 if the cluster does not allow the caller's address.
+    /// Fails with 403 if the cluster does not allow the caller's address. A cluster that has no role bindings yet answers 409.
     pub async fn as_caller(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Self, Problem> {
         caller.check_address(cluster)?;
-        if !caller.has_role_key() && !hosts_take_tokens(app).await? {
-            return Self::as_service(app, cluster, bundle, "");
-        }
+        let connection = if caller.has_role_key() || hosts_take_tokens(app).await? {
+            Self::with_token(app, caller, cluster, bundle)?
+        } else {
+            Self::as_service(app, cluster, bundle, "")?
+        };
+        Ok(Self { transport: starting::guard(cluster, connection.transport), authorization: connection.authorization })
+    }
+
+    fn with_token(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Self, Problem> {
         let (token, _) = cluster_tokens::seal(caller, cluster, bundle, app.clock.now())?;
         let mut authorization = HeaderValue::from_str(&format!("Bearer {token}")).expect("a token is base64url");
         authorization.set_sensitive(true);
@@ -137,18 +140,19 @@ impl Connection {
     }
 
     pub fn into_client(self) -> Client {
-        let client = Client::new(Arc::new(self.transport)).user_agent("wheelhouse-api").traced(trace_context::current);
+        let client = Client::new(self.transport).user_agent("wheelhouse-api").traced(trace_context::current);
         self.authorization.into_iter().fold(client, |client, value| client.header(AUTHORIZATION, value))
     }
 }
 
 type Certified = (Vec<CertificateDer<'static>>, PrivateKeyDer<'static>);
 
-fn transport(app: &App, cluster: &Cluster, bundle: &ClusterBundle, prefix: &str, identity: Option<Certified>) -> Result<HttpsTransport, Problem> {
+fn transport(app: &App, cluster: &Cluster, bundle: &ClusterBundle, prefix: &str, identity: Option<Certified>) -> Result<Arc<dyn Transport>, Problem> {
     let roots = certificates(&bundle.trusted_cas(), "failed to parse the cluster's CA")?;
     let target = Target { address: app.internal_endpoint.clone(), server_name: format!("{prefix}{}.{}", cluster.cluster_id(), app.base_domain) };
     let transport = HttpsTransport::new(target, TlsOptions { roots, identity });
-    transport.map_err(|error| Problem::internal(format!("failed to set up the connection to the cluster: {error}")))
+    let transport = transport.map_err(|error| Problem::internal(format!("failed to set up the connection to the cluster: {error}")))?;
+    Ok(Arc::new(transport))
 }
 
 fn certificates(pem: &str, failure: &str) -> Result<Vec<CertificateDer<'static>>, Problem> {

@@ -61,6 +61,7 @@ mod record;
 mod rejections;
 mod routes;
 pub mod serve;
+mod starting;
 pub mod state;
 pub mod tenants;
 mod upgrades;

@@ -103,6 +103,7 @@ impl Problem {
                 "the `continue` token is not from this list; list again from the first page",
             ),
             404 => Self::not_found(what, name),
+            409 if error.reason() == crate::starting::REASON => Self::conflict(error.to_string()),
             409 if error.is_already_exists() => Self::conflict(format!("{what} {name:?} already exists")),
             409 => Self::conflict(format!("another request changed {what} {name:?} at the same time; try again")),
             422 => match error {
