@@ -5,6 +5,8 @@
 //!                                                                └─ a change waits until its RequestReceived is on a replica's disk
 //! ```
 //!
+//! The response waits for the last event too, briefly; see sender.rs.
+//!
 //! The call is task-local, so the code that REST, console and GitOps share reports what it did without knowing who called it. No handler can
 //! skip the wait, because it is part of the check of the caller's role. Outside a request these functions do nothing.
 
@@ -32,8 +34,8 @@ use wheelhouse_runtime::trace_context::{self, TRACEPARENT};
 
 use self::call::{Call, Origin};
 use self::route::{Effect, Target};
-use self::sender::Class;
 pub(crate) use self::sender::Sender;
+use self::sender::{Class, Queued};
 use crate::auth::{Caller, TENANT_ID_LENGTH};
 use crate::problem::Problem;
 use crate::state::App;
@@ -63,6 +65,7 @@ struct Ending {
     route: String,
     started: Instant,
     code: u16,
+    is_recorded: bool,
 }
 
 /// Middleware. It must see a response while that still carries its [`Problem`].
@@ -87,9 +90,13 @@ pub(crate) async fn observe(State(app): State<App>, request: Request, next: Next
         Call::new(Target::of(if is_read { "GET" } else { method }, &route, &parameters), &origin, app.clock.now())
     };
     let current = Arc::new(Current { app, call: Mutex::new(call) });
-    let mut ending = Ending { current: Arc::clone(&current), span: span.clone(), method, route, started: Instant::now(), code: CLIENT_LEFT };
+    let mut ending =
+        Ending { current: Arc::clone(&current), span: span.clone(), method, route, started: Instant::now(), code: CLIENT_LEFT, is_recorded: false };
     let response = CURRENT.scope(current, next.run(Request::from_parts(parts, body))).instrument(span).await;
     ending.end_with(&response);
+    if let Some(event) = ending.record() {
+        event.attempted().await;
+    }
     response
 }
 
@@ -100,10 +107,23 @@ impl Ending {
             self.current.call.lock().fail(problem);
         }
     }
+
+    /// Queues the call's last event, once.
+    fn record(&mut self) -> Option<Queued> {
+        let (app, call) = (&self.current.app, self.current.call.lock());
+        if std::mem::replace(&mut self.is_recorded, true) || call.account.is_empty() || (call.is_repeated && self.code < 400) {
+            return None;
+        }
+        if call.class() == Class::Change {
+            call.log(self.code);
+        }
+        Some(app.account_log.queue(&call.account, call.class(), &call.completed(self.code, app.clock.now())))
+    }
 }
 
 impl Drop for Ending {
     fn drop(&mut self) {
+        self.record();
         let (app, call) = (&self.current.app, self.current.call.lock());
         let (code, labels) = (self.code.to_string(), [("method", self.method), ("route", self.route.as_str())]);
         let counted = [labels[0], labels[1], ("code", code.as_str())];
@@ -111,13 +131,6 @@ impl Drop for Ending {
         let help = "Time until the tenant API starts a response. Some requests wait for a change on purpose.";
         app.metrics.histogram("wheelhouse_api_request_duration_seconds", help, &SECONDS, &labels).observe(self.started.elapsed().as_secs_f64());
         self.span.record("account", call.account.as_str()).record("cluster", call.target.cluster.as_str()).record("status", self.code);
-        if call.account.is_empty() || (call.is_repeated && self.code < 400) {
-            return;
-        }
-        if call.class() == Class::Change {
-            call.log(self.code);
-        }
-        app.account_log.queue(&call.account, call.class(), &call.completed(self.code, app.clock.now()));
     }
 }
 

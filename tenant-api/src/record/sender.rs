@@ -2,6 +2,9 @@
 //!
 //! Each account has its own queue, with a task while it is not empty. Changes and reads have separate room here and in the spool, so a flood of
 //! reads costs only reads of the same account. What does not fit is counted, and the count becomes a `Gap`.
+//!
+//! This process has no disk, so nothing would report the queues that a kill destroys. A call therefore waits for one attempt to send its event,
+//! before it responds and before it revokes. Calls share a batch (group commit), and none waits while the account's log fails.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -10,7 +13,7 @@ use std::time::Duration;
 
 use axum::http::Method;
 use parking_lot::Mutex;
-use tokio::sync::watch;
+use tokio::sync::{Notify, oneshot, watch};
 use wheelhouse_access::User;
 use wheelhouse_access::audit::{Entry, EntryStatus, annotation};
 use wheelhouse_base::{Backoff, Clock, SystemClock, Timestamp};
@@ -22,7 +25,10 @@ use super::route::Effect;
 use crate::limits::Buckets;
 use crate::problem::Problem;
 
-/// Between two batches. The first value is also what a killed process can lose.
+/// The longest that a call waits for a queued event to be sent.
+const MAX_WAIT: Duration = Duration::from_secs(1);
+
+/// After a batch that has failed. The first value also paces a task that has only counts to report.
 const PAUSE: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(5) };
 
 /// The client repeats a request for ten seconds while the system cluster has no leader.
@@ -62,6 +68,9 @@ pub(crate) struct Sender {
     lost: Counter,
 }
 
+/// An event that was given to a queue. The receiver fails when the call may continue.
+pub(super) struct Queued(oneshot::Receiver<()>);
+
 #[derive(Default)]
 struct Queues {
     by_account: HashMap<String, Queue>,
@@ -77,6 +86,10 @@ struct Queue {
     lost: u64,
     /// Strangers' calls that have no event yet, and when the first came.
     counted: Option<(u64, Timestamp)>,
+    /// Dropped after the next attempt.
+    waiting: Vec<oneshot::Sender<()>>,
+    pushed: Arc<Notify>,
+    is_failing: bool,
     has_task: bool,
 }
 
@@ -109,7 +122,7 @@ impl Sender {
                 return stored;
             }
         }
-        self.queue(account, Class::Change, event);
+        self.queue(account, Class::Change, event).attempted().await;
         Ok(())
     }
 
@@ -127,14 +140,17 @@ impl Sender {
     }
 
     /// Never waits.
-    pub(super) fn queue(self: &Arc<Self>, account: &str, class: Class, event: &Entry) {
+    pub(super) fn queue(self: &Arc<Self>, account: &str, class: Class, event: &Entry) -> Queued {
         let is_counted = class == Class::Stranger && self.strangers.take(account.to_owned(), event.time).is_err();
         let line = if is_counted { Vec::new() } else { event.to_line() };
+        let (waiter, queued) = oneshot::channel();
         let mut queues = self.queues.lock();
         if is_counted {
             queues.of(account).counted.get_or_insert((0, event.time)).0 += 1;
         } else if !queues.push(account, class, &line) {
             self.lost.increment();
+        } else if !queues.of(account).is_failing {
+            queues.of(account).waiting.push(waiter);
         }
         // A call can end while the runtime does.
         if let Ok(runtime) = tokio::runtime::Handle::try_current()
@@ -143,6 +159,7 @@ impl Sender {
             self.tasks.send_modify(|count| *count += 1);
             runtime.spawn(Arc::clone(self).run(account.to_owned()));
         }
+        Queued(queued)
     }
 
     pub(super) fn is_repeated_poll(&self, key: &str, cluster: &str) -> bool {
@@ -161,14 +178,22 @@ impl Sender {
     async fn run(self: Arc<Self>, account: String) {
         let mut pause = PAUSE.first;
         loop {
-            tokio::time::sleep(pause).await;
             let is_closing = self.is_closing.load(Ordering::Relaxed);
             self.queues.lock().report_strangers(&account, SystemClock.now(), is_closing);
+            let waiting = std::mem::take(&mut self.queues.lock().of(&account).waiting);
             let outcomes = [self.send(&account, Class::Change).await, self.send(&account, Class::Read).await];
-            pause = if outcomes.contains(&Outcome::Failed) { PAUSE.after(pause) } else { PAUSE.first };
+            let has_failed = outcomes.contains(&Outcome::Failed);
+            self.queues.lock().of(&account).set_failing(has_failed);
+            drop(waiting);
             if self.queues.lock().release_if_idle(&account, outcomes.contains(&Outcome::Declined)) {
                 self.tasks.send_modify(|count| *count -= 1);
                 return;
+            }
+            pause = if has_failed { PAUSE.after(pause) } else { PAUSE.first };
+            let pushed = Arc::clone(&self.queues.lock().of(&account).pushed);
+            tokio::select! {
+                () = tokio::time::sleep(pause) => {}
+                () = pushed.notified(), if !has_failed => {}
             }
         }
     }
@@ -206,7 +231,21 @@ impl Sender {
     }
 }
 
+impl Queued {
+    /// Returns once a replica has the event, or has failed to take it, and after [`MAX_WAIT`] at the latest.
+    pub(super) async fn attempted(self) {
+        let _ = tokio::time::timeout(MAX_WAIT, self.0).await;
+    }
+}
+
 impl Queue {
+    fn set_failing(&mut self, is_failing: bool) {
+        self.is_failing = is_failing;
+        if is_failing {
+            self.waiting.clear();
+        }
+    }
+
     fn lines(&mut self, class: Class) -> &mut Vec<u8> {
         if class == Class::Change { &mut self.changes } else { &mut self.reads }
     }
@@ -226,6 +265,7 @@ impl Queues {
             return false;
         }
         queue.lines(class).extend(line.iter().chain(b"\n"));
+        queue.pushed.notify_one();
         self.bytes += line.len() + 1;
         true
     }
@@ -277,7 +317,7 @@ mod tests {
 
     use super::*;
 
-    /// Answers with `status`, and keeps what it takes.
+    /// Answers with `status`, or hangs if that is 0, and keeps what it takes.
     #[derive(Default)]
     struct Replica {
         status: AtomicU16,
@@ -288,6 +328,9 @@ mod tests {
     impl Transport for Replica {
         async fn send(&self, request: Request<Bytes>) -> Result<Response<ResponseBody>, TransportError> {
             let status = self.status.load(Ordering::Relaxed);
+            if status == 0 {
+                return std::future::pending().await;
+            }
             if status == 204 {
                 let events = request.body().split(|byte| *byte == b'\n').map(|line| serde_json::from_slice::<Entry>(line).unwrap());
                 self.taken.lock().extend(events.map(|event| (request.uri().to_string(), event)));
@@ -345,6 +388,30 @@ mod tests {
         replica.status.store(204, Ordering::Relaxed);
         sender.close(TIMEOUT).await;
         assert_eq!([replica.count("acme", "delete"), replica.count("acme", "create"), replica.count("acme", "gap")], [2, 0, 0]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_revocation_and_a_read_reach_a_replica_at_once_even_during_a_flood() {
+        let ((replica, sender), began) = (start(204), tokio::time::Instant::now());
+        let stranger = Entry { time: SystemClock.now(), ..event("list") };
+        for _ in 0..100 {
+            sender.queue("acme", Class::Stranger, &stranger).attempted().await;
+        }
+        sender.announce("acme", Effect::Revocation, &event("delete")).await.unwrap();
+        assert_eq!(replica.count("acme", "delete"), 1);
+        sender.queue("acme", Class::Read, &event("get")).attempted().await;
+        assert_eq!((replica.count("acme", "get"), began.elapsed()), (1, Duration::ZERO));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_replica_that_hangs_delays_a_revocation_by_a_second_until_it_has_failed() {
+        let (_replica, sender) = start(0);
+        for seconds in [MAX_WAIT.as_secs(), 0] {
+            let began = tokio::time::Instant::now();
+            sender.announce("acme", Effect::Revocation, &event("delete")).await.unwrap();
+            assert_eq!(began.elapsed().as_secs(), seconds);
+            sender.close(TIMEOUT).await;
+        }
     }
 
     #[tokio::test]

@@ -5,6 +5,7 @@
 mod account;
 mod destinations;
 mod log;
+mod losses;
 mod metrics;
 mod operator;
 mod prometheus;
