@@ -18,13 +18,13 @@ use super::{SOON, annotation, create, until_event};
 const KEY: &[u8] = b"0123456789abcdefghijklmnopqrstuv";
 
 /// A service that may dial one listener.
-fn start() -> (Service, Webhook) {
+pub(super) fn start() -> (Service, Webhook) {
     let webhook = Webhook::start();
     let environment = vec![("WHEELHOUSE_EGRESS_ALLOW", webhook.address().to_owned())];
     (Service::start_with(Options { environment, ..Options::default() }), webhook)
 }
 
-fn add(api: &Https, destination: &Value) -> Answer {
+pub(super) fn add(api: &Https, destination: &Value) -> Answer {
     api.send(&Request::new("POST", "/v1/destinations", destination.to_string()))
 }
 
@@ -32,7 +32,7 @@ fn status(api: &Https, name: &str) -> Value {
     api.get(format!("/v1/destinations/{name}")).json()["status"].clone()
 }
 
-fn until_received(webhook: &Webhook, name: &str, what: &str, is_wanted: impl Fn(&Value) -> bool) -> Value {
+pub(super) fn until_received(webhook: &Webhook, name: &str, what: &str, is_wanted: impl Fn(&Value) -> bool) -> Value {
     until(what, SOON, || {
         let events = webhook.events(name);
         observe(|| format!("{} events, the last: {:?}", events.len(), events.last()));
@@ -40,7 +40,7 @@ fn until_received(webhook: &Webhook, name: &str, what: &str, is_wanted: impl Fn(
     })
 }
 
-fn is_about(event: &Value, object: &str) -> bool {
+pub(super) fn is_about(event: &Value, object: &str) -> bool {
     event["objectRef"]["name"] == object
 }
 

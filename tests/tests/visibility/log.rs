@@ -38,13 +38,13 @@ fn shop(service: &Service) -> Value {
     clusters["items"].as_array().into_iter().flatten().find(|cluster| cluster["metadata"]["name"] == "shop").cloned().unwrap_or_default()
 }
 
-fn replica_on(service: &Service, host: &str) -> u64 {
+pub(super) fn replica_on(service: &Service, host: &str) -> u64 {
     until("the host has a replica", SOON, || {
         shop(service)["spec"]["members"].as_array()?.iter().find(|member| member["host"] == host)?["replicaID"].as_u64()
     })
 }
 
-fn evacuate(service: &Service, tenant: &Tenant, host: &str) {
+pub(super) fn evacuate(service: &Service, tenant: &Tenant, host: &str) {
     tenant.run(&["host", "--kubeconfig", &service.operator().path().display().to_string(), "evacuate", host, "--wait=2m"]).ok();
 }
 

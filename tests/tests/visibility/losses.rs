@@ -1,8 +1,16 @@
 //! Failures that could hide a loss: a killed tenant API, and a restart or a lost replica around a cluster's deletion.
 
-use wheelhouse_tests::{Process, Request, Service};
+use wheelhouse_base::{Clock, SystemClock};
+use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
+use wheelhouse_tests::webhook::Behaviour;
+use wheelhouse_tests::{Machine, Process, Request, Service, until};
 
-use super::until_event;
+use super::destinations::{add, is_about, start, until_received};
+use super::log::{evacuate, replica_on};
+use super::{SOON, annotation, create, events, until_event};
+
+/// Selects the keys of deleted clusters whose logs are not closed yet.
+const OPEN: &str = "--selector=fleet.wheelhouse.dev/audit-open";
 
 #[test]
 #[ignore = "waits for the tenant API's restart and for a segment"]
@@ -19,4 +27,54 @@ fn killed_tenant_api_has_recorded_every_call_that_it_answered() {
     for (uri, stage) in [(path.as_str(), "RequestReceived"), (path.as_str(), "ResponseComplete"), ("/v1/clusters", "ResponseComplete")] {
         until_event(&api, "/v1/audit", "the call has its event", |event| event["requestURI"] == uri && event["stage"] == stage);
     }
+}
+
+#[test]
+#[ignore = "restarts the service, and takes a minute"]
+fn deleted_clusters_events_are_delivered_after_a_restart_or_become_a_gap() {
+    let (mut service, webhook) = start();
+    let tenant = service.tenant("acme");
+    let (shop, api) = (create(&tenant, "shop"), tenant.api());
+    for name in ["returns", "dead"] {
+        add(&api, &webhook.destination(name)).json();
+        webhook.behave(name, Behaviour::Answer(503, String::new()));
+    }
+    shop.run(&["create", "configmap", "pending"]).ok();
+    tenant.run(&["cluster", "delete", "shop", "--yes", "--wait"]).ok();
+    service.stop();
+    webhook.behave("returns", Behaviour::Accept);
+    service.up();
+    until_received(&webhook, "returns", "the pending write", |event| is_about(event, "pending"));
+
+    // Ends the hour.
+    let deleted_at = format!("fleet.wheelhouse.dev/deleted-at={}", SystemClock.now().as_secs() - 3600);
+    service.operator().run(&["label", "secrets", "-n", SYSTEM_NAMESPACE, OPEN, "--overwrite", deleted_at.as_str()]).ok();
+    let gap = until_event(&api, "/v1/audit", "the rest is a gap", |event| event["verb"] == "gap" && annotation(event, "cluster") == "shop");
+    assert_eq!(annotation(&gap, "destination"), "dead");
+    let open = || service.operator().run(&["get", "secrets", "-n", SYSTEM_NAMESPACE, OPEN, "-o", "name"]).ok();
+    until("the log is closed", SOON, || open().trim().is_empty().then_some(()));
+    let lost = events(&api, "/v1/audit?cluster=shop").into_iter().find(|event| annotation(event, "notification") == "AuditGap");
+    assert_eq!(lost, None, "the deletion has emptied every replica");
+}
+
+#[test]
+#[ignore = "takes a minute"]
+fn replica_that_is_lost_just_before_a_deletion_is_a_gap_without_an_undelete() {
+    let (service, webhook) = start();
+    let tenant = service.tenant("acme");
+    create(&tenant, "shop");
+    let api = tenant.api();
+    add(&api, &webhook.destination("siem")).json();
+    let burning = Machine::join(&service, "host-d");
+    evacuate(&service, &tenant, "host-c");
+    let burnt = replica_on(&service, "host-d").to_string();
+
+    // No host is left to replace the replica, so it stays a member.
+    burning.erase();
+    let deletion = Request::new("DELETE", "/v1/clusters/shop", "");
+    until("the cluster is deleted", SOON, || [202, 404].contains(&api.send(&deletion).status).then_some(()));
+    until("the host is deleted", SOON, || (service.operator().run(&["delete", "host", "host-d", "--wait=false"]).code == 0).then_some(()));
+    let is_of_shop = |event: &serde_json::Value| annotation(event, "cluster") == "shop";
+    until_received(&webhook, "siem", "the gap", |event| is_of_shop(event) && event["verb"] == "gap" && annotation(event, "replica") == burnt);
+    until_event(&api, "/v1/audit", "the account is notified", |event| is_of_shop(event) && annotation(event, "notification") == "AuditGap");
 }

@@ -46,6 +46,7 @@
 
 mod block;
 mod catalog;
+mod closing;
 mod log;
 mod query;
 mod reader;

@@ -19,6 +19,9 @@ pub(super) const OWNER_ANNOTATION: &str = "fleet.wheelhouse.dev/cluster";
 /// On the Secret of a deleted cluster: seconds since 1970.
 pub const DELETED_AT_LABEL: &str = "fleet.wheelhouse.dev/deleted-at";
 
+/// On the Secret of a deleted cluster, until a host has closed its audit log and delivered the last events.
+pub const OPEN_LOG_LABEL: &str = "fleet.wheelhouse.dev/audit-open";
+
 pub struct Owner {
     pub namespace: String,
     pub name: String,
@@ -104,7 +107,7 @@ impl Subject<'_> {
 fn mark(secret: &Secret, owner: &Cluster, deleted_at: Option<Timestamp>) -> Operation {
     let patch = json!({"metadata": {
         "resourceVersion": secret.metadata.resource_version,
-        "labels": {DELETED_AT_LABEL: deleted_at.map(|at| at.as_secs().to_string())},
+        "labels": {DELETED_AT_LABEL: deleted_at.map(|at| at.as_secs().to_string()), OPEN_LOG_LABEL: deleted_at.map(|_| "true")},
         "annotations": {OWNER_ANNOTATION: owner_name(owner)},
     }});
     let key = Key::new(SYSTEM_NAMESPACE, secret.metadata.name.clone().unwrap_or_default());

@@ -65,7 +65,7 @@ pub(crate) struct Subject {
     /// The cluster's name. `None` for the account's own log.
     pub cluster: Option<String>,
     pub log: LogId,
-    owner: Owner,
+    pub(super) owner: Owner,
 }
 
 /// The logs that have grown since one consumer last asked.
@@ -136,7 +136,7 @@ impl Leading {
     async fn run(self: Arc<Self>) {
         let checking = async {
             if self.is_system() {
-                tokio::join!(self.follow_members(), self.survey_members(), Box::pin(self.expire_logs()));
+                tokio::join!(self.follow_members(), self.survey_members(), Box::pin(self.keep_all_logs()));
                 return;
             }
             Box::pin(self.note_serving()).await;
@@ -311,13 +311,13 @@ pub(super) fn gap(message: &str) -> Entry {
     Entry::gap(&uuid::Uuid::new_v4().to_string(), message, SystemClock.now())
 }
 
-fn message(loss: &Loss) -> String {
+pub(super) fn message(loss: &Loss) -> String {
     if loss.replica.is_empty() {
         return loss.cause.to_string();
     }
     format!("{} (replica {}, from {} to {})", loss.cause, loss.replica, rfc3339(loss.since), rfc3339(loss.until))
 }
 
-fn event(entry: &Entry) -> Event {
+pub(super) fn event(entry: &Entry) -> Event {
     Event { time: entry.time, line: entry.to_line() }
 }

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use wheelhouse_archive::ArchiveError;
+use wheelhouse_audit_log::Log;
 use wheelhouse_base::ReplicaId;
 
 use super::checklist::Checkpoint;
@@ -29,22 +30,29 @@ pub(super) struct Ledger {
     pub roster: BTreeSet<ReplicaId>,
 }
 
+impl Ledger {
+    /// A damaged one counts as empty.
+    pub async fn read(log: &Log) -> Result<Self, ArchiveError> {
+        match log.get_record(RECORD).await {
+            Err(error) if error.is_corrupt() => Ok(Self::default()),
+            record => Ok(record?.and_then(|record| serde_json::from_slice(&record).ok()).unwrap_or_default()),
+        }
+    }
+}
+
 impl Leading {
     pub(super) async fn ledger(&self) -> Result<Ledger, ArchiveError> {
         self.edit_ledger(|_| {}).await
     }
 
-    /// Uploads the record only if `edit` changes it. A damaged one counts as empty.
+    /// Uploads the record only if `edit` changes it.
     pub(super) async fn edit_ledger(&self, edit: impl FnOnce(&mut Ledger)) -> Result<Ledger, ArchiveError> {
         self.claim_bucket().await?;
         let (mut cached, log) = (self.ledger.lock().await, self.log_of(&Owner::Cluster));
         // Taken, because an upload that fails or is dropped may still have arrived.
         let before = match cached.take() {
             Some(ledger) => ledger,
-            None => match log.get_record(RECORD).await {
-                Err(error) if error.is_corrupt() => Ledger::default(),
-                record => record?.and_then(|record| serde_json::from_slice(&record).ok()).unwrap_or_default(),
-            },
+            None => Ledger::read(&log).await?,
         };
         let mut ledger = before.clone();
         edit(&mut ledger);

@@ -5,13 +5,15 @@
 //! tenant API ─▶ routes.rs ───┴▶ spools.rs ─ peers.rs ─▶ leading.rs ─▶ bucket ─▶ reading.rs, destinations
 //!                                   │                     ├─ repair.rs   writes without an event get one, from their receipts
 //!                              hand_over.rs               ├─ roster.rs   which replicas may hold events
-//!                           before a replica goes         └─ upkeep.rs   merging, retention, purge
+//!                           before a replica goes         ├─ deleted.rs  the last Gaps and deliveries of deleted clusters
+//!                                                         └─ upkeep.rs   merging, retention, purge
 //! ```
 //!
 //! `wheelhouse_audit_log` has the formats and moves the events. This module connects it to replicas, leaderships and the store.
 //! Without an archive, nothing here runs. With a bucket that has no conditional writes, support.rs turns it off.
 
 mod checklist;
+mod deleted;
 mod hand_over;
 mod leading;
 mod ledger;

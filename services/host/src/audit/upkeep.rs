@@ -6,10 +6,9 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tokio::time::sleep;
-use wheelhouse_apiserver::InProcess;
 use wheelhouse_audit_log::{Log, LogId};
 use wheelhouse_base::{Clock, ClusterId, SystemClock};
-use wheelhouse_client::{Client, Identity, PatchKind};
+use wheelhouse_client::PatchKind;
 use wheelhouse_kinds::fleet::cluster::backup::UNDELETE_WINDOW;
 use wheelhouse_kinds::fleet::limits::Limits;
 use wheelhouse_kinds::fleet::meter::{ARCHIVED_GIB_ANNOTATION, AUDIT_GIB_ANNOTATION};
@@ -41,8 +40,13 @@ impl Leading {
         }
     }
 
+    /// What the system cluster's leader does for the logs of others, until it is dropped.
+    pub(super) async fn keep_all_logs(self: &Arc<Self>) {
+        tokio::join!(self.expire_logs(), self.close_deleted_logs());
+    }
+
     /// Applies retention to all logs and measures those of clusters, until it is dropped.
-    pub(super) async fn expire_logs(&self) {
+    async fn expire_logs(&self) {
         sleep(FIRST_PASS).await;
         for pass in 0..u64::MAX {
             if let Err(error) = self.expire(pass % PASSES_PER_PURGE == 0).await {
@@ -90,7 +94,7 @@ impl Leading {
         let [audit, archived] = [audit >> 30, archived >> 30].map(|gib| (gib > 0).then(|| gib.to_string()));
         if cluster.annotation(AUDIT_GIB_ANNOTATION) != audit.as_deref() || cluster.annotation(ARCHIVED_GIB_ANNOTATION) != archived.as_deref() {
             let patch = json!({"metadata": {"uid": cluster.uid(), "annotations": {AUDIT_GIB_ANNOTATION: audit, ARCHIVED_GIB_ANNOTATION: archived}}});
-            let system = Client::new(Arc::new(InProcess(Arc::clone(&self.replica.server)))).identity(Identity::loopback());
+            let system = self.loopback();
             system.api(GROUP, VERSION, "clusters", cluster.namespace()).patch::<Value>(cluster.name(), "", PatchKind::Merge, "", &patch).await?;
         }
         Ok(())

@@ -30,7 +30,7 @@ pub async fn run(host: &Host, system: Client) {
 }
 
 /// The cluster whose keys a Secret holds.
-pub(super) fn owner(secret: &Value) -> Option<(ClusterId, Owner)> {
+pub(crate) fn owner(secret: &Value) -> Option<(ClusterId, Owner)> {
     let cluster = secret["metadata"]["labels"][CLUSTER_LABEL].as_str()?.parse().ok()?;
     Some((cluster, Owner::of(&Secret { metadata: serde_json::from_value(secret["metadata"].clone()).ok()?, ..Secret::default() })?))
 }

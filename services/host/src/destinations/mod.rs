@@ -19,10 +19,8 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use parking_lot::Mutex;
 use tokio::time::timeout;
-use wheelhouse_base::{ClusterId, SystemClock, Term};
-use wheelhouse_client::ListOptions;
+use wheelhouse_base::{Clock, ClusterId, SystemClock, Term, Timestamp};
 use wheelhouse_delivery::{Delivery, Log as _, Loss, Outlets, Source};
-use wheelhouse_kinds::fleet::{ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE, VERSION};
 
 pub(crate) use self::routes::{answer, serve};
 use self::source::HostedLog;
@@ -32,8 +30,11 @@ use crate::host::Host;
 /// The longest that destinations hold up a suspension or a deletion.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long this host offers the last events of a cluster that has stopped.
+/// How long the last events of a cluster that has stopped are offered.
 const LINGER: Duration = Duration::from_secs(3600);
+
+/// If that time has passed while the service was down. It leaves room for a request that times out.
+const SHORTEST_OFFER: Duration = Duration::from_secs(30);
 
 /// The host's part.
 #[derive(Default)]
@@ -61,13 +62,13 @@ impl Host {
 }
 
 impl Deliveries {
-    /// The delivery of a log in a term. It is created if nothing holds it.
+    /// The delivery of a log in a term. It is created if nothing holds it, and each caller without a term gets its own.
     fn of(&self, log: HostedLog, term: Option<Term>) -> Arc<Delivery> {
         let source = Source { log: log.subject.log.to_string(), cluster: log.subject.cluster.clone() };
         let mut all = self.running.lock();
         let of_account = all.entry(log.subject.namespace.clone()).or_default();
         of_account.retain(|running| running.delivery.strong_count() > 0);
-        let mut in_term = of_account.iter().filter(|running| running.term == term).filter_map(|running| running.delivery.upgrade());
+        let mut in_term = of_account.iter().filter(|running| term.is_some() && running.term == term).filter_map(|running| running.delivery.upgrade());
         if let Some(delivery) = in_term.find(|delivery| *delivery.source() == source) {
             return delivery;
         }
@@ -115,19 +116,37 @@ pub(crate) async fn finish(leading: &Arc<Leading>, term: Term) {
         if !behind.is_empty() && host.deliveries.lingering.lock().insert(cluster.clone()) {
             let (cluster, mut stop) = (cluster.clone(), host.background.stop_signal());
             host.background.spawn("last-deliveries", async move {
-                stop.or(linger(&log, &cluster, behind)).await;
+                stop.or(linger(&log, behind)).await;
                 log.host.deliveries.lingering.lock().remove(&cluster);
             });
         }
     }
 }
 
-/// It notifies first, because a restart of this host would end it without a Gap.
-async fn linger(log: &HostedLog, cluster: &ClusterId, behind: Vec<String>) {
-    let of_cluster = format!("the last events of cluster {}", log.subject.cluster.as_deref().unwrap_or_default());
+/// Offers a deleted cluster's events until an hour after its deletion, and records what is left as a Gap in the account's log.
+pub(crate) async fn finish_deleted(host: &Arc<Host>, subject: Subject, log: wheelhouse_audit_log::Log, deleted_at: Timestamp) -> Result<(), String> {
+    let log = HostedLog::of_deleted(host, subject, log);
+    for destination in offer(&log, deleted_at.plus(LINGER).since(SystemClock.now()).max(SHORTEST_OFFER)).await {
+        let message = format!("destination {destination}: {} were not delivered; undelete the cluster to deliver them", last_events(&log));
+        log.record_in_account(&Loss { destination, message, events: None }).await?;
+    }
+    Ok(())
+}
+
+/// A restart of this host ends it. That loses nothing: a resume continues, and so does [`finish_deleted`] once the replicas are gone.
+async fn linger(log: &HostedLog, behind: Vec<String>) {
+    let of_cluster = last_events(log);
     for name in &behind {
         let _ = log.notify(name, true, &format!("destination {name} has not accepted {of_cluster} yet")).await;
     }
+    let still_behind = offer(log, LINGER).await;
+    for name in behind.iter().filter(|name| !still_behind.contains(name)) {
+        let _ = log.notify(name, false, &format!("destination {name} no longer waits for {of_cluster}")).await;
+    }
+}
+
+/// Delivers the log of a stopped cluster for up to `limit`. Returns the destinations that are still behind.
+async fn offer(log: &HostedLog, limit: Duration) -> Vec<String> {
     let delivery = log.host.deliveries.of(log.clone(), None);
     let delivering = async {
         tokio::select! {
@@ -135,25 +154,11 @@ async fn linger(log: &HostedLog, cluster: &ClusterId, behind: Vec<String>) {
             () = delivery.until_delivered() => {}
         }
     };
-    let _ = timeout(LINGER, delivering).await;
-    let still_behind = delivery.behind();
-    for name in behind.iter().filter(|name| !still_behind.contains(name)) {
-        let _ = log.notify(name, false, &format!("destination {name} no longer waits for {of_cluster}")).await;
-    }
-    if still_behind.is_empty() || has_replicas(&log.host, cluster).await {
-        return;
-    }
-    for destination in still_behind {
-        let message = format!("destination {destination}: {of_cluster} were not delivered; undelete the cluster to deliver them");
-        if let Err(error) = log.record_in_account(&Loss { destination, message, events: None }).await {
-            tracing::warn!(%cluster, %error, "failed to record that a deleted cluster's last events were not delivered");
-        }
-    }
+    let _ = timeout(limit, delivering).await;
+    let _ = timeout(FINISH_TIMEOUT, delivery.save()).await;
+    delivery.behind()
 }
 
-/// A cluster that was only suspended keeps them, and delivers the rest when it is resumed.
-async fn has_replicas(host: &Host, cluster: &ClusterId) -> bool {
-    let options = ListOptions { field_selector: format!("spec.clusterID={cluster}"), ..ListOptions::default() };
-    let replicas = host.system.api(GROUP, VERSION, "controlplanereplicas", SYSTEM_NAMESPACE).items::<ControlPlaneReplica>(&options).await;
-    replicas.is_ok_and(|replicas| replicas.iter().any(|replica| !replica.is_deleting()))
+fn last_events(log: &HostedLog) -> String {
+    format!("the last events of cluster {}", log.subject.cluster.as_deref().unwrap_or_default())
 }

@@ -38,6 +38,10 @@ impl HostedLog {
         Self { host: Arc::clone(&leading.host), subject: subject.clone(), log: leading.log(subject), leading: Arc::downgrade(leading) }
     }
 
+    pub fn of_deleted(host: &Arc<Host>, subject: Subject, log: wheelhouse_audit_log::Log) -> Self {
+        Self { host: Arc::clone(host), subject, log, leading: Weak::new() }
+    }
+
     /// For a cluster whose own log takes no more events.
     pub async fn record_in_account(&self, loss: &Loss) -> Result<(), String> {
         let cluster = self.subject.cluster.iter();

@@ -76,6 +76,21 @@ async fn burnt_replica_that_never_sent_anything_is_a_gap() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn closed_log_reports_each_unexcused_replica_once_and_can_be_continued() {
+    let mut world = new_world().await;
+    world.use_all().await;
+    let (lost, now) = (world.replicas[&2].name.clone(), world.clock.now());
+    for expected in [1, 0] {
+        let losses = world.log.close(now, |loss| (loss.replica == lost).then(|| event(99, now))).await.unwrap();
+        assert_eq!(losses.len(), expected);
+    }
+    world.replace(2).await;
+    sleep(11 * SECOND).await;
+    world.use_all().await;
+    assert_eq!((ids(&world.read().await.0), world.causes()), (vec![0, 1, 2, 99, 3, 4, 5], vec![]));
+}
+
+#[tokio::test(start_paused = true)]
 async fn two_leaders_write_the_same_segment_and_each_event_is_stored_once() {
     let mut world = new_world().await;
     world.append(2, 1).await;
