@@ -1,5 +1,6 @@
-//! Failures that could hide a loss: a killed tenant API, and a restart or a lost replica around a cluster's deletion.
+//! Failures that could hide a loss: a killed tenant API, a restart or a lost replica around a deletion, and a restart after an operator's change.
 
+use serde_json::{Value, json};
 use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_kinds::fleet::SYSTEM_NAMESPACE;
 use wheelhouse_tests::webhook::Behaviour;
@@ -7,7 +8,7 @@ use wheelhouse_tests::{Machine, Process, Request, Service, until};
 
 use super::destinations::{add, is_about, start, until_received};
 use super::log::{evacuate, replica_on};
-use super::{SOON, annotation, create, events, until_event};
+use super::{SOON, annotation, create, events, until_event, until_operator_changes};
 
 /// Selects the keys of deleted clusters whose logs are not closed yet.
 const OPEN: &str = "--selector=fleet.wheelhouse.dev/audit-open";
@@ -74,7 +75,32 @@ fn replica_that_is_lost_just_before_a_deletion_is_a_gap_without_an_undelete() {
     let deletion = Request::new("DELETE", "/v1/clusters/shop", "");
     until("the cluster is deleted", SOON, || [202, 404].contains(&api.send(&deletion).status).then_some(()));
     until("the host is deleted", SOON, || (service.operator().run(&["delete", "host", "host-d", "--wait=false"]).code == 0).then_some(()));
-    let is_of_shop = |event: &serde_json::Value| annotation(event, "cluster") == "shop";
+    let is_of_shop = |event: &Value| annotation(event, "cluster") == "shop";
     until_received(&webhook, "siem", "the gap", |event| is_of_shop(event) && event["verb"] == "gap" && annotation(event, "replica") == burnt);
     until_event(&api, "/v1/audit", "the account is notified", |event| is_of_shop(event) && annotation(event, "notification") == "AuditGap");
+}
+
+#[test]
+#[ignore = "restarts the service"]
+fn operators_changes_while_the_bucket_is_away_are_logged_after_a_restart() {
+    let mut service = Service::start();
+    let api = service.tenant("acme").api();
+    let (id, operator) = (api.get("/v1/tenants/me").json()["id"].as_str().unwrap().to_owned(), service.operator());
+    let patch = |spec: Value| operator.run(&["patch", "tenant", id.as_str(), "--type=merge", "-p", &json!({"spec": spec}).to_string()]).ok();
+    until_event(&api, "/v1/audit", "the service writes logs", |_| true);
+    patch(json!({"displayName": "not a change of terms"}));
+    patch(json!({"quota": {"nodes": 7}}));
+    until_operator_changes(&api, 1);
+
+    // A file in the place of the archive fails every upload. A host may create the folder again in between.
+    let (folder, aside) = (service.data().join("archive"), service.data().join("aside"));
+    std::fs::rename(&folder, &aside).unwrap();
+    until("a file is in the folder's place", SOON, || std::fs::write(&folder, "").map_err(|_| std::fs::remove_dir_all(&folder)).ok());
+    patch(json!({"suspended": true}));
+    patch(json!({"suspended": false}));
+    service.stop();
+    std::fs::remove_file(&folder).and_then(|()| std::fs::rename(&aside, &folder)).unwrap();
+    service.up();
+    let suspension = |to: bool| json!({"suspended": {"from": !to, "to": to}});
+    assert_eq!(until_operator_changes(&api, 3), [json!({"quota.nodes": {"from": 20, "to": 7}}), suspension(true), suspension(false)]);
 }

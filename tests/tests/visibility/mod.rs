@@ -42,6 +42,16 @@ fn until_event(api: &Https, path: &str, what: &str, is_wanted: impl Fn(&Value) -
     until(what, SOON, || events(api, path).into_iter().find(&is_wanted))
 }
 
+/// Waits for `count` changes by the operator in an account's log, and returns all that it has. Repeated events count once.
+fn until_operator_changes(api: &Https, count: usize) -> Vec<Value> {
+    until("the operator's changes are in the log", SOON, || {
+        let mut all = events(api, "/v1/audit?user=wheelhouse:operator&resource=tenants");
+        all.retain(|event| event["verb"] == "update");
+        all.dedup_by_key(|event| event["auditID"].clone());
+        (all.len() >= count).then(|| all.iter().map(|event| serde_json::from_str(annotation(event, "changes")).unwrap()).collect())
+    })
+}
+
 /// An event's annotation `wheelhouse.dev/NAME`; empty if it is absent.
 fn annotation<'a>(event: &'a Value, name: &str) -> &'a str {
     event["annotations"][format!("wheelhouse.dev/{name}")].as_str().unwrap_or_default()

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use wheelhouse_kinds::fleet::tenant_namespace;
 use wheelhouse_tests::{Https, Kubectl, Options, Ran, Service, Tenant, until};
 
-use super::{SOON, annotation, create, until_event};
+use super::{SOON, annotation, create, until_event, until_operator_changes};
 
 /// Its trace ID is `wheelhouse-trace` in hexadecimal, so that it can be found in the exported bytes.
 const TRACEPARENT: &str = "traceparent: 00-776865656c686f7573652d7472616365-00f067aa0ba902b7-01";
@@ -162,6 +162,11 @@ fn quota_and_suspension_have_commands(world: &World) {
     until("the tenant is refused", SOON, || (world.api.get("/v1/clusters").status == 403).then_some(()));
     world.as_operator(&["tenant", "resume", id]).ok();
     until("the tenant is served", SOON, || (world.api.get("/v1/clusters").status == 200).then_some(()));
+
+    let changed = |path: &str, from: Value, to: Value| json!({path: {"from": from, "to": to}});
+    let quotas = [changed("quota.nodes", json!(20), json!(7)), changed("quota.clusters", json!(5), json!(1))];
+    let suspensions = [true, false].map(|to| changed("suspended", json!(!to), json!(to)));
+    assert_eq!(until_operator_changes(&world.api, 4), [quotas, suspensions].concat());
 }
 
 impl Collector {

@@ -10,6 +10,7 @@ use wheelhouse_audit_log::Log;
 use wheelhouse_base::ReplicaId;
 
 use super::checklist::Checkpoint;
+use super::terms::Logged;
 use super::{Leading, Owner};
 
 const RECORD: &str = "ledger";
@@ -28,6 +29,9 @@ pub(super) struct Ledger {
     pub unrecorded: BTreeSet<ReplicaId>,
     /// In the system cluster: the roster that every account's log has noted.
     pub roster: BTreeSet<ReplicaId>,
+    /// In the system cluster: the quotas and suspensions that the accounts' logs show.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub terms: Option<Box<Logged>>,
 }
 
 impl Ledger {

@@ -6,6 +6,7 @@
 //!                                   │                     ├─ repair.rs   writes without an event get one, from their receipts
 //!                              hand_over.rs               ├─ roster.rs   which replicas may hold events
 //!                           before a replica goes         ├─ deleted.rs  the last Gaps and deliveries of deleted clusters
+//!                                                         ├─ terms.rs    the operator's changes of quota and suspension
 //!                                                         └─ upkeep.rs   merging, retention, purge
 //! ```
 //!
@@ -27,6 +28,7 @@ mod roster;
 mod routes;
 mod spools;
 mod support;
+mod terms;
 mod upkeep;
 
 use std::collections::BTreeMap;

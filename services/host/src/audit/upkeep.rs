@@ -42,7 +42,7 @@ impl Leading {
 
     /// What the system cluster's leader does for the logs of others, until it is dropped.
     pub(super) async fn keep_all_logs(self: &Arc<Self>) {
-        tokio::join!(self.expire_logs(), self.close_deleted_logs());
+        tokio::join!(self.expire_logs(), self.close_deleted_logs(), self.log_terms());
     }
 
     /// Applies retention to all logs and measures those of clusters, until it is dropped.
