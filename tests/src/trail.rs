@@ -194,7 +194,8 @@ impl Gap {
     /// Reads `… (replica N, from TIME to TIME)`.
     fn span(&self) -> Option<(Timestamp, Timestamp)> {
         let (from, to) = self.message.strip_suffix(')')?.rsplit_once(", from ")?.1.split_once(" to ")?;
-        parse_time(from).zip(parse_time(to))
+        let from = if from == "the log's start" { Some(Timestamp::default()) } else { parse_time(from) };
+        from.zip(parse_time(to))
     }
 }
 

@@ -12,7 +12,9 @@
 //!   merge has deleted. It then acknowledges nothing, and readers prefer the merged object.
 //! - **A listing may lag, by less than 30 minutes.** Readers and leaders follow the chain from the last listed segment. Merged segments are
 //!   deleted only after that time, and the newest segment never.
-//! - **No loss is silent.** A [`Loss`] becomes an event, and a reader reports [`Missing`] sequences.
+//! - **No loss is silent.** A [`Loss`] becomes an event, and a reader reports [`Missing`] sequences. A replica that no segment has noted is
+//!   found by the leader that saw it, or by its missing number. So it is lost silently only if that leader goes too, and no numbers around it are
+//!   known: before a log's first segment or a restore, or while no newer replica has joined.
 //! - **An event is compressed once**, in a *block*, which the leader and merges copy. The sequence annotation is added when it is read.
 //!
 //! # Formats

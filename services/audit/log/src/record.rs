@@ -13,7 +13,7 @@ pub struct Loss {
     /// Empty for [`Cause::Bucket`].
     pub replica: String,
     pub cause: Cause,
-    /// For [`Cause::Bucket`], both times are when the leader noticed it.
+    /// 0 if the loss may reach back to the log's start. For [`Cause::Bucket`], both times are when the leader noticed it.
     pub since: Timestamp,
     pub until: Timestamp,
 }

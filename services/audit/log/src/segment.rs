@@ -48,7 +48,7 @@ pub(crate) struct Stream {
     pub id: u64,
     pub replica: String,
     pub stored: u64,
-    /// The time of its latest event, or when the log first noted it.
+    /// The time of its latest event. Without one, a time before its first, or 0.
     pub latest: Timestamp,
     /// It was retired, or its loss is recorded.
     pub ended: bool,

@@ -39,6 +39,9 @@ pub trait Leader: Send + Sync + 'static {
     /// Asks a quorum whether this replica leads.
     async fn confirm(&self) -> Option<Lead>;
 
+    /// The highest replica number from before a restore. Up to it, numbers may be unused, so one that no segment noted is not a loss.
+    fn founded_after(&self) -> u64;
+
     /// The events that record a loss, or none to excuse it. It may be called again for the same loss.
     async fn describe(&self, loss: &Loss) -> Vec<Event>;
 
@@ -50,7 +53,7 @@ pub trait Leader: Send + Sync + 'static {
 pub struct Lead {
     pub term: u64,
     /// The members. Segments note them, so one that leaves without retiring its spool is a loss even if it never sent anything.
-    /// If this is empty, no replica counts as gone.
+    /// Their names are consecutive numbers, so a number that no segment noted is a loss too. If this is empty, no replica counts as gone.
     pub replicas: Vec<String>,
 }
 
@@ -194,6 +197,7 @@ impl Shared {
     /// `losses` are those of an earlier attempt, which may have succeeded.
     async fn upload(&self, wants_check: bool, losses: &mut Vec<Loss>) -> Result<(), Failure> {
         let Lead { term, replicas } = self.leader.confirm().await.ok_or(Failure::Deposed)?;
+        self.inbox.lock().unnoted.extend(replicas.iter().cloned());
         let known = self.inbox.lock().tail_in(term);
         // A tail that was read after the term was confirmed may be a later leader's, so the term is confirmed again.
         let (mut tail, mut confirmed) = match known {
@@ -207,7 +211,7 @@ impl Shared {
             };
             let silent_since = Instant::now().checked_sub(self.timing.handover_grace);
             let input = self.inbox.lock().input(self.id, members, silent_since, self.clock.now());
-            if let Some(plan) = plan(&tail, input) {
+            if let Some(plan) = plan(&tail, input, self.leader.founded_after()) {
                 let segment = self.segment(plan, losses).await;
                 if !self.log.create(tail.next, &segment).await.map_err(Failure::Bucket)? {
                     tail = self.log.tail(Some(tail), self.clock.now()).await.map_err(Failure::Bucket)?;

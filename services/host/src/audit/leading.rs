@@ -16,7 +16,7 @@ use tokio::time::{sleep, timeout};
 use wheelhouse_access::audit::{Entry, annotation};
 use wheelhouse_archive::{ArchiveError, Bucket};
 use wheelhouse_audit_log::{Cause, Event, Keys, Lead, Leader, Log, LogId, Loss, NotLeader, Sequencer, Timing};
-use wheelhouse_base::{Clock, HostName, ReplicaId, SystemClock, Term, rfc3339};
+use wheelhouse_base::{Clock, HostName, ReplicaId, SystemClock, Term, Timestamp, rfc3339};
 use wheelhouse_kinds::fleet::{tenant_namespace, tenant_of_namespace};
 use wheelhouse_runtime::Tasks;
 use wheelhouse_store::Store;
@@ -278,6 +278,11 @@ impl Leader for LogLeader {
         Some(Lead { term: leading.term, replicas: replicas.keys().map(ToString::to_string).collect() })
     }
 
+    fn founded_after(&self) -> u64 {
+        let orders = self.leading.upgrade().map(|leading| leading.replica.orders());
+        orders.and_then(|orders| Some(orders.borrow().origin.as_ref()?.after_replica_id)).unwrap_or_default()
+    }
+
     async fn describe(&self, loss: &Loss) -> Vec<Event> {
         if matches!(loss.cause, Cause::Gone)
             && let Some(leading) = self.leading.upgrade()
@@ -315,7 +320,8 @@ pub(super) fn message(loss: &Loss) -> String {
     if loss.replica.is_empty() {
         return loss.cause.to_string();
     }
-    format!("{} (replica {}, from {} to {})", loss.cause, loss.replica, rfc3339(loss.since), rfc3339(loss.until))
+    let since = if loss.since == Timestamp::default() { "the log's start".to_owned() } else { rfc3339(loss.since) };
+    format!("{} (replica {}, from {since} to {})", loss.cause, loss.replica, rfc3339(loss.until))
 }
 
 pub(super) fn event(entry: &Entry) -> Event {

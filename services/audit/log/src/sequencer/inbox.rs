@@ -1,6 +1,6 @@
 //! What the leader has received and not yet stored, and when it is due. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tokio::sync::oneshot;
@@ -40,6 +40,8 @@ pub(super) struct Inbox {
     pub wants_check: bool,
     pub is_running: bool,
     pub uploading_since: Option<Instant>,
+    /// The members that no segment may have noted yet. They can leave while the bucket is away.
+    pub unnoted: BTreeSet<String>,
     incoming: BTreeMap<u64, Incoming>,
     bytes: usize,
     appends: Vec<Append>,
@@ -72,7 +74,9 @@ impl Inbox {
             }
         }
         if self.incoming.contains_key(&batch.stream) {
-            self.schedule(if batch.cut_now || self.bytes >= SEGMENT_BYTES { now } else { now + timing.cut_after });
+            // A leader's first segment notes the members, which a new log does not know at all.
+            let is_urgent = batch.cut_now || self.bytes >= SEGMENT_BYTES || (self.tail.is_none() && self.uploading_since.is_none());
+            self.schedule(if is_urgent { now } else { now + timing.cut_after });
         }
         Reply { stored, received, error: self.error.clone() }
     }
@@ -109,7 +113,9 @@ impl Inbox {
         self.appends.iter_mut().for_each(|append| append.is_attempted = true);
         let own = self.appends.iter().map(|append| (append.number, append.blocks.clone())).collect();
         let gone = self.absent.iter().filter(|(replica, since)| Some(**since) <= silent_since && !members.contains(replica));
-        Input { incoming: self.incoming.clone(), id, own, gone: gone.map(|(replica, _)| replica.clone()).collect(), members, now }
+        let gone = gone.map(|(replica, _)| replica.clone()).collect();
+        self.unnoted.extend(members);
+        Input { incoming: self.incoming.clone(), id, own, gone, members: self.unnoted.clone(), now }
     }
 
     /// The last input is in the bucket, and this replica still leads.
@@ -128,6 +134,7 @@ impl Inbox {
             let _ = append.stored.send(());
         }
         (self.tail, self.error) = (Some((term, tail)), None);
+        self.unnoted.clear();
         if self.incoming.is_empty() && self.appends.is_empty() && !self.wants_check {
             self.due = None;
         }

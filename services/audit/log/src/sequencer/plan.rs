@@ -1,6 +1,6 @@
 //! Decides what the next segment holds: each record once, and a loss for whatever will never arrive. Pure.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use wheelhouse_base::Timestamp;
 
@@ -30,7 +30,8 @@ pub(super) struct Input {
     /// The sequencer's ID, and its own numbered appends.
     pub id: u64,
     pub own: Vec<(u64, Vec<Block>)>,
-    pub members: Vec<String>,
+    /// The replicas that were members at any attempt since the last segment.
+    pub members: BTreeSet<String>,
     /// Replicas that are not members, and whose time to hand over their spools is up.
     pub gone: Vec<String>,
     pub now: Timestamp,
@@ -47,8 +48,8 @@ pub(super) struct Plan {
     pub items: Vec<Item>,
 }
 
-/// `None` if the log already has everything.
-pub(super) fn plan(tail: &Tail, input: Input) -> Option<Plan> {
+/// `None` if the log already has everything. `founded_after` is [`crate::Leader::founded_after`].
+pub(super) fn plan(tail: &Tail, input: Input, founded_after: u64) -> Option<Plan> {
     let Input { incoming, id: sequencer, own, members, gone, now } = input;
     let mut plan = Plan { first: tail.next.place.sequence, progress: tail.progress.clone(), items: Vec::new() };
     let stored = |id: u64| tail.progress.streams.iter().find(|stream| stream.id == id).map(|stream| stream.stored);
@@ -70,12 +71,8 @@ pub(super) fn plan(tail: &Tail, input: Input) -> Option<Plan> {
         }
     }
     plan.end(|stream| gone.contains(&stream.replica), now);
+    plan.note(members, &tail.progress, founded_after);
     let streams = &mut plan.progress.streams;
-    for replica in members {
-        if streams.iter().all(|stream| stream.replica != replica) {
-            streams.push(Stream { id: 0, replica, stored: 0, latest: now, ended: false });
-        }
-    }
     while streams.len() > MAX_STREAMS {
         let oldest = (0..streams.len()).min_by_key(|index| (!streams[*index].ended, streams[*index].latest));
         streams.remove(oldest.unwrap_or_default());
@@ -112,6 +109,23 @@ impl Plan {
                     self.items.push(loss(&replica, cause, times));
                 }
                 Record::Retired => stream.latest = now,
+            }
+        }
+    }
+
+    /// Adds a stream for each replica that has sent nothing yet, so that its loss is recorded. That includes replicas which joined and left
+    /// between two segments, of which only the missing numbers remain.
+    fn note(&mut self, members: BTreeSet<String>, before: &Progress, founded_after: u64) {
+        let number = |replica: &str| replica.parse::<u64>().ok();
+        let streams = &mut self.progress.streams;
+        let noted = before.streams.iter().filter_map(|stream| number(&stream.replica)).max().map_or(u64::MAX, |noted| noted.max(founded_after));
+        let newest = streams.iter().map(|stream| &stream.replica).chain(&members).filter_map(|replica| number(replica)).max().unwrap_or_default();
+        let skipped = (noted.saturating_add(1)..newest).take(MAX_STREAMS / 2);
+        // The last segment did not know them, so they served after its events.
+        let latest = before.streams.iter().map(|stream| stream.latest).max().unwrap_or_default();
+        for replica in skipped.map(|number| number.to_string()).chain(members) {
+            if streams.iter().all(|stream| stream.replica != replica) {
+                streams.push(Stream { id: 0, replica, stored: 0, latest, ended: false });
             }
         }
     }

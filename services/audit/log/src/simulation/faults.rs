@@ -76,6 +76,51 @@ async fn burnt_replica_that_never_sent_anything_is_a_gap() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn replicas_that_came_and_went_between_two_segments_are_gaps_over_their_events() {
+    let mut world = new_world().await;
+    world.use_all().await;
+    for _ in 0..2 {
+        world.replace_unnoticed(2).await;
+        world.append(2, 1).await;
+    }
+    world.replace_unnoticed(2).await;
+    world.elect(1);
+    sleep(SECOND).await;
+    world.flush().await;
+    sleep(11 * SECOND).await;
+    let losses = world.control.lock().losses.clone();
+    assert_eq!(Vec::from_iter(losses.iter().map(|loss| loss.replica.as_str())), ["3", "4", "5"]);
+    for (loss, (replica, time)) in losses[1..].iter().zip(&world.appended[3..]) {
+        assert!(loss.replica == *replica && (world.appended[2].1..=*time).contains(&loss.since), "{loss:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn numbers_that_a_restore_skips_are_not_gaps() {
+    let mut world = new_world().await;
+    world.joined = 5;
+    world.control.lock().founded_after = 5;
+    world.replace(2).await;
+    sleep(11 * SECOND).await;
+    assert_eq!(world.causes(), [Cause::Gone]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn replica_that_burns_before_the_first_segment_while_the_bucket_is_away_is_a_gap() {
+    let mut world = new_world().await;
+    world.bucket.objects.lock().clear();
+    world.bucket.faults.lock().failures = 1.0;
+    world.elect(1);
+    world.append(2, 1).await;
+    sleep(SECOND).await;
+    world.replace_unnoticed(2).await;
+    world.bucket.faults.lock().failures = 0.0;
+    sleep(30 * SECOND).await;
+    let losses = world.control.lock().losses.clone();
+    assert_eq!(Vec::from_iter(losses.iter().map(|loss| (loss.replica.as_str(), loss.cause))), [("3", Cause::Gone)]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn closed_log_reports_each_unexcused_replica_once_and_can_be_continued() {
     let mut world = new_world().await;
     world.use_all().await;

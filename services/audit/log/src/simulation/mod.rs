@@ -78,9 +78,11 @@ async fn step(world: &mut World, promised: &mut Promised, random: &mut StdRng, f
         82..88 => world.elect(slot),
         88..91 => world.bucket.faults.lock().failures = if random.random_bool(0.4) { 1.0 } else { faults.failures },
         91..93 => {
-            *world.bucket.faults.lock() = faults;
             promised.synced.retain(|id| world.appended[*id].0 != name);
-            world.replace(slot).await;
+            for _ in 0..random.random_range(1..3) {
+                world.append(slot, 1).await;
+                world.replace_unnoticed(slot).await;
+            }
         }
         93..96 => {
             *world.bucket.faults.lock() = faults;

@@ -35,6 +35,7 @@ pub struct Control {
     pub leader: usize,
     pub term: u64,
     pub members: Vec<String>,
+    pub founded_after: u64,
     /// The chance that a call goes to any replica, that it is lost, and that its reply is lost.
     pub link_failures: f64,
     /// The next replica whose term is confirmed then pauses for this long.
@@ -64,7 +65,8 @@ pub struct World {
     /// The replica and time of each event, by its ID.
     pub appended: Vec<(String, Timestamp)>,
     limit: u64,
-    joined: usize,
+    /// The number of the newest replica.
+    pub joined: usize,
 }
 
 /// One replica's view of the others.
@@ -84,6 +86,7 @@ impl World {
             leader: 0,
             term: 1,
             members,
+            founded_after: 0,
             link_failures: 0.0,
             pause: Duration::ZERO,
             losses,
@@ -98,14 +101,19 @@ impl World {
         world
     }
 
-    /// Puts a new replica with an empty disk in a slot, and waits until the log has noted it.
+    /// Like [`Self::replace_unnoticed`], and waits until the log has noted it.
     pub async fn replace(&mut self, slot: usize) {
-        self.joined += 1;
-        self.start(slot, self.joined.to_string(), Arc::default()).await;
-        self.control.lock().members = self.replicas.values().map(|replica| replica.name.clone()).collect();
+        self.replace_unnoticed(slot).await;
         // The first upload may have asked for the members earlier.
         self.flush().await;
         self.flush().await;
+    }
+
+    /// Puts a new replica with an empty disk in a slot.
+    pub async fn replace_unnoticed(&mut self, slot: usize) {
+        self.joined += 1;
+        self.start(slot, self.joined.to_string(), Arc::default()).await;
+        self.control.lock().members = self.replicas.values().map(|replica| replica.name.clone()).collect();
     }
 
     /// Kills a replica's process and starts it again. A power cut also tears what is not synced.
@@ -257,6 +265,10 @@ impl Leader for Peer {
         };
         sleep(pause + Duration::from_millis(2)).await;
         lead
+    }
+
+    fn founded_after(&self) -> u64 {
+        self.control.lock().founded_after
     }
 
     async fn describe(&self, loss: &Loss) -> Vec<Event> {
