@@ -5,10 +5,10 @@
 
 pub mod annotation;
 mod entry;
+mod line;
 mod policy;
 mod receipt;
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde::Serialize;
@@ -18,7 +18,6 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_meta::Status;
 
 use crate::attributes::{Attributes, Decision, Target};
-use crate::time::rfc3339_micro;
 use crate::user::User;
 
 pub use entry::{Entry, EntryStatus, ObjectRef};
@@ -33,9 +32,6 @@ pub const SERVICE_USER: &str = "wheelhouse:service";
 
 const API_VERSION: &str = "audit.k8s.io/v1";
 
-/// Holds most events without a second allocation.
-const USUAL_LINE_BYTES: usize = 1024;
-
 /// Whether a certificate with this name is the operator's, the tenant API's or a host's.
 pub fn is_service(user: &str) -> bool {
     matches!(user, OPERATOR | "wheelhouse:tenant-api") || user.starts_with("wheelhouse:host:")
@@ -45,9 +41,6 @@ pub fn is_service(user: &str) -> bool {
 pub fn cut(text: &str, bytes: usize) -> &str {
     (0..=bytes.min(text.len())).rev().find_map(|end| text.get(..end)).unwrap_or_default()
 }
-
-/// Query parameters whose values are credentials.
-const SECRET_PARAMETERS: [&str; 2] = ["token", "access_token"];
 
 /// Paths that clients and load balancers read all the time and that say nothing about who did what.
 const QUIET_PATHS: [&str; 6] = ["/healthz", "/livez", "/readyz", "/version", "/openapi", "/api"];
@@ -110,7 +103,7 @@ pub struct Detail<'a> {
     pub response_object: Option<&'a Value>,
 }
 
-/// An `audit.k8s.io/v1 Event`. Every request has one, so it is encoded straight from the borrowed [`Record`].
+/// An `audit.k8s.io/v1 Event`.
 #[derive(Clone, Debug, Serialize)]
 #[serde(transparent)]
 pub struct Event(Box<RawValue>);
@@ -121,144 +114,16 @@ impl PartialEq for Event {
     }
 }
 
-/// In upstream's field order.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Fields<'a> {
-    kind: &'static str,
-    api_version: &'static str,
-    level: Level,
-    #[serde(rename = "auditID")]
-    audit_id: &'a str,
-    stage: EventStage,
-    #[serde(rename = "requestURI")]
-    request_uri: Cow<'a, str>,
-    verb: &'a str,
-    user: &'a User,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    impersonated_user: Option<&'a User>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    authentication_metadata: Option<AuthenticationMetadata<'a>>,
-    #[serde(rename = "sourceIPs", skip_serializing_if = "<[_]>::is_empty")]
-    source_ips: &'a [String],
-    #[serde(skip_serializing_if = "str::is_empty")]
-    user_agent: &'a str,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    object_ref: Option<ObjectReference<'a>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    response_status: Option<ResponseStatus<'a>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    request_object: Option<&'a Value>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    response_object: Option<&'a Value>,
-    request_received_timestamp: String,
-    stage_timestamp: String,
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    annotations: BTreeMap<&'a str, &'a str>,
-}
-
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct AuthenticationMetadata<'a> {
-    impersonation_constraint: &'a str,
-}
-
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct ObjectReference<'a> {
-    resource: &'a str,
-    #[serde(skip_serializing_if = "str::is_empty")]
-    namespace: &'a str,
-    #[serde(skip_serializing_if = "str::is_empty")]
-    name: &'a str,
-    #[serde(skip_serializing_if = "str::is_empty")]
-    api_group: &'a str,
-    api_version: &'a str,
-    #[serde(skip_serializing_if = "str::is_empty")]
-    subresource: &'a str,
-}
-
-#[derive(Default, Serialize)]
-struct ResponseStatus<'a> {
-    metadata: BTreeMap<String, String>,
-    #[serde(skip_serializing_if = "str::is_empty")]
-    status: &'a str,
-    #[serde(skip_serializing_if = "str::is_empty")]
-    message: &'a str,
-    #[serde(skip_serializing_if = "str::is_empty")]
-    reason: &'a str,
-    code: u16,
-}
-
 impl Event {
     pub fn new(record: Record<'_>) -> Self {
         let detail = Detail { stage: record.stage.into(), ..Detail::default() };
-        Self(serde_json::value::to_raw_value(&record.fields(detail)).expect("an event has only string keys and plain values"))
+        Self(serde_json::from_slice(&record.to_line(detail)).expect("a line is JSON"))
     }
 
     /// One line of the log, with its line feed.
     pub fn to_line(&self) -> Vec<u8> {
         [self.0.get().as_bytes(), b"\n"].concat()
     }
-}
-
-impl Record<'_> {
-    /// The event as JSON on one line, without a line feed.
-    pub fn to_line(&self, detail: Detail<'_>) -> Vec<u8> {
-        let mut line = Vec::with_capacity(USUAL_LINE_BYTES);
-        serde_json::to_writer(&mut line, &self.fields(detail)).expect("an event has only string keys and plain values");
-        line
-    }
-
-    fn fields<'s>(&'s self, detail: Detail<'s>) -> Fields<'s> {
-        let mut annotations: BTreeMap<_, _> = self.annotations.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect();
-        if let Some(decision) = self.decision {
-            annotations.insert("authorization.k8s.io/decision", if decision.allowed() { "allow" } else { "forbid" });
-            annotations.insert("authorization.k8s.io/reason", decision.reason());
-        }
-        let impersonation_constraint = self.impersonation_constraint;
-        Fields {
-            kind: "Event",
-            api_version: API_VERSION,
-            level: detail.level,
-            audit_id: self.id,
-            stage: detail.stage,
-            request_uri: mask(self.uri),
-            verb: self.attributes.verb,
-            user: self.attributes.user,
-            impersonated_user: self.impersonated,
-            authentication_metadata: (!impersonation_constraint.is_empty()).then_some(AuthenticationMetadata { impersonation_constraint }),
-            source_ips: self.source_ips,
-            user_agent: self.user_agent,
-            object_ref: object(self.attributes),
-            response_status: (detail.stage != EventStage::RequestReceived).then(|| response(self.code, self.failure)),
-            request_object: detail.request_object,
-            response_object: detail.response_object,
-            request_received_timestamp: rfc3339_micro(self.received),
-            stage_timestamp: rfc3339_micro(self.now),
-            annotations,
-        }
-    }
-}
-
-fn object<'a>(attributes: &Attributes<'a>) -> Option<ObjectReference<'a>> {
-    let Target::Resource { group, version, resource, subresource, namespace, name } = attributes.target else { return None };
-    Some(ObjectReference { resource, namespace, name, api_group: group, api_version: version, subresource })
-}
-
-fn response(code: u16, failure: Option<&Status>) -> ResponseStatus<'_> {
-    let Some(status) = failure else { return ResponseStatus { code, ..ResponseStatus::default() } };
-    ResponseStatus { metadata: BTreeMap::new(), status: &status.status, message: &status.message, reason: &status.reason, code }
-}
-
-/// The URI without the values of parameters that are credentials.
-fn mask(uri: &str) -> Cow<'_, str> {
-    let Some((path, query)) = uri.split_once('?') else { return uri.into() };
-    let pairs = query.split('&').map(|pair| match pair.split_once('=') {
-        Some((key, _)) if SECRET_PARAMETERS.contains(&key) => format!("{key}=[elided]"),
-        _ => pair.to_owned(),
-    });
-    format!("{path}?{}", pairs.collect::<Vec<_>>().join("&")).into()
 }
 
 #[cfg(test)]
