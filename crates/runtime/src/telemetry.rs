@@ -79,8 +79,16 @@ pub fn init(service: &'static str, format: LogFormat) -> Result<TelemetryGuard, 
     };
     // Requests' own spans are at debug level: without an exporter they are never made, and they never reach the log unless it is asked for them.
     let of_requests = Targets::new().with_target("wheelhouse", LevelFilter::DEBUG);
-    let traces = provider.as_ref().map(|p| tracing_opentelemetry::layer().with_tracer(p.tracer(service)).with_filter(of_requests));
-    tracing_subscriber::registry().with(lines.with_filter(filter)).with(traces).try_init().map_err(TelemetryError::Subscriber)?;
+    let registry = tracing_subscriber::registry();
+    let installed = match &provider {
+        Some(provider) => {
+            let traces = tracing_opentelemetry::layer().with_tracer(provider.tracer(service)).with_filter(of_requests);
+            registry.with(lines.with_filter(filter)).with(traces).try_init()
+        }
+        // A layer's own filter looks up the task's span twice in every poll. A filter for all layers does not.
+        None => registry.with(lines).with(filter).try_init(),
+    };
+    installed.map_err(TelemetryError::Subscriber)?;
     if provider.is_some() && sampled_ratio().is_none() {
         tracing::warn!("OTEL_TRACES_SAMPLER_ARG is not a number from 0 to 1; sampling {SAMPLED} of the traces");
     }
