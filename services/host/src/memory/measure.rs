@@ -1,11 +1,17 @@
 //! The process's memory and its limit, as Linux reports them.
 
-use std::fs::read_to_string;
+use std::fs::{File, read_to_string};
+use std::os::unix::fs::FileExt;
 use std::path::Path;
+use std::sync::LazyLock;
 
 /// Resident bytes without mapped files, which the kernel can reclaim. 0 without `/proc`.
 pub fn resident() -> u64 {
-    let statm = read_to_string("/proc/self/statm").unwrap_or_default();
+    // It is read ten times a second, and opening it costs more than reading it.
+    static STATM: LazyLock<Option<File>> = LazyLock::new(|| File::open("/proc/self/statm").ok());
+    let mut buffer = [0; 160];
+    let length = STATM.as_ref().and_then(|file| file.read_at(&mut buffer, 0).ok()).unwrap_or(0);
+    let statm = std::str::from_utf8(&buffer[..length]).unwrap_or_default();
     let pages = |index| statm.split(' ').nth(index).and_then(|pages| pages.parse::<u64>().ok()).unwrap_or(0);
     pages(1).saturating_sub(pages(2)) * rustix::param::page_size() as u64
 }
@@ -41,6 +47,13 @@ fn cgroup_limit(memberships: &str, mount: &Path) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn resident_memory_is_read_again_at_each_call() {
+        let before = resident();
+        let touched = std::hint::black_box(vec![1_u8; 256 << 20]);
+        assert!(before > 0 && resident() > before + touched.len() as u64 / 4);
+    }
 
     #[test]
     fn the_lowest_limit_on_the_way_to_the_root_counts() {
