@@ -251,7 +251,7 @@ fn serve_status(tasks: &Tasks, listener: TcpListener, host: &Arc<Host>, consensu
             crate::capacity::report(&host, &archiving);
             for replica in host.running().values() {
                 replica.update_storage_metrics(&host.metrics);
-                replica.update_limit_metrics(&host.metrics);
+                replica.update_limit_metrics(&archiving);
                 replica.update_archive_metrics(&archiving);
                 replica.update_audit_metrics(&archiving);
             }

@@ -103,6 +103,15 @@ impl Running {
         }
     }
 
+    /// Called for each request, so that the unused levels of an idle cluster take no memory.
+    fn create_queues(&mut self) {
+        if let Some(&Limited { response: Response::Queue { queues, .. }, .. }) = self.limited()
+            && self.queues.len() < queues
+        {
+            self.queues.resize_with(queues, Queue::default);
+        }
+    }
+
     /// The seats that nobody else gets.
     fn reserved(&self) -> u64 {
         self.limited().map_or(0, |limited| self.nominal - percent(self.nominal, limited.lendable))
@@ -145,17 +154,15 @@ impl Machine {
             running.leaving = false;
             running.kind = level.kind.clone();
             running.nominal = limited(level).map_or(0, |limited| (self.total * limited.shares).div_ceil(shares.max(1)));
-            if let Some(Limited { response: Response::Queue { queues, .. }, .. }) = running.limited().cloned()
-                && running.queues.len() < queues
-            {
-                running.queues.resize_with(queues, Queue::default);
-            }
         }
         self.levels.retain(|_, running| !(running.leaving && running.is_empty()));
         self.dispatch(now)
     }
 
     pub fn arrive(&mut self, request: Request<'_>) -> Arrival {
+        if let Some(running) = self.levels.get_mut(request.level) {
+            running.create_queues();
+        }
         let fits = |machine: &Self, seats: u64| machine.may_start(request.level, seats);
         let Some(running) = self.levels.get(request.level) else { return Arrival::Rejected("concurrency-limit") };
         let Some(limited) = running.limited().cloned() else {

@@ -5,7 +5,7 @@
 //! write takes no turn: most records have one writer at a time.
 
 use std::hash::{BuildHasher, RandomState};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use tokio::sync::{Mutex, OwnedMutexGuard};
@@ -16,24 +16,21 @@ const LINES: usize = 64;
 /// The longest wait for a turn. A writer whose admission hangs holds its turn; the others then contend without one.
 const LONGEST_WAIT: Duration = Duration::from_secs(5);
 
+#[derive(Default)]
 pub struct Turns {
-    lines: Box<[Arc<Mutex<()>>]>,
+    /// Created at the first conflict, because most replicas never have one.
+    lines: OnceLock<Box<[Arc<Mutex<()>>]>>,
     hasher: RandomState,
 }
 
 /// Held until the write is over.
 pub type Turn = OwnedMutexGuard<()>;
 
-impl Default for Turns {
-    fn default() -> Self {
-        Self { lines: (0..LINES).map(|_| Arc::default()).collect(), hasher: RandomState::new() }
-    }
-}
-
 impl Turns {
     /// Waits for the turn at a record. `None`: it took too long; go without.
     pub async fn take(&self, record: &[u8]) -> Option<Turn> {
         let line = usize::try_from(self.hasher.hash_one(record) % LINES as u64).expect("a remainder of 64 fits");
-        tokio::time::timeout(LONGEST_WAIT, Arc::clone(&self.lines[line]).lock_owned()).await.ok()
+        let lines = self.lines.get_or_init(|| (0..LINES).map(|_| Arc::default()).collect());
+        tokio::time::timeout(LONGEST_WAIT, Arc::clone(&lines[line]).lock_owned()).await.ok()
     }
 }

@@ -347,6 +347,8 @@ fn config(id: &GroupId) -> Arc<Config> {
         api_channel_size: Some(RAFT_QUEUE),
         notification_channel_size: Some(RAFT_QUEUE),
         state_machine_channel_size: Some(RAFT_QUEUE),
+        // Raft allocates 144 KiB for these statistics, although they are compiled out.
+        log_stage_capacity: Some(1),
         backoff: "50ms 100ms 200ms ..1000ms".to_owned(),
         ..Config::default()
     };
