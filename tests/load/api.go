@@ -23,6 +23,8 @@ type api struct {
 	shared  int
 	clients []*client
 	created map[string]bool
+	// prepared counts preparations. Each starts at the next server, so that a lone client meets them all.
+	prepared int
 	// streams ends the watches of the previous row.
 	streams context.CancelFunc
 }
@@ -95,8 +97,9 @@ func (a *api) prepare(r row) error {
 	}
 	a.clients = nil
 	for index := range count {
-		a.clients = append(a.clients, a.servers[index%len(a.servers)].connect())
+		a.clients = append(a.clients, a.servers[(a.prepared+index)%len(a.servers)].connect())
 	}
+	a.prepared++
 	err := each(count, 8, func(index int) error { return a.clients[index].do(request{method: "GET", path: "/version"}) })
 	if err != nil || a.created[r.fixture.namespace] {
 		return err

@@ -1,13 +1,15 @@
 //! What the audit log costs idle clusters: uploads, wake-ups, and memory against the build in `WHEELHOUSE_BASE_BIN`.
 //! `IDLE_CLUSTERS` sets the number of clusters, and `IDLE_STARTS` how often each build is measured.
 //!
-//! jemalloc is built without statistics, so memory is the hosts' anonymous resident pages. To resolve 20 KiB, both builds start on the same clusters,
-//! which leaves out the garbage of their creation, and the allocators return free pages at once. The spread between starts shows the noise.
+//! jemalloc is built without statistics, so memory is the hosts' anonymous resident pages. To resolve 20 KiB, the allocators return free pages at
+//! once, and each start is on a new copy of the same data: that leaves out the garbage of the clusters' creation, and the history of earlier starts.
+//! History is compacted as it ages, which favours later starts, so the builds alternate and this one goes first.
 
 use std::path::Path;
+use std::process::Command;
 use std::time::{Duration, SystemTime};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use tokio::runtime::Runtime;
 use wheelhouse_tests::{Options, Process, Service, until};
 
@@ -42,32 +44,40 @@ pub fn run(runtime: &Runtime) -> Result<()> {
     let tenants = (0..ACCOUNTS).map(|number| service.tenant(&format!("idle-{number}"))).collect();
     let clusters = create_clusters(runtime, &service, tenants, count)?;
     service.set_environment(TIGHT_ALLOCATORS.into_iter().chain([PARK_AFTER]).map(owned).collect());
+    service.stop();
+    let original = service.data().with_extension("original");
+    std::fs::rename(service.data(), &original)?;
 
-    let measure = |service: &mut Service, starts: usize| (0..starts).map(|_| restart(runtime, service, clusters)).collect::<Result<Vec<f64>>>();
-    let of_base = measure(&mut service, if base.is_some() { starts } else { 0 })?;
-    service.set_programs(None);
-    let own = measure(&mut service, starts)?;
     let name = |what: &str| format!("{what}_of_{clusters}_idle_clusters");
-    let least = |readings: &[f64]| readings.iter().copied().fold(f64::INFINITY, f64::min);
+    let (mut own, mut of_base) = (Vec::new(), Vec::new());
+    for is_own in (0..starts).flat_map(|start| [start % 2 == 0, start % 2 == 1]).filter(|is_own| *is_own || base.is_some()) {
+        service.set_programs(base.clone().filter(|_| !is_own));
+        let kib = start_on_copy(runtime, &mut service, &original, clusters)?;
+        if is_own && own.is_empty() {
+            let (before, since) = (wakeups(&service), SystemTime::now());
+            pause(runtime, WATCHED);
+            Figure::new(name("wakeups"), wakeups(&service) - before, "replicas in a minute").target("0").print();
+            let uploads = written_since(&service.data().join("archive/wheelhouse/1/audit"), since).context("reading the audit logs' folder")?;
+            Figure::new(name("audit_uploads"), uploads as f64, "objects in a minute").target("0").print();
+        }
+        if is_own { &mut own } else { &mut of_base }.push(kib);
+        service.stop();
+        std::fs::remove_dir_all(service.data())?;
+    }
+    let mean = |readings: &[f64]| readings.iter().sum::<f64>() / readings.len() as f64;
     let unit = "KiB anonymous memory for each cluster, over three hosts";
     if base.is_some() {
         let note = format!("each start: {own:.1?}; the base's: {of_base:.1?}");
-        Figure::new(name("memory_growth"), least(&own) - least(&of_base), unit).target("<= 20").note(Some(note)).print();
+        Figure::new(name("memory_growth"), mean(&own) - mean(&of_base), unit).target("<= 20").note(Some(note)).print();
     } else {
-        Figure::new(name("memory"), least(&own), unit).without_peer(BASE).print();
+        Figure::new(name("memory"), mean(&own), unit).without_peer(BASE).print();
     }
-
-    let (before, since) = (wakeups(&service), SystemTime::now());
-    pause(runtime, WATCHED);
-    Figure::new(name("wakeups"), wakeups(&service) - before, "replicas in a minute").target("0").print();
-    let uploads = written_since(&service.data().join("archive/wheelhouse/1/audit"), since).context("reading the audit logs' folder")?;
-    Figure::new(name("audit_uploads"), uploads as f64, "objects in a minute").target("0").print();
     Ok(())
 }
 
-/// Returns the KiB for each cluster, once all are idle again.
-fn restart(runtime: &Runtime, service: &mut Service, clusters: usize) -> Result<f64> {
-    service.stop();
+/// Returns the KiB for each cluster, once all are idle.
+fn start_on_copy(runtime: &Runtime, service: &mut Service, original: &Path, clusters: usize) -> Result<f64> {
+    ensure!(Command::new("cp").arg("-a").arg(original).arg(service.data()).status()?.success(), "failed to copy the service's data");
     service.up();
     until("every cluster has a leader", ELECTION_LIMIT, || {
         pause(runtime, POLL);
