@@ -275,6 +275,7 @@ impl Leader for LogLeader {
         }
         let mut replicas = leading.members();
         replicas.extend(leading.roster.lock().clone());
+        Box::pin(leading.excuse_new_members(&replicas)).await;
         Some(Lead { term: leading.term, replicas: replicas.keys().map(ToString::to_string).collect() })
     }
 

@@ -23,11 +23,11 @@ const MAX_EMPTIED: usize = 1024;
 pub(super) struct Ledger {
     /// `None` until the first leader has compared log and store.
     pub verified: Option<Checkpoint>,
-    /// Replicas that had no event left when they stopped serving. Losing one is not a gap.
+    /// Replicas that had no event left when they stopped serving, or that never served. Losing one is not a gap.
     pub emptied: BTreeSet<ReplicaId>,
     /// Members that record nothing, and that a Gap has named.
     pub unrecorded: BTreeSet<ReplicaId>,
-    /// In the system cluster: the roster that every account's log has noted.
+    /// In the system cluster: the roster that every account's log has noted. In a suspended cluster: the roster when it stopped serving.
     pub roster: BTreeSet<ReplicaId>,
     /// In the system cluster: the quotas and suspensions that the accounts' logs show.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -40,6 +40,28 @@ impl Ledger {
         match log.get_record(RECORD).await {
             Err(error) if error.is_corrupt() => Ok(Self::default()),
             record => Ok(record?.and_then(|record| serde_json::from_slice(&record).ok()).unwrap_or_default()),
+        }
+    }
+
+    /// Counts the members that joined a suspended cluster as emptied. The first call notes who may have served, including `ordered` ones.
+    pub fn note_suspended(&mut self, members: &[ReplicaId], ordered: &[ReplicaId]) {
+        if self.roster.is_empty() {
+            self.roster.extend(members.iter().chain(ordered));
+        }
+        let newest = self.roster.last().copied();
+        self.add_emptied(members.iter().filter(|id| Some(**id) > newest));
+    }
+
+    /// The members of a resumed cluster have events again.
+    pub fn note_serving(&mut self, members: &[ReplicaId]) {
+        self.emptied.retain(|id| !members.contains(id));
+        self.roster.clear();
+    }
+
+    fn add_emptied<'a>(&mut self, replicas: impl IntoIterator<Item = &'a ReplicaId>) {
+        self.emptied.extend(replicas);
+        while self.emptied.len() > MAX_EMPTIED {
+            self.emptied.pop_first();
         }
     }
 }
@@ -67,12 +89,26 @@ impl Leading {
     }
 
     pub(super) async fn note_emptied(&self, replicas: &[ReplicaId]) -> Result<(), ArchiveError> {
-        let note = |ledger: &mut Ledger| {
-            ledger.emptied.extend(replicas);
-            while ledger.emptied.len() > MAX_EMPTIED {
-                ledger.emptied.pop_first();
-            }
-        };
-        self.edit_ledger(note).await.map(drop)
+        self.edit_ledger(|ledger| ledger.add_emptied(replicas)).await.map(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_member_that_was_ordered_during_a_suspension_is_excused_until_it_serves() {
+        let mut ledger = Ledger::default();
+        ledger.note_suspended(&[1, 2, 3].map(ReplicaId), &[2, 3, 4].map(ReplicaId));
+        assert!(ledger.emptied.is_empty());
+        let moved = [3, 4, 5].map(ReplicaId);
+        ledger.note_suspended(&moved, &moved);
+        assert_eq!(ledger.emptied, BTreeSet::from([ReplicaId(5)]));
+
+        ledger.note_serving(&moved);
+        let moved_while_serving = [4, 5, 6].map(ReplicaId);
+        ledger.note_suspended(&moved_while_serving, &moved_while_serving);
+        assert!(ledger.emptied.is_empty());
     }
 }

@@ -5,6 +5,7 @@
 //! | Leaves, and hands over its spool | Stays on the roster until its host is done |
 //! | Leaves, and its host is silent or has lost it | Drops off the roster; the sequencer stores a Gap |
 //! | Is lost while its cluster is suspended or deleted | No Gap, if the ledger has it as emptied |
+//! | Joins a suspended cluster | The ledger has it as emptied before a segment notes it |
 //! | Runs an older build, or on a host without an archive | One Gap that names it |
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -63,12 +64,24 @@ impl Leading {
         }
     }
 
-    /// The members of a resumed cluster have events again.
+    /// Withdraws the excuses of a suspension.
     pub(super) async fn note_serving(&self) {
-        let (members, mut pause) = (self.members(), RETRY.first);
-        while self.replica.serves && self.edit_ledger(|ledger| ledger.emptied.retain(|id| !members.contains_key(id))).await.is_err() {
+        let (members, mut pause) = (Vec::from_iter(self.members().into_keys()), RETRY.first);
+        while self.replica.serves && self.edit_ledger(|ledger| ledger.note_serving(&members)).await.is_err() {
             sleep(pause).await;
             pause = RETRY.after(pause);
+        }
+    }
+
+    /// Excuses the members that joined during a suspension. A move may end before a survey runs, and a deletion does not start the stores again.
+    pub(super) async fn excuse_new_members(&self, members: &BTreeMap<ReplicaId, HostName>) {
+        if self.replica.serves || !self.replica.orders().borrow().suspended {
+            return;
+        }
+        let ordered: Vec<ReplicaId> = self.replica.orders().borrow().members.iter().map(|member| member.replica_id).collect();
+        let members: Vec<ReplicaId> = members.keys().copied().collect();
+        if let Err(error) = self.edit_ledger(|ledger| ledger.note_suspended(&members, &ordered)).await {
+            tracing::debug!(cluster = %self.replica.id.cluster, %error, "failed to note the members of a suspended cluster; retrying");
         }
     }
 
