@@ -36,6 +36,9 @@ const LINGER: Duration = Duration::from_secs(3600);
 /// If that time has passed while the service was down. It leaves room for a request that times out.
 const SHORTEST_OFFER: Duration = Duration::from_secs(30);
 
+/// How much longer an offer lasts for a destination that is not down, and waits for the bucket or for its turn. A log may be unreadable for good.
+const EXTENSION: Duration = Duration::from_secs(3600);
+
 /// The host's part.
 #[derive(Default)]
 pub(crate) struct Deliveries {
@@ -134,6 +137,7 @@ pub(crate) async fn finish_deleted(host: &Arc<Host>, subject: Subject, log: whee
 }
 
 /// A restart of this host ends it. That loses nothing: a resume continues, and so does [`finish_deleted`] once the replicas are gone.
+/// Both may run at once, on different hosts, which only repeats events.
 async fn linger(log: &HostedLog, behind: Vec<String>) {
     let of_cluster = last_events(log);
     for name in &behind {
@@ -145,16 +149,16 @@ async fn linger(log: &HostedLog, behind: Vec<String>) {
     }
 }
 
-/// Delivers the log of a stopped cluster for up to `limit`. Returns the destinations that are still behind.
+/// Delivers the log of a stopped cluster for `limit`, or up to [`EXTENSION`] longer. Returns the destinations that are still behind.
 async fn offer(log: &HostedLog, limit: Duration) -> Vec<String> {
     let delivery = log.host.deliveries.of(log.clone(), None);
     let delivering = async {
         tokio::select! {
             () = delivery.run() => {}
-            () = delivery.until_delivered() => {}
+            () = delivery.until_delivered(limit) => {}
         }
     };
-    let _ = timeout(limit, delivering).await;
+    let _ = timeout(limit + EXTENSION, delivering).await;
     let _ = timeout(FINISH_TIMEOUT, delivery.save()).await;
     delivery.behind()
 }

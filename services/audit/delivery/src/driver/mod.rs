@@ -99,6 +99,8 @@ struct State {
     /// The value of `Delivery::wakes` before the worker last reached the end of the log.
     caught_up: Option<u64>,
     is_retrying: bool,
+    /// The destination failed its last request. A failure of the log does not count.
+    is_down: bool,
 }
 
 pub struct Delivery {
@@ -146,12 +148,17 @@ impl Delivery {
 
     /// Waits until each destination has received the whole log, or has failed.
     pub async fn until_attempted(&self) {
-        self.until(|state, wake| state.caught_up >= Some(wake) || state.is_retrying).await;
+        let wake = self.begin_wait();
+        self.until(|state| state.caught_up >= Some(wake) || state.is_retrying).await;
     }
 
-    /// Waits until each destination has received the whole log.
-    pub async fn until_delivered(&self) {
-        self.until(|state, wake| state.caught_up >= Some(wake)).await;
+    /// Waits until each destination has received the whole log. After `limit`, it stops waiting for those that are down, but not for those
+    /// that are held up by the bucket or by other logs.
+    pub async fn until_delivered(&self, limit: Duration) {
+        let wake = self.begin_wait();
+        if tokio::time::timeout(limit, self.until(|state| state.caught_up >= Some(wake))).await.is_err() {
+            self.until(|state| state.caught_up >= Some(wake) || state.is_down).await;
+        }
     }
 
     /// The names of the destinations that have not reached the end of the log since the last wait for them began.
@@ -182,13 +189,18 @@ impl Delivery {
         self.states.borrow().iter().map(|((id, generation), state)| (id.clone(), *generation, state.progress.clone())).collect()
     }
 
-    async fn until(&self, is_done: impl Fn(&State, u64) -> bool) {
+    /// Makes every worker read to the end of the log. Returns the value of `caught_up` that shows it.
+    fn begin_wait(&self) -> u64 {
         self.wake();
         let wake = *self.wakes.borrow();
         self.awaited.store(wake, Ordering::Relaxed);
+        wake
+    }
+
+    async fn until(&self, is_done: impl Fn(&State) -> bool) {
         let is_over = |states: &BTreeMap<Key, State>| {
             let have_started = self.wanted().iter().all(|destination| states.contains_key(&key_of(destination)));
-            have_started && states.values().all(|state| is_done(state, wake))
+            have_started && states.values().all(&is_done)
         };
         let mut states = self.states.subscribe();
         let _ = states.wait_for(is_over).await;

@@ -24,6 +24,7 @@ struct Facts {
     lines: Vec<Vec<u8>>,
     /// Retention has removed the events up to this one.
     expired: u64,
+    is_unreadable: bool,
     positions: Option<Vec<u8>>,
     /// Reads and writes of the bucket.
     requests: usize,
@@ -54,6 +55,9 @@ impl Reader for World {
     async fn page(&mut self, after: u64, _: Timestamp, _: usize) -> Result<Page, String> {
         let mut facts = self.facts.lock();
         facts.requests += 1;
+        if facts.is_unreadable {
+            return Err("the bucket is away".into());
+        }
         let lines = (1..).zip(facts.lines.clone()).filter(|(sequence, _)| *sequence > after.max(facts.expired)).collect();
         Ok(Page { expired: (after < facts.expired).then_some((after + 1, facts.expired)), lines, after: facts.lines.len() as u64, is_last: true })
     }
@@ -226,8 +230,27 @@ async fn a_new_leader_of_an_idle_log_delivers_what_is_pending_and_resolves_the_n
     drop(task);
     world.set("siem1", Mood::Accepts);
     let (second, _task) = world.lead();
-    second.until_delivered().await;
+    second.until_delivered(Duration::from_secs(30)).await;
     assert_eq!((world.received("siem1"), world.facts.lock().notifications.clone()), (vec![1, 2, 3, 4], vec![true, false]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_wait_past_its_limit_outlasts_the_bucket_and_gives_up_only_a_destination_that_is_down() {
+    let (world, (leader, _task)) = World::with_siem(Mood::Accepts);
+    world.add("dead", 1);
+    world.set("dead1", Mood::Fails);
+    world.facts.lock().is_unreadable = true;
+    world.events(2).await;
+    let outage = async {
+        pass(100).await;
+        world.facts.lock().is_unreadable = false;
+    };
+    let waiting = async {
+        leader.until_delivered(Duration::from_secs(30)).await;
+        (leader.behind(), world.received("siem1"))
+    };
+    let (outcome, ()) = tokio::join!(tokio::time::timeout(Duration::from_secs(3600), waiting), outage);
+    assert_eq!(outcome.unwrap(), (vec!["dead".to_owned()], vec![1, 2]));
 }
 
 #[tokio::test(start_paused = true)]

@@ -210,7 +210,9 @@ impl<'a> Worker<'a> {
         self.move_to(first.saturating_sub(1));
         self.update(|state| state.progress.oldest = Some(batch[0].time));
         self.retry_until = Some(last);
-        let rejection = match outlet.sink.send(&self.delivery.source, batch).await {
+        let sent = outlet.sink.send(&self.delivery.source, batch).await;
+        self.update(|state| state.is_down = matches!(sent, Err(Failure::Temporary { .. })));
+        let rejection = match sent {
             Ok(()) => None,
             Err(Failure::Temporary { message, retry_after }) => return Err(Retry { message, not_before: retry_after }),
             Err(Failure::TooLarge) if batch.len() > 1 => {
