@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tokio::time::sleep;
-use wheelhouse_access::audit::annotation;
 use wheelhouse_apiserver::InProcess;
 use wheelhouse_audit_log::{Log, Loss};
 use wheelhouse_base::{Backoff, Clock, ReplicaId, SystemClock};
@@ -25,7 +24,7 @@ use wheelhouse_kinds::fleet::{Destinations, GROUP, SYSTEM_NAMESPACE, VERSION, de
 use wheelhouse_runtime::Tasks;
 use wheelhouse_store::Store;
 
-use super::leading::{event, gap, message};
+use super::leading::{gap_event, message};
 use super::ledger::Ledger;
 use super::spools::keys_of;
 use super::{Leading, Owner, Subject};
@@ -81,7 +80,7 @@ impl Leading {
         let emptied = Ledger::read(&log).await?.emptied;
         let describe = |loss: &Loss| {
             let is_emptied = loss.replica.parse().is_ok_and(|id| emptied.contains(&ReplicaId(id)));
-            (!is_emptied).then(|| event(&gap(&message(loss)).annotated(annotation::REPLICA, loss.replica.as_str())))
+            (!is_emptied).then(|| gap_event(loss))
         };
         for loss in log.close(SystemClock.now(), describe).await? {
             self.host.notices.raise(Occurrence::AuditGap, subject.account(), &owner.name, message(&loss));

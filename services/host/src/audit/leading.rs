@@ -292,14 +292,7 @@ impl Leader for LogLeader {
         {
             return Vec::new();
         }
-        let mut entry = gap(&message(loss));
-        if !loss.replica.is_empty() {
-            entry = entry.annotated(annotation::REPLICA, loss.replica.as_str());
-        }
-        if let Cause::Dropped { events } = loss.cause {
-            entry = entry.annotated(annotation::LOST, events.to_string());
-        }
-        vec![event(&entry)]
+        vec![gap_event(loss)]
     }
 
     fn stored(&self, last_sequence: u64, losses: &[Loss]) {
@@ -315,6 +308,17 @@ impl Leader for LogLeader {
 
 pub(super) fn gap(message: &str) -> Entry {
     Entry::gap(&uuid::Uuid::new_v4().to_string(), message, SystemClock.now())
+}
+
+pub(super) fn gap_event(loss: &Loss) -> Event {
+    let mut entry = gap(&message(loss));
+    if !loss.replica.is_empty() {
+        entry = entry.annotated(annotation::REPLICA, loss.replica.as_str());
+    }
+    if let Cause::Dropped { events } = loss.cause {
+        entry = entry.annotated(annotation::LOST, events.to_string());
+    }
+    event(&entry)
 }
 
 pub(super) fn message(loss: &Loss) -> String {

@@ -136,6 +136,19 @@ async fn closed_log_reports_each_unexcused_replica_once_and_can_be_continued() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn closed_log_reports_a_corrupt_last_segment_once() {
+    let mut world = new_world().await;
+    world.use_all().await;
+    let (last, now) = (world.bucket.names("/new/").pop().unwrap(), world.clock.now());
+    world.bucket.objects.lock().get_mut(&last).unwrap().0.truncate(40);
+    for expected in [vec![Cause::Bucket], vec![]] {
+        let losses = world.log.close(now, |_| Some(event(99, now))).await.unwrap();
+        assert_eq!(Vec::from_iter(losses.iter().map(|loss| loss.cause)), expected);
+    }
+    assert_eq!(ids(&world.read().await.0), [0, 1, 99]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn two_leaders_write_the_same_segment_and_each_event_is_stored_once() {
     let mut world = new_world().await;
     world.append(2, 1).await;
