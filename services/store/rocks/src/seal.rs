@@ -29,8 +29,8 @@ const TAG_BYTES: usize = 16;
 const PLAIN: u8 = 0;
 const LZ4: u8 = 1;
 
-/// Smaller bodies do not gain from compression.
-const COMPRESS_FROM: usize = 128;
+/// Smaller bodies gain too little from compression. Each replica seals two of them for a typical write: its record and its history.
+const COMPRESS_FROM: usize = 512;
 
 /// Keys of other streams that stay derived. A disk holds as many streams as the group was opened times; deriving one again costs 1 us.
 const CACHED_STREAMS: usize = 64;
