@@ -47,7 +47,6 @@ pub fn line(trail: &AuditTrail, seen: &Seen, exchange: &Exchange<'_>, (level, st
     if request.is_some() || response.is_some() {
         annotations.extend(omissions(request, response).map(|text| (annotation::OMITTED.to_owned(), text)));
     }
-    let source_ips = trail.peer().map(|peer| peer.ip().to_string());
     let record = Record {
         id: trail.id(),
         stage: Stage::ResponseComplete,
@@ -55,7 +54,7 @@ pub fn line(trail: &AuditTrail, seen: &Seen, exchange: &Exchange<'_>, (level, st
         attributes: &attributes,
         impersonated: seen.impersonated.as_ref().map(|impersonated| &impersonated.user),
         impersonation_constraint: seen.impersonated.as_ref().map_or("", |impersonated| impersonated.constraint.as_str()),
-        source_ips: source_ips.as_slice(),
+        source_ips: trail.address().map_or(&[], std::slice::from_ref),
         user_agent: cut(exchange.user_agent, MAX_USER_AGENT_BYTES),
         code: exchange.code,
         failure: failure.as_ref(),

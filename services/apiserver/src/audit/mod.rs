@@ -16,6 +16,7 @@ mod host_routes;
 mod later;
 pub(crate) mod receipts;
 
+use std::borrow::Cow;
 use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::Duration;
 
@@ -54,6 +55,11 @@ static DEFAULT_POLICY: LazyLock<Policy> = LazyLock::new(Policy::default);
 pub trait Recorder: Send + Sync + 'static {
     /// Takes one event as JSON without a line feed, of up to about 700 KiB. Must not wait. A full spool counts the event as lost.
     fn record(&self, time: Timestamp, line: &[u8]);
+
+    /// Like [`record`](Self::record), for an event that its write's receipt can replace.
+    fn record_recoverable(&self, time: Timestamp, line: &[u8]) {
+        self.record(time, line);
+    }
 
     /// Every recorded request asks this, so it must be cheap.
     fn room(&self) -> Room;
@@ -198,9 +204,12 @@ impl Auditor {
     fn write(&self, trail: &AuditTrail, seen: &Seen, exchange: &Exchange<'_>, stage: EventStage, plain: Option<&[u8]>) {
         let (Some(recorder), Some(verdict)) = (self.recorder(), seen.verdict.filter(|verdict| verdict.records(stage))) else { return };
         let now = self.clock.now();
-        match plain.filter(|_| verdict.level == Level::Metadata) {
-            Some(line) => recorder.record(now, line),
-            None => recorder.record(now, &event::line(trail, seen, exchange, (verdict.level, stage), now)),
+        let is_plain = verdict.level == Level::Metadata;
+        let line = plain.filter(|_| is_plain).map_or_else(|| event::line(trail, seen, exchange, (verdict.level, stage), now).into(), Cow::from);
+        if is_plain && seen.has_receipt && exchange.failure.is_none() {
+            recorder.record_recoverable(now, &line);
+        } else {
+            recorder.record(now, &line);
         }
         if seen.user.as_ref().is_some_and(|user| user.name == OPERATOR) {
             recorder.operator_access();

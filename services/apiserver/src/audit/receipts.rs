@@ -86,11 +86,11 @@ pub async fn commit(
     resource: &GroupResource,
 ) -> Answer<Option<Revision>> {
     let (storage, trail) = (&call.server.storage, call.trail);
-    let receipt = match (trail.peer(), created) {
+    let receipt = match (trail.address(), created) {
         (None, Some(value)) => storage::Receipt::Object { key: key.clone(), value },
         (None, None) => storage::Receipt::Added(Receipt { nonce: rand::random(), ..Receipt::default() }.encode().into()),
-        (Some(peer), _) => {
-            let receipt = authored(call, &peer.ip().to_string());
+        (Some(address), _) => {
+            let receipt = authored(call, address);
             trail.seen().in_flight = Some(InFlight { base: base.revision(), key: key.clone(), receipt: receipt.clone() });
             storage::Receipt::Added(receipt)
         }
@@ -104,6 +104,7 @@ pub async fn commit(
     let outcome = outcome?;
     if outcome.succeeded {
         seen.committed(key, outcome.revision);
+        seen.has_receipt = trail.peer().is_some();
     }
     Ok(outcome.succeeded.then_some(outcome.revision))
 }

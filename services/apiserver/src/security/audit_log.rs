@@ -118,7 +118,7 @@ struct RotatedFile {
 impl RotatedFile {
     /// Joins short lines, so that they take one system call.
     fn append_all(&mut self, lines: &[Vec<u8>]) -> io::Result<()> {
-        let mut joined = Vec::with_capacity(JOINED_BYTES);
+        let mut joined = Vec::with_capacity(lines.iter().map(Vec::len).sum::<usize>().min(JOINED_BYTES));
         for line in lines {
             if !joined.is_empty() && joined.len() + line.len() > JOINED_BYTES {
                 self.append(&joined)?;

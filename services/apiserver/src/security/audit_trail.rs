@@ -27,6 +27,8 @@ pub struct AuditTrail {
     id: OnceLock<[u8; Hyphenated::LENGTH]>,
     /// `None` for requests of this process.
     peer: Option<SocketAddr>,
+    /// The peer's IP address, which receipt and event share.
+    address: OnceLock<String>,
     seen: Mutex<Seen>,
 }
 
@@ -50,6 +52,8 @@ pub(crate) struct Seen {
     pub revisions: Option<(Revision, Revision)>,
     /// The key of its last write.
     pub written: Option<Bytes>,
+    /// That write has committed together with its author.
+    pub has_receipt: bool,
     pub in_flight: Option<InFlight>,
     pub stream: Option<Arc<StreamPermit>>,
     waited: Duration,
@@ -85,7 +89,7 @@ impl Drop for Waiting<'_> {
 
 impl AuditTrail {
     pub fn new(peer: Option<SocketAddr>) -> Self {
-        Self { id: OnceLock::new(), peer, seen: Mutex::default() }
+        Self { id: OnceLock::new(), peer, address: OnceLock::new(), seen: Mutex::default() }
     }
 
     /// The request's audit id, also sent in the `Audit-Id` header.
@@ -106,20 +110,24 @@ impl AuditTrail {
         self.peer
     }
 
+    pub(crate) fn address(&self) -> Option<&String> {
+        self.peer.map(|peer| self.address.get_or_init(|| peer.ip().to_string()))
+    }
+
     pub(crate) fn seen(&self) -> MutexGuard<'_, Seen> {
         self.seen.lock()
     }
 
     /// A trail of the same request, which can outlive this one.
     pub(crate) fn with(&self, seen: Seen) -> Self {
-        Self { id: OnceLock::from(*self.id_bytes()), peer: self.peer, seen: Mutex::new(seen) }
+        Self { id: OnceLock::from(*self.id_bytes()), peer: self.peer, address: OnceLock::new(), seen: Mutex::new(seen) }
     }
 
     /// The trail of a write that the server makes for this request, as the same user.
     pub(crate) fn child(&self) -> Self {
         let parent = self.seen();
         let seen = Seen { user: parent.user.clone(), impersonated: parent.impersonated.clone(), ..Seen::default() };
-        Self { id: OnceLock::new(), peer: self.peer, seen: Mutex::new(seen) }
+        Self { id: OnceLock::new(), peer: self.peer, address: OnceLock::new(), seen: Mutex::new(seen) }
     }
 
     /// Counts what a [`child`](Self::child) wrote as written by this request too.

@@ -78,7 +78,7 @@ impl Times {
 
 impl Draft {
     pub(crate) fn new() -> Self {
-        Self { count: 0, times: Times::NONE, lines: Vec::with_capacity(BLOCK_BYTES / 4) }
+        Self { count: 0, times: Times::NONE, lines: Vec::with_capacity(BLOCK_BYTES / 8) }
     }
 
     pub(crate) fn is_full(&self) -> bool {

@@ -135,16 +135,12 @@ impl Spool {
 
     /// Never waits. An event that it refuses is counted in a loss.
     pub fn append(&self, time: Timestamp, line: &[u8]) -> Result<(), SpoolError> {
-        let mut state = self.shared.state.lock();
-        let was_waiting = state.is_waiting_to_write();
-        let appended = state.append(time, line);
-        // Most events join others, for which the writer has set its timer.
-        let is_news = !(was_waiting && state.is_waiting_to_write());
-        drop(state);
-        if is_news {
-            self.update(|_| ());
-        }
-        appended
+        self.enqueue(time, line, false)
+    }
+
+    /// Like [`Self::append`], for an event that can be rebuilt if the process is killed. It may stay in memory for 200 ms.
+    pub fn append_recoverable(&self, time: Timestamp, line: &[u8]) -> Result<(), SpoolError> {
+        self.enqueue(time, line, true)
     }
 
     /// Counts an event that the caller has dropped.
@@ -197,6 +193,19 @@ impl Spool {
         let link_error = state.link_error.clone().filter(|_| state.has_unacknowledged());
         let waiting_since = state.waiting.front().map(|(_, since)| *since);
         SpoolStatus { bytes: state.bytes(), dropped: state.dropped, waiting_since, error: disk_error.or(link_error) }
+    }
+
+    fn enqueue(&self, time: Timestamp, line: &[u8], is_recoverable: bool) -> Result<(), SpoolError> {
+        let mut state = self.shared.state.lock();
+        let was_waiting = state.is_waiting_to_write();
+        let appended = state.append(time, line, is_recoverable);
+        // Most events join others, for which the writer has set its timer.
+        let is_news = !(was_waiting && state.is_waiting_to_write());
+        drop(state);
+        if is_news {
+            self.update(|_| ());
+        }
+        appended
     }
 
     /// Wakes the task, or starts it if there is work.

@@ -55,14 +55,22 @@ fn apply(server: &ApiServer, object: &AuditPolicy) {
     server.set_audit_policy(policy.map(Arc::new), object.spec.strict);
 }
 
+impl SpoolRecorder {
+    /// Only a write that was cut off can end after the close, and its receipt covers it.
+    fn open_spool(&self) -> Option<&Spool> {
+        (!self.spools.is_closed() && !*self.is_off.borrow()).then_some(&self.spool)
+    }
+}
+
+/// The spool counts what it refuses, for a Gap.
 #[async_trait]
 impl Recorder for SpoolRecorder {
     fn record(&self, time: Timestamp, line: &[u8]) {
-        // Only a write that was cut off can end after the close, and its receipt covers it.
-        if !self.spools.is_closed() && !*self.is_off.borrow() {
-            // The spool counts what it refuses, for a Gap.
-            let _ = self.spool.append(time, line);
-        }
+        let _ = self.open_spool().map(|spool| spool.append(time, line));
+    }
+
+    fn record_recoverable(&self, time: Timestamp, line: &[u8]) {
+        let _ = self.open_spool().map(|spool| spool.append_recoverable(time, line));
     }
 
     fn room(&self) -> Room {

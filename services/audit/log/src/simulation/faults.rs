@@ -66,6 +66,28 @@ async fn clean_stop_loses_nothing_and_a_kill_is_a_gap() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn recoverable_event_waits_for_200_ms_or_for_an_event_that_is_not() {
+    let mut world = new_world().await;
+    world.append(1, 1).await;
+    sleep(SECOND / 2).await;
+    let (spool, disk) = (world.replicas[&1].spool.clone(), world.replicas[&1].disk.clone());
+    let is_written_within = async |millis: u64| {
+        let size = || disk.files.lock().values().map(|(bytes, _)| bytes.len()).sum::<usize>();
+        let before = size();
+        sleep(Duration::from_millis(millis)).await;
+        size() > before
+    };
+    let (now, line) = (world.clock.now(), event(9, world.clock.now()).line);
+    spool.append_recoverable(now, &line).unwrap();
+    assert_eq!([is_written_within(190).await, is_written_within(20).await], [false, true]);
+    spool.append_recoverable(now, &line).unwrap();
+    assert!(!is_written_within(50).await);
+    spool.append(now, &line).unwrap();
+    spool.append_recoverable(now, &line).unwrap();
+    assert!(is_written_within(25).await);
+}
+
+#[tokio::test(start_paused = true)]
 async fn burnt_replica_that_never_sent_anything_is_a_gap() {
     let mut world = new_world().await;
     world.append(2, 1).await;

@@ -14,6 +14,9 @@ use crate::{Cause, SpoolError};
 /// What a killed process loses.
 const WRITE_WITHIN: Duration = Duration::from_millis(20);
 
+/// The same for events that can be rebuilt. Each write to the file wakes two threads, which costs more than several events.
+const WRITE_RECOVERABLE_WITHIN: Duration = Duration::from_millis(200);
+
 /// What a power cut loses.
 const SYNC_WITHIN: Duration = Duration::from_secs(1);
 
@@ -85,6 +88,8 @@ pub(super) struct State {
     queue: Vec<Queued>,
     /// With what the writer has taken.
     queued_bytes: u64,
+    /// The queue has only events that can be rebuilt.
+    is_recoverable: bool,
     write_at: Option<Instant>,
     sync_at: Option<Instant>,
     /// These four count appends.
@@ -175,7 +180,7 @@ impl State {
         self.write_at.is_some() && self.queued_bytes < QUEUE_BYTES / 4
     }
 
-    pub(super) fn append(&mut self, time: Timestamp, line: &[u8]) -> Result<(), SpoolError> {
+    pub(super) fn append(&mut self, time: Timestamp, line: &[u8], is_recoverable: bool) -> Result<(), SpoolError> {
         let refusal = match &self.disk_error {
             _ if line.len() > MAX_EVENT_BYTES => Some(SpoolError::TooLarge),
             Some(error) if self.queued_bytes >= QUEUE_BYTES => Some(SpoolError::Disk(error.clone())),
@@ -186,6 +191,7 @@ impl State {
             return Err(refusal);
         }
         self.record_dropped();
+        self.set_deadline(is_recoverable);
         if !matches!(self.queue.last(), Some(Queued::Draft(draft)) if !draft.is_full()) {
             self.queue.push(Queued::Draft(Draft::new()));
         }
@@ -198,6 +204,7 @@ impl State {
     }
 
     pub(super) fn push(&mut self, record: Record) {
+        self.set_deadline(false);
         self.queue.push(Queued::Record(record));
         self.note_append();
     }
@@ -245,7 +252,7 @@ impl State {
             return Step::Sync(*file);
         }
         if !self.queue.is_empty() {
-            let write_at = *self.write_at.get_or_insert(now + WRITE_WITHIN);
+            let write_at = *self.write_at.get_or_insert(now + if self.is_recoverable { WRITE_RECOVERABLE_WITHIN } else { WRITE_WITHIN });
             let Some(file) = writable else { return Step::Create(self.next_file(time)) };
             if write_at <= now || is_urgent || !self.is_waiting_to_write() {
                 self.write_at = None;
@@ -279,7 +286,7 @@ impl State {
 
     pub(super) fn failed_to_write(&mut self, mut taken: Taken, now: Instant) {
         taken.queued.append(&mut self.queue);
-        (self.queue, self.write_at) = (taken.queued, Some(now));
+        (self.queue, self.write_at, self.is_recoverable) = (taken.queued, Some(now), false);
     }
 
     /// A second sync proves nothing after a failed one, so the file is then left as it is.
@@ -308,6 +315,15 @@ impl State {
     fn next_file(&self, time: Timestamp) -> File {
         let number = self.files.back().map_or(1, |file| file.number + 1).max(u64::try_from(time.as_secs()).unwrap_or_default());
         File { number, stream: self.stream, acknowledged: self.acknowledged, length: 0 }
+    }
+
+    /// Called before an entry is queued. The writer sets its timer again if the entry is more urgent than the others.
+    fn set_deadline(&mut self, is_recoverable: bool) {
+        let was_recoverable = self.is_recoverable || self.queue.is_empty();
+        self.is_recoverable = was_recoverable && is_recoverable;
+        if was_recoverable && !is_recoverable {
+            self.write_at = None;
+        }
     }
 
     fn note_append(&mut self) {
