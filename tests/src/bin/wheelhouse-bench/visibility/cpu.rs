@@ -97,6 +97,11 @@ fn in_rounds(
 fn take_turns(runtime: &Runtime, sides: &mut [Side; 2], row: &Row, turns: usize) -> Result<([f64; 2], [u64; 2])> {
     // Preparing again would repeat the names of new objects. The pods' names are fixed.
     let (turns, prepares_each) = if matches!(row.load, Load::Pods) { (1, false) } else { (turns, !matches!(row.load, Load::Create)) };
+    // Thousands of new objects leave work behind.
+    if matches!(row.load, Load::List) {
+        sides.iter_mut().try_for_each(|side| side.load.flawless_step(&format!("prepare {}", row.name)).map(drop))?;
+        pause(runtime, TAIL);
+    }
     let row = row.name;
     let (mut uncounted, mut operations) = ([sides[0].cpu()?, sides[1].cpu()?], [0, 0]);
     for turn in 0..turns {

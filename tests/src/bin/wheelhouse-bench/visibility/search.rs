@@ -1,10 +1,12 @@
 //! The time to search the last hour of a log through the tenant API, over all pages. `SEARCH_EVENTS` sets the size of the log.
 //!
 //! The events come from real requests, two from each. They take a minute or two, so they are in fewer segments than those of a whole hour.
+//! `SEARCH_SECONDS=3500` spreads them over that time.
 
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use futures::{StreamExt, stream};
 use serde_json::Value;
 use tokio::runtime::Runtime;
 use wheelhouse_base::{Clock, SystemClock, Timestamp, rfc3339};
@@ -16,9 +18,11 @@ use wheelhouse_tests::{Service, observe, until};
 use super::{CLUSTER, account_with_cluster, size};
 use crate::account::Account;
 use crate::figure::{Figure, percentile};
-use crate::go_load::GoLoad;
 
 const RUNS: usize = 3;
+
+/// One of this many requests is the rare user's.
+const RARE: u64 = 20_000;
 const STORED_LIMIT: Duration = Duration::from_secs(60);
 
 pub fn run(runtime: &Runtime) -> Result<()> {
@@ -27,14 +31,17 @@ pub fn run(runtime: &Runtime) -> Result<()> {
     let account = account_with_cluster(runtime, &service, Some("Metadata"))?;
     // Each kubeconfig is a user of its own.
     let rare = account.kubectl(CLUSTER).kubeconfig();
-    let mut load = GoLoad::start(&[account.kubectl(CLUSTER).path().to_owned()], &["-time=3s".to_owned()])?;
-    load.flawless_step("prepare get")?;
-    let (client, mut events, mut rare_requests) = (kubeconfig::client(&rare)?, 0, 0);
-    while events < wanted {
-        runtime.block_on(client.read::<Value>("/api/v1/namespaces/default"))?;
-        rare_requests += 1;
-        events += 2 * load.flawless_step("get")?.operations;
-    }
+    let (usual, rarely) = (kubeconfig::client(&account.kubectl(CLUSTER).kubeconfig())?, kubeconfig::client(&rare)?);
+    let (requests, seconds, began) = (wanted.div_ceil(2), size("SEARCH_SECONDS", 1)? as f64, tokio::time::Instant::now());
+    let request = async |number: u64| {
+        tokio::time::sleep_until(began + Duration::from_secs_f64(seconds * number as f64 / requests as f64)).await;
+        let is_rare = number.is_multiple_of(RARE);
+        let answer = if is_rare { &rarely } else { &usual }.read::<Value>("/api/v1/namespaces/default").await;
+        (2 * u64::from(answer.is_ok()), usize::from(is_rare))
+    };
+    let sum = async |total: (u64, usize), (events, rare): (u64, usize)| (total.0 + events, total.1 + rare);
+    let (events, rare_requests) = runtime.block_on(stream::iter(0..requests).map(request).buffer_unordered(64).fold((0, 0), sum));
+    let took = began.elapsed();
     let stored = until("the log has all events", STORED_LIMIT, || {
         let end = runtime.block_on(account.api().audit(Some(CLUSTER), &AuditQuery { last: Some(1), ..AuditQuery::default() })).map(|page| page.after);
         observe(|| format!("{end:?} of {events}"));
@@ -55,7 +62,7 @@ pub fn run(runtime: &Runtime) -> Result<()> {
             times.push(started.elapsed());
         }
         let (found, pages) = outcome;
-        let note = format!("{stored} events, {pages} pages, {found} requests found; runs: {times:.2?}");
+        let note = format!("{stored} events of {took:.0?}, {pages} pages, {found} requests found; runs: {times:.2?}");
         Figure::time(format!("audit_search_{name}_p50"), percentile(&times, 50)).target("<= 2000").note(Some(note)).print();
         ensure!(found == expected, "the search {name} found {found} requests instead of {expected}");
     }
