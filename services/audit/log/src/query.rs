@@ -88,6 +88,7 @@ struct ObjectRef {
     api_group: String,
     resource: String,
     namespace: String,
+    name: String,
 }
 
 #[derive(Default, Deserialize)]
@@ -96,12 +97,18 @@ struct Status {
     code: u16,
 }
 
+/// What the fleet writes to prove that a cluster is ready.
+const PROBED_OBJECT: [&str; 3] = ["configmaps", "kube-system", "wheelhouse-proof"];
+
 impl Fields {
     /// The service's reports have no address either, nor has an account's count of anonymous calls.
     fn is_of_control_plane_or_node(&self) -> bool {
         let name = self.user.username.as_str();
         let is_control_plane = self.source_ips.is_empty() && name.starts_with("system:") && name != "system:anonymous";
-        is_control_plane || (name.starts_with("system:node:") && self.user.groups.iter().any(|group| group == "system:nodes"))
+        // An admin can sign a certificate with this name, so it hides no other object.
+        let is_probe = name == "wheelhouse:proof"
+            && self.object_ref.as_ref().is_some_and(|object| [&*object.resource, &*object.namespace, &*object.name] == PROBED_OBJECT);
+        is_control_plane || is_probe || (name.starts_with("system:node:") && self.user.groups.iter().any(|group| group == "system:nodes"))
     }
 }
 
@@ -247,6 +254,10 @@ mod tests {
     fn clients_leaves_out_only_the_control_plane_and_nodes() {
         let node = json!({"username": "system:node:a", "groups": ["system:nodes"]});
         let controller = json!({"username": "system:serviceaccount:kube-system:job-controller"});
+        let probe = |name: &str| {
+            let object = json!({"resource": "configmaps", "namespace": "kube-system", "name": name});
+            json!({"user": {"username": "wheelhouse:proof"}, "sourceIPs": ["10.0.0.1"], "objectRef": object})
+        };
         let events = [
             json!({"user": controller, "requestObject": {"sourceIPs": ["10.0.0.1"]}}),
             json!({"user": node, "sourceIPs": ["10.0.0.1"]}),
@@ -255,8 +266,10 @@ mod tests {
             json!({"user": node, "annotations": {(annotation::RECOVERED): "true"}}),
             json!({"user": {"username": "wheelhouse:service"}, "annotations": {(annotation::GAP): "true"}}),
             json!({"user": {"username": "system:anonymous"}, "verb": "flood"}),
+            probe("wheelhouse-proof"),
+            probe("coredns"),
         ];
-        assert_eq!(matching(&events, &Query { clients: true, ..Query::default() }), [2, 3, 4, 5, 6]);
+        assert_eq!(matching(&events, &Query { clients: true, ..Query::default() }), [2, 3, 4, 5, 6, 8]);
     }
 
     #[test]
