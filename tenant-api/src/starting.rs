@@ -66,7 +66,7 @@ mod tests {
     #[async_trait]
     impl Transport for Answering {
         async fn send(&self, _: Request<Bytes>) -> Result<Response<ResponseBody>, TransportError> {
-            Ok(Response::builder().status(self.0).body(full_body(Bytes::from_static(b"{}"))).unwrap())
+            Ok(Response::builder().status(self.0).body(full_body(Bytes::from_static(b"null"))).unwrap())
         }
     }
 

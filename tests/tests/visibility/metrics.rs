@@ -146,6 +146,8 @@ fn events_of_a_follower_leave_the_leader_unloaded() {
     });
     let follower = shop["spec"]["members"].as_array().unwrap().iter().find(|member| member["host"] != leader).unwrap();
     let (follower, label) = (replica(&kubectl.https(), follower["replicaID"].as_u64().unwrap()), format!("cluster={}", shop["status"]["clusterID"]));
+    // The archive's upload loads the store too.
+    until("the write is archived", SOON, || (values(&service.metrics(leader), "wheelhouse_archive_lag_seconds", &label) == [0.0]).then_some(()));
     let read = || {
         until("the follower answers", SOON, || (follower.get("/api/v1/podtemplates").status == 200).then_some(()));
         let is_stored = || HOSTS.iter().all(|host| sum(&service.metrics(host), "wheelhouse_audit_spool_bytes", &label) == 0);
