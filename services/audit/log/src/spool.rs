@@ -5,6 +5,8 @@
 //!                            └─ each second ─▶ Link ─▶ acknowledged ─▶ deleted
 //! ```
 //!
+//! An event that can be rebuilt stays in memory for up to 200 ms.
+//!
 //! A marker file exists while the spool is in use. A process that finds it records a crash, so the first request after an idle period waits for
 //! the marker. An idle spool has no marker, no task and one empty file: killing its host loses nothing, and records nothing.
 
