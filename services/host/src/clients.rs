@@ -169,7 +169,8 @@ async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> i
         Service::Api => Arc::clone(&served.tls),
         Service::Etcd => served.etcd.tls().map_err(io::Error::other)?,
     };
-    let handshake = meter_with(served.tasks.budget(), async { tokio::time::timeout(TLS_TIMEOUT, hello.into_stream(tls)).await });
+    let budget_for = |certificate: Option<&[u8]>| budget_of_client(served.connection_cpu.get(), certificate).or_else(|| served.tasks.budget());
+    let handshake = meter_with(budget_for(None), async { tokio::time::timeout(TLS_TIMEOUT, hello.into_stream(tls)).await });
     let store = &served.etcd.store;
     let stream = served.handshakes.run(client.ip(), handshake).await??;
     let certificates: Vec<Vec<u8>> = stream.get_ref().1.peer_certificates().unwrap_or_default().iter().map(|c| c.as_ref().to_vec()).collect();
@@ -188,13 +189,16 @@ async fn begin(mut stream: TcpStream, serving: &Serving, base_domain: &str) -> i
             return Err(io::Error::other("client certificate is revoked or does not belong to an administrator"));
         }
     }
-    let budget = match served.connection_cpu.get() {
-        Some(budgets) if certificates.first().is_some_and(|leaf| names_a_node(leaf)) => Some(budgets.nodes.clone()),
-        Some(budgets) => Some(budgets.clients.clone()),
-        None => served.tasks.budget(),
-    };
+    let budget = budget_for(certificates.first().map(Vec::as_slice));
     let info = ConnectionInfo::new(client, certificates).traced(header.traceparent).closed_by(closer);
     Ok(Connection { served, service, stream, info, wants_snapshots, budget })
+}
+
+/// `None` for a small cluster, which has one budget. A handshake has no certificate yet, and counts as a client's: on the controllers' budget, each
+/// `kubectl` and each node that reconnects would wait behind their bulk work.
+fn budget_of_client(budgets: Option<&ConnectionBudgets>, certificate: Option<&[u8]>) -> Option<CpuBudget> {
+    let ConnectionBudgets { nodes, clients } = budgets?;
+    Some(if certificate.is_some_and(names_a_node) { nodes } else { clients }.clone())
 }
 
 /// The certificate is not verified yet. A client that lies here only spends another budget of the same cluster.
@@ -223,7 +227,24 @@ impl Connection {
 
 #[cfg(test)]
 mod tests {
+    use wheelhouse_base::{Clock, SystemClock};
+    use wheelhouse_pki::{Authority, Validity};
+    use wheelhouse_runtime::lanes::Lanes;
+
     use super::*;
+
+    #[tokio::test]
+    async fn a_large_cluster_charges_handshakes_to_its_clients_and_not_to_its_controllers() {
+        let controllers = CpuBudget::new(Arc::new(Lanes::beside_current_runtime()), 100);
+        let budgets = ConnectionBudgets { nodes: controllers.second(), clients: controllers.second() };
+        for (name, millis) in [(None, 1), (Some("admin"), 2), (Some("system:node:a"), 4)] {
+            let signed = name.map(|name| Authority::create(name, Validity::lasting(SystemClock.now(), HANDSHAKE)).unwrap());
+            let certificate = signed.as_ref().map(Authority::certificate_der);
+            budget_of_client(Some(&budgets), certificate).unwrap().charge_estimate(Duration::from_millis(millis));
+            assert!(budget_of_client(None, certificate).is_none());
+        }
+        assert_eq!([&controllers, &budgets.clients, &budgets.nodes].map(|budget| budget.used().as_millis()), [0, 3, 4]);
+    }
 
     #[test]
     fn names_say_cluster_and_service() {
