@@ -59,7 +59,7 @@ func (l *life) steps() map[string]step {
 	probed := l.prober.beside
 	return map[string]step{
 		"prepare": l.prepare, "nodes": probed(l.joinAll), "start": probed(l.start), "rest": probed(l.rest), "roll": probed(l.roll),
-		"delete": probed(l.delete), "paced": l.paced, "list": l.list, "bind": l.bind, "usable": l.stayedUsable,
+		"delete": probed(l.delete), "refill": l.refill, "paced": l.paced, "list": l.list, "bind": l.bind, "usable": l.stayedUsable,
 		"write": func(*result) error { _, err := l.prober.run("probe-until-written"); return err },
 		// The prober's steps.
 		"begin-probe": func(*result) error { return timed.begin(l.writer) }, "end-probe": timed.end, "probe-until-written": l.write,
@@ -92,22 +92,25 @@ func (l *life) prepare(*result) error {
 		{rbac + "clusterrolebindings", `{"metadata":{"name":"life"},` + binding + `}`},
 		{"/api/v1/namespaces/default/configmaps", `{"metadata":{"name":"probe"}}`},
 	}
-	for index := range l.namespaces {
-		objects = append(objects, [2]string{"/api/v1/namespaces", fmt.Sprintf(`{"metadata":{"name":%q}}`, l.namespace(index))})
-	}
 	go admin.follow(watch{Path: "/api/v1/nodes"}, l.usable.handle)
 	go l.admin(1).follow(watch{Path: "/apis/apps/v1/deployments"}, l.deployments.handle)
 	if err := each(len(objects), 1, func(index int) error { return admin.create(objects[index][0], "%s", objects[index][1]) }); err != nil {
 		return err
 	}
-	// Pods need their ServiceAccount. It also shows that the controllers run, so their start does not count in the first phase.
-	return each(l.namespaces, 1, func(index int) error {
-		return until(controllersStart, func() string {
-			if err := admin.do(request{method: "GET", path: "/api/v1/namespaces/" + l.namespace(index) + "/serviceaccounts/default"}); err != nil {
-				return "the controllers have not created a ServiceAccount: " + err.Error()
-			}
-			return ""
-		})
+	return each(l.namespaces, 1, l.createNamespace)
+}
+
+// createNamespace waits for the ServiceAccount that pods need. It shows that the controllers run, so their start does not count in the first phase.
+func (l *life) createNamespace(index int) error {
+	admin, name := l.admin(0), l.namespace(index)
+	if err := admin.create("/api/v1/namespaces", `{"metadata":{"name":%q}}`, name); err != nil {
+		return err
+	}
+	return until(controllersStart, func() string {
+		if err := admin.do(request{method: "GET", path: "/api/v1/namespaces/" + name + "/serviceaccounts/default"}); err != nil {
+			return "the controllers have not created a ServiceAccount: " + err.Error()
+		}
+		return ""
 	})
 }
 
@@ -147,9 +150,22 @@ var placements = []string{
 		`{"topologyKey":"kubernetes.io/hostname","labelSelector":{"matchLabels":%s}}}]}},`,
 }
 
-func (l *life) start(outcome *result) error {
-	outcome.Operations = l.pods
-	err := each(l.apps(), 8, func(app int) error {
+func (l *life) start(outcome *result) error { return l.startEvery(1, outcome) }
+
+// refill follows `delete`, and brings the cluster back to its full size.
+func (l *life) refill(outcome *result) error {
+	if err := l.createNamespace(0); err != nil {
+		return err
+	}
+	return l.startEvery(l.namespaces, outcome)
+}
+
+// startEvery creates the apps whose index is a multiple of `stride`. All others must be running.
+func (l *life) startEvery(stride int, outcome *result) error {
+	outcome.Operations = l.every(stride) * l.replicas
+	started := int(l.started.Load()) + outcome.Operations
+	err := each(l.every(stride), 8, func(index int) error {
+		app := index * stride
 		name, admin, in := fmt.Sprintf("app-%05d", app), l.admin(app), "/namespaces/"+l.namespace(app)
 		labels := fmt.Sprintf(`{"app":%q}`, name)
 		if err := admin.create("/api/v1"+in+"/services", `{"metadata":{"name":%q},"spec":{"selector":%s,"ports":[{"port":80}]}}`, name, labels); err != nil {
@@ -162,7 +178,7 @@ func (l *life) start(outcome *result) error {
 	if err != nil {
 		return err
 	}
-	return l.settle(int(l.lone.Load())+l.pods, 0, l.apps())
+	return l.settle(started, 0, l.apps())
 }
 
 func (l *life) rest(outcome *result) error {

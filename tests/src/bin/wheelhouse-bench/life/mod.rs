@@ -2,6 +2,8 @@
 //!
 //! Each run has a service of its own. A phase's CPU time is that of all server processes, so it includes the nodes' leases meanwhile. A failed
 //! request, a lost event or a node that is not Ready makes the part fail.
+//!
+//! The trials and the neighbours come after the last phase, on the refilled cluster, so that every size has the same history when it is measured.
 
 mod neighbour;
 mod runs;
@@ -9,7 +11,7 @@ mod trials;
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use tokio::runtime::Runtime;
@@ -33,10 +35,6 @@ const POD_PHASES: [&str; 3] = ["start", "roll", "delete"];
 const AFTERMATH: Duration = Duration::from_secs(2);
 /// Kubernetes takes many minutes to start the pods on two cores.
 const PEER_TIMEOUT: &str = "-timeout=25m";
-/// A cluster has settled when it takes at most this many times the CPU time of its phase `rest`.
-const SETTLED: f64 = 1.2;
-/// A new leader's catch-up takes less.
-const MAX_SETTLING: Duration = Duration::from_secs(180);
 const MIB: f64 = 1024.0 * 1024.0;
 
 struct Phase {
@@ -47,8 +45,8 @@ struct Phase {
     memory: f64,
 }
 
-/// The CPU time per pod of size 1, by shape and phase.
-type Smallest = HashMap<(&'static str, &'static str), f64>;
+/// The CPU time per pod in each run of size 1, by shape and phase.
+type Smallest = HashMap<(&'static str, &'static str), Vec<f64>>;
 
 pub fn run(runtime: &Runtime) -> Result<()> {
     let (programs, runs, rows) = (Kubernetes::find()?, Run::from_environment()?, Rows::from_environment()?);
@@ -57,7 +55,8 @@ pub fn run(runtime: &Runtime) -> Result<()> {
     for run in runs {
         let mut found = Vec::new();
         let peer = programs.as_ref().map(|programs| (programs, Vec::new()));
-        let mut report = Report { run, peer: run.has_peer().then_some(peer), smallest: &mut smallest };
+        let is_repeat = smallest.keys().any(|(shape, _)| *shape == run.shape);
+        let mut report = Report { run, peer: (run.has_peer() && !is_repeat).then_some(peer), smallest: &mut smallest };
         if let Some(Ok((programs, phases))) = &mut report.peer {
             note(&mut found, on_kubernetes(runtime, programs, run, phases).err().map(|error| format!("Kubernetes: {error:#}")));
         }
@@ -91,21 +90,7 @@ fn on_wheelhouse(runtime: &Runtime, rows: Option<&Rows>, report: &mut Report<'_>
     let mut load = GoLoad::start(&[kubectl.path().to_owned()], &run.flags())?;
     note(flaws, load.step("prepare")?.flaw());
 
-    let mut at_rest = Duration::ZERO;
     for name in PHASES {
-        // The trials come before the last phase, while the cluster is full.
-        if name == "delete" {
-            let trials = run.has_trials().then(|| Trials { runtime, service: &service, cluster_id, prefix: prefix.clone() });
-            note(flaws, trials.iter().flat_map(|trials| trials.latencies(&mut load)));
-            if let Some(neighbours) = &neighbours {
-                note(flaws, neighbours.run_rows(&prefix));
-                note(flaws, load.step("failures")?.flaw().map(|flaw| format!("beside the noisy neighbour: {flaw}")));
-            }
-            if let Some(trials) = trials {
-                let lost = trials.lose_leader(&mut load).and_then(|()| settle(&mut load, &service, at_rest, &prefix));
-                note(flaws, lost.err().map(|error| format!("{error:#}")));
-            }
-        }
         let (phase, outcomes) = measure(name, &format!("{} on Wheelhouse", run.name()), &service.processes(), || {
             let (step, outcomes) = match &neighbours {
                 Some(neighbours) => neighbours.during(|| load.step(name)),
@@ -114,26 +99,20 @@ fn on_wheelhouse(runtime: &Runtime, rows: Option<&Rows>, report: &mut Report<'_>
             Ok((step?, outcomes))
         })?;
         report.print(&phase);
-        if name == "rest" {
-            at_rest = phase.cpu;
-        }
         note(flaws, phase.step.flaw());
         note(flaws, outcomes.and_then(|outcomes| neighbour::print(&format!("{prefix}_{name}_neighbour_p99"), &outcomes)));
     }
-    Ok(())
-}
 
-/// Waits until a new leader has reconciled every object, so that this work does not count in the next phase.
-fn settle(load: &mut GoLoad, service: &Service, at_rest: Duration, prefix: &str) -> Result<()> {
-    let began = Instant::now();
-    while began.elapsed() < MAX_SETTLING {
-        let (phase, ()) = measure("rest", "the new leader", &service.processes(), || Ok((load.step("rest")?, ())))?;
-        if phase.cpu <= at_rest.mul_f64(SETTLED) {
-            break;
-        }
+    let trials = run.has_trials().then(|| Trials { runtime, service: &service, cluster_id, prefix: prefix.clone() });
+    if trials.is_some() || neighbours.is_some() {
+        note(flaws, load.step("refill")?.flaw());
     }
-    Figure::time(format!("{prefix}_settling"), began.elapsed()).print();
-    Ok(())
+    note(flaws, trials.iter().flat_map(|trials| trials.latencies(&mut load)));
+    if let Some(neighbours) = &neighbours {
+        note(flaws, neighbours.run_rows(&prefix));
+        note(flaws, load.step("failures")?.flaw().map(|flaw| format!("beside the noisy neighbour: {flaw}")));
+    }
+    trials.map_or(Ok(()), |trials| trials.lose_leader(&mut load))
 }
 
 /// Prints each phase's figures at its end, and adds the phase to `phases`.
@@ -222,10 +201,11 @@ impl Report<'_> {
         memory.target("<= 12288").print();
         let key = (self.run.shape, phase.name);
         if self.run.size == 1 {
-            self.smallest.insert(key, phase.cost());
+            self.smallest.entry(key).or_default().push(phase.cost());
         } else if let Some(smallest) = self.smallest.get(&key).filter(|_| has_pods) {
             let target = if self.run.size <= 5 { "<= 1.3" } else { "<= 1.6" };
-            Figure::new(name("growth"), phase.cost() / smallest, "times the CPU time per pod of size 1").target(target).print();
+            let growth = Figure::new(name("growth"), phase.cost() / median(smallest), "times the CPU time per pod of size 1");
+            growth.target(target).note(Some(format!("against the median of {smallest:.2?} ms"))).print();
         }
     }
 
@@ -241,5 +221,22 @@ impl Report<'_> {
             Some(Err(Missing(variable))) => figure.without_peer(variable),
             None => figure,
         }
+    }
+}
+
+/// `values` must not be empty.
+fn median(values: &[f64]) -> f64 {
+    let mut sorted = values.to_vec();
+    sorted.sort_by(f64::total_cmp);
+    f64::midpoint(sorted[(sorted.len() - 1) / 2], sorted[sorted.len() / 2])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_median_ignores_an_outlier_and_lies_between_two_runs() {
+        assert_eq!([median(&[4.0]), median(&[9.0, 3.0, 4.0]), median(&[5.0, 3.0])], [4.0; 3]);
     }
 }

@@ -38,13 +38,14 @@ impl Trials<'_> {
         flaws
     }
 
-    /// Requests may fail here, but every node must stay Ready.
+    /// Requests may fail until the nodes have reconnected, but not afterwards, and every node must stay Ready.
     pub fn lose_leader(&self, load: &mut GoLoad) -> Result<()> {
         self.kill_leader(load)?;
-        // Requests were cut with the host. A node that went NotReady shows here too.
+        // One process makes the handshakes of all nodes, so it notices some of the cut connections many seconds late.
         let after = load.step("rest")?;
         Figure::new(format!("{}_after_kill_write_p99", self.prefix), after.p99, "ms").note(after.flaw()).print();
-        load.step("usable").map(drop)
+        load.flawless_step("rest")?;
+        load.flawless_step("usable").map(drop)
     }
 
     fn kill_leader(&self, load: &mut GoLoad) -> Result<()> {
