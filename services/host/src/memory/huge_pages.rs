@@ -2,6 +2,8 @@
 //!
 //! A large cluster's objects lie scattered over gigabytes, so with small pages most lookups miss the TLB. For small clusters, huge pages only
 //! waste memory. jemalloc asks for them either always or never, so it always asks, and the host tells the kernel when to comply.
+//!
+//! Returning a single free page to the kernel splits its huge page for good. So jemalloc keeps its free pages while huge pages are on.
 
 use std::os::unix::process::CommandExt;
 use std::process::Command;
@@ -9,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rustix::thread::disable_transparent_huge_pages;
+use tikv_jemalloc_ctl::{Access, AsName};
 use wheelhouse_runtime::Stop;
 
 use super::measure;
@@ -16,6 +19,12 @@ use crate::host::Host;
 
 const SETTINGS_VARIABLE: &str = "_RJEM_MALLOC_CONF";
 const SETTINGS: &str = "thp:always,metadata_thp:always";
+
+/// Has the kernel's mode in brackets.
+const KERNEL_MODE: &str = "/sys/kernel/mm/transparent_hugepage/enabled";
+
+/// The decay time with which jemalloc never returns free pages.
+const NO_DECAY: isize = -1;
 
 const LARGE_CLUSTER_NODES: u64 = 500;
 
@@ -40,18 +49,42 @@ pub fn prepare() {
 
 /// Turns huge pages on and off, until stopped. Those that the process has stay until they are freed.
 pub(crate) async fn follow(host: Arc<Host>, mut stop: Stop) {
+    // An operator's own settings decide when memory is returned.
+    let may_keep = std::env::var_os(SETTINGS_VARIABLE).is_some_and(|settings| settings == SETTINGS)
+        && std::fs::read_to_string(KERNEL_MODE).is_ok_and(|mode| !mode.contains("[never]"));
     let mut is_on = false;
     while stop.or(tokio::time::sleep(INTERVAL)).await.is_some() {
         let nodes = host.running().values().map(|replica| replica.meters.nodes()).max().unwrap_or(0);
-        if is_on == are_worthwhile(nodes, measure::resident(), host.memory.limit) {
-            continue;
+        let was_on = std::mem::replace(&mut is_on, are_worthwhile(nodes, measure::resident(), host.memory.limit));
+        if is_on != was_on {
+            match disable_transparent_huge_pages(!is_on) {
+                Ok(()) => tracing::info!(is_on, nodes, "switched huge pages"),
+                Err(error) => tracing::warn!(%error, "failed to switch huge pages"),
+            }
         }
-        is_on = !is_on;
-        match disable_transparent_huge_pages(!is_on) {
-            Ok(()) => tracing::info!(is_on, nodes, "switched huge pages"),
-            Err(error) => tracing::warn!(%error, "failed to switch huge pages"),
+        // Repeated while they are on, because a new thread may have started another arena.
+        if may_keep
+            && (is_on || was_on)
+            && let Ok(Err(error)) = tokio::task::spawn_blocking(move || keep_free_pages(is_on)).await
+        {
+            tracing::warn!(%error, "failed to set when the allocator returns memory");
         }
     }
+}
+
+/// Stops or resumes the return of free pages in the arenas that threads use. Resuming returns what has gathered, which may take a second.
+///
+/// Allocations from 8 MiB have an arena of their own, which keeps returning them.
+fn keep_free_pages(should_keep: bool) -> tikv_jemalloc_ctl::Result<()> {
+    let wanted = if should_keep { NO_DECAY } else { "opt.dirty_decay_ms\0".name().read()? };
+    for arena in 0..tikv_jemalloc_ctl::opt::narenas::read()? {
+        let key = format!("arena.{arena}.dirty_decay_ms\0");
+        // An arena that has not started cannot be read.
+        if key.name().read().is_ok_and(|decay: isize| decay != wanted) {
+            key.name().write(wanted)?;
+        }
+    }
+    Ok(())
 }
 
 /// They end well before memory pressure begins, so that their waste never stops a cluster from growing.
@@ -62,6 +95,17 @@ fn are_worthwhile(nodes: u64, used: u64, limit: u64) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_allocator_keeps_free_pages_and_then_returns_them_as_before() {
+        let decay = || Access::<isize>::read("arena.0.dirty_decay_ms\0".name()).unwrap();
+        let usual = decay();
+        assert!(usual > 0);
+        for (should_keep, expected) in [(true, NO_DECAY), (true, NO_DECAY), (false, usual)] {
+            keep_free_pages(should_keep).unwrap();
+            assert_eq!(decay(), expected);
+        }
+    }
 
     #[test]
     fn only_a_large_cluster_on_a_half_empty_host_gets_huge_pages() {
