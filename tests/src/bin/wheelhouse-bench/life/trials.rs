@@ -41,7 +41,7 @@ impl Trials<'_> {
     /// Requests may fail until the nodes have reconnected, but not afterwards, and every node must stay Ready.
     pub fn lose_leader(&self, load: &mut GoLoad) -> Result<()> {
         self.kill_leader(load)?;
-        // One process makes the handshakes of all nodes, so it notices some of the cut connections many seconds late.
+        // The load may report the last of the cut connections more than ten seconds after the kill.
         let after = load.step("rest")?;
         Figure::new(format!("{}_after_kill_write_p99", self.prefix), after.p99, "ms").note(after.flaw()).print();
         load.flawless_step("rest")?;
