@@ -55,7 +55,8 @@ pub(crate) async fn follow(host: Arc<Host>, mut stop: Stop) {
     let mut is_on = false;
     while stop.or(tokio::time::sleep(INTERVAL)).await.is_some() {
         let nodes = host.running().values().map(|replica| replica.meters.nodes()).max().unwrap_or(0);
-        let was_on = std::mem::replace(&mut is_on, are_worthwhile(nodes, measure::resident(), host.memory.limit));
+        let was_on = is_on;
+        is_on = are_worthwhile(nodes, measure::resident(), host.memory.limit, was_on);
         if is_on != was_on {
             match disable_transparent_huge_pages(!is_on) {
                 Ok(()) => tracing::info!(is_on, nodes, "switched huge pages"),
@@ -84,12 +85,15 @@ fn keep_free_pages(should_keep: bool) -> tikv_jemalloc_ctl::Result<()> {
             key.name().write(wanted)?;
         }
     }
-    Ok(())
+    // A background thread with nothing to return sleeps without a deadline, and jemalloc then wakes it for each freed extent.
+    tikv_jemalloc_ctl::background_thread::write(!should_keep)
 }
 
 /// They end well before memory pressure begins, so that their waste never stops a cluster from growing.
-fn are_worthwhile(nodes: u64, used: u64, limit: u64) -> bool {
-    nodes >= LARGE_CLUSTER_NODES && used < limit / 2
+/// They begin a tenth lower still, because ending them returns the kept pages.
+fn are_worthwhile(nodes: u64, used: u64, limit: u64, are_on: bool) -> bool {
+    let ceiling = limit / 2;
+    nodes >= LARGE_CLUSTER_NODES && used < if are_on { ceiling } else { ceiling - ceiling / 10 }
 }
 
 #[cfg(test)]
@@ -103,14 +107,19 @@ mod tests {
         assert!(usual > 0);
         for (should_keep, expected) in [(true, NO_DECAY), (true, NO_DECAY), (false, usual)] {
             keep_free_pages(should_keep).unwrap();
-            assert_eq!(decay(), expected);
+            assert_eq!((decay(), tikv_jemalloc_ctl::background_thread::read().unwrap()), (expected, !should_keep));
         }
     }
 
     #[test]
     fn only_a_large_cluster_on_a_half_empty_host_gets_huge_pages() {
-        assert!(are_worthwhile(500, 3 << 30, 8 << 30));
-        assert!(!are_worthwhile(499, 3 << 30, 8 << 30));
-        assert!(!are_worthwhile(5000, 4 << 30, 8 << 30));
+        assert!(are_worthwhile(500, 3 << 30, 8 << 30, false));
+        assert!(!are_worthwhile(499, 3 << 30, 8 << 30, true));
+        assert!(!are_worthwhile(5000, 4 << 30, 8 << 30, true));
+    }
+
+    #[test]
+    fn a_host_just_below_half_of_its_limit_does_not_switch() {
+        assert_eq!([false, true].map(|are_on| are_worthwhile(5000, 3900 << 20, 8 << 30, are_on)), [false, true]);
     }
 }
