@@ -32,6 +32,11 @@ const PAUSE_FACTOR: u32 = 2;
 /// The pauses of 150,000 pods add up to less than a minute.
 const MAX_PAUSE: Duration = Duration::from_millis(250);
 
+/// The first part waits this long for each object, so 3 s in a cluster of 150,000 pods. The nodes are reconnecting then, which leaves the
+/// controllers little CPU time, and the scheduler needs that for the pods that wait.
+const DELAY_PER_OBJECT: Duration = Duration::from_micros(16);
+const MAX_DELAY: Duration = Duration::from_secs(5);
+
 const PODS: ResourceName = ResourceName::new("", "pods");
 
 pub(super) struct CatchUp {
@@ -42,7 +47,7 @@ pub(super) struct CatchUp {
 }
 
 impl CatchUp {
-    /// Owes every object of `view`. It first waits for the consumers that have just received the whole list.
+    /// Owes every object of `view`. It first waits for a time that grows with the view, and for the consumers that have just received the whole list.
     pub fn new(view: &View, now: Instant) -> Self {
         let (mut owed, mut pods, mut others) = (Vec::new(), Vec::new(), Vec::new());
         for resource in view.resources() {
@@ -57,7 +62,8 @@ impl CatchUp {
             }
         }
         owed.extend(others.into_iter().chain(pods));
-        Self { owed: owed.into_iter(), due: now, working_since: Some(now) }
+        let due = now + DELAY_PER_OBJECT.saturating_mul(u32::try_from(owed.len()).unwrap_or(u32::MAX)).min(MAX_DELAY);
+        Self { owed: owed.into_iter(), due, working_since: Some(due) }
     }
 
     /// When to call [`step`](Self::step) again.
@@ -105,10 +111,12 @@ mod tests {
         view
     }
 
-    /// When each part leaves, in milliseconds, if consumers are busy for `work` after each.
+    /// When each part leaves, in milliseconds after the first delay, if consumers are busy for `work` after each.
     fn departures(work: Duration) -> Vec<u128> {
-        let began = Instant::now();
-        let mut catch_up = CatchUp::new(&view((0..=PART).map(|name| ("secrets", name.to_string(), 1))), began);
+        let created = Instant::now();
+        let mut catch_up = CatchUp::new(&view((0..=PART).map(|name| ("secrets", name.to_string(), 1))), created);
+        let began = catch_up.due();
+        assert_eq!((began - created).as_millis(), 16);
         let (mut given, mut departures) = (began, Vec::new());
         while !catch_up.is_done() {
             let now = catch_up.due();
