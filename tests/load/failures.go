@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 )
 
 // keptKinds bounds the kinds of failure that one step describes. Further ones are only counted.
@@ -116,4 +117,33 @@ func (log *failureLog) take() (count int, first []string) {
 	}
 	count, log.count, log.kinds = log.count, 0, nil
 	return count, first
+}
+
+// outage follows the watches that have broken and are not open again.
+var outage watchOutage
+
+type watchOutage struct {
+	sync.Mutex
+	broken int
+	// The first break, and the last break or resumption.
+	first, last time.Time
+}
+
+func (o *watchOutage) note(isBroken bool) {
+	o.Lock()
+	defer o.Unlock()
+	if o.last = time.Now(); o.first.IsZero() {
+		o.first = o.last
+	}
+	if isBroken {
+		o.broken++
+	} else {
+		o.broken--
+	}
+}
+
+func (o *watchOutage) state() (broken int, lasted time.Duration) {
+	o.Lock()
+	defer o.Unlock()
+	return o.broken, o.last.Sub(o.first)
 }

@@ -1,19 +1,16 @@
 package main
 
 import (
-	"context"
 	"fmt"
-	"io"
 	"net/http"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 )
 
 const (
-	// Step `paced` creates this many pods a second, for this many seconds.
-	pacedRate, pacedSeconds = 50, 20
-	restFor                 = 20 * time.Second
+	restFor = 20 * time.Second
 	// kube-controller-manager takes some seconds to start.
 	controllersStart = 2 * time.Minute
 )
@@ -56,13 +53,16 @@ func newLife(servers []server, shape shape) *life {
 
 func (l *life) steps() map[string]step {
 	var timed probe
-	probed := l.prober.beside
+	probed, delegated := l.prober.beside, l.prober.delegate
 	return map[string]step{
 		"prepare": l.prepare, "nodes": probed(l.joinAll), "start": probed(l.start), "rest": probed(l.rest), "roll": probed(l.roll),
-		"delete": probed(l.delete), "refill": l.refill, "paced": l.paced, "list": l.list, "bind": l.bind, "usable": l.stayedUsable,
-		"write": func(*result) error { _, err := l.prober.run("probe-until-written"); return err },
+		"delete": probed(l.delete), "refill": l.refill, "list": l.list, "usable": l.stayedUsable, "resumed": l.resumed,
+		"paced": l.awaitingStart(l.pacedByProber), "paced-to-node": l.awaitingStart(l.paced),
+		"write": delegated("probe-until-written"), "bind": delegated("probe-binding"),
 		// The prober's steps.
 		"begin-probe": func(*result) error { return timed.begin(l.writer) }, "end-probe": timed.end, "probe-until-written": l.write,
+		"watch-bindings": l.watchBindings, "probe-paced": l.paced, "probe-binding": func(*result) error { return l.bindOne() },
+		"collect-garbage": func(*result) error { runtime.GC(); return nil },
 		// Step `failures` only reports those since the last step.
 		"failures": func(*result) error { return nil },
 	}
@@ -227,87 +227,10 @@ func (l *life) delete(outcome *result) error {
 	})
 }
 
-// bound is called by the node that first sees a pod.
-func (l *life) bound(pod string) {
-	if seen, isAwaited := l.awaited.LoadAndDelete(pod); isAwaited {
-		close(seen.(chan struct{}))
-	}
-}
-
-// bindOne creates a pod without an owner, and waits until its node sees it.
-func (l *life) bindOne() error {
-	number := int(l.lone.Add(1))
-	name, seen := fmt.Sprintf("lone-%d", number), make(chan struct{})
-	l.awaited.Store(name, seen)
-	err := l.admin(number).create("/api/v1/namespaces/default/pods", `{"metadata":{"name":%q},"spec":{"containers":[%s]}}`, name, container)
-	if err != nil {
-		return err
-	}
-	select {
-	case <-seen:
-		return nil
-	case <-time.After(l.timeout):
-		return fmt.Errorf("pod %s was not bound within %v", name, l.timeout)
-	}
-}
-
-func (l *life) paced(outcome *result) error {
-	outcome.Operations = pacedRate * pacedSeconds
-	var timed latencies
-	began, started := time.Now(), int(l.started.Load())+outcome.Operations
-	err := each(outcome.Operations, outcome.Operations, func(index int) error {
-		due := began.Add(time.Duration(index) * time.Second / pacedRate)
-		time.Sleep(time.Until(due))
-		defer func() { timed.add(time.Since(due)) }()
-		return l.bindOne()
-	})
-	timed.report(outcome)
-	if err != nil {
-		return err
-	}
-	return until(l.timeout, func() string { return lacks(int(l.started.Load()), started, "pods started") })
-}
-
-// list reads all pods in one response, three times.
-func (l *life) list(outcome *result) error {
-	outcome.Operations = 3
-	var timed latencies
-	defer timed.report(outcome)
-	return each(outcome.Operations, 1, func(index int) error {
-		sent := time.Now()
-		response, err := l.admin(index).open(context.Background(), request{method: "GET", path: "/api/v1/pods", accept: protobuf})
-		if err != nil {
-			return err
-		}
-		defer response.Body.Close()
-		read, err := io.Copy(io.Discard, response.Body)
-		outcome.Bytes += read
-		timed.add(time.Since(sent))
-		return err
-	})
-}
-
-// write ends with the first acknowledged write. It follows the loss of a host, so it expects failures.
-func (l *life) write(*result) error {
-	return until(l.timeout, func() string {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		body := fmt.Sprintf(`{"data":{"at":"%d"}}`, time.Now().UnixNano())
-		if _, err := l.writer.once(ctx, request{method: "PATCH", path: probePath, contentType: merge, body: body}); err != nil {
-			return err.Error()
-		}
-		return ""
-	})
-}
-
 // stayedUsable fails if a node was ever seen as not Ready.
 func (l *life) stayedUsable(*result) error {
 	if count := unready.Load(); count > 0 {
 		return fmt.Errorf("nodes were not Ready %d times", count)
 	}
 	return until(l.timeout, func() string { return l.usable.lacks(l.nodes, "nodes are Ready") })
-}
-
-func (l *life) bind(*result) error {
-	return l.bindOne()
 }

@@ -49,7 +49,7 @@ func (p *probe) end(outcome *result) error {
 	return nil
 }
 
-// prober is a second process of this program, which sends the timed writes. In the first, collecting the garbage of 5,000 nodes stalls every request
+// prober is a second process of this program, which sends the timed writes and pods. In the first, collecting the garbage of 5,000 nodes stalls every request
 // for seconds. The process ends with its standard input, so with the first.
 type prober struct {
 	steps   io.Writer
@@ -87,6 +87,15 @@ func (p *prober) run(name string) (outcome result, err error) {
 		err = errors.New(outcome.Error)
 	}
 	return outcome, err
+}
+
+// delegate returns a step that the second process runs and times.
+func (p *prober) delegate(name string) step {
+	return func(outcome *result) error {
+		done, err := p.run(name)
+		outcome.Operations, outcome.P50, outcome.P99 = done.Operations, done.P50, done.P99
+		return err
+	}
 }
 
 // beside runs the probe for as long as a step takes.

@@ -48,12 +48,18 @@ const restarted = "RESTARTED"
 // follow keeps a watch open for ever, as an informer does. Without `handle` it reads the stream and decodes as little as it can, so that
 // thousands of nodes leave the CPU to the servers.
 func (c *client) follow(w watch, handle func(*event)) {
-	from := ""
+	from, isBroken := "", false
+	setBroken := func(now bool) {
+		if now != isBroken {
+			isBroken = now
+			outage.note(now)
+		}
+	}
 	for {
 		if from == "" && handle != nil {
 			handle(&event{Type: restarted})
 		}
-		err := c.stream(w, &from, handle)
+		err := c.stream(w, &from, func() { setBroken(false) }, handle)
 		if codeOf(err) == http.StatusGone {
 			from = ""
 		}
@@ -66,12 +72,13 @@ func (c *client) follow(w watch, handle func(*event)) {
 		}
 		failed.verb, failed.path = "WATCH", w.Path
 		failures.add(failed)
+		setBroken(true)
 		backOff()
 	}
 }
 
 // stream reads one response, and moves `from` to where the next one can resume.
-func (c *client) stream(w watch, from *string, handle func(*event)) error {
+func (c *client) stream(w watch, from *string, opened func(), handle func(*event)) error {
 	query := url.Values{"watch": {"true"}, "allowWatchBookmarks": {"true"}, "resourceVersion": {*from}}
 	if *from == "" {
 		query.Set("sendInitialEvents", "true")
@@ -94,6 +101,7 @@ func (c *client) stream(w watch, from *string, handle func(*event)) error {
 		return err
 	}
 	defer response.Body.Close()
+	opened()
 	switch contentType := response.Header.Get("Content-Type"); {
 	case strings.HasPrefix(contentType, feedType):
 		return readFeed(response.Body, from, handle)

@@ -45,6 +45,7 @@ mod load;
 mod neighbours;
 mod nodes;
 mod peers;
+mod reference;
 mod rules;
 mod servers;
 mod store;

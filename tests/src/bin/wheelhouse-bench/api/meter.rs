@@ -6,6 +6,7 @@ use anyhow::{Context, Result};
 use wheelhouse_tests::Process;
 
 use crate::go_load::Step;
+use crate::reference;
 
 /// Servers are idle when they use at most `IDLE` in one `WINDOW`. Idle kube-apiservers and etcd members need about half of that.
 const WINDOW: Duration = Duration::from_millis(400);
@@ -17,6 +18,8 @@ pub struct Reading {
     pub work: Step,
     /// User and system time of all servers. The kernel reports it in steps of 10 ms, so a load must take seconds.
     pub cpu: Duration,
+    /// How long the [`reference`](mod@reference) task took meanwhile.
+    pub reference: Duration,
 }
 
 pub struct Meter {
@@ -31,10 +34,10 @@ impl Meter {
         let before = self.settle()?;
         let ids: Vec<_> = self.processes.iter().map(|process| process.id().to_string()).collect();
         eprintln!("{}: started; processes {}", self.label, ids.join(","));
-        let work = load()?;
+        let (work, reference) = reference::during(|| self.cpu(), load)?;
         let cpu = self.settle()?.saturating_sub(before);
         eprintln!("{}: finished", self.label);
-        Ok(Reading { work, cpu })
+        Ok(Reading { work, cpu, reference })
     }
 
     /// Waits until the servers are idle, and returns their CPU time.

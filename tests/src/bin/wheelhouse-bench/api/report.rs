@@ -48,6 +48,8 @@ impl<'a> Report<'a> {
         let rate = compare(rate, &throughput);
         let cost = Figure::new(format!("cpu_per_{}", row.name), cpu(ours), row.load.cpu_unit()).target("<= 0.1x upstream").cost();
         let cost = compare(cost, &cpu);
+        let at_equal_speed = |reading: &Reading| cpu(reading) * ours.reference.div_duration_f64(reading.reference);
+        compare(Figure::new(format!("cpu_per_{}_at_equal_speed", row.name), cpu(ours), row.load.cpu_unit()).cost(), &at_equal_speed);
         let [p50, p99] = [50, 99].map(|percent| {
             let latency = |reading: &Reading| if percent == 50 { reading.work.p50 } else { reading.work.p99 };
             compare(Figure::new(format!("{}_p{percent}", row.name), latency(ours), "ms").cost(), &latency)

@@ -5,18 +5,19 @@
 //!
 //! The trials and the neighbours come after the last phase, on the refilled cluster, so that every size has the same history when it is measured.
 
+mod growth;
 mod neighbour;
 mod runs;
 mod trials;
 
 use std::cmp::Reverse;
-use std::collections::HashMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use tokio::runtime::Runtime;
 use wheelhouse_tests::{Options, Process, Service};
 
+use self::growth::{Cost, Growth};
 use self::neighbour::{Neighbours, Rows};
 use self::runs::Run;
 use self::trials::Trials;
@@ -25,6 +26,7 @@ use crate::backup::DISK_RESERVE_MIB;
 use crate::figure::Figure;
 use crate::go_load::{GoLoad, Step};
 use crate::peers::{Kubernetes, Missing};
+use crate::reference;
 use crate::upstream::Upstream;
 
 const CLUSTER: &str = "life";
@@ -41,29 +43,29 @@ struct Phase {
     name: &'static str,
     step: Step,
     cpu: Duration,
+    /// How long the [`reference`](mod@reference) task took meanwhile.
+    reference: Duration,
     /// PSS at its end, in MiB.
     memory: f64,
 }
 
-/// The CPU time per pod in each run of size 1, by shape and phase.
-type Smallest = HashMap<(&'static str, &'static str), Vec<f64>>;
-
 pub fn run(runtime: &Runtime) -> Result<()> {
     let (programs, runs, rows) = (Kubernetes::find()?, Run::from_environment()?, Rows::from_environment()?);
-    let (mut smallest, mut flaws) = (Smallest::new(), Vec::new());
-    let largest = runs.iter().copied().min_by_key(|run| Reverse(run.size));
-    for run in runs {
+    let (mut growth, mut flaws) = (Growth::default(), Vec::new());
+    let largest = (0..runs.len()).min_by_key(|index| Reverse(runs[*index].size));
+    let with_peer = runs.iter().position(|run| run.has_peer());
+    for (index, run) in runs.into_iter().enumerate() {
         let mut found = Vec::new();
         let peer = programs.as_ref().map(|programs| (programs, Vec::new()));
-        let is_repeat = smallest.keys().any(|(shape, _)| *shape == run.shape);
-        let mut report = Report { run, peer: (run.has_peer() && !is_repeat).then_some(peer), smallest: &mut smallest };
+        let mut report = Report { run, peer: (with_peer == Some(index)).then_some(peer), growth: &mut growth };
         if let Some(Ok((programs, phases))) = &mut report.peer {
             note(&mut found, on_kubernetes(runtime, programs, run, phases).err().map(|error| format!("Kubernetes: {error:#}")));
         }
-        let ended = on_wheelhouse(runtime, rows.as_ref().filter(|_| largest == Some(run)), &mut report, &mut found);
+        let ended = on_wheelhouse(runtime, rows.as_ref().filter(|_| largest == Some(index)), &mut report, &mut found);
         note(&mut found, ended.err().map(|error| format!("{error:#}")));
         flaws.extend(found.into_iter().map(|flaw| format!("{}: {flaw}", run.name())));
     }
+    growth.figures().for_each(Figure::print);
     ensure!(flaws.is_empty(), "invalid runs:\n{}", flaws.join("\n"));
     Ok(())
 }
@@ -109,8 +111,12 @@ fn on_wheelhouse(runtime: &Runtime, rows: Option<&Rows>, report: &mut Report<'_>
     }
     note(flaws, trials.iter().flat_map(|trials| trials.latencies(&mut load)));
     if let Some(neighbours) = &neighbours {
-        note(flaws, neighbours.run_rows(&prefix));
-        note(flaws, load.step("failures")?.flaw().map(|flaw| format!("beside the noisy neighbour: {flaw}")));
+        // Collecting the simulated nodes' garbage takes both cores for seconds, so it happens between the rows.
+        let mut steps = Vec::new();
+        note(flaws, neighbours.run_rows(&prefix, || steps.push(load.step("collect-garbage"))));
+        for step in steps.into_iter().chain([load.step("failures")]) {
+            note(flaws, step?.flaw().map(|flaw| format!("beside the noisy neighbour: {flaw}")));
+        }
     }
     trials.map_or(Ok(()), |trials| trials.lose_leader(&mut load))
 }
@@ -140,14 +146,12 @@ fn measure<T>(name: &'static str, label: &str, processes: &[Process], step: impl
     let ids: Vec<_> = processes.iter().map(|process| process.id().to_string()).collect();
     eprintln!("{name} of {label}: started; processes {}", ids.join(","));
     let before = cpu(processes)?;
-    let (step, more) = step()?;
-    if name != "rest" {
-        wait(AFTERMATH);
-    }
+    let aftermath = if name == "rest" { Duration::ZERO } else { AFTERMATH };
+    let ((step, more), reference) = reference::during(|| cpu(processes), || step().inspect(|_| wait(aftermath)))?;
     let cpu = cpu(processes)?.saturating_sub(before);
     eprintln!("{name} of {label}: finished");
     let memory = processes.iter().map(|process| Ok(process.memory()?.pss)).sum::<Result<u64>>()?;
-    Ok((Phase { name, step, cpu, memory: memory as f64 / MIB }, more))
+    Ok((Phase { name, step, cpu, reference, memory: memory as f64 / MIB }, more))
 }
 
 fn cpu(processes: &[Process]) -> Result<Duration> {
@@ -163,7 +167,7 @@ fn wait(time: Duration) {
 type Reading = (&'static str, &'static str, fn(&Phase) -> f64);
 
 impl Phase {
-    fn figures(&self) -> [Reading; 4] {
+    fn figures(&self) -> [Reading; 5] {
         let cpu: Reading = match self.name {
             "nodes" => ("cpu", "ms over all servers, per node", Self::cost),
             "rest" => ("cpu", "% of one core over all servers", |phase| phase.cpu.as_secs_f64() / phase.step.seconds * 100.0),
@@ -174,6 +178,7 @@ impl Phase {
             ("time", "s", |phase| phase.step.seconds),
             ("write_p99", "ms", |phase| phase.step.p99),
             ("memory", "MiB PSS over all servers", |phase| phase.memory),
+            ("reference", "µs for a fixed task", |phase| phase.reference.as_secs_f64() * 1e6),
         ]
     }
 
@@ -186,26 +191,23 @@ impl Phase {
 struct Report<'a> {
     run: Run,
     peer: Option<Result<(&'a Kubernetes, Vec<Phase>), &'a Missing>>,
-    smallest: &'a mut Smallest,
+    growth: &'a mut Growth,
 }
 
 impl Report<'_> {
     fn print(&mut self, phase: &Phase) {
         let name = |figure: &str| format!("life_{}_{}_{figure}", self.run.name(), phase.name);
         let has_pods = POD_PHASES.contains(&phase.name);
-        let [cpu, time, write, memory] =
+        let [cpu, time, write, memory, reference] =
             phase.figures().map(|(figure, unit, of)| self.beside_peer(Figure::new(name(figure), of(phase), unit).cost(), phase, of));
         if has_pods && self.peer.is_some() { cpu.target("<= 0.1x upstream") } else { cpu }.print();
         time.print();
         write.target("<= 1000").print();
         memory.target("<= 12288").print();
-        let key = (self.run.shape, phase.name);
-        if self.run.size == 1 {
-            self.smallest.entry(key).or_default().push(phase.cost());
-        } else if let Some(smallest) = self.smallest.get(&key).filter(|_| has_pods) {
-            let target = if self.run.size <= 5 { "<= 1.3" } else { "<= 1.6" };
-            let growth = Figure::new(name("growth"), phase.cost() / median(smallest), "times the CPU time per pod of size 1");
-            growth.target(target).note(Some(format!("against the median of {smallest:.2?} ms"))).print();
+        reference.print();
+        if has_pods {
+            let cpu = phase.cpu.div_f64(phase.step.operations as f64);
+            self.growth.add(Cost { run: self.run, phase: phase.name, cpu, reference: phase.reference });
         }
     }
 
@@ -221,22 +223,5 @@ impl Report<'_> {
             Some(Err(Missing(variable))) => figure.without_peer(variable),
             None => figure,
         }
-    }
-}
-
-/// `values` must not be empty.
-fn median(values: &[f64]) -> f64 {
-    let mut sorted = values.to_vec();
-    sorted.sort_by(f64::total_cmp);
-    f64::midpoint(sorted[(sorted.len() - 1) / 2], sorted[sorted.len() / 2])
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_median_ignores_an_outlier_and_lies_between_two_runs() {
-        assert_eq!([median(&[4.0]), median(&[9.0, 3.0, 4.0]), median(&[5.0, 3.0])], [4.0; 3]);
     }
 }

@@ -81,12 +81,14 @@ impl<'a> Neighbours<'a> {
     }
 
     /// Measures the quiet neighbour at its usual pace, alone and then beside each load. Returns the flaws; a failed row does not stop the others.
-    pub fn run_rows(&self, prefix: &str) -> Vec<String> {
+    pub fn run_rows(&self, prefix: &str, mut before_each: impl FnMut()) -> Vec<String> {
         let (noisy, rows) = (&self.noisy, self.rows);
+        before_each();
         let alone = self.runtime.block_on(async { self.quiet.work(PAUSE, tokio::time::sleep(rows.duration)).await });
         let mut flaws = Vec::from_iter(print(&format!("{prefix}_neighbours_none_p99"), &alone));
         let row = Row { service: self.service, noisy, quiet: &self.quiet, duration: rows.duration };
         for (name, load) in &rows.loads {
+            before_each();
             if let Err(error) = self.runtime.block_on(row.measure(&format!("{prefix}_neighbours_{name}"), *load)) {
                 eprintln!("load {name} failed: {error:#}");
                 flaws.push(format!("load {name}: {error:#}"));

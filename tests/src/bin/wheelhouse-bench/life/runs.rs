@@ -5,8 +5,8 @@ use anyhow::{Context, Result};
 /// Names runs, separated by commas, such as `30x1,30x5`.
 const VARIABLE: &str = "WHEELHOUSE_LIFE_RUNS";
 
-/// `30x25` takes longer than all of these together.
-const DEFAULT: &str = "30x1,30x5,3x1,3x5,1000x1,1000x5,flatx1,flatx5";
+/// Each large run has three small ones around it. `30x25` would add 20 minutes.
+const DEFAULT: &str = "30x1,30x1,30x5,30x1,3x1,3x1,3x5,3x1,1000x1,1000x1,1000x5,1000x1,flatx1,flatx1,flatx5,flatx1";
 
 /// Of size 1.
 const NODES: u32 = 200;
@@ -33,7 +33,7 @@ impl Run {
         names.split(',').map(|name| Self::parse(name.trim()).with_context(|| unknown(name))).collect()
     }
 
-    fn parse(name: &str) -> Option<Self> {
+    pub fn parse(name: &str) -> Option<Self> {
         let (shape, size) = name.split_once('x')?;
         let (shape, replicas, namespaces) = SHAPES.into_iter().find(|(known, ..)| *known == shape)?;
         Some(Self { shape, size: size.parse().ok().filter(|size| (1..=FULL_SIZE).contains(size))?, replicas, namespaces })

@@ -14,6 +14,13 @@ use crate::go_load::GoLoad;
 const POLL: Duration = Duration::from_millis(500);
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(600);
 
+/// Step, figure and target. The second figure includes the pauses of the process that simulates all nodes.
+const LATENCIES: [(&str, &str, Option<&str>); 3] = [
+    ("paced", "creation_to_binding_p99", Some("<= 1000")),
+    ("paced-to-node", "creation_to_node_p99", None),
+    ("list", "list_of_all_pods_max", Some("<= 30000")),
+];
+
 pub struct Trials<'a> {
     pub runtime: &'a Runtime,
     pub service: &'a Service,
@@ -26,10 +33,11 @@ impl Trials<'_> {
     /// Times bindings and lists. Returns the flaws; a failed step does not stop the next.
     pub fn latencies(&self, load: &mut GoLoad) -> Vec<String> {
         let mut flaws = Vec::new();
-        for (step, name, target) in [("paced", "creation_to_binding_p99", "<= 1000"), ("list", "list_of_all_pods_max", "<= 30000")] {
+        for (step, name, target) in LATENCIES {
             match load.step(step) {
                 Ok(done) => {
-                    Figure::new(format!("{}_{name}", self.prefix), done.p99, "ms").target(target).note(done.flaw()).print();
+                    let figure = Figure::new(format!("{}_{name}", self.prefix), done.p99, "ms").note(done.flaw());
+                    target.into_iter().fold(figure, Figure::target).print();
                     flaws.extend(done.flaw());
                 }
                 Err(error) => flaws.push(format!("{error:#}")),
@@ -41,9 +49,9 @@ impl Trials<'_> {
     /// Requests may fail until the nodes have reconnected, but not afterwards, and every node must stay Ready.
     pub fn lose_leader(&self, load: &mut GoLoad) -> Result<()> {
         self.kill_leader(load)?;
-        // The load may report the last of the cut connections more than ten seconds after the kill.
         let after = load.step("rest")?;
         Figure::new(format!("{}_after_kill_write_p99", self.prefix), after.p99, "ms").note(after.flaw()).print();
+        Figure::new(format!("{}_kill_to_watches_resumed", self.prefix), load.step("resumed")?.seconds * 1e3, "ms").print();
         load.flawless_step("rest")?;
         load.flawless_step("usable").map(drop)
     }
