@@ -34,7 +34,7 @@ pub enum Command {
         /// Most clusters.
         #[arg(long, value_name = "N")]
         clusters: Option<u32>,
-        /// Most nodes: the sum of the maximum sizes of its node groups.
+        /// Most nodes: the sum of the maximum sizes of its node groups. The limits of its clusters also grow up to this many nodes.
         #[arg(long, value_name = "N")]
         nodes: Option<u32>,
     },
