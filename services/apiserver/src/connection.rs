@@ -13,6 +13,7 @@ use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::Notify;
+use tokio::task::JoinSet;
 use wheelhouse_client::{ResponseBody, Transport, TransportError};
 use wheelhouse_meta::Status;
 use wheelhouse_runtime::cpu_time::inherit;
@@ -25,6 +26,7 @@ use crate::request::media;
 use crate::respond::status_response;
 use crate::security::ConnectionInfo;
 use crate::server::{ApiServer, RETRY_AFTER_REFUSAL};
+use crate::watch::bookmarks::Schedule;
 
 /// Bytes that one HTTP/2 stream buffers for a client that does not read; hyper's default is ten times as much.
 const STREAM_SEND_BUFFER: usize = 48 * 1024;
@@ -71,6 +73,14 @@ impl Origin {
         match self {
             Origin::Network(connection) => connection.traceparent.as_deref(),
             Origin::InProcess => None,
+        }
+    }
+
+    /// When the watches of this connection send bookmarks.
+    pub(crate) fn bookmarks(&self) -> Schedule {
+        match self {
+            Origin::Network(connection) => *connection.bookmarks.get_or_init(Schedule::starting_now),
+            Origin::InProcess => Schedule::starting_now(),
         }
     }
 
@@ -140,10 +150,13 @@ where
         connection.as_mut().graceful_shutdown();
         connection.await
     };
+    // A task of its own, because its timer would otherwise poll all of an idle connection.
+    let mut stalled = JoinSet::new();
+    stalled.spawn(async move { backlog.stalled(&account).await });
     let ended = tokio::select! {
         biased;
         ended = cork.drive(served) => ended.unwrap_or_else(|error| Err(error.into())),
-        () = backlog.stalled(&account) => return tracing::debug!("closed a connection whose client stopped reading"),
+        Some(Ok(())) = stalled.join_next() => return tracing::debug!("closed a connection whose client stopped reading"),
     };
     if let Err(error) = ended {
         tracing::debug!(error = %error, "a client's connection ended early");

@@ -14,6 +14,7 @@ use crate::request::{Answer, media};
 use crate::resource::Target;
 use crate::respond::Reply;
 use crate::subresources::{binding, eviction};
+use crate::watch::bookmarks::Schedule;
 use crate::watch::{WatchContext, watch};
 use crate::{reviews, unstored};
 
@@ -84,7 +85,8 @@ async fn start_watch(call: &Call<'_>) -> Answer<Reply> {
     let form = call.form_in(media::negotiate_stream(call.headers, call.resource().protobuf)?)?;
     let name = if call.info.watch_prefix { call.name() } else { "" };
     let options = ListOptions::parse(call.query, call.resource(), true, name)?;
-    if let Some(feed) = crate::feed::serve(call.server, call.resource(), call.headers, call.namespace(), &options).await? {
+    let bookmarks = call.streaming.map_or_else(Schedule::starting_now, |streaming| streaming.bookmarks);
+    if let Some(feed) = crate::feed::serve(call.server, call.resource(), call.headers, call.namespace(), &options, bookmarks).await? {
         return Ok(feed);
     }
     let entry = &call.resource().entry;
@@ -92,6 +94,7 @@ async fn start_watch(call: &Call<'_>) -> Answer<Reply> {
     let info = call.resource().info();
     let definition = call.resource().kind().is_custom().then(|| CustomResources::definition_key(info.plural, info.group));
     let is_in_process = call.streaming.is_none_or(|streaming| streaming.is_in_process);
-    let cx = WatchContext { server: call.server, sent, definition, is_in_process, accepts_gzip: crate::compress::accepts_gzip(call.headers) };
+    let accepts_gzip = crate::compress::accepts_gzip(call.headers);
+    let cx = WatchContext { server: call.server, sent, definition, is_in_process, accepts_gzip, bookmarks };
     watch(cx, form, call.namespace(), options).await
 }

@@ -69,6 +69,7 @@ use crate::security::derived::View;
 use crate::security::{self, AuditTrail, Exchange, Members, Security, Unanswered};
 use crate::storage::Storage;
 use crate::version::{self, Refusals, Served, Unreadable};
+use crate::watch::bookmarks::Schedule;
 use crate::watch::cache::EventCache;
 use crate::webhooks::Webhooks;
 use crate::{backup, dispatch, frozen, health, heavy, nonresource, transit};
@@ -584,6 +585,7 @@ impl ApiServer {
                 body: Mutex::new(if incoming.info.verb == "watch" { None } else { body.take().map(proxy_body) }),
                 permit: Arc::clone(&permit),
                 is_in_process: incoming.origin.is_in_process(),
+                bookmarks: incoming.origin.bookmarks(),
             };
             let mut reply = self.serve(incoming, &user, &Bytes::new(), Some(&streaming)).await?;
             // A watch pays for its beginning; the stream counts until its body is dropped, an upgraded one until its task ends.
@@ -831,6 +833,7 @@ pub struct Streaming {
     /// Counts the stream while it is held.
     pub permit: Arc<StreamPermit>,
     pub(crate) is_in_process: bool,
+    pub(crate) bookmarks: Schedule,
 }
 
 /// Whether the path is one of this server's own routes, which read the whole cluster.

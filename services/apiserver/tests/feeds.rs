@@ -5,15 +5,17 @@
 use std::collections::BTreeMap;
 use std::io::Read;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures::StreamExt;
-use http_body_util::BodyStream;
+use http_body_util::{BodyStream, Empty};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use serde_json::{Value, json};
+use tokio::time::Instant;
 use wheelhouse_apiserver::body::Body;
-use wheelhouse_apiserver::{InProcess, Limits, frozen};
+use wheelhouse_apiserver::{ConnectionInfo, InProcess, Limits, Origin, frozen};
 use wheelhouse_client::feed::MEDIA_TYPE;
 use wheelhouse_client::informer::{Objects, Resource, keep};
 use wheelhouse_client::{Client, Identity, ListOptions};
@@ -143,7 +145,7 @@ async fn a_client_resumes_at_any_revision_on_another_replica() {
         }
         states.push((h.store.snapshot().revision(), listed(&h).await));
         if random.random_ratio(1, 8) {
-            tokio::time::advance(std::time::Duration::from_secs(1)).await;
+            tokio::time::advance(Duration::from_secs(1)).await;
         }
     }
     let last = create(&h, "last").await;
@@ -162,6 +164,33 @@ async fn a_client_resumes_at_any_revision_on_another_replica() {
             readers.push(reader);
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_idle_feed_sends_its_bookmark_with_the_other_watches_of_its_connection() {
+    let h = Harness::start().await;
+    let role = json!({"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": "cluster-admin"});
+    let binding = json!({"metadata": {"name": "all"}, "roleRef": role, "subjects": [{"kind": "User", "name": "system:anonymous"}]});
+    h.post("/apis/rbac.authorization.k8s.io/v1/clusterrolebindings", &binding).await.expect(201);
+    let created = create(&h, "a").await;
+    let connection = Origin::Network(Arc::new(ConnectionInfo::new(([127, 0, 0, 1], 1).into(), Vec::new())));
+    let open = async |resource: &str| {
+        let request = http::Request::get(format!("/api/v1/{resource}?watch=true&allowWatchBookmarks=true&resourceVersion={created}"));
+        let request = request.header("accept", ACCEPT).body(Empty::<Bytes>::new()).unwrap();
+        BodyStream::new(Box::pin(h.server.handle(connection.clone(), request)).await.into_body())
+    };
+    let (began, plain) = (Instant::now(), open("secrets").await);
+    tokio::time::advance(Duration::from_secs(20)).await;
+    let mut feed = Reader { body: open("nodes").await, nodes: BTreeMap::new(), revision: created };
+    let heartbeat = set_status(&h, "a", json!({"nodeInfo": {"bootID": "heartbeat"}})).await;
+
+    let of_plain = plain.take(2).map(|_| began.elapsed().as_secs()).collect::<Vec<_>>();
+    let of_feed = async { (feed.next().await.1.len(), began.elapsed().as_secs()) };
+    assert_eq!(tokio::join!(of_plain, of_feed), (vec![60, 120], (1, 120)));
+    assert_eq!(feed.revision, heartbeat);
+
+    feed.read_until(create(&h, "b").await).await;
+    assert_eq!(began.elapsed().as_secs(), 120, "a change does not wait for the schedule");
 }
 
 #[tokio::test]
@@ -209,7 +238,7 @@ async fn a_shared_informer_reads_a_snapshot_of_several_frames() {
         sender.send(all.keys().filter(|(_, name)| name.starts_with("big-")).count()).unwrap();
     };
     let resource = Resource { group: "", version: "v1", plural: "namespaces" };
-    tokio::spawn(keep(client, resource, ListOptions::default(), std::time::Duration::from_secs(1), report));
+    tokio::spawn(keep(client, resource, ListOptions::default(), Duration::from_secs(1), report));
     assert_eq!(counts.recv().await, Some(COUNT));
     h.post("/api/v1/namespaces", &json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "big-last"}})).await.expect(201);
     assert_eq!(counts.recv().await, Some(COUNT + 1));

@@ -14,7 +14,7 @@ use super::encoder::Encoder;
 use super::log::Log;
 use super::pace::Pace;
 use crate::frozen::Freezes;
-use crate::watch::BOOKMARK_PERIOD;
+use crate::watch::bookmarks;
 
 pub struct Cutter {
     pub encoder: Encoder,
@@ -42,13 +42,13 @@ impl Cutter {
     }
 
     async fn follow(&self) -> Result<(), End> {
-        let mut next_bookmark = Instant::now() + BOOKMARK_PERIOD;
+        let mut next_bookmark = Instant::now() + bookmarks::PERIOD;
         loop {
             let unchanged = self.wait(next_bookmark).await?;
             let is_bookmark_due = Instant::now() >= next_bookmark;
             let has_sent = self.cut(unchanged, is_bookmark_due).await?;
             if has_sent || is_bookmark_due {
-                next_bookmark = Instant::now() + BOOKMARK_PERIOD;
+                next_bookmark = Instant::now() + bookmarks::PERIOD;
             }
             if has_sent {
                 // The feed itself holds one receiver.
@@ -78,7 +78,8 @@ impl Cutter {
         }
     }
 
-    /// Advances to the store's revision. Returns whether that made a batch.
+    /// Advances to the store's revision. Returns whether that woke the subscribers. A batch without events does not: each of them sends it with
+    /// the other [`bookmarks`] of its connection.
     async fn cut(&self, unchanged: Revision, is_bookmark_due: bool) -> Result<bool, End> {
         let state = self.store.upgrade().ok_or(End::Stopped)?.snapshot();
         let (after, through) = (self.log.lock().end(), state.revision());
@@ -90,10 +91,12 @@ impl Cutter {
         let mut has_sent = false;
         if through > after && (is_bookmark_due || !events.is_empty()) {
             let frames = self.encoder.changes(events).await.map_err(|_| End::Expired)?;
-            has_sent = is_bookmark_due || frames.has_events();
-            if has_sent {
+            has_sent = frames.has_events();
+            if has_sent || is_bookmark_due {
                 let batch = frames.finish(after, through).map_err(|_| End::Expired)?;
                 self.log.lock().append(Arc::new(batch));
+            }
+            if has_sent {
                 self.batches.send_replace(());
             }
         }

@@ -40,6 +40,7 @@ use crate::resource::Resource;
 use crate::respond::Reply;
 use crate::server::ApiServer;
 use crate::transit;
+use crate::watch::bookmarks::Schedule;
 
 use cutter::Cutter;
 use encoder::{Encoder, Refusal};
@@ -54,7 +55,7 @@ pub struct Feeds(Mutex<FxHashMap<&'static str, Weak<Feed>>>);
 struct Feed {
     encoder: Encoder,
     log: Arc<Mutex<Log>>,
-    /// Changes with each batch. Closed once the cutter has ended.
+    /// Changes with each batch that has events. Closed once the cutter has ended.
     batches: watch::Receiver<()>,
     /// The log has every change up to this revision.
     position: watch::Receiver<Revision>,
@@ -73,6 +74,7 @@ pub async fn serve(
     headers: &HeaderMap,
     namespace: &str,
     options: &ListOptions,
+    bookmarks: Schedule,
 ) -> Answer<Option<Reply>> {
     let is_accepted = media::accept(headers).split(',').any(|clause| clause.trim() == MEDIA_TYPE);
     if !is_accepted || !namespace.is_empty() || !options.selection.is_everything() || !options.allow_bookmarks {
@@ -100,7 +102,7 @@ pub async fn serve(
         Err(Refusal::Exhausted(error)) => return Err(transit::too_many_requests(error)),
     };
     let sent = server.metrics.watch_events(resource.entry.group, resource.entry.version, resource.info().plural);
-    let subscriber = Subscriber::new(feed, start, options.timeout_seconds, server.draining(), sent);
+    let subscriber = Subscriber::new(feed, start, options.timeout_seconds, server.draining(), sent, bookmarks);
     let frames = futures::stream::unfold(subscriber, |mut subscriber| async move { Some((subscriber.next_frame().await?, subscriber)) });
     Ok(Some(Reply::ok(MEDIA_TYPE, Body::stream(frames))))
 }

@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use tokio::sync::watch;
+use tokio::time::Instant;
 use wheelhouse_base::Revision;
 use wheelhouse_runtime::metrics::Counter;
 
@@ -14,6 +15,7 @@ use super::log::{Batch, Next};
 use super::pace::Pace;
 use crate::request::media::Encoding;
 use crate::respond::encode_status;
+use crate::watch::bookmarks::Schedule;
 
 /// Where a subscriber begins.
 pub struct Start {
@@ -37,10 +39,19 @@ pub struct Subscriber {
     end: Pin<Box<dyn Future<Output = ()> + Send>>,
     is_finished: bool,
     sent: Counter,
+    /// When it sends the batches that have only a bookmark.
+    bookmarks: Schedule,
 }
 
 impl Subscriber {
-    pub(super) fn new(feed: Arc<Feed>, start: Start, timeout_seconds: Option<u64>, mut draining: watch::Receiver<bool>, sent: Counter) -> Self {
+    pub(super) fn new(
+        feed: Arc<Feed>,
+        start: Start,
+        timeout_seconds: Option<u64>,
+        mut draining: watch::Receiver<bool>,
+        sent: Counter,
+        bookmarks: Schedule,
+    ) -> Self {
         let timeout = tokio::time::sleep(crate::watch::life(timeout_seconds));
         let end = Box::pin(async move {
             tokio::select! {
@@ -50,7 +61,7 @@ impl Subscriber {
         });
         let frames = start.first.map(|first| first.frames.clone()).unwrap_or_default().into_iter();
         let (batches, ordinal) = (feed.batches.clone(), feed.joined.fetch_add(1, Ordering::Relaxed));
-        Self { feed, ordinal, batches, frames, seen: start.seen, initial_until: start.initial_until, end, is_finished: false, sent }
+        Self { feed, ordinal, batches, frames, seen: start.seen, initial_until: start.initial_until, end, is_finished: false, sent, bookmarks }
     }
 
     /// `None` ends the response.
@@ -83,8 +94,10 @@ impl Subscriber {
         }
     }
 
-    /// Waits for a batch, or for the feed to reach the end of the initial events. False if the feed has ended, `None` if this stream has.
+    /// Waits for a batch with events, for the time of a bookmark, or for the feed to reach the end of the initial events. False if the feed has
+    /// ended, `None` if this stream has.
     async fn wait(&mut self) -> Option<bool> {
+        let bookmark = tokio::time::sleep_until(self.bookmarks.next_tick(Instant::now()));
         let advanced = async {
             let Some(until) = self.initial_until else {
                 let is_running = self.batches.changed().await.is_ok();
@@ -101,6 +114,7 @@ impl Subscriber {
         tokio::select! {
             () = &mut self.end => None,
             is_running = advanced => Some(is_running),
+            () = bookmark => Some(true),
         }
     }
 

@@ -1,6 +1,7 @@
 //! What a connection says about who is at its other end.
 
 use std::net::SocketAddr;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
@@ -14,6 +15,7 @@ use super::closable::Closer;
 use super::credentials::Credentials;
 use super::lookups::{SnapshotLookups, object_key};
 use super::members::Session;
+use crate::watch::bookmarks::Schedule;
 
 /// One client connection. Its certificate is verified once and remembered as long as the answer holds.
 pub struct ConnectionInfo {
@@ -29,6 +31,8 @@ pub struct ConnectionInfo {
     pub(super) closer: Option<Closer>,
     /// The members and keys whose tokens have come over this connection.
     pub(super) sessions: Mutex<Vec<Session>>,
+    /// Starts with the first watch.
+    pub(crate) bookmarks: OnceLock<Schedule>,
 }
 
 struct Remembered {
@@ -47,6 +51,7 @@ impl ConnectionInfo {
             vouched_by: AtomicU64::new(u64::MAX),
             closer: None,
             sessions: Mutex::default(),
+            bookmarks: OnceLock::new(),
         }
     }
 

@@ -14,6 +14,7 @@
 //! A watch of custom resources has a second cursor, on their definition: it ends when what the definition says changes, or when it goes. A watch of
 //! a kind that some minor lacks has one on the version's record, and ends when the kind vanishes. Any other takes the new minor's catalogue.
 
+pub mod bookmarks;
 pub mod cache;
 mod gzip;
 pub mod pace;
@@ -50,14 +51,9 @@ use crate::storage::{Pinned, Records, Storage};
 use crate::version::{self, Vanishing};
 use crate::{compress, stored, transit};
 
+use bookmarks::Schedule;
 use cache::EventKey;
 use pace::Pacer;
-
-/// How often an idle watch that asked for bookmarks hears where it is; upstream's period.
-pub(crate) const BOOKMARK_PERIOD: Duration = Duration::from_secs(60);
-
-/// A last bookmark comes this long before the watch ends, so that the client resumes from there.
-const BOOKMARK_BEFORE_END: Duration = Duration::from_secs(2);
 
 /// A watch without `timeoutSeconds` lives between this and twice this; upstream's `--min-request-timeout`.
 const MIN_LIFE: Duration = Duration::from_secs(1800);
@@ -84,6 +80,7 @@ pub struct WatchContext<'a> {
     /// A watch from inside the process never pauses: its deliveries are cheap.
     pub is_in_process: bool,
     pub accepts_gzip: bool,
+    pub bookmarks: Schedule,
 }
 
 /// Answers a watch. `namespace` is empty for all namespaces.
@@ -114,8 +111,8 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
         start => start?,
     };
     let range = range_of(&form, namespace, &options.selection);
-    let life = life(options.timeout_seconds);
-    let end = Instant::now() + life;
+    let now = Instant::now();
+    let end = now + life(options.timeout_seconds);
     let (events, storage_index) = (&cx.server.events, form.resource.storage_index);
     let mut state = State {
         shared: events.frames.open(storage_index),
@@ -135,7 +132,8 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
         after: start.after,
         bookmark_after_initial: start.send_end,
         bookmarks: options.allow_bookmarks,
-        next_bookmark: (Instant::now() + BOOKMARK_PERIOD).min(end - BOOKMARK_BEFORE_END.min(life)),
+        schedule: cx.bookmarks,
+        next_bookmark: cx.bookmarks.first(now, end),
         end,
         drained: Box::pin(drained(cx.server.draining())),
         sent: cx.sent,
@@ -252,6 +250,7 @@ struct State {
     after: Revision,
     bookmark_after_initial: bool,
     bookmarks: bool,
+    schedule: Schedule,
     next_bookmark: Instant,
     end: Instant,
     /// Resolves once watches must end.
@@ -378,7 +377,7 @@ impl State {
         };
         if self.bookmarks && now >= self.next_bookmark {
             let position = cursor.position().max(self.after);
-            self.next_bookmark = next_bookmark(now, self.end);
+            self.next_bookmark = self.schedule.next(now, self.end);
             if self.freezes.since(self.after, position, || self.store.upgrade()) {
                 return self.expire_frozen();
             }
@@ -613,12 +612,6 @@ async fn drained(mut draining: signal::Receiver<bool>) {
     if draining.wait_for(|draining| *draining).await.is_err() {
         std::future::pending::<()>().await;
     }
-}
-
-fn next_bookmark(now: Instant, end: Instant) -> Instant {
-    let last = end - BOOKMARK_BEFORE_END.min(end.duration_since(now));
-    // After the last one there is none: the end comes first.
-    if now >= last { end + BOOKMARK_PERIOD } else { (now + BOOKMARK_PERIOD).min(last) }
 }
 
 /// One framed event. `object` is already encoded.
