@@ -1,24 +1,34 @@
 //! Carries plans out. It makes no choices: operations in order, the first failure ends the plan.
 
+mod turns;
+
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 use futures::{FutureExt, StreamExt, stream};
 use serde::de::IgnoredAny;
-use tokio::sync::Semaphore;
 use wheelhouse_kinds::plan::{Operation, PatchStrategy};
 use wheelhouse_kinds::reconciler::Failure;
 use wheelhouse_kinds::view::{Key, ResourceName};
 
 use crate::resources::Resources;
 use crate::{Api, Client, ClientError, PatchKind};
+use turns::Turns;
 
 /// Operations in flight at once over all plans of an executor: enough to share Raft entries, and few enough that other clients' writes do not
 /// wait long behind them.
 const MAX_IN_FLIGHT: usize = 32;
 /// An operation stops counting towards that limit after this long. It then waits for a webhook, which must not block other plans.
 const MAX_TURN: Duration = Duration::from_secs(1);
+
+/// Plans with this many operations fill the executor on their own, so they take turns. If thirty large Deployments grew side by side, each would
+/// take thirty times as long, and its status and endpoints would be rewritten all the while.
+const LARGE_PLAN: usize = 100;
+/// The second one keeps the executor busy while the first finishes.
+const LARGE_PLANS_AT_ONCE: usize = 2;
+/// As [`MAX_TURN`], for a large plan.
+const MAX_PLAN_TURN: Duration = Duration::from_secs(10);
 
 /// Executes operations through one client, as that client's identity.
 #[derive(Clone)]
@@ -27,18 +37,26 @@ pub struct Executor {
     resources: Arc<Resources>,
     /// Field manager of applies.
     manager: &'static str,
-    turns: Arc<Semaphore>,
+    operations: Arc<Turns>,
+    large_plans: Arc<Turns>,
 }
 
 impl Executor {
     pub fn new(client: Client, resources: Arc<Resources>, manager: &'static str) -> Self {
-        Self { client, resources, manager, turns: Arc::new(Semaphore::new(MAX_IN_FLIGHT)) }
+        let operations = Arc::new(Turns::new(MAX_IN_FLIGHT, MAX_TURN));
+        let large_plans = Arc::new(Turns::new(LARGE_PLANS_AT_ONCE, MAX_PLAN_TURN));
+        Self { client, resources, manager, operations, large_plans }
     }
 
     /// Runs all operations, or up to and including the first run of neighbours in which one fails.
     pub async fn run(&self, operations: &[Operation]) -> Result<(), Failure> {
+        if operations.len() < LARGE_PLAN { self.apply_all(operations).await } else { self.large_plans.run(|| self.apply_all(operations)).await }
+    }
+
+    async fn apply_all(&self, operations: &[Operation]) -> Result<(), Failure> {
         for run in operations.chunk_by(independent) {
-            let started: Vec<BoxFuture<'_, Result<(), Failure>>> = run.iter().map(|operation| self.apply_in_turn(operation).boxed()).collect();
+            let started: Vec<BoxFuture<'_, Result<(), Failure>>> =
+                run.iter().map(|operation| self.operations.run(|| self.apply(operation)).boxed()).collect();
             let mut results = stream::iter(started).buffer_unordered(MAX_IN_FLIGHT);
             let mut first = None;
             // Every started request is seen through: a dropped one would leave its outcome unknown.
@@ -52,16 +70,6 @@ impl Executor {
             }
         }
         Ok(())
-    }
-
-    async fn apply_in_turn(&self, operation: &Operation) -> Result<(), Failure> {
-        let turn = self.turns.acquire().await.expect("the semaphore is never closed");
-        let mut applying = self.apply(operation).boxed();
-        if let Ok(result) = tokio::time::timeout(MAX_TURN, &mut applying).await {
-            return result;
-        }
-        drop(turn);
-        applying.await
     }
 
     async fn apply(&self, operation: &Operation) -> Result<(), Failure> {
@@ -168,18 +176,36 @@ mod tests {
         assert_eq!(*script.asked.lock().unwrap(), ["PUT /api/v1/namespaces/a/configmaps/x", "PUT /api/v1/namespaces/a/configmaps/y"]);
     }
 
+    /// Counts requests and never answers.
+    struct Stalled(Mutex<usize>);
+
+    #[async_trait]
+    impl Transport for Stalled {
+        async fn send(&self, _: http::Request<Bytes>) -> Result<http::Response<ResponseBody>, TransportError> {
+            *self.0.lock().unwrap() += 1;
+            std::future::pending().await
+        }
+    }
+
+    fn stalled() -> (Arc<Stalled>, Executor) {
+        let server = Arc::new(Stalled(Mutex::default()));
+        (server.clone(), Executor::new(Client::new(server), Resources::new(Arc::new(Registry::new(Profile::Tenant))), "test"))
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn large_plans_take_turns_and_a_small_one_passes_them() {
+        let (server, executor) = stalled();
+        let large = vec![update("x"); LARGE_PLAN];
+        let mut plans = futures::future::join_all([&large[..], &large, &large, &large[1..]].map(|plan| executor.run(plan)));
+        for (wait, started) in [(MAX_PLAN_TURN / 2, 3), (MAX_PLAN_TURN, 4)] {
+            assert!(tokio::time::timeout(wait, &mut plans).await.is_err());
+            assert_eq!(*server.0.lock().unwrap(), started);
+        }
+    }
+
     #[tokio::test(start_paused = true)]
     async fn plans_share_the_limit_and_stalled_operations_leave_it() {
-        struct Stalled(Mutex<usize>);
-        #[async_trait]
-        impl Transport for Stalled {
-            async fn send(&self, _: http::Request<Bytes>) -> Result<http::Response<ResponseBody>, TransportError> {
-                *self.0.lock().unwrap() += 1;
-                std::future::pending().await
-            }
-        }
-        let server = Arc::new(Stalled(Mutex::default()));
-        let executor = Executor::new(Client::new(server.clone()), Resources::new(Arc::new(Registry::new(Profile::Tenant))), "test");
+        let (server, executor) = stalled();
         let plan = [update("x")];
         let mut plans = futures::future::join_all((0..3 * MAX_IN_FLIGHT).map(|_| executor.run(&plan)));
         for (wait, started) in [(MAX_TURN / 2, MAX_IN_FLIGHT), (MAX_TURN, 2 * MAX_IN_FLIGHT)] {

@@ -6,7 +6,6 @@
 //!                     +---------------- back-off on failure, requeue_at, effect outcomes ---------------+
 //! ```
 
-mod bulk;
 mod pace;
 
 use std::any::Any;
@@ -34,7 +33,6 @@ use wheelhouse_store::Store;
 use crate::effects::EffectHandler;
 use crate::feed::{Consumer, DEFINITIONS};
 use crate::queue_metrics::MeteredQueue;
-pub use bulk::BulkTurns;
 pub(crate) use pace::Pace;
 
 /// Keys of one controller in flight at once: upstream's five workers, and some more since ours do not block on reads.
@@ -68,7 +66,6 @@ pub struct Driver {
 pub struct Hands {
     pub store: Arc<dyn Store>,
     pub executor: Executor,
-    pub bulk: BulkTurns,
     pub recorder: EventRecorder,
     pub effects: Arc<dyn EffectHandler>,
 }
@@ -335,7 +332,7 @@ impl Running {
 
 async fn execute(hands: Arc<Hands>, key: Key, plan: Plan, rest: Duration) -> Done {
     let wrote = !plan.operations.is_empty();
-    let result = hands.bulk.run(plan.operations.len(), hands.executor.run(&plan.operations)).await;
+    let result = hands.executor.run(&plan.operations).await;
     // A plan that ended early did not do all that its events tell of; its warnings are about what was before.
     let told = plan.events.iter().filter(|note| result.is_ok() || note.kind_of_event == EventType::Warning);
     for note in told {

@@ -42,7 +42,7 @@ pub use catalog::{Selection, SelectionError};
 pub use feed::Standby;
 pub use queue_metrics::QueueSeries;
 
-use crate::driver::{BulkTurns, Driver, Hands, Pace};
+use crate::driver::{Driver, Hands, Pace};
 use crate::effects::{ApiEffects, EffectHandler};
 use crate::feed::{Consumer, Feed};
 
@@ -98,7 +98,6 @@ impl Controllers {
             let agent = reconciler.field_manager().unwrap_or(agent);
             let client = self.client.clone().identity(identity).component_agent(agent, reconciler.name());
             let hands = Hands {
-                bulk: BulkTurns::default(),
                 store: self.store.clone(),
                 executor: Executor::new(client.clone(), resources.clone(), agent),
                 recorder: EventRecorder::new(client.clone(), reconciler.component(), self.clock.clone()),
