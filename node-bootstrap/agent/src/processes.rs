@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use rustix::process::{Pid, Signal, kill_process};
+use wheelhouse_kubelet::process::has_exited;
 
 use crate::layout::Layout;
 
@@ -33,11 +34,6 @@ pub fn agent(layout: &Layout) -> Option<PathBuf> {
     (is_agent && id != std::process::id()).then_some(process)
 }
 
-/// A process that has ended stays in `/proc`, without a command line, until its parent asks for its result.
-fn runs(process: &Path) -> bool {
-    std::fs::read(process.join("cmdline")).is_ok_and(|words| !words.is_empty())
-}
-
 fn id_of(process: &Path) -> Option<u32> {
     process.file_name()?.to_str()?.parse().ok()
 }
@@ -57,7 +53,7 @@ pub fn request_stop(id: u32) {
 pub async fn kill_with_children(process: &Path, limit: Duration) {
     let Some(id) = id_of(process) else { return };
     let deadline = tokio::time::Instant::now() + limit;
-    while runs(process) {
+    while !has_exited(process) {
         let (children, is_late) = (children_of(id), tokio::time::Instant::now() >= deadline);
         children.iter().for_each(|child| signal(*child, Signal::KILL));
         if children.is_empty() || is_late {
@@ -74,7 +70,7 @@ fn children_of(parent: u32) -> Vec<u32> {
     let line = format!("PPid:\t{parent}");
     let is_child = |process: &PathBuf| std::fs::read_to_string(process.join("status")).is_ok_and(|status| status.lines().any(|other| other == line));
     let all = std::fs::read_dir("/proc").into_iter().flatten().flatten().map(|entry| entry.path());
-    all.filter(|process| is_child(process) && runs(process)).filter_map(|process| id_of(&process)).collect()
+    all.filter(|process| is_child(process) && !has_exited(process)).filter_map(|process| id_of(&process)).collect()
 }
 
 /// SIGTERM, and a while to follow it.
@@ -83,7 +79,7 @@ pub async fn terminate(process: &Path, limit: Duration) {
         request_stop(id);
     }
     let started = tokio::time::Instant::now();
-    while runs(process) && started.elapsed() < limit {
+    while !has_exited(process) && started.elapsed() < limit {
         tokio::time::sleep(LOOK).await;
     }
 }

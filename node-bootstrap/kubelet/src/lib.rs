@@ -28,6 +28,7 @@ pub mod pinning;
 pub mod plugins;
 pub mod pods;
 pub mod probes;
+pub mod process;
 pub mod server;
 pub mod shutdown;
 pub mod socket;

@@ -11,6 +11,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::Command;
 use wheelhouse_cni::{ProgramError, Programs};
 use wheelhouse_kubelet::pods::cgroup;
+use wheelhouse_kubelet::process::has_exited;
 
 use crate::directory::{Directory, Record};
 use crate::link::Link;
@@ -126,8 +127,8 @@ impl<'a> Machine<'a> {
             if let Some(id) = i32::try_from(id).ok().and_then(Pid::from_raw) {
                 let _ = kill_process(id, Signal::KILL);
             }
-            let begun = Instant::now();
-            while self.runs() {
+            let (process, begun) = (PathBuf::from(format!("/proc/{id}")), Instant::now());
+            while !has_exited(&process) {
                 if begun.elapsed() > END_LIMIT {
                     return Err(MachineError::Stuck);
                 }

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::node_group::{Launch, NodeGroupSpec};
+use wheelhouse_kubelet::process::has_exited;
 use wheelhouse_local::directory::Directory;
 use wheelhouse_local::keeper::keep;
 use wheelhouse_local::provider::Local;
@@ -102,7 +103,7 @@ async fn machines_are_as_their_records_say() {
     // Without its keeper it is off, and on again with the next one.
     stop.stop();
     keeping.await.unwrap();
-    assert!(!second.exists() && sleepers() == 0 && machine.exists());
+    assert_eq!((has_exited(&second), sleepers(), machine.exists()), (true, 0, true));
     let (stop, keeping) = start(&local, &program);
     until("it runs once more", async || process(&machine)).await;
 
