@@ -1,12 +1,11 @@
 //! Servers that are measured beside each other: several processes with a folder, killed when dropped.
 
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result};
 use tempfile::TempDir;
-use wheelhouse_tests::Process;
+use wheelhouse_tests::{Process, free_port};
 
 /// As many members of one kind as were asked for, with nothing in them.
 pub struct Servers {
@@ -60,9 +59,9 @@ impl Servers {
         let place = |number: usize| {
             let name = format!("m{number}");
             let folder = data.path().join(&name).display().to_string();
-            Ok(Place { name, client: free_address()?, peer: free_address()?, folder })
+            Place { name, client: free_address(), peer: free_address(), folder }
         };
-        let places = (0..members).map(place).collect::<Result<Vec<_>>>()?;
+        let places: Vec<_> = (0..members).map(place).collect();
         let mut server = Self { processes: Vec::new(), addresses: Vec::new(), _data: data };
         for own in &places {
             let mut command = Command::new(&program);
@@ -92,6 +91,6 @@ impl Drop for Servers {
     }
 }
 
-fn free_address() -> Result<String> {
-    Ok(TcpListener::bind("127.0.0.1:0")?.local_addr()?.to_string())
+fn free_address() -> String {
+    format!("127.0.0.1:{}", free_port())
 }
