@@ -5,6 +5,8 @@ use wheelhouse_tenant_client::{FieldProblem, Problem};
 
 /// Fields of the tenant API, and the flags that set them.
 const FLAGS: &[(&str, &str)] = &[
+    // `cluster add-pod-cidr` sets it without a flag.
+    ("additionalPodCIDRs", "pod range"),
     ("at", "--at"),
     ("autoscaling", "--autoscaling"),
     ("clusters", "--cluster"),
@@ -57,6 +59,7 @@ fn field_error(error: &FieldProblem) -> String {
     let subject = FLAGS.iter().find(|(field, _)| *field == root || *field == error.field).map_or(error.field.as_str(), |(_, flag)| flag);
     let note = match root {
         "desired" => " (--min and --max set the range)",
+        "network" if error.message.ends_with("must not overlap podCIDR") => " (both have defaults; change --pod-cidr or --service-cidr)",
         _ if error.field == "instanceTypes" && error.message.starts_with("Required") => " (for the provider ec2; --provider selects another)",
         _ if root.ends_with("Seconds") => " (in seconds)",
         _ => "",
@@ -89,6 +92,16 @@ mod tests {
         let errors = [("instanceTypes[0]", "Required value"), ("name", "must be a label (e.g. 'a', regex used for validation is '[a-z]+')")];
         let errors = errors.map(|(field, message)| FieldProblem { field: field.into(), message: message.into() }).to_vec();
         assert_eq!(refusal(Problem { detail: String::new(), errors }), "--instance-types: Required value; name: must be a label (e.g. 'a')");
+    }
+
+    #[test]
+    fn overlapping_ranges_are_named_as_on_the_command_line() {
+        let worded = |field: &str, message: &str| field_error(&FieldProblem { field: field.into(), message: message.into() });
+        assert_eq!(worded("additionalPodCIDRs[0]", "must not overlap"), "pod range: must not overlap");
+        assert_eq!(
+            worded("network.serviceCIDR", "must not overlap podCIDR"),
+            "--service-cidr: must not overlap podCIDR (both have defaults; change --pod-cidr or --service-cidr)"
+        );
     }
 
     #[test]
