@@ -15,7 +15,7 @@ ROCKSDB = archive="$$(tools/rocksdb-archive)" && export ROCKSDB_LIB_DIR="$$archi
 
 help:
 	@echo "make up     build, start a whole service here, sign up a demo tenant, create cluster 'demo', write demo.kubeconfig"
-	@echo "make package  Debian packages, stripped programs, container image, SBOM and checksums, in dist/"
+	@echo "make package  Debian packages, programs, container image, SBOM and checksums, in dist/"
 	@echo "make terraform  put the Terraform provider where terraform finds it"
 	@echo "make test   install what the tests need and run them; of the slow ones, two that the commit selects"
 	@echo "make check CRATE=NAME [TEST=FILTER]  the unit tests of one crate"

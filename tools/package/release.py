@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import subprocess
 from dataclasses import dataclass
 from pathlib import Path
@@ -46,6 +47,18 @@ def identify(built: Path) -> tuple[str, str]:
     return match[1], match[2]
 
 
+def copy_stripped(program: Path, copy: Path) -> None:
+    """A program that `tools/layout` rewrote keeps its symbols.
+
+    GNU strip corrupts it and still succeeds. LLVM's moves its program headers to where Linux before 5.18 does not find them.
+    """
+    if ".note.bolt_info" in output("readelf", "--sections", "--wide", program):
+        copy.unlink(missing_ok=True)
+        shutil.copy(program, copy)
+    else:
+        output("strip", "-o", copy, program)
+
+
 def prepare(built: Path, binaries: Path, gzip_level: int) -> Release:
     """Writes stripped copies of the programs in `built` to `binaries`."""
     version, commit = identify(built)
@@ -54,5 +67,5 @@ def prepare(built: Path, binaries: Path, gzip_level: int) -> Release:
     version = debian_version(version, commit, epoch, ancestors, os.environ.get("WHEELHOUSE_RELEASE"))
     binaries.mkdir(parents=True, exist_ok=True)
     for name in PROGRAMS:
-        output("strip", "-o", binaries / name, built / name)
+        copy_stripped(built / name, binaries / name)
     return Release(binaries, version, commit, epoch, output("dpkg", "--print-architecture"), gzip_level)
