@@ -206,8 +206,7 @@ fn row(input: &[u8]) -> Option<bool> {
 }
 
 fn verbatim(input: &[u8]) -> Option<bool> {
-    // A tree may round a float's last digit, and a copy does not.
-    let mut object = parse(input).filter(|object| parse(object.to_string().as_bytes()).as_ref() == Some(object))?;
+    let mut object = parse(input)?;
     object.as_object_mut()?.insert("apiVersion".to_owned(), json!(CUSTOM.api_version));
     Some(shortcuts::verbatim(&CUSTOM, &object, 7).1)
 }

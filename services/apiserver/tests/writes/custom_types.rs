@@ -40,3 +40,12 @@ async fn an_applied_malformed_deletion_time_is_unset() {
     let applied = h.apply(&format!("{THINGS}/a"), object.to_string()).await.expect(200);
     assert_eq!(applied["metadata"].get("deletionTimestamp"), None);
 }
+
+#[tokio::test]
+async fn a_float_keeps_its_last_digit() {
+    let h = Harness::with_thing().await;
+    let path = format!("{THINGS}/a");
+    h.merge(&path, &json!({"spec": {"ratio": 0.985_690_694_632_869_5}})).await.expect(200);
+    let text = String::from_utf8(h.get(&path).await.text).unwrap();
+    assert!(text.contains(r#""ratio":0.9856906946328695}"#), "{text}");
+}
