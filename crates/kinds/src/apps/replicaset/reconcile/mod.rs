@@ -139,10 +139,8 @@ fn delete<K: k8s_openapi::Resource>(plan: &mut Plan, set: &ReplicaSet, view: &Vi
 
 /// Active pods of every set with the same controller: a Deployment's older sets count where pods crowd a node.
 fn related_pods(set: &ReplicaSet, view: &View) -> Vec<Arc<Pod>> {
-    let siblings: Vec<Arc<ReplicaSet>> = match crate::owned::controller_of(&set.metadata) {
-        Some(owner) => view.owned_by::<ReplicaSet>(&owner.uid).collect(),
-        None => Vec::new(),
-    };
+    let Some(owner) = crate::owned::controller_of(&set.metadata) else { return Vec::new() };
+    let siblings: Vec<Arc<ReplicaSet>> = view.owned_by::<ReplicaSet>(&owner.uid).collect();
     let own = [set.metadata.uid.clone().unwrap_or_default()];
     let uids: Vec<String> = if siblings.is_empty() { own.to_vec() } else { siblings.iter().filter_map(|s| s.metadata.uid.clone()).collect() };
     let pods = uids.iter().flat_map(|uid| view.owned_by::<Pod>(uid).collect::<Vec<_>>());

@@ -105,6 +105,16 @@ fn the_least_useful_pod_goes_first() {
 }
 
 #[test]
+fn only_an_owned_set_shrinks_on_its_most_crowded_node() {
+    let owner = r#""generation":1,"ownerReferences":[{"apiVersion":"apps/v1","kind":"Deployment","name":"web","uid":"d","controller":true}]"#;
+    for (set, expected) in [(set(2), "a"), (set(2).replace(r#""generation":1"#, owner), "b")] {
+        let pods = [("a", "m"), ("b", "n"), ("c", "n")].map(|(name, node)| pod(name, OWNED, &format!(r#","nodeName":"{node}""#), ""));
+        let plan = plan(&pods.iter().fold(World::new().with(&set), |world, pod| world.with(pod)));
+        assert!(plan.operations.iter().any(|one| matches!(one, Operation::Delete { key, .. } if &*key.name == expected)), "{plan:?}");
+    }
+}
+
+#[test]
 fn a_refused_creation_is_told_and_tried_once() {
     let failure = Failure { code: 403, reason: "Forbidden".into(), message: "exceeded quota".into(), resource: PODS };
     let cx = Context { failure: Some(&failure), ..context() };
