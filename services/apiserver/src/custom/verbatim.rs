@@ -14,7 +14,7 @@ use crate::stored;
 /// A name without escapes, and the JSON of its value.
 type Member<'a> = (&'a str, &'a [u8]);
 
-/// An object that lies in the served version, with all its defaults and no unknown field.
+/// An object that is stored in the served version, with all its defaults and no unknown field.
 pub struct Verbatim<'a> {
     kind: &'a str,
     metadata: Vec<Member<'a>>,

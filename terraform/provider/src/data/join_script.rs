@@ -28,7 +28,7 @@ impl DataSource for JoinScriptData {
              It can change with the service, so list the machine's user data in `ignore_changes`.",
             vec![
                 Attribute::text("cluster", "Name of the cluster, which must be ready.").required().check(CLUSTER_NAME),
-                Attribute::text("token", "A node token of the cluster. An imported `wheelhouse_node_token` has none.").required().sensitive(),
+                Attribute::text("token", "A node token of the cluster. The value of an imported token is null.").required().sensitive(),
                 Attribute::new("flags", Kind::Texts, "Flags of `wheelhouse-node join`."),
                 Attribute::text("script", "The script, with the token.").computed().sensitive(),
             ],
