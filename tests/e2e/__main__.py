@@ -57,6 +57,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--shard", type=shard, default=(0, 1), metavar="I/N", help="one of N parts, for runs side by side")
     parser.add_argument("--resume", action="store_true", help="leave out the tests that have passed or skipped themselves in REPORT_DIR")
     parser.add_argument("--procs", type=positive, default=8, metavar="N", help="tests at once (default: 8)")
+    parser.add_argument("--batch", type=positive, default=schedule.BATCH, metavar="N", help="tests in one process (default: %(default)s)")
     parser.add_argument("--timeout", type=positive, default=1200, metavar="SECONDS", help="for one batch of tests (default: 1200)")
     parser.add_argument("--minutes", type=positive, metavar="N", help="start no batch after this time")
     parser.add_argument("--list", action="store_true", help="print the tests and run none")
@@ -111,7 +112,7 @@ def run_inside(suite: Suite, arguments: argparse.Namespace) -> None:
         results.append(RESULTS, result)
         print(f"{result.status:7} {result.seconds:6.1f} s  {result.name}" + (f" ({result.log})" if result.status == "failed" else ""), flush=True)
 
-    schedule.run(json.loads(arguments.inside.read_text()), arguments.procs, run_batch, record, lambda: time.monotonic() < deadline)
+    schedule.run(json.loads(arguments.inside.read_text()), arguments.procs, run_batch, record, lambda: time.monotonic() < deadline, arguments.batch)
 
 
 def main() -> int:

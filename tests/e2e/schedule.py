@@ -11,6 +11,8 @@ from .results import Result
 from .selection import is_serial
 
 BATCH = 6
+# A slow test takes the place of so many others in a batch.
+SLOW_WEIGHT = 4
 
 Runner = Callable[[list[str]], list[Result]]
 
@@ -20,14 +22,16 @@ def shard(names: list[str], index: int, count: int) -> list[str]:
     return [name for name in names if zlib.crc32(name.encode()) % count == index]
 
 
-def batches(names: list[str]) -> list[list[str]]:
-    """Slow tests come first and alone, so that none ends the run late. The others are mixed, because neighbours are equally heavy."""
+def batches(names: list[str], size: int = BATCH) -> list[list[str]]:
+    """Slow tests come first, so that none ends the run late. Tests are mixed, because neighbours are equally heavy."""
     mixed = sorted(names, key=lambda name: zlib.crc32(name[::-1].encode()))
     quick = [name for name in mixed if "[Slow]" not in name]
-    return [[name] for name in mixed if "[Slow]" in name] + [quick[at : at + BATCH] for at in range(0, len(quick), BATCH)]
+    slow = [name for name in mixed if "[Slow]" in name]
+    groups = ((slow, max(1, size // SLOW_WEIGHT)), (quick, size))
+    return [group[at : at + step] for group, step in groups for at in range(0, len(group), step)]
 
 
-def run(names: list[str], processes: int, runner: Runner, record: Callable[[Result], None], may_start: Callable[[], bool]) -> None:
+def run(names: list[str], processes: int, runner: Runner, record: Callable[[Result], None], may_start: Callable[[], bool], size: int = BATCH) -> None:
     """Runs the serial tests after all others, one at a time."""
 
     def run_batch(batch: list[str]) -> None:
@@ -44,4 +48,4 @@ def run(names: list[str], processes: int, runner: Runner, record: Callable[[Resu
 
     for serial, workers in ((False, processes), (True, 1)):
         with ThreadPoolExecutor(workers) as pool:
-            list(pool.map(run_batch, batches([name for name in names if is_serial(name) == serial])))
+            list(pool.map(run_batch, batches([name for name in names if is_serial(name) == serial], size)))

@@ -43,6 +43,10 @@ class Selecting(unittest.TestCase):
         names = [f"test {number}" for number in range(50)]
         self.assertCountEqual([name for index in range(3) for name in schedule.shard(names, index, 3)], names)
 
+    def test_a_batch_holds_fewer_slow_tests_than_quick_ones(self) -> None:
+        names = [f"{number}{tag}" for number in range(9) for tag in ("", " [Slow]")]
+        self.assertEqual([len(batch) for batch in schedule.batches(names, 8)], [2, 2, 2, 2, 1, 8, 1])
+
 
 class Running(unittest.TestCase):
     def test_report_keeps_only_tests_that_started(self):
