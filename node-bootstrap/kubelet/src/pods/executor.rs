@@ -486,7 +486,9 @@ impl Executor {
             image_volumes,
         };
         for part in container::sub_paths(&parts).map_err(|error| failed(error.0))? {
-            part.mount().await.map_err(|error| failed(format!("failed to prepare subPath {:?}: {error}", part.path)))?;
+            let is_read_only = claims::is_read_only_local(pod, &claimed, &volumes, &part.volume);
+            let mounted = if is_read_only { part.mount_existing().await } else { part.mount().await };
+            mounted.map_err(|error| failed(format!("failed to prepare subPath {:?}: {error}", part.path)))?;
         }
         let mut config = container::config(&parts).map_err(|error| failed(error.0))?;
         for group in claims::groups(&claimed) {

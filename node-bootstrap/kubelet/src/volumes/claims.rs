@@ -1,6 +1,7 @@
 //! Rules for a pod's claims and the PersistentVolumes behind them. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 
 use k8s_openapi::api::core::v1::{Container, PersistentVolume, PersistentVolumeClaim, Pod, Volume};
 
@@ -43,6 +44,15 @@ pub(crate) fn groups(claimed: &Claimed) -> BTreeSet<i64> {
 
 pub fn is_read_only(volume: &Volume) -> bool {
     volume.persistent_volume_claim.as_ref().is_some_and(|claim| claim.read_only == Some(true))
+}
+
+/// Whether the pod has `place` only through read-only claims of `local` volumes. The node's own
+/// mount of those is writable. `places` has the path of each volume, by its name.
+pub(crate) fn is_read_only_local(pod: &Pod, claimed: &Claimed, places: &BTreeMap<String, PathBuf>, place: &Path) -> bool {
+    let is_local = |name: &str| claimed.get(name).and_then(|bound| bound.spec.as_ref()).is_some_and(|spec| spec.local.is_some());
+    let volumes = pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten());
+    let mut here = volumes.filter(|volume| places.get(&volume.name).is_some_and(|path| path == place));
+    here.all(|volume| is_read_only(volume) && is_local(&volume.name))
 }
 
 pub fn is_block(volume: &PersistentVolume) -> bool {
@@ -98,6 +108,17 @@ mod tests {
         let bound = from_value(json!({"metadata": {"name": "pv"}, "spec": {"claimRef": {"uid": holder}, "volumeMode": mode}})).unwrap();
         let volume = from_value(volume).unwrap();
         bound_volume(&pod, &volume, &claim).and_then(|_| check(&pod, &volume, &claim, &bound)).err().unwrap_or_default()
+    }
+
+    #[test]
+    fn only_a_local_volume_without_a_writable_claim_is_read_only_on_the_node() {
+        let volumes = [("reader", true), ("writer", false), ("host", true)];
+        let places = volumes.iter().map(|(name, _)| ((*name).to_owned(), PathBuf::from(name))).collect();
+        let sources = volumes.map(|(name, read_only)| json!({"name": name, "persistentVolumeClaim": {"claimName": name, "readOnly": read_only}}));
+        let pod = from_value(json!({"metadata": {}, "spec": {"containers": [], "volumes": sources}})).unwrap();
+        let bound = |kind: &str| json!({"metadata": {}, "spec": {kind: {"path": "/disk"}}});
+        let claimed = from_value(json!({"reader": bound("local"), "writer": bound("local"), "host": bound("hostPath")})).unwrap();
+        assert_eq!(volumes.map(|(name, _)| is_read_only_local(&pod, &claimed, &places, Path::new(name))), [true, false, false]);
     }
 
     #[test]

@@ -28,10 +28,23 @@ pub struct SubPath {
 impl SubPath {
     /// Makes the part if it is not there, as a directory, and puts it where the container is told to find it.
     pub async fn mount(&self) -> io::Result<()> {
+        self.mount_with(open_below).await
+    }
+
+    /// Like `mount`, but fails instead of creating a missing part.
+    pub(crate) async fn mount_existing(&self) -> io::Result<()> {
+        self.mount_with(|volume, path| match open_existing(&open_root(volume)?, volume, path)? {
+            Some(part) => Ok(part),
+            None => Err(io::Error::other("it does not exist, and the claim is read-only")),
+        })
+        .await
+    }
+
+    async fn mount_with(&self, open_part: fn(&Path, &str) -> io::Result<OwnedFd>) -> io::Result<()> {
         let (volume, path) = (self.volume.clone(), self.path.clone());
         // A network filesystem can block for as long as its server is down.
         let opening = tokio::task::spawn_blocking(move || {
-            let part = open_below(&volume, &path)?;
+            let part = open_part(&volume, &path)?;
             io::Result::Ok((File::from(part.try_clone()?).metadata()?.is_dir(), part))
         });
         let (is_dir, part) = opening.await??;
@@ -54,7 +67,7 @@ impl SubPath {
 
 /// The text of a file in a volume, which a container wrote.
 pub fn read(volume: &Path, path: &str, most: u64) -> io::Result<String> {
-    let root = open(volume, OFlags::PATH | OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty())?;
+    let root = open_root(volume)?;
     let file = File::from(openat2(&root, path, OFlags::RDONLY | OFlags::NONBLOCK | OFlags::CLOEXEC, Mode::empty(), INSIDE)?);
     if !file.metadata()?.is_file() {
         return Err(io::Error::other("not a regular file"));
@@ -66,19 +79,31 @@ pub fn read(volume: &Path, path: &str, most: u64) -> io::Result<String> {
 
 const INSIDE: ResolveFlags = ResolveFlags::BENEATH.union(ResolveFlags::NO_MAGICLINKS);
 
-/// Directories that are missing on the way get the mode of the volume itself, so that whoever may write there may write here.
-fn open_below(volume: &Path, path: &str) -> io::Result<OwnedFd> {
+fn open_root(volume: &Path) -> io::Result<OwnedFd> {
+    Ok(open(volume, OFlags::PATH | OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty())?)
+}
+
+/// `None` if the part is missing. `root` is the opened `volume`.
+fn open_existing(root: &OwnedFd, volume: &Path, path: &str) -> io::Result<Option<OwnedFd>> {
     let handle = OFlags::PATH | OFlags::CLOEXEC;
-    let root = open(volume, handle | OFlags::DIRECTORY, Mode::empty())?;
-    match openat2(&root, path, handle, Mode::empty(), INSIDE) {
-        Err(rustix::io::Errno::NOENT) => {}
+    match openat2(root, path, handle, Mode::empty(), INSIDE) {
+        Err(rustix::io::Errno::NOENT) => Ok(None),
         // An absolute link may lead back into the volume, as those in a host's /var/log do.
         Err(rustix::io::Errno::XDEV) => {
             let target = fs::canonicalize(volume.join(path))?;
             let inside = target.strip_prefix(fs::canonicalize(volume)?).map_err(|_| rustix::io::Errno::XDEV)?;
-            return Ok(openat2(&root, Path::new(".").join(inside), handle, Mode::empty(), INSIDE)?);
+            Ok(Some(openat2(root, Path::new(".").join(inside), handle, Mode::empty(), INSIDE)?))
         }
-        opened => return Ok(opened?),
+        opened => Ok(Some(opened?)),
+    }
+}
+
+/// Directories that are missing on the way get the mode of the volume itself, so that whoever may write there may write here.
+fn open_below(volume: &Path, path: &str) -> io::Result<OwnedFd> {
+    let handle = OFlags::PATH | OFlags::CLOEXEC;
+    let root = open_root(volume)?;
+    if let Some(part) = open_existing(&root, volume, path)? {
+        return Ok(part);
     }
     let mode = Mode::from_raw_mode(std::os::unix::fs::MetadataExt::mode(&fs::metadata(volume)?) & 0o7777);
     let (mut at, mut so_far) = (root.try_clone()?, PathBuf::new());
@@ -119,6 +144,14 @@ mod tests {
         fs::write(volume.path().join("a/f"), "text").unwrap();
         symlink("a/f", volume.path().join("link")).unwrap();
         assert_eq!(read(volume.path(), "link", 2).unwrap(), "te");
+    }
+
+    #[tokio::test]
+    async fn a_missing_part_of_a_read_only_claim_is_refused() {
+        let volume = tempfile::tempdir().unwrap();
+        let part = SubPath { volume: volume.path().into(), path: "a/b".into(), at: volume.path().join("at") };
+        assert_eq!(part.mount_existing().await.unwrap_err().to_string(), "it does not exist, and the claim is read-only");
+        assert_eq!(fs::read_dir(volume.path()).unwrap().count(), 0);
     }
 
     #[test]
