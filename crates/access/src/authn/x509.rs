@@ -9,13 +9,16 @@ use wheelhouse_base::Timestamp;
 use x509_parser::certificate::X509Certificate;
 use x509_parser::oid_registry::{Oid, asn1_rs::oid};
 use x509_parser::pem::Pem;
-use x509_parser::prelude::FromDer;
+use x509_parser::prelude::{FromDer, ParsedExtension, X509Version};
 
 use super::CREDENTIAL_ID;
 use crate::user::User;
 
 /// Subject attribute that holds the user's uid (upstream's arc of the Kubernetes enterprise number).
 const UID: Oid<'static> = oid!(1.3.6.1.4.1.57683.2);
+
+/// The two names of RSA signatures over SHA-1, which Go refuses.
+const SHA1_WITH_RSA: [Oid<'static>; 2] = [oid!(1.2.840.113549.1.1.5), oid!(1.3.14.3.2.29)];
 
 /// The longest chain that is followed: a leaf, two intermediates and a root are more than anybody issues here.
 const MAX_CHAIN: usize = 4;
@@ -55,12 +58,16 @@ pub fn authenticate<C: AsRef<[u8]>, R: AsRef<[u8]>>(chain: &[C], roots: &[R], no
     let parsed: Vec<X509Certificate<'_>> = parse_all(chain.iter().take(MAX_CHAIN).map(AsRef::as_ref))?;
     let roots: Vec<X509Certificate<'_>> = parse_all(roots.iter().map(AsRef::as_ref))?;
     let leaf = parsed.first().ok_or(CertificateError::Malformed)?;
-    let usable = leaf.extended_key_usage().map_err(|_| CertificateError::Malformed)?.is_some_and(|e| e.value.client_auth || e.value.any);
+    if !is_understood(leaf) {
+        return Err(CertificateError::Malformed);
+    }
     if !valid(leaf, now) {
         return Err(CertificateError::NotNow);
     }
-    verify_chain(leaf, &parsed[1..], &roots, now)?;
-    if !usable {
+    if !roots.iter().any(|root| root.as_raw() == leaf.as_raw()) && !reaches_root(&[leaf], &parsed[1..], &roots, now) {
+        return Err(CertificateError::UnknownAuthority);
+    }
+    if !allows_clients(leaf) {
         return Err(CertificateError::NotForClients);
     }
     let until = parsed.iter().map(|c| c.validity().not_after.timestamp()).min().unwrap_or_default();
@@ -76,27 +83,61 @@ fn valid(certificate: &X509Certificate<'_>, now: Timestamp) -> bool {
     (validity.not_before.timestamp()..=validity.not_after.timestamp()).contains(&now.as_secs())
 }
 
-fn verify_chain(
-    leaf: &X509Certificate<'_>,
-    intermediates: &[X509Certificate<'_>],
-    roots: &[X509Certificate<'_>],
-    now: Timestamp,
-) -> Result<(), CertificateError> {
-    let issued = |child: &X509Certificate<'_>, parent: &X509Certificate<'_>| {
-        let is_authority = parent.basic_constraints().ok().flatten().is_some_and(|b| b.value.ca);
-        is_authority
+/// A certificate without extended key usages has them all.
+fn allows_clients(certificate: &X509Certificate<'_>) -> bool {
+    certificate.extended_key_usage().is_ok_and(|usage| usage.is_none_or(|usage| usage.value.client_auth || usage.value.any))
+}
+
+/// Whether no extension is repeated, and Go knows all the critical ones.
+fn is_understood(certificate: &X509Certificate<'_>) -> bool {
+    certificate.extensions_map().is_ok()
+        && certificate.extensions().iter().filter(|extension| extension.critical).all(|extension| {
+            matches!(
+                extension.parsed_extension(),
+                ParsedExtension::KeyUsage(_)
+                    | ParsedExtension::ExtendedKeyUsage(_)
+                    | ParsedExtension::BasicConstraints(_)
+                    | ParsedExtension::SubjectAlternativeName(_)
+                    | ParsedExtension::NameConstraints(_)
+                    | ParsedExtension::CRLDistributionPoints(_)
+                    | ParsedExtension::CertificatePolicies(_)
+                    | ParsedExtension::PolicyConstraints(_)
+                    | ParsedExtension::PolicyMappings(_)
+                    | ParsedExtension::InhibitAnyPolicy(_)
+            )
+        })
+}
+
+/// Whether it may sign a chain with so many intermediates. Version 1 has no extensions to say so.
+fn may_sign(issuer: &X509Certificate<'_>, intermediates: usize) -> bool {
+    let limit = issuer.basic_constraints().ok().flatten().and_then(|constraints| constraints.value.path_len_constraint);
+    (issuer.is_ca() || issuer.version() != X509Version::V3)
+        && issuer.key_usage().is_ok_and(|usage| usage.is_none_or(|usage| usage.value.key_cert_sign()))
+        && limit.is_none_or(|limit| intermediates <= limit as usize)
+        && is_understood(issuer)
+}
+
+/// Searches depth first, as Go's `crypto/x509` does. `chain` starts with the leaf.
+fn reaches_root<'a>(chain: &[&X509Certificate<'a>], intermediates: &[X509Certificate<'a>], roots: &[X509Certificate<'a>], now: Timestamp) -> bool {
+    let Some((child, below)) = chain.split_last() else { return false };
+    let is_issuer = |parent: &X509Certificate<'a>| {
+        child.issuer().as_raw() == parent.subject().as_raw()
             && valid(parent, now)
-            && child.issuer().as_raw() == parent.subject().as_raw()
+            && may_sign(parent, below.len())
+            && !SHA1_WITH_RSA.iter().any(|weak| weak.as_bytes() == child.signature_algorithm.algorithm.as_bytes())
             && child.verify_signature(Some(parent.public_key())).is_ok()
     };
-    let mut current = leaf;
-    for _ in 0..MAX_CHAIN {
-        if roots.iter().any(|root| issued(current, root)) {
-            return Ok(());
-        }
-        current = intermediates.iter().find(|i| issued(current, i)).ok_or(CertificateError::UnknownAuthority)?;
+    // An imported CA that was meant for servers alone signs the cluster's own client certificates
+    // too. Go would refuse them, which here would lock everybody out.
+    let names_own_usage = below.is_empty() && matches!(child.extended_key_usage(), Ok(Some(_)));
+    if roots.iter().any(|root| (names_own_usage || allows_clients(root)) && is_issuer(root)) {
+        return true;
     }
-    Err(CertificateError::UnknownAuthority)
+    intermediates.iter().any(|next| {
+        let is_new = chain.iter().all(|known| known.as_raw() != next.as_raw());
+        let longer: Vec<&X509Certificate<'a>> = chain.iter().copied().chain([next]).collect();
+        is_new && next.is_ca() && allows_clients(next) && is_issuer(next) && reaches_root(&longer, intermediates, roots, now)
+    })
 }
 
 fn user(leaf: &X509Certificate<'_>, der: &[u8]) -> Result<User, CertificateError> {
@@ -189,5 +230,39 @@ mod tests {
         // A leaf is no authority.
         let child = leaf(&authority("jane").1, |_| ());
         assert_eq!(authenticate(&[&child, &der, &intermediate], &[&root], now()), Err(CertificateError::UnknownAuthority));
+    }
+
+    #[test]
+    fn usages_path_lengths_and_critical_extensions_bind_the_whole_chain() {
+        type Edit = fn(&mut CertificateParams);
+        let is_accepted = |[of_root, of_intermediate, of_leaf]: [Edit; 3]| {
+            let ca = |name: &str, edit: Edit| {
+                let mut params = CertificateParams::default();
+                params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+                params.distinguished_name.push(DnType::CommonName, name);
+                edit(&mut params);
+                (params, KeyPair::generate().unwrap())
+            };
+            let ((root_params, root_key), (params, key)) = (ca("root", of_root), ca("intermediate", of_intermediate));
+            let root = root_params.self_signed(&root_key).unwrap().der().to_vec();
+            let intermediate = params.signed_by(&key, &Issuer::new(root_params, root_key)).unwrap().der().to_vec();
+            authenticate(&[leaf(&Issuer::new(params, key), of_leaf), intermediate], &[root], now()).is_ok()
+        };
+        let plain: Edit = |_| ();
+        let critical: Edit = |p| {
+            let mut extension = rcgen::CustomExtension::from_oid_content(&[1, 2, 3, 4], vec![5, 0]);
+            extension.set_criticality(true);
+            p.custom_extensions.push(extension);
+        };
+        let cases: [(Edit, [bool; 3]); 5] = [
+            (|p| p.extended_key_usages.clear(), [true; 3]),
+            (|p| p.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth], [false; 3]),
+            (|p| p.is_ca = IsCa::Ca(BasicConstraints::Constrained(0)), [false, true, true]),
+            (|p| p.key_usages = vec![rcgen::KeyUsagePurpose::DigitalSignature], [false, false, true]),
+            (critical, [false; 3]),
+        ];
+        for (case, (edit, expected)) in cases.into_iter().enumerate() {
+            assert_eq!([[edit, plain, plain], [plain, edit, plain], [plain, plain, edit]].map(is_accepted), expected, "case {case}");
+        }
     }
 }
