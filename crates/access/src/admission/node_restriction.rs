@@ -32,6 +32,16 @@ const OWN_LABELS: &[&str] = &[
     "topology.kubernetes.io/zone",
 ];
 const OWN_PREFIXES: &[&str] = &["kubelet.kubernetes.io", "node.kubernetes.io"];
+/// In-tree volume sources, and the CSI drivers that a kubelet passes them to.
+const MIGRATED_VOLUMES: [(&str, &str); 7] = [
+    ("awsElasticBlockStore", "ebs.csi.aws.com"),
+    ("azureDisk", "disk.csi.azure.com"),
+    ("azureFile", "file.csi.azure.com"),
+    ("cinder", "cinder.csi.openstack.org"),
+    ("gcePersistentDisk", "pd.csi.storage.gke.io"),
+    ("portworxVolume", "pxd.portworx.com"),
+    ("vsphereVolume", "csi.vsphere.vmware.com"),
+];
 
 /// Refuses what a node may not write. `object` is `None` for deletes and connections.
 pub fn validate(request: &Request<'_>, object: Option<&Value>, lookups: &dyn Lookups) -> Answer<()> {
@@ -270,43 +280,56 @@ impl Check<'_> {
 
     /// A node asks for the audiences that its pods or their CSI drivers ask for, or that RBAC grants it (`ServiceAccountNodeAudienceRestriction`).
     fn audience(&self, token: &Value, pod: &Value) -> Answer<()> {
-        let asked: Vec<&str> =
-            token["spec"]["audiences"].as_array().into_iter().flatten().filter_map(Value::as_str).filter(|a| !a.is_empty()).collect();
-        if self.request.server.default_audiences() == asked {
+        let mut asked: Vec<&str> = token["spec"]["audiences"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+        // The request is already defaulted. A pod asks for the default with an empty audience.
+        if asked.is_empty() || self.request.server.default_audiences() == asked {
+            asked = if let [only] = asked[..] { vec!["", only] } else { vec![""] };
+        } else if asked.len() > 1 {
+            return self.refuse("node may only request 0 or 1 audiences");
+        }
+        let is_asked = |wish: &Value| wish.is_object() && asked.iter().any(|audience| *audience == text(wish, "audience"));
+        if projected_sources(pod).any(|source| is_asked(&source["serviceAccountToken"])) {
             return Ok(());
         }
-        let [audience] = asked[..] else {
-            return if asked.is_empty() { Ok(()) } else { self.refuse("node may only request 0 or 1 audiences") };
-        };
-        if projected_sources(pod).any(|source| source["serviceAccountToken"]["audience"] == audience) {
-            return Ok(());
-        }
-        let volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
-        let mut drivers = volumes.filter_map(|volume| self.csi_driver(pod, volume));
-        if drivers.any(|driver| driver["spec"]["tokenRequests"].as_array().into_iter().flatten().any(|request| request["audience"] == audience)) {
-            return Ok(());
+        let mut missing: Vec<String> = Vec::new();
+        for volume in pod["spec"]["volumes"].as_array().into_iter().flatten() {
+            match self.csi_driver(pod, volume) {
+                Ok(Some(driver)) if driver["spec"]["tokenRequests"].as_array().into_iter().flatten().any(is_asked) => return Ok(()),
+                Err(why) if !missing.contains(&why) => missing.push(why),
+                _ => {}
+            }
         }
         let (user, namespace, name) = (self.request.attributes.user, self.namespace(), self.request.attributes.name());
-        let target = Target::Resource { group: "", version: "v1", resource: audience, subresource: "", namespace, name };
-        if self.request.server.authorize(&Attributes::new(user, "request-serviceaccounts-token-audience", target)).allowed() {
-            return Ok(());
+        for &audience in &asked {
+            let target = Target::Resource { group: "", version: "v1", resource: audience, subresource: "", namespace, name };
+            if self.request.server.authorize(&Attributes::new(user, "request-serviceaccounts-token-audience", target)).allowed() {
+                return Ok(());
+            }
         }
-        self.refuse(format!(
-            "audience {audience:?} not found in pod spec volume, {} is not authorized to request tokens for this audience",
-            user.name
-        ))
+        let audience = asked[0];
+        self.refuse(match missing.as_slice() {
+            [] => format!("audience {audience:?} not found in pod spec volume, {} is not authorized to request tokens for this audience", user.name),
+            [why] => format!("error validating audience {audience:?}: {why}"),
+            several => format!("error validating audience {audience:?}: [{}]", several.join(", ")),
+        })
     }
 
-    /// The CSIDriver of an inline volume, or of the volume that a claim is bound to.
-    fn csi_driver(&self, pod: &Value, volume: &Value) -> Option<Value> {
-        let driver = |source: &Value| self.lookups.get("storage.k8s.io", "csidrivers", "", source["csi"]["driver"].as_str()?);
+    /// The CSIDriver of an inline volume, or of the volume that a claim is bound to. The error names
+    /// the object that is missing on the way.
+    fn csi_driver(&self, pod: &Value, volume: &Value) -> Result<Option<Value>, String> {
+        let driver = |source: &Value| -> Result<Option<Value>, String> {
+            let migrated = MIGRATED_VOLUMES.into_iter().find_map(|(field, driver)| source[field].is_object().then_some(driver));
+            let Some(name) = source["csi"]["driver"].as_str().or(migrated) else { return Ok(None) };
+            self.lookups.get("storage.k8s.io", "csidrivers", "", name).map(Some).ok_or_else(|| format!("csidriver.storage.k8s.io {name:?} not found"))
+        };
         let claim = match volume["persistentVolumeClaim"]["claimName"].as_str() {
             Some(claim) => claim.to_owned(),
             None if volume["ephemeral"].is_object() => format!("{}-{}", text(&pod["metadata"], "name"), text(volume, "name")),
             None => return driver(volume),
         };
-        let claim = self.stored("persistentvolumeclaims", &claim)?;
-        driver(&self.lookups.get("", "persistentvolumes", "", claim["spec"]["volumeName"].as_str()?)?["spec"])
+        let claim = self.stored("persistentvolumeclaims", &claim).ok_or_else(|| format!("persistentvolumeclaim {claim:?} not found"))?;
+        let name = text(&claim["spec"], "volumeName");
+        driver(&self.lookups.get("", "persistentvolumes", "", name).ok_or_else(|| format!("persistentvolume {name:?} not found"))?["spec"])
     }
 
     /// A careless approver would otherwise give one node the identity of another.
@@ -446,7 +469,7 @@ mod tests {
             check(Operation::Create, ("", "serviceaccounts", "token"), ("ns", "default"), None, Some(&token)).is_ok()
         };
         let bound = |name: &str| json!({"kind": "Pod", "apiVersion": "v1", "name": name, "uid": format!("u-{name}")});
-        assert!(ask(bound("mine"), json!([])) && ask(bound("mine"), json!(["vault"])));
+        assert!(!ask(bound("mine"), json!([])) && ask(bound("mine"), json!(["vault"])));
         assert!(!ask(bound("mine"), json!(["sts"])) && !ask(bound("other"), json!([])) && !ask(Value::Null, json!([])));
         assert!(!ask(json!({"kind": "Pod", "name": "mine", "uid": "another"}), json!([])));
         assert!(ask(bound("mine"), json!(["inline"])) && ask(bound("mine"), json!(["bound"])) && !ask(bound("mine"), json!(["unused"])));
