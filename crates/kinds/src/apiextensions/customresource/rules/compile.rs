@@ -104,6 +104,9 @@ impl Compiler {
             node.keys = is_map.then(|| keys.collect());
             let place = Place { fixed: place.fixed.or((!is_map).then_some(path)), ..below(times("maxItems")) };
             node.items = self.node(&props["items"], elements, &path.child("items"), &place, errors).map(Box::new);
+            if let Some(items) = &mut node.items {
+                items.is_untyped = !items.rules.is_empty() && props["type"] == "object" && !props["additionalProperties"].is_object();
+            }
         }
         let has_any = !node.rules.is_empty() || !node.properties.is_empty() || node.values.is_some() || node.items.is_some();
         has_any.then_some(node)

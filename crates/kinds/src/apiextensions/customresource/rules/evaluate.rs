@@ -22,6 +22,7 @@ const MAX_MESSAGE: usize = 5 * 1024;
 const MAX_REPORTED: usize = 1 << 20;
 
 const OUT_OF_BUDGET: &str = "failed due to running out of cost budget, no further validation rules will be run";
+const UNTYPED: &str = "rule compiler initialization error: failed to convert to declType for CEL validation rules";
 const OVER_LIMIT: &str = "no further validation rules will be run due to call cost exceeds limit";
 
 /// What the rules say of an object.
@@ -35,7 +36,8 @@ pub struct Findings {
 impl Rules {
     /// `old` is what an update replaces.
     pub fn check(&self, new: &Value, old: Option<&Value>) -> Findings {
-        let mut walk = Walk { budget: Budget::shared(OBJECT_BUDGET), exhausted: false, reported: 0, findings: Findings::default() };
+        let is_deleted = old.is_some_and(|old| old["metadata"]["deletionTimestamp"].is_string());
+        let mut walk = Walk { budget: Budget::shared(OBJECT_BUDGET), is_deleted, exhausted: false, reported: 0, findings: Findings::default() };
         if let Some(node) = &self.0 {
             walk.node(node, "", new, old);
         }
@@ -45,6 +47,8 @@ impl Rules {
 
 struct Walk {
     budget: Budget,
+    /// A fault of the schema must not keep the finalizers on such an object.
+    is_deleted: bool,
     exhausted: bool,
     /// Bytes of the findings so far.
     reported: usize,
@@ -85,6 +89,12 @@ impl Walk {
     }
 
     fn rules(&mut self, node: &Node, path: &str, new: &Value, old: Option<&Value>) {
+        if node.is_untyped && !self.is_deleted {
+            self.reported += path.len() + UNTYPED.len();
+            self.exhausted |= self.reported > MAX_REPORTED;
+            self.findings.errors.push(error(FieldErrorKind::Invalid, path, node.kind.as_str().into(), UNTYPED.to_owned()));
+            return;
+        }
         let current = LazyCell::new(|| value(new, node.shape.as_deref()));
         let previous = LazyCell::new(|| old.map(|old| value(old, node.shape.as_deref())));
         let unchanged = LazyCell::new(|| old == Some(new));

@@ -45,6 +45,8 @@ struct Node {
     /// The part of the schema, where values have other types than JSON's.
     shape: Option<Arc<shape::Shape>>,
     kind: String,
+    /// Its rules are about the `items` of an object, to which Kubernetes gives no CEL type.
+    is_untyped: bool,
 }
 
 #[derive(Debug)]
