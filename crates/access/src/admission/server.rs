@@ -81,6 +81,9 @@ pub trait Server: Sync {
         false
     }
 
+    /// Notes a verdict of Pod Security for its metrics. `minor` is `None` for the latest standard.
+    fn note_pod_security(&self, _mode: &'static str, _level: &'static str, _minor: Option<u32>, _is_allowed: bool) {}
+
     /// Notes that the policy of a binding has applied a mutation, which asks for a second round.
     fn note_mutation(&self, _binding: &str) {}
 

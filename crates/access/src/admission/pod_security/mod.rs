@@ -101,17 +101,19 @@ fn pod(request: &Request<'_>, object: &Value, lookups: &dyn Lookups, notes: &mut
     }
     let (policy, errors) = policy_of(request, lookups);
     if policy.enforce.level == Level::Privileged && policy.is_silent() && errors.is_empty() {
+        note(request, "enforce", policy.enforce, true);
         return Ok(());
     }
     let (metadata, spec) = (&object["metadata"], &object["spec"]);
     let latest = request.server.minor();
     let violations = evaluate(policy.enforce, latest, metadata, spec);
+    note(request, "enforce", policy.enforce, violations.is_empty());
     notes.annotate("pod-security.kubernetes.io/enforce-policy", policy.enforce.to_string());
     if violations.is_empty() {
-        report(policy, latest, metadata, spec, true, notes);
+        report(policy, request, metadata, spec, true, notes);
         return Ok(());
     }
-    report(policy, latest, metadata, spec, false, notes);
+    report(policy, request, metadata, spec, false, notes);
     Err(request.forbidden(Some(object), format!("violates PodSecurity \"{}\": {}", policy.enforce, violations.details())))
 }
 
@@ -130,7 +132,7 @@ fn controller(request: &Request<'_>, object: &Value, lookups: &dyn Lookups, note
     }
     let (policy, errors) = policy_of(request, lookups);
     if !policy.is_silent() || !errors.is_empty() {
-        report(policy, request.server.minor(), &template["metadata"], &template["spec"], true, notes);
+        report(policy, request, &template["metadata"], &template["spec"], true, notes);
     }
     Ok(())
 }
@@ -140,15 +142,26 @@ fn policy_of(request: &Request<'_>, lookups: &dyn Lookups) -> (Policy, wheelhous
     Policy::of(&namespace)
 }
 
+fn note(request: &Request<'_>, mode: &'static str, standard: Standard, is_allowed: bool) {
+    let minor = match standard.version {
+        policy::Version::Minor(minor) if standard.level != Level::Privileged => Some(minor),
+        _ => None,
+    };
+    request.server.note_pod_security(mode, standard.level.name(), minor, is_allowed);
+}
+
 /// The modes that refuse nothing.
-fn report(policy: Policy, latest: Minor, metadata: &Value, spec: &Value, warn: bool, notes: &mut Notes) {
+fn report(policy: Policy, request: &Request<'_>, metadata: &Value, spec: &Value, warn: bool, notes: &mut Notes) {
+    let latest = request.server.minor();
     let would = |standard: Standard, violations: &Violations| format!("would violate PodSecurity \"{standard}\": {}", violations.details());
     let audited = evaluate(policy.audit, latest, metadata, spec);
     if !audited.is_empty() {
+        note(request, "audit", policy.audit, false);
         notes.annotate("pod-security.kubernetes.io/audit-violations", would(policy.audit, &audited));
     }
     let warned = if warn { evaluate(policy.warn, latest, metadata, spec) } else { Violations::default() };
     if !warned.is_empty() {
+        note(request, "warn", policy.warn, false);
         notes.warnings.push(would(policy.warn, &warned));
     }
 }
