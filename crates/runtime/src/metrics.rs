@@ -179,6 +179,23 @@ impl Metrics {
         }
     }
 
+    /// Forgets counters and histograms. Those whose handles are still held start again at zero.
+    pub fn reset(&self) {
+        for family in self.0.lock().by_name.values_mut() {
+            family.series.retain(|(_, series)| match series {
+                Series::Gauge(_) => true,
+                Series::Counter(Counter(count)) => {
+                    count.store(0, Ordering::Relaxed);
+                    Arc::strong_count(count) > 1
+                }
+                Series::Histogram(Histogram(cells)) => {
+                    cells.counts.iter().chain([&cells.sum]).for_each(|cell| cell.store(0, Ordering::Relaxed));
+                    Arc::strong_count(cells) > 1
+                }
+            });
+        }
+    }
+
     /// The text exposition format, version 0.0.4.
     pub fn render(&self) -> String {
         self.render_with(&[])
