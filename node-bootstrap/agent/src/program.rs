@@ -1,11 +1,15 @@
 //! Parses the command line and runs one command.
 
 use std::process::ExitCode;
+use std::time::Duration;
 
 use wheelhouse_runtime::telemetry;
 
 use crate::args::{Cli, Command};
 use crate::{check, join, leave, run, stand_in, unit, upgrade};
+
+/// At exit. A thread that reads a network filesystem blocks for as long as the server is down.
+const BLOCKED_THREADS_WAIT: Duration = Duration::from_secs(5);
 
 /// Runs the CNI plugin, or the command that `parse` returns.
 pub fn run(parse: fn() -> Cli) -> ExitCode {
@@ -15,7 +19,11 @@ pub fn run(parse: fn() -> Cli) -> ExitCode {
     }
     wheelhouse_client::use_proxy_from_environment();
     match tokio::runtime::Builder::new_multi_thread().enable_all().build() {
-        Ok(runtime) => runtime.block_on(command(parse())),
+        Ok(runtime) => {
+            let code = runtime.block_on(command(parse()));
+            runtime.shutdown_timeout(BLOCKED_THREADS_WAIT);
+            code
+        }
         Err(error) => {
             eprintln!("wheelhouse-node: failed to start the async runtime: {error}");
             ExitCode::FAILURE
