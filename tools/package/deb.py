@@ -19,7 +19,7 @@ FIELDS = {
         # The client of the backup bucket does not start without the system's CAs.
         "Depends": "passwd, ca-certificates",
         "Recommends": NODE_DEPENDENCIES,
-        "Suggests": "jq, libvirt-clients, qemu-utils, genisoimage",
+        "Suggests": "jq, libvirt-clients, qemu-utils, genisoimage, nfs-common",
         "Provides": "wheelhouse-node",
         "Conflicts": "wheelhouse-node",
         "Replaces": "wheelhouse-node",
@@ -27,6 +27,8 @@ FIELDS = {
     },
     "wheelhouse-node": {
         "Depends": NODE_DEPENDENCIES,
+        # For `nfs` volumes. It starts rpcbind, which not every node should have to run.
+        "Recommends": "nfs-common",
         "Replaces": "wheelhouse",
         "Description": "node agent for Wheelhouse clusters\n One program provides the kubelet, kube-proxy, CNI plugin and cluster DNS.",
     },

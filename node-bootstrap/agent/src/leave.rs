@@ -18,7 +18,7 @@ use wheelhouse_client::{Client, ClientError, ListOptions, PatchKind, Target, Tra
 use wheelhouse_kinds::core::node::LEAVING;
 use wheelhouse_kubelet::cri::Runtime;
 use wheelhouse_kubelet::csi::layout::ensure_no_content;
-use wheelhouse_kubelet::volumes::mounts;
+use wheelhouse_kubelet::volumes::{mounts, remove_mount_points};
 use wheelhouse_runtime::removal::{self, Loss, Removal};
 
 use crate::args::Leave;
@@ -223,10 +223,17 @@ async fn clean_kubelet_dir(layout: &Layout) -> anyhow::Result<()> {
     let is_own = |mount: &Path| entries.iter().any(|entry| mount.starts_with(entry));
     unmount_below(&root, is_own).await?;
     if !entries.is_empty() {
-        ensure_no_content(&root)?;
+        protect_volumes(&root)?;
     }
     remove(&root, &entries)?;
     Ok(kubelet_dir::unshare(layout).await?)
+}
+
+/// Fails unless a kubelet directory can be removed without reaching the files of a volume.
+fn protect_volumes(root: &Path) -> std::io::Result<()> {
+    ensure_no_content(root)?;
+    let pods = std::fs::read_dir(root.join("pods")).into_iter().flatten().flatten();
+    pods.filter(|pod| pod.file_type().is_ok_and(|kind| kind.is_dir())).try_for_each(|pod| remove_mount_points(&pod.path()))
 }
 
 /// Unmounts the chosen mounts below a directory, and fails if one remains.
@@ -247,7 +254,7 @@ async fn remove_folder(folder: &Path) -> std::io::Result<()> {
     let Ok(folder) = folder.canonicalize() else { return Ok(()) };
     let own = own_files::list(&folder)?;
     unmount_below(&folder, |mount| own.iter().any(|entry| mount.starts_with(entry))).await?;
-    ensure_no_content(&folder.join("kubelet"))?;
+    protect_volumes(&folder.join("kubelet"))?;
     // Processes that are exiting may still write files for a moment.
     let started = tokio::time::Instant::now();
     while let Err(error) = remove(&folder, &own) {

@@ -39,7 +39,7 @@ use crate::spec::user_namespace::{self, IdRange};
 use crate::spec::{NodeFacts, References, cgroups, container, labels, meta, resources, sandbox};
 use crate::volumes::claims::{self, Claimed};
 use crate::volumes::payload::{Inputs, Tokens};
-use crate::volumes::{Volumes, claim_record, image_place, mounts, remove_orphan, sub_path, tear_down};
+use crate::volumes::{Volumes, claim_record, image_place, mounts, nfs, remove_orphan, sub_path, tear_down};
 
 /// A container gets this long after SIGTERM even if its hook used the grace period up; upstream's minimum.
 const LEAST_GRACE: Duration = Duration::from_secs(2);
@@ -363,7 +363,8 @@ impl Executor {
             }
         };
         // Neither a pull nor a hook holds others up: both may take as long as they like.
-        let turn = self.starts.acquire().await;
+        // So may a start that waits for an NFS server.
+        let turn = if nfs::is_used(&self.folder(pod)) { None } else { Some(self.starts.acquire().await) };
         let made = self.create(pod, runtime, &wanted, attempt, sandbox_id, &pulled).await;
         let id = match made {
             Ok(id) => id,

@@ -174,7 +174,8 @@ fn volume_mount(parts: &Parts<'_>, index: usize, mount: &VolumeMount) -> Result<
     let volume = volumes.find(|volume| volume.name == mount.name);
     let fixed = volume.is_some_and(|volume| {
         let claim = volume.persistent_volume_claim.as_ref();
-        is_payload(volume) || volume.image.is_some() || claim.is_some_and(|claim| claim.read_only == Some(true))
+        let is_read_only_export = volume.nfs.as_ref().is_some_and(|export| export.read_only == Some(true));
+        is_payload(volume) || volume.image.is_some() || is_read_only_export || claim.is_some_and(|claim| claim.read_only == Some(true))
     });
     let readonly = mount.read_only == Some(true) || fixed;
     let image = parts.image_volumes.get(&mount.name).cloned();

@@ -18,6 +18,7 @@ mod local_device;
 mod local_mount;
 pub mod mounts;
 pub(crate) mod nested;
+pub(crate) mod nfs;
 pub mod ownership;
 pub mod payload;
 mod prepare;
@@ -25,4 +26,4 @@ pub mod sub_path;
 pub mod trash;
 mod unsupported;
 
-pub use prepare::{VolumeError, Volumes, image_place, part_place, projected_place, remove_orphan, tear_down, unmount_sub_paths};
+pub use prepare::{VolumeError, Volumes, image_place, part_place, projected_place, remove_mount_points, remove_orphan, tear_down, unmount_sub_paths};

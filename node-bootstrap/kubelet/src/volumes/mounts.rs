@@ -4,8 +4,12 @@ use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use tokio::process::Command;
+
+/// How long an unmount waits for an NFS server. The kernel finishes it when the server returns.
+const NFS_UNMOUNT_WAIT: Duration = Duration::from_secs(5);
 
 /// The kernel has refused tmpfs's option `noswap`, which came with Linux 6.4.
 static LACKS_NOSWAP: AtomicBool = AtomicBool::new(false);
@@ -83,13 +87,39 @@ fn ctr(socket: &Path) -> Command {
 
 /// What is still used goes away once it is not.
 pub async fn unmount(place: &Path) -> io::Result<()> {
+    if let Some(point) = nfs_mount_at(place) {
+        return unmount_nfs(&point).await;
+    }
     if run(Command::new("umount").arg(place)).await.is_ok() {
         return Ok(());
     }
     run(Command::new("umount").arg("-l").arg(place)).await
 }
 
-async fn run(command: &mut Command) -> io::Result<()> {
+/// The mount table's name for `place`, if NFS is mounted there.
+fn nfs_mount_at(place: &Path) -> Option<PathBuf> {
+    let point = place.parent()?.canonicalize().ok()?.join(place.file_name()?);
+    let table = std::fs::read("/proc/self/mountinfo").ok()?;
+    is_nfs(&String::from_utf8_lossy(&table), &point).then_some(point)
+}
+
+fn is_nfs(table: &str, point: &Path) -> bool {
+    table.lines().filter(|line| line.contains(" - nfs ") || line.contains(" - nfs4 ")).flat_map(points).any(|found| found == point)
+}
+
+/// Needs no server: it neither resolves the path (`-c`) nor runs `umount.nfs` (`-i`). Forcing the
+/// unmount would also fail the pending writes of other pods on the export.
+async fn unmount_nfs(point: &Path) -> io::Result<()> {
+    let mut command = Command::new("umount");
+    command.args(["-c", "-i", "-l"]).arg(point);
+    match tokio::time::timeout(NFS_UNMOUNT_WAIT, run(&mut command)).await {
+        Ok(result) => result,
+        Err(_) if is_mount_point(point) => Err(io::Error::other(format!("timed out unmounting {}", point.display()))),
+        Err(_) => Ok(()),
+    }
+}
+
+pub(super) async fn run(command: &mut Command) -> io::Result<()> {
     let ran = command.output().await?;
     if ran.status.success() { Ok(()) } else { Err(io::Error::other(String::from_utf8_lossy(&ran.stderr).trim().to_owned())) }
 }
@@ -97,6 +127,12 @@ async fn run(command: &mut Command) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn nfs_is_recognised_by_the_type_of_the_mount() {
+        let table = "1 0 0:1 / /a rw - nfs s:/ rw\n2 0 0:2 /x /b rw shared:1 - nfs4 s:/x rw\n3 0 0:3 / /c rw - tmpfs nfs rw\n";
+        assert_eq!(["/a", "/b", "/c", "/a/d"].map(|point| is_nfs(table, Path::new(point))), [true, true, false, false]);
+    }
 
     #[test]
     fn mount_points_are_read_as_they_are_written() {

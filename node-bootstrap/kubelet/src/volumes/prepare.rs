@@ -13,6 +13,7 @@ use wheelhouse_runtime::removal::{self, Loss};
 
 use super::local_device::{self, LocalDevice};
 use super::local_mount::{self, LocalMount};
+use super::nfs::{self, Export};
 use super::ownership::FsGroup;
 use super::payload::{self, Inputs};
 use super::{atomic, claims, huge_pages, mounts, unsupported};
@@ -131,6 +132,9 @@ impl Volumes<'_> {
         }
         if let Some(source) = &volume.host_path {
             return host_path(source).map_err(unusable);
+        }
+        if let Some(export) = Export::of(self.inputs.pod, volume, self.claimed, &self.folder) {
+            return export.mount().await.map_err(disk);
         }
         if let Some(persistent) = self.claimed.get(&volume.name) {
             if persistent.spec.as_ref().is_some_and(|spec| spec.csi.is_some()) {
@@ -283,13 +287,30 @@ fn host_path(source: &HostPathVolumeSource) -> Result<PathBuf, String> {
 pub async fn tear_down(folder: &Path) -> io::Result<()> {
     layout::remove_unpublished(folder)?;
     unmount_below(folder).await?;
+    remove_mount_points(folder)?;
     let (volumes, devices) = (folder.join("volumes"), folder.join(local_device::MOUNT_POINTS));
     remove_all_but(&volumes, &devices)?;
-    for part in ["volumeDevices", PARTS] {
-        removal::permit(folder, &folder.join(part), Loss::Requested)?.run()?;
-    }
+    removal::permit(folder, &folder.join("volumeDevices"), Loss::Requested)?.run()?;
     // A local volume's mount cannot be cancelled and may complete at any moment, so nothing here is removed recursively.
     entries(&devices).chain([devices.clone(), volumes]).try_for_each(|path| layout::remove(&path))
+}
+
+/// Removes the mount points of a pod's `nfs` volumes and subPaths. Fails if one is mounted or is a
+/// directory with files.
+///
+/// Call it before removing the pod's folder recursively. A mount that waits for its server can
+/// outlive the agent and complete at any moment, but not once its mount point is gone.
+pub fn remove_mount_points(folder: &Path) -> io::Result<()> {
+    remove_levels(&folder.join(nfs::MOUNT_POINTS), 1)?;
+    remove_levels(&folder.join(PARTS), 3)
+}
+
+/// Removes a tree without entering the directories that are `depth` levels below `path`.
+fn remove_levels(path: &Path, depth: usize) -> io::Result<()> {
+    if depth > 0 && !path.is_symlink() {
+        entries(path).try_for_each(|entry| remove_levels(&entry, depth - 1))?;
+    }
+    layout::remove(path)
 }
 
 /// Unmounts the subPaths of a pod whose containers have ended.
@@ -357,6 +378,21 @@ mod tests {
         fs::remove_file(device.join("rows")).unwrap();
         tear_down(folder.path()).await.unwrap();
         assert!(!folder.path().join("volumes").exists());
+    }
+
+    #[tokio::test]
+    async fn files_at_the_mount_point_of_an_export_or_a_sub_path_survive_a_tear_down() {
+        let root = tempfile::tempdir().unwrap();
+        let folder = root.path().join("pod");
+        for point in [folder.join(nfs::MOUNT_POINTS).join("v"), part_place(&folder, "v", "c", 0)] {
+            fs::create_dir_all(&point).unwrap();
+            fs::write(point.join("rows"), "").unwrap();
+            remove_orphan(&folder).await.unwrap_err();
+            fs::remove_file(point.join("rows")).expect("the file is kept");
+        }
+        fs::write(part_place(&folder, "v", "c", 1), "").unwrap();
+        remove_orphan(&folder).await.unwrap();
+        assert!(!folder.exists());
     }
 
     #[test]

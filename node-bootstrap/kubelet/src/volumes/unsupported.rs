@@ -3,8 +3,7 @@
 use serde::Serialize;
 
 /// The field of a Volume or PersistentVolume, and the driver that replaces it.
-const DRIVERS: [(&str, &str); 11] = [
-    ("nfs", "nfs.csi.k8s.io"),
+const DRIVERS: [(&str, &str); 10] = [
     ("iscsi", "iscsi.csi.k8s.io"),
     ("awsElasticBlockStore", "ebs.csi.aws.com"),
     ("gcePersistentDisk", "pd.csi.storage.gke.io"),
@@ -38,7 +37,7 @@ mod tests {
 
     #[test]
     fn the_message_names_the_csi_driver() {
-        assert!(message(&json!({"name": "v", "nfs": {"server": "s"}})).contains("install the CSI driver nfs.csi.k8s.io"));
+        assert!(message(&json!({"name": "v", "rbd": {"image": "i"}})).contains("install the CSI driver rbd.csi.ceph.com"));
         assert!(message(&json!({"iscsi": {}})).contains("iscsi.csi.k8s.io"));
         assert!(message(&json!({"fc": {}})).contains("this volume type"));
     }

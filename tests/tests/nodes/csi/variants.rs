@@ -133,10 +133,10 @@ pub fn a_node_disk_claim_has_statistics(site: &Site) {
 }
 
 pub fn an_in_tree_volume_names_its_driver(site: &Site) {
-    let mut pod = pod_on_a("nfs", APPEND);
-    mount(&mut pod, json!({"nfs": {"server": "files.invalid", "path": "/"}}));
+    let mut pod = pod_on_a("iscsi", APPEND);
+    mount(&mut pod, json!({"iscsi": {"targetPortal": "disks.invalid", "iqn": "iqn.2001-04.com.example:disk", "lun": 0}}));
     site.cluster.create(&pod);
-    site.wait_event("nfs", "install the CSI driver nfs.csi.k8s.io");
+    site.wait_event("iscsi", "install the CSI driver iscsi.csi.k8s.io");
 }
 
 fn wait_success(site: &Site, pod: &str) {
