@@ -11,7 +11,7 @@ use serde_json::Value;
 use wheelhouse_meta::Status;
 use wheelhouse_meta::field::{ErrorList, FieldError, Path};
 use wheelhouse_meta::gvk::GroupKind;
-use wheelhouse_schema::Gate;
+use wheelhouse_schema::{Gate, Minor};
 
 use crate::admission::Request;
 use crate::attributes::{Attributes, Decision, Target};
@@ -24,13 +24,27 @@ const RESOURCE: &str = "resourceclaims";
 
 /// Takes a validated object. Fails with 422, because Kubernetes checks this during validation.
 pub fn check(request: &Request<'_>, object: &Value, decide: &dyn Fn(&Attributes<'_>) -> Decision) -> Answer<()> {
-    let is_claim_status = request.resource() == RESOURCE && request.group() == GROUP && request.subresource() == "status";
-    let Some(old) = request.old.filter(|_| is_claim_status && request.has(Gate::DRAResourceClaimGranularStatusAuthorization)) else { return Ok(()) };
-    let errors = refusals(request.attributes, &object["status"], &old["status"], decide);
+    let Some(old) = request.old else { return Ok(()) };
+    let errors = forbidden_changes(request.server.minor(), request.attributes, object, old, decide);
     if errors.is_empty() {
         return Ok(());
     }
     Err(Box::new(Status::invalid(&GroupKind::new(GROUP, "ResourceClaim"), request.attributes.name(), &errors)))
+}
+
+/// The errors of [`check`], to report beside those of a status that is also invalid.
+pub fn forbidden_changes(
+    minor: Minor,
+    request: &Attributes<'_>,
+    new: &Value,
+    old: &Value,
+    decide: &dyn Fn(&Attributes<'_>) -> Decision,
+) -> ErrorList {
+    let is_claim_status = matches!(request.target, Target::Resource { group: GROUP, resource: RESOURCE, subresource: "status", .. });
+    if !is_claim_status || !minor.has(Gate::DRAResourceClaimGranularStatusAuthorization) {
+        return ErrorList::new();
+    }
+    refusals(request, &new["status"], &old["status"], decide)
 }
 
 fn refusals(request: &Attributes<'_>, new: &Value, old: &Value, decide: &dyn Fn(&Attributes<'_>) -> Decision) -> ErrorList {

@@ -3,6 +3,7 @@
 use http::StatusCode;
 use serde_json::Value;
 use wheelhouse_access::admission::Operation;
+use wheelhouse_access::claim_status::forbidden_changes;
 use wheelhouse_base::Revision;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::Snapshot;
@@ -67,7 +68,9 @@ pub async fn decide_as(
     call.warn(meta::dedup_owners(&mut new, true));
     preconditions::match_resource_version(call.target(), &mut new, current)?;
     meta::keep_system_fields(&mut new, old, call.subresource());
-    let warnings = call.validator(dry_run).validate_update(&mut new, old, sent)?;
+    let warnings = call.validator(dry_run).validate_update(&mut new, old, sent, |new| {
+        forbidden_changes(call.minor(), &call.attributes(), new, old, &|asked| call.server.security.authorize(asked))
+    })?;
     call.warn(warnings);
 
     let wording = wording::of_write(call, resource, Some(&current.record.value));

@@ -45,8 +45,9 @@ impl Validator<'_> {
         Ok(verdict.warnings)
     }
 
-    /// Returns the kind's warnings, or fails with 422.
-    pub fn validate_update(&self, new: &mut Value, old: &Value, sent: AsSent) -> Answer<Vec<String>> {
+    /// Returns the kind's warnings, or fails with 422. `forbidden` adds to the errors of an invalid
+    /// object, which admission never sees.
+    pub fn validate_update(&self, new: &mut Value, old: &Value, sent: AsSent, forbidden: impl FnOnce(&Value) -> ErrorList) -> Answer<Vec<String>> {
         if let Some(name) = sent.empty_map.filter(|name| new[*name].is_null()) {
             new[name] = json!({});
         }
@@ -60,6 +61,9 @@ impl Validator<'_> {
         };
         let mut errors = meta::check_update(self.resource, self.request.subresource, new, old);
         errors.extend(self.cluster.validate(new, Some(old), &self.server.storage));
+        if !verdict.errors.is_empty() {
+            errors.extend(forbidden(new));
+        }
         // An object that an older build stored may be invalid by now. That must not block its deletion.
         if self.resource.is_custom() || !changes::only_removes_finalizers(new, old) {
             errors.extend(sent.restore_values(verdict.errors));
