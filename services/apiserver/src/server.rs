@@ -145,6 +145,7 @@ pub struct ApiServer {
     pub(crate) security: Security,
     custom: View<CustomResources>,
     webhooks: View<Webhooks>,
+    pub(crate) webhook_pool: crate::webhooks::pool::Pool,
     backends: View<Backends>,
     answers: Answers,
     pub(crate) events: Arc<EventCache>,
@@ -205,6 +206,7 @@ impl ApiServer {
             storage: Storage::new(store),
             security,
             webhooks: View::new(),
+            webhook_pool: Default::default(),
             backends: View::new(),
             answers: Answers::default(),
             events: Arc::default(),
@@ -293,6 +295,7 @@ impl ApiServer {
         self.flow.clear_cache();
         self.custom.clear();
         self.webhooks.clear();
+        self.webhook_pool.clear();
         self.backends.clear();
         self.converted.clear();
         self.storage.forget_snapshots();

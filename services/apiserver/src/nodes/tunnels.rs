@@ -78,6 +78,11 @@ impl Tunnels {
         self.newest(node).is_some()
     }
 
+    /// Changes when the node connects again.
+    pub(crate) fn newest_id(&self, node: &str) -> Option<u64> {
+        self.inner.lock().by_node.get(node)?.last().map(|(id, _)| *id)
+    }
+
     fn newest(&self, node: &str) -> Option<Sender> {
         let inner = self.inner.lock();
         inner.by_node.get(node)?.iter().rev().find(|(_, sender)| !sender.is_closed()).map(|(_, sender)| sender.clone())

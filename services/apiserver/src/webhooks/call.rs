@@ -1,5 +1,7 @@
 //! One call: where a hook is, and its answer.
 
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::time::Duration;
 
 use base64::Engine;
@@ -8,7 +10,6 @@ use bytes::Bytes;
 use http::header::{ACCEPT, CONTENT_TYPE, HOST};
 use http::{Request, StatusCode, Uri};
 use http_body_util::{BodyExt, Full, Limited};
-use hyper_util::rt::TokioIo;
 use rustls::pki_types::ServerName;
 use serde_json::Value;
 use tokio_rustls::TlsConnector;
@@ -17,11 +18,10 @@ use wheelhouse_meta::{GroupResource, Status};
 use wheelhouse_runtime::egress::{self, Filter};
 use wheelhouse_runtime::lenient_eof::lenient_eof;
 
+use super::pool::{Connection, Key, Peer};
 use super::wire;
 use crate::connect::endpoint_of_service;
 use crate::nodes::Stream;
-use crate::nodes::reach::lenient_client;
-use crate::nodes::tunnels::DialError;
 use crate::server::ApiServer;
 
 /// An answer holds a patch of an object of at most 3 MiB.
@@ -73,9 +73,13 @@ pub async fn send_announcing(
 ) -> Result<Value, CallError> {
     let place = Place::of(client_config, announced_seconds)?;
     let failed = |why: String| CallError::Post { url: place.url.to_string(), why };
-    match tokio::time::timeout(Duration::from_secs(timeout_seconds), place.ask(server, review)).await {
+    match tokio::time::timeout(Duration::from_secs(timeout_seconds), Box::pin(place.ask(server, review))).await {
         Ok(answer) => answer,
-        Err(_) => Err(failed("context deadline exceeded".to_owned())),
+        Err(_) => {
+            // The peer may have vanished without closing its connections.
+            server.webhook_pool.forget(place.host_and_port());
+            Err(failed("context deadline exceeded".to_owned()))
+        }
     }
 }
 
@@ -105,40 +109,68 @@ impl Place {
         format!("{}?{}", self.url.path(), self.url.query().unwrap_or_default())
     }
 
+    fn host_and_port(&self) -> &str {
+        self.url.authority().map_or("", |authority| authority.as_str())
+    }
+
     async fn ask(&self, server: &ApiServer, review: &Value) -> Result<Value, CallError> {
         let failed = |why: String| CallError::Post { url: self.url.to_string(), why };
         let host = self.url.host().ok_or_else(|| CallError::Address("a webhook without a host".to_owned()))?;
-        let stream = match &self.service {
-            Some((namespace, name, port)) => through_tunnel(server, namespace, name, *port).await,
-            None if server.is_held() => Err(crate::held::refusal(host)),
-            None => direct(server.shared.egress().filter(), host, self.url.port_u16().unwrap_or(443)).await,
-        };
-        let stream = stream.map_err(failed)?;
-        let tls = egress::client_config(&self.authority).map_err(failed)?;
-        let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned())
-            .map_err(|_| CallError::Address(format!("{host:?} is not a valid host name")))?;
-        let stream = TlsConnector::from(tls).connect(name, stream).await.map_err(|error| failed(error.to_string()))?;
-        let (mut sender, connection) = lenient_client().handshake(TokioIo::new(lenient_eof(stream))).await.map_err(|error| failed(error.to_string()))?;
-        let authority = self.url.authority().map_or(host, |authority| authority.as_str());
-        let request =
-            Request::post(self.target()).header(HOST, authority).header(CONTENT_TYPE, "application/json").header(ACCEPT, "application/json, */*");
-        let request = request.body(Full::new(Bytes::from(review.to_string()))).map_err(|error| CallError::Address(error.to_string()))?;
-        let asking = async {
-            let response = sender.send_request(request).await.map_err(|error| failed(error.to_string()))?;
-            let code = response.status();
-            let body = Limited::new(response.into_body(), MAX_ANSWER).collect().await.map_err(|error| failed(error.to_string()))?.to_bytes();
-            if !code.is_success() {
-                return Err(CallError::Refused(refusal(code, &body)));
+        let port = self.url.port_u16().unwrap_or(443);
+        let (peer, addresses) = match &self.service {
+            Some((namespace, name, port)) => (choose_pod(server, namespace, name, *port).map_err(failed)?, Vec::new()),
+            None if server.is_held() => return Err(failed(crate::held::refusal(host))),
+            None => {
+                let addresses = resolve(server.shared.egress().filter(), host, port).await.map_err(failed)?;
+                let mut sorted = addresses.clone();
+                sorted.sort_unstable();
+                (Peer::Addresses(sorted), addresses)
             }
-            wire::read_review(&body, review).map_err(CallError::Malformed)
         };
-        tokio::pin!(asking);
-        let mut connection = std::pin::pin!(connection);
-        tokio::select! {
-            answer = &mut asking => answer,
-            // The answer may have come with the connection's end.
-            _ = &mut connection => asking.await,
+        let key = Key { host: self.host_and_port().to_owned(), bundle_hash: wheelhouse_pki::sha256_hex(self.authority.as_bytes()), peer };
+        let request =
+            Request::post(self.target()).header(HOST, self.host_and_port()).header(CONTENT_TYPE, "application/json").header(ACCEPT, "application/json, */*");
+        let request = request.body(Full::new(Bytes::from(review.to_string()))).map_err(|error| CallError::Address(error.to_string()))?;
+        let (connection, response) = 'sent: {
+            // The peer may be closing an idle connection just now. Repeating a review is safe: a
+            // conflict repeats it too.
+            if let Some(mut connection) = server.webhook_pool.take(&key) {
+                match connection.send(&self.url, request.clone()).await {
+                    Ok(response) if response.status() != StatusCode::REQUEST_TIMEOUT => break 'sent (connection, response),
+                    Err(error) if error.is_parse() => return Err(failed(error.to_string())),
+                    _ => {}
+                }
+            }
+            let host = host.trim_matches(['[', ']']);
+            let stream = match &key.peer {
+                Peer::Pod { node, destination, .. } => server.nodes().dial(node, destination).await.map_err(|error| error.to_string()),
+                Peer::Addresses(_) => direct(server.shared.egress().filter(), host, port, &addresses).await,
+            };
+            let mut connection = self.secure(server, host, stream.map_err(failed)?).await?;
+            let response = connection.send(&self.url, request).await.map_err(|error| failed(error.to_string()))?;
+            (connection, response)
+        };
+        let code = response.status();
+        let body = Limited::new(response.into_body(), MAX_ANSWER).collect().await.map_err(|error| failed(error.to_string()))?.to_bytes();
+        if !code.is_success() {
+            return Err(CallError::Refused(refusal(code, &body)));
         }
+        server.webhook_pool.put(key, connection);
+        wire::read_review(&body, review).map_err(CallError::Malformed)
+    }
+
+    async fn secure(&self, server: &ApiServer, host: &str, stream: Box<dyn Stream>) -> Result<Connection, CallError> {
+        let failed = |why: String| CallError::Post { url: self.url.to_string(), why };
+        let mut tls = egress::client_config(&self.authority).map_err(failed)?;
+        // As in Kubernetes: anywhere else, HTTP/2 would send all calls to one of several backends.
+        if host.eq_ignore_ascii_case("localhost") || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback()) {
+            Arc::make_mut(&mut tls).alpn_protocols.insert(0, b"h2".to_vec());
+        }
+        let name = ServerName::try_from(host.to_owned()).map_err(|_| CallError::Address(format!("{host:?} is not a valid host name")))?;
+        let stream = TlsConnector::from(tls).connect(name, stream).await.map_err(|error| failed(error.to_string()))?;
+        let is_http2 = stream.get_ref().1.alpn_protocol() == Some(b"h2".as_slice());
+        let budget = server.nodes().access().and_then(|access| access.tasks.budget());
+        server.webhook_pool.open(Box::new(lenient_eof(stream)), is_http2, budget).await.map_err(|error| failed(error.to_string()))
     }
 }
 
@@ -152,22 +184,27 @@ fn refusal(code: StatusCode, body: &[u8]) -> String {
     }
 }
 
-async fn through_tunnel(server: &ApiServer, namespace: &str, name: &str, port: u16) -> Result<Box<dyn Stream>, String> {
+fn choose_pod(server: &ApiServer, namespace: &str, name: &str, port: u16) -> Result<Peer, String> {
     let snapshot = server.storage.local();
     let (node, destination) = endpoint_of_service(server, &snapshot, namespace, name, &port.to_string(), rand::random())
         .map_err(|status| if status.code == 404 { format!("service {name:?} not found") } else { status.message })?;
-    server.nodes().dial(&node, &destination).await.map_err(|error: DialError| error.to_string())
+    Ok(Peer::Pod { tunnel: server.nodes().tunnels().newest_id(&node), node, destination })
 }
 
 /// A URL is the tenant's choice, so it must not lead into the network that the control plane stands in.
-async fn direct(filter: &Filter, host: &str, port: u16) -> Result<Box<dyn Stream>, String> {
+async fn resolve(filter: &Filter, host: &str, port: u16) -> Result<Vec<SocketAddr>, String> {
     let host = host.trim_matches(['[', ']']);
     let addresses = tokio::net::lookup_host((host, port)).await.map_err(|error| format!("dial tcp: lookup {host}: {error}"))?;
     let public = filter.permitted(host, port, addresses);
     if public.is_empty() {
         return Err(format!("{host} is not a public address: webhooks inside the cluster are named by their Service"));
     }
-    let stream = filter.connect(host, port, &public).await.map_err(|error| format!("dial tcp {}: {error}", public[0]))?;
+    Ok(public)
+}
+
+/// `public` is a result of [`resolve`].
+async fn direct(filter: &Filter, host: &str, port: u16, public: &[SocketAddr]) -> Result<Box<dyn Stream>, String> {
+    let stream = filter.connect(host, port, public).await.map_err(|error| format!("dial tcp {}: {error}", public[0]))?;
     stream.set_nodelay(true).map_err(|error| error.to_string())?;
     Ok(Box::new(stream))
 }
@@ -190,7 +227,7 @@ mod tests {
 
     #[tokio::test]
     async fn private_urls_are_not_called() {
-        let error = direct(&Filter::default(), "127.0.0.1", 443).await.err().unwrap();
+        let error = resolve(&Filter::default(), "127.0.0.1", 443).await.err().unwrap();
         assert!(error.contains("is not a public address"), "{error}");
     }
 

@@ -11,6 +11,7 @@
 
 pub(crate) mod audit;
 pub mod call;
+pub(crate) mod pool;
 mod wire;
 
 use std::collections::BTreeMap;
