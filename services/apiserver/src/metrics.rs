@@ -3,6 +3,8 @@
 //! Labels are verbs, resources, scopes and codes that this server knows, never what a client sent, so the series are bounded. A cluster may
 //! define any number of resources, so past [`MAX_LABEL_SETS`] a family counts in `resource="other"`. [`crate::scrape`] builds the pages.
 
+mod security;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -16,6 +18,8 @@ use wheelhouse_runtime::metrics::{Collection, Counter, Gauge, Histogram, Labels}
 
 use crate::aggregation::Availability;
 use crate::request::path::RequestInfo;
+
+pub use security::PodVerdict;
 
 /// Upstream's buckets, fewer of them.
 const SECONDS: &[f64] = &[0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1.0, 2.0, 5.0, 15.0, 60.0];
@@ -49,6 +53,7 @@ const EXPIRY_SECONDS: &[f64] = &[
 /// Label sets of one family. A busy cluster with a hundred custom resources uses about half.
 const MAX_LABEL_SETS: usize = 2000;
 
+pub const REQUESTS: &str = "apiserver_request_total";
 pub const SLI: &str = "apiserver_request_sli_duration_seconds";
 
 pub struct ServerMetrics {
@@ -78,7 +83,7 @@ impl Default for ServerMetrics {
 /// Replaces the values that a tenant can multiply.
 fn fold<'a>(label: &'static str, value: &'a str) -> &'a str {
     match label {
-        "resource" | "name" | "reason" => "other",
+        "resource" | "name" | "reason" | "signerName" => "other",
         "group" | "version" | "subresource" => "",
         _ => value,
     }
@@ -115,10 +120,16 @@ impl ServerMetrics {
         self.metrics.clone()
     }
 
+    pub fn reset(&self) {
+        self.metrics.reset();
+        self.tenant_only.reset();
+    }
+
     /// Adds the series of `/metrics` to `page`, as [`Collection::add`] does.
     pub fn collect(&self, page: &mut Collection, rewrite: impl Fn(&str, &mut Labels) -> bool) {
         let current = Metrics::with_overflow(MAX_LABEL_SETS, fold);
         declare(&current);
+        security::declare(&current);
         for (name, availability) in &*self.api_services.lock() {
             let gauge =
                 current.gauge("aggregator_unavailable_apiservice", "1 if an aggregated APIService is not available.", &[("name", name.as_str())]);
@@ -162,7 +173,7 @@ impl ServerMetrics {
 
     /// Counts an answered request. `known`: the resource exists, so that its name may be a label.
     /// `waited` is the part of `took` that was spent in queues and admission webhooks.
-    pub fn answered(&self, info: &RequestInfo, known: bool, code: u16, took: Duration, waited: Duration) {
+    pub fn answered(&self, info: &RequestInfo, known: bool, is_dry_run: bool, code: u16, took: Duration, waited: Duration) {
         let scope = scope_label(info);
         let verb = verb_label(info);
         let (group, version, resource, subresource) = if known && info.is_resource {
@@ -179,11 +190,13 @@ impl ServerMetrics {
             ("subresource", subresource),
             ("scope", scope),
             ("code", digits.format(code)),
+            ("dry_run", "All"),
         ];
-        requests(&self.metrics, &labels).increment();
+        let usual = &labels[..labels.len() - 1];
+        requests(&self.metrics, if is_dry_run { &labels[..] } else { usual }).increment();
         // A disruption budget's refusal, or the status of a proxied server, is not this server's self-defence.
         if (code == 429 && !matches!(info.subresource.as_str(), "eviction" | "proxy")) || (code == 504 && !info.is_long_running()) {
-            terminations(&self.tenant_only, &labels).increment();
+            terminations(&self.tenant_only, usual).increment();
         }
         if !info.is_long_running() {
             let labels = [("verb", verb), ("group", group), ("resource", resource)];
@@ -291,6 +304,11 @@ impl ServerMetrics {
         refused.add(total.saturating_sub(refused.value()));
     }
 
+    pub fn storage_size(&self, bytes: u64) {
+        let help = "Size of the stored objects and their history, in bytes.";
+        self.tenant_only.gauge("apiserver_storage_size_bytes", help, &[("storage_cluster_id", "etcd-0")]).set(bytes as f64);
+    }
+
     pub fn store_revision(&self, revision: u64) {
         self.metrics.gauge("etcd_debugging_mvcc_current_revision", "The store's newest revision on this replica.", &[]).set(revision as f64);
     }
@@ -374,7 +392,7 @@ mod tests {
         let metrics = ServerMetrics::default();
         for number in 0..5000 {
             let info = RequestInfo::parse(&http::Method::GET, &format!("/apis/g{number}.example.com/v1/things{number}"), &Query::parse(""));
-            metrics.answered(&info, true, 200, Duration::ZERO, Duration::ZERO);
+            metrics.answered(&info, true, false, 200, Duration::ZERO, Duration::ZERO);
             metrics.watch_events(&info.group, &info.version, &info.resource).increment();
         }
         let page = render(&metrics);
@@ -390,7 +408,7 @@ mod tests {
     fn overload_is_a_termination_and_a_refused_eviction_is_not() {
         let metrics = ServerMetrics::default();
         for path in ["/api/v1/namespaces/a/pods", "/api/v1/namespaces/a/pods/b/eviction"] {
-            metrics.answered(&RequestInfo::parse(&http::Method::POST, path, &Query::parse("")), true, 429, Duration::ZERO, Duration::ZERO);
+            metrics.answered(&RequestInfo::parse(&http::Method::POST, path, &Query::parse("")), true, false, 429, Duration::ZERO, Duration::ZERO);
         }
         let page = render(&metrics);
         let counted: Vec<&str> =
@@ -418,7 +436,7 @@ mod tests {
     fn the_sli_has_a_scope_and_leaves_out_waiting() {
         let metrics = ServerMetrics::default();
         let info = RequestInfo::parse(&http::Method::GET, "/api/v1/namespaces/a/pods", &Query::parse(""));
-        metrics.answered(&info, true, 200, Duration::from_secs(7), Duration::from_secs(4));
+        metrics.answered(&info, true, false, 200, Duration::from_secs(7), Duration::from_secs(4));
         let page = render(&metrics);
         assert!(
             page.contains(r#"apiserver_request_sli_duration_seconds_sum{verb="LIST",resource="pods",scope="namespace",subresource="",group=""} 3"#),

@@ -25,6 +25,10 @@ pub async fn serve(server: &ApiServer, minor: Minor, parts: &request::Parts, inf
     if let Some(checked) = health::Endpoint::of(path) {
         return Ok(health::answer(server, checked, query).await);
     }
+    if *method == Method::DELETE && path == "/metrics" && server.security.resets_metrics() {
+        server.metrics.reset();
+        return Ok(Reply::ok("text/plain; charset=utf-8", "metrics reset\n".to_owned()));
+    }
     let documents = server.shared.documents_of(minor);
     if !matches!(*method, Method::GET | Method::HEAD) {
         return if known(server, minor, path).await { Err(Status::method_not_allowed().into()) } else { Ok(page_not_found()) };

@@ -18,7 +18,7 @@ use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::metrics::{Collection, Labels};
 use wheelhouse_schema::{Gate, Minor};
 
-use crate::metrics::SLI;
+use crate::metrics::{REQUESTS, SLI};
 use crate::request::Answer;
 use crate::request::query::Query;
 use crate::respond::Reply;
@@ -84,7 +84,19 @@ fn as_plain(server: &ApiServer, name: &str, labels: &mut Labels) -> bool {
     if name == SLI {
         labels.retain(|(label, _)| !matches!(*label, "group" | "subresource"));
     }
+    if name == REQUESTS {
+        labels.retain(|(label, _)| *label != "dry_run");
+    }
     true
+}
+
+/// Adds the labels of requests that follow from the others, and so cost a request nothing.
+fn complete_request(labels: &mut Labels) {
+    if labels.iter().all(|(label, _)| *label != "dry_run") {
+        labels.push(("dry_run", String::new()));
+    }
+    let is_resource = labels.iter().any(|(label, value)| *label == "scope" && !value.is_empty());
+    labels.push(("component", String::from(if is_resource { "apiserver" } else { "" })));
 }
 
 /// The feature gates of a minor, which all its clusters share.
@@ -111,7 +123,12 @@ impl ApiServer {
     pub fn replica_page(&self, view: View) -> String {
         // A former leader's queues are not the cluster's.
         let is_leader = self.store().leadership().borrow().here;
-        let page = self.collect(view, |name, _| is_leader || name != "scheduler_pending_pods");
+        let page = self.collect(view, |name, labels| {
+            if name == REQUESTS {
+                complete_request(labels);
+            }
+            is_leader || name != "scheduler_pending_pods"
+        });
         page.render(&[("replica", self.store().replica().to_string().as_str())])
     }
 

@@ -472,7 +472,8 @@ impl ApiServer {
         let (mut response, failure) = self.response(&incoming, answer, warnings).await;
         tracing::Span::current().record("code", response.status().as_u16());
         let took = began.elapsed();
-        self.metrics.answered(&info, known || counted.is_custom.load(Ordering::Relaxed), response.status().as_u16(), took, trail.waited());
+        let known = known || counted.is_custom.load(Ordering::Relaxed);
+        self.metrics.answered(&info, known, query.text("dryRun") == "All", response.status().as_u16(), took, trail.waited());
         if counted.is_usage.load(Ordering::Relaxed) {
             self.usage_history.count_response(response.status().as_u16(), (!info.is_long_running()).then_some(took));
         }
@@ -679,6 +680,8 @@ impl ApiServer {
         self.observe_requests();
         let snapshot = self.storage.local();
         self.metrics.store_revision(snapshot.revision());
+        let memory = snapshot.memory();
+        self.metrics.storage_size(memory.live + memory.history);
         let Ok(record) = version::Record::of(&snapshot) else { return };
         // After a rollback, the gauges of the vanished kinds follow the sweep.
         for resource in self.shared.catalogue_of(record.previous.unwrap_or(record.minor).max(record.minor)).stored_kinds() {
@@ -715,7 +718,7 @@ impl ApiServer {
 
     /// The user that the request acts as.
     fn impersonate(&self, incoming: &Incoming<'_>, user: User) -> Answer<User> {
-        let impersonated = self.security.impersonate(&incoming.info.attributes(&user), &incoming.parts.headers)?;
+        let impersonated = self.security.impersonate_counted(&incoming.info.attributes(&user), &incoming.parts.headers, &self.metrics)?;
         Ok(match impersonated {
             Some(impersonated) => {
                 incoming.trail.impersonated(&impersonated);

@@ -96,6 +96,7 @@ impl Call<'_> {
                 break (admitted, notes);
             }
         };
+        surroundings.count_pod_verdicts();
         self.trail.admitted(notes.annotations);
         self.warn(notes.warnings);
         admitted?;

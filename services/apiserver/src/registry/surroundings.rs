@@ -17,6 +17,7 @@ use wheelhouse_schema::{Minor, Schema};
 use super::own_body::BodyType;
 use super::{Call, delete_options, incoming};
 use crate::conversion;
+use crate::metrics::PodVerdict;
 use crate::request::Answer;
 use crate::resource::Resource;
 
@@ -31,12 +32,22 @@ pub struct Surroundings<'a> {
     again: AtomicBool,
     /// The policy bindings that have applied a mutation.
     mutated_by: Mutex<BTreeSet<String>>,
+    /// The last one of each mode, because a refused request is judged twice.
+    pod_verdicts: Mutex<Vec<PodVerdict>>,
 }
 
 impl<'a> Surroundings<'a> {
     pub fn of(call: &'a Call<'a>, operation: Operation) -> Self {
         let converted = conversion::Memo::default();
-        Self { call, operation, others: OnceLock::new(), converted, again: AtomicBool::new(false), mutated_by: Mutex::default() }
+        Self {
+            call,
+            operation,
+            others: OnceLock::new(),
+            converted,
+            again: AtomicBool::new(false),
+            mutated_by: Mutex::default(),
+            pod_verdicts: Mutex::default(),
+        }
     }
 
     fn served(&self) -> &(Vec<Arc<Resource>>, Vec<Place>) {
@@ -99,6 +110,12 @@ impl<'a> Surroundings<'a> {
             if !self.learn().await? {
                 return Ok(here);
             }
+        }
+    }
+
+    pub fn count_pod_verdicts(&self) {
+        for verdict in &*self.pod_verdicts.lock() {
+            self.call.server.metrics.pod_security_evaluated(verdict, self.call.minor(), self.operation, self.call.info);
         }
     }
 
@@ -210,6 +227,12 @@ impl Server for Surroundings<'_> {
 
     fn is_again(&self) -> bool {
         self.again.load(Ordering::Relaxed)
+    }
+
+    fn note_pod_security(&self, mode: &'static str, level: &'static str, minor: Option<u32>, is_allowed: bool) {
+        let mut verdicts = self.pod_verdicts.lock();
+        verdicts.retain(|verdict| verdict.mode != mode);
+        verdicts.push(PodVerdict { mode, level, minor, is_allowed });
     }
 
     fn note_mutation(&self, binding: &str) {

@@ -231,6 +231,11 @@ impl Writer<'_> {
             Ok(Some(revision)) => {
                 // Let the next writer commit while the usage is published.
                 self.turn = None;
+                if effect == Effect::Update
+                    && let Some(previous) = previous
+                {
+                    self.call.server.metrics.updated(self.resource, &written.value, &previous.value);
+                }
                 if let Some(ledger) = ledger {
                     quota::status::publish(self.call, &ledger, revision).await;
                 }

@@ -115,6 +115,10 @@ impl Security {
         Self { switches, ..self }
     }
 
+    pub(crate) fn resets_metrics(&self) -> bool {
+        self.switches.resets_metrics
+    }
+
     pub(crate) fn hides_node_metrics(&self) -> bool {
         self.switches.hides_node_metrics
     }
@@ -229,6 +233,30 @@ impl Security {
     /// The user that the request acts as, if its headers name one. `attributes` carry the authenticated user.
     pub fn impersonate(&self, attributes: &Attributes<'_>, headers: &HeaderMap) -> Answer<Option<Impersonated>> {
         impersonation::impersonate_in(|| minor_of(&self.store.snapshot()), headers, attributes, &|check| self.authorize(check))
+    }
+
+    /// [`Self::impersonate`] with metrics. A request that does not impersonate reads no clock.
+    pub(crate) fn impersonate_counted(
+        &self,
+        attributes: &Attributes<'_>,
+        headers: &HeaderMap,
+        metrics: &crate::metrics::ServerMetrics,
+    ) -> Answer<Option<Impersonated>> {
+        let mut began = None;
+        let minor = || {
+            began = Some(std::time::Instant::now());
+            minor_of(&self.store.snapshot())
+        };
+        let outcome = impersonation::impersonate_in(minor, headers, attributes, &|check| {
+            let asked = std::time::Instant::now();
+            let decision = self.authorize(check);
+            metrics.impersonation_checked(check.verb, decision.allowed(), asked.elapsed());
+            decision
+        });
+        if let Some(began) = began {
+            metrics.impersonated(outcome.as_ref().ok().and_then(Option::as_ref).map(|found| found.constraint.as_str()), began.elapsed());
+        }
+        outcome
     }
 
     /// Decides by the newest state this replica has applied.

@@ -17,6 +17,8 @@ pub struct TestSwitches {
     pub fixed_decision: Option<Decision>,
     /// Leaves out the built-in `metrics.k8s.io`, which kube-apiserver lacks.
     pub hides_node_metrics: bool,
+    /// Serves `DELETE /metrics`. In a hosted cluster, the operator's alerts read the same counters.
+    pub resets_metrics: bool,
 }
 
 impl TestSwitches {

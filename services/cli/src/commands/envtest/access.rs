@@ -107,6 +107,7 @@ impl AccessFlags {
         overrides.apply(&mut admission)?;
         let mut switches = TestSwitches::default();
         switches.hides_node_metrics = true;
+        switches.resets_metrics = true;
         switches.disabled_plugins = admission.disabled;
         switches.fixed_decision = match self.authorization_mode.as_slice() {
             modes if modes.contains(&Mode::AlwaysAllow) => Some(Decision::Allow { reason: String::new() }),
