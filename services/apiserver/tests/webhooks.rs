@@ -296,3 +296,33 @@ async fn managed_fields_that_a_hook_corrupts_are_restored_with_a_warning() {
     assert!(made.headers["warning"].to_str().unwrap().contains("please fix your requests: apiVersion must not be empty"));
     assert_eq!(made.expect(201)["metadata"]["managedFields"][0]["apiVersion"], "v1");
 }
+
+#[tokio::test]
+async fn a_connection_is_reused_only_for_the_same_endpoint_and_bundle() {
+    let h = Harness::start().await;
+    let pod = Pod::start(&h, |_, review| allowed(&review, None)).await;
+    configure(&h, "ValidatingWebhookConfiguration", json!([hook(&pod, "check", json!({}))])).await;
+    let dialled = || std::mem::take(&mut *pod.dialled.lock().unwrap());
+    for name in ["a", "b", "c"] {
+        h.post(MAPS, &map(name)).await.expect(201);
+    }
+    assert_eq!(dialled(), ["10.244.0.9:8443"]);
+
+    pod.hangs_up.store(true, std::sync::atomic::Ordering::Relaxed);
+    h.post(MAPS, &map("closed")).await.expect(201);
+    assert_eq!(dialled(), ["10.244.0.9:8443"]);
+
+    let path = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/pod";
+    let mut slice = h.get(path).await.expect(200);
+    slice["endpoints"][0]["addresses"] = json!(["10.244.0.10"]);
+    h.merge(path, &json!({"endpoints": []})).await.expect(200);
+    h.post(MAPS, &map("gone")).await.expect_error(500, "no endpoints available");
+    h.merge(path, &json!({"endpoints": slice["endpoints"]})).await.expect(200);
+    h.post(MAPS, &map("moved")).await.expect(201);
+    assert_eq!(dialled(), ["10.244.0.10:8443"]);
+
+    let mut distrusted = hook(&pod, "check", json!({}));
+    distrusted["clientConfig"]["caBundle"] = STANDARD.encode(crate::certificates::authority().certificate_pem()).into();
+    h.merge(&format!("{GROUP}/validatingwebhookconfigurations/c"), &json!({"webhooks": [distrusted]})).await.expect(200);
+    h.post(MAPS, &map("distrusted")).await.expect_error(500, "certificate");
+}

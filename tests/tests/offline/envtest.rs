@@ -121,6 +121,11 @@ fn the_default_flags_give_rbac_tokens_and_webhooks_on_loopback() {
     let refusal = post(&admin, PODS, pod()).body;
     assert!(refusal.contains("denied the request: no pods"), "{refusal}");
 
+    let counts_tokens = || admin.get("/metrics").body.contains(r#"subresource="token""#);
+    assert!(counts_tokens());
+    assert_eq!(admin.send(&Request::new("DELETE", "/metrics", "")).status, 200);
+    assert!(!counts_tokens());
+
     Process::of_child(&server.0).signal("TERM").unwrap();
     assert!(server.0.wait().unwrap().success());
 }

@@ -33,7 +33,7 @@ const ACCOUNTS: &str = "/api/v1/namespaces/default/serviceaccounts";
 const SIGNER: &str = "example.com/signer";
 const HOUR: i64 = 3600;
 
-fn authority() -> Authority {
+pub fn authority() -> Authority {
     Authority::create("ca", Validity::lasting(SystemClock.now(), Duration::from_secs(1_000_000))).unwrap()
 }
 

@@ -14,7 +14,7 @@ fn node(name: &str) -> Identity {
 async fn cluster() -> (Harness, Value) {
     let (store, key): (Arc<dyn Store>, _) = (Arc::new(MemoryStore::default()), EcKey::generate().unwrap());
     let signing = SigningKey::from_pem(key.to_pem().as_bytes()).unwrap();
-    let issuer = Issuer { url: "https://kubernetes.default.svc".into(), audiences: Vec::new(), signing, retired: Vec::new() };
+    let issuer = Issuer { url: "https://kubernetes.default.svc".into(), audiences: vec!["api".into()], signing, retired: Vec::new() };
     let security = Security::new(store.clone(), Arc::new(SystemClock), Credentials::new(Vec::new(), issuer)).with_node_restriction();
     let server = ApiServer::new(Config::default(), store.clone(), Shared::new(Catalogue::new(Registry::new(Profile::Tenant))), security);
     version::found(&server, minor(37)).await.unwrap();
@@ -89,4 +89,34 @@ async fn a_nodes_token_for_a_missing_pod_is_not_found() {
     let (h, _) = cluster().await;
     let request = json!({"spec": {"boundObjectRef": {"apiVersion": "v1", "kind": "Pod", "name": "gone", "uid": "u"}}});
     send_as(&h, &node("n1"), "POST", &format!("{ACCOUNTS}/default/token"), &request).await.expect_error(404, r#""gone" not found"#);
+}
+
+#[tokio::test]
+async fn a_node_gets_only_the_audiences_that_a_pods_volumes_ask_for() {
+    let (h, _) = cluster().await;
+    let driver = json!({"metadata": {"name": "ebs.csi.aws.com"}, "spec": {"tokenRequests": [{"audience": ""}, {"audience": "sts"}]}});
+    h.post("/apis/storage.k8s.io/v1/csidrivers", &driver).await.expect(201);
+    let projected = |token: Value| json!({"projected": {"sources": [{"serviceAccountToken": token}]}});
+    for (mut volume, audiences, refusal) in [
+        (projected(json!({"path": "t"})), json!([]), None),
+        (projected(json!({"path": "t", "audience": "api"})), json!(["api"]), None),
+        (json!({"csi": {"driver": "ebs.csi.aws.com"}}), json!([]), None),
+        (json!({"awsElasticBlockStore": {"volumeID": "v"}}), json!(["sts"]), None),
+        (json!({"projected": {"sources": [{"configMap": {"name": "c"}}]}}), json!([]), Some(r#"audience "" not found in pod spec volume"#)),
+        (json!({"emptyDir": {}}), json!(["api"]), Some("not found in pod spec volume")),
+        (projected(json!({"path": "t"})), json!(["", "sts"]), Some("node may only request 0 or 1 audiences")),
+        (json!({"csi": {"driver": "d"}}), json!(["a"]), Some(r#"error validating audience "a": csidriver.storage.k8s.io "d" not found"#)),
+        (json!({"persistentVolumeClaim": {"claimName": "c"}}), json!(["a"]), Some(r#"persistentvolumeclaim "c" not found"#)),
+    ] {
+        volume["name"] = "v".into();
+        let spec = json!({"nodeName": "n1", "automountServiceAccountToken": false, "containers": [{"name": "c", "image": "i"}], "volumes": [volume]});
+        let pod = h.post(PODS, &json!({"metadata": {"generateName": "p-"}, "spec": spec})).await.expect(201);
+        let bound = json!({"apiVersion": "v1", "kind": "Pod", "name": pod["metadata"]["name"], "uid": pod["metadata"]["uid"]});
+        let request = json!({"spec": {"audiences": audiences, "boundObjectRef": bound}});
+        let answer = send_as(&h, &node("n1"), "POST", &format!("{ACCOUNTS}/default/token"), &request).await;
+        match refusal {
+            Some(message) => answer.expect_error(403, message),
+            None => assert_eq!(answer.code, 201, "{volume}: {}", answer.body),
+        }
+    }
 }

@@ -1,6 +1,7 @@
 //! A pod that answers over HTTPS, reached as every webhook and every server behind the API is: by its Service, through its node.
 
 use std::net::{IpAddr, Ipv4Addr};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
@@ -31,6 +32,10 @@ pub struct Pod {
     handler: Mutex<Handler>,
     tls: TlsAcceptor,
     authority: String,
+    /// The destination of each connection so far.
+    pub dialled: Mutex<Vec<String>>,
+    /// Closes the connection of the next request, without a response.
+    pub hangs_up: AtomicBool,
 }
 
 /// The way to the pod, as the server knows it.
@@ -46,7 +51,8 @@ impl Pod {
         let slot = CertificateSlot::from_pem(&certificate, &key).unwrap();
         let tls = api_server_config(slot.clone(), &[b"http/1.1"]).unwrap();
         let authority = bundle.ca_certificate.clone();
-        let pod = Arc::new(Self { handler: Mutex::new(Box::new(handler)), tls: TlsAcceptor::from(Arc::clone(&tls)), authority });
+        let (dialled, hangs_up) = Default::default();
+        let pod = Arc::new(Self { handler: Mutex::new(Box::new(handler)), tls: TlsAcceptor::from(Arc::clone(&tls)), authority, dialled, hangs_up });
         h.server.nodes().set_up(NodeAccess {
             kubelet: client_config(&bundle.ca_certificate, None, &[b"http/1.1"]).unwrap(),
             front_proxy: slot,
@@ -89,7 +95,8 @@ impl Pod {
 
 #[async_trait]
 impl Peers for Node {
-    async fn dial(&self, _: &str, _: &str) -> Option<Result<Box<dyn Stream>, DialError>> {
+    async fn dial(&self, _: &str, destination: &str) -> Option<Result<Box<dyn Stream>, DialError>> {
+        self.0.dialled.lock().unwrap().push(destination.to_owned());
         let (near, far) = tokio::io::duplex(64 * 1024);
         let pod = Arc::clone(&self.0);
         tokio::spawn(async move {
@@ -98,8 +105,11 @@ impl Peers for Node {
                 let pod = Arc::clone(&pod);
                 async move {
                     let (parts, body) = request.into_parts();
-                    let body = body.collect().await?.to_bytes();
-                    Ok::<_, hyper::Error>(pod.respond(parts.uri.path(), &body))
+                    let body = body.collect().await.map_err(std::io::Error::other)?.to_bytes();
+                    if pod.hangs_up.swap(false, Ordering::Relaxed) {
+                        return Err(std::io::Error::other("hung up"));
+                    }
+                    Ok::<_, std::io::Error>(pod.respond(parts.uri.path(), &body))
                 }
             });
             let _ = hyper::server::conn::http1::Builder::new().serve_connection(TokioIo::new(stream), answer).await;

@@ -17,6 +17,7 @@ mod large_objects;
 mod legacy_tokens;
 mod memory_budget;
 mod metadata;
+mod metrics;
 mod old_records;
 mod old_versions;
 mod quotas;

@@ -115,3 +115,40 @@ async fn a_definition_keeps_the_observed_generations_of_a_status_write() {
     let status = &h.merge(path, &json!({"spec": {"names": {"shortNames": ["th"]}}})).await.expect(200)["status"];
     assert_eq!([&status["observedGeneration"], &status["conditions"][0]["observedGeneration"]], [1, 1]);
 }
+
+#[tokio::test]
+async fn a_claims_status_is_reported_as_forbidden_and_invalid_at_once() {
+    let h = Harness::start().await;
+    let claims = "/apis/resource.k8s.io/v1/namespaces/default/resourceclaims";
+    h.post(claims, &json!({"metadata": {"name": "a"}, "spec": {}})).await.expect(201);
+    let rule = json!({"verbs": ["patch"], "apiGroups": ["resource.k8s.io"], "resources": ["resourceclaims/status"]});
+    crate::access_by_minor::grant(&h, "driver", json!([rule])).await;
+    let body = br#"{"status": {"reservedFor": [{"resource": "pods", "name": "p", "uid": "u"}]}}"#;
+    let options = Options { content_type: MERGE, body, user: Some(wheelhouse_client::Identity::component("driver")), ..Options::default() };
+    let status = h.call("PATCH", &format!("{claims}/a/status"), options).await.expect(422);
+    let fields: Vec<_> = status["details"]["causes"].as_array().unwrap().iter().map(|cause| cause["field"].as_str().unwrap()).collect();
+    assert_eq!(fields, ["status.allocation", "status.reservedFor"], "{status}");
+}
+
+#[tokio::test]
+async fn a_stored_list_under_an_objects_items_blocks_updates_but_not_repair_or_deletion() {
+    let versions = |type_: &str| {
+        let items = json!({"type": "integer", "x-kubernetes-validations": [{"rule": "self < 10"}]});
+        json!([thing_version("v1", true, json!({"sizes": {"type": type_, "maxItems": 9, "items": items}}))])
+    };
+    let h = Harness::with_versions(versions("array")).await;
+    for name in ["a", "b"] {
+        let metadata = json!({"name": name, "finalizers": ["example.com/keep"]});
+        h.post(THINGS, &json!({"apiVersion": "example.com/v1", "kind": "Thing", "metadata": metadata, "spec": {"sizes": [8]}})).await.expect(201);
+    }
+    let definition = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/things.example.com";
+    h.merge(definition, &json!({"spec": {"versions": versions("object")}})).await.expect(200);
+    let (mended, deleted) = (format!("{THINGS}/a"), format!("{THINGS}/b"));
+    assert_eq!(h.get(&mended).await.expect(200)["spec"]["sizes"], json!([8]));
+    let why = r#"spec.sizes[0]: Invalid value: "integer": rule compiler initialization error: failed to convert to declType"#;
+    h.merge(&mended, &json!({"metadata": {"labels": {"a": "b"}}})).await.expect_error(422, why);
+    h.merge(&mended, &json!({"spec": {"sizes": null}})).await.expect(200);
+    h.delete(&deleted).await.expect(200);
+    h.merge(&deleted, &json!({"metadata": {"finalizers": null}})).await.expect(200);
+    h.get(&deleted).await.expect(404);
+}
