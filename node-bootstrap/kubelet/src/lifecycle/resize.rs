@@ -43,6 +43,7 @@ pub(super) fn changes(pod: &Pod, spec: &PodSpec, runtime: &PodRuntime, memory: &
         // One that was made before this was written on containers has what its spec says.
         let Some(has) = memory.applied(&running.id).or_else(|| running.applied.clone()) else { continue };
         let to = Applied::in_pod(Some(spec), &container);
+        let has = Applied { memory_request: has.memory_request.or(to.memory_request), ..has };
         if has == to {
             continue;
         }
@@ -60,7 +61,7 @@ fn needs_restart(container: &Container, has: &Applied, to: &Applied) -> bool {
     let changed = |resource: &str| match resource {
         // Older agents gave a limit of zero a quota, and an upgrade must not restart the container.
         "cpu" => has.shares != to.shares || (has.quota != to.quota && to.quota != 0),
-        "memory" => has.memory != to.memory,
+        "memory" => has.memory != to.memory || has.memory_request != to.memory_request,
         _ => false,
     };
     container.resize_policy.iter().flatten().any(|policy| policy.restart_policy == "RestartContainer" && changed(&policy.resource_name))

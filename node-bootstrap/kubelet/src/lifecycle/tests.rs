@@ -539,7 +539,7 @@ fn resources_change_under_a_running_container_or_start_it_again() {
     world.pod.spec = spec("1", "64Mi").spec;
     let status = world.status();
     assert_eq!((cpu_of(&status).as_str(), resizing(&status)), ("500m", true), "it has what it had until the change is made");
-    assert_eq!(world.settle(), ["resize a0: 1024 100000 67108864"]);
+    assert_eq!(world.settle(), ["resize a0: 1024 100000 67108864 67108864"]);
     let status = world.status();
     assert_eq!((cpu_of(&status).as_str(), resizing(&status), status.container_statuses.unwrap()[0].restart_count), ("1", false, 0));
     world.pod.spec = spec("1", "128Mi").spec;
@@ -554,7 +554,7 @@ fn resources_change_under_a_running_container_or_start_it_again() {
     assert_eq!((condition.reason.as_deref(), condition.message.as_deref()), (Some("Error"), Some("no")));
     assert!(world.due().is_empty());
     world.pass(10);
-    assert_eq!(world.due(), ["resize a1: 2048 200000 134217728"]);
+    assert_eq!(world.due(), ["resize a1: 2048 200000 134217728 134217728"]);
 }
 
 #[test]
@@ -672,6 +672,22 @@ fn the_pod_is_resized_between_the_stop_and_the_start_of_a_container_that_restart
     let mut world = running(cpu("1"));
     world.pod = cpu("2");
     assert_eq!(world.settle(), ["stop a0 30s", "resize ", "start a 1"]);
+}
+
+#[test]
+fn a_new_memory_request_restarts_a_container_whose_policy_says_so() {
+    use crate::spec::resources::Applied;
+    let requesting = |amount: &str| {
+        let policy = json!([{"resourceName": "memory", "restartPolicy": "RestartContainer"}]);
+        pod(json!({"containers": [{"name": "a", "resources": {"requests": {"memory": amount}}, "resizePolicy": policy}]}))
+    };
+    let mut world = running(requesting("1Ki"));
+    let written = world.runtime.containers[0].applied.as_ref().unwrap().text();
+    world.runtime.containers[0].applied = Applied::parse("2 0 0");
+    assert!(world.settle().is_empty(), "an upgrade of the agent restarts nothing");
+    world.runtime.containers[0].applied = Applied::parse(&written);
+    world.pod = requesting("2Ki");
+    assert_eq!(world.settle(), ["stop a0 30s", "start a 1"]);
 }
 
 #[test]

@@ -56,7 +56,7 @@ pub async fn create(pod: &Pod, node: &NodeFacts) -> io::Result<()> {
 pub fn check_usage(pod: &Pod, node: &NodeFacts) -> Result<(), String> {
     let used = super::usage::read(&cgroups::pod(pod, node), node.cgroup_v2).map_or(0, |usage| usage.memory);
     match pod_limits(pod).memory.filter(|limit| limit.unsigned_abs() < used) {
-        Some(limit) => Err(format!("attempting to set the memory limit of the pod ({limit}) below its current usage ({used})")),
+        Some(limit) => Err(format!("attempting to set pod memory limit ({limit}) below current usage ({used})")),
         None => Ok(()),
     }
 }

@@ -568,7 +568,7 @@ impl Executor {
             let limit = u64::try_from(to.memory).unwrap_or(0);
             // The kernel would kill it to make it fit.
             let done = if limit > 0 && limit < used {
-                Err(format!("attempting to set the memory limit of container {name} ({limit}) below its current usage ({used})"))
+                Err(format!("attempting to set container {name:?} memory limit ({limit}) below current usage ({used})"))
             } else {
                 // With the swap limit, which the runtime would otherwise reset.
                 let wanted = pod.spec.as_ref().and_then(|spec| find(spec, name));

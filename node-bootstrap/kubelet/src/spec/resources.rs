@@ -58,6 +58,8 @@ pub struct Applied {
     pub quota: i64,
     /// Bytes; 0 for no limit.
     pub memory: i64,
+    /// Bytes, if a change restarts the container. No cgroup has it, and older agents left it out.
+    pub memory_request: Option<i64>,
 }
 
 impl Applied {
@@ -67,7 +69,10 @@ impl Applied {
         // A limit without a request is one; without either there are the fewest shares.
         let shares = cpu_request.or_else(|| cpu_limit.clone()).map_or(MIN_SHARES, |quantity| shares(quantity.milli_value()));
         let quota = cpu_limit.filter(|quantity| !quantity.is_zero()).map_or(0, |quantity| quota(quantity.milli_value()));
-        Self { shares, quota, memory: limit(resources, "memory").map_or(0, |quantity| quantity.value()) }
+        let mut policies = container.resize_policy.iter().flatten();
+        let restarts = policies.any(|policy| policy.resource_name == "memory" && policy.restart_policy == "RestartContainer");
+        let memory_request = restarts.then(|| request(resources, "memory").map_or(0, |quantity| quantity.value()));
+        Self { shares, quota, memory: limit(resources, "memory").map_or(0, |quantity| quantity.value()), memory_request }
     }
 
     /// A container without a limit has that of its pod's `spec.resources` (KEP-2837).
@@ -78,18 +83,19 @@ impl Applied {
                 resources.limits.get_or_insert_default().insert(name.clone(), shared.clone());
             }
         }
-        Self::of(&Container { resources: Some(resources), ..Container::default() })
+        Self::of(&Container { resources: Some(resources), resize_policy: container.resize_policy.clone(), ..Container::default() })
     }
 
     /// As it is written on a container.
     pub fn text(&self) -> String {
-        format!("{} {} {}", self.shares, self.quota, self.memory)
+        let request = self.memory_request.map(|bytes| format!(" {bytes}")).unwrap_or_default();
+        format!("{} {} {}{request}", self.shares, self.quota, self.memory)
     }
 
     pub fn parse(text: &str) -> Option<Self> {
         let mut numbers = text.split(' ').map(|word| word.parse().ok());
         let mut next = || numbers.next().flatten();
-        Some(Self { shares: next()?, quota: next()?, memory: next()? })
+        Some(Self { shares: next()?, quota: next()?, memory: next()?, memory_request: next() })
     }
 }
 
@@ -129,7 +135,7 @@ pub fn pod_cgroup(pod: &Pod, node: &NodeFacts) -> String {
 /// The limits of a sandbox and its overhead. Runtimes that start a virtual machine size it by them.
 pub fn of_sandbox(spec: &PodSpec) -> (LinuxContainerResources, LinuxContainerResources) {
     let limits = pod_limits(&Pod { spec: Some(PodSpec { overhead: None, ..spec.clone() }), ..Pod::default() });
-    let containers = Applied { shares: limits.shares, quota: limits.quota.unwrap_or(0), memory: limits.memory.unwrap_or(0) };
+    let containers = Applied { shares: limits.shares, quota: limits.quota.unwrap_or(0), memory: limits.memory.unwrap_or(0), memory_request: None };
     let overhead = ResourceRequirements { limits: spec.overhead.clone(), ..ResourceRequirements::default() };
     (of_applied(&containers), of_applied(&Applied::of(&Container { resources: Some(overhead), ..Container::default() })))
 }
@@ -251,8 +257,11 @@ mod tests {
         let spec: PodSpec = serde_json::from_value(json!({"resources": {"limits": {"cpu": "2", "memory": "64Mi"}},
             "containers": [{"name": "a"}, {"name": "b", "resources": {"requests": {"cpu": "500m"}, "limits": {"memory": "1Mi"}}}]}))
         .unwrap();
-        assert_eq!(Applied::in_pod(Some(&spec), &spec.containers[0]), Applied { shares: 2048, quota: 200_000, memory: 64 << 20 });
-        assert_eq!(Applied::in_pod(Some(&spec), &spec.containers[1]), Applied { shares: 512, quota: 200_000, memory: 1 << 20 });
+        assert_eq!(
+            Applied::in_pod(Some(&spec), &spec.containers[0]),
+            Applied { shares: 2048, quota: 200_000, memory: 64 << 20, memory_request: None }
+        );
+        assert_eq!(Applied::in_pod(Some(&spec), &spec.containers[1]), Applied { shares: 512, quota: 200_000, memory: 1 << 20, memory_request: None });
     }
 
     #[test]
@@ -270,6 +279,9 @@ mod tests {
     #[test]
     fn a_limit_of_zero_is_no_limit() {
         let container = serde_json::json!({"name": "c", "resources": {"limits": {"cpu": "0", "memory": "0"}}});
-        assert_eq!(Applied::of(&serde_json::from_value(container).unwrap()), Applied { shares: MIN_SHARES, quota: 0, memory: 0 });
+        assert_eq!(
+            Applied::of(&serde_json::from_value(container).unwrap()),
+            Applied { shares: MIN_SHARES, quota: 0, memory: 0, memory_request: None }
+        );
     }
 }

@@ -25,7 +25,7 @@ pub fn pod_level_limits_change_in_place(cluster: &Cluster, node: &Vm) {
     assert_eq!(resized["status"]["allocatedResources"], larger["requests"]);
 
     resize(cluster, &resources("200m", "300m", "8Mi"));
-    let is_waiting = |pod: &Value| condition(pod, "PodResizeInProgress")["message"].to_string().contains("below its current usage");
+    let is_waiting = |pod: &Value| condition(pod, "PodResizeInProgress")["message"].to_string().contains(") below current usage");
     let waiting = cluster.wait("pod/sized", "uses too much memory", is_waiting);
     assert_eq!(waiting["status"]["resources"], larger);
     assert_eq!(limits(node, &waiting), ["40000 50000 134217728"; 2]);
