@@ -66,7 +66,13 @@ pub fn update_status(rollout: &Rollout<'_>, _: &View, cx: &Context<'_>, plan: &m
     let mut conditions = old.conditions.clone().unwrap_or_default();
     available_condition(rollout, &counts, &mut conditions, cx.now);
     progressing_condition(rollout, &old, &counts, &mut conditions, cx.now, plan);
-    failure_condition(rollout, &mut conditions, cx.now);
+    let is_paused = deployment.spec.as_ref().is_some_and(|spec| spec.paused == Some(true));
+    if !is_paused && deployment.metadata.deletion_timestamp.is_none() && !rolling::is_scaling(rollout) {
+        failure_condition(rollout, &mut conditions, cx.now);
+        if deployment.spec.as_ref().is_some_and(|spec| spec.progress_deadline_seconds == Some(NO_DEADLINE)) {
+            conditions.retain(|condition| condition.type_ != PROGRESSING);
+        }
+    }
     let some = |n: i32| (n != 0).then_some(n);
     let status = DeploymentStatus {
         available_replicas: some(counts.available),
@@ -120,7 +126,7 @@ fn progressing_condition(
     let subject = name.map_or_else(|| format!("Deployment {:?}", rollout.name()), |name| format!("ReplicaSet {name:?}"));
     let present = conditions.iter().find(|condition| condition.type_ == PROGRESSING).cloned();
     if spec.and_then(|spec| spec.paused).unwrap_or(false) {
-        if present.is_none_or(|present| present.reason.as_deref() != Some(PAUSED)) {
+        if present.is_none_or(|present| !matches!(present.reason.as_deref(), Some(PAUSED | TIMED_OUT))) {
             set(conditions, PROGRESSING, "Unknown", PAUSED, "Deployment is paused", now);
         }
         return;

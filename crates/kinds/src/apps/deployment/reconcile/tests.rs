@@ -344,3 +344,20 @@ fn a_deployment_that_is_being_deleted_reports_no_progress() {
     assert_eq!(play.deployment["status"]["availableReplicas"], 2);
     assert_eq!(play.condition("Progressing").1, "NewReplicaSetCreated");
 }
+
+#[test]
+fn a_pause_keeps_a_timeout_and_takes_over_no_failure() {
+    let mut play = Play::new(1, json!({"type": "Recreate"}));
+    play.settle();
+    play.deployment["status"]["conditions"] = json!([{"type": "Progressing", "status": "False", "reason": "ProgressDeadlineExceeded"}]);
+    for set in play.sets.values_mut() {
+        set["status"]["conditions"] = json!([{"type": "ReplicaFailure", "status": "True", "reason": "FailedCreate"}]);
+    }
+    let mut reasons_after = |spec: Value| -> Vec<Value> {
+        wheelhouse_meta::patch::merge_value(&mut play.deployment["spec"], spec);
+        play.step();
+        play.deployment["status"]["conditions"].as_array().unwrap().iter().map(|condition| condition["reason"].clone()).collect()
+    };
+    assert_eq!(reasons_after(json!({"paused": true})), ["ProgressDeadlineExceeded", "MinimumReplicasAvailable"]);
+    assert_eq!(reasons_after(json!({"paused": false, "progressDeadlineSeconds": i32::MAX})), ["MinimumReplicasAvailable", "FailedCreate"]);
+}
