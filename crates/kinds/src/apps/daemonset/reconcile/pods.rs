@@ -32,9 +32,11 @@ pub fn manage(sync: &Sync<'_>, failures: &mut Failures, plan: &mut Plan) -> Chan
             Placement::Run if pods.is_empty() => changes.create.push(name.to_owned()),
             Placement::Go => changes.delete.extend(pods.iter().filter(|pod| pod.metadata.deletion_timestamp.is_none()).cloned()),
             Placement::Run | Placement::Stay => {
+                let before = changes.delete.len();
                 keep_one(sync, name, pods, failures, &mut changes, plan);
+                let staying = pods.iter().filter(|pod| pod.metadata.deletion_timestamp.is_none()).count() - (changes.delete.len() - before);
                 // A set that may surge does not wait for the previous pod to be gone.
-                if *placement == Placement::Run && pods.iter().all(|pod| pod.metadata.deletion_timestamp.is_some()) && update::max_surge(sync) > 0 {
+                if *placement == Placement::Run && staying == 0 && update::max_surge(sync) > 0 {
                     changes.create.push(name.to_owned());
                 }
             }

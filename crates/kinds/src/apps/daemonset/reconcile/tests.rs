@@ -237,6 +237,17 @@ fn a_set_that_may_surge_replaces_a_terminating_pod_at_once() {
 }
 
 #[test]
+fn a_set_that_may_surge_replaces_an_ended_pod_in_the_plan_that_deletes_it() {
+    let strategy = json!({"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}});
+    let mut run = Run::new(&["x"], json!({"updateStrategy": strategy}));
+    run.settle();
+    let name = run.cluster.names(&PODS, "a").remove(0);
+    run.cluster.edit(&PODS, "a", &name, |pod| pod["status"] = json!({"phase": "Succeeded"}));
+    let plan = DaemonSetController.reconcile(&Key::new("a", "d"), run.cluster.view(), &crate::reconciler::testing::context(), &mut run.memory);
+    assert!(matches!(plan.operations[..], [.., Operation::Delete { .. }, Operation::Create { .. }]), "{plan:?}");
+}
+
+#[test]
 fn a_revision_in_use_counts_towards_the_history_limit() {
     let mut run = Run::new(&["x"], json!({"updateStrategy": {"type": "OnDelete"}, "revisionHistoryLimit": 1}));
     run.settle();
