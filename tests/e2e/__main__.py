@@ -2,6 +2,7 @@
 
 E2E_TEST is the path of e2e.test, and E2E_IMAGES a folder with archives (*.tar) of its images. Results, logs and the table go to REPORT_DIR,
 by default e2e-report. Exits with 1 if a test fails without a rule in selection.toml, or did not run.
+The tests of volume snapshots run if E2E_SNAPSHOTTER is a checkout of kubernetes-csi/external-snapshotter.
 """
 
 import argparse
@@ -16,7 +17,7 @@ import time
 import uuid
 from pathlib import Path
 
-from . import results, schedule, table
+from . import results, schedule, snapshots, table
 from .results import Result
 from .selection import RULES, Selection, is_conformance, is_serial
 from .suite import Suite
@@ -71,9 +72,16 @@ def required(variable: str, meaning: str) -> Path:
     return path.absolute() if path.exists() else sys.exit(f"{variable} names {path}, which does not exist")
 
 
+def snapshotter() -> Path | None:
+    return required(snapshots.VARIABLE, "a checkout of external-snapshotter") if os.environ.get(snapshots.VARIABLE) else None
+
+
 def choose(names: list[str], selection: Selection, arguments: argparse.Namespace) -> list[str]:
     names = [name for name in names if is_conformance(name) == arguments.conformance and not selection.why_left_out(name)]
     names = [name for name in names if arguments.focus.search(name) and arguments.only in (None, "serial" if is_serial(name) else "parallel")]
+    if not snapshotter() and any(map(snapshots.are_needed, names)):
+        print(f"warning: the tests of volume snapshots do not run without {snapshots.VARIABLE}", file=sys.stderr)
+        names = [name for name in names if not snapshots.are_needed(name)]
     return schedule.shard(names, *arguments.shard)
 
 
@@ -103,6 +111,10 @@ def run_inside(suite: Suite, arguments: argparse.Namespace) -> None:
     for number in range(1, NODES + 1):
         labels = ["topology.kubernetes.io/region=test", f"topology.kubernetes.io/zone=test-{number}"]
         subprocess.run(["kubectl", "label", "node", f"vm-{number}", *labels], stdout=subprocess.DEVNULL, check=True)
+    chosen = json.loads(arguments.inside.read_text())
+    if (checkout := snapshotter()) and any(map(snapshots.are_needed, chosen)):
+        snapshots.install(checkout)
+        os.environ.update(snapshots.SUITE_ENVIRONMENT)
     deadline = time.monotonic() + 60 * (arguments.minutes or float("inf"))
 
     def run_batch(names: list[str]) -> list[Result]:
@@ -112,7 +124,7 @@ def run_inside(suite: Suite, arguments: argparse.Namespace) -> None:
         results.append(RESULTS, result)
         print(f"{result.status:7} {result.seconds:6.1f} s  {result.name}" + (f" ({result.log})" if result.status == "failed" else ""), flush=True)
 
-    schedule.run(json.loads(arguments.inside.read_text()), arguments.procs, run_batch, record, lambda: time.monotonic() < deadline, arguments.batch)
+    schedule.run(chosen, arguments.procs, run_batch, record, lambda: time.monotonic() < deadline, arguments.batch)
 
 
 def main() -> int:
