@@ -5,6 +5,7 @@
 //! pods/<uid>/volumeDevices/kubernetes.io~csi/<name>                          a link to a published device
 //! plugins/kubernetes.io/csi/<driver>/<hash of the handle>/globalmount        a staged filesystem
 //! plugins/kubernetes.io/csi/volumeDevices/{staging/<name>, publish/<name>/<uid>}
+//! plugins/kubernetes.io/csi/_unstaging/<hash>/vol_data.json                  the record of a staged volume without a pod
 //! ```
 //!
 //! Nothing here is ever removed recursively: any of these directories may hold a user's data.
@@ -20,6 +21,8 @@ pub(super) const NEW_RECORD: &str = "vol_data.json.new";
 pub(super) const POD_VOLUMES: &str = "volumes/kubernetes.io~csi";
 pub(super) const POD_DEVICES: &str = "volumeDevices/kubernetes.io~csi";
 pub(super) const PLUGIN: &str = "plugins/kubernetes.io/csi";
+/// The underscore keeps it apart from the names of drivers.
+pub(super) const UNSTAGING: &str = "plugins/kubernetes.io/csi/_unstaging";
 pub(super) const TARGET: &str = "mount";
 
 /// Where a filesystem volume is published for a pod. Fails if it is not, so that a container never writes to the node's disk instead.

@@ -15,7 +15,7 @@ use wheelhouse_base::Backoff;
 
 use super::mounted::Mounted;
 use super::mounter::{Mounter, StepError};
-use super::records::Key;
+use super::records::{Key, NO_POD};
 use super::selinux;
 use super::volume::{self, Volume};
 use crate::cri::api::ContainerConfig;
@@ -51,6 +51,7 @@ impl Manager {
     }
 
     /// Syncs mounted volumes, and releases those of pods that were deleted while the agent or the driver was down.
+    /// The volumes of `NO_POD` count as such.
     pub(super) async fn run(self: Arc<Self>) {
         let shared = &self.mounter.context.shared;
         let mut pods_changed = shared.changes();
@@ -113,13 +114,22 @@ impl Manager {
             return Ok(());
         }
         // A subPath would keep the filesystem mounted after its disk is detached.
-        crate::volumes::unmount_sub_paths(&self.mounter.context.config.pod_folder(uid)).await.map_err(|error| error.to_string())?;
+        if uid != NO_POD {
+            crate::volumes::unmount_sub_paths(&self.mounter.context.config.pod_folder(uid)).await.map_err(|error| error.to_string())?;
+        }
         all(join_all(keys.iter().map(|key| self.unmount_volume(key))).await)
     }
 
     async fn unmount_volume(&self, key: &Key) -> Result<(), StepError> {
         let Some(record) = self.mounter.records.get(key) else { return Ok(()) };
-        self.retry("volume_unmount", &record.driver_name, || self.mounter.tear_down(key)).await
+        let Err(error) = self.retry("volume_unmount", &record.driver_name, || self.mounter.tear_down(key)).await else { return Ok(()) };
+        // As with the kubelet, only a published volume keeps its pod.
+        if !self.mounter.disown(key).await? {
+            return Err(error);
+        }
+        tracing::warn!(%error, "failed to unstage a CSI volume; retrying without its pod");
+        self.used.notify_one();
+        Ok(())
     }
 
     /// Retries an operation briefly, and records its duration and outcome.

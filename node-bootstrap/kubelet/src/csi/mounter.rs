@@ -17,7 +17,7 @@ use super::api::{NodePublishVolumeRequest, NodeStageVolumeRequest, NodeUnpublish
 use super::attachment::AttachError;
 use super::credentials::{Credentials, TOKENS};
 use super::driver::{CALL_TIMEOUT, CallError, Capability, Driver};
-use super::records::{Key, Progress, Record, Records};
+use super::records::{Key, NO_POD, Progress, Record, Records};
 use super::registry::{Registry, limit_period};
 use super::volume::Volume;
 use super::{attachment, layout, selinux};
@@ -126,11 +126,20 @@ impl Mounter {
             self.unpublish(key, &mut record).await.map_err(failed("UnmountVolume.TearDown", key))?;
         }
         if record.progress == Progress::Staged {
-            self.unstage(key, &mut record).await.map_err(failed("UnmountVolume.UnmountDevice", key))?;
+            let named = Key { volume: record.name.clone(), ..key.clone() };
+            self.unstage(key, &mut record).await.map_err(failed("UnmountVolume.UnmountDevice", &named))?;
         }
         self.records.forget(key);
         self.context.status_changed.notify_one();
         Ok(())
+    }
+
+    /// Frees the pod of a volume that only remains to be unstaged, and returns whether it did.
+    pub(super) async fn disown(&self, key: &Key) -> Result<bool, StepError> {
+        let staged = self.lock(key).await.filter(|(_, record)| record.progress == Progress::Staged && key.pod_uid != NO_POD);
+        let Some((_turn, record)) = staged else { return Ok(false) };
+        self.records.disown(key, record).await.map_err(failed("UnmountVolume.UnmountDevice", key))?;
+        Ok(true)
     }
 
     /// Waits for the volume's turn, and returns the record as it is then.

@@ -11,8 +11,11 @@ use std::path::{Path, PathBuf};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use super::layout::{self, NEW_RECORD, PLUGIN, POD_DEVICES, POD_VOLUMES, RECORD, TARGET};
+use super::layout::{self, NEW_RECORD, PLUGIN, POD_DEVICES, POD_VOLUMES, RECORD, TARGET, UNSTAGING};
 use super::volume::{Volume, sha256};
+
+/// The `pod_uid` of a volume that its driver failed to unstage after its last pod.
+pub(super) const NO_POD: &str = "";
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Key {
@@ -95,10 +98,11 @@ impl Records {
     pub(super) fn load(root: &Path) -> Self {
         let entries = |folder: PathBuf| fs::read_dir(folder).into_iter().flatten().flatten();
         let mut all = BTreeMap::new();
-        for pod in entries(root.join("pods")) {
-            for volume in entries(pod.path().join(POD_VOLUMES)) {
+        let pods = entries(root.join("pods")).map(|pod| (pod.file_name().to_string_lossy().into_owned(), pod.path().join(POD_VOLUMES)));
+        for (pod_uid, volumes) in pods.chain([(NO_POD.to_owned(), root.join(UNSTAGING))]) {
+            for volume in entries(volumes) {
                 let path = volume.path().join(RECORD);
-                let key = Key { pod_uid: pod.file_name().to_string_lossy().into(), volume: volume.file_name().to_string_lossy().into() };
+                let key = Key { pod_uid: pod_uid.clone(), volume: volume.file_name().to_string_lossy().into() };
                 match fs::read(&path).and_then(|bytes| Ok(serde_json::from_slice::<Record>(&bytes)?)) {
                     Ok(record) => drop(all.insert(key, record)),
                     Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -166,7 +170,21 @@ impl Records {
         self.all.lock().remove(key);
     }
 
+    /// Moves a `Staged` record from its pod to `NO_POD`. After a crash both may exist, and the
+    /// one that is undone last unstages the volume.
+    pub(super) async fn disown(&self, key: &Key, mut record: Record) -> io::Result<()> {
+        let staging = self.staging(&record).display().to_string();
+        let ownerless = Key { pod_uid: NO_POD.to_owned(), volume: sha256(&[staging.as_str()]) };
+        self.set(&ownerless, &mut Record { progress: Progress::Wanted, ..record.clone() }, Progress::Staged).await?;
+        self.set(key, &mut record, Progress::Wanted).await?;
+        self.forget(key);
+        Ok(())
+    }
+
     fn folder(&self, key: &Key) -> PathBuf {
+        if key.pod_uid == NO_POD {
+            return self.root.join(UNSTAGING).join(&key.volume);
+        }
         self.root.join("pods").join(&key.pod_uid).join(POD_VOLUMES).join(&key.volume)
     }
 
@@ -236,6 +254,22 @@ mod tests {
         assert_eq!((restarted.keys(), restarted.get(&key("a"))), (vec![key("a")], Some(first.clone())));
         restarted.set(&key("a"), &mut first, Progress::Wanted).await.unwrap();
         assert!(Records::load(root.path()).in_use().is_empty());
+    }
+
+    #[tokio::test]
+    async fn a_disowned_volume_frees_its_pod_and_stays_in_use_across_restarts() {
+        let root = tempfile::tempdir().unwrap();
+        let records = Records::load(root.path());
+        let mut record = records.want(&key("a"), wanted());
+        records.set(&key("a"), &mut record, Progress::Staged).await.unwrap();
+        records.disown(&key("a"), record.clone()).await.unwrap();
+        layout::remove_unpublished(&root.path().join("pods/a")).unwrap();
+
+        let restarted = Records::load(root.path());
+        assert_eq!(restarted.keys(), records.keys());
+        assert_eq!(restarted.in_use(), ["kubernetes.io/csi/d^h"]);
+        restarted.set(&restarted.keys()[0], &mut record, Progress::Wanted).await.unwrap();
+        assert!(Records::load(root.path()).keys().is_empty());
     }
 
     #[test]

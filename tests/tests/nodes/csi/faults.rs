@@ -127,6 +127,21 @@ pub fn a_refused_volume_does_not_keep_its_pod(site: &Site) {
     }
 }
 
+pub fn a_volume_that_cannot_be_unstaged_outlives_its_pod(site: &mut Site) {
+    site.driver.inject(Step::Unstage, Fault::Fail(Code::Internal));
+    let volume = site.create_writer("stuck");
+    site.wait_starts(&volume, 1);
+    site.cluster.run("delete pod stuck --wait=false");
+    site.wait_gone("stuck");
+    assert!(site.cluster.kubectl.object(&["node/a"])["status"]["volumesInUse"].to_string().contains(&volume));
+    site.a.kill_agent();
+    site.driver.heal(Step::Unstage);
+    site.a.start();
+    for step in [Step::Unstage, Step::Detach] {
+        site.driver.wait_call(step, |call| call.volume == volume && call.ok);
+    }
+}
+
 pub fn a_recreated_node_gets_its_drivers_back(site: &Site) {
     site.cluster.run("delete csinode/b node/b");
     // The agent would register again only at its next status update.

@@ -35,6 +35,7 @@ fn volumes_survive_faults() {
     faults::a_half_published_orphan_is_undone(&mut site);
     faults::the_machine_reboots(&mut site);
     faults::a_refused_volume_does_not_keep_its_pod(&site);
+    faults::a_volume_that_cannot_be_unstaged_outlives_its_pod(&mut site);
     faults::a_pod_that_waits_for_its_attachment_can_be_deleted(&site);
     faults::a_recreated_node_gets_its_drivers_back(&site);
     faults::a_driver_in_another_zone_is_refused(&site);
