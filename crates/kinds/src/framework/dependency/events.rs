@@ -30,7 +30,11 @@ pub(super) fn select<'e>(events: &'e [EventNote], all: &[Operation], undone: &[&
 /// none, `Successful…` reports the writes of all other objects, and any other reason its subject's.
 fn is_done(event: &EventNote, written: &BTreeMap<&str, bool>) -> bool {
     let subject: &str = &event.key.name;
-    let named = event.message.split(' ').filter(|word| *word != subject).find_map(|word| written.get(word));
+    let words = || event.message.split(' ').filter(|word| *word != subject);
+    let of_claim =
+        |pod: &str| written.iter().filter(|(name, _)| name.strip_suffix(pod).is_some_and(|rest| rest.ends_with('-'))).map(|(_, done)| done).min();
+    // A StatefulSet reports the update of a claim as one of its pod.
+    let named = words().find_map(|word| written.get(word)).or_else(|| words().filter(|_| event.reason == "SuccessfulUpdate").find_map(of_claim));
     match named {
         Some(done) => *done,
         None if event.reason.starts_with("Successful") => written.len() > 1 && written.iter().all(|(name, done)| *done || *name == subject),

@@ -327,6 +327,18 @@ fn a_new_retention_policy_is_recorded_as_an_update_of_the_pod() {
 }
 
 #[test]
+fn the_update_of_a_claim_is_recorded_although_another_pod_is_refused() {
+    let claim = json!({"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}});
+    let mut run = Run::new(json!({"replicas": 1, "volumeClaimTemplates": [claim]}));
+    run.run_on();
+    run.0.refuse = Some((PODS, "exceeded quota".into()));
+    run.edit(|spec| spec["persistentVolumeClaimRetentionPolicy"]["whenDeleted"] = json!("Delete"));
+    run.edit(|spec| spec["replicas"] = json!(2));
+    run.0.run(&StatefulSetController, &Key::new("a", "web"), &mut ());
+    assert!(run.0.events.iter().any(|event| event == "SuccessfulUpdate: Update Pod web-0 in StatefulSet web successful"), "{:?}", run.0.events);
+}
+
+#[test]
 fn the_claim_of_a_pending_pod_follows_a_new_retention_policy_without_an_event() {
     let claim = json!({"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}});
     for policy in ["OrderedReady", "Parallel"] {
