@@ -185,8 +185,14 @@ impl<'a> Sync<'a> {
         match state::phase(pod) {
             "Failed" => true,
             "Succeeded" => false,
-            _ => !self.replaces_failed_only() && pod.metadata.deletion_timestamp.is_some(),
+            _ => !self.replaces_failed_only() && pod.metadata.deletion_timestamp.is_some() && !self.is_deleted_with_job(pod),
         }
+    }
+
+    /// The garbage collector may delete a pod before this controller has released it.
+    fn is_deleted_with_job(&self, pod: &Pod) -> bool {
+        let (Some(job), Some(due)) = (&self.job.metadata.deletion_timestamp, &pod.metadata.deletion_timestamp) else { return false };
+        timestamp(due).as_secs().saturating_sub(pod.metadata.deletion_grace_period_seconds.unwrap_or(0)) >= timestamp(job).as_secs()
     }
 
     pub fn replaces_failed_only(&self) -> bool {

@@ -369,6 +369,21 @@ fn lowering_parallelism_keeps_the_oldest_pod() {
 }
 
 #[test]
+fn only_a_pod_deleted_before_its_job_counts_as_failed() {
+    for (seconds_before, failed) in [(0, Value::Null), (1, json!(1))] {
+        let mut run = Run::new(json!({}));
+        run.settle();
+        run.cluster.edit(&JOBS, "a", "j", |job| job["metadata"]["finalizers"] = json!(["foregroundDeletion"]));
+        let pod = run.active().remove(0);
+        run.cluster.delete(&PODS, "a", &pod);
+        run.cluster.wait(seconds_before);
+        run.cluster.delete(&JOBS, "a", "j");
+        run.settle();
+        assert_eq!(run.status()["failed"], failed);
+    }
+}
+
+#[test]
 fn a_job_that_is_being_deleted_still_completes() {
     let mut run = Run::new(json!({}));
     run.settle();
