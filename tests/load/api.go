@@ -27,6 +27,8 @@ type api struct {
 	prepared int
 	// streams ends the watches of the previous row.
 	streams context.CancelFunc
+	// sample returns the traffic of the last load, for the floor.
+	sample func() (replay, error)
 }
 
 type row struct {
@@ -85,13 +87,22 @@ func (a *api) watchContext() (ctx context.Context) {
 }
 
 func (a *api) prepare(r row) error {
+	a.sample = nil
+	if err := a.connect(r.clients); err != nil || a.created[r.fixture.namespace] {
+		return err
+	}
+	a.created[r.fixture.namespace] = true
+	return a.create(r.fixture)
+}
+
+// connect replaces the connections.
+func (a *api) connect(count int) error {
 	if a.streams != nil {
 		a.streams()
 	}
 	for _, c := range a.clients {
 		c.http.CloseIdleConnections()
 	}
-	count := r.clients
 	if a.shared > 0 {
 		count = min(count, a.shared)
 	}
@@ -100,12 +111,7 @@ func (a *api) prepare(r row) error {
 		a.clients = append(a.clients, a.servers[(a.prepared+index)%len(a.servers)].connect())
 	}
 	a.prepared++
-	err := each(count, 8, func(index int) error { return a.clients[index].do(request{method: "GET", path: "/version"}) })
-	if err != nil || a.created[r.fixture.namespace] {
-		return err
-	}
-	a.created[r.fixture.namespace] = true
-	return a.create(r.fixture)
+	return each(count, 8, func(index int) error { return a.clients[index].do(request{method: "GET", path: "/version"}) })
 }
 
 func (a *api) create(f fixture) error {
@@ -154,6 +160,7 @@ func closedLoop(next func(fixture, int) request) func(*api, row, *result) (step,
 	return func(a *api, r row, _ *result) (step, error) {
 		// A step that runs again continues the numbers, so that it creates new names.
 		first := 0
+		a.sample = func() (replay, error) { return a.replayOf(next(r.fixture, first), r.clients, 0) }
 		return func(outcome *result) error {
 			err := a.repeat(r.clients, outcome, func(worker, number int) error { return a.client(worker).do(next(r.fixture, first+number)) })
 			first += outcome.Operations
@@ -168,7 +175,7 @@ func (a *api) repeat(workers int, outcome *result, send func(worker, number int)
 	var numbers atomic.Int64
 	end := time.Now().Add(a.time)
 	err := each(workers, workers, func(worker int) error {
-		for sent := time.Now(); sent.Before(end); sent = time.Now() {
+		for sent, isFirst := time.Now(), true; isFirst || sent.Before(end); sent, isFirst = time.Now(), false {
 			if err := send(worker, int(numbers.Add(1))-1); err != nil {
 				return err
 			}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -32,6 +33,14 @@ type watcher struct {
 	body    io.ReadCloser
 	events  atomic.Int64
 	resumes atomic.Int64
+	// reads estimates the server's deliveries.
+	reads atomic.Int64
+	last  atomic.Pointer[[]byte]
+}
+
+func (w *watcher) Read(buffer []byte) (int, error) {
+	defer w.reads.Add(1)
+	return w.body.Read(buffer)
 }
 
 func (w *watcher) open(ctx context.Context, from string) error {
@@ -46,12 +55,13 @@ func (w *watcher) open(ctx context.Context, from string) error {
 func (w *watcher) run(ctx context.Context, handle func(event []byte)) {
 	for {
 		var last []byte
-		for reader := bufio.NewReaderSize(w.body, 32<<10); ; {
+		for reader := bufio.NewReaderSize(w, 32<<10); ; {
 			event, err := w.next(reader)
 			if err != nil {
 				break
 			}
 			last = event
+			w.last.Store(&event)
 			handle(event)
 			w.events.Add(1)
 		}
@@ -75,7 +85,7 @@ func (w *watcher) run(ctx context.Context, handle func(event []byte)) {
 }
 
 func (w *watcher) next(reader *bufio.Reader) ([]byte, error) {
-	if w.accept == protobuf {
+	if strings.HasPrefix(w.accept, protobuf) {
 		return readFrame(reader)
 	}
 	return reader.ReadBytes('\n')
@@ -88,7 +98,7 @@ func protobufObject(event []byte) []byte {
 }
 
 func versionOf(raw []byte, contentType string) (version string, err error) {
-	if contentType == protobuf {
+	if strings.HasPrefix(contentType, protobuf) {
 		version = string(at(protobufObject(raw), 1, 6))
 	} else if decoded := (event{}); json.Unmarshal(raw, &decoded) == nil {
 		version = decoded.Object.Metadata.ResourceVersion
@@ -99,11 +109,11 @@ func versionOf(raw []byte, contentType string) (version string, err error) {
 	return version, err
 }
 
-func (a *api) currentVersion(f fixture) (string, error) {
+func (a *api) currentVersion(collection string) (string, error) {
 	var list struct {
 		Metadata struct{ ResourceVersion string }
 	}
-	body, err := a.client(0).once(context.Background(), request{method: "GET", path: f.collection() + "?limit=1"})
+	body, err := a.client(0).once(context.Background(), request{method: "GET", path: collection + "?limit=1"})
 	if err == nil {
 		err = json.Unmarshal(body, &list)
 	}
@@ -134,7 +144,7 @@ func watches(suffix string, writers int, accept string) func(*api, row, *result)
 	return func(a *api, r row, _ *result) (step, error) {
 		// A controller that is still filling the new namespace would add events.
 		time.Sleep(time.Second)
-		from, err := a.currentVersion(r.fixture)
+		from, err := a.currentVersion(r.fixture.collection())
 		if err != nil {
 			return nil, err
 		}
@@ -154,6 +164,10 @@ func watches(suffix string, writers int, accept string) func(*api, row, *result)
 					timed.add(latency)
 				}
 			})
+		}
+		a.sample = func() (replay, error) {
+			write, err := a.replayOf(patchObject(r.fixture, 0), writers, 0)
+			return write.withEvents(watchers), err
 		}
 		return func(outcome *result) error {
 			var writes result
@@ -177,6 +191,9 @@ func watches(suffix string, writers int, accept string) func(*api, row, *result)
 
 // watchStart starts all watchers at once on existing objects, and then changes one. Its latency is that of the new event.
 func watchStart(a *api, r row, _ *result) (step, error) {
+	a.sample = func() (replay, error) {
+		return a.replayOf(request{method: "GET", path: r.fixture.collection() + "?watch=true", accept: protobuf}, r.clients, r.fixture.total())
+	}
 	return func(outcome *result) error {
 		var timed latencies
 		var synced atomic.Int64
@@ -220,7 +237,7 @@ func bindings(a *api, r row, _ *result) (step, error) {
 	if err := each(nodes, workers, func(number int) error { return addNode(a.client(number), number) }); err != nil {
 		return nil, fmt.Errorf("failed to create the nodes: %w", err)
 	}
-	from, err := a.currentVersion(r.fixture)
+	from, err := a.currentVersion(r.fixture.collection())
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"os/exec"
@@ -100,6 +101,7 @@ type request struct {
 	method, path, contentType, body string
 	// accept defaults to JSON.
 	accept string
+	header http.Header
 }
 
 // open returns a successful response, whose body the caller closes.
@@ -115,6 +117,7 @@ func (c *client) open(ctx context.Context, r request) (*http.Response, error) {
 	if r.contentType != "" {
 		sent.Header.Set("Content-Type", r.contentType)
 	}
+	maps.Copy(sent.Header, r.header)
 	response, err := c.http.Do(sent)
 	if err != nil {
 		return nil, r.failed(0, err)

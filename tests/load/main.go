@@ -60,6 +60,15 @@ func main() {
 	rows := api{created: map[string]bool{}}
 	flag.DurationVar(&rows.time, "time", 5*time.Second, "length of a row's timed load")
 	flag.IntVar(&rows.shared, "connections", 0, "connections that a row's workers and watchers share; 0 gives each its own")
+	sweep := grid{api: &rows}
+	flag.StringVar(&sweep.filter, "cells", "", "regular expression that selects cells of the grid")
+	flag.Float64Var(&sweep.scale, "scale", 1, "factor for the size of the grid's collections")
+	flag.StringVar(&sweep.webhookAddress, "webhook", "127.0.0.1:0", "listen address of the grid's admission webhook")
+	var floorServers []server
+	flag.Func("floor", "kubeconfig of the server that returns prepared bytes", func(path string) (err error) {
+		floorServers, err = readServers([]string{path})
+		return err
+	})
 	flag.Parse()
 	servers, err := readServers(flag.Args())
 	if err == nil && min(shape.nodes, shape.replicas, shape.namespaces, shape.pods/max(shape.replicas, 1)) < 1 {
@@ -72,6 +81,10 @@ func main() {
 	steps := newLife(servers, shape).steps()
 	rows.servers = servers
 	rows.addSteps(steps)
+	sweep.addSteps(steps)
+	if floorServers != nil {
+		addFloor(steps, &rows, floorServers)
+	}
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		if err := json.NewEncoder(os.Stdout).Encode(run(lines.Text(), steps[lines.Text()])); err != nil {
 			os.Exit(1)
