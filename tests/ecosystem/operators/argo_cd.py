@@ -10,17 +10,17 @@ from ..service import MACHINE, Service, installed, resource
 
 _API = "argoproj.io/v1alpha1"
 _CLUSTERS = ("staging", "production")
+PROJECT = resource(_API, "AppProject", "default", sourceRepos=["*"], destinations=[{"server": "*", "namespace": "*"}])
 
 
 def run(service: Service) -> None:
     source = checkout("argo-cd")
-    objects = _in_namespace(*parse(service, (source / "manifests/core-install.yaml").read_text()))
     service.kubectl("create namespace argocd")
-    install(service, objects, _image(source), Image.of("library/redis", installed("redis")))
+    install(service, manifests(service), _image(source), Image.of("library/redis", installed("redis")))
     service.run("git", "init", "repository")
     _commit(service, "first")
     service.start("git", "git", "daemon", "--export-all", f"--listen={MACHINE}", f"--base-path={service.work}")
-    service.apply(*_in_namespace(resource(_API, "AppProject", "default", sourceRepos=["*"], destinations=[{"server": "*", "namespace": "*"}])))
+    service.apply(*in_namespace(PROJECT))
     for cluster in _CLUSTERS:
         _add_cluster(service, cluster)
     service.until("each cluster has its own ConfigMap", lambda: _is_deployed(service, "first"))
@@ -31,6 +31,21 @@ def run(service: Service) -> None:
     service.until("the deleted ConfigMap is back", lambda: _is_deployed(service, "second"))
 
 
+def manifests(service: Service) -> list[Any]:
+    return in_namespace(*parse(service, (checkout("argo-cd") / "manifests/core-install.yaml").read_text()))
+
+
+def application(name: str, repository: str, cluster: str) -> Any:
+    """Returns an Application that syncs the repository's folder `name`."""
+    spec = {
+        "project": "default",
+        "source": {"repoURL": repository, "path": name},
+        "destination": {"name": cluster, "namespace": "default"},
+        "syncPolicy": {"automated": {"prune": True, "selfHeal": True}},
+    }
+    return in_namespace(resource(_API, "Application", name, **spec))[0]
+
+
 def _image(source: Path) -> Image:
     files: dict[str, Path | str] = {"/usr/local/bin/argocd": installed("argocd"), "/usr/local/bin/gpg-wrapper.sh": source / "hack/gpg-wrapper.sh"}
     files |= {f"/usr/local/bin/argocd-{part}": "argocd" for part in ("application-controller", "applicationset-controller", "repo-server")}
@@ -38,21 +53,15 @@ def _image(source: Path) -> Image:
     return Image("argoproj/argocd", files, user="999")
 
 
-def _in_namespace(*objects: Any) -> list[Any]:
+def in_namespace(*objects: Any) -> list[Any]:
     return [one | {"metadata": one["metadata"] | {"namespace": "argocd"}} for one in objects]
 
 
 def _add_cluster(service: Service, cluster: str) -> None:
     service.create_cluster(cluster, "--by-path")
     secret = service.run(installed("argocd"), "admin", "cluster", "generate-spec", cluster, f"--kubeconfig={cluster}.kubeconfig", "--output=json")
-    spec = {
-        "project": "default",
-        "source": {"repoURL": f"git://{MACHINE}/repository", "path": cluster},
-        "destination": {"name": cluster, "namespace": "default"},
-        "syncPolicy": {"automated": {"prune": True, "selfHeal": True}},
-    }
     service.kubectl("create --namespace=argocd --filename=-", stdin=secret)
-    service.apply(*_in_namespace(resource(_API, "Application", cluster, **spec)))
+    service.apply(application(cluster, f"git://{MACHINE}/repository", cluster))
 
 
 def _commit(service: Service, revision: str) -> None:
@@ -61,8 +70,12 @@ def _commit(service: Service, revision: str) -> None:
         folder.mkdir(exist_ok=True)
         metadata = {"name": f"{cluster}-{revision}", "labels": {"from": "git"}}
         (folder / "map.json").write_text(json.dumps({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata}))
+    commit_all(service, revision)
+
+
+def commit_all(service: Service, message: str) -> None:
     service.run("git", "-C", "repository", "add", ".")
-    service.run("git", "-C", "repository", "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "--message", revision)
+    service.run("git", "-C", "repository", "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "--message", message)
 
 
 def _is_deployed(service: Service, revision: str) -> bool:
