@@ -13,6 +13,7 @@ pub struct Figure {
     unit: String,
     target: Option<&'static str>,
     peer: Option<(String, f64)>,
+    floor: Option<f64>,
     /// Whether less is better.
     is_cost: bool,
     note: Option<String>,
@@ -20,7 +21,7 @@ pub struct Figure {
 
 impl Figure {
     pub fn new(name: impl Into<String>, value: f64, unit: &str) -> Self {
-        Self { name: name.into(), value, unit: unit.to_owned(), target: None, peer: None, is_cost: false, note: None }
+        Self { name: name.into(), value, unit: unit.to_owned(), target: None, peer: None, floor: None, is_cost: false, note: None }
     }
 
     /// In milliseconds.
@@ -35,6 +36,11 @@ impl Figure {
 
     pub fn peer(self, name: impl Into<String>, value: f64) -> Self {
         Self { peer: Some((name.into(), value)), ..self }
+    }
+
+    /// The same reading of a server that only returns prepared bytes.
+    pub fn floor(self, floor: Option<f64>) -> Self {
+        Self { floor, ..self }
     }
 
     /// Names the environment variable that would give the figure its peer.
@@ -66,6 +72,10 @@ impl Figure {
             if self.is_cost {
                 line["times_less"] = json!(rounded(value / self.value));
             }
+        }
+        if let Some(floor) = self.floor {
+            line["floor"] = json!(rounded(floor));
+            line["times_floor"] = json!(rounded(self.value / floor));
         }
         if let Some(note) = self.note {
             line["note"] = json!(note);

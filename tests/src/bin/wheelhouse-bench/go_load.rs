@@ -53,8 +53,14 @@ impl GoLoad {
     pub fn start(kubeconfigs: &[PathBuf], flags: &[String]) -> Result<Self> {
         let program = peers::path(PROGRAM).with_context(|| format!("{PROGRAM} is not set; run this through make bench"))?;
         let mut command = Command::new(&program);
-        command.args(flags).args(kubeconfigs).stdin(Stdio::piped()).stdout(Stdio::piped());
-        let mut child = command.spawn().with_context(|| format!("failed to start {}", program.display()))?;
+        command.args(flags).args(kubeconfigs);
+        Self::spawn(command)
+    }
+
+    /// Starts any program that reads and reports steps as the Go client does.
+    pub fn spawn(mut command: Command) -> Result<Self> {
+        command.stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut child = command.spawn().with_context(|| format!("failed to start {}", command.get_program().display()))?;
         let output = BufReader::new(child.stdout.take().expect("it is piped"));
         Ok(Self { child, output })
     }
@@ -69,6 +75,12 @@ impl GoLoad {
             bail!("step {name} failed: {error}{}", step.flaw().map(|flaw| format!("; {flaw}")).unwrap_or_default());
         }
         Ok(step)
+    }
+
+    /// Closes the program's input, and waits until it has stopped its own processes.
+    pub fn finish(mut self) -> Result<()> {
+        self.child.wait()?;
+        Ok(())
     }
 
     /// Also fails if a request failed.

@@ -4,6 +4,7 @@
 //! ```text
 //!   clusters   a service of its own: making clusters, memory and processor time while they idle
 //!   api        a service of its own: one cluster beside Kubernetes, row by row; then its leader's host killed and stopped
+//!   grid       a service of its own: every sort of request beside Kubernetes and the floor, worst first
 //!   life       a service for each run: nodes join, pods start, roll and are deleted, up to 5,000 nodes and 150,000 pods
 //!   elections  a service of its own, twice: leader changes and a neighbour's writes while tenants apply large definitions
 //!   endpoint   three machines behind keepalived and HAProxy: the gap in writes when one restarts, is cut off or dies
@@ -37,7 +38,9 @@ mod elections;
 mod endpoint;
 mod faults;
 mod figure;
+mod floor;
 mod go_load;
+mod grid;
 mod hollow;
 mod identity;
 mod idle;
@@ -63,9 +66,10 @@ use tokio::runtime::Runtime;
 
 type Part = fn(&Runtime) -> Result<()>;
 
-const PARTS: [(&str, Part); 17] = [
+const PARTS: [(&str, Part); 18] = [
     ("clusters", clusters::run),
     ("api", api::run),
+    ("grid", grid::run),
     ("life", life::run),
     ("elections", elections::run),
     ("endpoint", endpoint::run),
@@ -84,12 +88,20 @@ const PARTS: [(&str, Part); 17] = [
 ];
 
 /// Each would take a plain `make bench` past half an hour.
-const ONLY_BY_NAME: [&str; 3] = ["backup", "life", "visibility"];
+const ONLY_BY_NAME: [&str; 4] = ["backup", "grid", "life", "visibility"];
 
 fn main() -> ExitCode {
     // A thousand nodes are a thousand connections, here and in the servers, which get their limits from this process.
     wheelhouse_tests::open_files::raise_limit();
     let mut chosen: Vec<String> = std::env::args().skip(1).collect();
+    let runtime = Runtime::new().expect("a process that just started can start threads");
+    if let [flag, address, files] = chosen.as_slice()
+        && flag == floor::SERVE_FLAG
+        && let Err(error) = runtime.block_on(floor::server::serve(address, files.as_ref()))
+    {
+        eprintln!("floor: {error:#}");
+        return ExitCode::FAILURE;
+    }
     let requires_peers = chosen.extract_if(.., |argument| argument == "--require-peers").count() > 0;
     if let Some(unknown) = chosen.iter().find(|wanted| PARTS.iter().all(|(name, _)| name != wanted)) {
         eprintln!("unknown part {unknown:?}\nusage: wheelhouse-bench [--require-peers] [{}]...", PARTS.map(|(name, _)| name).join("|"));
@@ -103,7 +115,6 @@ fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     }
-    let runtime = Runtime::new().expect("a process that just started can start threads");
     let mut code = ExitCode::SUCCESS;
     for (name, part) in parts {
         // The other parts do not depend on this one.

@@ -11,6 +11,8 @@ const KUBE_APISERVER: &str = "WHEELHOUSE_KUBE_APISERVER";
 /// Defaults to the `kube-scheduler` next to `kube-apiserver`.
 pub const KUBE_SCHEDULER: &str = "WHEELHOUSE_KUBE_SCHEDULER";
 pub const STOCK_NODE: &str = "WHEELHOUSE_STOCK_NODE";
+/// The checkouts of `make ecosystem`.
+pub const OPERATORS: &str = "WHEELHOUSE_OPERATORS";
 
 /// kube-apiserver needs correct progress notifications to serve consistent lists from its cache. Releases before 3.6 have them only in late
 /// patches, and are slower.
@@ -61,6 +63,7 @@ impl Kubernetes {
 pub fn require(part: &str) -> Result<()> {
     let variable = match part {
         "api" | "life" => return require_kubernetes(),
+        "grid" => require_kubernetes().map(|()| OPERATORS)?,
         "store" => ETCD,
         "nodes" => STOCK_NODE,
         _ => return Ok(()),

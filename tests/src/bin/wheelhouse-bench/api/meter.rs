@@ -41,7 +41,7 @@ impl Meter {
     }
 
     /// Waits until the servers are idle, and returns their CPU time.
-    fn settle(&self) -> Result<Duration> {
+    pub fn settle(&self) -> Result<Duration> {
         let started = Instant::now();
         let mut before = self.cpu()?;
         loop {
@@ -59,7 +59,7 @@ impl Meter {
         }
     }
 
-    fn cpu(&self) -> Result<Duration> {
+    pub fn cpu(&self) -> Result<Duration> {
         self.processes.iter().map(|process| process.cpu().context("a server has exited")).sum()
     }
 }

@@ -8,7 +8,7 @@
 //! Both sides run throughout, and the side that goes first alternates. A row creates its objects, waits until the servers are idle, runs its load,
 //! and waits again, so the CPU time includes deferred work. A failed request or a lost event makes the row invalid and the part fail.
 
-mod meter;
+pub mod meter;
 mod report;
 pub mod rows;
 mod settings;
@@ -16,7 +16,7 @@ mod side;
 
 use anyhow::{Context, Result, ensure};
 use tokio::runtime::Runtime;
-use wheelhouse_tests::Service;
+use wheelhouse_tests::{Options, Service};
 
 use self::report::{Outcome, Report};
 use self::rows::{Load, Row};
@@ -24,6 +24,7 @@ use self::settings::Settings;
 use self::side::Side;
 use crate::account::{Account, Operator};
 use crate::faults;
+use crate::floor::Floor;
 use crate::go_load::GoLoad;
 use crate::peers::{self, Kubernetes};
 use crate::upstream::Upstream;
@@ -43,10 +44,11 @@ pub fn run(runtime: &Runtime) -> Result<()> {
 
 fn compare(runtime: &Runtime, settings: &Settings) -> Result<()> {
     let programs = Kubernetes::find()?;
-    let service = Service::start();
+    let floor = Floor::start()?;
+    let service = Service::start_with(Options { environment: vec![floor.route()], ..Options::default() });
     let account = Account::sign_up(&service, "bench")?;
     runtime.block_on(account.create_for_nodes(CLUSTER, POD_CIDR))?;
-    let mut ours = Side::wheelhouse(&service, account.kubectl(CLUSTER).path().to_owned(), settings)?;
+    let mut ours = Side::wheelhouse(&service, account.kubectl(CLUSTER).path().to_owned(), &floor, settings)?;
     let mut report = Report::new(&programs);
     let mut peer = match &programs {
         Ok(programs) => Some(Side::kubernetes(runtime.block_on(Upstream::start(programs)).context("failed to start Kubernetes")?, settings)?),
@@ -59,7 +61,8 @@ fn compare(runtime: &Runtime, settings: &Settings) -> Result<()> {
         // The peer goes first in the last row: after `pods`, our node controller would take CPU time from it.
         let is_peer_first = (settings.rows.len() - index) % 2 == 1;
         let (own, other) = both(row, &mut ours, peer, is_peer_first);
-        report.row(row, &own, other.as_ref(), lacks_scheduler.then_some(peers::KUBE_SCHEDULER));
+        let replayed = (own.is_ok() && row.load.has_floor()).then(|| ours.replay(row, floor.processes(&service)?));
+        report.row(row, &own, other.as_ref(), replayed.as_ref(), lacks_scheduler.then_some(peers::KUBE_SCHEDULER));
     }
     report.memory(ours.memory_after_load(), peer.as_ref().map(Side::memory_after_load));
     let invalid = report.finish();

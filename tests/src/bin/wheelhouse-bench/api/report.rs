@@ -26,8 +26,8 @@ impl<'a> Report<'a> {
     }
 
     /// `missing` names the variable that this row alone needs for its peer.
-    pub fn row(&mut self, row: &Row, ours: &Outcome, peer: Option<&Outcome>, missing: Option<&'static str>) {
-        let failures = [("Wheelhouse", Some(ours)), ("Kubernetes", peer)].into_iter();
+    pub fn row(&mut self, row: &Row, ours: &Outcome, peer: Option<&Outcome>, floor: Option<&Outcome>, missing: Option<&'static str>) {
+        let failures = [("Wheelhouse", Some(ours)), ("Kubernetes", peer), ("the floor", floor)].into_iter();
         let failures: Vec<_> = failures.filter_map(|(side, outcome)| Some(format!("{side}: {:#}", outcome?.as_ref().err()?))).collect();
         let (Ok(ours), true) = (ours, failures.is_empty()) else {
             let reason = failures.join("; ");
@@ -47,7 +47,8 @@ impl<'a> Report<'a> {
         };
         let rate = compare(rate, &throughput);
         let cost = Figure::new(format!("cpu_per_{}", row.name), cpu(ours), row.load.cpu_unit()).target("<= 0.1x upstream").cost();
-        let cost = compare(cost, &cpu);
+        let floor = floor.and_then(|outcome| outcome.as_ref().ok()).map(cpu);
+        let cost = compare(cost.floor(floor), &cpu);
         let at_equal_speed = |reading: &Reading| cpu(reading) * ours.reference.div_duration_f64(reading.reference);
         compare(Figure::new(format!("cpu_per_{}_at_equal_speed", row.name), cpu(ours), row.load.cpu_unit()).cost(), &at_equal_speed);
         let [p50, p99] = [50, 99].map(|percent| {
@@ -59,7 +60,7 @@ impl<'a> Report<'a> {
         }
         let saved = peer.map_or_else(String::new, |peer| format!("{:.1}x", cpu(peer) / cpu(ours)));
         let unit = if ours.work.bytes > 0 { " MB" } else { "" };
-        self.table.push(format!("| {} | {rate}{unit} | {p50} | {p99} | {cost} | {saved} |", row.name));
+        self.table.push(format!("| {} | {rate}{unit} | {p50} | {p99} | {cost} | {saved} | {} |", row.name, floor.map(short).unwrap_or_default()));
     }
 
     pub fn memory(&mut self, ours: Memory, peer: Option<Memory>) {
@@ -80,7 +81,7 @@ impl<'a> Report<'a> {
         if let Some(flaw) = self.peer.as_ref().ok().and_then(Kubernetes::flaw) {
             eprintln!("warning: {flaw}");
         }
-        eprintln!("\n| Row | Per second | p50, ms | p99, ms | CPU per operation, us | Less CPU |\n|---|---|---|---|---|---|");
+        eprintln!("\n| Row | Per second | p50, ms | p99, ms | CPU per operation, us | Less CPU | Floor, us |\n|---|---|---|---|---|---|---|");
         eprintln!("{}", self.table.join("\n"));
         self.invalid
     }

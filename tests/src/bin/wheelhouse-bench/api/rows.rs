@@ -37,6 +37,11 @@ pub static ROWS: [Row; 13] = [
 ];
 
 impl Load {
+    /// Whether the client can repeat it against the floor.
+    pub fn has_floor(self) -> bool {
+        !matches!(self, Self::List | Self::Pods)
+    }
+
     /// The unit of the CPU figure.
     pub fn cpu_unit(self) -> &'static str {
         match self {

@@ -9,6 +9,7 @@ use wheelhouse_tests::{Process, Service};
 use super::meter::{Meter, Reading};
 use super::rows::{Load, Row};
 use super::settings::Settings;
+use crate::floor::Floor;
 use crate::go_load::GoLoad;
 use crate::upstream::Upstream;
 
@@ -24,16 +25,17 @@ enum Servers {
 }
 
 impl Side {
-    pub fn wheelhouse(service: &Service, kubeconfig: PathBuf, settings: &Settings) -> Result<Self> {
-        Self::new(&[kubeconfig], Servers::Wheelhouse(service.processes()), settings)
+    pub fn wheelhouse(service: &Service, kubeconfig: PathBuf, floor: &Floor, settings: &Settings) -> Result<Self> {
+        let flags = [settings.flags().as_slice(), &[floor.flag(service)?]].concat();
+        Self::new(&[kubeconfig], Servers::Wheelhouse(service.processes()), &flags)
     }
 
     pub fn kubernetes(upstream: Upstream, settings: &Settings) -> Result<Self> {
-        Self::new(&upstream.kubeconfigs(), Servers::Kubernetes(Box::new(upstream)), settings)
+        Self::new(&upstream.kubeconfigs(), Servers::Kubernetes(Box::new(upstream)), &settings.flags())
     }
 
-    fn new(kubeconfigs: &[PathBuf], servers: Servers, settings: &Settings) -> Result<Self> {
-        Ok(Self { load: GoLoad::start(kubeconfigs, &settings.flags())?, servers, memory: Memory::default() })
+    fn new(kubeconfigs: &[PathBuf], servers: Servers, flags: &[String]) -> Result<Self> {
+        Ok(Self { load: GoLoad::start(kubeconfigs, flags)?, servers, memory: Memory::default() })
     }
 
     pub fn run(&mut self, row: &Row) -> Result<Reading> {
@@ -45,6 +47,12 @@ impl Side {
             self.memory.pss += own.pss;
         }
         reading
+    }
+
+    /// Repeats the traffic of the row that has just run against the floor, which has these processes.
+    pub fn replay(&mut self, row: &Row, processes: Vec<Process>) -> Result<Reading> {
+        self.load.flawless_step("prepare floor")?;
+        Meter { label: format!("{} on the floor", row.name), processes }.measure(|| self.load.flawless_step("floor"))
     }
 
     /// The servers' memory at the end of this side's last row.
