@@ -117,7 +117,7 @@ next-minor:
 bench: PROFILE = tuned
 bench: setup build
 	@tools/programs $(PROFILE)
-	cargo build --profile $(PROFILE) --locked -p wheelhouse-bench
+	tools/cargo-build $(PROFILE) -p wheelhouse-bench
 	$(ROCKSDB) PROFILE=$(PROFILE) WHEELHOUSE_BIN="$(CARGO_TARGET_DIR)/$(PROFILE)" tools/bench $(ARGS)
 
 .PHONY: instructions
