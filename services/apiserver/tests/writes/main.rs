@@ -15,6 +15,7 @@ mod deletes;
 mod etcd_snapshot;
 mod large_objects;
 mod legacy_tokens;
+mod loopback_webhook;
 mod memory_budget;
 mod metadata;
 mod metrics;
