@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"time"
@@ -48,7 +49,7 @@ func (c *client) exchange(r request, events int) (exchange, error) {
 		}
 	}
 	if err != nil {
-		return exchange{}, r.failed(0, err)
+		return exchange{}, r.failed(0, fmt.Errorf("%w after %.300s", err, body.Bytes()))
 	}
 	return exchange{r, response.Header, wire.Bytes(), body.Bytes()}, nil
 }

@@ -75,10 +75,9 @@ const (
 	encodings = "json protobuf"
 	views     = encodings + " table metadata"
 
-	newLabel  = `{"metadata":{"labels":{"turn":"{turn}"}}}`
-	applyTo   = "PATCH {name}?fieldManager=gitops&force=true"
-	watchList = "GET ?watch=true&sendInitialEvents=true&allowWatchBookmarks=true&resourceVersionMatch=NotOlderThan"
-	reviews   = "POST /apis/authorization.k8s.io/v1/"
+	newLabel = `{"metadata":{"labels":{"turn":"{turn}"}}}`
+	applyTo  = "PATCH {name}?fieldManager=gitops&force=true"
+	reviews  = "POST /apis/authorization.k8s.io/v1/"
 )
 
 // The cells with admission are last, because their configurations stay.
@@ -100,7 +99,8 @@ var table = []cell{
 	{verb: "list_field", kinds: "pod", forms: encodings, request: "GET ?fieldSelector=spec.schedulerName%3D{team}", want: "{name}", objects: oneTeam},
 	{verb: "list_field", kinds: "custom", request: "GET ?fieldSelector=spec.template.spec.schedulerName%3D{team}", want: "{name}", objects: oneTeam},
 	{verb: "list_name", kinds: "pod custom", request: "GET ?fieldSelector=metadata.name%3D{name}", want: "{name}"},
-	{verb: "watch_list", kinds: "pod custom", forms: encodings + " metadata", request: watchList, want: "initial-events-end", objects: allObjects},
+	// On an old etcd, kube-apiserver refuses sendInitialEvents, and times out without a version.
+	{verb: "watch_start", kinds: "pod custom", forms: encodings + " metadata", request: "GET ?watch=true&resourceVersion=0", want: "ADDED", objects: allObjects},
 
 	{verb: "discovery", forms: "json aggregated", request: "GET /apis", want: "example.com", objects: uncounted},
 	{verb: "discovery_core", request: "GET /api/v1", want: "pods/status", objects: uncounted},

@@ -189,9 +189,8 @@ func (l *cellLoad) update(c *client, r request, object, turn int) (_ []exchange,
 
 func (l *cellLoad) pages(c *client, r request) (all []exchange, _ error) {
 	events := 0
-	if l.request == watchList {
-		// A bookmark follows the objects.
-		events = l.size() + 1
+	if strings.Contains(r.path, "watch=true") {
+		events = l.size()
 	}
 	for first := r.path; ; {
 		e, err := c.exchange(r, events)
@@ -223,7 +222,8 @@ func (l *cellLoad) check(exchanges []exchange, want string) error {
 	objects := 0
 	mediaType, _, _ := strings.Cut(l.form.accept, ";")
 	for _, e := range exchanges {
-		if got := e.header.Get("Content-Type"); !strings.HasPrefix(got, mediaType) {
+		// kube-apiserver sends the index of OpenAPI documents as text/plain.
+		if got := e.header.Get("Content-Type"); !strings.HasPrefix(got, mediaType) && e.request.path != "/openapi/v3" {
 			return fmt.Errorf("the response is %s instead of %s", got, mediaType)
 		}
 		for _, wanted := range []string{want, l.form.want} {
@@ -257,7 +257,8 @@ func (l *cellLoad) startWatchers() error {
 		}
 		go w.run(ctx, func(event []byte) {
 			for _, wanted := range []string{"MODIFIED", marker, events.want} {
-				if !bytes.Contains(event, []byte(wanted)) {
+				// The deletions of step `clean` can overtake the end of the watch.
+				if ctx.Err() == nil && !bytes.Contains(event, []byte(wanted)) {
 					failures.add(fmt.Errorf("an event lacks %q: %.100q", wanted, event))
 				}
 			}
