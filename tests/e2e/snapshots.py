@@ -27,6 +27,9 @@ def install(checkout: Path) -> None:
     kubectl("create", f"--filename={manifests}/rbac-snapshot-controller.yaml")
     deployment = json.loads(kubectl("create", f"--filename={manifests}/setup-snapshot-controller.yaml", "--dry-run=client", "--output=json"))
     kubectl("create", "--filename=-", stdin=json.dumps(adapted(deployment)))
+    # Kubernetes 1.35 does not serve these policies.
+    if "mutatingadmissionpolicies" in kubectl("api-resources", "--output=name"):
+        kubectl("create", f"--filename={Path(__file__).with_name('loaded-snapshotter.yaml')}")
     kubectl("rollout", "status", f"deployment/{NAME}", "--namespace=kube-system", "--timeout=5m")
 
 
