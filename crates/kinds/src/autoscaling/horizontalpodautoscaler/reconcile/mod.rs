@@ -213,7 +213,11 @@ impl Sync<'_> {
             Decision { replicas: least, reason: "Current number of replicas below Spec.MinReplicas".into() }
         } else {
             let (wanted, metric) = self.by_metrics(target, view, cx, plan)?;
-            let reason = if wanted < current { "All metrics below target".to_owned() } else { format!("{metric} above target") };
+            let reason = match wanted.cmp(&current) {
+                std::cmp::Ordering::Less => "All metrics below target".to_owned(),
+                std::cmp::Ordering::Equal => String::new(),
+                std::cmp::Ordering::Greater => format!("{metric} above target"),
+            };
             match limits::apply(self, current, wanted, &mut memory.history) {
                 // Up from zero after `minReplicas` was raised, whatever the metrics and the rate limits say.
                 replicas if current < least && wanted.min(replicas) < least => {

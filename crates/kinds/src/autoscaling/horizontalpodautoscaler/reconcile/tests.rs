@@ -118,6 +118,14 @@ fn usage_above_the_target_grows_the_workload() {
 }
 
 #[test]
+fn a_return_to_a_recent_size_blames_no_metric() {
+    let mut run = Run::new(3, json!({}));
+    run.decide(&[500; 3]);
+    run.size(2);
+    assert_eq!(run.decide(&[500; 3]).events[0].message, "New size: 3; reason: ");
+}
+
+#[test]
 fn what_is_near_the_target_changes_nothing() {
     let plan = Run::new(2, json!({})).decide(&[540, 540]);
     assert_eq!((size(&plan), reason(&plan, "AbleToScale").as_str()), (None, "True ReadyForNewScale"));
