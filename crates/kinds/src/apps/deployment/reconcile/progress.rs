@@ -48,14 +48,7 @@ fn counts(rollout: &Rollout<'_>) -> Counts {
 /// Every wanted pod is of the new template and available, and no other is left.
 pub fn is_complete(rollout: &Rollout<'_>) -> bool {
     let counts = counts(rollout);
-    counts.updated == rollout.replicas && counts.total == rollout.replicas && counts.available == rollout.replicas && observed(rollout)
-}
-
-fn observed(rollout: &Rollout<'_>) -> bool {
-    rollout.all().all(|set| {
-        let seen = set.status.as_ref().and_then(|status| status.observed_generation).unwrap_or(0);
-        seen >= set.metadata.generation.unwrap_or(0)
-    })
+    counts.updated == rollout.replicas && counts.total == rollout.replicas && counts.available == rollout.replicas
 }
 
 /// Writes the status if it changes, and asks to be called again when the progress deadline may pass.

@@ -361,3 +361,16 @@ fn a_pause_keeps_a_timeout_and_takes_over_no_failure() {
     assert_eq!(reasons_after(json!({"paused": true})), ["ProgressDeadlineExceeded", "MinimumReplicasAvailable"]);
     assert_eq!(reasons_after(json!({"paused": false, "progressDeadlineSeconds": i32::MAX})), ["MinimumReplicasAvailable", "FailedCreate"]);
 }
+
+#[test]
+fn an_empty_rollout_completes_without_the_status_of_its_set() {
+    let mut play = Play::new(0, json!({"type": "Recreate"}));
+    for _ in 0..5 {
+        play.step();
+        for set in play.sets.values_mut() {
+            set["metadata"]["generation"] = json!(1);
+        }
+    }
+    let conditions = play.deployment["status"]["conditions"].as_array().unwrap();
+    assert!(conditions.iter().any(|condition| condition["reason"] == "NewReplicaSetAvailable"), "{conditions:?}");
+}
