@@ -15,8 +15,10 @@ const WINDOW: Duration = Duration::from_millis(80);
 const QUIET: Duration = Duration::from_millis(20);
 /// Ends a load that mostly waits, and the wait for servers that stay busy.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// The resolution of the kernel's counters. No load counts as less.
+/// The resolution of the kernel's counters.
 const TICK: Duration = Duration::from_millis(10);
+/// The idle rate varies by about this share, so a smaller remainder is not a reading.
+const IDLE_ERROR: f64 = 0.25;
 
 pub struct Gauge {
     meter: Meter,
@@ -81,7 +83,10 @@ impl Gauge {
     pub fn cost(&self, start: Mark, operations: u64) -> Result<f64> {
         ensure!(operations > 0, "no request completed on {}", self.meter.label);
         self.settle()?;
-        Ok(self.used_since(start)?.max(TICK).as_secs_f64() * 1e6 / operations as f64)
+        let used = self.used_since(start)?;
+        let noise = start.at.elapsed().mul_f64(self.idle * IDLE_ERROR).max(TICK);
+        ensure!(used >= noise, "the load used too little CPU time to tell it from idling; raise the scale, or use a quieter machine");
+        Ok(used.as_secs_f64() * 1e6 / operations as f64)
     }
 
     fn used_in(&self, window: Duration) -> Result<Duration> {

@@ -1,8 +1,6 @@
 //! Part `grid`: the CPU time of each sort of request, on Wheelhouse, Kubernetes and the floor.
 //!
-//! The servers are those of part `api`, and `tests/load/grid_cells.go` lists the cells. Wheelhouse
-//! goes first, and its reading ends after Kubernetes' turn, because it writes its audit log and its
-//! archive some time after the requests.
+//! The servers are those of part `api`, and `tests/load/grid_cells.go` lists the cells.
 
 mod gauge;
 mod report;
@@ -15,7 +13,7 @@ use anyhow::{Context, Result, ensure};
 use tokio::runtime::Runtime;
 use wheelhouse_tests::{Options, Process, Service, free_port};
 
-use self::gauge::{Gauge, Mark};
+use self::gauge::Gauge;
 use self::report::Costs;
 use crate::account::Account;
 use crate::floor::Floor;
@@ -100,13 +98,8 @@ impl Grid {
     }
 
     fn measure(&mut self, cell: &str) -> Result<Costs> {
-        let (start, operations) = self.ours.run(cell, OUR_CPU.mul_f64(self.scale)).context("Wheelhouse")?;
-        let peer = self.peer.as_mut().map(|peer| {
-            let (start, operations) = peer.run(cell, PEER_CPU.mul_f64(self.scale))?;
-            peer.gauge.cost(start, operations)
-        });
-        let peer = peer.transpose().context("Kubernetes")?;
-        let ours = self.ours.gauge.cost(start, operations)?;
+        let ours = self.ours.run(cell, OUR_CPU.mul_f64(self.scale)).context("Wheelhouse")?;
+        let peer = self.peer.as_mut().map(|peer| peer.run(cell, PEER_CPU.mul_f64(self.scale))).transpose().context("Kubernetes")?;
         Ok(Costs { ours, peer, floor: Some(self.replay().context("the floor")?) })
     }
 
@@ -134,12 +127,12 @@ impl Side {
         Ok(Self { load, gauge: Gauge::calibrate(name, processes)?, kubeconfig: kubeconfigs[0].clone(), cells })
     }
 
-    /// Returns the start of the load, and its operations.
-    fn run(&mut self, cell: &str, cpu: Duration) -> Result<(Mark, u64)> {
+    /// The cost of one operation of a cell.
+    fn run(&mut self, cell: &str, cpu: Duration) -> Result<f64> {
         self.load.flawless_step(&format!("prepare {cell}"))?;
         self.gauge.spend(cpu, &mut self.load, "stock")?;
         let start = self.gauge.settle()?;
-        Ok((start, self.gauge.spend(cpu, &mut self.load, "cell")?))
+        self.gauge.cost(start, self.gauge.spend(cpu, &mut self.load, "cell")?)
     }
 
     /// The cost of one application that Argo CD syncs.
