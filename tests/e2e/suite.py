@@ -46,4 +46,6 @@ class Suite:
 
 def focus(names: list[str]) -> str:
     """A regular expression for exactly these tests. Ginkgo matches it against the suite's title, a space and the name."""
-    return f"^Kubernetes e2e suite ({'|'.join(re.escape(name) for name in names)})$"
+    # A container without a text leaves two spaces in the name, but one in what Ginkgo matches.
+    patterns = ("  ?".join(map(re.escape, name.split("  "))) for name in names)
+    return f"^Kubernetes e2e suite ({'|'.join(patterns)})$"

@@ -39,6 +39,10 @@ class Selecting(unittest.TestCase):
         self.assertTrue(re.search(focus, "Kubernetes e2e suite [a] *not* (b)"))
         self.assertFalse(re.search(focus, "Kubernetes e2e suite [a] *not* (b) [Slow]"))
 
+    def test_focus_finds_a_test_in_a_container_without_a_text(self) -> None:
+        name = results.name_of({"ContainerHierarchyTexts": ["[a:  b]", ""], "LeafNodeText": "c"})
+        self.assertRegex("Kubernetes e2e suite [a:  b] c", suite.focus([name]))
+
     def test_shards_cover_each_test_once(self):
         names = [f"test {number}" for number in range(50)]
         self.assertCountEqual([name for index in range(3) for name in schedule.shard(names, index, 3)], names)
