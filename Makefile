@@ -26,7 +26,7 @@ help:
 	@echo "make bench [ARGS=PART] [PROFILE=release]  figures of the tuned programs, one JSON line each"
 	@echo "make instructions [ARGS=record]  compare the instructions of single requests with the recorded counts, or record them"
 	@echo "make aws-model  boot the AWS modules' hosts against a model of AWS"
-	@echo "make vm-test  a node in QEMU with cgroup v2, swap, huge pages and systemd, and node groups on libvirt; ARGS=--help lists the options"
+	@echo "make vm-test  a node in QEMU with cgroup v2, systemd, containerd 2, AppArmor, NFS and firewalls, and node groups on libvirt; ARGS=--help lists the options"
 	@echo "make soak [ARGS=PART]  1,000 simulated seeds, power cuts, the model test, kill -9 and churn: several hours; tools/soak lists the parts"
 	@echo "make fuzz [ARGS=TARGET]  fuzz each parser and each shortcut for a minute; ARGS=--list names the targets"
 	@echo "make conformance  Kubernetes' conformance suite, from the e2e.test that E2E_TEST names"

@@ -1,1 +1,1 @@
-"""Tests of a node in QEMU, for what needs cgroup v2, swap, huge pages or systemd. Run them with `make vm-test`."""
+"""Tests of a node in QEMU, for what needs cgroup v2, swap, huge pages, systemd, AppArmor, NFS or a firewall. Run them with `make vm-test`."""

@@ -3,8 +3,9 @@
 import json
 import re
 
+from . import firewalls, nfs
 from .guest import HUGE_PAGES, until
-from .node import IDLE, IMAGE, Node, create, ended, holds, output, running, wait
+from .node import IDLE, IMAGE, Node, create, ended, event, execute, holds, output, running, wait
 
 MEBIBYTE = 1 << 20
 
@@ -111,6 +112,19 @@ def image_volumes_and_strict_groups_work(node: Node) -> None:
     assert user == {"uid": 1, "gid": 2, "supplementalGroups": [2, 3]}, user
 
 
+def apparmor_confines_pods(node: Node) -> None:
+    create("confined", securityContext={"appArmorProfile": {"type": "Localhost", "localhostProfile": "no-tmp"}})
+    event("confined", "no-tmp")
+    node.guest.run("echo 'profile no-tmp flags=(attach_disconnected) { file, signal, deny /tmp/** w, }' | apparmor_parser --replace")
+    create("default")
+    create("unconfined", securityContext={"appArmorProfile": {"type": "Unconfined"}})
+    expected = {"confined": "no-tmp (enforce)\ndenied", "default": "cri-containerd.apparmor.d (enforce)", "unconfined": "unconfined"}
+    for name, wanted in expected.items():
+        running(name)
+        seen = execute(name, "cat /proc/1/attr/current; touch /tmp/file || echo denied")
+        assert seen == wanted, (name, seen)
+
+
 def reboot_stops_pods_gracefully(node: Node) -> None:
     volumes = [{"name": "data", "hostPath": {"path": "/srv"}}]
     lifecycle = {"preStop": {"exec": {"command": ["sh", "-c", "sleep 2; touch /data/stopped"]}}}
@@ -129,8 +143,10 @@ def reboot_stops_pods_gracefully(node: Node) -> None:
     wait("node/vm", "is ready", lambda status: holds(status, "Ready"))
 
 
-def leaving_removes_all_cgroups(node: Node) -> None:
-    node.guest.run("systemctl disable wheelhouse-node; wheelhouse-node leave; systemctl stop wheelhouse-node")
+def leaving_removes_all_cgroups_and_mounts(node: Node) -> None:
+    with nfs.abandoned_export(node):
+        node.guest.run("systemctl disable --no-reload wheelhouse-node; wheelhouse-node leave --force; systemctl stop wheelhouse-node")
+        output("kubectl", "delete", "pods", "--all", "--force")
     assert node.guest.run("find /sys/fs/cgroup /run/systemd -name 'kubepods*'") == ""
 
 
@@ -145,4 +161,5 @@ FOR_EVERY_RUNTIME = [
     agent_logs_to_the_journal_and_restarts_below_its_pods,
 ]
 FOR_CONTAINERD_2 = [user_namespace_maps_root_and_its_volumes, recursive_read_only_covers_submounts, image_volumes_and_strict_groups_work]
-LAST = [reboot_stops_pods_gracefully, leaving_removes_all_cgroups]
+FOR_ONE_DRIVER = [apparmor_confines_pods, *nfs.CHECKS, *firewalls.CHECKS]
+LAST = [reboot_stops_pods_gracefully, leaving_removes_all_cgroups_and_mounts]

@@ -40,6 +40,16 @@ def cluster(work: Path, *flags: str) -> Iterator[str]:
             service.terminate()
 
 
+def kubeconfig_by_name(work: Path) -> Path:
+    """Resolves the cluster's name in this mount namespace, because e2e.test ignores `tls-server-name`."""
+    name = output("kubectl", "config", "view", "-o", "jsonpath={.clusters[0].cluster.tls-server-name}")
+    (work / "hosts").write_text(f"127.0.0.1 localhost\n{HOST_ADDRESS} {name}\n")
+    output("mount", "--bind", str(work / "hosts"), "/etc/hosts")
+    kubeconfig = work / ".kube/config"
+    kubeconfig.write_text(kubeconfig.read_text().replace(f"https://{HOST_ADDRESS}", f"https://{name}"))
+    return kubeconfig
+
+
 def wait(name: str, what: str, condition: Callable[[Object], object]) -> Object:
     """Waits until the status of an object satisfies the condition, and returns the status."""
     status: Object = {}
@@ -60,10 +70,23 @@ def holds(status: Object, kind: str) -> bool:
     return any(condition["type"] == kind and condition["status"] == "True" for condition in status.get("conditions", []))
 
 
+def apply(kind: str, name: str, **fields: object) -> None:
+    manifest = {"apiVersion": "v1", "kind": kind, "metadata": {"name": name}, **fields}
+    output("kubectl", "apply", "--validate=false", "-f", "-", stdin=json.dumps(manifest))
+
+
+def execute(pod: str, script: str) -> str:
+    return output("kubectl", "exec", pod, "--", "sh", "-ec", script)
+
+
+def event(pod: str, words: str) -> None:
+    until(f"pod {pod} has an event with {words!r}", lambda: words in output("kubectl", "get", "events", f"--field-selector=involvedObject.name={pod}"))
+
+
 def create(name: str, script: str = IDLE, spec: Object | None = None, **container: object) -> None:
     containers = [{"name": "main", "image": IMAGE, "command": ["sh", "-c", script], **container}]
     defaults = {"nodeName": "vm", "restartPolicy": "Never", "automountServiceAccountToken": False, "containers": containers}
-    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name}, "spec": defaults | (spec or {})}
+    pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "labels": {"name": name}}, "spec": defaults | (spec or {})}
     output("kubectl", "create", "--validate=false", "-f", "-", stdin=json.dumps(pod))
 
 
@@ -87,9 +110,10 @@ class Node:
         guest.run(f"""
             {join_command} --no-start {flags}
             mkdir -p /var/lib/wheelhouse-node/images
-            cp /mnt/demo.tar /var/lib/wheelhouse-node/images
+            cp /mnt/*.tar /var/lib/wheelhouse-node/images
             wheelhouse-node unit > /etc/systemd/system/wheelhouse-node.service
-            systemctl enable --now wheelhouse-node
+            systemctl enable --no-reload wheelhouse-node
+            systemctl start wheelhouse-node
         """)
         try:
             self.status = wait("node/vm", "is ready", lambda status: holds(status, "Ready"))
