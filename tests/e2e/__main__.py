@@ -51,7 +51,9 @@ def pattern(text: str) -> re.Pattern[str]:
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="make e2e ARGS=", description=__doc__)
-    parser.add_argument("--version", metavar="V", help="the cluster's Kubernetes version, which must be that of E2E_TEST (default: v1.36)")
+    cluster = parser.add_mutually_exclusive_group()
+    cluster.add_argument("--vm", action="store_true", help="run the tests of resizes and pod-level resources, on the node of `make vm-test`")
+    cluster.add_argument("--version", metavar="V", help="the cluster's Kubernetes version, which must be that of E2E_TEST (default: v1.36)")
     parser.add_argument("--conformance", action="store_true", help="run the conformance tests instead of the others")
     parser.add_argument("--focus", type=pattern, default=re.compile(""), metavar="REGEX", help="only the selected tests whose name matches")
     parser.add_argument("--only", choices=("parallel", "serial"), help="only the tests that share a cluster, or that need it alone")
@@ -85,7 +87,7 @@ def choose(names: list[str], selection: Selection, arguments: argparse.Namespace
     return schedule.shard(names, *arguments.shard)
 
 
-def start_cluster(names: list[str], version: str | None) -> None:
+def start_cluster(names: list[str], version: str | None, in_vm: bool) -> None:
     """Starts the cluster, and this program again inside it."""
     images = required("E2E_IMAGES", "a folder with archives of the suite's images")
     if os.geteuid() != 0:
@@ -99,8 +101,11 @@ def start_cluster(names: list[str], version: str | None) -> None:
     sandbox = [f"{os.environ['CARGO_TARGET_DIR']}/release/wheelhouse-sandbox", f"--machines={NODES}", "--own-namespaces", f"--images={images}"]
     if version:
         sandbox.append(f"--kubernetes-version={version}")
+    # vm-test clears the environment.
+    variables = [f"{name}={os.environ[name]}" for name in ("E2E_TEST", "REPORT_DIR") if name in os.environ]
+    launcher = ["tools/suites/vm-test", f"--archives={images}", "--", "env", *variables] if in_vm else ["tools/isolate", *sandbox, "--"]
     try:
-        ran = subprocess.run(["tools/isolate", *sandbox, "--", sys.executable, "-m", "e2e", *sys.argv[1:], f"--inside={chosen}"], check=False)
+        ran = subprocess.run([*launcher, sys.executable, "-m", "e2e", *sys.argv[1:], f"--inside={chosen}"], check=False)
     finally:
         chosen.unlink()
     if ran.returncode != 0:
@@ -108,7 +113,7 @@ def start_cluster(names: list[str], version: str | None) -> None:
 
 
 def run_inside(suite: Suite, arguments: argparse.Namespace) -> None:
-    for number in range(1, NODES + 1):
+    for number in [] if arguments.vm else range(1, NODES + 1):
         labels = ["topology.kubernetes.io/region=test", f"topology.kubernetes.io/zone=test-{number}"]
         subprocess.run(["kubectl", "label", "node", f"vm-{number}", *labels], stdout=subprocess.DEVNULL, check=True)
     chosen = json.loads(arguments.inside.read_text())
@@ -134,6 +139,8 @@ def main() -> int:
         run_inside(suite, arguments)
         return 0
     selection = Selection.parse(RULES.read_text())
+    if arguments.vm:
+        selection = selection.for_vm()
     names = suite.names() or sys.exit(f"{suite.program} lists no tests; is it Kubernetes' e2e.test?")
     chosen = choose(names, selection, arguments) or sys.exit("no selected test matches the options")
     if arguments.list:
@@ -143,7 +150,7 @@ def main() -> int:
     earlier = results.read(RESULTS)
     done = {name for name, result in results.latest(earlier).items() if arguments.resume and result.status != "failed"}
     if remaining := [name for name in chosen if name not in done]:
-        start_cluster(remaining, arguments.version)
+        start_cluster(remaining, arguments.version, arguments.vm)
     recorded = results.read(RESULTS)
     latest = results.latest(recorded)
     (REPORT / "e2e-results.md").write_text(table.render(names, selection, latest))

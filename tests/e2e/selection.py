@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 RULES = Path(__file__).with_name("selection.toml")
+FOR_VM = r"PLR Pod InPlace|\[Feature:(InPlacePodVerticalScaling|PodLevelResources)\]"
 
 
 @dataclass(frozen=True)
@@ -32,6 +33,10 @@ class Selection:
         if tables:
             raise ValueError(f"unknown table {', '.join(tables)}; use left_out or failing")
         return selection
+
+    def for_vm(self) -> "Selection":
+        """Selects the tests of resizes and pod-level resources, whatever the rules leave out."""
+        return Selection([Rule("All but resizes and pod-level resources", f"^(?!.*({FOR_VM}))", "They run without `--vm`")], self.failing)
 
     def why_left_out(self, name: str) -> Rule | None:
         """A conformance test is never left out."""

@@ -34,6 +34,11 @@ class Selecting(unittest.TestCase):
         self.assertIsNotNone(SELECTION.why_left_out("windows"))
         self.assertIsNone(SELECTION.why_left_out("windows [Conformance]"))
 
+    def test_the_vm_runs_only_resizes_and_pod_level_resources(self) -> None:
+        selection = Selection.parse(RULES.read_text()).for_vm()
+        self.assertIsNone(selection.why_left_out("[sig-node] Pod Level Resources [Serial] [Feature:PodLevelResources] a"))
+        self.assertIsNotNone(selection.why_left_out("[sig-node] Pods a"))
+
     def test_focus_finds_only_whole_names(self):
         focus = suite.focus(["[a] *not* (b)"])
         self.assertTrue(re.search(focus, "Kubernetes e2e suite [a] *not* (b)"))
