@@ -100,6 +100,11 @@ impl Mounter {
         let publish_context = self.wait_for_attachment(key, &record, &settings).await?;
         let attempt = Attempt { key, pod, volume, driver: &driver, settings: &settings, publish_context };
         let (_turn, mut record) = self.lock(key).await.ok_or("the pod has ended").map_err(failed("MountVolume.SetUp", key))?;
+        // A pod that names its node has not passed the scheduler's check.
+        let is_exclusive = volume.access_modes == ["ReadWriteOncePod"];
+        if is_exclusive && record.progress < Progress::Published && self.records.is_published_for_other_pod(key, &record) {
+            return Err(failed("MountVolume.SetUp", key)("volume uses the ReadWriteOncePod access mode and is already in use by another pod"));
+        }
         self.stage(&attempt, &mut record).await.map_err(failed("MountVolume.MountDevice", key))?;
         self.publish(&attempt, &mut record).await.map_err(failed("MountVolume.SetUp", key))?;
         self.finish(&attempt, &mut record).await.map_err(failed("MountVolume.SetUp", key))?;

@@ -134,6 +134,13 @@ impl Records {
         self.all.lock().iter().any(|(other, record)| other != key && record.progress > Progress::Wanted && self.staging(record) == staging)
     }
 
+    /// Whether another pod may have the volume mounted.
+    pub(super) fn is_published_for_other_pod(&self, key: &Key, record: &Record) -> bool {
+        let name = record.unique_name();
+        let is_published = |other: &Record| other.progress >= Progress::Published && other.unique_name() == name;
+        self.all.lock().iter().any(|(owner, other)| owner.pod_uid != key.pod_uid && is_published(other))
+    }
+
     /// Whether the volume is staged for a pod with another SELinux label. A mount has one label until it is unstaged.
     pub(super) fn is_staged_with_other_label(&self, record: &Record) -> bool {
         let staging = self.staging(record);
@@ -270,6 +277,17 @@ mod tests {
         assert_eq!(restarted.in_use(), ["kubernetes.io/csi/d^h"]);
         restarted.set(&restarted.keys()[0], &mut record, Progress::Wanted).await.unwrap();
         assert!(Records::load(root.path()).keys().is_empty());
+    }
+
+    #[tokio::test]
+    async fn a_pod_holds_a_volume_until_it_is_unpublished() {
+        let root = tempfile::tempdir().unwrap();
+        let records = Records::load(root.path());
+        let mut first = records.want(&key("a"), wanted());
+        for (progress, is_held) in [(Progress::Published, true), (Progress::Ready, true), (Progress::Staged, false)] {
+            records.set(&key("a"), &mut first, progress).await.unwrap();
+            assert_eq!(["a", "b"].map(|pod| records.is_published_for_other_pod(&key(pod), &wanted())), [false, is_held]);
+        }
     }
 
     #[test]
