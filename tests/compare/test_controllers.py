@@ -108,5 +108,10 @@ class FindingTest(unittest.TestCase):
         self.assertEqual(played(tried("full", "tainted"), tried("full")).found, [])
         self.assertEqual(len(played(tried("tainted", "full"), tried("full")).found), 2)
 
+    def test_a_rule_applies_only_after_its_steps(self) -> None:
+        found = played([event("a")], []).found[0]
+        rules = (findings.Rule("why", "Event", after=[f"create {kind} .*"]) for kind in ("ReplicaSet", "Service"))
+        self.assertEqual([rule.matches(found) for rule in rules], [True, False])
+
     def test_a_report_has_the_seed_and_the_steps_so_far(self) -> None:
         self.assertRegex(played([event("a")], []).found[0].render(), r"seed 1: Event .*\n.*exists\n.*<absent>\n +1\. create ReplicaSet .*\n$")

@@ -3,7 +3,7 @@
 import json
 import re
 import tomllib
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -70,6 +70,8 @@ class Rule:
     deleting: bool = False
     # The rule applies only to a difference that arises in such a step.
     step: str = ".*"
+    # The rule applies only once a step has matched each of these.
+    after: Sequence[str] = ()
     # A pattern and its replacement for the names of stock objects. The rule then explains nothing else.
     rename: list[str] | None = None
 
@@ -78,7 +80,8 @@ class Rule:
             return False
         pairs = ((self.kind, one.kind), (self.name, one.name), (self.field, one.field), (self.stock, one.stock), (self.ours, one.ours))
         step = (self.step, str(generate(one.seed)[one.step - 1]))
-        return all(re.fullmatch(pattern, text, re.DOTALL) for pattern, text in (*pairs, step))
+        is_after = (any(re.fullmatch(pattern, str(played)) for played in generate(one.seed)[: one.step]) for pattern in self.after)
+        return all(re.fullmatch(pattern, text, re.DOTALL) for pattern, text in (*pairs, step)) and all(is_after)
 
 
 @dataclass
