@@ -53,9 +53,11 @@ pub fn step(sync: &Sync<'_>, now: Timestamp, plan: &mut Plan) {
 /// Every number has its pod. In order, each waits for the one before. Answers whether nothing else may be done now.
 fn fill(sync: &Sync<'_>, replicas: &BTreeMap<i32, Arc<Pod>>, is_available: &impl Fn(i32) -> bool, plan: &mut Plan) -> bool {
     let ordered = !sync.is_parallel();
+    let mut waits_for_claim = false;
     for ordinal in sync.start()..sync.start().saturating_add(sync.replicas()) {
         let Some(pod) = replicas.get(&ordinal) else {
             sync.create(ordinal, plan);
+            waits_for_claim |= claims::being_deleted(sync, &identity::pod_name(sync.set, ordinal)).is_some();
             if ordered {
                 return true;
             }
@@ -91,7 +93,7 @@ fn fill(sync: &Sync<'_>, replicas: &BTreeMap<i32, Arc<Pod>>, is_available: &impl
             plan.events.push(note(sync.set, EventType::Normal, "SuccessfulUpdate", message));
         }
     }
-    false
+    waits_for_claim
 }
 
 /// Pods beyond the range go, from the highest; in order, one at a time and only while all others are well, unless it is the sick one.

@@ -364,3 +364,15 @@ fn an_event_names_the_deleted_claim_that_a_pod_waits_for() {
     let expected = "FailedCreate: Create Pod web-0 in StatefulSet web failed error: pvc data-web-0 is being deleted";
     assert_eq!(run.0.events.last().unwrap(), expected);
 }
+
+#[test]
+fn a_parallel_set_deletes_no_pod_while_another_waits_for_its_claim() {
+    let claim = json!({"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}});
+    let mut run = Run::new(json!({"replicas": 2, "podManagementPolicy": "Parallel", "volumeClaimTemplates": [claim]}));
+    run.settle();
+    run.0.edit(&CLAIMS, "a", "data-web-0", |claim| claim["metadata"]["finalizers"] = json!(["kubernetes.io/pvc-protection"]));
+    run.0.delete(&CLAIMS, "a", "data-web-0");
+    run.0.delete(&PODS, "a", "web-0");
+    run.edit(|spec| spec["replicas"] = json!(1));
+    assert_eq!(run.settle(), ["web-1"]);
+}
