@@ -196,7 +196,7 @@ impl Engine {
             let old = old.filter(|_| !self.snapshot.is_assumed(key));
             self.snapshot.place(new.clone(), new.node());
             // Most updates are of the status, and cannot help a waiting pod.
-            if old.as_ref().is_none_or(|old| (&old.requests, old.labels(), old.deleting()) != (&new.requests, new.labels(), new.deleting())) {
+            if old.as_ref().is_none_or(|old| (&old.requests, old.labels()) != (&new.requests, new.labels())) {
                 self.queue.cluster_changed(&Change::Pod { old, new: Some(new) }, now);
             }
         } else if !new.is_ours() {

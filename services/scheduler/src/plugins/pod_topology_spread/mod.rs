@@ -169,12 +169,8 @@ pub fn helps(pod: &PodInfo, change: &Change) -> bool {
                     .iter()
                     .any(|spread| other.namespace() == pod.namespace() && wheelhouse_kinds::owned::matches(&spread.term.selector, other.labels()))
             };
-            let counted = |other: &Option<Arc<PodInfo>>| other.as_ref().is_some_and(|other| selects(other) && !other.deleting());
-            match (old, new) {
-                (Some(_), Some(_)) => counted(old) != counted(new),
-                (Some(old), None) => selects(old),
-                _ => counted(new),
-            }
+            // A terminating pod is no longer counted, but Kubernetes retries only once it is gone.
+            old.as_deref().is_some_and(selects) != new.as_deref().is_some_and(selects)
         }
         Change::Node { old, new } => {
             let labels =
@@ -280,5 +276,13 @@ mod tests {
         let other = pod("o", json!({"metadata": {"labels": {"app": "b"}}}));
         assert!(helps(&wanted, &Change::Pod { old: None, new: Some(spread("x", "DoNotSchedule", json!({}))) }));
         assert!(!helps(&wanted, &Change::Pod { old: Some(other), new: None }));
+    }
+
+    #[test]
+    fn a_terminating_pod_helps_once_it_is_gone() {
+        let (wanted, running) = (spread("p", "DoNotSchedule", json!({})), spread("x", "DoNotSchedule", json!({})));
+        let leaving = pod("x", json!({"metadata": {"labels": {"app": "a"}, "deletionTimestamp": "2026-01-01T00:00:00Z"}}));
+        assert!(!helps(&wanted, &Change::Pod { old: Some(running), new: Some(leaving.clone()) }));
+        assert!(helps(&wanted, &Change::Pod { old: Some(leaving), new: None }));
     }
 }
