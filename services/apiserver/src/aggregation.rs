@@ -149,13 +149,17 @@ impl Backend {
         })
     }
 
-    /// Refuses requests for an unavailable server, which might hang. The availability check acts as
-    /// the API server's own user and still gets through.
-    fn admit(&self, user: &User) -> Answer<()> {
-        if self.is_unavailable && user.name != Identity::loopback().user {
-            return Err(Status::service_unavailable("service unavailable").into());
+    /// Refuses requests unless the last availability check passed, because the server might hang.
+    /// The check acts as the API server's own user and still gets through.
+    async fn admit(&self, server: &ApiServer, user: &User) -> Answer<()> {
+        let name = format!("{}.{}", self.version, self.group);
+        let is_available = || server.backends().current(&**server.store()).availability.get(&name).is_some_and(|last| last.is_available);
+        if is_available() || user.name == Identity::loopback().user {
+            return Ok(());
         }
-        Ok(())
+        // Another replica may already have served this client.
+        server.storage.linearizable().await?;
+        if is_available() { Ok(()) } else { Err(Status::service_unavailable("service unavailable").into()) }
     }
 
     fn tls(&self, front_proxy: &tls::CertificateSlot) -> Result<Arc<rustls::ClientConfig>, String> {
@@ -203,7 +207,7 @@ pub async fn proxy(
     body: &Bytes,
     streaming: Option<&Streaming>,
 ) -> Answer<Reply> {
-    backend.admit(user)?;
+    backend.admit(server, user).await?;
     let switching = upgrade::is_asked(&parts.headers);
     let mut headers = parts.headers.clone();
     let asked = headers.get(http::header::UPGRADE).cloned().filter(|_| switching);

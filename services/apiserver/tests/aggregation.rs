@@ -99,6 +99,15 @@ async fn only_the_availability_check_reaches_an_unavailable_server() {
 }
 
 #[tokio::test]
+async fn a_server_is_unavailable_before_its_first_check() {
+    let h = Harness::start().await;
+    let pod = Pod::start(&h, |_, _| json!({"resources": []})).await;
+    register(&h, &pod, "x.io", "v1", 100).await;
+    let user = Some(Identity { user: "admin".into(), groups: vec!["system:masters".into()] });
+    h.call("GET", "/apis/x.io/v1", Options { user, ..Options::default() }).await.expect_error(503, "service unavailable");
+}
+
+#[tokio::test]
 async fn discovery_lists_each_group_once_by_priority() {
     let h = Harness::start().await;
     let pod = Pod::start(&h, |_, _| json!({"resources": [{"name": "pods/load", "namespaced": true, "kind": "Load", "verbs": ["get"]}]})).await;

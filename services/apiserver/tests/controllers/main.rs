@@ -106,11 +106,12 @@ impl Cluster {
         self.until(DATABASES, |list| list["items"].is_array()).await;
     }
 
-    /// Registers `example.com/v1` as an aggregated API that `pod` serves.
+    /// Registers `example.com/v1` as an aggregated API that `pod` serves, and waits until it is available.
     async fn aggregate(&self, pod: &Pod) {
         let spec = json!({"group": "example.com", "version": "v1", "groupPriorityMinimum": 100, "versionPriority": 100,
             "caBundle": pod.authority(), "service": {"namespace": "default", "name": "pod"}});
         self.create("/apis/apiregistration.k8s.io/v1/apiservices", json!({"metadata": {"name": "v1.example.com"}, "spec": spec})).await;
+        self.until("/apis/apiregistration.k8s.io/v1/apiservices/v1.example.com", |api| api["status"]["conditions"][0]["status"] == "True").await;
     }
 }
 
