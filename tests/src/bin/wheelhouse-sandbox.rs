@@ -24,7 +24,7 @@ struct Args {
     /// How many machines join.
     #[arg(long, default_value_t = 2, value_name = "N")]
     machines: usize,
-    /// Hosts of the control plane, each with one of its replicas.
+    /// Hosts of the control plane, each with one of its replicas. At least 3.
     #[arg(long, default_value_t = 3, value_name = "N")]
     hosts: u8,
     /// The cluster's Kubernetes version, such as v1.35. Defaults to the service's.
@@ -52,6 +52,7 @@ fn main() -> ExitCode {
 }
 
 fn run(args: &Args) -> Result<u8> {
+    ensure!(!matches!(args.hosts, 1 | 2), "--hosts must be at least 3: a cluster has three replicas, and each needs its own host");
     ensure!(can_run(), "machines are network namespaces with containers in them: run this as root");
     let archives = args.images.as_deref().map(archives).transpose()?.unwrap_or_default();
     let lan = Lan::new();
