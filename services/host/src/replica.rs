@@ -22,6 +22,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
 use wheelhouse_access::authn::cluster_token::TokenKey;
+use wheelhouse_access::authn::x509::is_client_ca;
 use wheelhouse_access::token::{Issuer, PublicIssuer, SigningKey};
 use wheelhouse_apiserver::security::audit_log;
 use wheelhouse_apiserver::{ApiServer, Config, Credentials, NodeAccess, NodeNetwork, PublicAddress, Security, ServiceNetwork};
@@ -381,7 +382,10 @@ fn credentials(spec: &ReplicaSpec, bundle: &ClusterBundle) -> Result<Credentials
     let other = bundle.other_service_account_key().map(|pem| SigningKey::from_pem(pem.as_bytes())).transpose();
     let retired = other.map_err(|e| ReplicaError::Keys(e.to_string()))?.iter().map(|key| key.public().clone()).collect();
     let issuer = Issuer { url: spec.issuer.clone(), audiences: vec![spec.issuer.clone()], signing, retired };
-    Ok(Credentials::new(certificates_from_pem(&bundle.trusted_client_cas()), issuer))
+    let own = certificates_from_pem(&bundle.trusted_cas());
+    let mut client_cas = certificates_from_pem(&bundle.trusted_client_cas());
+    client_cas.retain(|der| own.contains(der) || is_client_ca(der));
+    Ok(Credentials::new(client_cas, issuer))
 }
 
 pub(crate) fn data_key(bundle: &ClusterBundle) -> DataKey {

@@ -2,15 +2,23 @@
 //!
 //! TLS accepts any certificate, so that a foreign one is answered 401 in HTTP instead of a broken handshake; the chain is checked here.
 
+mod form;
+mod name_constraints;
+// Servers' certificates follow the same grammar, and this crate must not depend on the runtime.
+#[path = "../../../runtime/src/certificate_names.rs"]
+mod names;
+mod policies;
+
 use std::fmt::Write as _;
 
 use aws_lc_rs::digest;
 use wheelhouse_base::Timestamp;
 use x509_parser::certificate::X509Certificate;
-use x509_parser::oid_registry::{Oid, asn1_rs::oid};
+use x509_parser::oid_registry::{OID_X509_EXT_SUBJECT_ALT_NAME, Oid, asn1_rs::oid};
 use x509_parser::pem::Pem;
-use x509_parser::prelude::{FromDer, ParsedExtension, X509Version};
+use x509_parser::prelude::{FromDer, X509Version};
 
+use self::form::is_understood;
 use super::CREDENTIAL_ID;
 use crate::user::User;
 
@@ -53,9 +61,18 @@ pub fn certificates_from_pem(pem: &[u8]) -> Result<Vec<Vec<u8>>, CertificateErro
     blocks.map(|block| block.map(|b| b.contents)).collect()
 }
 
+/// Whether Go can read this CA (DER), and its extended key usages allow client authentication.
+///
+/// [`authenticate`] does not require that of a root, because a cluster's own CA must always work.
+/// Filter all other client CAs with this.
+pub fn is_client_ca(der: &[u8]) -> bool {
+    form::parse(der).is_some_and(|authority| allows_clients(&authority))
+}
+
 /// The user that a chain (DER, leaf first, as TLS brought it) proves against the cluster's client CAs (DER).
 pub fn authenticate<C: AsRef<[u8]>, R: AsRef<[u8]>>(chain: &[C], roots: &[R], now: Timestamp) -> Result<Verified, CertificateError> {
-    let parsed: Vec<X509Certificate<'_>> = parse_all(chain.iter().take(MAX_CHAIN).map(AsRef::as_ref))?;
+    let parsed: Option<Vec<X509Certificate<'_>>> = chain.iter().take(MAX_CHAIN).map(|der| form::parse(der.as_ref())).collect();
+    let parsed = parsed.ok_or(CertificateError::Malformed)?;
     let roots: Vec<X509Certificate<'_>> = parse_all(roots.iter().map(AsRef::as_ref))?;
     let leaf = parsed.first().ok_or(CertificateError::Malformed)?;
     if !is_understood(leaf) {
@@ -88,26 +105,6 @@ fn allows_clients(certificate: &X509Certificate<'_>) -> bool {
     certificate.extended_key_usage().is_ok_and(|usage| usage.is_none_or(|usage| usage.value.client_auth || usage.value.any))
 }
 
-/// Whether no extension is repeated, and Go knows all the critical ones.
-fn is_understood(certificate: &X509Certificate<'_>) -> bool {
-    certificate.extensions_map().is_ok()
-        && certificate.extensions().iter().filter(|extension| extension.critical).all(|extension| {
-            matches!(
-                extension.parsed_extension(),
-                ParsedExtension::KeyUsage(_)
-                    | ParsedExtension::ExtendedKeyUsage(_)
-                    | ParsedExtension::BasicConstraints(_)
-                    | ParsedExtension::SubjectAlternativeName(_)
-                    | ParsedExtension::NameConstraints(_)
-                    | ParsedExtension::CRLDistributionPoints(_)
-                    | ParsedExtension::CertificatePolicies(_)
-                    | ParsedExtension::PolicyConstraints(_)
-                    | ParsedExtension::PolicyMappings(_)
-                    | ParsedExtension::InhibitAnyPolicy(_)
-            )
-        })
-}
-
 /// Whether it may sign a chain with so many intermediates. Version 1 has no extensions to say so.
 fn may_sign(issuer: &X509Certificate<'_>, intermediates: usize) -> bool {
     let limit = issuer.basic_constraints().ok().flatten().and_then(|constraints| constraints.value.path_len_constraint);
@@ -117,26 +114,35 @@ fn may_sign(issuer: &X509Certificate<'_>, intermediates: usize) -> bool {
         && is_understood(issuer)
 }
 
+/// Go uses a subject with the same key and alternative names only once in a chain.
+fn is_same_entity(one: &X509Certificate<'_>, other: &X509Certificate<'_>) -> bool {
+    fn raw_names<'a>(certificate: &X509Certificate<'a>) -> Option<&'a [u8]> {
+        certificate.get_extension_unique(&OID_X509_EXT_SUBJECT_ALT_NAME).ok().flatten().map(|extension| extension.value)
+    }
+    one.subject().as_raw() == other.subject().as_raw() && one.public_key().raw == other.public_key().raw && raw_names(one) == raw_names(other)
+}
+
 /// Searches depth first, as Go's `crypto/x509` does. `chain` starts with the leaf.
 fn reaches_root<'a>(chain: &[&X509Certificate<'a>], intermediates: &[X509Certificate<'a>], roots: &[X509Certificate<'a>], now: Timestamp) -> bool {
     let Some((child, below)) = chain.split_last() else { return false };
     let is_issuer = |parent: &X509Certificate<'a>| {
         child.issuer().as_raw() == parent.subject().as_raw()
+            && !chain.iter().any(|known| is_same_entity(known, parent))
             && valid(parent, now)
             && may_sign(parent, below.len())
             && !SHA1_WITH_RSA.iter().any(|weak| weak.as_bytes() == child.signature_algorithm.algorithm.as_bytes())
             && child.verify_signature(Some(parent.public_key())).is_ok()
+            && name_constraints::allow(parent, chain)
     };
     // An imported CA that was meant for servers alone signs the cluster's own client certificates
     // too. Go would refuse them, which here would lock everybody out.
     let names_own_usage = below.is_empty() && matches!(child.extended_key_usage(), Ok(Some(_)));
-    if roots.iter().any(|root| (names_own_usage || allows_clients(root)) && is_issuer(root)) {
+    if roots.iter().any(|root| (names_own_usage || allows_clients(root)) && is_issuer(root)) && policies::hold(chain) {
         return true;
     }
     intermediates.iter().any(|next| {
-        let is_new = chain.iter().all(|known| known.as_raw() != next.as_raw());
         let longer: Vec<&X509Certificate<'a>> = chain.iter().copied().chain([next]).collect();
-        is_new && next.is_ca() && allows_clients(next) && is_issuer(next) && reaches_root(&longer, intermediates, roots, now)
+        next.is_ca() && allows_clients(next) && is_issuer(next) && reaches_root(&longer, intermediates, roots, now)
     })
 }
 
@@ -151,6 +157,9 @@ fn user(leaf: &X509Certificate<'_>, der: &[u8]) -> Result<User, CertificateError
     let uid = uids.next().map(|a| a.as_str().map(str::to_owned).map_err(|_| CertificateError::Malformed)).transpose()?;
     if uids.next().is_some() {
         return Err(CertificateError::SeveralUids);
+    }
+    if uid.as_deref() == Some("") {
+        return Err(CertificateError::Malformed);
     }
     let mut credential = "X509SHA256=".to_owned();
     for byte in digest::digest(&digest::SHA256, der).as_ref() {
@@ -213,6 +222,8 @@ mod tests {
         assert_eq!(refused(&expired, now()), CertificateError::NotNow);
         let nameless = leaf(&issuer, |p| p.distinguished_name = rcgen::DistinguishedName::new());
         assert_eq!(refused(&nameless, now()), CertificateError::NoCommonName);
+        let empty_uid = leaf(&issuer, |p| p.distinguished_name.push(DnType::CustomDnType(vec![1, 3, 6, 1, 4, 1, 57683, 2]), ""));
+        assert_eq!(refused(&empty_uid, now()), CertificateError::Malformed);
         assert_eq!(refused(b"", now()), CertificateError::Malformed);
     }
 

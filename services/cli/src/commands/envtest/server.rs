@@ -50,6 +50,7 @@ impl Server {
 
         let store: Arc<dyn Store> = Arc::new(MemoryStore::default());
         let mut credentials = Credentials::new(certificates_from_pem(&keys.client_cas), keys.issuer.clone());
+        credentials.client_cas.retain(|der| wheelhouse_access::authn::x509::is_client_ca(der));
         credentials.anonymous = flags.access.accepts_anonymous();
         let security = flags.access.apply(&options.plugins, Security::new(Arc::clone(&store), Arc::new(SystemClock), credentials))?;
         let config = Config { client_ca_pem: keys.client_cas.clone(), api_port: address.port(), ..flags.config() };
