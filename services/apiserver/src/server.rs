@@ -42,6 +42,7 @@ use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 
 use crate::aggregation::{self, Answers, Backends};
+use crate::audit::latency::Layer;
 use crate::audit::{self, HostRoutes, StreamPermit};
 use crate::body::Body;
 use crate::config::Config;
@@ -624,7 +625,7 @@ impl ApiServer {
             return Ok(None);
         }
         let class = incoming.class.get_or_init(|| self.flow.classify(&**self.store(), user, info));
-        let _waiting = incoming.trail.waiting();
+        let _waiting = incoming.trail.timer(Layer::Queue);
         match self.flow.admit(class, self.weight(incoming), &self.metrics).await {
             Ok(permit) => Ok(Some(permit)),
             Err(_) => Err(self.refuse(incoming)),
@@ -706,6 +707,7 @@ impl ApiServer {
     }
 
     async fn authenticate(&self, incoming: &Incoming<'_>) -> Answer<User> {
+        let _timer = incoming.trail.timer(Layer::Authentication);
         let parts = incoming.parts;
         match incoming.origin {
             Origin::Network(connection) => self.security.authenticate(connection, &parts.headers, incoming.trail).await,
@@ -718,7 +720,7 @@ impl ApiServer {
 
     /// The user that the request acts as.
     fn impersonate(&self, incoming: &Incoming<'_>, user: User) -> Answer<User> {
-        let impersonated = self.security.impersonate_counted(&incoming.info.attributes(&user), &incoming.parts.headers, &self.metrics)?;
+        let impersonated = self.security.impersonate_counted(&incoming.info.attributes(&user), &incoming.parts.headers, &self.metrics, incoming.trail)?;
         Ok(match impersonated {
             Some(impersonated) => {
                 incoming.trail.impersonated(&impersonated);
@@ -730,6 +732,7 @@ impl ApiServer {
 
     /// Whether the user may do what the request asks.
     fn authorize(&self, incoming: &Incoming<'_>, user: &User) -> Answer<()> {
+        let _timer = incoming.trail.timer(Layer::Authorization);
         let attributes = if is_for_admins(incoming.info) { backup::attributes(user) } else { incoming.info.attributes(user) };
         let decision = self.security.authorize(&attributes);
         self.metrics.authorized(decision.allowed());

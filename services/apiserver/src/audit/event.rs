@@ -42,6 +42,9 @@ pub fn line(trail: &AuditTrail, seen: &Seen, exchange: &Exchange<'_>, (level, st
     let failure = exchange.failure.map(|status| shown_failure(status, seen, exchange));
     let refusal = exchange.failure.filter(|_| level == Level::RequestResponse).map(|status| bodies::of_failure(status, exchange.info));
     let mut annotations = annotations(seen, exchange, level);
+    if stage == EventStage::ResponseComplete && seen.user.is_some() && exchange.info.verb != "watch" {
+        seen.latencies.annotate(now.since(exchange.received), &mut annotations);
+    }
     let request = seen.request.as_ref().filter(|_| level >= Level::Request);
     let response = refusal.as_ref().or(seen.response.as_ref()).filter(|_| level == Level::RequestResponse);
     let detail = Detail { level, stage, request_object: shown(request), response_object: shown(response) };

@@ -13,6 +13,7 @@ pub(crate) mod bodies;
 mod event;
 mod flood;
 mod host_routes;
+pub(crate) mod latency;
 mod later;
 pub(crate) mod receipts;
 
@@ -164,7 +165,7 @@ impl Auditor {
     }
 
     async fn make_room(&self, recorder: &dyn Recorder, trail: &AuditTrail) -> Answer<()> {
-        let _waiting = trail.waiting();
+        let _waiting = trail.timer(latency::Layer::AuditLog);
         if tokio::time::timeout(ROOM_TIMEOUT, recorder.wait_for_room()).await.is_err() {
             return Err(Status::too_many_requests("the audit log cannot keep up; try again later", RETRY_AFTER_REFUSAL).into());
         }

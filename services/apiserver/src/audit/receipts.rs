@@ -9,6 +9,7 @@ use wheelhouse_meta::gvk::GroupResource;
 use wheelhouse_mvcc::{KeyValue, Snapshot, Txn};
 use wheelhouse_runtime::boxed::BoxFuture;
 
+use super::latency::Layer;
 use crate::backup::RecallError;
 use crate::backup::rewinds::{self, Rewind};
 use crate::registry::Call;
@@ -112,7 +113,9 @@ pub async fn commit(
             storage::Receipt::Added(receipt)
         }
     };
+    let timer = trail.timer(Layer::Store);
     let outcome = storage.commit_resolving(txn, base, receipt, resource).await;
+    drop(timer);
     let mut seen = trail.seen();
     // Only an unknown outcome is a timeout.
     if !outcome.as_ref().is_err_and(|status| status.code == 504) {

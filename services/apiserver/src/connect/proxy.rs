@@ -36,7 +36,7 @@ enum Backend {
 }
 
 pub async fn proxy(call: &Call<'_>, method: &Method) -> Answer<Reply> {
-    let snapshot = call.server.storage.linearizable().await?;
+    let snapshot = call.trail.reading(call.server.storage.linearizable()).await?;
     let (id, kind) = (call.name(), call.resource().info().singular);
     let Some((https, name, port)) = target::split(id) else {
         return Err(Status::bad_request(format!("invalid {kind} request {}", quote(id))).into());

@@ -12,7 +12,7 @@ use crate::request::Answer;
 
 /// The pod of the request's path.
 pub async fn pod(call: &Call<'_>) -> Answer<(Snapshot, Value)> {
-    let snapshot = call.server.storage.linearizable().await?;
+    let snapshot = call.trail.reading(call.server.storage.linearizable()).await?;
     let found = current(call.resource(), &snapshot, &call.key())?;
     let pod = found.ok_or_else(|| Status::not_found(&call.resource().group_resource, call.name()))?.object;
     Ok((snapshot, pod))

@@ -19,9 +19,9 @@ pub async fn get(call: &Call<'_>) -> Answer<Reply> {
     let revision = revision_of(call.query.text("resourceVersion")).map_err(Status::plain)?;
     let storage = &call.server.storage;
     let snapshot = match revision {
-        None => storage.linearizable().await?,
+        None => call.trail.reading(storage.linearizable()).await?,
         Some(0) => storage.any()?,
-        Some(revision) => storage.at_least(revision).await?,
+        Some(revision) => call.trail.reading(storage.at_least(revision)).await?,
     };
     let resource = call.resource();
     let record = snapshot.get(&call.key()).ok_or_else(|| Status::not_found(&resource.group_resource, call.name()))?;

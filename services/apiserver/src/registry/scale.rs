@@ -36,7 +36,7 @@ const UNSET_REPLICAS: i64 = i32::MIN as i64;
 /// `GET` of the Scale.
 pub async fn get(call: &Call<'_>) -> Answer<Reply> {
     let media = media::negotiate(call.headers, true)?;
-    let snapshot = call.server.storage.linearizable().await?;
+    let snapshot = call.trail.reading(call.server.storage.linearizable()).await?;
     let resource = call.resource();
     let current = served(call, resource, &snapshot, &call.key()).await?.ok_or_else(|| Status::not_found(&resource.group_resource, call.name()))?;
     let scale = shown(resource, &current.object)?;

@@ -26,6 +26,7 @@ use super::admission::Admitted;
 use super::transaction::{NO_LEASE, TxnExtras};
 use super::turns::Turn;
 use super::{Call, heartbeats, wording};
+use crate::audit::latency::Layer;
 use crate::audit::receipts;
 use crate::encode::{Item, read};
 use crate::request::{Answer, media};
@@ -57,7 +58,7 @@ where
         let decision = decide(current, snapshot.clone()).await;
 
         if attempt == 0 && matches!(decision, Err(_) | Ok(Decision::Unchanged)) {
-            let newest = storage.linearizable().await?;
+            let newest = call.trail.reading(storage.linearizable()).await?;
             if newest.revision() != snapshot.revision() {
                 snapshot = newest;
                 continue;
@@ -67,7 +68,7 @@ where
         if let Some(written) = writer.try_commit(change, &snapshot).await? {
             return Ok(written);
         }
-        snapshot = storage.linearizable().await?;
+        snapshot = call.trail.reading(storage.linearizable()).await?;
     }
     Err(target.conflict())
 }
@@ -300,7 +301,9 @@ impl Writer<'_> {
         if self.call.fence.is_none() && !(is_heartbeat && write.effect == Effect::Update) {
             return receipts::commit(self.call, txn, base, &self.key, created, &self.resource.group_resource).await;
         }
+        let timer = self.call.trail.timer(Layer::Store);
         let outcome = server.storage.commit(txn, self.call.fence, &self.resource.group_resource).await?;
+        drop(timer);
         if outcome.succeeded {
             self.call.trail.seen().committed(&self.key, outcome.revision);
         }

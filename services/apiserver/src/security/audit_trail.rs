@@ -17,6 +17,7 @@ use wheelhouse_meta::Status;
 
 use super::Security;
 use crate::audit::bodies::Kept;
+use crate::audit::latency::{Latencies, Layer};
 use crate::audit::receipts::InFlight;
 use crate::audit::{self, StreamPermit};
 use crate::request::path::RequestInfo;
@@ -58,7 +59,7 @@ pub(crate) struct Seen {
     pub has_receipt: bool,
     pub in_flight: Option<InFlight>,
     pub stream: Option<Arc<StreamPermit>>,
-    waited: Duration,
+    pub latencies: Latencies,
 }
 
 impl Seen {
@@ -77,15 +78,16 @@ impl Seen {
     }
 }
 
-/// Adds its lifetime to the request's waiting time, also if the request times out.
-pub(crate) struct Waiting<'a> {
+/// Adds its lifetime to the request's time in a layer, also if the request times out.
+pub(crate) struct Timer<'a> {
     trail: &'a AuditTrail,
+    layer: Layer,
     since: Instant,
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for Timer<'_> {
     fn drop(&mut self) {
-        self.trail.seen().waited += self.since.elapsed();
+        self.trail.seen().latencies.add(self.layer, self.since.elapsed());
     }
 }
 
@@ -145,13 +147,19 @@ impl AuditTrail {
         }
     }
 
-    /// Times a wait for a seat or an admission webhook, which the latency SLI leaves out.
-    pub(crate) fn waiting(&self) -> Waiting<'_> {
-        Waiting { trail: self, since: Instant::now() }
+    /// Times a step until the timer is dropped, which locks [`seen`](Self::seen).
+    pub(crate) fn timer(&self, layer: Layer) -> Timer<'_> {
+        Timer { trail: self, layer, since: Instant::now() }
+    }
+
+    /// Times a read from the store.
+    pub(crate) async fn reading<T>(&self, read: impl Future<Output = T>) -> T {
+        let _timer = self.timer(Layer::Store);
+        read.await
     }
 
     pub(crate) fn waited(&self) -> Duration {
-        self.seen().waited
+        self.seen().latencies.waited()
     }
 
     pub fn authenticated(&self, user: &User) {

@@ -49,6 +49,7 @@ use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 
 use crate::audit::Auditor;
+use crate::audit::latency::Layer;
 
 pub use account::Account;
 pub use audit_log::{AuditLog, AuditSink, audit_log};
@@ -241,6 +242,7 @@ impl Security {
         attributes: &Attributes<'_>,
         headers: &HeaderMap,
         metrics: &crate::metrics::ServerMetrics,
+        trail: &AuditTrail,
     ) -> Answer<Option<Impersonated>> {
         let mut began = None;
         let minor = || {
@@ -254,6 +256,7 @@ impl Security {
             decision
         });
         if let Some(began) = began {
+            trail.seen().latencies.add(Layer::Impersonation, began.elapsed());
             metrics.impersonated(outcome.as_ref().ok().and_then(Option::as_ref).map(|found| found.constraint.as_str()), began.elapsed());
         }
         outcome

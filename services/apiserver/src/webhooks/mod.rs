@@ -27,6 +27,7 @@ use wheelhouse_meta::object::Object;
 use wheelhouse_meta::patch::json_patch;
 
 use self::audit::Invocation;
+use crate::audit::latency::Layer;
 use crate::registry::Call;
 use crate::registry::surroundings::Surroundings;
 use crate::request::Answer;
@@ -129,7 +130,7 @@ async fn round(
             continue;
         }
         let Some(asked) = Asked::of(admission, hook, object.as_deref()).await? else { continue };
-        let _waiting = admission.call.trail.waiting();
+        let _waiting = admission.call.trail.timer(Layer::MutatingWebhook);
         let invocation = Invocation { trail: admission.call.trail, hook, is_reinvocation: again, index: at };
         let new = asked.change(admission, invocation).await.map(|new| new.filter(|new| Some(new) != object.as_deref()));
         invocation.mutated(matches!(new, Ok(Some(_))));
@@ -175,7 +176,7 @@ pub async fn validate(admission: Admission<'_>, object: Option<&Value>) -> Answe
             }
         }
     });
-    let _waiting = (!concerned.is_empty()).then(|| admission.call.trail.waiting());
+    let _waiting = (!concerned.is_empty()).then(|| admission.call.trail.timer(Layer::ValidatingWebhook));
     futures::future::join_all(asking).await.into_iter().collect()
 }
 

@@ -6,6 +6,7 @@ mod admission;
 mod authors;
 mod bodies;
 mod delivery;
+mod latency;
 mod undo;
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -148,12 +149,17 @@ fn validity() -> Validity {
 
 impl Cluster {
     async fn start() -> Self {
+        Self::with_clock(Arc::new(SystemClock)).await
+    }
+
+    async fn with_clock(clock: Arc<dyn Clock>) -> Self {
         let (store, authority) = (Arc::new(Stalling::default()), Authority::create("ca", validity()).unwrap());
         let signing = SigningKey::from_pem(EcKey::generate().unwrap().to_pem().as_bytes()).unwrap();
         let url = "https://kubernetes.default.svc";
         let issuer = Issuer { url: url.into(), audiences: vec![url.into()], signing, retired: Vec::new() };
-        let security = Security::new(store.clone(), Arc::new(SystemClock), Credentials::new(vec![authority.certificate_der().to_vec()], issuer));
-        let server = ApiServer::new(Config::default(), store.clone(), Shared::new(Catalogue::new(Registry::new(Profile::Tenant))), security);
+        let security = Security::new(store.clone(), clock.clone(), Credentials::new(vec![authority.certificate_der().to_vec()], issuer));
+        let server =
+            ApiServer::with_clock(Config::default(), store.clone(), Shared::new(Catalogue::new(Registry::new(Profile::Tenant))), security, clock);
         bootstrap::run(&server).await.unwrap();
         let log = Arc::new(Log { events: watch::Sender::new(Vec::new()), room: watch::Sender::new(Room::Free), operator_accesses: 0.into() });
         server.set_recorder(log.clone(), REPLICA);
