@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use jsonwebtoken::{Algorithm, Header, Validation, decode, decode_header, encode};
+use jsonwebtoken::{Algorithm, Header, Validation, decode, decode_header};
 use serde_json::{Value, json};
 use wheelhouse_schema::untrusted;
 
@@ -46,7 +46,7 @@ impl Issuer {
 
     fn sign_claims(&self, claims: &impl serde::Serialize) -> Result<String, jsonwebtoken::errors::Error> {
         let header = Header { alg: self.signing.public.algorithm, typ: None, kid: Some(self.signing.public.id.clone()), ..Header::default() };
-        encode(&header, claims, &self.signing.key)
+        self.signing.sign(&header, claims)
     }
 
     /// The claims of a token that one of our keys signed. Nothing else about them is checked.

@@ -3,12 +3,16 @@
 //! A key is named in a token's header by the base64url SHA-256 of its SubjectPublicKeyInfo, so that verifiers outside the cluster (cloud
 //! IAM through the published key set) can pick it without trying all.
 
+use std::sync::Arc;
+
 use aws_lc_rs::digest;
 use aws_lc_rs::encoding::AsDer;
-use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair as _};
+use aws_lc_rs::rand::SystemRandom;
+use aws_lc_rs::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair as _, RSA_PKCS1_SHA256};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey};
+use jsonwebtoken::errors::{Error, ErrorKind};
+use jsonwebtoken::{Algorithm, DecodingKey, Header};
 use serde_json::{Value, json};
 use x509_parser::pem::Pem;
 use x509_parser::prelude::FromDer;
@@ -38,8 +42,15 @@ pub struct VerifyingKey {
 /// The key that signs new tokens; it verifies them too.
 #[derive(Clone)]
 pub struct SigningKey {
-    pub(crate) key: EncodingKey,
+    pair: Arc<Pair>,
     pub(crate) public: VerifyingKey,
+}
+
+/// A parsed private key. jsonwebtoken's `EncodingKey` is DER, and setting up an RSA key from that
+/// costs more than the signature.
+enum Pair {
+    Rsa(aws_lc_rs::rsa::KeyPair),
+    Ecdsa(EcdsaKeyPair),
 }
 
 impl VerifyingKey {
@@ -88,19 +99,54 @@ impl SigningKey {
         let malformed = |e: &dyn std::fmt::Display| KeyError::Malformed(e.to_string());
         if let Ok(pair) = aws_lc_rs::rsa::KeyPair::from_pkcs8(&der) {
             let spki = pair.public_key().as_der().map_err(|e| malformed(&e))?;
-            let key = EncodingKey::from_rsa_pem(pem).map_err(|e| malformed(&e))?;
-            return Ok(Self { key, public: VerifyingKey::from_spki(spki.as_ref())? });
+            return Ok(Self { pair: Arc::new(Pair::Rsa(pair)), public: VerifyingKey::from_spki(spki.as_ref())? });
         }
         let pair = EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, &der).map_err(|_| KeyError::Unsupported)?;
         let spki = pair.public_key().as_der().map_err(|e| malformed(&e))?;
-        Ok(Self { key: EncodingKey::from_ec_der(&der), public: VerifyingKey::from_spki(spki.as_ref())? })
+        Ok(Self { pair: Arc::new(Pair::Ecdsa(pair)), public: VerifyingKey::from_spki(spki.as_ref())? })
     }
 
     pub fn public(&self) -> &VerifyingKey {
         &self.public
     }
+
+    /// Returns a signed token in the compact form of RFC 7515, section 7.1.
+    pub(super) fn sign(&self, header: &Header, claims: &impl serde::Serialize) -> Result<String, Error> {
+        let parts = [serde_json::to_vec(header)?, serde_json::to_vec(claims)?];
+        let message = parts.map(|json| URL_SAFE_NO_PAD.encode(json)).join(".");
+        let random = SystemRandom::new();
+        let signed = match &*self.pair {
+            Pair::Rsa(pair) => {
+                let mut signature = vec![0_u8; pair.public_modulus_len()];
+                pair.sign(&RSA_PKCS1_SHA256, &random, message.as_bytes(), &mut signature).map(|()| signature)
+            }
+            Pair::Ecdsa(pair) => pair.sign(&random, message.as_bytes()).map(|signature| signature.as_ref().to_vec()),
+        };
+        let signature = signed.map_err(|error| ErrorKind::Signing(error.to_string()))?;
+        Ok(format!("{message}.{}", URL_SAFE_NO_PAD.encode(signature)))
+    }
 }
 
 fn first_pem(pem: &[u8]) -> Result<Pem, KeyError> {
     Pem::iter_from_buffer(pem).next().and_then(Result::ok).ok_or(KeyError::NotPem)
+}
+
+#[cfg(test)]
+mod tests {
+    use jsonwebtoken::{EncodingKey, encode};
+    use wheelhouse_pki::RsaKey;
+
+    use super::*;
+
+    #[test]
+    fn rsa_tokens_equal_those_of_jsonwebtoken() {
+        let pem = RsaKey::generate().unwrap().to_pem();
+        let key = SigningKey::from_pem(pem.as_bytes()).unwrap();
+        let reference = EncodingKey::from_rsa_pem(pem.as_bytes()).unwrap();
+        let header = Header::new(Algorithm::RS256);
+        for length in 0..40 {
+            let claims = json!({"sub": "é?~".repeat(length)});
+            assert_eq!(key.sign(&header, &claims).unwrap(), encode(&header, &claims, &reference).unwrap());
+        }
+    }
 }

@@ -82,7 +82,7 @@ pub(crate) fn is_marked_invalid(secret: &Value) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use jsonwebtoken::{Algorithm, Header, encode};
+    use jsonwebtoken::{Algorithm, Header};
     use serde_json::json;
     use wheelhouse_base::Timestamp;
 
@@ -99,7 +99,7 @@ mod tests {
             claim("service-account.name"): "ci", claim("service-account.uid"): "account-uid",
         });
         let (own, foreign) = (issuer(), issuer());
-        let [token, forged] = [&own, &foreign].map(|issuer| encode(&Header::new(Algorithm::ES256), &claims, &issuer.signing.key).expect("a token"));
+        let [token, forged] = [&own, &foreign].map(|issuer| issuer.signing.sign(&Header::new(Algorithm::ES256), &claims).expect("a token"));
         let user = |token: &str, stored: &str, labels: Value, account_uid: &str| {
             let metadata = json!({"name": "ci-token", "namespace": "ns", "uid": "secret-uid", "labels": labels});
             let lookups = MemoryLookups::default()
