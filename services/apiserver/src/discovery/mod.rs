@@ -2,6 +2,7 @@
 
 pub mod aggregated;
 pub mod extra;
+mod gzipped;
 pub mod legacy;
 mod order;
 
@@ -21,6 +22,7 @@ use wheelhouse_schema::{Gate, Minor, catalog_of, openapi};
 use crate::body::Body;
 use crate::custom::CustomResources;
 use crate::discovery::extra::ExtraGroups;
+use crate::discovery::gzipped::Gzipped;
 use crate::discovery::order::Order;
 use crate::encode::encode_value;
 use crate::request::media::{self, Encoding, JSON, PROTOBUF};
@@ -35,6 +37,7 @@ pub struct Documents {
     aggregated_core: Aggregated,
     aggregated_groups: Aggregated,
     openapi: openapi::Documents,
+    gzipped: Gzipped,
     /// Every path that `/` lists.
     pub paths: Vec<String>,
 }
@@ -74,6 +77,7 @@ impl Documents {
             aggregated_core: Aggregated::new(aggregated::core(catalogue)),
             aggregated_groups: Aggregated::new(aggregated::groups(catalogue)),
             openapi: openapi::Documents::of(minor, openapi_resources(catalogue)),
+            gzipped: Gzipped::default(),
             groups: catalogue.registry.groups(),
             legacy,
             paths,
@@ -134,7 +138,7 @@ impl Documents {
             let mut additions = custom.openapi_v2(&self.openapi).await;
             additions.extend(&others.swagger);
             if additions.is_empty() {
-                return Some(hashed(content_type, &document.json, &document.hash, headers));
+                return Some(self.gzipped.reply(content_type, document, headers));
             }
             let hash = self.openapi.v2_hash_with(&additions, protobuf);
             let whole = if has_tag(headers, &hash) { Bytes::new() } else { self.openapi.v2_with(&additions, protobuf) };
@@ -152,13 +156,15 @@ impl Documents {
             return Some(hashed(JSON, &index, &digest(&index), headers));
         }
         let below = path.strip_prefix("/openapi/v3/")?;
-        let document = match self.openapi.v3(below) {
-            Some(builtin) => builtin.clone(),
-            None => custom.openapi_v3(below, &self.openapi, |hash| has_tag(headers, hash)).await?,
+        let (mut reply, hash) = match self.openapi.v3(below) {
+            Some(builtin) => (self.gzipped.reply(JSON, builtin, headers), builtin.hash.clone()),
+            None => {
+                let document = custom.openapi_v3(below, &self.openapi, |hash| has_tag(headers, hash)).await?;
+                (hashed(JSON, &document.json, &document.hash, headers), document.hash)
+            }
         };
-        let mut reply = hashed(JSON, &document.json, &document.hash, headers);
         // An address that names the document's hash may be kept for ever.
-        if query.first("hash").is_some_and(|hash| hash == document.hash) {
+        if query.first("hash").is_some_and(|named| named == hash) {
             reply = reply.with_header(header::CACHE_CONTROL, HeaderValue::from_static("public, immutable"));
         }
         Some(reply)
