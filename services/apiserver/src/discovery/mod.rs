@@ -88,6 +88,19 @@ impl Documents {
     pub fn discovery(&self, path: &str, headers: &HeaderMap, custom: &CustomResources, extra: &ExtraGroups) -> Answer<Option<Reply>> {
         let trimmed = path.trim_end_matches('/');
         let order = Order { builtin: &self.groups, extra };
+        if matches!(trimmed, "/api" | "/apis")
+            && let Some(encoding) = Aggregated::negotiate(headers)
+        {
+            let document = match trimmed {
+                "/api" => Cow::Borrowed(&self.aggregated_core),
+                _ if custom.is_empty() && extra.is_empty() => Cow::Borrowed(&self.aggregated_groups),
+                _ => {
+                    let groups = self.aggregated_groups.items.iter().cloned().chain(custom.aggregated()).chain(extra.aggregated());
+                    Cow::Owned(Aggregated::new(order.merge(groups)))
+                }
+            };
+            return document.answer(encoding, headers).map(Some);
+        }
         let value = match self.legacy.iter().find(|(known, _)| known == trimmed).map(|(_, value)| value) {
             Some(builtin) if trimmed == "/apis" => {
                 let groups = builtin["groups"].as_array().into_iter().flatten().cloned();
@@ -104,18 +117,6 @@ impl Documents {
                 Cow::Owned(value)
             }
         };
-        let aggregated = match trimmed {
-            "/api" => Some(Cow::Borrowed(&self.aggregated_core)),
-            "/apis" if custom.is_empty() && extra.is_empty() => Some(Cow::Borrowed(&self.aggregated_groups)),
-            "/apis" => {
-                let groups = self.aggregated_groups.items.iter().cloned().chain(custom.aggregated()).chain(extra.aggregated());
-                Some(Cow::Owned(Aggregated::new(order.merge(groups))))
-            }
-            _ => None,
-        };
-        if let Some(reply) = aggregated.and_then(|document| document.answer(headers)) {
-            return reply.map(Some);
-        }
         let value = value.as_ref();
         let media = media::negotiate(headers, false)?;
         // Version and group lists have a protobuf form; all of them do in our table.
@@ -190,28 +191,30 @@ impl Aggregated {
         json!({"kind": "APIGroupDiscoveryList", "apiVersion": "apidiscovery.k8s.io/v2", "metadata": {}, "items": items})
     }
 
-    /// The document, if the client's first acceptable clause asks for one.
-    fn answer(&self, headers: &HeaderMap) -> Option<Answer<Reply>> {
+    /// The encoding, if the client's first acceptable clause asks for an aggregated document.
+    fn negotiate(headers: &HeaderMap) -> Option<Encoding> {
         for clause in media::accept(headers).split(',') {
             let mut parts = clause.split(';').map(str::trim);
             let kind = parts.next().unwrap_or("");
             let param = |name: &str| clause.split(';').map(str::trim).find_map(|p| p.strip_prefix(name)?.strip_prefix('=')).unwrap_or("");
             let wanted = param("as") == "APIGroupDiscoveryList" && param("g") == "apidiscovery.k8s.io" && (kind == JSON || kind == PROTOBUF);
             match (wanted, param("v")) {
-                (true, "v2") if kind == JSON => {
-                    return Some(Ok(self.reply("application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList", &self.v2, headers)));
-                }
-                // Encoded for each request, because client-go asks for JSON.
-                (true, "v2") => {
-                    let content_type = "application/vnd.kubernetes.protobuf;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList";
-                    return Some(encode_value(&Self::list(&self.items), Encoding::Protobuf).map(|bytes| self.reply(content_type, &bytes, headers)));
-                }
+                (true, "v2") => return Some(if kind == JSON { Encoding::Json } else { Encoding::Protobuf }),
                 // A clause that can be served in the old form ends the search.
                 (false, _) if param("as").is_empty() && (kind == JSON || kind == PROTOBUF || kind == "*/*") => return None,
                 _ => {}
             }
         }
         None
+    }
+
+    fn answer(&self, encoding: Encoding, headers: &HeaderMap) -> Answer<Reply> {
+        if encoding == Encoding::Json {
+            return Ok(self.reply("application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList", &self.v2, headers));
+        }
+        // Encoded for each request, because client-go asks for JSON.
+        let bytes = encode_value(&Self::list(&self.items), Encoding::Protobuf)?;
+        Ok(self.reply("application/vnd.kubernetes.protobuf;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList", &bytes, headers))
     }
 
     fn reply(&self, content_type: &'static str, bytes: &Bytes, headers: &HeaderMap) -> Reply {
