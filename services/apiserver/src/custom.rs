@@ -162,14 +162,15 @@ impl CustomResources {
     pub fn aggregated(&self) -> Vec<Value> {
         let groups = self.groups();
         let items = groups.into_iter().map(|(group, versions)| {
-            let versions: Vec<Value> = versions
-                .into_iter()
-                .map(|(version, resources)| {
-                    let resources: Vec<Value> = resources.into_iter().map(|served| discovery::aggregated::resource_of(&served.entry)).collect();
-                    json!({"version": version, "resources": resources, "freshness": "Current"})
-                })
-                .collect();
-            json!({"metadata": {"name": group}, "versions": versions})
+            // The lists are assigned, because `json!` would copy them.
+            let versions = versions.into_iter().map(|(version, resources)| {
+                let mut entry = json!({"version": version, "freshness": "Current"});
+                entry["resources"] = resources.into_iter().map(|served| discovery::aggregated::resource_of(&served.entry)).collect();
+                entry
+            });
+            let mut item = json!({"metadata": {"name": group}});
+            item["versions"] = versions.collect();
+            item
         });
         items.collect()
     }

@@ -29,6 +29,7 @@ use crate::request::media::{self, Encoding, JSON, PROTOBUF};
 use crate::request::{Answer, query::Query};
 use crate::resource::{Catalogue, Resource};
 use crate::respond::Reply;
+use crate::stored::json::push_value;
 
 pub struct Documents {
     /// `/api`, `/apis`, `/api/v1`, `/apis/<g>` and `/apis/<g>/<v>`.
@@ -45,7 +46,7 @@ pub struct Documents {
 /// An aggregated document. Upstream 1.36 serves v2 only.
 #[derive(Clone)]
 struct Aggregated {
-    items: Vec<Value>,
+    list: Value,
     v2: Bytes,
     etag: String,
 }
@@ -95,7 +96,7 @@ impl Documents {
                 "/api" => Cow::Borrowed(&self.aggregated_core),
                 _ if custom.is_empty() && extra.is_empty() => Cow::Borrowed(&self.aggregated_groups),
                 _ => {
-                    let groups = self.aggregated_groups.items.iter().cloned().chain(custom.aggregated()).chain(extra.aggregated());
+                    let groups = self.aggregated_groups.items().cloned().chain(custom.aggregated()).chain(extra.aggregated());
                     Cow::Owned(Aggregated::new(order.merge(groups)))
                 }
             };
@@ -183,12 +184,15 @@ pub struct Others {
 
 impl Aggregated {
     fn new(items: Vec<Value>) -> Self {
-        let v2 = Bytes::from(Self::list(&items).to_string());
-        Self { etag: digest(&v2), v2, items }
+        let mut list = json!({"kind": "APIGroupDiscoveryList", "apiVersion": "apidiscovery.k8s.io/v2", "metadata": {}});
+        list["items"] = items.into();
+        let mut v2 = Vec::new();
+        push_value(&mut v2, &list);
+        Self { etag: digest(&v2), v2: v2.into(), list }
     }
 
-    fn list(items: &[Value]) -> Value {
-        json!({"kind": "APIGroupDiscoveryList", "apiVersion": "apidiscovery.k8s.io/v2", "metadata": {}, "items": items})
+    fn items(&self) -> impl Iterator<Item = &Value> {
+        self.list["items"].as_array().into_iter().flatten()
     }
 
     /// The encoding, if the client's first acceptable clause asks for an aggregated document.
@@ -213,7 +217,7 @@ impl Aggregated {
             return Ok(self.reply("application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList", &self.v2, headers));
         }
         // Encoded for each request, because client-go asks for JSON.
-        let bytes = encode_value(&Self::list(&self.items), Encoding::Protobuf)?;
+        let bytes = encode_value(&self.list, Encoding::Protobuf)?;
         Ok(self.reply("application/vnd.kubernetes.protobuf;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList", &bytes, headers))
     }
 
