@@ -1,5 +1,7 @@
 //! Matches a label selector against a stored value without parsing or copying it.
 
+use std::collections::BTreeMap;
+
 use memchr::memchr2;
 use wheelhouse_meta::selector::LabelSelector;
 use wheelhouse_schema::scan::Scanner;
@@ -13,6 +15,12 @@ pub fn matches(selector: &LabelSelector, value: &[u8]) -> bool {
     }
     let labels = stored::labels(value);
     selector.matches_by(|key| labels.get(key).map(String::as_str))
+}
+
+/// Copies the labels of a stored value, for many selectors to share.
+pub fn read(value: &[u8]) -> BTreeMap<String, String> {
+    let Some(labels) = find(value) else { return stored::labels(value) };
+    pairs(labels).map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
 /// The JSON between the braces of `metadata.labels`; empty if the object has no labels. `None` if it takes a parser to read them.
@@ -48,8 +56,6 @@ pub fn compare(value: &[u8]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use proptest::prelude::*;
     use proptest::test_runner::RngSeed;
     use serde_json::json;
@@ -76,6 +82,7 @@ mod tests {
                 object["metadata"]["labels"] = json!(labels);
             }
             let value = stored::encode(&object);
+            prop_assert_eq!(read(&value), stored::labels(&value));
             prop_assert!(compare(&value) || stored::labels(&value).iter().any(|(name, value)| needs_parser(name) || needs_parser(value)));
         }
     }

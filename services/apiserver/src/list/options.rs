@@ -21,7 +21,6 @@ use crate::partial;
 use crate::request::Answer;
 use crate::request::query::{Query, parse_revision};
 use crate::resource::Resource;
-use crate::stored;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Match {
@@ -203,7 +202,7 @@ impl Selection {
     /// Like [`matches`](Self::matches). `attributes` belong to this value and resource.
     pub fn matches_with(&self, key: &[u8], value: &[u8], attributes: &Attributes) -> bool {
         let matches_labels = || {
-            let labels = attributes.labels.get_or_init(|| stored::labels(value));
+            let labels = attributes.labels.get_or_init(|| labels::read(value));
             self.labels.matches_by(|key| labels.get(key).map(String::as_str))
         };
         let fields = || attributes.fields.get_or_init(|| object_fields(&self.resource, value));
