@@ -158,8 +158,7 @@ impl Form {
             return Ok(());
         }
         if let Some(version) = self.partial_json() {
-            out.extend_from_slice(&self.partial(item, version)?);
-            return Ok(());
+            return self.push_partial(out, item.revision, stored::metadata_part(item.value), version);
         }
         if let View::Table { .. } = self.media.view {
             return self.row(out, item, true);
@@ -261,7 +260,8 @@ impl Form {
 
     fn row(&self, out: &mut Vec<u8>, item: Item<'_>, columns: bool) -> Answer<()> {
         let input = row_input::of(&self.resource, item.value);
-        let object = self.stored_object(Item { revision: item.revision, value: input.as_deref().unwrap_or(item.value) })?;
+        let object =
+            self.stored_object(Item { revision: item.revision, value: input.as_ref().map_or(item.value, |input| input.value.as_slice()) })?;
         let kind = self.resource.kind();
         let mut cells = kind.row(&object, self.now);
         if columns {
@@ -273,7 +273,10 @@ impl Form {
         let beta = self.media.view == View::Table { beta: true };
         match self.row_object {
             RowObject::None => out.extend_from_slice(b"null"),
-            RowObject::Metadata => out.extend_from_slice(&self.partial(item, meta_version(beta))?),
+            RowObject::Metadata => {
+                let metadata = input.map_or_else(|| stored::metadata_part(item.value), |input| input.metadata);
+                self.push_partial(out, item.revision, metadata, meta_version(beta))?;
+            }
             RowObject::Object => serde_json::to_writer(&mut *out, &self.served(item)?).expect("a Vec takes every byte"),
         }
         out.push(b'}');
@@ -292,15 +295,22 @@ impl Form {
     }
 
     fn partial(&self, item: Item<'_>, version: &str) -> Answer<Vec<u8>> {
-        let mut out = Vec::with_capacity(512);
-        let _ = write!(out, "{{\"kind\":\"PartialObjectMetadata\",\"apiVersion\":\"{version}\",\"metadata\":");
-        let metadata = stored::metadata_json(item.value, item.revision);
+        let mut out = Vec::new();
+        self.push_partial(&mut out, item.revision, stored::metadata_part(item.value), version)?;
+        Ok(out)
+    }
+
+    /// Appends a PartialObjectMetadata. `metadata` is a [`stored::metadata_part`].
+    fn push_partial(&self, out: &mut Vec<u8>, revision: Revision, metadata: &[u8], version: &str) -> Answer<()> {
         match self.resource.kind().annotations_from_fields() {
-            [] => out.extend_from_slice(&metadata),
-            dropped => serde_json::to_writer(&mut out, &without_annotations(&metadata, dropped)?).expect("a Vec takes every byte"),
+            [] => stored::push_object(out, version, "PartialObjectMetadata", revision, metadata),
+            dropped => {
+                let metadata = without_annotations(&stored::metadata_json(metadata, revision), dropped)?;
+                let _ = write!(out, "{{\"kind\":\"PartialObjectMetadata\",\"apiVersion\":\"{version}\",\"metadata\":{metadata}");
+            }
         }
         out.push(b'}');
-        Ok(out)
+        Ok(())
     }
 
     fn partial_value(&self, item: Item<'_>, version: &str) -> Answer<Value> {

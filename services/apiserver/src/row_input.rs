@@ -28,15 +28,22 @@ fn is_shown(owner: &str, field: &str) -> bool {
     }
 }
 
-/// A smaller stored value with the same row. `None` for an unusual value, and for a custom
-/// resource, whose columns can read anything.
-pub fn of(resource: &Resource, value: &[u8]) -> Option<Vec<u8>> {
+pub struct RowInput<'a> {
+    /// A smaller stored value with the same row.
+    pub value: Vec<u8>,
+    /// The [`stored::metadata_part`] of the whole value, which a row carries.
+    pub metadata: &'a [u8],
+}
+
+/// `None` for an unusual value, and for a custom resource, whose columns can read anything.
+pub fn of<'a>(resource: &Resource, value: &'a [u8]) -> Option<RowInput<'a>> {
     let root = resource.stored_schema.as_struct().filter(|_| repair::is_typed(resource))?;
     let (mut json, mut out) = (Scanner::new(value), Vec::with_capacity(1024));
     // A stored value starts inside its metadata.
     copy_members(&mut json, root.field("metadata")?.schema.as_struct()?, true, &mut out)?;
+    let metadata = &value[..json.position()];
     copy_members(&mut json, root, false, &mut out)?;
-    json.is_at_end().then_some(out)
+    json.is_at_end().then_some(RowInput { value: out, metadata })
 }
 
 /// Copies the rest of an open object.
@@ -89,7 +96,8 @@ pub fn compare(resource: &Resource, object: &Value) -> bool {
     let row = |value: &[u8]| read(resource, Item { revision: 1, value }).ok().map(|object| resource.kind().row(&object, now));
     let value = stored::encode(object);
     let Some(input) = of(resource, &value) else { return false };
-    assert_eq!(row(&input), row(&value), "{object}");
+    assert_eq!(row(&input.value), row(&value), "{object}");
+    assert_eq!(input.metadata, stored::metadata_part(&value), "{object}");
     true
 }
 
@@ -150,6 +158,6 @@ mod tests {
         whole["metadata"]["managedFields"] = json!([{"manager": "m"}]);
         whole["spec"]["initContainers"][0]["env"] = json!([{"name": "A"}]);
         whole["spec"]["volumes"] = json!([{"name": "v"}]);
-        assert_eq!(of(CATALOGUE.find("", "v1", "pods").unwrap(), &stored::encode(&whole)).unwrap(), stored::encode(&shown).to_vec());
+        assert_eq!(of(CATALOGUE.find("", "v1", "pods").unwrap(), &stored::encode(&whole)).unwrap().value, stored::encode(&shown).to_vec());
     }
 }

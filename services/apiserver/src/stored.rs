@@ -190,6 +190,11 @@ pub fn labels(value: &[u8]) -> BTreeMap<String, String> {
     read_metadata::<Only>(value).unwrap_or_default().labels
 }
 
+/// The start of a stored value, up to the closing brace of its metadata. Empty if it is corrupt.
+pub(crate) fn metadata_part(value: &[u8]) -> &[u8] {
+    &value[..metadata_end(value).unwrap_or(0)]
+}
+
 /// The raw metadata of a stored value, both braces included, for partial answers.
 pub fn metadata_json(value: &[u8], revision: Revision) -> Vec<u8> {
     let end = metadata_end(value).unwrap_or(0);
