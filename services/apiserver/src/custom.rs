@@ -11,6 +11,7 @@
 
 mod cache;
 mod definition;
+pub mod inputs;
 mod openapi;
 #[cfg(test)]
 mod tests;

@@ -12,7 +12,7 @@ use wheelhouse_base::{Revision, Timestamp};
 use wheelhouse_meta::Status;
 use wheelhouse_schema::{catalog, protobuf};
 
-use crate::custom::Verbatim;
+use crate::custom::{Verbatim, inputs};
 use crate::repair::Verified;
 use crate::request::Answer;
 use crate::request::media::{Encoding, Media, View};
@@ -260,8 +260,8 @@ impl Form {
 
     fn row(&self, out: &mut Vec<u8>, item: Item<'_>, columns: bool) -> Answer<()> {
         let input = row_input::of(&self.resource, item.value);
-        let object =
-            self.stored_object(Item { revision: item.revision, value: input.as_ref().map_or(item.value, |input| input.value.as_slice()) })?;
+        let value = input.as_ref().map_or(item.value, |input| input.value.as_slice());
+        let object = inputs::decode(&self.resource, item.value).map_or_else(|| self.stored_object(Item { revision: item.revision, value }), Ok)?;
         let kind = self.resource.kind();
         let mut cells = kind.row(&object, self.now);
         if columns {

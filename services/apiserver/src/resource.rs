@@ -58,6 +58,8 @@ pub struct Resource {
     prefix: String,
     /// Set where a definition names it.
     list_kind: Option<String>,
+    /// The fields that a custom resource's columns and selectors read, if they are known.
+    pub(crate) inputs: Option<Vec<String>>,
 }
 
 impl Resource {
@@ -95,6 +97,7 @@ impl Resource {
             empty: OnceLock::new(),
             prefix: prefix_of(info),
             list_kind: None,
+            inputs: None,
             entry: entry.clone(),
         }
     }

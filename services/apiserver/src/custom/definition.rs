@@ -17,6 +17,7 @@ use wheelhouse_kinds::registry::Entry;
 use wheelhouse_schema::Minor;
 
 use super::cache::Cache;
+use super::inputs;
 use super::openapi::Description;
 use crate::discovery::digest;
 use crate::resource::Resource;
@@ -58,6 +59,7 @@ pub struct ServedVersion {
     pub entry: Entry,
     pub description: Arc<Description>,
     list_kind: Option<String>,
+    inputs: Option<Vec<String>>,
     minor: Minor,
     index: usize,
     storage_index: usize,
@@ -68,7 +70,9 @@ impl ServedVersion {
     /// Compiles the schema, unless a version or cluster with the same schema already has.
     pub fn resource(&self) -> &Arc<Resource> {
         self.resource.get_or_init(|| {
-            Arc::new(Resource::custom(self.minor, self.index, self.storage_index, &self.entry).with_list_kind(self.list_kind.clone()))
+            let mut resource = Resource::custom(self.minor, self.index, self.storage_index, &self.entry).with_list_kind(self.list_kind.clone());
+            resource.inputs.clone_from(&self.inputs);
+            Arc::new(resource)
         })
     }
 }
@@ -94,6 +98,7 @@ impl Definition {
             Some(ServedVersion {
                 description: Description::shared(minor, &entry, &schemas[at], &digests[at], version.selectable_fields(), cache),
                 list_kind: status["acceptedNames"]["listKind"].as_str().map(str::to_owned),
+                inputs: inputs::fields(&version.json_paths()),
                 minor,
                 index: storage_index + at,
                 storage_index,
@@ -139,6 +144,12 @@ struct VersionOutline<'a> {
 }
 
 impl VersionOutline<'_> {
+    /// The paths of the columns and the selectable fields.
+    fn json_paths(&self) -> Vec<&str> {
+        let lists = ["additionalPrinterColumns", "selectableFields"].into_iter().filter_map(|list| self.rest.get(list)?.as_array());
+        lists.flatten().map(|entry| entry["jsonPath"].as_str().unwrap_or_default()).collect()
+    }
+
     /// The names that a field selector uses, such as `spec.color`.
     fn selectable_fields(&self) -> Vec<String> {
         let fields = self.rest.get("selectableFields").and_then(Value::as_array).into_iter().flatten();

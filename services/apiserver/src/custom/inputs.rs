@@ -1,0 +1,126 @@
+//! Decodes only the fields of a custom object that its columns and field selectors read.
+//!
+//! A JSONPath never leaves the value that it has descended into, so its first two names bound what
+//! it can read: `status.conditions` for `.status.conditions[?(@.type=="Ready")].status`.
+
+use serde_json::Value;
+
+use super::Verbatim;
+use crate::partial;
+use crate::resource::Resource;
+
+/// Each member of an object is compared with each field, and a tenant chooses both numbers.
+const MAX_PATHS: usize = 32;
+
+/// The paths of the name and of the default column.
+const IMPLIED_PATHS: [&str; 2] = [".metadata.name", ".metadata.creationTimestamp"];
+
+/// The fields that `paths` read, for [`partial::decode`]. `None` if they need the whole object.
+pub fn fields(paths: &[&str]) -> Option<Vec<String>> {
+    if paths.len() > MAX_PATHS {
+        return None;
+    }
+    paths.iter().copied().chain(IMPLIED_PATHS).map(field).collect()
+}
+
+fn field(path: &str) -> Option<String> {
+    let (first, rest) = plain_name(path)?;
+    match (first, plain_name(rest)) {
+        // A stored value lacks its kind and its resource version.
+        ("kind", _) | ("metadata", None | Some(("resourceVersion", _))) => None,
+        (_, Some((second, _))) => Some(format!("{first}.{second}")),
+        (_, None) => Some(first.to_owned()),
+    }
+}
+
+/// Splits off a leading `.name` that has no escape or wildcard.
+fn plain_name(path: &str) -> Option<(&str, &str)> {
+    let path = path.strip_prefix('.')?;
+    let (name, rest) = path.split_at(path.find(['.', '[']).unwrap_or(path.len()));
+    let is_plain = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'-'));
+    is_plain.then_some((name, rest))
+}
+
+/// An object with the same row and selectable fields as the whole one. `None` for a built-in kind,
+/// and for an object that a read would prune, default or convert.
+pub fn decode(resource: &Resource, value: &[u8]) -> Option<Value> {
+    let fields: Vec<&str> = resource.inputs.as_ref()?.iter().map(String::as_str).collect();
+    Verbatim::of(resource, value)?;
+    partial::decode(value, &fields)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use proptest::prelude::*;
+    use serde_json::json;
+    use wheelhouse_base::Timestamp;
+    use wheelhouse_schema::sample::Sampler;
+
+    use super::*;
+    use crate::custom::CustomResources;
+    use crate::encode::{Item, read};
+    use crate::security::derived::Derived;
+    use crate::stored;
+
+    fn resource(columns: &[String], selectable: &str) -> Arc<Resource> {
+        let open = |properties: Value| json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true, "properties": properties});
+        let spec = open(json!({"a": {"x-kubernetes-preserve-unknown-fields": true, "default": "unset"}}));
+        let schema = open(json!({"spec": spec}));
+        let columns: Vec<Value> = columns.iter().map(|path| json!({"name": "C", "type": "string", "description": "C", "jsonPath": path})).collect();
+        let version = json!({
+            "name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": schema},
+            "additionalPrinterColumns": columns, "selectableFields": [{"jsonPath": selectable}],
+        });
+        let names = json!({"plural": "things", "singular": "thing", "kind": "Thing"});
+        let definition = json!({
+            "spec": {"group": "example.com", "scope": "Cluster", "versions": [version]},
+            "status": {"acceptedNames": names, "conditions": [{"type": "Established", "status": "True"}]},
+        });
+        let mut cluster = CustomResources::default();
+        cluster.put("things.example.com", Some(definition));
+        cluster.versions("example.com", "things").remove(0)
+    }
+
+    fn draw_path(random: &mut Sampler) -> String {
+        let starts = [".spec", ".spec", ".spec", ".status", ".status", ".metadata", ".kind", ".apiVersion", ""];
+        let steps = [".a", ".a", ".b", r".a\.b", ".*", "..a", "[0]", "['a','b']", "[?($.a)]", " .b", ".uid", ".resourceVersion"];
+        let start = starts[random.below(starts.len())].to_owned();
+        (0..random.below(4)).fold(start, |path, _| path + steps[random.below(steps.len())])
+    }
+
+    fn draw_value(random: &mut Sampler, depth: usize) -> Value {
+        match random.below(if depth == 0 { 2 } else { 16 }) {
+            0 => Value::Null,
+            1 => Value::from(random.below(100)),
+            2 | 3 => Value::Array(vec![draw_value(random, depth - 1)]),
+            shape => ["a", "b", "a.b"].into_iter().skip(usize::from(shape < 7)).map(|name| (name, draw_value(random, depth - 1))).collect(),
+        }
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(10))]
+
+        #[test]
+        fn rows_and_selectable_fields_equal_those_of_the_whole_object(seed: u64) {
+            let mut random = Sampler::new(seed);
+            let now = Timestamp::from_secs(1_800_000_000);
+            let metadata = json!({"name": "t", "uid": "u", "creationTimestamp": "2026-01-01T00:00:00Z"});
+            let mut compared = 0;
+            for _ in 0..400 {
+                let columns: Vec<String> = (0..random.below(3)).map(|_| draw_path(&mut random)).collect();
+                let resource = resource(&columns, &draw_path(&mut random));
+                let [spec, status] = [3, 3].map(|depth| draw_value(&mut random, depth));
+                let value = stored::encode_versioned(&json!({"apiVersion": "example.com/v1", "metadata": metadata, "spec": spec, "status": status}));
+                let Some(part) = decode(&resource, &value) else { continue };
+                let whole = read(&resource, Item { revision: 7, value: &value }).unwrap();
+                let kind = resource.kind();
+                prop_assert_eq!(kind.row(&part, now), kind.row(&whole, now), "{:?} of {}", columns, whole);
+                prop_assert_eq!(kind.selectable_fields(&part), kind.selectable_fields(&whole), "{}", whole);
+                compared += 1;
+            }
+            prop_assert!(compared > 30, "only {} were compared", compared);
+        }
+    }
+}
