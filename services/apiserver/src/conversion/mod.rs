@@ -250,11 +250,14 @@ fn encode_alone(resource: &Resource, object: &Value, wording: &Wording) -> Bytes
     stored::encode_versioned(&object)
 }
 
-/// Whether a write of `new` would leave the record as it is. `old` is what the record shows.
-pub fn is_stored_as(resource: &Resource, new: &Value, old: &Value, record: &KeyValue, wording: &Wording) -> bool {
-    if !is_needed(resource) || resource.api_version == resource.stored_api_version {
-        return encode_alone(resource, new, wording) == record.value;
-    }
+/// The stored form of an object; `None` if a webhook has to convert it first.
+pub fn encode_without_webhook(resource: &Resource, object: &Value, wording: &Wording) -> Option<Bytes> {
+    (!is_needed(resource) || resource.api_version == resource.stored_api_version).then(|| encode_alone(resource, object, wording))
+}
+
+/// Whether a write of `new` through a webhook would leave the record as it is. `old` is what the
+/// record shows.
+pub fn is_stored_as(resource: &Resource, new: &Value, old: &Value, record: &KeyValue) -> bool {
     stored::api_version(&record.value) == Some(resource.stored_api_version.as_str()) && stored::encode(new) == stored::encode(old)
 }
 

@@ -29,10 +29,11 @@ pub fn keep_manager_times(new: &mut Value, old: &Value) {
     }
 }
 
-/// Whether the update can be answered without a write. `encoded` is the stored form of `new`, if the caller has it.
-pub fn is_no_op(resource: &Resource, new: &Value, encoded: Option<&Bytes>, current: &Current, wording: &Wording) -> bool {
+/// Whether the update can be answered without a write. `encoded` is the stored form of `new`,
+/// unless that takes a conversion webhook.
+pub fn is_no_op(resource: &Resource, new: &Value, encoded: Option<&Bytes>, current: &Current) -> bool {
     let must_write = resource.strategy().first_update_writes && current.record.version == 1;
-    let is_stored = || conversion::is_stored_as(resource, new, &current.object, &current.record, wording);
+    let is_stored = || conversion::is_stored_as(resource, new, &current.object, &current.record);
     !must_write && encoded.map_or_else(is_stored, |encoded| *encoded == current.record.value)
 }
 

@@ -13,10 +13,10 @@ use super::incoming::{Incoming, Replay};
 use super::options::{OptionsKind, WriteOptions};
 use super::write::{Change, Current, Decision, Effect, Written, guaranteed_update};
 use super::{Call, changes, create, delete, meta, object_reply, preconditions, termination, wording};
+use crate::conversion;
 use crate::encode::Form;
 use crate::request::Answer;
 use crate::respond::Reply;
-use crate::stored;
 
 /// `PUT` of an object, or of a subresource such as `status`.
 pub async fn update(call: &Call<'_>) -> Answer<Reply> {
@@ -84,8 +84,8 @@ pub async fn decide_as(
         return Ok(Decision::commit(admitted, Effect::Remove, new, delete::release(call, old, snapshot)?));
     }
     changes::keep_manager_times(&mut new, old);
-    let encoded = (!resource.is_custom()).then(|| stored::encode_worded(&new, &wording, &resource.stored_schema));
-    if changes::is_no_op(resource, &new, encoded.as_ref(), current, &wording) {
+    let encoded = conversion::encode_without_webhook(resource, &new, &wording);
+    if changes::is_no_op(resource, &new, encoded.as_ref(), current) {
         return Ok(Decision::Unchanged);
     }
     extras.extend(call.quota().charge(&new, Some(old), snapshot)?);

@@ -143,7 +143,7 @@ pub struct Change {
     pub effect: Effect,
     /// The object to store, or the last state of a removed one.
     pub object: Arc<Value>,
-    /// The stored form of a built-in `object`, if the verb already has it.
+    /// The stored form of `object`, if the verb already has it.
     pub encoded: Option<Bytes>,
     pub extras: TxnExtras,
 }
