@@ -245,6 +245,10 @@ fn encode_alone(resource: &Resource, object: &Value, wording: &Wording) -> Bytes
     if !resource.is_custom() {
         return stored::encode_worded(object, wording, &resource.stored_schema);
     }
+    // An object in the storage version has nothing to convert, so it needs no copy.
+    if resource.api_version == resource.stored_api_version && object.api_version() == resource.stored_api_version {
+        return stored::encode_versioned(object);
+    }
     let mut object = object.clone();
     resource.kind().to_stored(&mut object);
     stored::encode_versioned(&object)
@@ -275,8 +279,33 @@ pub fn show(resource: &Resource, object: &Value, wording: &Wording) -> Bytes {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use wheelhouse_kinds::apiextensions::customresource::entries;
+    use wheelhouse_schema::Minor;
+    use wheelhouse_schema::sample::Sampler;
 
     use super::*;
+
+    #[test]
+    fn any_custom_object_is_encoded_like_its_converted_copy() {
+        let versions = ["v1", "v2"].map(|name| {
+            let schema = json!({"type": "object", "properties": {name: {"type": "string"}}});
+            json!({"name": name, "served": true, "storage": name == "v1", "schema": {"openAPIV3Schema": schema}})
+        });
+        let served = entries(&json!({
+            "spec": {"group": "example.com", "scope": "Cluster", "versions": versions},
+            "status": {"acceptedNames": {"plural": "things", "singular": "thing", "kind": "Thing"}},
+        }));
+        let mut random = Sampler::new(1).with_defects();
+        for _ in 0..400 {
+            let resource = Resource::custom(Minor::UNRECORDED, 0, 0, &served[random.below(2)]);
+            let mut object = random.value(&resource.schema);
+            let Some(fields) = object.as_object_mut() else { continue };
+            fields.insert("apiVersion".to_owned(), format!("example.com/v{}", random.below(3)).into());
+            let encoded = encode_alone(&resource, &object, &Wording::default());
+            resource.kind().to_stored(&mut object);
+            assert_eq!(encoded, stored::encode_versioned(&object));
+        }
+    }
 
     #[test]
     fn only_the_first_miss_of_a_run_is_queued_for_the_webhook() {
