@@ -16,6 +16,7 @@ use super::{Progress, Stage, conditions, restart_all};
 use crate::cri::Profile;
 use crate::observed::{self, Exit, PodRuntime, State};
 use crate::spec::container::is_recursively_read_only;
+use crate::spec::totals;
 
 /// The termination messages of a pod's containers share this many bytes equally, as in the kubelet.
 const POD_MESSAGES_MAX: usize = 12 << 10;
@@ -81,8 +82,8 @@ pub fn of(pod: &Pod, runtime: &PodRuntime, memory: &Memory, around: &Surrounding
     let changes = super::resize::changes(pod, spec, runtime, memory);
     let is_resizing = changes != super::resize::Changes::default();
     let mut status = PodStatus {
-        resources: if changes.pod { old.resources.clone() } else { spec.resources.clone() },
-        allocated_resources: spec.resources.as_ref().map(|_| crate::node::admit::requests(spec)),
+        resources: if changes.pod { old.resources.clone() } else { Some(totals::resources(spec)) },
+        allocated_resources: Some(totals::requests(spec)).filter(|requests| !requests.is_empty()),
         observed_generation: pod.metadata.generation,
         qos_class: Some(crate::spec::qos(pod).to_owned()),
         start_time: old.start_time.clone().or_else(|| Some(api_time(memory.first_seen))),

@@ -667,6 +667,20 @@ fn a_pod_level_resize_changes_the_pod_and_the_containers_that_inherit_its_limit(
 }
 
 #[test]
+fn every_pod_reports_its_allocation_at_once_and_its_resources_after_the_resize() {
+    let shown = |status: PodStatus| json!([status.allocated_resources, status.resources]);
+    assert_eq!(shown(running(with_resources(Value::Null, json!({}), "NotRequired")).status()), json!([null, {}]));
+
+    let cpu = |amount: &str| json!({"requests": {"cpu": amount}, "limits": {"cpu": amount}});
+    let mut world = running(with_resources(Value::Null, cpu("1"), "NotRequired"));
+    assert_eq!(shown(world.status()), json!([{"cpu": "1"}, cpu("1")]));
+    world.pod.spec = with_resources(cpu("2"), cpu("1"), "NotRequired").spec;
+    assert_eq!(shown(world.status()), json!([{"cpu": "2"}, cpu("1")]));
+    world.settle();
+    assert_eq!(shown(world.status()), json!([{"cpu": "2"}, cpu("2")]));
+}
+
+#[test]
 fn the_pod_is_resized_between_the_stop_and_the_start_of_a_container_that_restarts_for_it() {
     let cpu = |amount: &str| with_resources(Value::Null, json!({"limits": {"cpu": amount}}), "RestartContainer");
     let mut world = running(cpu("1"));

@@ -1,15 +1,14 @@
 //! Whether this node takes a pod that was bound to it: the scheduler's word may be old, and some pods come by without it.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Container, Pod, PodSpec};
-use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 
 use super::object::Pressure;
 use crate::cri::Profile;
 use crate::cri::api::SupplementalGroupsPolicy;
 use crate::spec::resources::request;
+pub use crate::spec::totals::requests;
 use crate::spec::{NodeFacts, qos, security, sysctls};
 
 /// A refusal as the pod's status shows it.
@@ -182,22 +181,6 @@ fn memory(spec: &PodSpec) -> i64 {
     requested(spec, "memory", |quantity| quantity.value())
 }
 
-/// The requests of a whole pod with its overhead, for `status.allocatedResources`.
-pub fn requests(spec: &PodSpec) -> BTreeMap<String, Quantity> {
-    let containers = spec.containers.iter().chain(spec.init_containers.iter().flatten());
-    let all = containers.filter_map(|container| container.resources.as_ref()).chain(&spec.resources);
-    let names = all.flat_map(|resources| resources.requests.iter().flatten()).chain(spec.overhead.iter().flatten()).map(|(name, _)| name);
-    let total = |name: &String| {
-        let has_overhead = spec.overhead.as_ref().is_some_and(|overhead| overhead.contains_key(name));
-        let own = spec.resources.as_ref().and_then(|resources| resources.requests.as_ref()?.get(name)).filter(|_| !has_overhead);
-        own.cloned().unwrap_or_else(|| match name.as_str() {
-            "cpu" => Quantity(format!("{}m", cpu(spec))),
-            _ => Quantity(requested(spec, name, |quantity| quantity.value()).to_string()),
-        })
-    };
-    names.map(|name| (name.clone(), total(name))).collect()
-}
-
 /// What runs together: the containers with sidecars, or an init container with the sidecars before it if that is more.
 fn requested(spec: &PodSpec, name: &str, value: fn(wheelhouse_meta::Quantity) -> i64) -> i64 {
     let of = |container: &Container| request(container.resources.as_ref(), name).map_or(0, value);
@@ -307,6 +290,6 @@ mod tests {
     fn pod_level_requests_replace_those_of_containers_and_overhead_is_added() {
         let pod = of(json!({"resources": {"requests": {"cpu": "1", "memory": "1Gi"}}, "overhead": {"cpu": "50m"},
             "containers": [{"name": "c", "resources": {"requests": {"cpu": "100m", "ephemeral-storage": "1Ki"}}}]}));
-        assert_eq!(json!(requests(pod.spec.as_ref().unwrap())), json!({"cpu": "1050m", "memory": "1Gi", "ephemeral-storage": "1024"}));
+        assert_eq!(json!(requests(pod.spec.as_ref().unwrap())), json!({"cpu": "1050m", "memory": "1Gi", "ephemeral-storage": "1Ki"}));
     }
 }

@@ -560,7 +560,7 @@ fn given(pod: &Pod, wanted: &Allocated) -> Allocated {
     let status = pod.status.as_ref();
     let known = |name: &str| {
         if name == resize::POD {
-            return status?.resources.clone();
+            return Some(crate::spec::totals::pod_level(status?.resources.clone()?, wanted.get(name)?));
         }
         let all = status.iter().flat_map(|s| s.container_statuses.iter().flatten().chain(s.init_container_statuses.iter().flatten()));
         all.into_iter().find(|status| status.name == name && status.allocated_resources.is_some()).and_then(|status| status.resources.clone())

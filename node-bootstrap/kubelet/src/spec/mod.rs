@@ -13,6 +13,7 @@ pub mod sandbox;
 pub mod security;
 pub mod settings;
 pub mod sysctls;
+pub(crate) mod totals;
 pub mod user_namespace;
 
 use std::collections::BTreeMap;
