@@ -92,6 +92,10 @@ class Side:
         for name in self._written:
             self._api.call("DELETE", f"{self._path}/pods/{name}")
 
+    def resync(self, step: str) -> None:
+        """Makes the node sync the pod now, as it would within about a minute."""
+        self._patch("", {"metadata": {"annotations": {"compare/resync": step}}})
+
     def close(self) -> None:
         self.delete()
         wait_for(f"the pods of {self._namespace} to go", self.is_at_rest)

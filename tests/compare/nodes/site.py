@@ -16,7 +16,6 @@ from .case import CLUSTER_OBJECTS, SECCOMP_PROFILE
 
 _GATEWAY = "198.18.0.1"
 _FILES = {
-    "etc/hosts": "127.0.0.1 localhost\n",
     "etc/passwd": "root:x:0:0::/root:/bin/sh\n",
     "etc/group": "root:x:0:\n",
     "etc/protocols": "tcp 6 TCP\nudp 17 UDP\nsctp 132 SCTP\n",
@@ -74,7 +73,9 @@ def _start_service(home: Path, program: Path) -> tuple[Api, list[str]]:
 def _boot(node: Node, programs: list[Path], archive: bytes, join: list[str]) -> None:
     _ip(f"netns add {node.name}", f"link add {node.name} up master lan type veth peer eth0 netns {node.name}")
     _ip("link set lo up", "link set eth0 up", f"address add {node.address}/24 dev eth0", f"route add default via {_GATEWAY}", namespace=node.name)
-    for name, text in {**_FILES, "etc/machine-id": uuid.uuid4().hex, **{f"opt/{program.name}": "" for program in programs}}.items():
+    # The kubelet resolves its name for each status, and would wait for DNS to time out.
+    own = {"etc/hosts": f"127.0.0.1 localhost\n{node.address} {node.name}\n", "etc/machine-id": uuid.uuid4().hex}
+    for name, text in {**_FILES, **own, **{f"opt/{program.name}": "" for program in programs}}.items():
         (node.root / name).parent.mkdir(parents=True, exist_ok=True)
         (node.root / name).write_text(text)
     for program in programs:

@@ -65,6 +65,8 @@ class Player:
     def _settled(self, step: str, case: Json, stock: Side, ours: Side, known: set[str]) -> list[Finding]:
         started = changed = time.monotonic()
         progress, quiet = None, _QUIET_SECONDS
+        # The kubelet can miss these until its next periodic sync. The built-in node gets no help.
+        may_resync = step in ("change", "resize")
         while True:
             time.sleep(_POLL_SECONDS)
             now = time.monotonic()
@@ -75,6 +77,9 @@ class Player:
                 found = [one for one in findings.unexplained(step, case, (stock.look(), ours.look()), self._rules) if one.field not in known]
                 if not found or is_late or quiet >= _LASTING_SECONDS:
                     return found
+                if may_resync and quiet > _QUIET_SECONDS:
+                    stock.resync(step)
+                    may_resync = False
                 quiet *= 2
 
 

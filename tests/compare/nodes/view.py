@@ -78,7 +78,8 @@ def is_at_rest(pod: Json, reasons: set[str]) -> bool:
         is_probed = "readinessProbe" in container or "startupProbe" in container
         if "waiting" in one["state"] or ("running" in one["state"] and is_probed and not one["ready"] and "Unhealthy" not in reasons):
             return False
-    return True
+    # The final phase follows the last exit.
+    return not all("terminated" in one["state"] for one in pod["status"]["containerStatuses"])
 
 
 def _restarts(spec: Json, container: Json, exit_code: int) -> bool:
