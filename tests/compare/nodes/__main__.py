@@ -42,6 +42,7 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--seed", type=int, default=1, help="the first pod's seed (default: 1)")
     parser.add_argument("--cases", type=int, default=100, metavar="N", help="how many pods to draw (default: 100)")
     source = parser.add_mutually_exclusive_group()
+    source.add_argument("--seeds", type=int, nargs="+", metavar="N", help="draw the pods of these seeds only")
     source.add_argument("--charts", type=Path, metavar="DIR", help="take the pods of this Helm chart, or of the charts in this folder")
     source.add_argument("--replay", type=Path, metavar="FILE", help="take the pods of an earlier report")
     parser.add_argument("--parallel", type=int, default=8, metavar="N", help="pods at a time on each node (default: 8)")
@@ -57,7 +58,7 @@ def _cases(options: argparse.Namespace) -> list[tuple[str, Json]]:
     if options.charts:
         return list(charts.cases(options.charts))
     if not options.replay:
-        return [(f"seed {seed}", draw.case(seed)) for seed in range(options.seed, options.seed + options.cases)]
+        return [(f"seed {seed}", draw.case(seed)) for seed in options.seeds or range(options.seed, options.seed + options.cases)]
     try:
         return [(line["name"], line["case"]) for line in map(json.loads, options.replay.read_text().splitlines())]
     except (KeyError, TypeError, ValueError) as error:

@@ -1,5 +1,7 @@
 """Starts a service with one cluster, and joins a stock and a built-in node to it."""
 
+# Peer: kubelet and kube-proxy (kubernetes-node): The same pods run on them and on a built-in node
+
 import json
 import os
 import socket

@@ -67,6 +67,15 @@ fn admission_equals_that_of_kube_apiserver() {
     run("tools/suites/compare", &["--admission"]);
 }
 
+/// These pods have no probes or short grace periods, so a busy machine does not change their course.
+#[test]
+fn pods_run_as_on_the_stock_kubelet() {
+    if can_run() {
+        let report = run("tools/suites/compare", &["--nodes", "--shrink=0", "--seeds", "8006", "8008", "8018", "8034", "8054"]).out;
+        assert!(report.contains("5 pods, of which 5 ran"), "not all pods ran");
+    }
+}
+
 #[test]
 fn the_comparison_passes_its_unit_tests() {
     unittest(&["discover", "--start-directory", "tests/compare", "--top-level-directory", "tests"]);
