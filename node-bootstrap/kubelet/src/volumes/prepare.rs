@@ -71,8 +71,12 @@ impl Volumes<'_> {
 
     /// Warnings about local volumes that keep the group of another pod.
     pub(crate) fn group_conflicts(&self) -> impl Iterator<Item = String> {
-        let group = FsGroup::of(self.inputs.pod).filter(|_| self.first);
-        self.claimed.values().filter_map(move |volume| local_mount::group_conflict(&self.folder, meta(&volume.metadata.name), group))
+        self.claimed.iter().filter_map(|(name, bound)| local_mount::group_conflict(&self.folder, meta(&bound.metadata.name), self.due_group(name)))
+    }
+
+    /// The `fsGroup` that a claim should get now: at the pod's start, or for an ephemeral container.
+    fn due_group(&self, volume: &str) -> Option<FsGroup> {
+        FsGroup::of(self.inputs.pod).filter(|_| self.first || claims::is_late(self.inputs.pod, volume))
     }
 
     fn volumes(&self) -> impl Iterator<Item = &Volume> {
@@ -393,6 +397,17 @@ mod tests {
         fs::write(part_place(&folder, "v", "c", 1), "").unwrap();
         remove_orphan(&folder).await.unwrap();
         assert!(!folder.exists());
+    }
+
+    #[test]
+    fn a_running_pod_checks_the_group_only_of_a_claim_that_an_ephemeral_container_adds() {
+        let using = |name: &str| json!([{"name": name, "volumeMounts": [{"name": name, "mountPath": "/data"}]}]);
+        let spec = json!({"securityContext": {"fsGroup": 2000}, "containers": using("early"), "ephemeralContainers": using("late")});
+        let pod: Pod = from_value(json!({"metadata": {}, "spec": spec})).unwrap();
+        let (node, references, tokens, claimed) = (NodeFacts::default(), References::default(), BTreeMap::new(), BTreeMap::new());
+        let inputs = Inputs { pod: &pod, node: &node, ips: &[], references: &references, tokens: &tokens };
+        let volumes = Volumes { folder: PathBuf::new(), inputs, claimed: &claimed, first: false, now: SystemClock.now() };
+        assert_eq!(["early", "late"].map(|name| volumes.due_group(name).map(|group| group.id)), [None, Some(2000)]);
     }
 
     #[test]
