@@ -256,13 +256,11 @@ impl Worker {
                 ..own
             });
         }
-        let told = |pod: &Pod| (pod.metadata.labels.clone(), pod.metadata.annotations.clone());
-        let retold = told(&pod) != told(&self.pod);
-        self.pod = pod;
-        if retold {
+        let before = std::mem::replace(&mut self.pod, pod);
+        self.allocate();
+        if crate::spec::fields::have_changed(&before, &self.pod) {
             self.refresh(Freshness::Current);
         }
-        self.allocate();
         if let Some((why, grace)) = self.desired.end.clone() {
             self.memory.ending.get_or_insert(Ending { since: now, why, grace });
         }

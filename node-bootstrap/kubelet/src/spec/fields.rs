@@ -5,7 +5,7 @@ use wheelhouse_meta::Quantity;
 
 use super::resources::limit;
 use super::{ConfigError, NodeFacts, meta};
-use crate::lifecycle::find;
+use crate::lifecycle::{find, resize};
 
 /// The text of a field; `ips` are the pod's.
 pub fn field(pod: &Pod, node: &NodeFacts, ips: &[String], selector: &ObjectFieldSelector) -> Result<String, ConfigError> {
@@ -78,6 +78,12 @@ pub fn resource(pod: &Pod, node: &NodeFacts, own: Option<&Container>, selector: 
     Ok(divide_up(value, by).to_string())
 }
 
+/// Whether an update changes what a downward API volume can show.
+pub(crate) fn have_changed(old: &Pod, new: &Pod) -> bool {
+    let resources = |pod: &Pod| pod.spec.as_ref().map(resize::allocated);
+    old.metadata.labels != new.metadata.labels || old.metadata.annotations != new.metadata.annotations || resources(old) != resources(new)
+}
+
 fn divide_up(value: i64, by: i64) -> i64 {
     value / by + i64::from(value % by > 0)
 }
@@ -114,6 +120,20 @@ mod tests {
         assert_eq!(resource("limits.cpu", Some("1m")), "1500");
         assert_eq!(resource("limits.memory", Some("1Mi")), "64");
         assert_eq!(resource("requests.cpu", Some("1m")), "0");
+    }
+
+    #[test]
+    fn labels_annotations_and_resizes_change_a_volume_but_the_status_does_not() {
+        let changes = |edit: fn(&mut Pod)| {
+            let mut new = pod();
+            edit(&mut new);
+            have_changed(&pod(), &new)
+        };
+        assert!(changes(|pod| pod.metadata.labels = None));
+        assert!(changes(|pod| pod.metadata.annotations = Some([("a".into(), "1".into())].into())));
+        assert!(changes(|pod| pod.spec.as_mut().unwrap().containers[0].resources = None));
+        assert!(changes(|pod| pod.spec.as_mut().unwrap().resources = serde_json::from_value(json!({"limits": {"cpu": "2"}})).unwrap()));
+        assert!(!changes(|pod| pod.status = serde_json::from_value(json!({"phase": "Running"})).unwrap()));
     }
 
     #[test]
