@@ -212,6 +212,23 @@ impl Memory {
         }
     }
 
+    /// Ends the waits that an update may have mended: a new image is pulled at once, and a container
+    /// with a new image or new resources restarts at once.
+    pub(crate) fn reset_backoffs(&mut self, old: &Pod, new: &Pod) {
+        fn containers(pod: &Pod) -> impl Iterator<Item = &Container> {
+            pod.spec.iter().flat_map(|spec| spec.init_containers.iter().flatten().chain(&spec.containers))
+        }
+        for (old, new) in containers(old).zip(containers(new)) {
+            if old.image != new.image {
+                self.backoffs.remove(&pull_key(&new.name));
+                self.failures.remove(&Operation::Container(new.name.clone()));
+            }
+            if old.image != new.image || old.resources != new.resources {
+                self.backoffs.remove(&new.name);
+            }
+        }
+    }
+
     pub(super) fn applied(&self, id: &str) -> Option<Applied> {
         self.resized.get(id).cloned()
     }

@@ -114,6 +114,12 @@ impl World {
         self.exit_id(&id, exit_code);
     }
 
+    fn update(&mut self, container: Value) {
+        let old = self.pod.clone();
+        self.pod.spec.as_mut().unwrap().containers[0] = serde_json::from_value(container).unwrap();
+        self.memory.reset_backoffs(&old, &self.pod);
+    }
+
     fn pass(&mut self, seconds: u64) {
         self.now = self.now.plus(Duration::from_secs(seconds));
     }
@@ -232,6 +238,34 @@ fn crashes_are_backed_off_from_and_old_containers_go() {
     assert_eq!(world.settle(), ["start a 2", "remove a0"], "the one before stays for its log");
     let status = world.status().container_statuses.unwrap()[0].clone();
     assert_eq!((status.restart_count, status.last_state.unwrap().terminated.unwrap().exit_code), (2, 1));
+}
+
+#[test]
+fn a_new_image_or_new_resources_end_a_crash_back_off() {
+    for mended in [json!({"name": "a", "image": "other"}), json!({"name": "a", "image": "i", "resources": {"limits": {"memory": "1Gi"}}})] {
+        let mut world = World::new(simple("Always"));
+        world.settle();
+        assert_eq!([(); 3].map(|()| crash_after(&mut world, 1)), [0, 10, 20]);
+        world.update(json!({"name": "a", "image": "i"}));
+        assert_eq!(crash_after(&mut world, 1), 40);
+        world.update(mended);
+        assert_eq!([(); 2].map(|()| crash_after(&mut world, 1)), [0, 10]);
+    }
+}
+
+#[test]
+fn a_new_image_ends_a_pull_back_off() {
+    let mut world = World::new(simple("Always"));
+    world.carry_out(&Action::Prepare);
+    world.carry_out(&Action::CreateSandbox { attempt: 0 });
+    for image in ["second", "third"] {
+        let start = world.decide().actions.remove(0);
+        world.memory.note(&start, Outcome::Failed { reason: "ErrImagePull".into(), message: String::new() }, world.now);
+        assert!(world.due().is_empty());
+        assert_eq!(world.memory.failure(&Memory::operation(&start)).unwrap().retry_at, at(10));
+        world.update(json!({"name": "a", "image": image}));
+        assert_eq!(world.due(), ["start a 0"]);
+    }
 }
 
 /// Runs for some seconds, crashes, and waits as long as it is told to. Answers the wait.

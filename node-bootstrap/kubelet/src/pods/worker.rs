@@ -258,6 +258,7 @@ impl Worker {
         }
         let before = std::mem::replace(&mut self.pod, pod);
         self.allocate();
+        self.memory.reset_backoffs(&before, &self.pod);
         if crate::spec::fields::have_changed(&before, &self.pod) {
             self.refresh(Freshness::Current);
         }
