@@ -220,12 +220,14 @@ impl View<'_> {
             _ if matches!(self.memory.ending, Some(Ending { why: Why::NodeShutdown(_), .. })) => false,
             _ => running && latest.is_some_and(|latest| self.memory.is_ready(container, &latest.id)),
         };
+        // Clients take a higher count to mean that the status has the new start time.
+        let restarts = latest.map_or(0, |latest| latest.attempt.saturating_sub(u32::from(latest.state == State::Created)));
         ContainerStatus {
             name: container.name.clone(),
             image: latest.map(|latest| latest.image.clone()).filter(|i| !i.is_empty()).or_else(|| container.image.clone()).unwrap_or_default(),
             image_id: latest.map(|latest| latest.image_id.clone()).unwrap_or_default(),
             container_id: latest.map(|latest| container_id(self.profile, &latest.id)),
-            restart_count: latest.map_or(0, |latest| i32::try_from(latest.attempt).unwrap_or(i32::MAX)),
+            restart_count: i32::try_from(restarts).unwrap_or(i32::MAX),
             state: Some(state),
             last_state: Some(last.unwrap_or_default()),
             ready,

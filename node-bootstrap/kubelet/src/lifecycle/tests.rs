@@ -268,6 +268,17 @@ fn a_new_image_ends_a_pull_back_off() {
     }
 }
 
+#[test]
+fn a_restart_counts_once_its_container_has_started() {
+    let mut world = World::new(simple("Always"));
+    world.settle();
+    crash_after(&mut world, 1);
+    for (state, count) in [(State::Created, 0), (State::Running { started_at: world.now }, 1)] {
+        world.runtime.containers.iter_mut().find(|container| container.id == "a1").unwrap().state = state;
+        assert_eq!(world.status().container_statuses.unwrap()[0].restart_count, count);
+    }
+}
+
 /// Runs for some seconds, crashes, and waits as long as it is told to. Answers the wait.
 fn crash_after(world: &mut World, seconds: u64) -> u64 {
     world.pass(seconds);
