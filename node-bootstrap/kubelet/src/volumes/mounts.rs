@@ -61,11 +61,31 @@ pub(super) async fn bind(opened: &OwnedFd, place: &Path) -> io::Result<()> {
     run(Command::new("mount").args(["--no-canonicalize", "--bind", &source]).arg(place)).await
 }
 
-/// Shows a directory at another place. Private, so that no mount or unmount below it propagates.
+/// Shows a directory at another place.
+///
+/// Containers use this mount only if it has options. It then keeps the directory's propagation, which
+/// `mountPropagation` needs. Otherwise it is private.
 pub(super) async fn bind_directory(directory: &Path, place: &Path, options: &[String]) -> io::Result<()> {
     std::fs::create_dir_all(place)?;
+    let private = options.is_empty().then_some("--make-private");
     let options = options.iter().flat_map(|option| ["-o", option]);
-    run(Command::new("mount").args(options).args(["--bind", "--make-private", "--"]).arg(directory).arg(place)).await
+    run(Command::new("mount").args(options).args(private).args(["--bind", "--"]).arg(directory).arg(place)).await
+}
+
+/// Call before unmounting `points`. A mount inside a shared bind mount is a copy of one on the host,
+/// and unmounting the copy would unmount that too.
+pub(super) async fn stop_propagation(points: &[PathBuf]) -> io::Result<()> {
+    for point in outermost_parents(points) {
+        run(Command::new("mount").args(["--no-canonicalize", "--make-rprivate"]).arg(point)).await?;
+    }
+    Ok(())
+}
+
+/// The points that contain another, and are not inside one.
+fn outermost_parents(points: &[PathBuf]) -> Vec<&PathBuf> {
+    let contains = |outer: &Path, inner: &Path| inner != outer && inner.starts_with(outer);
+    let parents = points.iter().filter(|point| points.iter().any(|other| contains(point, other)));
+    parents.filter(|point| !points.iter().any(|other| contains(other, point))).collect()
 }
 
 /// What an image holds, read-only. The image is in the runtime already; `socket` is containerd's.
@@ -132,6 +152,12 @@ mod tests {
     fn nfs_is_recognised_by_the_type_of_the_mount() {
         let table = "1 0 0:1 / /a rw - nfs s:/ rw\n2 0 0:2 /x /b rw shared:1 - nfs4 s:/x rw\n3 0 0:3 / /c rw - tmpfs nfs rw\n";
         assert_eq!(["/a", "/b", "/c", "/a/d"].map(|point| is_nfs(table, Path::new(point))), [true, true, false, false]);
+    }
+
+    #[test]
+    fn propagation_is_stopped_only_at_the_top_of_nested_mounts() {
+        let points = ["/a", "/a/b", "/a/b/c", "/ab", "/twice", "/twice"].map(PathBuf::from);
+        assert_eq!(outermost_parents(&points), [&points[0]]);
     }
 
     #[test]

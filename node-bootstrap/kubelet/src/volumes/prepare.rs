@@ -323,8 +323,10 @@ pub async fn unmount_sub_paths(folder: &Path) -> io::Result<()> {
 }
 
 async fn unmount_below(folder: &Path) -> io::Result<()> {
+    let points = mounts::below(folder)?;
+    mounts::stop_propagation(&points).await?;
     // The last first: one may lie in another.
-    for place in mounts::below(folder)?.iter().rev() {
+    for place in points.iter().rev() {
         mounts::unmount(place).await?;
     }
     if let Some(place) = mounts::below(folder)?.first() {
