@@ -13,6 +13,8 @@
 mod authority;
 mod bundle;
 mod certificate;
+pub mod certificate_form;
+mod certificate_names;
 mod encode;
 mod handover;
 mod import;

@@ -7,10 +7,10 @@ use rustls::RootCertStore;
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::ParsedCertificate;
+use wheelhouse_pki::certificate_form::can_be_constrained;
 use x509_parser::asn1_rs::Any;
 use x509_parser::prelude::{FromDer, ParsedExtension, X509Certificate};
 
-use crate::certificate_names::can_be_constrained;
 use crate::certificate_rules::path_length;
 use crate::tls::provider;
 

@@ -11,7 +11,6 @@ pub mod budget;
 pub mod certificate_expiry;
 pub mod certificate_files;
 mod certificate_chain;
-mod certificate_names;
 mod certificate_rules;
 pub mod delay;
 pub mod egress;

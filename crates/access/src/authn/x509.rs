@@ -2,23 +2,19 @@
 //!
 //! TLS accepts any certificate, so that a foreign one is answered 401 in HTTP instead of a broken handshake; the chain is checked here.
 
-mod form;
 mod name_constraints;
-// Servers' certificates follow the same grammar, and this crate must not depend on the runtime.
-#[path = "../../../runtime/src/certificate_names.rs"]
-mod names;
 mod policies;
 
 use std::fmt::Write as _;
 
 use aws_lc_rs::digest;
 use wheelhouse_base::Timestamp;
+use wheelhouse_pki::certificate_form::{self, is_understood};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::oid_registry::{OID_X509_EXT_SUBJECT_ALT_NAME, Oid, asn1_rs::oid};
 use x509_parser::pem::Pem;
 use x509_parser::prelude::{FromDer, X509Version};
 
-use self::form::is_understood;
 use super::CREDENTIAL_ID;
 use crate::user::User;
 
@@ -66,12 +62,12 @@ pub fn certificates_from_pem(pem: &[u8]) -> Result<Vec<Vec<u8>>, CertificateErro
 /// [`authenticate`] does not require that of a root, because a cluster's own CA must always work.
 /// Filter all other client CAs with this.
 pub fn is_client_ca(der: &[u8]) -> bool {
-    form::parse(der).is_some_and(|authority| allows_clients(&authority))
+    certificate_form::parse(der).is_some_and(|authority| allows_clients(&authority))
 }
 
 /// The user that a chain (DER, leaf first, as TLS brought it) proves against the cluster's client CAs (DER).
 pub fn authenticate<C: AsRef<[u8]>, R: AsRef<[u8]>>(chain: &[C], roots: &[R], now: Timestamp) -> Result<Verified, CertificateError> {
-    let parsed: Option<Vec<X509Certificate<'_>>> = chain.iter().take(MAX_CHAIN).map(|der| form::parse(der.as_ref())).collect();
+    let parsed: Option<Vec<X509Certificate<'_>>> = chain.iter().take(MAX_CHAIN).map(|der| certificate_form::parse(der.as_ref())).collect();
     let parsed = parsed.ok_or(CertificateError::Malformed)?;
     let roots: Vec<X509Certificate<'_>> = parse_all(roots.iter().map(AsRef::as_ref))?;
     let leaf = parsed.first().ok_or(CertificateError::Malformed)?;

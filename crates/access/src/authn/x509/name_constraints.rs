@@ -5,9 +5,8 @@
 
 use std::net::Ipv4Addr;
 
+use wheelhouse_pki::certificate_form::can_be_constrained;
 use x509_parser::prelude::{GeneralName, NameConstraints, X509Certificate};
-
-use super::names::can_be_constrained;
 
 /// Bounds the work for one CA, since a client chooses the names and may choose the constraints.
 const MAX_COMPARISONS: usize = 50_000;

@@ -6,7 +6,7 @@ use x509_parser::asn1_rs::Tag;
 use x509_parser::prelude::{GeneralName, X509Name};
 
 /// Each attribute must be a string, with only the characters of its type.
-pub(crate) fn is_valid_subject(name: &X509Name<'_>) -> bool {
+pub fn is_valid_subject(name: &X509Name<'_>) -> bool {
     name.iter_attributes().all(|attribute| {
         let text = attribute.attr_value().data;
         match attribute.attr_value().tag() {
@@ -36,7 +36,7 @@ pub(crate) fn is_valid_name(name: &GeneralName<'_>) -> bool {
 }
 
 /// Below a CA with name constraints, every name must have a form that they can apply to.
-pub(crate) fn can_be_constrained(name: &GeneralName<'_>) -> bool {
+pub fn can_be_constrained(name: &GeneralName<'_>) -> bool {
     match name {
         GeneralName::DNSName(domain) => is_domain(domain),
         GeneralName::RFC822Name(address) => is_mailbox(address),

@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use x509_parser::asn1_rs::Any;
 use x509_parser::prelude::{FromDer, GeneralName, NameConstraints, ParsedExtension, X509Certificate, X509Extension, X509Version};
 
-use super::names::{is_known, is_valid_constraint, is_valid_name, is_valid_subject};
+pub use crate::certificate_names::{can_be_constrained, is_valid_subject};
+use crate::certificate_names::{is_known, is_valid_constraint, is_valid_name};
 
 /// The DER tag.
 const SEQUENCE: u8 = 0x30;
 
 /// Parses a certificate if Go can. The issuer's name is checked as the next certificate's subject.
-pub(super) fn parse(der: &[u8]) -> Option<X509Certificate<'_>> {
+pub fn parse(der: &[u8]) -> Option<X509Certificate<'_>> {
     let (rest, certificate) = X509Certificate::from_der(der).ok()?;
     let is_valid = rest.is_empty()
         && certificate.raw_serial().first().is_some_and(|byte| *byte < 0x80)
@@ -23,7 +24,7 @@ pub(super) fn parse(der: &[u8]) -> Option<X509Certificate<'_>> {
 }
 
 /// Whether no extension is repeated, and Go knows all the critical ones.
-pub(super) fn is_understood(certificate: &X509Certificate<'_>) -> bool {
+pub fn is_understood(certificate: &X509Certificate<'_>) -> bool {
     certificate.extensions_map().is_ok()
         && certificate.extensions().iter().filter(|extension| extension.critical).all(|extension| match extension.parsed_extension() {
             ParsedExtension::NameConstraints(constraints) => subtrees(constraints).into_iter().all(is_known),
