@@ -4,10 +4,11 @@
 //! want and do not check it. On other bytes they return `None` or a wrong answer, and never panic. The transcoder's methods read values only in the
 //! spelling that serde_json writes, and return `None` for any other.
 
+mod search;
+
 use serde_json::{Number, Value};
 
-/// Most strings end within this many words of eight bytes, which are cheaper to test in place than to pass to `memchr`.
-const INLINE_WORDS: usize = 4;
+use search::{find_closing_bracket, find_quote_or_backslash};
 
 /// A string: a slice of the input, or a range of the scratch buffer if it had to be decoded.
 #[derive(Clone, Copy)]
@@ -132,13 +133,11 @@ impl<'a> Scanner<'a> {
     #[inline]
     pub fn skip_element(&mut self) -> Option<&'a [u8]> {
         let start = self.rest;
-        let mut depth = 0_usize;
         loop {
             match self.token()? {
-                Token::Mark(b'{' | b'[') => depth += 1,
-                Token::Mark(_) if depth == 0 => break,
-                Token::Mark(b'}' | b']') => depth -= 1,
-                _ => {}
+                Token::Mark(b'{' | b'[') => self.skip_collection()?,
+                Token::Mark(_) => break,
+                Token::String(_) => {}
             }
         }
         let (element, rest) = start.split_at(start.len() - self.rest.len() - 1);
@@ -149,14 +148,7 @@ impl<'a> Scanner<'a> {
     /// Skips the rest of the open object or array, and its closing bracket.
     #[inline]
     pub fn skip_collection(&mut self) -> Option<()> {
-        let mut depth = 1_usize;
-        while depth > 0 {
-            match self.token()? {
-                Token::Mark(b'{' | b'[') => depth += 1,
-                Token::Mark(b'}' | b']') => depth -= 1,
-                _ => {}
-            }
-        }
+        self.rest = &self.rest[find_closing_bracket(self.rest)? + 1..];
         Some(())
     }
 
@@ -265,24 +257,4 @@ impl<'a> Scanner<'a> {
         self.rest = rest;
         taken
     }
-}
-
-#[inline]
-fn find_quote_or_backslash(bytes: &[u8]) -> Option<usize> {
-    const ONES: u64 = u64::from_le_bytes([1; 8]);
-    // Sets the top bit of the first byte that equals `byte`, and of none before it.
-    let find = |word: u64, byte: u8| {
-        let zero_where_equal = word ^ (ONES * u64::from(byte));
-        zero_where_equal.wrapping_sub(ONES) & !zero_where_equal & (ONES << 7)
-    };
-    let mut at = 0;
-    for word in bytes.as_chunks().0.iter().take(INLINE_WORDS) {
-        let word = u64::from_le_bytes(*word);
-        let found = find(word, b'"') | find(word, b'\\');
-        if found != 0 {
-            return Some(at + found.trailing_zeros() as usize / 8);
-        }
-        at += 8;
-    }
-    Some(at + memchr::memchr2(b'"', b'\\', &bytes[at..])?)
 }
