@@ -260,10 +260,11 @@ impl Form {
 
     fn row(&self, out: &mut Vec<u8>, item: Item<'_>, columns: bool) -> Answer<()> {
         let input = row_input::of(&self.resource, item.value);
-        let value = input.as_ref().map_or(item.value, |input| input.value.as_slice());
-        let object = inputs::decode(&self.resource, item.value).map_or_else(|| self.stored_object(Item { revision: item.revision, value }), Ok)?;
         let kind = self.resource.kind();
-        let mut cells = kind.row(&object, self.now);
+        let mut cells = match input.as_ref().and_then(|input| input.cells(&self.resource, item.revision, self.now)) {
+            Some(cells) => cells,
+            None => kind.row(&inputs::decode(&self.resource, item.value).map_or_else(|| self.stored_object(item), Ok)?, self.now),
+        };
         if columns {
             cells.truncate(kind.columns().len());
         }

@@ -1,7 +1,7 @@
 //! Cuts the parts that no column shows out of a stored value, so that a table does not decode them.
 
 use serde_json::Value;
-use wheelhouse_base::Timestamp;
+use wheelhouse_base::{Revision, Timestamp};
 use wheelhouse_schema::scan::Scanner;
 use wheelhouse_schema::{Schema, Struct};
 
@@ -9,22 +9,46 @@ use crate::encode::{Item, read};
 use crate::resource::Resource;
 use crate::{repair, stored};
 
-/// Whether a column of any built-in kind may read this field. Only large parts are worth listing.
-fn is_shown(owner: &str, field: &str) -> bool {
-    match owner {
-        "v1.ObjectMeta" => field != "managedFields",
-        "v1.PodSpec" => matches!(field, "containers" | "initContainers" | "nodeName" | "nodeSelector" | "readinessGates"),
-        "v1.Container" => matches!(field, "name" | "image" | "restartPolicy"),
-        "v1.ContainerStatus" => matches!(field, "name" | "ready" | "started" | "restartCount" | "state" | "lastState"),
-        "v1.PodCondition" | "v1.NodeCondition" => matches!(field, "type" | "status" | "reason"),
-        "v1.NodeStatus" => !matches!(field, "images" | "capacity" | "allocatable"),
-        "v1.DeploymentSpec" => field != "strategy",
-        "v1.DeploymentStatus" => field != "conditions",
-        "v1.StatefulSetSpec" => field != "volumeClaimTemplates",
-        "v1.ControllerRevision" => field != "data",
-        // It is also the only recursive type, so the walk's depth is bounded.
-        "v1.CustomResourceDefinitionVersion" => field != "schema",
-        _ => true,
+/// The fields of a struct that a kind's columns may read.
+enum Shown {
+    Only(&'static [&'static str]),
+    Except(&'static [&'static str]),
+    /// All fields, but only the keys of maps.
+    Keys,
+}
+
+impl Shown {
+    /// Only large parts and numerous kinds are worth listing.
+    fn of(owner: &Struct, kind: &str) -> Self {
+        match (&*owner.go_name, kind) {
+            (
+                "v1.ObjectMeta",
+                "Pod" | "Deployment" | "ReplicaSet" | "StatefulSet" | "DaemonSet" | "Job" | "CronJob" | "Service" | "ConfigMap" | "Secret" | "Event",
+            ) => Self::Only(&["name", "creationTimestamp", "deletionTimestamp"]),
+            ("v1.ObjectMeta", _) => Self::Except(&["managedFields"]),
+            ("v1.PodTemplateSpec", _) if kind != "PodTemplate" => Self::Only(&["spec"]),
+            ("v1.PodSpec", _) => Self::Only(&["containers", "initContainers", "nodeName", "nodeSelector", "readinessGates"]),
+            ("v1.Container", _) => Self::Only(&["name", "image", "restartPolicy"]),
+            ("v1.ContainerStatus", _) => Self::Only(&["name", "ready", "started", "restartCount", "state", "lastState"]),
+            ("v1.PodCondition" | "v1.NodeCondition", _) => Self::Only(&["type", "status", "reason"]),
+            ("v1.NodeStatus", _) => Self::Except(&["images", "capacity", "allocatable"]),
+            ("v1.DeploymentSpec", _) => Self::Only(&["replicas", "selector", "template"]),
+            ("v1.DeploymentStatus", _) => Self::Only(&["readyReplicas", "updatedReplicas", "availableReplicas"]),
+            ("v1.StatefulSetSpec", _) => Self::Except(&["volumeClaimTemplates"]),
+            ("v1.ControllerRevision", _) => Self::Except(&["data"]),
+            ("v1.ConfigMap" | "v1.Secret", _) => Self::Keys,
+            // It is also the only recursive type, so the walk's depth is bounded.
+            ("v1.CustomResourceDefinitionVersion", _) => Self::Except(&["schema"]),
+            _ => Self::Except(&[]),
+        }
+    }
+
+    fn has(&self, field: &[u8]) -> bool {
+        match self {
+            Self::Only(names) => names.iter().any(|name| name.as_bytes() == field),
+            Self::Except(names) => names.iter().all(|name| name.as_bytes() != field),
+            Self::Keys => true,
+        }
     }
 }
 
@@ -35,58 +59,101 @@ pub struct RowInput<'a> {
     pub metadata: &'a [u8],
 }
 
+impl RowInput<'_> {
+    /// The cells of the row. `None` if the value cannot be read.
+    pub fn cells(&self, resource: &Resource, revision: Revision, now: Timestamp) -> Option<Vec<Value>> {
+        let (kind, mut json) = (resource.kind(), Vec::new());
+        stored::push_item(&mut json, revision, &self.value);
+        kind.row_from_json(&json, now).or_else(|| Some(kind.row(&read(resource, Item { revision, value: &self.value }).ok()?, now)))
+    }
+}
+
 /// `None` for an unusual value, and for a custom resource, whose columns can read anything.
 pub fn of<'a>(resource: &Resource, value: &'a [u8]) -> Option<RowInput<'a>> {
     let root = resource.stored_schema.as_struct().filter(|_| repair::is_typed(resource))?;
-    let (mut json, mut out) = (Scanner::new(value), Vec::with_capacity(1024));
+    let mut cutter = Cutter { kind: resource.info().kind, json: Scanner::new(value), out: Vec::with_capacity(1024) };
     // A stored value starts inside its metadata.
-    copy_members(&mut json, root.field("metadata")?.schema.as_struct()?, true, &mut out)?;
-    let metadata = &value[..json.position()];
-    copy_members(&mut json, root, false, &mut out)?;
-    json.is_at_end().then_some(RowInput { value: out, metadata })
+    cutter.members(root.field("metadata")?.schema.as_struct()?, true)?;
+    let metadata = &value[..cutter.json.position()];
+    cutter.members(root, false)?;
+    cutter.json.is_at_end().then_some(RowInput { value: cutter.out, metadata })
 }
 
-/// Copies the rest of an open object.
-fn copy_members(json: &mut Scanner<'_>, owner: &Struct, mut is_first: bool, out: &mut Vec<u8>) -> Option<()> {
-    while json.has_next(b'}', &mut is_first)? {
-        let start = json.rest();
-        let name = str::from_utf8(json.unescaped_string()?).ok()?;
-        json.eat(b':').then_some(())?;
-        if is_shown(&owner.go_name, name) {
-            separate(out);
-            out.extend_from_slice(&start[..start.len() - json.rest().len()]);
-            copy_element(json, &owner.field(name)?.schema, out)?;
-        } else {
-            json.skip_element()?;
-        }
-    }
-    out.push(b'}');
-    Some(())
+/// Copies the parts that are shown from `json` to `out`.
+struct Cutter<'a> {
+    kind: &'a str,
+    json: Scanner<'a>,
+    out: Vec<u8>,
 }
 
-fn copy_element(json: &mut Scanner<'_>, schema: &Schema, out: &mut Vec<u8>) -> Option<()> {
-    match schema {
-        Schema::Struct(owner) if json.eat(b'{') => {
-            out.push(b'{');
-            copy_members(json, owner, true, out)?;
-        }
-        Schema::List(list) if json.eat(b'[') => {
-            out.push(b'[');
-            let mut is_first = true;
-            while json.has_next(b']', &mut is_first)? {
-                separate(out);
-                copy_element(json, &list.items, out)?;
+impl Cutter<'_> {
+    /// Copies the rest of an open object.
+    fn members(&mut self, owner: &Struct, mut is_first: bool) -> Option<()> {
+        let shown = Shown::of(owner, self.kind);
+        while self.json.has_next(b'}', &mut is_first)? {
+            let start = self.json.rest();
+            let name = self.json.unescaped_string()?;
+            self.json.eat(b':').then_some(())?;
+            if !shown.has(name) {
+                self.json.skip_element()?;
+                continue;
             }
-            out.push(b']');
+            self.copy_key(start);
+            match &owner.field(str::from_utf8(name).ok()?)?.schema {
+                Schema::Map(_) if matches!(shown, Shown::Keys) && self.json.eat(b'{') => self.keys()?,
+                schema => self.element(schema)?,
+            }
         }
-        _ => out.extend_from_slice(json.skip_element()?),
+        self.out.push(b'}');
+        Some(())
     }
-    Some(())
-}
 
-fn separate(out: &mut Vec<u8>) {
-    if !matches!(out.last(), None | Some(b'{' | b'[')) {
-        out.push(b',');
+    fn element(&mut self, schema: &Schema) -> Option<()> {
+        match schema {
+            Schema::Struct(owner) if self.json.eat(b'{') => {
+                self.out.push(b'{');
+                self.members(owner, true)?;
+            }
+            Schema::List(list) if self.json.eat(b'[') => {
+                self.out.push(b'[');
+                let mut is_first = true;
+                while self.json.has_next(b']', &mut is_first)? {
+                    self.separate();
+                    self.element(&list.items)?;
+                }
+                self.out.push(b']');
+            }
+            _ => self.out.extend_from_slice(self.json.skip_element()?),
+        }
+        Some(())
+    }
+
+    /// Copies an open map, and empties the strings that are its values.
+    fn keys(&mut self) -> Option<()> {
+        self.out.push(b'{');
+        let mut is_first = true;
+        while self.json.has_next(b'}', &mut is_first)? {
+            let start = self.json.rest();
+            self.json.token()?;
+            self.json.eat(b':').then_some(())?;
+            self.copy_key(start);
+            let value = self.json.skip_element()?;
+            self.out.extend_from_slice(if value.starts_with(b"\"") { b"\"\"".as_slice() } else { value });
+        }
+        self.out.push(b'}');
+        Some(())
+    }
+
+    /// Copies the key and the colon that were read since the input's rest was `start`.
+    fn copy_key(&mut self, start: &[u8]) {
+        self.separate();
+        self.out.extend_from_slice(&start[..start.len() - self.json.rest().len()]);
+    }
+
+    fn separate(&mut self) {
+        if !matches!(self.out.last(), None | Some(b'{' | b'[')) {
+            self.out.push(b',');
+        }
     }
 }
 
@@ -96,7 +163,7 @@ pub fn compare(resource: &Resource, object: &Value) -> bool {
     let row = |value: &[u8]| read(resource, Item { revision: 1, value }).ok().map(|object| resource.kind().row(&object, now));
     let value = stored::encode(object);
     let Some(input) = of(resource, &value) else { return false };
-    assert_eq!(row(&input.value), row(&value), "{object}");
+    assert_eq!(input.cells(resource, 1, now), row(&value), "{object}");
     assert_eq!(input.metadata, stored::metadata_part(&value), "{object}");
     true
 }

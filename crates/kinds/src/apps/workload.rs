@@ -36,7 +36,14 @@ pub fn selector(selector: &LabelSelector, of: &str, cx: &RequestContext<'_>, pat
 
 /// Kubernetes compares a template's labels only with a selector that parses.
 pub(crate) fn is_valid_selector(selector: &LabelSelector) -> bool {
-    serde_json::to_value(selector).is_ok_and(|v| Matcher::from_object(Some(&v)).is_ok())
+    matcher(selector).is_some()
+}
+
+/// `None` for an invalid selector.
+fn matcher(selector: &LabelSelector) -> Option<Matcher> {
+    let labels = selector.match_labels.iter().flatten().map(|(key, value)| (key.as_str(), value.as_str()));
+    let expressions = selector.match_expressions.iter().flatten();
+    Matcher::from_parts(labels, expressions.map(|e| (e.key.as_str(), e.operator.as_str(), e.values.clone().unwrap_or_default()))).ok()
 }
 
 /// The template of pods that are replaced whenever they end.
@@ -125,13 +132,12 @@ pub fn containers_and_images(template: Option<&PodTemplateSpec>) -> (Value, Valu
 }
 
 pub fn selector_cell(selector: Option<&LabelSelector>) -> Value {
-    let matcher = selector.and_then(|s| serde_json::to_value(s).ok()).map(|v| Matcher::from_object(Some(&v)));
-    match matcher {
-        Some(Ok(matcher)) => match matcher.to_string() {
+    match selector.map(matcher) {
+        Some(Some(matcher)) => match matcher.to_string() {
             shown if shown.is_empty() => "<none>".into(),
             shown => shown.into(),
         },
-        Some(Err(_)) => "<error>".into(),
+        Some(None) => "<error>".into(),
         None => "<none>".into(),
     }
 }

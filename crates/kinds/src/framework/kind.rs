@@ -192,6 +192,11 @@ pub trait Kind: Send + Sync + 'static {
     /// One cell per column. There may be more, which are cut off wherever the columns are named.
     fn row(&self, object: &Value, now: Timestamp) -> Vec<Value>;
 
+    /// [`Kind::row`] from the object's JSON. `None` if the caller must build a tree.
+    fn row_from_json(&self, _json: &[u8], _now: Timestamp) -> Option<Vec<Value>> {
+        None
+    }
+
     /// Field selectors beyond `metadata.name` and `metadata.namespace`, with this object's values.
     fn selectable_fields(&self, object: &Value) -> Vec<(&'static str, String)> {
         let _ = object;
@@ -581,6 +586,10 @@ impl<T: TypedKind> Kind for Typed<T> {
     fn row(&self, object: &Value, now: Timestamp) -> Vec<Value> {
         // A stored object always fits its struct; were it ever not to, its row is blank rather than the whole list refused.
         Self::read(object).map(|typed| T::row(&typed, now)).unwrap_or_else(|_| vec![Value::Null; T::COLUMNS.len()])
+    }
+
+    fn row_from_json(&self, json: &[u8], now: Timestamp) -> Option<Vec<Value>> {
+        typed::from_slice::<T::Object>(json).as_ref().ok().map(|typed| T::row(typed, now))
     }
 
     fn selectable_fields(&self, object: &Value) -> Vec<(&'static str, String)> {
