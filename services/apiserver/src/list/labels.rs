@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use memchr::memchr2;
 use wheelhouse_meta::selector::LabelSelector;
 use wheelhouse_schema::scan::Scanner;
 
@@ -11,7 +10,7 @@ use crate::stored;
 /// Whether the labels of a stored value match.
 pub fn matches(selector: &LabelSelector, value: &[u8]) -> bool {
     if let Some(labels) = find(value) {
-        return selector.matches_by(|key| pairs(labels).find(|(name, _)| *name == key).map(|(_, value)| value));
+        return selector.matches_by(|key| str::from_utf8(pairs(labels).find(|(name, _)| *name == key.as_bytes())?.1).ok());
     }
     let labels = stored::labels(value);
     selector.matches_by(|key| labels.get(key).map(String::as_str))
@@ -20,37 +19,46 @@ pub fn matches(selector: &LabelSelector, value: &[u8]) -> bool {
 /// Copies the labels of a stored value, for many selectors to share.
 pub fn read(value: &[u8]) -> BTreeMap<String, String> {
     let Some(labels) = find(value) else { return stored::labels(value) };
-    pairs(labels).map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    let copy = |text: &[u8]| String::from_utf8_lossy(text).into_owned();
+    pairs(labels).map(|(name, value)| (copy(name), copy(value))).collect()
 }
 
-/// The JSON between the braces of `metadata.labels`; empty if the object has no labels. `None` if it takes a parser to read them.
-fn find(value: &[u8]) -> Option<&str> {
+/// The JSON after the opening brace of `metadata.labels`; empty if the object has no labels. `None`
+/// unless they are ASCII strings without escapes, as valid labels are.
+fn find(value: &[u8]) -> Option<&[u8]> {
     // A stored value starts inside its metadata.
     let mut json = Scanner::new(value);
-    if json.seek(b"\"labels\":")? { plain_strings(json.rest().strip_prefix(b"{")?) } else { Some("") }
-}
-
-/// The rest of an object up to its closing brace, if it has only strings without escapes or braces. Valid labels do.
-fn plain_strings(json: &[u8]) -> Option<&str> {
-    let end = memchr2(b'}', b'\\', json).filter(|end| json[*end] == b'}')?;
-    let mut quotes = 0;
-    let is_plain = json[..end].iter().all(|byte| {
-        quotes += usize::from(*byte == b'"');
-        quotes % 2 == 1 || matches!(byte, b'"' | b':' | b',')
-    });
-    str::from_utf8(&json[..end]).ok().filter(|_| is_plain && quotes % 4 == 0)
+    if !json.seek(b"\"labels\":")? {
+        return Some(&[]);
+    }
+    let labels = json.rest().strip_prefix(b"{")?;
+    let (mut json, mut is_first) = (Scanner::new(labels), true);
+    while json.has_next(b'}', &mut is_first)? {
+        pair(&mut json)?;
+    }
+    labels[..json.position()].is_ascii().then_some(labels)
 }
 
 /// The names and values in what [`find`] returned.
-fn pairs(labels: &str) -> impl Iterator<Item = (&str, &str)> {
-    let mut strings = labels.split('"').skip(1).step_by(2);
-    std::iter::from_fn(move || strings.next().zip(strings.next()))
+fn pairs(labels: &[u8]) -> impl Iterator<Item = (&[u8], &[u8])> {
+    let mut json = Scanner::new(labels);
+    std::iter::from_fn(move || {
+        json.eat(b',');
+        pair(&mut json)
+    })
+}
+
+#[inline]
+fn pair<'a>(json: &mut Scanner<'a>) -> Option<(&'a [u8], &'a [u8])> {
+    let name = json.unescaped_string()?;
+    json.eat(b':').then_some(())?;
+    Some((name, json.unescaped_string()?))
 }
 
 /// Panics if scanning and parsing a stored value give different labels. Returns whether scanning is enough.
 pub fn compare(value: &[u8]) -> bool {
     let Some(found) = find(value) else { return false };
-    assert!(pairs(found).eq(stored::labels(value).iter().map(|(name, value)| (name.as_str(), value.as_str()))), "{}", value.escape_ascii());
+    assert!(pairs(found).eq(stored::labels(value).iter().map(|(name, value)| (name.as_bytes(), value.as_bytes()))), "{}", value.escape_ascii());
     true
 }
 
@@ -68,7 +76,7 @@ mod tests {
     }
 
     fn needs_parser(string: &str) -> bool {
-        string.contains(['"', '\\', '}'])
+        string.contains(['"', '\\', 'é'])
     }
 
     proptest! {
@@ -90,7 +98,7 @@ mod tests {
     #[test]
     fn labels_that_are_not_plain_strings_are_left_to_the_parser() {
         let selector = LabelSelector::parse("a=b").unwrap();
-        for (value, expected) in [(r#""labels":{"a":"b","c":"}"}}}"#, true), (r#""labels":{"a":"b","c":1}}}"#, false), (r#""labels":null}}"#, false)]
+        for (value, expected) in [(r#""labels":{"a":"b","c":"\n"}}}"#, true), (r#""labels":{"a":"b","c":1}}}"#, false), (r#""labels":null}}"#, false)]
         {
             assert_eq!((find(value.as_bytes()), matches(&selector, value.as_bytes())), (None, expected), "{value}");
         }

@@ -211,8 +211,11 @@ impl Selection {
 
     /// `has_value` tells whether a field outside metadata equals a requirement's value.
     fn matches_by(&self, key: &[u8], matches_labels: impl FnOnce() -> bool, has_value: impl Fn(&FieldRequirement, &Literal) -> bool) -> bool {
+        if !(self.labels.is_everything() || matches_labels()) {
+            return false;
+        }
         let Some((namespace, name)) = self.resource.names(key) else { return false };
-        if self.name.as_deref().is_some_and(|wanted| wanted != name) || !(self.labels.is_everything() || matches_labels()) {
+        if self.name.as_deref().is_some_and(|wanted| wanted != name) {
             return false;
         }
         self.fields.requirements().iter().zip(&self.literals).all(|(requirement, literal)| {
