@@ -61,6 +61,7 @@ mod tests {
     use super::*;
     use crate::custom::CustomResources;
     use crate::encode::{Item, read};
+    use crate::list::literal::Literal;
     use crate::security::derived::Derived;
     use crate::stored;
 
@@ -93,10 +94,28 @@ mod tests {
     fn draw_value(random: &mut Sampler, depth: usize) -> Value {
         match random.below(if depth == 0 { 2 } else { 16 }) {
             0 => Value::Null,
-            1 => Value::from(random.below(100)),
+            1 if random.below(4) == 0 => Value::from(random.below(100)),
+            1 => Value::from(["x", "y", "", "\""][random.below(4)]),
             2 | 3 => Value::Array(vec![draw_value(random, depth - 1)]),
             shape => ["a", "b", "a.b"].into_iter().skip(usize::from(shape < 7)).map(|name| (name, draw_value(random, depth - 1))).collect(),
         }
+    }
+
+    #[test]
+    fn a_field_selector_rules_out_only_objects_with_another_value() {
+        let (mut random, mut ruled_out) = (Sampler::new(1), 0);
+        for path in [".spec.a", ".spec.a.b", ".spec['a.b']", ".spec.a[0]", ".spec", ".apiVersion"] {
+            let resource = resource(&[], path);
+            for depth in (0..3).cycle().take(300) {
+                let value = stored::encode_versioned(&json!({"apiVersion": "example.com/v1", "spec": draw_value(&mut random, depth)}));
+                let whole = read(&resource, Item { revision: 7, value: &value }).unwrap();
+                for (field, selected) in resource.kind().selectable_fields(&whole) {
+                    assert!(!Literal::new(&resource, field, &selected).is_absent_from(&value), "{field} of {whole}");
+                    ruled_out += usize::from(Literal::new(&resource, field, "other").is_absent_from(&value));
+                }
+            }
+        }
+        assert!(ruled_out > 30, "only {ruled_out} were ruled out");
     }
 
     proptest! {

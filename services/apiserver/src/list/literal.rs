@@ -2,29 +2,66 @@
 //!
 //! Each selectable field of a built-in kind is a string of the object, a number, a boolean, or empty. So `spec.nodeName=a` cannot match a stored
 //! value that does not contain `"a"`. A kubelet's list thus parses only the pods of its own node.
+//!
+//! A custom resource gets its defaults when it is read, so the search proves nothing there. But a
+//! read can only keep or prune a string that is stored, so another string in the field rules it out.
 
 use memchr::memmem::Finder;
 use serde_json::Value;
+use wheelhouse_kinds::apiextensions::customresource::JsonPath;
+use wheelhouse_schema::scan::Scanner;
 
 use crate::resource::Resource;
 use crate::stored;
 
-/// The value of a field selector's requirement, as stored JSON spells it. Holds nothing if a matching object need not contain it.
+/// The value of a field selector's requirement, and where a matching stored value has it.
 #[derive(Clone)]
-pub struct Literal(Option<Box<Finder<'static>>>);
+pub enum Literal {
+    /// A matching object need not contain it.
+    Optional,
+    /// As stored JSON spells it.
+    Anywhere(Box<Finder<'static>>),
+    /// Each key has its quotes and its colon.
+    At { keys: Vec<String>, value: String },
+}
 
 impl Literal {
-    pub fn new(resource: &Resource, value: &str) -> Self {
-        // A custom resource gets its defaults when it is read.
-        let is_built_in = resource.protobuf && !resource.is_custom();
-        let needs_string = !matches!(value, "" | "true" | "false") && value.parse::<f64>().is_err();
-        Self((is_built_in && needs_string).then(|| Box::new(Finder::new(&Value::from(value).to_string()).into_owned())))
+    pub fn new(resource: &Resource, field: &str, value: &str) -> Self {
+        if resource.is_custom() {
+            return keys(field).filter(|_| !value.is_empty()).map_or(Self::Optional, |keys| Self::At { keys, value: value.to_owned() });
+        }
+        if !resource.protobuf || matches!(value, "" | "true" | "false") || value.parse::<f64>().is_ok() {
+            return Self::Optional;
+        }
+        Self::Anywhere(Box::new(Finder::new(&Value::from(value).to_string()).into_owned()))
     }
 
-    /// True only if no selectable field of the stored value equals the requirement's value.
+    /// True only if the stored value's field does not equal the requirement's value.
     pub fn is_absent_from(&self, stored: &[u8]) -> bool {
-        self.0.as_ref().is_some_and(|finder| finder.find(stored).is_none())
+        match self {
+            Self::Optional => false,
+            Self::Anywhere(finder) => finder.find(stored).is_none(),
+            Self::At { keys, value } => string_at(stored, keys).is_some_and(|found| found != value.as_bytes()),
+        }
     }
+}
+
+/// `None` if a read may rewrite the field: it converts the version, and normalises metadata.
+fn keys(field: &str) -> Option<Vec<String>> {
+    let path = JsonPath::parse(&format!(".{field}"))?;
+    let key = |name: &str| (!matches!(name, "apiVersion" | "metadata")).then(|| format!("{}:", Value::from(name)));
+    path.fields()?.into_iter().map(key).collect()
+}
+
+/// The string under `keys`, if it exists and has no escapes.
+fn string_at<'a>(stored: &'a [u8], keys: &[String]) -> Option<&'a [u8]> {
+    // A stored value starts inside its metadata.
+    let mut json = Scanner::new(stored);
+    json.skip_collection()?;
+    for (depth, key) in keys.iter().enumerate() {
+        (json.eat(if depth == 0 { b',' } else { b'{' }) && json.seek(key.as_bytes())?).then_some(())?;
+    }
+    json.unescaped_string()
 }
 
 /// Panics if a selectable value of the object counts as absent. Returns how many of them are searched for.
@@ -32,9 +69,9 @@ pub fn compare(resource: &Resource, object: &Value) -> usize {
     let value = stored::encode(object);
     let mut searched = 0;
     for (field, selected) in resource.kind().selectable_fields(object) {
-        let literal = Literal::new(resource, &selected);
+        let literal = Literal::new(resource, field, &selected);
         assert!(!literal.is_absent_from(&value), "{field} of {object}");
-        searched += usize::from(literal.0.is_some());
+        searched += usize::from(!matches!(literal, Literal::Optional));
     }
     searched
 }
@@ -71,7 +108,7 @@ mod tests {
                 let mut object = filled(&resource.stored_schema, "", depth).unwrap();
                 (object["apiVersion"], object["kind"]) = (resource.stored_api_version.as_str().into(), resource.info().kind.into());
                 strings += compare(resource, &object);
-                assert!(Literal::new(resource, "node-1").is_absent_from(&stored::encode(&object)));
+                assert!(Literal::new(resource, "spec.nodeName", "node-1").is_absent_from(&stored::encode(&object)));
             }
         }
         assert!(strings > 20, "{strings}");

@@ -160,7 +160,7 @@ impl Selection {
         }
         let demanded = if name.is_empty() { fields.requires_exact_match("metadata.name").map(str::to_owned) } else { Some(name.to_owned()) };
         let reads_object = fields.requirements().iter().any(|r| !matches!(r.field.as_str(), "metadata.name" | "metadata.namespace"));
-        let literals = fields.requirements().iter().map(|requirement| Literal::new(resource, &requirement.value)).collect();
+        let literals = fields.requirements().iter().map(|requirement| Literal::new(resource, &requirement.field, &requirement.value)).collect();
         let name = demanded.filter(|n| !n.is_empty() && !n.contains('/'));
         Ok(Self { resource: Arc::clone(resource), labels, fields, name, reads_object, literals })
     }
