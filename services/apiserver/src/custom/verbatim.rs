@@ -3,6 +3,8 @@
 //! A read prunes and defaults an object, because its definition may have changed since the write.
 //! That is rare, and one scan proves that there is nothing to do. In doubt, the scan gives up.
 
+use std::cell::LazyCell;
+
 use serde_json::Value;
 use wheelhouse_base::Revision;
 use wheelhouse_schema::scan::Scanner;
@@ -12,7 +14,10 @@ use crate::resource::Resource;
 use crate::stored;
 
 /// A name without escapes, and the JSON of its value.
-type Member<'a> = (&'a str, &'a [u8]);
+type Member<'a> = (&'a [u8], &'a [u8]);
+
+/// How many fields are compared with a member's name before the name is hashed.
+const LOOKAHEAD: usize = 6;
 
 /// An object that is stored in the served version, with all its defaults and no unknown field.
 pub struct Verbatim<'a> {
@@ -30,11 +35,11 @@ impl<'a> Verbatim<'a> {
         let (mut metadata, mut others) = (Vec::with_capacity(12), Vec::with_capacity(6));
         // A stored value starts inside its metadata, and the version follows that.
         let mut json = Scanner::new(value);
-        members(&mut json, root.field("metadata")?.schema.as_struct()?, &Value::Null, &mut |member| metadata.push(member))?;
+        members(&mut json, root.field("metadata")?.schema.as_struct()?, &Value::Null, |member| metadata.push(member))?;
         require(json.eat(b','))?;
         json.rest().strip_prefix(b"\"apiVersion\":\"")?.strip_prefix(resource.api_version.as_bytes())?.strip_prefix(b"\"")?;
-        members(&mut json, root, props, &mut |member| others.push(member))?;
-        require(json.is_at_end() && others.iter().all(|(name, _)| *name != "kind"))?;
+        members(&mut json, root, props, |member| others.push(member))?;
+        require(json.is_at_end() && others.iter().all(|(name, _)| *name != b"kind"))?;
         Some(Self { kind: resource.info().kind, metadata, others })
     }
 
@@ -42,10 +47,10 @@ impl<'a> Verbatim<'a> {
     pub fn push(self, out: &mut Vec<u8>, revision: Revision) {
         let (kind, version) = (format!("\"{}\"", self.kind), format!("\"{revision}\""));
         let (mut inner, mut outer) = (self.metadata, self.others);
-        inner.extend((revision != 0).then_some(("resourceVersion", version.as_bytes())));
+        inner.extend((revision != 0).then_some((b"resourceVersion".as_slice(), version.as_bytes())));
         let mut metadata = Vec::new();
         push_sorted(&mut metadata, inner);
-        outer.extend([("kind", kind.as_bytes()), ("metadata", metadata.as_slice())]);
+        outer.extend([(b"kind".as_slice(), kind.as_bytes()), (b"metadata".as_slice(), metadata.as_slice())]);
         push_sorted(out, outer);
     }
 }
@@ -55,10 +60,13 @@ fn push_sorted(out: &mut Vec<u8>, mut members: Vec<Member<'_>>) {
     out.reserve(members.iter().map(|(name, json)| name.len() + json.len() + 4).sum::<usize>() + 2);
     out.push(b'{');
     for (index, (name, json)) in members.into_iter().enumerate() {
-        let opening = if index == 0 { "\"" } else { ",\"" };
-        for part in [opening.as_bytes(), name.as_bytes(), "\":".as_bytes(), json] {
-            out.extend_from_slice(part);
+        if index > 0 {
+            out.push(b',');
         }
+        out.push(b'"');
+        out.extend_from_slice(name);
+        out.extend_from_slice(b"\":");
+        out.extend_from_slice(json);
     }
     out.push(b'}');
 }
@@ -68,22 +76,29 @@ fn require(condition: bool) -> Option<()> {
 }
 
 /// Checks the rest of an open object, and reports each member. `props` is null within metadata.
-fn members<'a>(json: &mut Scanner<'a>, of: &Struct, props: &Value, found: &mut dyn FnMut(Member<'a>)) -> Option<()> {
+fn members<'a>(json: &mut Scanner<'a>, of: &Struct, props: &Value, mut found: impl FnMut(Member<'a>)) -> Option<()> {
     require(!of.embedded_resource)?;
-    let properties = &props["properties"];
-    let (mut is_first, mut with_default) = (true, 0);
+    let properties = LazyCell::new(|| &props["properties"]);
+    let (mut is_first, mut with_default, mut next) = (true, 0, 0);
     while json.has_next(b'}', &mut is_first)? {
-        let name = str::from_utf8(json.unescaped_string()?).ok()?;
+        let name = json.unescaped_string()?;
         require(json.eat(b':'))?;
         let start = json.rest();
-        let field = of.field(name);
+        // Members and a definition's fields are both sorted by name.
+        let position = match of.fields[next..].iter().take(LOOKAHEAD).position(|field| field.name.as_bytes() == name) {
+            Some(skipped) => Some(next + skipped),
+            None => of.position(str::from_utf8(name).ok()?),
+        };
+        next = position.map_or(next, |position| position + 1);
+        let field = position.map(|position| &of.fields[position]);
         with_default += usize::from(field.is_some_and(|field| field.default.is_some()));
         match field {
             None => require(of.preserve_unknown && json.skip_element().is_some())?,
             Some(field) if start.starts_with(b"null") => require(field.nullable && json.skip_element().is_some())?,
             // Most fields are scalars, which spares looking up their properties.
+            Some(field) if matches!(field.schema, Schema::Scalar(Scalar::String)) && start.starts_with(b"\"") => _ = json.token()?,
             Some(field) if matches!(field.schema, Schema::Scalar(_)) => element(json, &field.schema, &Value::Null)?,
-            Some(field) => element(json, &field.schema, &properties[name])?,
+            Some(field) => element(json, &field.schema, &properties[&*field.name])?,
         }
         found((name, &start[..start.len() - json.rest().len()]));
     }
@@ -97,20 +112,22 @@ fn element(json: &mut Scanner<'_>, schema: &Schema, props: &Value) -> Option<()>
     match schema {
         Schema::Struct(of) => {
             require(json.eat(b'{'))?;
-            members(json, of, props, &mut |_| {})
+            members(json, of, props, |_| {})
         }
         Schema::List(list) => {
             require(json.eat(b'['))?;
+            let items = &props["items"];
             while json.has_next(b']', &mut is_first)? {
-                element(json, &list.items, &props["items"])?;
+                element(json, &list.items, items)?;
             }
             Some(())
         }
         Schema::Map(map) => {
             require(props["properties"].is_null() && json.eat(b'{'))?;
+            let values = &props["additionalProperties"];
             while json.has_next(b'}', &mut is_first)? {
                 require(json.token().is_some() && json.eat(b':'))?;
-                element(json, &map.values, &props["additionalProperties"])?;
+                element(json, &map.values, values)?;
             }
             Some(())
         }
