@@ -69,7 +69,7 @@ impl Form {
 
     /// A custom object that can be copied in this form.
     fn verbatim<'a>(&'a self, item: Item<'a>) -> Option<Verbatim<'a>> {
-        if self.media == Media::default() { Verbatim::of(&self.resource, item.value) } else { None }
+        if self.media == Media::default() { Verbatim::converted(&self.resource, item.value) } else { None }
     }
 
     /// Whether only metadata is shown, so that JSON needs no decoding.

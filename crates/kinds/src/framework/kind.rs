@@ -192,6 +192,11 @@ pub trait Kind: Send + Sync + 'static {
     /// One cell per column. There may be more, which are cut off wherever the columns are named.
     fn row(&self, object: &Value, now: Timestamp) -> Vec<Value>;
 
+    /// Whether an object of that version converts to this one by a change of `apiVersion` alone.
+    fn is_equivalent_to(&self, _api_version: &str) -> bool {
+        false
+    }
+
     /// [`Kind::row`] from the object's JSON. `None` if the caller must build a tree.
     fn row_from_json(&self, _json: &[u8], _now: Timestamp) -> Option<Vec<Value>> {
         None

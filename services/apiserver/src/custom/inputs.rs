@@ -26,8 +26,8 @@ pub fn fields(paths: &[&str]) -> Option<Vec<String>> {
 fn field(path: &str) -> Option<String> {
     let (first, rest) = plain_name(path)?;
     match (first, plain_name(rest)) {
-        // A stored value lacks its kind and its resource version.
-        ("kind", _) | ("metadata", None | Some(("resourceVersion", _))) => None,
+        // A stored value lacks its kind and its resource version, and may have another version.
+        ("kind" | "apiVersion", _) | ("metadata", None | Some(("resourceVersion", _))) => None,
         (_, Some((second, _))) => Some(format!("{first}.{second}")),
         (_, None) => Some(first.to_owned()),
     }
@@ -42,10 +42,10 @@ fn plain_name(path: &str) -> Option<(&str, &str)> {
 }
 
 /// An object with the same row and selectable fields as the whole one. `None` for a built-in kind,
-/// and for an object that a read would prune, default or convert.
+/// and for an object that a read would prune or default.
 pub fn decode(resource: &Resource, value: &[u8]) -> Option<Value> {
     let fields: Vec<&str> = resource.inputs.as_ref()?.iter().map(String::as_str).collect();
-    Verbatim::of(resource, value)?;
+    Verbatim::converted(resource, value)?;
     partial::decode(value, &fields)
 }
 

@@ -19,16 +19,26 @@ type Member<'a> = (&'a [u8], &'a [u8]);
 /// How many fields are compared with a member's name before the name is hashed.
 const LOOKAHEAD: usize = 6;
 
-/// An object that is stored in the served version, with all its defaults and no unknown field.
+/// An object that is stored with all its defaults and no unknown field.
 pub struct Verbatim<'a> {
-    kind: &'a str,
+    resource: &'a Resource,
     metadata: Vec<Member<'a>>,
+    /// The first is `apiVersion`.
     others: Vec<Member<'a>>,
 }
 
 impl<'a> Verbatim<'a> {
-    /// `None` if the stored value needs a tree, or is not of a custom resource.
+    /// `None` if the stored value needs a tree, has another version, or is not of a custom resource.
     pub fn of(resource: &'a Resource, value: &'a [u8]) -> Option<Self> {
+        Self::scan(resource, value, &|version| version == resource.api_version)
+    }
+
+    /// Like [`Self::of`], but also accepts another version that has the same schema.
+    pub fn converted(resource: &'a Resource, value: &'a [u8]) -> Option<Self> {
+        Self::scan(resource, value, &|version| version == resource.api_version || resource.kind().is_equivalent_to(version))
+    }
+
+    fn scan(resource: &'a Resource, value: &'a [u8], accepts_version: &dyn Fn(&str) -> bool) -> Option<Self> {
         // A definition that repeats a built-in kind's name has that kind's schema.
         let props = resource.entry.kind().filter(|kind| kind.is_custom() && !resource.protobuf)?.props()?;
         let root = resource.schema.as_struct()?;
@@ -37,16 +47,20 @@ impl<'a> Verbatim<'a> {
         let mut json = Scanner::new(value);
         members(&mut json, root.field("metadata")?.schema.as_struct()?, &Value::Null, |member| metadata.push(member))?;
         require(json.eat(b','))?;
-        json.rest().strip_prefix(b"\"apiVersion\":\"")?.strip_prefix(resource.api_version.as_bytes())?.strip_prefix(b"\"")?;
+        let version = Scanner::new(json.rest().strip_prefix(b"\"apiVersion\":")?).unescaped_string()?;
+        require(accepts_version(str::from_utf8(version).ok()?))?;
         members(&mut json, root, props, |member| others.push(member))?;
         require(json.is_at_end() && others.iter().all(|(name, _)| *name != b"kind"))?;
-        Some(Self { kind: resource.info().kind, metadata, others })
+        Some(Self { resource, metadata, others })
     }
 
     /// Appends the object with its members in the order of their names, as Kubernetes does.
     pub fn push(self, out: &mut Vec<u8>, revision: Revision) {
-        let (kind, version) = (format!("\"{}\"", self.kind), format!("\"{revision}\""));
+        let quoted = |text: &str| ["\"", text, "\""].concat();
+        let (kind, api_version) = (quoted(self.resource.info().kind), quoted(&self.resource.api_version));
+        let version = quoted(itoa::Buffer::new().format(revision));
         let (mut inner, mut outer) = (self.metadata, self.others);
+        outer[0] = (b"apiVersion".as_slice(), api_version.as_bytes());
         inner.extend((revision != 0).then_some((b"resourceVersion".as_slice(), version.as_bytes())));
         let mut metadata = Vec::new();
         push_sorted(&mut metadata, inner);
@@ -150,7 +164,7 @@ pub fn compare(resource: &Resource, object: &Value, revision: Revision) -> (Valu
     let mut tree = stored::decode(&value, &resource.api_version, resource.info().kind, revision).unwrap_or_default();
     resource.kind().complete(&mut tree);
     resource.kind().to_served(&mut tree);
-    let Some(verbatim) = Verbatim::of(resource, &value) else { return (tree, false) };
+    let Some(verbatim) = Verbatim::converted(resource, &value) else { return (tree, false) };
     let mut text = Vec::new();
     verbatim.push(&mut text, revision);
     assert_eq!(String::from_utf8_lossy(&text), tree.to_string(), "{:?}", resource.kind().props());
@@ -159,21 +173,25 @@ pub fn compare(resource: &Resource, object: &Value, revision: Revision) -> (Valu
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use proptest::prelude::*;
     use serde_json::json;
-    use wheelhouse_kinds::apiextensions::customresource::entries;
+    use wheelhouse_kinds::apiextensions::customresource::{VersionSchema, entries_with_schemas};
     use wheelhouse_schema::Minor;
     use wheelhouse_schema::sample::Sampler;
 
     use super::*;
 
     fn resource(properties: &Value) -> Resource {
-        let schema = json!({"openAPIV3Schema": {"type": "object", "properties": properties}});
+        let schema = Arc::new(VersionSchema::new(&json!({"type": "object", "properties": properties}).to_string()));
+        let schemas = [Arc::clone(&schema), schema, Arc::new(VersionSchema::new(r#"{"type":"object"}"#))];
+        let versions = json!([{"name": "v1", "served": true, "storage": true}, {"name": "v2"}, {"name": "v1beta1"}]);
         let definition = json!({
-            "spec": {"group": "example.com", "scope": "Cluster", "versions": [{"name": "v1", "served": true, "storage": true, "schema": schema}]},
+            "spec": {"group": "example.com", "scope": "Cluster", "versions": versions},
             "status": {"acceptedNames": {"plural": "things", "singular": "thing", "kind": "Thing"}},
         });
-        Resource::custom(Minor::UNRECORDED, 0, 0, &entries(&definition)[0])
+        Resource::custom(Minor::UNRECORDED, 0, 0, &entries_with_schemas(&definition, &schemas)[0])
     }
 
     fn draw_props(random: &mut Sampler, depth: usize) -> Value {
@@ -210,6 +228,9 @@ mod tests {
                 fields.insert("apiVersion".to_owned(), "example.com/v1".into());
                 let (mut completed, _) = compare(&resource, &object, revision);
                 copied += usize::from(compare(&resource, &completed, revision).1);
+                let mut converted = completed.clone();
+                converted["apiVersion"] = "example.com/v2".into();
+                prop_assert_eq!(compare(&resource, &converted, revision).1, compare(&resource, &completed, revision).1);
                 random.mutate(&mut completed, &resource.schema);
                 compare(&resource, &completed, revision);
             }
@@ -218,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_changed_definition_or_another_version_needs_a_tree() {
+    fn only_a_changed_definition_or_another_schema_needs_a_tree() {
         let managed = json!([{"manager": "m", "time": "2026-01-01T00:00:00Z", "fieldsV1": {"f:size": {}}}]);
         let mut object = json!({"apiVersion": "example.com/v1", "metadata": {"name": "t", "uid": "u", "managedFields": managed}, "size": 1});
         let size = json!({"type": "integer", "default": 2});

@@ -391,6 +391,10 @@ impl Kind for CustomResource {
         }
     }
 
+    fn is_equivalent_to(&self, api_version: &str) -> bool {
+        self.versions.webhook.is_none() && self.versions.find(api_version).is_some_and(|version| Arc::ptr_eq(&version.schema, &self.schema))
+    }
+
     fn conversion(&self) -> Option<&conversion::Webhook> {
         self.versions.webhook.as_ref()
     }
