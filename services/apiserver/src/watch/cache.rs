@@ -13,6 +13,7 @@ use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use wheelhouse_base::Revision;
 
+use crate::encode::RowObject;
 use crate::list::options::Attributes;
 use crate::request::media::Media;
 
@@ -25,6 +26,8 @@ pub struct EventKey {
     pub resource: usize,
     pub media: Media,
     pub name: &'static str,
+    /// For a table: the object in its row, and the second that its ages count to.
+    pub row: Option<(RowObject, i64)>,
 }
 
 pub type Frames = Watching<EventKey, Bytes>;
@@ -127,7 +130,7 @@ mod tests {
     use super::*;
 
     fn key(revision: Revision) -> EventKey {
-        EventKey { revision, resource: 0, media: Media::default(), name: "ADDED" }
+        EventKey { revision, resource: 0, media: Media::default(), name: "ADDED", row: None }
     }
 
     #[test]

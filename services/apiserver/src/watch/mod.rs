@@ -30,7 +30,7 @@ use futures::FutureExt;
 use serde_json::{Value, json};
 use tokio::sync::watch as signal;
 use tokio::time::{Instant, Sleep};
-use wheelhouse_base::Revision;
+use wheelhouse_base::{Clock, Revision};
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::{Event, EventKind, KeyRange, KeyValue, Snapshot};
 use wheelhouse_runtime::budget::{Account, Charge};
@@ -121,6 +121,7 @@ pub async fn watch(cx: WatchContext<'_>, form: Form, namespace: &str, options: L
         selected_as: form.resource.index,
         converting: conversion::is_needed(&form.resource).then(|| Arc::clone(cx.server)),
         form,
+        clock: Arc::clone(&cx.server.clock),
         selection: options.selection,
         store: Arc::downgrade(storage.store()),
         freezes: Arc::clone(&storage.freezes),
@@ -231,6 +232,7 @@ struct Initial {
 
 struct State {
     form: Form,
+    clock: Arc<dyn Clock>,
     selection: Selection,
     shared: cache::Frames,
     /// For a watch whose selectors decode objects.
@@ -501,6 +503,9 @@ impl State {
             (Some(_), true) => ("MODIFIED", &event.kv.value),
             (Some(prev), false) => ("DELETED", &prev.value),
         };
+        if let View::Table { .. } = self.form.media.view {
+            self.form.now = self.clock.now();
+        }
         let (key, record) = (self.key(name, revision), &event.kv.key);
         let frame = key.and_then(|key| self.shared.get(&key, record)).or_else(|| {
             let frame = self.frame(name, revision, self.readable(value))?;
@@ -517,10 +522,12 @@ impl State {
         Ok(repair::readable(&self.form.resource, value)?.value)
     }
 
-    /// What every watch of the same form shares a frame under. Tables are not shared: their cells hold ages.
+    /// What every watch of the same form shares a frame under. A table's first event is not shared,
+    /// because it has the columns.
     fn key(&self, name: &'static str, revision: Revision) -> Option<EventKey> {
         let media = self.form.media;
-        (!matches!(media.view, View::Table { .. })).then_some(EventKey { revision, resource: self.form.resource.index, media, name })
+        let row = matches!(media.view, View::Table { .. }).then(|| (self.form.row_object, self.form.now.as_secs()));
+        (row.is_none() || !self.first_row).then_some(EventKey { revision, resource: self.form.resource.index, media, name, row })
     }
 
     fn frame(&mut self, name: &str, revision: Revision, value: Answer<Bytes>) -> Option<Bytes> {

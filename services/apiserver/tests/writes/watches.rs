@@ -1,8 +1,13 @@
 //! Watches that share their work: each must still get exactly its own events.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use futures::FutureExt;
 use http_body_util::BodyExt;
 use wheelhouse_apiserver::body::Body;
+use wheelhouse_base::{ManualClock, Timestamp};
+use wheelhouse_schema::Minor;
 
 use super::*;
 
@@ -37,6 +42,27 @@ async fn watches_with_different_selectors_each_get_their_own_events() {
             let (kind, name) = watch.summary().await;
             assert_eq!(format!("{kind} {name}"), event, "{selector}");
         }
+    }
+}
+
+#[tokio::test]
+async fn table_watches_get_current_ages_their_own_objects_and_the_columns_once() {
+    let clock = Arc::new(ManualClock::at(Timestamp::from_secs(1_800_000_000)));
+    let h = Harness::at(Minor::UNRECORDED, clock.clone()).await;
+    let mut watches = Vec::new();
+    for object in ["Metadata", "None", "Metadata"] {
+        let path = format!("{MAPS}?watch=1&fieldSelector=metadata.name%3Da&includeObject={object}");
+        watches.push((object, h.watch_as(&path, "application/json;as=Table;g=meta.k8s.io;v=v1").await));
+    }
+    clock.advance(Duration::from_secs(60));
+    for age in 0..3 {
+        h.apply(&format!("{MAPS}/a"), manifest("ConfigMap", &format!("data: {{k: v{age}}}"))).await;
+        for (object, watch) in &mut watches {
+            let table = watch.next().await.unwrap()["object"].take();
+            assert_eq!(table["rows"][0]["cells"], json!(["a", 1, format!("{age}s")]));
+            assert_eq!((table["columnDefinitions"].is_array(), table["rows"][0]["object"].is_null()), (age == 0, *object == "None"));
+        }
+        clock.advance(Duration::from_secs(1));
     }
 }
 
