@@ -35,6 +35,7 @@ use serde_json::{Value, json};
 pub use paths::returns_deleted;
 
 use crate::Minor;
+use crate::scan::Scanner;
 use crate::types::Schema;
 
 /// The extension that lists a custom resource's selectable fields. Set at the root of [`Resource::props`], it appears on the kind and its list.
@@ -232,9 +233,25 @@ impl Documents {
 
     /// The hash of [`Documents::v2_with`], without making the document.
     pub fn v2_hash_with(&self, additions: &[&Addition], protobuf: bool) -> String {
+        self.v2_hash_of(additions.iter().map(|more| more.hash()).collect(), protobuf)
+    }
+
+    /// The same from each [`Addition::hash`].
+    pub fn v2_hash_of(&self, additions: Vec<&str>, protobuf: bool) -> String {
         let own = if protobuf { self.v2_protobuf() } else { self.v2() };
-        let hashes: Vec<&str> = std::iter::once(own).map(|own| own.hash.as_str()).chain(additions.iter().map(|more| more.hash.as_str())).collect();
-        hash::of_bytes(hashes.join("+").as_bytes())
+        hash::of_bytes([vec![own.hash.as_str()], additions].concat().join("+").as_bytes())
+    }
+
+    /// The JSON of `/openapi/v2`, cut before its first definition and before its first path.
+    pub fn v2_sections(&self) -> [&[u8]; 3] {
+        let json = &self.v2().json[..];
+        let [definitions, paths] = ["\"definitions\":{", "\"paths\":{"].map(|key| {
+            let mut scanner = Scanner::new(json);
+            scanner.eat(b'{');
+            scanner.seek(key.as_bytes()).filter(|is_found| *is_found).expect("a rendered document has both objects");
+            scanner.position()
+        });
+        [&json[..definitions], &json[definitions..paths], &json[paths..]]
     }
 
     /// `/openapi/v2` with more in it. It is made anew each time: a cluster keeps only what it adds.
@@ -244,16 +261,13 @@ impl Documents {
             let own = &self.v2_protobuf().json[..];
             return std::iter::once(own).chain(additions.iter().map(|more| &more.protobuf[..])).collect::<Vec<_>>().concat().into();
         }
-        let text = String::from_utf8_lossy(&self.v2().json);
-        let mut out = text.into_owned();
-        let (paths, definitions): (Vec<&str>, Vec<&str>) = additions.iter().map(|more| (more.paths.as_str(), more.definitions.as_str())).unzip();
-        for (key, entries) in [("\"paths\":{", paths), ("\"definitions\":{", definitions)] {
-            let entries: String = entries.into_iter().rev().filter(|entries| !entries.is_empty()).flat_map(|entries| [entries, ","]).collect();
-            if let Some(at) = top_level(&out, key) {
-                out.insert_str(at + key.len(), &entries);
-            }
-        }
-        out.into()
+        let [head, definitions, paths] = self.v2_sections();
+        let mut pieces = vec![head];
+        pieces.extend(additions.iter().rev().map(|more| more.definitions()));
+        pieces.push(definitions);
+        pieces.extend(additions.iter().rev().map(|more| more.paths()));
+        pieces.push(paths);
+        pieces.concat().into()
     }
 
     /// What these kinds, which a cluster defined, add to `base`.
@@ -281,27 +295,29 @@ impl Addition {
         let definitions = part("definitions", &|name| !known.contains(name));
         let protobuf = v2_protobuf::encode(&json!({"paths": swagger["paths"], "definitions": swagger["definitions"]}));
         let hash = hash::of_bytes(format!("{paths}{definitions}").as_bytes());
+        let [paths, definitions] = [paths, definitions].map(|entries| if entries.is_empty() { entries } else { entries + "," });
         Self { paths, definitions, protobuf, hash }
     }
-}
 
-/// Where a key of the outermost object stands in JSON text, as this module writes it.
-fn top_level(text: &str, key: &str) -> Option<usize> {
-    let (mut depth, mut quoted, mut escaped) = (0usize, false, false);
-    for (at, byte) in text.bytes().enumerate() {
-        if quoted {
-            (quoted, escaped) = (escaped || byte != b'"', !escaped && byte == b'\\');
-            continue;
-        }
-        match byte {
-            b'"' if depth == 1 && text[at..].starts_with(key) => return Some(at),
-            b'"' => quoted = true,
-            b'{' | b'[' => depth += 1,
-            b'}' | b']' => depth = depth.saturating_sub(1),
-            _ => {}
-        }
+    /// The JSON entries of `paths`, each followed by a comma.
+    pub fn paths(&self) -> &[u8] {
+        self.paths.as_bytes()
     }
-    None
+
+    /// The JSON entries of `definitions`, each followed by a comma.
+    pub fn definitions(&self) -> &[u8] {
+        self.definitions.as_bytes()
+    }
+
+    /// The bytes to append to [`Documents::v2_protobuf`].
+    pub fn protobuf(&self) -> &[u8] {
+        &self.protobuf
+    }
+
+    /// The hash of its paths and definitions.
+    pub fn hash(&self) -> &str {
+        &self.hash
+    }
 }
 
 /// What clients accept when they want [`Documents::v2_protobuf`]. client-go's `OpenAPISchema` sends the first and can read

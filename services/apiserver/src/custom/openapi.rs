@@ -9,11 +9,12 @@ use serde_json::{Value, json};
 use wheelhouse_kinds::apiextensions::customresource::VersionSchema;
 use wheelhouse_kinds::registry::Entry;
 use wheelhouse_schema::Minor;
-use wheelhouse_schema::openapi::{Addition, Document, Documents, Resource, SELECTABLE_FIELDS, V3Part};
+use wheelhouse_schema::openapi::{Document, Documents, Resource, SELECTABLE_FIELDS, V3Part};
 
 use super::CustomResources;
 use super::cache::Cache;
 use super::definition::ServedVersion;
+use crate::discovery::swagger::Deflated;
 use crate::discovery::{digest, openapi_names};
 
 /// One served version as the documents describe it.
@@ -24,7 +25,7 @@ pub struct Description {
     selectable: Vec<String>,
     /// Of the fields above.
     digest: String,
-    v2: OnceLock<Addition>,
+    v2: OnceLock<Deflated>,
     v3: OnceLock<V3Part>,
 }
 
@@ -63,11 +64,11 @@ impl Description {
 
 impl CustomResources {
     /// What the definitions add to the `/openapi/v2` of `builtin`.
-    pub async fn openapi_v2(&self, builtin: &Documents) -> Vec<&Addition> {
+    pub async fn openapi_v2(&self, builtin: &Documents) -> Vec<&Deflated> {
         let versions: Vec<&ServedVersion> = self.served().collect();
         let mut parts = Vec::new();
         for ServedVersion { description, .. } in versions {
-            parts.push(description.part(&description.v2, |resource| builtin.v2_part(resource)).await);
+            parts.push(description.part(&description.v2, |resource| Deflated::new(&builtin.v2_part(resource))).await);
         }
         parts
     }

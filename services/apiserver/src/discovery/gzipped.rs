@@ -14,7 +14,7 @@ use wheelhouse_schema::openapi::Document;
 
 use super::{has_tag, hashed};
 use crate::compress::{MIN_BYTES, accepts_gzip};
-use crate::list::gzip::{Member, Part};
+use crate::list::gzip::{self, Part};
 use crate::respond::Reply;
 
 #[derive(Default)]
@@ -30,14 +30,14 @@ impl Gzipped {
             return hashed(content_type, json, hash, headers);
         }
         let slot = self.by_hash.lock().entry(hash.clone()).or_default().clone();
-        let gzipped = slot.get_or_init(|| gzip(json));
+        let gzipped = slot.get_or_init(|| gzip::join([&deflate(json)]));
         hashed(content_type, gzipped, hash, headers).with_header(CONTENT_ENCODING, HeaderValue::from_static("gzip"))
     }
 }
 
-fn gzip(plain: &[u8]) -> Bytes {
-    let mut member = Member::default();
-    [member.begin(&[]), member.append(&Part::new(plain, Compression::fast())), member.finish(&[])].concat().into()
+/// Compresses a part that is kept, and sent many times. That pays for more than the fastest level.
+pub fn deflate(plain: &[u8]) -> Part {
+    Part::new(plain, Compression::new(4))
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ pub mod extra;
 mod gzipped;
 pub mod legacy;
 mod order;
+pub mod swagger;
 
 use std::borrow::Cow;
 
@@ -24,6 +25,7 @@ use crate::custom::CustomResources;
 use crate::discovery::extra::ExtraGroups;
 use crate::discovery::gzipped::Gzipped;
 use crate::discovery::order::Order;
+use crate::discovery::swagger::{Deflated, Swagger};
 use crate::encode::encode_value;
 use crate::request::media::{self, Encoding, JSON, PROTOBUF};
 use crate::request::{Answer, query::Query};
@@ -39,6 +41,7 @@ pub struct Documents {
     aggregated_groups: Aggregated,
     openapi: openapi::Documents,
     gzipped: Gzipped,
+    swagger: Swagger,
     /// Every path that `/` lists.
     pub paths: Vec<String>,
 }
@@ -79,6 +82,7 @@ impl Documents {
             aggregated_groups: Aggregated::new(aggregated::groups(catalogue)),
             openapi: openapi::Documents::of(minor, openapi_resources(catalogue)),
             gzipped: Gzipped::default(),
+            swagger: Swagger::default(),
             groups: catalogue.registry.groups(),
             legacy,
             paths,
@@ -137,14 +141,13 @@ impl Documents {
             let protobuf = media::accept(headers).split(',').any(|clause| openapi::V2_PROTOBUF_ACCEPTED.contains(&media_type(clause).as_str()));
             let (content_type, document) =
                 if protobuf { (openapi::V2_PROTOBUF_CONTENT_TYPE, self.openapi.v2_protobuf()) } else { (JSON, self.openapi.v2()) };
+            let aggregated = others.swagger.as_ref().map(Deflated::new);
             let mut additions = custom.openapi_v2(&self.openapi).await;
-            additions.extend(&others.swagger);
+            additions.extend(&aggregated);
             if additions.is_empty() {
                 return Some(self.gzipped.reply(content_type, document, headers));
             }
-            let hash = self.openapi.v2_hash_with(&additions, protobuf);
-            let whole = if has_tag(headers, &hash) { Bytes::new() } else { self.openapi.v2_with(&additions, protobuf) };
-            return Some(hashed(content_type, &whole, &hash, headers));
+            return Some(self.swagger.reply(&self.openapi, &additions, protobuf, headers));
         }
         if path == "/openapi/v3" {
             let document = self.openapi.index();

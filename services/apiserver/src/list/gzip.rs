@@ -4,7 +4,7 @@
 //! any order. The checksum of the whole is computed from those of the parts, in about a microsecond for each.
 
 use bytes::Bytes;
-use flate2::{Compress, Compression, Crc, FlushCompress};
+use flate2::{Compress, Compression, Crc, Decompress, FlushCompress, FlushDecompress};
 
 /// Deflate, no flags, no time, unknown system.
 const HEADER: [u8; 10] = [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 255];
@@ -38,6 +38,13 @@ impl Part {
         Self { deflated: Bytes::copy_from_slice(&out), crc }
     }
 
+    /// The bytes before compression.
+    pub fn inflate(&self) -> Vec<u8> {
+        let mut plain = Vec::with_capacity(self.crc.amount() as usize + BLOCK_OVERHEAD);
+        Decompress::new(false).decompress_vec(&self.deflated, &mut plain, FlushDecompress::Sync).expect("a part is valid deflate");
+        plain
+    }
+
     pub fn deflated_len(&self) -> usize {
         self.deflated.len()
     }
@@ -46,6 +53,15 @@ impl Part {
     pub fn is_empty(&self) -> bool {
         self.crc.amount() == 0
     }
+}
+
+/// A whole member that consists of `parts`.
+pub fn join<'a>(parts: impl IntoIterator<Item = &'a Part>) -> Bytes {
+    let mut member = Member::default();
+    let mut pieces = vec![member.begin(&[])];
+    pieces.extend(parts.into_iter().map(|part| member.append(part)));
+    pieces.push(member.finish(&[]));
+    pieces.concat().into()
 }
 
 /// A member that is being sent. Each method returns its next bytes.
@@ -111,6 +127,7 @@ mod tests {
         let shapes = [(0, 0), (1, 0), (700, 0), (70_000, 0), (70_000, 144), (200_000, 254)];
         let plain = shapes.map(|(len, lowest)| (0..len).map(|_| random.random_range(lowest..=u8::MAX)).collect::<Vec<u8>>());
         let parts: Vec<_> = plain.iter().flat_map(|plain| [1, 2].map(|level| (plain, Part::new(plain, Compression::new(level))))).collect();
+        assert!(parts.iter().all(|(plain, part)| part.inflate() == **plain));
         for edge in &plain {
             let mut member = Member::default();
             let (mut sent, mut expected) = (member.begin(edge).to_vec(), edge.clone());
