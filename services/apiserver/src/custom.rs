@@ -21,13 +21,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use serde_json::{Value, json};
+use serde_json::Value;
 use wheelhouse_kinds::apiextensions::customresource::version_order;
 use wheelhouse_kinds::apiextensions::names::Allowance;
 use wheelhouse_meta::Status;
 use wheelhouse_mvcc::KeyValue;
 use wheelhouse_schema::Minor;
 
+use crate::discovery::Listed;
+use crate::discovery::aggregated::Resources;
 use crate::registry::Call;
 use crate::request::Answer;
 use crate::request::path::RequestInfo;
@@ -155,40 +157,22 @@ impl CustomResources {
     }
 
     /// The groups as `/apis` lists them.
-    pub fn group_list(&self) -> Vec<Value> {
-        self.groups().into_iter().map(|(group, versions)| describe(group, &versions)).collect()
-    }
-
-    /// The items of the aggregated document.
-    pub fn aggregated(&self) -> Vec<Value> {
-        let groups = self.groups();
-        let items = groups.into_iter().map(|(group, versions)| {
-            // The lists are assigned, because `json!` would copy them.
-            let versions = versions.into_iter().map(|(version, resources)| {
-                let mut entry = json!({"version": version, "freshness": "Current"});
-                entry["resources"] = resources.into_iter().map(|served| discovery::aggregated::resource_of(&served.entry)).collect();
-                entry
-            });
-            let mut item = json!({"metadata": {"name": group}});
-            item["versions"] = versions.collect();
-            item
+    pub fn listed(&self) -> Vec<Listed<'_>> {
+        let groups = self.groups().into_iter().map(|(name, versions)| {
+            let versions =
+                versions.into_iter().map(|(version, all)| (version, Resources::Entries(all.into_iter().map(|served| &served.entry).collect())));
+            Listed { name, versions: versions.collect() }
         });
-        items.collect()
+        groups.collect()
     }
 
-    /// `/apis/<g>` and `/apis/<g>/<v>`.
+    /// `/apis/<g>/<v>`.
     pub fn discovery(&self, path: &str) -> Option<Value> {
-        let rest = path.strip_prefix("/apis/")?;
-        let groups = self.groups();
-        let (group, version) = rest.split_once('/').unwrap_or((rest, ""));
-        let versions = groups.get(group)?;
-        if version.is_empty() {
-            let mut own = json!({"kind": "APIGroup", "apiVersion": "v1"});
-            own.as_object_mut().into_iter().for_each(|fields| fields.extend(describe(group, versions).as_object().cloned().unwrap_or_default()));
-            return Some(own);
-        }
-        let (_, resources) = versions.iter().find(|(v, _)| *v == version)?;
-        Some(discovery::legacy::resource_list(resources.iter().map(|served| &served.entry), group, version))
+        let (group, version) = path.strip_prefix("/apis/")?.split_once('/')?;
+        let mut entries: Vec<_> =
+            self.served().map(|served| &served.entry).filter(|entry| entry.group == group && entry.version == version).collect();
+        entries.sort_by_key(|entry| entry.info().plural);
+        (!entries.is_empty()).then(|| discovery::legacy::resource_list(entries.into_iter(), group, version))
     }
 
     /// Paths of discovery, as `/` lists them.
@@ -204,10 +188,4 @@ impl CustomResources {
     pub fn is_empty(&self) -> bool {
         self.definitions.is_empty()
     }
-}
-
-fn describe(group: &str, versions: &[(&str, Vec<&ServedVersion>)]) -> Value {
-    let versions: Vec<Value> =
-        versions.iter().map(|(version, _)| json!({"groupVersion": format!("{group}/{version}"), "version": version})).collect();
-    json!({"name": group, "preferredVersion": versions.first(), "versions": versions})
 }

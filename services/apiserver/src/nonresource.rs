@@ -77,10 +77,11 @@ pub async fn serve(server: &ApiServer, minor: Minor, parts: &request::Parts, inf
 }
 
 async fn known(server: &ApiServer, minor: Minor, path: &str) -> bool {
+    let is_among = |paths: &[String]| paths.iter().any(|known| known == path.trim_end_matches('/'));
     path == "/"
-        || server.custom(minor).discovery(path.trim_end_matches('/')).is_some()
-        || server.extra_groups(minor).await.discovery(path.trim_end_matches('/')).is_some()
-        || server.shared.documents_of(minor).paths.iter().any(|known| known == path.trim_end_matches('/'))
+        || is_among(&server.shared.documents_of(minor).paths)
+        || is_among(&server.custom(minor).paths())
+        || is_among(&server.extra_groups(minor).await.paths())
 }
 
 fn issuer(content_type: &'static str, body: String) -> Reply {

@@ -1,5 +1,6 @@
 use std::sync::Weak;
 
+use serde_json::json;
 use wheelhouse_kinds::apiextensions::customresource::VersionSchema;
 use wheelhouse_schema::openapi::Documents;
 
@@ -43,7 +44,7 @@ async fn discovery_and_openapi_compile_nothing() {
     let cache = Arc::default();
     let cluster = cluster(&cache, "a");
     let builtin = Documents::of(Minor::UNRECORDED, Vec::new());
-    assert_eq!(cluster.aggregated().len(), 1);
+    assert_eq!(cluster.listed().len(), 1);
     assert!(cluster.discovery("/apis/example.com/v1").is_some());
     assert!(cluster.openapi_v3(PATH, &builtin, |_| false).await.is_some());
     let schema = shared_schema(&cache, "a").upgrade().unwrap();

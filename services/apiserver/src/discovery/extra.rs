@@ -5,6 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 use wheelhouse_schema::{Gate, Minor};
 
+use super::Listed;
+use super::aggregated::Resources;
+
 /// `metrics.k8s.io`, as upstream's metrics server describes it.
 pub const METRICS_GROUP: &str = "metrics.k8s.io";
 
@@ -39,10 +42,9 @@ impl ExtraGroup {
         Self { name: METRICS_GROUP.to_owned(), versions, priorities }
     }
 
-    fn describe(&self) -> Value {
-        let versions: Vec<Value> =
-            self.versions.iter().map(|(version, _)| json!({"groupVersion": format!("{}/{version}", self.name), "version": version})).collect();
-        json!({"name": self.name, "preferredVersion": versions.first(), "versions": versions})
+    pub fn listed(&self) -> Listed<'_> {
+        let versions = self.versions.iter().map(|(version, resources)| (version.as_str(), Resources::Extra(resources.as_deref())));
+        Listed { name: &self.name, versions: versions.collect() }
     }
 }
 
@@ -51,33 +53,10 @@ impl ExtraGroups {
         self.0.is_empty()
     }
 
-    /// The groups as `/apis` lists them.
-    pub fn group_list(&self) -> Vec<Value> {
-        self.0.iter().map(ExtraGroup::describe).collect()
-    }
-
-    /// The items of the aggregated document.
-    pub fn aggregated(&self) -> Vec<Value> {
-        let version = |(version, resources): &(String, Option<Vec<Value>>)| {
-            let freshness = if resources.is_some() { "Current" } else { "Stale" };
-            json!({"version": version, "resources": aggregate(resources.as_deref().unwrap_or_default()), "freshness": freshness})
-        };
-        self.0
-            .iter()
-            .map(|group| json!({"metadata": {"name": group.name}, "versions": group.versions.iter().map(version).collect::<Vec<_>>()}))
-            .collect()
-    }
-
-    /// `/apis/<g>` and `/apis/<g>/<v>`.
+    /// `/apis/<g>/<v>`.
     pub fn discovery(&self, path: &str) -> Option<Value> {
-        let rest = path.strip_prefix("/apis/")?;
-        let (name, version) = rest.split_once('/').unwrap_or((rest, ""));
+        let (name, version) = path.strip_prefix("/apis/")?.split_once('/')?;
         let group = self.0.iter().find(|group| group.name == name)?;
-        if version.is_empty() {
-            let mut own = group.describe();
-            (own["kind"], own["apiVersion"]) = ("APIGroup".into(), "v1".into());
-            return Some(own);
-        }
         let resources = group.versions.iter().find(|(known, _)| known == version)?.1.as_ref()?;
         Some(json!({"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": format!("{name}/{version}"), "resources": resources}))
     }
@@ -93,7 +72,7 @@ impl ExtraGroups {
 }
 
 /// `APIResource`s in the form of aggregated discovery: subresources below their resource.
-fn aggregate(resources: &[Value]) -> Vec<Value> {
+pub fn aggregate(resources: &[Value]) -> Vec<Value> {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let kind = |resource: &Value| json!({"group": text(&resource["group"]), "version": text(&resource["version"]), "kind": text(&resource["kind"])});
     let scope = |resource: &Value| if resource["namespaced"] == true { "Namespaced" } else { "Cluster" };
@@ -129,17 +108,19 @@ fn aggregate(resources: &[Value]) -> Vec<Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::discovery::{aggregated, legacy};
 
     #[test]
     fn one_description_serves_both_forms_of_discovery() {
         let groups = ExtraGroups(vec![ExtraGroup::metrics(Minor::UNRECORDED)]);
-        assert_eq!(groups.discovery("/apis/metrics.k8s.io").unwrap()["preferredVersion"]["groupVersion"], "metrics.k8s.io/v1beta1");
+        assert_eq!(legacy::group(&groups.0[0].listed())["preferredVersion"]["groupVersion"], "metrics.k8s.io/v1beta1");
         assert_eq!(groups.discovery("/apis/metrics.k8s.io/v1beta1").unwrap()["resources"][1]["kind"], "PodMetrics");
         assert!(groups.discovery("/apis/metrics.k8s.io/v1").is_none() && groups.discovery("/apis/other").is_none());
-        assert_eq!(groups.aggregated()[0]["versions"][0]["resources"][0]["responseKind"]["kind"], "NodeMetrics");
+        let document: Value = serde_json::from_slice(&aggregated::document(&[groups.0[0].listed()])).unwrap();
+        assert_eq!(document["items"][0]["versions"][0]["resources"][0]["responseKind"]["kind"], "NodeMetrics");
         assert_eq!(groups.paths(), ["/apis/metrics.k8s.io", "/apis/metrics.k8s.io/v1beta1"]);
         let newest = ExtraGroups(vec![ExtraGroup::metrics(Minor::NEWEST)]);
-        assert_eq!(newest.discovery("/apis/metrics.k8s.io").unwrap()["preferredVersion"]["version"], "v1");
+        assert_eq!(legacy::group(&newest.0[0].listed())["preferredVersion"]["version"], "v1");
         assert!(newest.discovery("/apis/metrics.k8s.io/v1beta1").is_some());
         let nested = aggregate(&[
             json!({"name": "a/status", "kind": "A", "verbs": ["get"]}),

@@ -1,40 +1,63 @@
 //! The unaggregated documents: versions, groups, and the resources of each group and version.
 
+use serde::Serialize;
 use serde_json::{Value, json};
 use wheelhouse_kinds::Subresource;
 use wheelhouse_kinds::registry::Entry;
 
+use super::order::Listed;
 use super::storage_version_hash;
 use crate::config::{API_ADDRESS, API_PORT};
 use crate::resource::Catalogue;
 
-/// Every document with its path.
+/// The documents that are the same in every cluster, with their paths.
 pub fn documents(catalogue: &Catalogue) -> Vec<(String, Value)> {
     // The one address that clients inside any cluster reach it by.
     let address = json!({"clientCIDR": "0.0.0.0/0", "serverAddress": format!("{API_ADDRESS}:{API_PORT}")});
     let mut documents = vec![("/api".to_owned(), json!({"kind": "APIVersions", "versions": ["v1"], "serverAddressByClientCIDRs": [address]}))];
-    let mut groups = Vec::new();
     for group in catalogue.registry.groups() {
         for (version, _) in &group.versions {
             let path = if group.name.is_empty() { format!("/api/{version}") } else { format!("/apis/{}/{version}", group.name) };
             documents.push((path, resources(catalogue, group.name, version)));
         }
-        if !group.name.is_empty() {
-            let described = describe(&group);
-            let mut own = json!({"kind": "APIGroup", "apiVersion": "v1"});
-            own.as_object_mut().into_iter().for_each(|fields| fields.extend(described.as_object().cloned().unwrap_or_default()));
-            documents.push((format!("/apis/{}", group.name), own));
-            groups.push(described);
-        }
     }
-    documents.push(("/apis".to_owned(), json!({"kind": "APIGroupList", "apiVersion": "v1", "groups": groups})));
     documents
 }
 
-fn describe(group: &wheelhouse_kinds::Group) -> Value {
-    let version = |version: &str| json!({"groupVersion": format!("{}/{version}", group.name), "version": version});
-    let versions: Vec<Value> = group.versions.iter().map(|(v, _)| version(v)).collect();
-    json!({"name": group.name, "preferredVersion": versions.first(), "versions": versions})
+/// The JSON of `/apis`.
+pub fn group_list(groups: &[Listed<'_>]) -> Vec<u8> {
+    let mut out = br#"{"apiVersion":"v1","groups":"#.to_vec();
+    serde_json::to_writer(&mut out, &groups.iter().map(describe).collect::<Vec<_>>()).expect("a Vec takes every byte");
+    out.extend_from_slice(br#","kind":"APIGroupList"}"#);
+    out
+}
+
+/// `/apis/<g>`.
+pub fn group(group: &Listed<'_>) -> Value {
+    let mut own = json!(describe(group));
+    (own["kind"], own["apiVersion"]) = ("APIGroup".into(), "v1".into());
+    own
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct ApiGroup<'a> {
+    name: &'a str,
+    preferred_version: Option<GroupVersion<'a>>,
+    versions: Vec<GroupVersion<'a>>,
+}
+
+#[derive(Clone, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct GroupVersion<'a> {
+    group_version: String,
+    version: &'a str,
+}
+
+fn describe<'a>(group: &Listed<'a>) -> ApiGroup<'a> {
+    let versions: Vec<_> =
+        group.versions.iter().map(|&(version, _)| GroupVersion { group_version: [group.name, version].join("/"), version }).collect();
+    ApiGroup { name: group.name, preferred_version: versions.first().cloned(), versions }
 }
 
 fn resources(catalogue: &Catalogue, group: &str, version: &str) -> Value {

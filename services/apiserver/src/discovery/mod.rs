@@ -18,11 +18,13 @@ use http::{StatusCode, header};
 use serde_json::{Value, json};
 use wheelhouse_kinds::registry::Entry;
 use wheelhouse_kinds::{Group, Scope};
+use wheelhouse_meta::Status;
 use wheelhouse_schema::{Gate, Minor, catalog_of, openapi};
 
 use crate::body::Body;
 use crate::custom::CustomResources;
-use crate::discovery::extra::ExtraGroups;
+use crate::discovery::aggregated::Builtin;
+use crate::discovery::extra::{ExtraGroup, ExtraGroups};
 use crate::discovery::gzipped::Gzipped;
 use crate::discovery::order::Order;
 use crate::discovery::swagger::{Deflated, Swagger};
@@ -31,12 +33,15 @@ use crate::request::media::{self, Encoding, JSON, PROTOBUF};
 use crate::request::{Answer, query::Query};
 use crate::resource::{Catalogue, Resource};
 use crate::respond::Reply;
-use crate::stored::json::push_value;
+
+pub use order::Listed;
 
 pub struct Documents {
-    /// `/api`, `/apis`, `/api/v1`, `/apis/<g>` and `/apis/<g>/<v>`.
+    /// `/api`, `/api/v1` and `/apis/<g>/<v>`.
     legacy: Vec<(String, Value)>,
     groups: Vec<Group>,
+    /// Without the core group.
+    builtin: Vec<Builtin>,
     aggregated_core: Aggregated,
     aggregated_groups: Aggregated,
     openapi: openapi::Documents,
@@ -49,7 +54,6 @@ pub struct Documents {
 /// An aggregated document. Upstream 1.36 serves v2 only.
 #[derive(Clone)]
 struct Aggregated {
-    list: Value,
     v2: Bytes,
     etag: String,
 }
@@ -58,9 +62,13 @@ impl Documents {
     pub fn new(catalogue: &Catalogue) -> Self {
         let legacy = legacy::documents(catalogue);
         let mut paths: Vec<String> = legacy.iter().map(|(path, _)| path.clone()).collect();
+        let (core, builtin) = Builtin::all(catalogue);
+        let document = |groups: &[Builtin]| Aggregated::new(&groups.iter().map(Builtin::listed).collect::<Vec<_>>());
+        paths.extend(builtin.iter().map(|group| format!("/apis/{}", group.listed().name)));
         paths.extend(
             [
                 "/.well-known/openid-configuration",
+                "/apis",
                 "/healthz",
                 "/livez",
                 "/metrics",
@@ -78,12 +86,13 @@ impl Documents {
         paths.extend(zpages.into_iter().filter(|(_, gate)| minor.has(*gate)).map(|(path, _)| path.to_owned()));
         paths.sort();
         Self {
-            aggregated_core: Aggregated::new(aggregated::core(catalogue)),
-            aggregated_groups: Aggregated::new(aggregated::groups(catalogue)),
+            aggregated_core: document(&core),
+            aggregated_groups: document(&builtin),
             openapi: openapi::Documents::of(minor, openapi_resources(catalogue)),
             gzipped: Gzipped::default(),
             swagger: Swagger::default(),
             groups: catalogue.registry.groups(),
+            builtin,
             legacy,
             paths,
         }
@@ -93,35 +102,29 @@ impl Documents {
     pub fn discovery(&self, path: &str, headers: &HeaderMap, custom: &CustomResources, extra: &ExtraGroups) -> Answer<Option<Reply>> {
         let trimmed = path.trim_end_matches('/');
         let order = Order { builtin: &self.groups, extra };
+        let groups = || order.merge(self.builtin.iter().map(Builtin::listed).chain(custom.listed()).chain(extra.0.iter().map(ExtraGroup::listed)));
         if matches!(trimmed, "/api" | "/apis")
             && let Some(encoding) = Aggregated::negotiate(headers)
         {
             let document = match trimmed {
                 "/api" => Cow::Borrowed(&self.aggregated_core),
                 _ if custom.is_empty() && extra.is_empty() => Cow::Borrowed(&self.aggregated_groups),
-                _ => {
-                    let groups = self.aggregated_groups.items().cloned().chain(custom.aggregated()).chain(extra.aggregated());
-                    Cow::Owned(Aggregated::new(order.merge(groups)))
-                }
+                _ => Cow::Owned(Aggregated::new(&groups())),
             };
             return document.answer(encoding, headers).map(Some);
         }
-        let value = match self.legacy.iter().find(|(known, _)| known == trimmed).map(|(_, value)| value) {
-            Some(builtin) if trimmed == "/apis" => {
-                let groups = builtin["groups"].as_array().into_iter().flatten().cloned();
-                let mut list = builtin.clone();
-                list["groups"] = order.merge(groups.chain(custom.group_list()).chain(extra.group_list())).into();
-                Cow::Owned(list)
-            }
-            Some(builtin) if builtin["kind"] != "APIGroup" => Cow::Borrowed(builtin),
-            builtin => {
-                let mut found = builtin.cloned().into_iter().chain(custom.discovery(trimmed)).chain(extra.discovery(trimmed)).peekable();
-                let is_group = found.peek().is_some_and(|value| value["kind"] == "APIGroup");
-                let value = if is_group { order.merge(found).pop() } else { found.next() };
-                let Some(value) = value else { return Ok(None) };
-                Cow::Owned(value)
-            }
+        if trimmed == "/apis" {
+            let encoding = media::negotiate(headers, false)?.encoding;
+            return Ok(Some(Reply::ok(encoding.media_type(), reencode(legacy::group_list(&groups()).into(), encoding)?)));
+        }
+        let value = if let Some((_, builtin)) = self.legacy.iter().find(|(known, _)| known == trimmed) {
+            Some(Cow::Borrowed(builtin))
+        } else if let Some(name) = trimmed.strip_prefix("/apis/").filter(|rest| !rest.contains('/')) {
+            groups().iter().find(|group| group.name == name).map(legacy::group).map(Cow::Owned)
+        } else {
+            custom.discovery(trimmed).or_else(|| extra.discovery(trimmed)).map(Cow::Owned)
         };
+        let Some(value) = value else { return Ok(None) };
         let value = value.as_ref();
         let media = media::negotiate(headers, false)?;
         // Version and group lists have a protobuf form; all of them do in our table.
@@ -186,16 +189,9 @@ pub struct Others {
 }
 
 impl Aggregated {
-    fn new(items: Vec<Value>) -> Self {
-        let mut list = json!({"kind": "APIGroupDiscoveryList", "apiVersion": "apidiscovery.k8s.io/v2", "metadata": {}});
-        list["items"] = items.into();
-        let mut v2 = Vec::new();
-        push_value(&mut v2, &list);
-        Self { etag: digest(&v2), v2: v2.into(), list }
-    }
-
-    fn items(&self) -> impl Iterator<Item = &Value> {
-        self.list["items"].as_array().into_iter().flatten()
+    fn new(groups: &[Listed<'_>]) -> Self {
+        let v2 = aggregated::document(groups);
+        Self { etag: digest(&v2), v2: v2.into() }
     }
 
     /// The encoding, if the client's first acceptable clause asks for an aggregated document.
@@ -220,7 +216,7 @@ impl Aggregated {
             return Ok(self.reply("application/json;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList", &self.v2, headers));
         }
         // Encoded for each request, because client-go asks for JSON.
-        let bytes = encode_value(&self.list, Encoding::Protobuf)?;
+        let bytes = reencode(self.v2.clone(), Encoding::Protobuf)?;
         Ok(self.reply("application/vnd.kubernetes.protobuf;g=apidiscovery.k8s.io;v=v2;as=APIGroupDiscoveryList", &bytes, headers))
     }
 
@@ -228,6 +224,14 @@ impl Aggregated {
         let reply = hashed(content_type, bytes, &self.etag, headers);
         reply.with_header(header::CACHE_CONTROL, HeaderValue::from_static("public")).with_header(header::VARY, HeaderValue::from_static("Accept"))
     }
+}
+
+/// Converts a JSON document to the encoding that the client asked for.
+fn reencode(json: Bytes, encoding: Encoding) -> Answer<Bytes> {
+    if encoding == Encoding::Json {
+        return Ok(json);
+    }
+    encode_value(&serde_json::from_slice(&json).map_err(Status::internal_error)?, encoding)
 }
 
 /// A document with its entity tag; 304 when the client has it.
@@ -253,7 +257,7 @@ fn has_tag(headers: &HeaderMap, hash: &str) -> bool {
 
 pub fn digest(bytes: &[u8]) -> String {
     let digest = aws_lc_rs::digest::digest(&aws_lc_rs::digest::SHA256, bytes);
-    digest.as_ref().iter().map(|b| format!("{b:02X}")).collect()
+    digest.as_ref().as_chunks().0.iter().map(|half| format!("{:032X}", u128::from_be_bytes(*half))).collect()
 }
 
 /// Kinds whose hash upstream still makes from an older version, which it stores or stored in its first release with the current one.

@@ -5,14 +5,21 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use serde_json::Value;
 use wheelhouse_kinds::Group;
 use wheelhouse_kinds::apiextensions::customresource::version_order;
 
+use super::aggregated::Resources;
 use super::extra::ExtraGroups;
 
 /// The group's and the version's priority in the APIService of a CustomResourceDefinition.
 const CUSTOM: (i64, i64) = (1000, 100);
+
+/// A group as every form of discovery lists it.
+pub struct Listed<'a> {
+    pub name: &'a str,
+    /// The preferred version is first.
+    pub versions: Vec<(&'a str, Resources<'a>)>,
+}
 
 pub struct Order<'a> {
     pub builtin: &'a [Group],
@@ -20,38 +27,30 @@ pub struct Order<'a> {
 }
 
 impl Order<'_> {
-    /// Takes groups in either form of discovery. Of two entries for a version, the first counts.
-    pub fn merge(&self, groups: impl Iterator<Item = Value>) -> Vec<Value> {
-        let mut by_name: BTreeMap<String, Value> = BTreeMap::new();
+    /// Of two entries for a version, the first counts.
+    pub fn merge<'g>(&self, groups: impl Iterator<Item = Listed<'g>>) -> Vec<Listed<'g>> {
+        let mut by_name: BTreeMap<&str, Listed<'g>> = BTreeMap::new();
         for group in groups {
-            let Some(known) = by_name.get_mut(name_of(&group)).and_then(|known| known["versions"].as_array_mut()) else {
-                by_name.insert(name_of(&group).to_owned(), group);
+            let Some(known) = by_name.get_mut(group.name) else {
+                by_name.insert(group.name, group);
                 continue;
             };
-            for version in versions(&group) {
-                if !known.iter().any(|other| version_of(other) == version_of(version)) {
-                    known.push(version.clone());
+            for (version, resources) in group.versions {
+                if known.versions.iter().all(|(other, _)| *other != version) {
+                    known.versions.push((version, resources));
                 }
             }
         }
         for extra in &self.extra.0 {
-            if let Some(group) = by_name.get_mut(&extra.name) {
-                self.sort_versions(&extra.name, group);
+            if let Some(group) = by_name.get_mut(extra.name.as_str()) {
+                group.versions.sort_by_cached_key(|(version, _)| Reverse((self.priority(&extra.name, version).1, version_order(version))));
             }
         }
-        let mut merged: Vec<Value> = by_name.into_values().collect();
-        merged.sort_by_cached_key(|group| Reverse(versions(group).map(|version| self.priority(name_of(group), version_of(version)).0).max()));
+        let mut merged: Vec<Listed<'g>> = by_name.into_values().collect();
+        merged.sort_by_cached_key(|group| Reverse(group.versions.iter().map(|(version, _)| self.priority(group.name, version).0).max()));
         // Kubernetes lists the aggregator's own group first, whatever the priorities.
-        merged.sort_by_key(|group| name_of(group) != "apiregistration.k8s.io");
+        merged.sort_by_key(|group| group.name != "apiregistration.k8s.io");
         merged
-    }
-
-    fn sort_versions(&self, name: &str, group: &mut Value) {
-        let Some(versions) = group["versions"].as_array_mut() else { return };
-        versions.sort_by_cached_key(|version| Reverse((self.priority(name, version_of(version)).1, version_order(version_of(version)))));
-        if group.get("preferredVersion").is_some() {
-            group["preferredVersion"] = group["versions"][0].clone();
-        }
     }
 
     fn priority(&self, name: &str, version: &str) -> (i64, i64) {
@@ -61,16 +60,4 @@ impl Order<'_> {
         });
         builtin.or_else(|| self.extra.0.iter().find(|group| group.name == name)?.priorities.get(version).copied()).unwrap_or(CUSTOM)
     }
-}
-
-fn name_of(group: &Value) -> &str {
-    group.get("metadata").unwrap_or(group)["name"].as_str().unwrap_or_default()
-}
-
-fn versions(group: &Value) -> impl Iterator<Item = &Value> {
-    group["versions"].as_array().into_iter().flatten()
-}
-
-fn version_of(version: &Value) -> &str {
-    version["version"].as_str().unwrap_or_default()
 }
