@@ -112,6 +112,12 @@ impl CustomResources {
         versions.find(|served| (served.entry.group, served.entry.version) == (group, version)).map(ServedVersion::resource)
     }
 
+    /// Like [`Self::find`], but neither compiles nor waits for a request that does.
+    pub fn find_compiled(&self, group: &str, version: &str, plural: &str) -> Option<&Arc<Resource>> {
+        let stored = self.definitions.get(format!("{plural}.{group}").as_str())?;
+        stored.compiled(self.minor, version).filter(|resource| resource.entry.group == group)
+    }
+
     /// Every served version of a resource.
     pub fn versions(&self, group: &str, plural: &str) -> Vec<Arc<Resource>> {
         let versions = self.definition(group, plural).into_iter().flat_map(|definition| &definition.versions);

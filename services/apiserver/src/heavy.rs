@@ -1,17 +1,24 @@
 //! Decides which requests run in a CPU slot ([`wheelhouse_runtime::cpu`]) instead of on the workers that all clusters share.
 
+pub mod write;
+
 use http::{HeaderMap, Response};
 use wheelhouse_mvcc::Snapshot;
 use wheelhouse_mvcc::command::prefix_end;
 use wheelhouse_runtime::cpu::{CpuShare, HEAVY_BYTES};
 
 use crate::body::Body;
-use crate::health;
+use crate::custom::CustomResources;
 use crate::nodes::accept;
 use crate::request::path::RequestInfo;
-use crate::resource::Catalogue;
+use crate::request::query::Query;
+use crate::resource::{Catalogue, Resource};
 use crate::server::ApiServer;
 use crate::storage::Storage;
+use crate::{conversion, health};
+
+/// The [`reason`] of a request to a group and version that is not built in.
+pub const CUSTOM_RESOURCE: &str = "custom_resource";
 
 const DEFINITIONS_PREFIX: &[u8] = b"/registry/apiextensions.k8s.io/customresourcedefinitions/";
 pub const MUTATING_BINDINGS: &[u8] = b"/registry/admissionregistration.k8s.io/mutatingadmissionpolicybindings/";
@@ -27,7 +34,9 @@ pub fn reason(catalogue: &Catalogue, info: &RequestInfo, body_bytes: usize, has_
     }
     // Any request that looks at the cluster's custom kinds may have to compile them first, or wait for another request that does.
     let reason = if info.is_resource {
-        (!catalogue.serves(&info.group, &info.version)).then_some("custom_resource")
+        (!catalogue.serves(&info.group, &info.version)).then_some(CUSTOM_RESOURCE)
+    } else if is_built_in_document(catalogue, &info.path) {
+        None
     } else if info.path.starts_with("/openapi") {
         Some("openapi")
     } else {
@@ -36,12 +45,37 @@ pub fn reason(catalogue: &Catalogue, info: &RequestInfo, body_bytes: usize, has_
     reason.filter(|_| has_definitions())
 }
 
+/// Whether the path names a discovery or OpenAPI document that no definition can change.
+fn is_built_in_document(catalogue: &Catalogue, path: &str) -> bool {
+    let described = path.strip_prefix("/openapi/v3").unwrap_or(path);
+    let group_version = described.strip_prefix("/apis/").and_then(|rest| rest.split_once('/')).filter(|(group, _)| !group.is_empty());
+    matches!(described, "/api" | "/api/v1" | "/version") || group_version.is_some_and(|(group, version)| catalogue.serves(group, version))
+}
+
+/// The cluster's definitions, if a get or list of a custom resource needs no slot with them.
+///
+/// The request must be routed by this snapshot, because a later one may need compiling.
+pub fn light_read(server: &ApiServer, catalogue: &Catalogue, info: &RequestInfo, query: &Query) -> Option<CustomResources> {
+    // A field selector can decode every object, unless it also names one.
+    let decodes_many = !query.text("fieldSelector").is_empty() && (info.name.is_empty() || info.namespace.is_empty());
+    if !matches!(info.verb.as_str(), "get" | "list") || decodes_many {
+        return None;
+    }
+    let custom = server.custom(catalogue.minor());
+    let resource = custom.find_compiled(&info.group, &info.version, &info.resource)?;
+    let is_heavy = conversion::is_needed(resource) || names_large_object(resource, info, &server.storage);
+    (!is_heavy).then_some(custom)
+}
+
 /// Whether the request patches, replaces or deletes a large object, which must be decoded however small the request is.
 pub fn changes_large_object(catalogue: &Catalogue, info: &RequestInfo, storage: &Storage) -> bool {
     if !matches!(info.verb.as_str(), "patch" | "update" | "delete") {
         return false;
     }
-    let Some(resource) = catalogue.find(&info.group, &info.version, &info.resource) else { return false };
+    catalogue.find(&info.group, &info.version, &info.resource).is_some_and(|resource| names_large_object(resource, info, storage))
+}
+
+fn names_large_object(resource: &Resource, info: &RequestInfo, storage: &Storage) -> bool {
     storage.local().get(&resource.key(info.object_namespace(), &info.name)).is_some_and(|record| record.value.len() >= HEAVY_BYTES)
 }
 
@@ -84,7 +118,6 @@ mod tests {
     use wheelhouse_runtime::cpu::CpuPool;
 
     use super::*;
-    use crate::request::query::Query;
 
     #[tokio::test]
     async fn a_large_document_is_compressed_in_a_slot() {
@@ -113,6 +146,10 @@ mod tests {
             ("/apis/example.org/v1/things/b", 10, None, Some("custom_resource")),
             ("/apis", 0, None, Some("discovery")),
             ("/openapi/v3", 0, None, Some("openapi")),
+            ("/apis/apps", 0, None, Some("discovery")),
+            ("/apis/apps/v9", 0, None, Some("discovery")),
+            ("/apis/apps/v1", 0, None, None),
+            ("/openapi/v3/api/v1", 0, None, None),
             ("/readyz", 0, None, None),
         ] {
             let method = if bytes == 0 { Method::GET } else { Method::PUT };

@@ -744,21 +744,36 @@ impl ApiServer {
     }
 
     async fn serve(self: &Arc<Self>, incoming: &Incoming<'_>, user: &User, body: &Bytes, streaming: Option<&Streaming>) -> Answer<Reply> {
+        let (info, catalogue) = (incoming.info, incoming.catalogue);
+        let reason = heavy::reason(catalogue, info, body.len(), || heavy::has_definitions(&self.storage.local()));
+        let compiled = if reason == Some(heavy::CUSTOM_RESOURCE) { heavy::light_read(self, catalogue, info, incoming.query) } else { None };
         // Pinned here, so that this large future is not stored a second time.
-        let work = std::pin::pin!(self.route(incoming, user, body, streaming));
-        let reason = heavy::reason(incoming.catalogue, incoming.info, body.len(), || heavy::has_definitions(&self.storage.local()));
-        match reason.or_else(|| heavy::changes_large_object(incoming.catalogue, incoming.info, &self.storage).then_some("large_object")) {
-            Some(reason) => self.cpu.run(reason, work).await,
-            None => work.await,
+        let work = std::pin::pin!(self.route(incoming, user, body, streaming, compiled.as_ref()));
+        match reason.or_else(|| heavy::changes_large_object(catalogue, info, &self.storage).then_some("large_object")) {
+            Some(heavy::CUSTOM_RESOURCE) if matches!(info.verb.as_str(), "create" | "update" | "patch" | "delete") => {
+                Box::pin(heavy::write::run(&self.cpu, work)).await
+            }
+            Some(reason) if compiled.is_none() => self.cpu.run(reason, work).await,
+            _ => work.await,
         }
     }
 
-    async fn route(self: &Arc<Self>, incoming: &Incoming<'_>, user: &User, body: &Bytes, streaming: Option<&Streaming>) -> Answer<Reply> {
+    /// `compiled` has the request's custom resource, for a request that must not compile one.
+    async fn route(
+        self: &Arc<Self>,
+        incoming: &Incoming<'_>,
+        user: &User,
+        body: &Bytes,
+        streaming: Option<&Streaming>,
+        compiled: Option<&CustomResources>,
+    ) -> Answer<Reply> {
         let (info, parts, catalogue) = (incoming.info, incoming.parts, incoming.catalogue);
         if info.path.starts_with("//") {
             return Ok(nonresource::page_not_found());
         }
-        if let Some(backend) = aggregation::backend(self, catalogue, info) {
+        if compiled.is_none()
+            && let Some(backend) = aggregation::backend(self, catalogue, info)
+        {
             if let Some(reply) = Box::pin(aggregation::openapi::missing(self, &backend, &info.path, &parts.headers)).await {
                 return Ok(reply);
             }
@@ -785,7 +800,7 @@ impl ApiServer {
         let route = if catalogue.serves(&info.group, &info.version) {
             catalogue.route(info, &parts.method)?
         } else {
-            let routed = self.custom(catalogue.minor()).route(info, &parts.method);
+            let routed = compiled.cloned().unwrap_or_else(|| self.custom(catalogue.minor())).route(info, &parts.method);
             match routed {
                 Some(route) => route.inspect(|_| incoming.counted.is_custom.store(true, Ordering::Relaxed))?,
                 // Where a group is known, its router answers; where not, nobody's does.

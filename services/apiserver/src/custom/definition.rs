@@ -47,6 +47,12 @@ impl Stored {
         };
         self.parsed[minor.index()].get_or_init(parse).as_deref()
     }
+
+    /// A served version, if earlier requests have compiled what reading its objects needs.
+    pub fn compiled(&self, minor: Minor, version: &str) -> Option<&Arc<Resource>> {
+        let served = self.parsed[minor.index()].get()?.as_ref()?.versions.iter().find(|served| served.entry.version == version)?;
+        served.resource.get().filter(|_| served.description.schema.has_tree())
+    }
 }
 
 pub struct Definition {

@@ -20,7 +20,7 @@ use crate::discovery::{digest, openapi_names};
 /// One served version as the documents describe it.
 pub struct Description {
     names: Resource,
-    schema: Arc<VersionSchema>,
+    pub schema: Arc<VersionSchema>,
     /// Paths without the leading dot.
     selectable: Vec<String>,
     /// Of the fields above.

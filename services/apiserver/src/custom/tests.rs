@@ -70,6 +70,18 @@ async fn clusters_share_a_schema_until_the_last_one_deletes_it() {
 }
 
 #[test]
+fn a_version_counts_as_compiled_from_its_first_object_until_its_definition_changes() {
+    let mut cluster = cluster(&Arc::default(), "a");
+    let is_compiled = |cluster: &CustomResources| cluster.find_compiled("example.com", "v1", "things").is_some();
+    let things = resource(&cluster);
+    assert!(!is_compiled(&cluster));
+    things.kind().props();
+    assert!(is_compiled(&cluster));
+    define(&mut cluster, "b");
+    assert!(!is_compiled(&cluster));
+}
+
+#[test]
 fn schema_survives_writes_until_it_changes() {
     let cache = Arc::default();
     let mut cluster = cluster(&cache, "a");

@@ -32,7 +32,7 @@ use crate::encode::{Item, read};
 use crate::request::{Answer, media};
 use crate::resource::Resource;
 use crate::security::ledger;
-use crate::{conversion, quota, repair, storage};
+use crate::{conversion, heavy, quota, repair, storage};
 
 /// Attempts before a write fails with 409. Each conflict means that another write succeeded.
 const MAX_ATTEMPTS: usize = 32;
@@ -53,9 +53,13 @@ where
     let mut writer = Writer { call, resource: target.resource, key: target.key(), dry_run, turn: None };
     let mut snapshot = storage.any()?;
     for attempt in 0..MAX_ATTEMPTS {
+        heavy::write::resume().await;
         let current = served(call, target.resource, &snapshot, &writer.key).await?;
         let unchanged = current.as_ref().map(Written::unchanged);
         let decision = decide(current, snapshot.clone()).await;
+        if let (Ok(Decision::Unchanged), Some(unchanged)) = (&decision, &unchanged) {
+            heavy::write::decided(target.resource, &unchanged.value);
+        }
 
         if attempt == 0 && matches!(decision, Err(_) | Ok(Decision::Unchanged)) {
             let newest = call.trail.reading(storage.linearizable()).await?;
@@ -228,6 +232,7 @@ impl Writer<'_> {
         let ledger = quota::status::charged_ledger(self.resource, &extras);
         // This write only informs watchers. A store that has no room for it must still be able to delete the object.
         let is_optional = effect == Effect::Expire && extras.operations().is_empty();
+        heavy::write::decided(self.resource, &written.value);
         match self.propose(&written, stored, extras, base).await {
             Ok(Some(revision)) => {
                 // Let the next writer commit while the usage is published.

@@ -38,6 +38,11 @@ impl VersionSchema {
         self.validator.get().is_some() || self.structure.get().is_some()
     }
 
+    /// Whether the tree is in memory, which reading an object needs.
+    pub fn has_tree(&self) -> bool {
+        self.validator.get().is_some()
+    }
+
     pub(super) fn validator(&self) -> &Validator {
         self.validator.get_or_init(|| Validator::new(self.parse()))
     }
