@@ -79,6 +79,9 @@ pub fn impersonate_in(
 }
 
 fn read_headers(headers: &HeaderMap) -> User {
+    if !headers.keys().any(|name| name.as_str().starts_with("impersonate-")) {
+        return User::default();
+    }
     let text = |value: &http::HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
     let single = |name: &str| headers.get(name).map(text).unwrap_or_default();
     let mut extra: BTreeMap<String, Vec<String>> = BTreeMap::new();
