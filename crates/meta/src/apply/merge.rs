@@ -3,15 +3,30 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
-use wheelhouse_schema::{List, Schema};
+use wheelhouse_schema::{List, ListKind, Schema};
 
 use super::path::PathElement;
-use super::typed::{Shape, associative, child_schema, is_atomic_map, named_items, shape};
+use super::typed::{Shape, associative, child_schema, is_atomic_map, named_items, shape, side_by_side};
+use crate::object::Object;
+
+/// Merges two whole objects, and leaves out the managed fields.
+pub(super) fn merge_objects(live: &Value, applied: &Value, schema: &Schema) -> Value {
+    let mut merged = merge_sparing(Some(live), Some(applied), schema, &["metadata", "managedFields"]).unwrap_or(Value::Null);
+    merged.metadata_mut().remove("managedFields");
+    merged
+}
 
 /// The live value with the applied one on top. `None` where nothing is left.
+///
+/// `applied` must have passed validation, so that the items of its lists have distinct names.
 pub(super) fn merge(live: Option<&Value>, applied: Option<&Value>, schema: &Schema) -> Option<Value> {
-    if live == applied {
-        return live.cloned();
+    merge_sparing(live, applied, schema, &[])
+}
+
+/// `unwanted` is the path of a field that need not be copied.
+fn merge_sparing(live: Option<&Value>, applied: Option<&Value>, schema: &Schema, unwanted: &[&str]) -> Option<Value> {
+    if live.is_none() || live == applied {
+        return applied.cloned();
     }
     match shape(schema, applied.or(live)) {
         Shape::Scalar => leaf(live, applied),
@@ -21,7 +36,7 @@ pub(super) fn merge(live: Option<&Value>, applied: Option<&Value>, schema: &Sche
             if is_atomic_map(schema) || both_empty {
                 return leaf(live, applied);
             }
-            let merged = merge_maps(left, right, schema);
+            let merged = merge_maps(left, right, schema, unwanted);
             (!merged.is_empty()).then_some(Value::Object(merged))
         }
         Shape::List => {
@@ -42,24 +57,33 @@ fn leaf(live: Option<&Value>, applied: Option<&Value>) -> Option<Value> {
     applied.or(live).cloned()
 }
 
-fn merge_maps(live: Option<&Map<String, Value>>, applied: Option<&Map<String, Value>>, schema: &Schema) -> Map<String, Value> {
+fn merge_maps(live: Option<&Map<String, Value>>, applied: Option<&Map<String, Value>>, schema: &Schema, unwanted: &[&str]) -> Map<String, Value> {
+    let empty = Map::new();
     let mut merged = Map::new();
-    let keys = live.into_iter().flat_map(Map::keys).chain(applied.into_iter().flat_map(Map::keys));
-    for key in keys {
-        if merged.contains_key(key) {
-            continue;
-        }
-        let value = merge(live.and_then(|m| m.get(key)), applied.and_then(|m| m.get(key)), child_schema(schema, key));
-        if let Some(value) = value {
+    for (key, live, applied) in side_by_side(live.unwrap_or(&empty), applied.unwrap_or(&empty)) {
+        let unwanted: &[&str] = match unwanted {
+            [last] if key == last => continue,
+            [first, rest @ ..] if key == first => rest,
+            _ => &[],
+        };
+        if let Some(value) = merge_sparing(live, applied, child_schema(schema, key), unwanted) {
             merged.insert(key.clone(), value);
         }
     }
     merged
 }
 
+fn merge_lists(live: &[Value], applied: &[Value], list: &List) -> Vec<Value> {
+    let has_same_keys = |(live, applied): (&Value, &Value)| live.is_object() && list.keys.iter().all(|key| live.get(&**key) == applied.get(&**key));
+    if list.kind == ListKind::Map && live.len() == applied.len() && live.iter().zip(applied).all(has_same_keys) {
+        return live.iter().zip(applied).filter_map(|(live, applied)| merge(Some(live), Some(applied), &list.items)).collect();
+    }
+    interleave(live, applied, list)
+}
+
 /// Walks both lists together. Shared items come in the applied order; an item of the live list alone keeps its place before the next
 /// shared one.
-fn merge_lists(live: &[Value], applied: &[Value], list: &List) -> Vec<Value> {
+fn interleave(live: &[Value], applied: &[Value], list: &List) -> Vec<Value> {
     let left = named_items(list, live);
     let right = named_items(list, applied);
     let right_items: BTreeMap<&PathElement, &Value> = right.iter().map(|(e, v)| (e, *v)).collect();
@@ -117,4 +141,30 @@ fn merge_lists(live: &[Value], applied: &[Value], list: &List) -> Vec<Value> {
         }
     }
     out
+}
+
+#[cfg(test)]
+mod tests {
+    use wheelhouse_schema::catalog;
+    use wheelhouse_schema::sample::Sampler;
+
+    use super::*;
+    use crate::apply::typed::validate;
+
+    #[test]
+    fn copying_and_merging_by_position_equal_merging_by_name() {
+        let container = catalog().definition("io.k8s.api.core.v1.Container").unwrap();
+        for (seed, name) in (0..2000).zip(["env", "ports"].into_iter().cycle()) {
+            let schema = child_schema(&container, name);
+            let list = associative(schema).unwrap();
+            let mut sampler = Sampler::new(seed).with_defects();
+            let applied = sampler.value(schema);
+            let mut live = applied.clone();
+            sampler.mutate(&mut live, schema);
+            if let (Ok(()), Some(live), Some(applied)) = (validate(&applied, schema), live.as_array(), applied.as_array()) {
+                assert_eq!(merge_lists(live, applied, list), interleave(live, applied, list), "seed {seed}");
+                assert_eq!(*applied, interleave(&[], applied, list), "seed {seed}");
+            }
+        }
+    }
 }

@@ -10,7 +10,7 @@ use super::conflict::Conflicts;
 use super::last_applied;
 use super::managed::{Managed, ManagedError, ManagerId, Operation, Owned};
 use super::manager::{Manager, Versions};
-use super::merge::merge;
+use super::merge::merge_objects;
 use super::remove::{remove_items, restore_empty_maps};
 use super::set::Set;
 use super::typed::{field_set, validate};
@@ -120,8 +120,7 @@ struct Operands<'a> {
 impl Operands<'_> {
     fn run(&self, managed: Managed, force: bool) -> Result<(Value, Managed), ApplyError> {
         let mut managed = reconcile(managed, self.versions);
-        let mut merged = merge(Some(self.live), Some(self.applied), self.schema).unwrap_or(Value::Null);
-        merged.metadata_mut().remove("managedFields");
+        let merged = merge_objects(self.live, self.applied, self.schema);
         let reset = Set::from_fields(self.manager.reset_fields);
         let mut set = field_set(self.applied, self.schema);
         set.subtract_below(&reset);

@@ -2,10 +2,12 @@
 //!
 //! A value without a schema is typed by its looks: objects merge by key, lists are atomic.
 
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
+use std::fmt;
 
 use serde_json::{Map, Value};
-use wheelhouse_schema::{List, ListKind, Presence, Scalar as ScalarType, Schema};
+use wheelhouse_schema::{List, ListKind, Presence, Scalar as ScalarType, Schema, Struct};
 
 use super::path::{PathElement, Scalar};
 use super::set::{Node, Set};
@@ -60,6 +62,21 @@ pub(super) fn is_named_field(schema: &Schema, name: &str) -> bool {
 /// The schema under a key; undeclared ones are untyped.
 pub(super) fn child_schema<'a>(schema: &'a Schema, key: &str) -> &'a Schema {
     schema.child(key).unwrap_or(&Schema::Any)
+}
+
+/// Each key of two maps in order, with its value in each.
+pub(super) fn side_by_side<'a>(
+    left: &'a Map<String, Value>,
+    right: &'a Map<String, Value>,
+) -> impl Iterator<Item = (&'a String, Option<&'a Value>, Option<&'a Value>)> {
+    let mut left = left.iter().peekable();
+    let mut right = right.iter().peekable();
+    std::iter::from_fn(move || {
+        let order = left.peek().zip(right.peek()).map_or(Ordering::Equal, |(left, right)| left.0.cmp(right.0));
+        let (left_key, left) = left.next_if(|_| order.is_le()).unzip();
+        let (right_key, right) = right.next_if(|_| order.is_ge()).unzip();
+        Some((left_key.or(right_key)?, left, right))
+    })
 }
 
 /// How an item of a set or associative list is named in paths.
@@ -161,7 +178,7 @@ fn list_fields(value: &Value, list: &List) -> Set {
 /// Everything wrong with an object that a client applies, with upstream's paths and texts; one error bare, several as a list.
 pub(super) fn validate(value: &Value, schema: &Schema) -> Result<(), String> {
     let mut errors = Vec::new();
-    check(value, schema, &mut String::new(), &mut errors);
+    check(value, schema, &Trail::Root, &mut errors);
     match errors.len() {
         0 => Ok(()),
         1 => Err(errors.remove(0)),
@@ -169,11 +186,30 @@ pub(super) fn validate(value: &Value, schema: &Schema) -> Result<(), String> {
     }
 }
 
-fn report(errors: &mut Vec<String>, path: &str, text: impl std::fmt::Display) {
-    errors.push(if path.is_empty() { text.to_string() } else { format!("{path}: {text}") });
+/// The way to a value, on the stack. It is printed only for an error.
+enum Trail<'a> {
+    Root,
+    Field(&'a Trail<'a>, &'a str),
+    Index(&'a Trail<'a>, usize),
+    Item(&'a Trail<'a>, &'a List, &'a Value),
 }
 
-fn check(value: &Value, schema: &Schema, path: &mut String, errors: &mut Vec<String>) {
+impl fmt::Display for Trail<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Root => Ok(()),
+            Self::Field(parent, name) => write!(f, "{parent}.{name}"),
+            Self::Index(parent, index) => write!(f, "{parent}[{index}]"),
+            Self::Item(parent, list, item) => item_element(list, item).map_or(Ok(()), |element| write!(f, "{parent}{element}")),
+        }
+    }
+}
+
+fn report(errors: &mut Vec<String>, path: &Trail<'_>, text: impl fmt::Display) {
+    errors.push(if matches!(path, Trail::Root) { text.to_string() } else { format!("{path}: {text}") });
+}
+
+fn check(value: &Value, schema: &Schema, path: &Trail<'_>, errors: &mut Vec<String>) {
     match (shape(schema, Some(value)), value) {
         (_, Value::Null) => {}
         // OpenAPI gives these no single type, so only decoding checks them.
@@ -186,57 +222,45 @@ fn check(value: &Value, schema: &Schema, path: &mut String, errors: &mut Vec<Str
     }
 }
 
-fn check_map(map: &Map<String, Value>, schema: &Schema, path: &mut String, errors: &mut Vec<String>) {
-    let length = path.len();
+fn check_map(map: &Map<String, Value>, schema: &Schema, path: &Trail<'_>, errors: &mut Vec<String>) {
+    let allows = |of: &Struct, key: &str| {
+        let is_implied = of.embedded_resource && matches!(key, "apiVersion" | "kind" | "metadata");
+        let is_free_form = of.fields.is_empty() && !of.go_name.is_empty();
+        of.preserve_unknown || is_free_form || is_implied
+    };
     for (key, item) in map {
-        path.push('.');
-        path.push_str(key);
-        let is_declared = match schema {
-            Schema::Struct(s) => {
-                let is_implied = s.embedded_resource && matches!(key.as_str(), "apiVersion" | "kind" | "metadata");
-                let is_free_form = s.fields.is_empty() && !s.go_name.is_empty();
-                s.preserve_unknown || is_free_form || is_implied || s.field(key).is_some()
-            }
-            _ => true,
-        };
-        if is_declared {
-            check(item, child_schema(schema, key), path, errors);
-        } else {
-            report(errors, path, "field not declared in schema");
+        let path = Trail::Field(path, key);
+        let child = schema.child(key);
+        if child.is_none() && schema.as_struct().is_some_and(|of| !allows(of, key)) {
+            return report(errors, &path, "field not declared in schema");
         }
-        path.truncate(length);
-        if !is_declared {
-            return;
-        }
+        check(item, child.unwrap_or(&Schema::Any), &path, errors);
     }
 }
 
-fn check_list(items: &[Value], schema: &Schema, path: &mut String, errors: &mut Vec<String>) {
-    let length = path.len();
+fn check_list(items: &[Value], schema: &Schema, path: &Trail<'_>, errors: &mut Vec<String>) {
     let list = associative(schema);
+    let doubtful = list.filter(|list| list.kind == ListKind::Set || !list.keys.iter().any(|key| has_distinct_strings(items, key)));
     let item_schema = schema.items().unwrap_or(&Schema::Any);
     let mut seen = BTreeSet::new();
     for (i, item) in items.iter().enumerate() {
-        let element = match list.map(|list| item_element(list, item)) {
-            None => PathElement::Index(i64::try_from(i).unwrap_or(i64::MAX)),
-            Some(Ok(element)) => {
-                if !seen.insert(element.clone()) {
-                    report(errors, path, format_args!("duplicate entries for key {element}"));
-                }
-                element
-            }
-            Some(Err(error)) => {
-                report(errors, path, format_args!("element {i}: {error}"));
-                return;
-            }
-        };
-        path.push_str(&element.to_string());
-        check(item, item_schema, path, errors);
-        path.truncate(length);
+        match doubtful.map(|list| item_element(list, item)) {
+            Some(Ok(element)) if seen.contains(&element) => report(errors, path, format_args!("duplicate entries for key {element}")),
+            Some(Ok(element)) => seen.extend([element]),
+            Some(Err(error)) => return report(errors, path, format_args!("element {i}: {error}")),
+            None => {}
+        }
+        check(item, item_schema, &list.map_or(Trail::Index(path, i), |list| Trail::Item(path, list, item)), errors);
     }
 }
 
-fn check_scalar(value: &Value, schema: &Schema, path: &str, errors: &mut Vec<String>) {
+/// Whether one key field alone tells all items apart, so that their names need not be built.
+fn has_distinct_strings(items: &[Value], key: &str) -> bool {
+    let mut seen = BTreeSet::new();
+    items.iter().all(|item| item[key].as_str().is_some_and(|name| seen.insert(name)))
+}
+
+fn check_scalar(value: &Value, schema: &Schema, path: &Trail<'_>, errors: &mut Vec<String>) {
     let Schema::Scalar(scalar) = schema else { return };
     match scalar {
         ScalarType::Int32 | ScalarType::Int64 | ScalarType::Float if !value.is_number() => {

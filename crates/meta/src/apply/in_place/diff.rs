@@ -7,7 +7,7 @@ use wheelhouse_schema::{List, Schema};
 
 use super::fields::{Fields, set_member};
 use super::keys;
-use crate::apply::typed::{Shape, associative, child_schema, is_atomic_map, shape};
+use crate::apply::typed::{Shape, associative, child_schema, is_atomic_map, shape, side_by_side};
 
 /// Returns the paths that were changed or added, and the paths that were removed.
 pub(super) fn objects(old: &Value, new: &Value, schema: &Schema) -> Option<(Fields, Fields)> {
@@ -70,10 +70,7 @@ fn values(old: Option<&Value>, new: Option<&Value>, schema: &Schema, level: Leve
 
 fn maps(old: &Map<String, Value>, new: &Map<String, Value>, schema: &Schema, level: Level) -> Option<Delta> {
     let mut delta = Delta::default();
-    // Both maps are sorted, so they are walked side by side.
-    let (mut old, mut new) = (old.iter().peekable(), new.iter().peekable());
-    while let Some(name) = [old.peek(), new.peek()].into_iter().flatten().map(|(name, _)| *name).min() {
-        let [before, after] = [&mut old, &mut new].map(|side| side.next_if(|(key, _)| *key == name).map(|(_, value)| value));
+    for (name, before, after) in side_by_side(old, new) {
         let level = match (level, name.as_str()) {
             (Level::Root, "metadata") => Level::Metadata,
             (Level::Metadata, "managedFields") => continue,
