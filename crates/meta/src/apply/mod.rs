@@ -33,6 +33,7 @@ pub use configuration::{ConfigurationError, merge_configuration};
 pub use conflict::Conflicts;
 #[doc(hidden)]
 pub use in_place::compare_paths;
+pub use in_place::normalise_entries;
 pub use last_applied::LAST_APPLIED;
 pub use managed::{MAX_UPDATE_MANAGERS, Managed, ManagedError, ManagerId, Operation, Owned};
 pub use manager::{Manager, SingleVersion, Versions, manager_name};

@@ -7,7 +7,6 @@ use wheelhouse_schema::{Schema, normalise};
 
 use super::compare::compare;
 use super::conflict::Conflicts;
-use super::last_applied;
 use super::managed::{Managed, ManagedError, ManagerId, Operation, Owned};
 use super::manager::{Manager, Versions};
 use super::merge::merge_objects;
@@ -15,6 +14,7 @@ use super::remove::{remove_items, restore_empty_maps};
 use super::set::Set;
 use super::typed::{field_set, validate};
 use super::update::{Changes, UNOWNED, is_same, reconcile, record_update, set_managed_fields};
+use super::{in_place, last_applied};
 use crate::gvk::GroupVersionKind;
 use crate::object::Object;
 use crate::status::Status;
@@ -76,27 +76,17 @@ pub fn apply(live: &Value, applied: &Value, manager: &Manager<'_>, force: bool, 
         return Err(ApplyError::ManagedFieldsSent);
     }
     let schema = versions.schema(manager.api_version).ok_or_else(|| ApplyError::NoSchema(manager.api_version.to_owned()))?;
-    let mut managed = Managed::decode(live.meta_list("managedFields")).map_err(ApplyError::LiveManagedFields)?;
-    if managed.is_empty() {
-        let before = Manager { name: BEFORE_FIRST_APPLY, ..*manager };
-        managed = record_update(&empty_object(applied, schema), live, managed, &before, schema, versions);
-    }
-    validate(applied, schema).map_err(|errors| ApplyError::Typed { object: describe(applied), errors })?;
-
     let operands = Operands { live, applied, manager, schema, versions };
-    let (mut merged, managed) = match operands.run(managed.clone(), force) {
-        Err(ApplyError::Conflicts(conflicts)) if manager.name == KUBECTL => operands.migrate(managed, conflicts)?,
-        outcome => outcome?,
-    };
+    let (mut merged, entries) = in_place::apply(&operands, force).map_or_else(|| operands.run_decoded(force), Ok)?;
     if manager.name == KUBECTL {
         last_applied::refresh(&mut merged, applied);
     }
-    set_managed_fields(&mut merged, &managed);
+    set_managed_fields(&mut merged, entries);
     Ok(merged)
 }
 
 /// An object of this type as the server would make it: what a type always writes is there, and nobody set it.
-fn empty_object(applied: &Value, schema: &Schema) -> Value {
+pub(super) fn empty_object(applied: &Value, schema: &Schema) -> Value {
     let mut empty = json!({"apiVersion": applied.api_version(), "kind": applied.kind()});
     normalise(&mut empty, schema);
     empty
@@ -109,15 +99,40 @@ fn describe(object: &Value) -> String {
 }
 
 /// One apply's operands.
-struct Operands<'a> {
-    live: &'a Value,
-    applied: &'a Value,
-    manager: &'a Manager<'a>,
-    schema: &'a Schema,
-    versions: &'a dyn Versions,
+pub(super) struct Operands<'a> {
+    pub live: &'a Value,
+    pub applied: &'a Value,
+    pub manager: &'a Manager<'a>,
+    pub schema: &'a Schema,
+    pub versions: &'a dyn Versions,
 }
 
 impl Operands<'_> {
+    /// The general case of [`apply`], on decoded sets. Returns the merged object and its entries.
+    pub(super) fn run_decoded(&self, force: bool) -> Result<(Value, Vec<Value>), ApplyError> {
+        let managed = self.live_managers()?;
+        validate(self.applied, self.schema).map_err(|errors| ApplyError::Typed { object: describe(self.applied), errors })?;
+        let (merged, managed) = match self.run(managed, force) {
+            Err(ApplyError::Conflicts(conflicts)) if self.manager.name == KUBECTL => self.migrate(self.live_managers()?, conflicts)?,
+            outcome => outcome?,
+        };
+        Ok((merged, managed.encode()))
+    }
+
+    /// Whether the manager's entry gets the time of this request.
+    pub(super) fn renews_time(&self, merged: &Value) -> bool {
+        !is_same(self.live, merged) || self.applied["metadata"].get("managedFields").is_some()
+    }
+
+    fn live_managers(&self) -> Result<Managed, ApplyError> {
+        let managed = Managed::decode(self.live.meta_list("managedFields")).map_err(ApplyError::LiveManagedFields)?;
+        if !managed.is_empty() {
+            return Ok(managed);
+        }
+        let before = Manager { name: BEFORE_FIRST_APPLY, ..*self.manager };
+        Ok(record_update(&empty_object(self.applied, self.schema), self.live, managed, &before, self.schema, self.versions))
+    }
+
     fn run(&self, managed: Managed, force: bool) -> Result<(Value, Managed), ApplyError> {
         let mut managed = reconcile(managed, self.versions);
         let merged = merge_objects(self.live, self.applied, self.schema);
@@ -142,7 +157,7 @@ impl Operands<'_> {
 
         if let Some(owned) = managed.owners.get_mut(&id) {
             owned.set.subtract(&UNOWNED);
-            if !is_same(self.live, &merged) || self.applied["metadata"].get("managedFields").is_some() {
+            if self.renews_time(&merged) {
                 owned.time = Some(time::rfc3339(self.manager.now));
             }
         }

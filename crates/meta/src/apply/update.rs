@@ -82,16 +82,16 @@ pub(super) fn update_decoded(live: &Value, mut new: Value, sent: Option<Value>, 
         Some(schema) => record_update(live, &new, managed, manager, schema, versions),
         None => managed,
     };
-    set_managed_fields(&mut new, &managed);
+    set_managed_fields(&mut new, managed.encode());
     new
 }
 
-pub(super) fn set_managed_fields(object: &mut Value, managed: &Managed) {
+pub(super) fn set_managed_fields(object: &mut Value, entries: Vec<Value>) {
     let metadata = object.metadata_mut();
-    if managed.is_empty() {
+    if entries.is_empty() {
         metadata.remove("managedFields");
     } else {
-        metadata.insert("managedFields".to_owned(), Value::Array(managed.encode()));
+        metadata.insert("managedFields".to_owned(), Value::Array(entries));
     }
 }
 

@@ -33,6 +33,22 @@ fn has_canonical_children(node: &Fields, schema: &Schema, depth: usize) -> bool 
     })
 }
 
+/// Whether `other` has every path of `set`.
+pub(super) fn is_subset(set: &Fields, other: &Fields) -> bool {
+    pairs(set, other)
+        .all(|(ours, theirs)| theirs.is_some_and(|theirs| ours == theirs || ((!is_member(ours) || is_member(theirs)) && is_subset(ours, theirs))))
+}
+
+/// Whether the sets have a path in common.
+pub(super) fn intersects(set: &Fields, other: &Fields) -> bool {
+    pairs(set, other).any(|(ours, theirs)| theirs.is_some_and(|theirs| (is_member(ours) && is_member(theirs)) || intersects(ours, theirs)))
+}
+
+/// Each child of `set`, with the same child of `other`.
+fn pairs<'a>(set: &'a Fields, other: &'a Fields) -> impl Iterator<Item = (&'a Fields, Option<&'a Fields>)> {
+    set.iter().filter(|(key, _)| *key != SELF).filter_map(move |(key, ours)| Some((ours.as_object()?, other.get(key).and_then(Value::as_object))))
+}
+
 /// Removes the paths of `other`, but not the paths below them.
 pub(super) fn subtract(set: &mut Fields, other: &Fields) {
     for (key, theirs) in other.iter().filter(|(key, _)| *key != SELF) {

@@ -1,4 +1,4 @@
-//! Records an update by editing `managedFields` as JSON.
+//! Records an update or an apply by editing `managedFields` as JSON.
 //!
 //! The general path decodes every entry into a [`Set`](super::Set) and encodes it again, which costs more than the rest of a small write.
 //! If the entries are already what that would produce, only the paths that changed need an edit.
@@ -6,6 +6,7 @@
 //! [`Edit::plan`] declines everything unusual: entries of another version or in another spelling, list keys that need escapes or occur twice,
 //! and managers that must be folded. The general path defines the result, and the tests compare the two.
 
+mod applied;
 mod diff;
 mod fields;
 mod keys;
@@ -18,8 +19,9 @@ use serde_json::{Map, Value};
 use wheelhouse_base::Timestamp;
 use wheelhouse_schema::Schema;
 
+pub(super) use self::applied::apply;
 use self::fields::Fields;
-use super::managed::MAX_UPDATE_MANAGERS;
+use super::managed::{MAX_UPDATE_MANAGERS, Managed};
 use super::manager::{Manager, SingleVersion};
 use super::update::update_decoded;
 use crate::object::Object;
@@ -44,9 +46,10 @@ impl Edit {
             // An object that exists without managers is not tracked.
             None => live.uid().is_empty(),
         };
-        if !is_editable {
-            return None;
-        }
+        if is_editable { Self::between(live, new, manager, schema) } else { None }
+    }
+
+    fn between(live: &Value, new: &Value, manager: &Manager<'_>, schema: &Schema) -> Option<Self> {
         let (mut changed, mut removed) = diff::objects(live, new, schema)?;
         for path in manager.reset_fields {
             fields::remove_subtree(&mut changed, path);
@@ -56,26 +59,38 @@ impl Edit {
     }
 
     /// Edits the entries that [`Self::plan`] saw. Returns `None` if no manager is left.
-    pub(super) fn apply(self, entries: Option<Value>, manager: &Manager<'_>) -> Option<Value> {
-        let Self { mut changed, removed } = self;
+    pub(super) fn apply(mut self, entries: Option<Value>, manager: &Manager<'_>) -> Option<Value> {
         let mut entries = match entries {
             Some(Value::Array(entries)) => entries,
             _ => Vec::new(),
         };
+        self.take_from(&mut entries);
+        remove_unowned(&mut self.changed);
+        if !self.changed.is_empty() {
+            take_ownership(&mut entries, self.changed, manager);
+        }
+        sort(&mut entries);
+        (!entries.is_empty()).then_some(Value::Array(entries))
+    }
+
+    /// Takes the paths from their owners, and drops the entries that own nothing else.
+    fn take_from(&self, entries: &mut Vec<Value>) {
         entries.retain_mut(|entry| {
             let Some(Value::Object(owned)) = entry.get_mut("fieldsV1") else { return false };
-            fields::subtract(owned, &changed);
-            fields::subtract(owned, &removed);
+            fields::subtract(owned, &self.changed);
+            fields::subtract(owned, &self.removed);
             !owned.is_empty()
         });
-        if let Value::Object(unowned) = &*UNOWNED {
-            fields::subtract(&mut changed, unowned);
-        }
-        if !changed.is_empty() {
-            take_ownership(&mut entries, changed, manager);
-        }
-        entries.sort_by(|left, right| order(left).cmp(&order(right)));
-        (!entries.is_empty()).then_some(Value::Array(entries))
+    }
+}
+
+/// Gives edited entries the order and spelling in which they are stored. Leaves invalid ones alone.
+pub fn normalise_entries(entries: &mut Vec<Value>) {
+    let api_version = entries.first().and_then(|entry| entry["apiVersion"].as_str()).unwrap_or_default();
+    if are_canonical(entries, api_version, &Schema::Any) {
+        sort(entries);
+    } else if let Ok(managed) = Managed::decode(entries) {
+        *entries = managed.encode();
     }
 }
 
@@ -90,9 +105,8 @@ pub fn compare_paths(live: &Value, new: &Value, manager: &Manager<'_>, schema: &
 }
 
 fn take_ownership(entries: &mut Vec<Value>, changed: Fields, manager: &Manager<'_>) {
-    let name = if manager.name.is_empty() { "unknown" } else { manager.name };
     let now = Value::String(time::rfc3339(manager.now));
-    let own = entries.iter_mut().find(|entry| identity(entry) == ("Update", name, manager.subresource));
+    let own = entries.iter_mut().find(|entry| identity(entry) == ("Update", name_of(manager), manager.subresource));
     if let Some(Value::Object(entry)) = own {
         if let Some(Value::Object(owned)) = entry.get_mut("fieldsV1") {
             fields::extend(owned, changed);
@@ -100,18 +114,36 @@ fn take_ownership(entries: &mut Vec<Value>, changed: Fields, manager: &Manager<'
         entry.insert("time".to_owned(), now);
         return;
     }
+    entries.push(new_entry(manager, "Update", changed, Some(now)));
+}
+
+fn new_entry(manager: &Manager<'_>, operation: &str, owned: Fields, time: Option<Value>) -> Value {
     let texts = [
         ("apiVersion", manager.api_version),
         ("fieldsType", "FieldsV1"),
-        ("manager", name),
-        ("operation", "Update"),
+        ("manager", name_of(manager)),
+        ("operation", operation),
         ("subresource", manager.subresource),
     ];
     let mut entry = Map::new();
     entry.extend(texts.into_iter().filter(|(_, text)| !text.is_empty()).map(|(key, text)| (key.to_owned(), text.into())));
-    entry.insert("fieldsV1".to_owned(), Value::Object(changed));
-    entry.insert("time".to_owned(), now);
-    entries.push(Value::Object(entry));
+    entry.insert("fieldsV1".to_owned(), Value::Object(owned));
+    entry.extend(time.map(|time| ("time".to_owned(), time)));
+    Value::Object(entry)
+}
+
+fn name_of<'a>(manager: &Manager<'a>) -> &'a str {
+    if manager.name.is_empty() { "unknown" } else { manager.name }
+}
+
+fn remove_unowned(set: &mut Fields) {
+    if let Value::Object(unowned) = &*UNOWNED {
+        fields::subtract(set, unowned);
+    }
+}
+
+fn sort(entries: &mut [Value]) {
+    entries.sort_by(|left, right| order(left).cmp(&order(right)));
 }
 
 /// Whether decoding and encoding would leave each entry as it is, and one more manager fits.
@@ -144,7 +176,7 @@ fn identity(entry: &Value) -> (&str, &str, &str) {
     (text("operation"), text("manager"), text("subresource"))
 }
 
-/// The order of [`Managed::encode`](super::Managed::encode).
+/// The order of [`Managed::encode`].
 fn order(entry: &Value) -> (&str, i64, &str, &str) {
     let (operation, manager, subresource) = identity(entry);
     (operation, time::from_json(entry.get("time")).map_or(0, Timestamp::as_secs), manager, subresource)

@@ -3,8 +3,9 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_schema::sample::Sampler;
 use wheelhouse_schema::{Field, ListKind, Scalar, Schema, Struct, catalog};
 
-use super::compare_paths;
-use crate::apply::Manager;
+use super::{compare_paths, normalise_entries};
+use crate::apply::server_side::{Operands, empty_object};
+use crate::apply::{Managed, Manager, SingleVersion, update};
 use crate::object::Object;
 
 fn custom_schema() -> Schema {
@@ -41,6 +42,46 @@ fn editing_in_place_equals_the_general_path() {
         }
     }
     assert!(in_place > 2000, "only {in_place} writes were edited in place");
+}
+
+#[test]
+fn applying_in_place_equals_the_general_path() {
+    let built_in = |kind| catalog().kind("", "v1", kind).unwrap().schema.clone();
+    let schemas = [built_in("Pod"), built_in("Service"), built_in("ConfigMap"), built_in("Node"), custom_schema()];
+    let writers: [(&str, &[&[&str]]); 3] = [("", &[]), ("", &[&["status"]]), ("status", &[&["spec"], &["metadata", "labels"]])];
+    let mut shared = 0;
+    for (seed, schema) in (0..600).zip(schemas.iter().cycle()) {
+        let mut sampler = Sampler::new(seed);
+        let versions = &SingleVersion { api_version: "v1", schema };
+        let mut applied = sampler.value(schema);
+        let mut live = empty_object(&applied, schema);
+        for _ in 0..12 {
+            applied.metadata_mut().retain(|key, value| key != "managedFields" || value.is_null());
+            let (subresource, reset_fields) = writers[sampler.below(writers.len())];
+            let name = ["", "a", "b"][sampler.below(3)];
+            let manager = &Manager { name, api_version: "v1", subresource, reset_fields, now: Timestamp::from_secs(sampler.below(3) as i64) };
+            let force = sampler.below(2) == 0;
+            let operands = Operands { live: &live, applied: &applied, manager, schema, versions };
+            let general = operands.run_decoded(force);
+            if let Some(edited) = super::apply(&operands, force) {
+                shared += usize::from(edited.1.len() > 1);
+                assert_eq!(Ok(edited), general, "{applied} over {live}");
+            }
+            live = match general {
+                Ok((mut merged, mut entries)) => {
+                    entries.reverse();
+                    let expected = Managed::decode(&entries).unwrap().encode();
+                    normalise_entries(&mut entries);
+                    assert_eq!(entries, expected);
+                    merged["metadata"]["managedFields"] = entries.into();
+                    merged
+                }
+                Err(_) => update(&live, applied.clone(), manager, versions),
+            };
+            (0..sampler.below(3)).for_each(|_| sampler.mutate(&mut applied, schema));
+        }
+    }
+    assert!(shared > 500, "only {shared} applies with several managers were edited in place");
 }
 
 #[test]
