@@ -1,4 +1,4 @@
-//! Decodes a parsed value of a built-in type without building it again.
+//! Decodes a parsed value without building it again.
 //!
 //! The result of a patch is a stored object with a few changes, so decoding it nearly always only drops null fields. This module handles that
 //! case, and leaves every conversion, problem and error to the visitor.
@@ -7,15 +7,15 @@ use serde_json::{Map, Value};
 
 use super::go::fits_int32;
 use super::visit::ZERO_TIME;
-use super::{FieldValidation, MAX_DEPTH, MAX_VALUES, decode_value, rebuild};
+use super::{FieldValidation, MAX_DEPTH, MAX_VALUES, decode_value, is_run_time, rebuild};
 use crate::scalar;
 use crate::time::{ApiTime, Layout};
-use crate::types::{Presence, Scalar, Schema, Struct, StructRef};
+use crate::types::{Field, Presence, Scalar, Schema, Struct};
 use crate::untrusted::RESERVED_KEY;
 
 /// Returns false if the visitor must decode the value. Null fields may be gone by then, which the visitor drops too.
 pub(super) fn decode(value: &mut Value, schema: &Schema) -> bool {
-    Walk { values: 0 }.value(value, schema, 0)
+    Walk { values: 0 }.value(value, schema, is_run_time(schema), 0)
 }
 
 /// Panics if [`decode_value`] and the visitor alone give different results. Returns whether the value is decoded in place.
@@ -29,34 +29,42 @@ struct Walk {
 }
 
 impl Walk {
-    fn value(&mut self, value: &mut Value, schema: &Schema, depth: usize) -> bool {
+    /// A `verbatim` value keeps its nulls, and numbers of any size.
+    fn value(&mut self, value: &mut Value, schema: &Schema, verbatim: bool, depth: usize) -> bool {
         self.values += 1;
         if self.values > MAX_VALUES || depth >= MAX_DEPTH {
             return false;
         }
         match (value, schema) {
-            (Value::Object(fields), Schema::Struct(of @ StructRef::Builtin(_))) => self.structure(fields, of, depth),
-            (Value::Object(entries), Schema::Map(map)) => entries.values_mut().all(|entry| self.value(entry, &map.values, depth + 1)),
-            (Value::Array(items), Schema::List(list)) => items.iter_mut().all(|item| self.value(item, &list.items, depth + 1)),
-            (Value::Null, _) => false,
+            (Value::Object(fields), Schema::Struct(of)) => self.structure(fields, of, depth),
+            (Value::Object(entries), Schema::Map(map)) => entries.values_mut().all(|entry| self.value(entry, &map.values, verbatim, depth + 1)),
+            (Value::Array(items), Schema::List(list)) => items.iter_mut().all(|item| self.value(item, &list.items, verbatim, depth + 1)),
+            (Value::Null, _) => verbatim,
             (value, raw) if raw.is_raw() => !has_reserved_key(value),
+            (Value::Number(_), _) if verbatim => true,
             (value, Schema::Scalar(of)) => is_canonical(value, *of),
             _ => false,
         }
     }
 
     fn structure(&mut self, fields: &mut Map<String, Value>, of: &Struct, depth: usize) -> bool {
+        let is_verbatim = |field: &Field| field.presence == Presence::Verbatim && (depth > 0 || field.name != "metadata");
         let mut nulls = 0;
         for (name, value) in fields.iter_mut() {
-            let Some(field) = of.field(name).filter(|field| field.presence != Presence::Verbatim) else { return false };
-            if value.is_null() {
-                nulls += 1;
-            } else if !self.value(value, &field.schema, depth + 1) {
+            let is_decoded = match of.field(name) {
+                Some(field) if value.is_null() && !is_verbatim(field) => {
+                    nulls += 1;
+                    true
+                }
+                Some(field) => self.value(value, &field.schema, is_verbatim(field), depth + 1),
+                None => of.preserve_unknown && !of.embedded_resource && !has_reserved_key(value),
+            };
+            if !is_decoded {
                 return false;
             }
         }
         if nulls > 0 {
-            fields.retain(|_, value| !value.is_null());
+            fields.retain(|name, value| !value.is_null() || of.field(name).is_none_or(is_verbatim));
         }
         self.values += nulls;
         self.values <= MAX_VALUES
@@ -88,7 +96,34 @@ fn has_reserved_key(value: &Value) -> bool {
 #[cfg(test)]
 mod tests {
     use crate::sample::Sampler;
-    use crate::{catalog, normalise};
+    use crate::{Field, ListKind, Scalar, Schema, Struct, catalog, normalise};
+
+    fn draw_struct(random: &mut Sampler, depth: usize) -> Schema {
+        let fields = ["a", "metadata", "z"].map(|name| Field::verbatim(name, draw_schema(random, depth)));
+        Struct { preserve_unknown: random.below(2) == 0, embedded_resource: random.below(4) == 0, ..Struct::new(fields.into()) }.into()
+    }
+
+    fn draw_schema(random: &mut Sampler, depth: usize) -> Schema {
+        match random.below(if depth == 0 { 4 } else { 7 }) {
+            0 => Schema::Any,
+            1 => catalog().object_meta(),
+            2 | 3 => Schema::Scalar([Scalar::String, Scalar::Int64, Scalar::IntOrString, Scalar::Time, Scalar::Quantity][random.below(5)]),
+            4 => Schema::list(draw_schema(random, depth - 1), ListKind::Atomic, Vec::new()),
+            5 => Schema::map(draw_schema(random, depth - 1), false),
+            _ => draw_struct(random, depth - 1),
+        }
+    }
+
+    #[test]
+    fn decoding_a_custom_object_in_place_equals_the_visitor() {
+        let mut in_place = 0;
+        for seed in 0..4000 {
+            let mut random = Sampler::new(seed).with_defects();
+            let schema = draw_struct(&mut random, 2);
+            in_place += usize::from(super::compare(&random.value(&schema), &schema));
+        }
+        assert!(in_place > 1000, "only {in_place} samples were decoded in place");
+    }
 
     #[test]
     fn decoding_in_place_equals_the_visitor() {
