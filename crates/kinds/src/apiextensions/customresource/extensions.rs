@@ -1,8 +1,9 @@
 //! Checks of an object that OpenAPI cannot express: embedded resources, unique list items, replica counts and finalizer names.
 
 use std::collections::{BTreeSet, HashMap};
+use std::hash::Hash;
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use wheelhouse_meta::field::{FieldError, Path};
 use wheelhouse_meta::gotext;
 use wheelhouse_meta::validation::{NameFormat, dns1035_label, object_meta_create};
@@ -11,21 +12,30 @@ use super::ScalePaths;
 
 const STANDARD_FINALIZERS: [&str; 3] = ["foregroundDeletion", "kubernetes", "orphan"];
 
-/// Calls `visit` with every value that has a schema, parents first.
+/// Calls `visit` with every list and object that has a schema, parents first.
 fn walk(value: &Value, props: &Value, path: &Path<'_>, visit: &mut dyn FnMut(&Value, &Value, &Path<'_>)) {
     if !props.is_object() {
         return;
     }
     visit(value, props, path);
-    for (at, item) in value.as_array().into_iter().flatten().enumerate() {
+    for (at, item) in value.as_array().into_iter().flatten().enumerate().filter(|(_, item)| is_collection(item)) {
         walk(item, &props["items"], &path.index(at), visit);
     }
-    for (name, field) in value.as_object().into_iter().flatten() {
+    for (name, field) in value.as_object().into_iter().flatten().filter(|(_, field)| is_collection(field)) {
         match props["properties"].get(name) {
             Some(declared) => walk(field, declared, &path.child(name), visit),
             None => walk(field, &props["additionalProperties"], &path.key(name), visit),
         }
     }
+}
+
+pub fn is_collection(value: &Value) -> bool {
+    value.is_object() || value.is_array()
+}
+
+/// False if no value under this schema is an embedded resource.
+pub fn may_embed(props: &Value) -> bool {
+    props.as_object().into_iter().flatten().any(|(name, below)| name == "x-kubernetes-embedded-resource" || may_embed(below))
 }
 
 /// Validates the type and metadata of every `x-kubernetes-embedded-resource`.
@@ -73,23 +83,30 @@ pub fn duplicates(object: &Value, props: &Value) -> Vec<FieldError> {
         let is_map = props["x-kubernetes-list-type"] == "map";
         if is_map && let Some(at) = items.iter().position(|item| !item.is_object() && !item.is_null()) {
             errors.push(FieldError::invalid(&path.index(at), &items[at], "must be an object for an array of list-type map"));
-        } else if is_map || props["x-kubernetes-list-type"] == "set" {
-            let mut counts: HashMap<String, usize> = HashMap::new();
-            for (at, item) in items.iter().enumerate() {
-                let key = if is_map { list_key(item, props) } else { item.clone() };
-                if *counts.entry(key.to_string()).and_modify(|count| *count += 1).or_insert(1) == 2 {
-                    errors.push(FieldError::duplicate(&path.index(at), key));
-                }
+        } else if is_map {
+            for at in second_occurrences(items.iter().map(|item| list_key(item, props))) {
+                let key: Value = list_key(&items[at], props).into_iter().map(|(name, value)| (name, value.clone())).collect();
+                errors.push(FieldError::duplicate(&path.index(at), key));
             }
+        } else if props["x-kubernetes-list-type"] == "set" {
+            errors.extend(second_occurrences(items.iter()).into_iter().map(|at| FieldError::duplicate(&path.index(at), items[at].clone())));
         }
     });
     errors
 }
 
+fn second_occurrences<T: Eq + Hash>(keys: impl ExactSizeIterator<Item = T>) -> Vec<usize> {
+    if keys.len() < 2 {
+        return Vec::new();
+    }
+    let mut counts: HashMap<T, usize> = HashMap::with_capacity(keys.len());
+    keys.enumerate().filter_map(|(at, key)| (*counts.entry(key).and_modify(|count| *count += 1).or_insert(1) == 2).then_some(at)).collect()
+}
+
 /// The fields that identify an item in a list of type `map`.
-pub fn list_key(item: &Value, list_props: &Value) -> Value {
+pub fn list_key<'a>(item: &'a Value, list_props: &'a Value) -> Vec<(&'a str, &'a Value)> {
     let names = list_props["x-kubernetes-list-map-keys"].as_array().into_iter().flatten().filter_map(Value::as_str);
-    names.filter_map(|name| Some((name.to_owned(), item.get(name)?.clone()))).collect::<Map<_, _>>().into()
+    names.filter_map(|name| Some((name, item.get(name)?))).collect()
 }
 
 /// Validates the fields that the `scale` subresource shows.

@@ -13,11 +13,13 @@ mod columns;
 pub(super) mod defaulting;
 pub(super) mod extensions;
 mod json_path;
+mod keywords;
 mod pattern_cache;
 pub(super) mod patterns;
 pub mod rules;
 pub(super) mod scalars;
 mod schema;
+mod trail;
 pub mod validate;
 mod version_schema;
 #[cfg(test)]

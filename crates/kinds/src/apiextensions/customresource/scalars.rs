@@ -7,6 +7,8 @@ use wheelhouse_meta::field::{FieldError, FieldErrorKind};
 use wheelhouse_meta::{gotext, strfmt};
 use wheelhouse_schema::Gate;
 
+use super::keywords::Keywords;
+use super::trail::Trail;
 use super::validate::error;
 
 /// The relative error up to which Kubernetes takes a quotient for a whole number.
@@ -22,8 +24,9 @@ pub fn known_format(props: &Value) -> Option<&str> {
     })
 }
 
-pub fn check_type(path: &str, value: &Value, props: &Value) -> Option<FieldError> {
-    let wanted = if props["x-kubernetes-int-or-string"] == true { "integer,string" } else { props["type"].as_str()? };
+pub fn check_type(path: &Trail<'_>, value: &Value, keywords: &Keywords<'_>) -> Option<FieldError> {
+    let wanted = keywords.wanted?;
+    let props = keywords.all;
     let (found, found_format) = match value {
         Value::Null if props["nullable"] == true => return None,
         Value::Null => ("null", None),
@@ -35,7 +38,7 @@ pub fn check_type(path: &str, value: &Value, props: &Value) -> Option<FieldError
         Value::Array(_) => ("array", None),
         Value::Object(_) => ("object", Some("")),
     };
-    if wanted.contains(found) || (wanted, found) == ("number", "integer") {
+    if wanted == found || wanted.contains(found) || (wanted, found) == ("number", "integer") {
         return None;
     }
     // The message names formats instead of types where both sides have one.
@@ -43,7 +46,7 @@ pub fn check_type(path: &str, value: &Value, props: &Value) -> Option<FieldError
     Some(error(FieldErrorKind::TypeInvalid, path, found.into(), format!("{path} in body must be of type {wanted}: {}", gotext::quote(found))))
 }
 
-pub fn check_number(path: &str, value: &Value, props: &Value, errors: &mut Vec<FieldError>) {
+pub fn check_number(path: &Trail<'_>, value: &Value, props: &Value, errors: &mut Vec<FieldError>) {
     let Some(number) = value.as_f64() else { return };
     errors.extend(check_range(path, value, props));
     // Go reads an integer beyond int64 as a float.
@@ -79,7 +82,7 @@ pub fn gate_of(error: &FieldError) -> Option<Gate> {
 }
 
 /// A number must fit the Go type that its schema names.
-fn check_range(path: &str, value: &Value, props: &Value) -> Option<FieldError> {
+fn check_range(path: &Trail<'_>, value: &Value, props: &Value) -> Option<FieldError> {
     let kind = props["type"].as_str()?;
     let format = known_format(props);
     let fits = match (kind, format) {

@@ -3,13 +3,16 @@
 //! The schema's expressions are [`super::rules`]'.
 
 use std::collections::{HashMap, HashSet};
+use std::fmt::Display;
 
 use regex::{Regex, RegexBuilder};
 use serde_json::Value;
 use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, FieldErrorKind, Path};
 use wheelhouse_meta::{gotext, strfmt};
 
+use super::keywords::Keywords;
 use super::patterns::Patterns;
+use super::trail::Trail;
 use super::{extensions, scalars};
 
 /// Validation stops after about this many errors: each can quote a long `enum` or `pattern`.
@@ -22,6 +25,8 @@ const MAX_PATTERN: usize = 1024 * 1024;
 pub struct Validator {
     props: Value,
     patterns: Patterns,
+    /// Whether any part may be an embedded resource. Few schemas have one.
+    embeds: bool,
 }
 
 /// Compiles a pattern in the syntax of the `regex` crate, which stored definitions may use; the error is the compiler's text.
@@ -31,7 +36,7 @@ pub fn compile(pattern: &str) -> Result<Regex, String> {
 
 impl Validator {
     pub fn new(props: Value) -> Self {
-        Self { props, patterns: Patterns::default() }
+        Self { embeds: extensions::may_embed(&props), props, patterns: Patterns::default() }
     }
 
     pub fn props(&self) -> &Value {
@@ -49,10 +54,12 @@ impl Validator {
         // The type is never ratcheted: `old` was converted to the request's, which hides a change.
         for name in ["apiVersion", "kind"] {
             if let Some(value) = object.get(name).filter(|value| old.is_some_and(|old| old[name] == **value)) {
-                Walk { patterns: &self.patterns }.value(name, value, None, &self.props["properties"][name], &mut errors);
+                Walk { patterns: &self.patterns }.value(&Trail::Field(&Trail::Root, name), value, None, &self.props["properties"][name], &mut errors);
             }
         }
-        errors.extend(new_errors(object, old, |object| extensions::embedded_resources(object, &self.props, &Path::root())));
+        if self.embeds {
+            errors.extend(new_errors(object, old, |object| extensions::embedded_resources(object, &self.props, &Path::root())));
+        }
         errors.extend(self.duplicates(object, old));
         errors
     }
@@ -61,7 +68,10 @@ impl Validator {
     pub(super) fn check_status(&self, object: &Value, old: &Value) -> Vec<FieldError> {
         let errors = object.get("status").map(|status| check_value(status, old.get("status"), &self.props["properties"]["status"], &self.patterns));
         let mut errors = nest(errors.unwrap_or_default(), &Path::new("status"));
-        errors.extend(self.duplicates(object, Some(old)));
+        // A duplicate outside the status is in `old` too, and so is tolerated.
+        if !extensions::duplicates(&object["status"], Keywords::of(&self.props).field("status")).is_empty() {
+            errors.extend(self.duplicates(object, Some(old)));
+        }
         errors
     }
 
@@ -75,7 +85,7 @@ impl Validator {
 /// Validates a value against the OpenAPI keywords of its schema. Paths in the errors are relative to the value.
 pub(crate) fn check_value(value: &Value, old: Option<&Value>, props: &Value, patterns: &Patterns) -> Vec<FieldError> {
     let mut errors = Vec::new();
-    Walk { patterns }.value("", value, old, props, &mut errors);
+    Walk { patterns }.value(&Trail::Root, value, old, props, &mut errors);
     let mut seen = HashSet::new();
     errors.retain(|error| seen.insert(error.to_string()));
     errors
@@ -104,28 +114,37 @@ struct Walk<'a> {
 }
 
 impl Walk<'_> {
-    fn value(&self, path: &str, value: &Value, old: Option<&Value>, props: &Value, errors: &mut Vec<FieldError>) {
+    fn value(&self, path: &Trail<'_>, value: &Value, old: Option<&Value>, props: &Value, errors: &mut Vec<FieldError>) {
         if !props.is_object() || old == Some(value) || errors.len() >= MAX_ERRORS {
             return;
         }
-        errors.extend(scalars::check_type(path, value, props));
-        if !value.is_null() {
+        let keywords = Keywords::of(props);
+        errors.extend(scalars::check_type(path, value, &keywords));
+        if keywords.is_combined && !value.is_null() {
             self.combined(path, value, props, errors);
         }
         match value {
-            Value::String(text) => self.text(path, text, props, errors),
+            Value::String(text) if keywords.has_others => self.text(path, text, props, errors),
             Value::Number(_) => scalars::check_number(path, value, props, errors),
             Value::Array(items) => self.list(path, items, old, props, errors),
             _ => {}
         }
-        check_enum(path, value, props, errors);
+        check_enum(path, value, &keywords, errors);
         if let Value::Object(fields) = value {
-            self.object(path, fields, old, props, errors);
+            self.object(path, fields, old, &keywords, errors);
         }
     }
 
-    fn object(&self, path: &str, fields: &serde_json::Map<String, Value>, old: Option<&Value>, props: &Value, errors: &mut Vec<FieldError>) {
+    fn object(
+        &self,
+        path: &Trail<'_>,
+        fields: &serde_json::Map<String, Value>,
+        old: Option<&Value>,
+        keywords: &Keywords<'_>,
+        errors: &mut Vec<FieldError>,
+    ) {
         let count = fields.len();
+        let props = if keywords.has_others { keywords.all } else { &Value::Null };
         if let Some(max) = number_of(props, "maxProperties").filter(|max| count > *max) {
             errors.push(error(FieldErrorKind::TooMany, path, count.into(), items_at_most(max)));
         }
@@ -133,29 +152,29 @@ impl Walk<'_> {
             errors.push(error(FieldErrorKind::Invalid, path, count.into(), format!("{path} in body should have at least {min} properties")));
         }
         for (name, field) in fields {
-            let declared = props["properties"].get(name).unwrap_or(&props["additionalProperties"]);
+            let declared = keywords.field(name);
             if declared == false && errors.len() < MAX_ERRORS {
                 errors.push(error(FieldErrorKind::Invalid, path, name.into(), format!("{path}.{name} in body is a forbidden property")));
             }
-            self.value(&child(path, name), field, old.and_then(|old| old.get(name)), declared, errors);
+            self.value(&Trail::Field(path, name), field, old.and_then(|old| old.get(name)), declared, errors);
         }
-        for name in props["required"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        for name in keywords.required.as_array().into_iter().flatten().filter_map(Value::as_str) {
             if !fields.contains_key(name) {
-                errors.push(error(FieldErrorKind::Required, &child(path, name), BadValue::Omitted, String::new()));
+                errors.push(error(FieldErrorKind::Required, Trail::Field(path, name), BadValue::Omitted, String::new()));
             }
         }
     }
 
-    fn list(&self, path: &str, items: &[Value], old: Option<&Value>, props: &Value, errors: &mut Vec<FieldError>) {
+    fn list(&self, path: &Trail<'_>, items: &[Value], old: Option<&Value>, props: &Value, errors: &mut Vec<FieldError>) {
         // Only a list of type `map` says which old item a new one replaces. In any other, one change validates all items.
         let old = old.and_then(Value::as_array).filter(|_| props["x-kubernetes-list-type"] == "map");
-        let key = |item: &Value| extensions::list_key(item, props).to_string();
-        let by_key: Option<HashMap<String, &Value>> = old.map(|old| old.iter().rev().map(|item| (key(item), item)).collect());
+        let item_props = &props["items"];
+        let by_key: Option<HashMap<_, _>> = old.map(|old| old.iter().rev().map(|item| (extensions::list_key(item, props), item)).collect());
         let mut only_reordered = old.is_some_and(|old| old.len() == items.len());
         for (at, item) in items.iter().enumerate() {
-            let replaced = by_key.as_ref().and_then(|by_key| by_key.get(&key(item)).copied());
+            let replaced = by_key.as_ref().and_then(|by_key| by_key.get(&extensions::list_key(item, props)).copied());
             only_reordered = only_reordered && replaced == Some(item);
-            self.value(&format!("{path}[{at}]"), item, replaced, &props["items"], errors);
+            self.value(&Trail::Index(path, at), item, replaced, item_props, errors);
         }
         if only_reordered {
             return;
@@ -169,7 +188,7 @@ impl Walk<'_> {
     }
 
     /// The first fault of a text.
-    fn text(&self, path: &str, text: &str, props: &Value, errors: &mut Vec<FieldError>) {
+    fn text(&self, path: &Trail<'_>, text: &str, props: &Value, errors: &mut Vec<FieldError>) {
         let length = text.chars().count();
         let invalid = |why: String| error(FieldErrorKind::Invalid, path, text.into(), format!("{path} in body {why}"));
         if let Some(max) = number_of(props, "maxLength").filter(|max| length > *max) {
@@ -191,14 +210,14 @@ impl Walk<'_> {
     }
 
     /// `allOf`, `anyOf`, `oneOf` and `not`.
-    fn combined(&self, path: &str, value: &Value, props: &Value, errors: &mut Vec<FieldError>) {
+    fn combined(&self, path: &Trail<'_>, value: &Value, props: &Value, errors: &mut Vec<FieldError>) {
         let faults = |props: &Value| {
             let mut faults = Vec::new();
             self.value(path, value, None, props, &mut faults);
             faults
         };
         let each = |key: &str| props[key].as_array().map(|all| all.iter().map(faults).collect::<Vec<_>>()).filter(|all| !all.is_empty());
-        let whole = |why: String| error(FieldErrorKind::Invalid, "", BadValue::from(""), format!("{} {why}", gotext::quote(path)));
+        let whole = |why: String| error(FieldErrorKind::Invalid, "", BadValue::from(""), format!("{} {why}", gotext::quote(&path.to_string())));
         // The alternative that comes closest says what is missing.
         let closest = |all: Vec<Vec<FieldError>>| all.into_iter().reduce(|best, next| if next.len() < best.len() { next } else { best });
         if let Some(all) = each("anyOf")
@@ -232,13 +251,10 @@ impl Walk<'_> {
 }
 
 /// An error at a printed path; the empty path prints as Go's nil path.
-pub(super) fn error(kind: FieldErrorKind, path: &str, bad_value: BadValue, detail: String) -> FieldError {
-    let field = if path.is_empty() { "<nil>".to_owned() } else { path.to_owned() };
+pub(super) fn error(kind: FieldErrorKind, path: impl Display, bad_value: BadValue, detail: String) -> FieldError {
+    let path = path.to_string();
+    let field = if path.is_empty() { "<nil>".to_owned() } else { path };
     FieldError { kind, field, bad_value, detail }
-}
-
-pub(super) fn child(path: &str, name: &str) -> String {
-    if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
 }
 
 fn number_of(props: &Value, key: &str) -> Option<usize> {
@@ -249,14 +265,14 @@ fn items_at_most(max: usize) -> String {
     format!("must have at most {max} {}", if max == 1 { "item" } else { "items" })
 }
 
-fn check_enum(path: &str, value: &Value, props: &Value, errors: &mut Vec<FieldError>) {
+fn check_enum(path: &Trail<'_>, value: &Value, keywords: &Keywords<'_>, errors: &mut Vec<FieldError>) {
     let matches = |allowed: &Value| allowed == value || (allowed.is_f64() && allowed.as_f64() == value.as_f64());
-    let Some(allowed) = props["enum"].as_array().filter(|allowed| !allowed.is_empty() && !allowed.iter().any(matches)) else { return };
+    let Some(allowed) = keywords.allowed.as_array().filter(|allowed| !allowed.is_empty() && !allowed.iter().any(matches)) else { return };
     let shown: Vec<String> = allowed.iter().map(|a| a.as_str().map_or_else(|| a.to_string(), str::to_owned)).collect();
     let quoted: Vec<String> = shown.iter().map(|text| gotext::quote(text)).collect();
     let detail = format!("supported values: {}", quoted.join(", "));
     // Kubernetes has already pruned all fields of an object that should be something else.
-    let is_pruned = value.is_object() && props["type"].as_str().is_some_and(|wanted| wanted != "object");
+    let is_pruned = value.is_object() && keywords.all["type"].as_str().is_some_and(|wanted| wanted != "object");
     let value = if is_pruned { Value::Object(serde_json::Map::new()) } else { value.clone() };
     errors.push(error(FieldErrorKind::NotSupported, path, value.into(), detail));
 }

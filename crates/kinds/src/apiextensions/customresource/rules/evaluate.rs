@@ -8,7 +8,8 @@ use wheelhouse_cel::{Bindings, Budget, EvalError, Value as Cel};
 use wheelhouse_meta::field::{BadValue, FieldError, FieldErrorKind};
 use wheelhouse_meta::gotext::quote;
 
-use super::super::validate::{child, error};
+use super::super::trail::Trail;
+use super::super::validate::error;
 use super::shape::value;
 use super::{Node, Reason, Rule, Rules};
 
@@ -39,7 +40,7 @@ impl Rules {
         let is_deleted = old.is_some_and(|old| old["metadata"]["deletionTimestamp"].is_string());
         let mut walk = Walk { budget: Budget::shared(OBJECT_BUDGET), is_deleted, exhausted: false, reported: 0, findings: Findings::default() };
         if let Some(node) = &self.0 {
-            walk.node(node, "", new, old);
+            walk.node(node, &Trail::Root, new, old);
         }
         walk.findings
     }
@@ -56,7 +57,7 @@ struct Walk {
 }
 
 impl Walk {
-    fn node(&mut self, node: &Node, path: &str, new: &Value, old: Option<&Value>) {
+    fn node(&mut self, node: &Node, path: &Trail<'_>, new: &Value, old: Option<&Value>) {
         if new.is_null() || self.exhausted {
             return;
         }
@@ -67,9 +68,9 @@ impl Walk {
                 for (name, field) in fields {
                     let before = || old.and_then(|old| old.get(name));
                     if let Some(below) = node.properties.get(name) {
-                        self.node(below, &child(path, name), field, before());
+                        self.node(below, &Trail::Field(path, name), field, before());
                     } else if let Some(below) = &node.values {
-                        self.node(below, &format!("{path}[{name}]"), field, before());
+                        self.node(below, &Trail::Key(path, name), field, before());
                     }
                 }
             }
@@ -81,16 +82,16 @@ impl Walk {
                 let unchanged = node.keys.is_none() && old == Some(new);
                 for (at, item) in items.iter().enumerate() {
                     let before = keyed.and_then(|(keys, _)| by_key.get(&identity(item, keys)).copied()).or(unchanged.then_some(item));
-                    self.node(below, &format!("{path}[{at}]"), item, before);
+                    self.node(below, &Trail::Index(path, at), item, before);
                 }
             }
             _ => {}
         }
     }
 
-    fn rules(&mut self, node: &Node, path: &str, new: &Value, old: Option<&Value>) {
+    fn rules(&mut self, node: &Node, path: &Trail<'_>, new: &Value, old: Option<&Value>) {
         if node.is_untyped && !self.is_deleted {
-            self.reported += path.len() + UNTYPED.len();
+            self.reported += path.to_string().len() + UNTYPED.len();
             self.exhausted |= self.reported > MAX_REPORTED;
             self.findings.errors.push(error(FieldErrorKind::Invalid, path, node.kind.as_str().into(), UNTYPED.to_owned()));
             return;
@@ -145,8 +146,8 @@ impl Walk {
         }
     }
 
-    fn refusal(&mut self, rule: &Rule, node: &Node, path: &str, new: &Value, bindings: &Bindings<'_>) -> FieldError {
-        let at = if rule.field.is_empty() { path } else { &child(path, &rule.field) };
+    fn refusal(&mut self, rule: &Rule, node: &Node, path: &Trail<'_>, new: &Value, bindings: &Bindings<'_>) -> FieldError {
+        let at = if rule.field.is_empty() { path } else { &Trail::Field(path, &rule.field) };
         let composed = match rule.message_program.as_ref().map(|(text, program)| (text, program.run(bindings, &mut self.budget))) {
             Some((text, Err(EvalError::Budget))) => {
                 self.exhausted = true;
