@@ -2,64 +2,88 @@
 //!
 //! A field that is absent takes its default, and so does one that is null and may not be. A null that has neither goes, as upstream's does.
 
-use serde_json::{Number, Value};
+use serde_json::{Map, Number, Value};
 use wheelhouse_schema::catalog;
+
+use super::extensions::is_collection;
 
 /// Integers above this are not exact in a float, and stay one.
 const MAX_EXACT: f64 = 9_007_199_254_740_992.0;
 
-/// Fills `value` in place. Idempotent.
-pub fn apply(value: &mut Value, props: &Value) {
-    match value {
-        Value::Object(fields) => {
-            for (name, props) in props["properties"].as_object().into_iter().flatten() {
-                let nullable = props["nullable"] == true;
-                let null = fields.get(name).is_some_and(Value::is_null) && !nullable;
-                match props.get("default") {
-                    Some(default) if null || !fields.contains_key(name) => {
-                        fields.insert(name.clone(), default.clone());
-                    }
-                    None if null => {
-                        fields.remove(name);
-                    }
-                    _ => {}
-                }
-                if let Some(field) = fields.get_mut(name) {
-                    apply(field, props);
-                }
-            }
-            if props["x-kubernetes-embedded-resource"] == true
-                && let Some(Value::Object(metadata)) = fields.get_mut("metadata")
-            {
-                // Only here may a definition's defaults have unknown fields.
-                let known = catalog().object_meta();
-                metadata.retain(|name, _| known.child(name).is_some());
-            }
-            let values = &props["additionalProperties"];
-            if values.is_object() {
-                let declared = &props["properties"];
-                if values["nullable"] != true && values.get("default").is_none() {
-                    fields.retain(|name, field| !field.is_null() || declared.get(name).is_some());
-                }
-                for (_, field) in fields.iter_mut().filter(|(name, _)| declared.get(name.as_str()).is_none()) {
-                    with_default(field, values);
-                }
-            }
-        }
-        Value::Array(items) => items.iter_mut().for_each(|item| with_default(item, &props["items"])),
-        _ => {}
-    }
+/// Where a schema has defaults. With it, defaulting visits the fields that an object has, and not
+/// the many more that its schema declares.
+#[derive(Default)]
+pub struct Defaults {
+    has_own: bool,
+    /// Those with a default in or below them, sorted by name.
+    properties: Vec<(Box<str>, Defaults)>,
+    values: Option<Box<Defaults>>,
+    items: Option<Box<Defaults>>,
 }
 
-/// An item that is null takes the default of items.
-fn with_default(item: &mut Value, props: &Value) {
-    if item.is_null()
-        && props["nullable"] != true
-        && let Some(default) = props.get("default")
-    {
-        *item = default.clone();
+static NONE: Defaults = Defaults { has_own: false, properties: Vec::new(), values: None, items: None };
+
+impl Defaults {
+    /// `None` if the schema has no default at any depth.
+    pub fn find(props: &Value) -> Option<Self> {
+        let below = |keyword: &str| props.get(keyword).and_then(Self::find).map(Box::new);
+        let declared = props["properties"].as_object().into_iter().flatten();
+        let found = Self {
+            has_own: props.get("default").is_some(),
+            properties: declared.filter_map(|(name, props)| Some((Box::from(name.as_str()), Self::find(props)?))).collect(),
+            values: below("additionalProperties"),
+            items: below("items"),
+        };
+        (found.has_own || !found.properties.is_empty() || found.values.is_some() || found.items.is_some()).then_some(found)
     }
-    apply(item, props);
+
+    /// Fills `value` in place. `props` is the schema that was searched. Idempotent.
+    pub fn apply(&self, value: &mut Value, props: &Value) {
+        match value {
+            Value::Object(fields) if props.is_object() => self.object(fields, props),
+            Value::Array(items) => {
+                let props = &props["items"];
+                items.iter_mut().for_each(|item| self.items.as_deref().unwrap_or(&NONE).element(item, props));
+            }
+            _ => {}
+        }
+    }
+
+    fn object(&self, fields: &mut Map<String, Value>, props: &Value) {
+        for (name, _) in self.properties.iter().filter(|(_, below)| below.has_own) {
+            if !fields.contains_key(&**name) {
+                fields.insert(name.to_string(), props["properties"][&**name]["default"].clone());
+            }
+        }
+        fields.retain(|name, field| !(field.is_null() || is_collection(field)) || self.field(name, field, props));
+    }
+
+    /// Fills a field of an object with the schema `parent`. Returns false if it must be removed.
+    fn field(&self, name: &str, field: &mut Value, parent: &Value) -> bool {
+        let (props, below) = match parent["properties"].get(name) {
+            Some(declared) => (declared, self.properties.binary_search_by(|(known, _)| (**known).cmp(name)).ok().map(|at| &self.properties[at].1)),
+            None => (&parent["additionalProperties"], self.values.as_deref()),
+        };
+        let below = below.unwrap_or(&NONE);
+        below.element(field, props);
+        if name == "metadata"
+            && parent["x-kubernetes-embedded-resource"] == true
+            && let Some(metadata) = field.as_object_mut()
+        {
+            // Only here may a definition's defaults have unknown fields.
+            let known = catalog().object_meta();
+            metadata.retain(|name, _| known.child(name).is_some());
+        }
+        !field.is_null() || below.has_own || !props.is_object() || props["nullable"] == true
+    }
+
+    /// Like [`Self::apply`], for a field or an item, where a null takes the default.
+    fn element(&self, value: &mut Value, props: &Value) {
+        if self.has_own && value.is_null() && props["nullable"] != true {
+            value.clone_from(&props["default"]);
+        }
+        self.apply(value, props);
+    }
 }
 
 /// Writes whole numbers as integers, as Go does: `2.0` is `2`.
@@ -92,13 +116,15 @@ mod tests {
             "map": {"type": "object", "additionalProperties": {"type": "object", "properties": {"x": {"type": "integer", "default": 1}}}},
         }});
         let defaulted = |mut value: Value| {
-            apply(&mut value, &props);
+            Defaults::find(&props).unwrap().apply(&mut value, &props);
             value
         };
         assert_eq!(defaulted(json!({})), json!({"color": "red", "nested": {"a": 1, "b": "bee"}}));
         let value = json!({"color": null, "maybe": null, "size": null, "nested": {}, "ports": [{}], "map": {"k": {}}});
         let expected = json!({"color": "red", "maybe": null, "nested": {"b": "bee"}, "ports": [{"proto": "TCP"}], "map": {"k": {"x": 1}}});
         assert_eq!(defaulted(value), expected);
+        let nulls = defaulted(json!({"nested": null, "ports": [null], "map": {"k": null}, "unknown": null}));
+        assert_eq!(nulls, json!({"color": "red", "nested": {"a": 1, "b": "bee"}, "ports": [null], "map": {}, "unknown": null}));
         let mut numbers = json!({"a": [2.0, 2.5]});
         whole_numbers(&mut numbers);
         assert_eq!(numbers, json!({"a": [2, 2.5]}));

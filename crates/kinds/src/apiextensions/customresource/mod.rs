@@ -311,7 +311,7 @@ impl Kind for CustomResource {
 
     fn default(&self, object: &mut Value) {
         defaulting::whole_numbers(object);
-        defaulting::apply(object, self.schema.props());
+        self.schema.apply_defaults(object);
         normalise(object, self.schema.structure());
     }
 
@@ -376,7 +376,7 @@ impl Kind for CustomResource {
         let lies_in = object["apiVersion"].as_str().unwrap_or_default();
         let Some(version) = self.versions.find(lies_in) else { return };
         prune(object, version.schema.structure());
-        defaulting::apply(object, version.schema.props());
+        version.schema.apply_defaults(object);
     }
 
     fn to_stored(&self, object: &mut Value) {

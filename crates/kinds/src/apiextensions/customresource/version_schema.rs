@@ -6,6 +6,7 @@ use serde_json::Value;
 use wheelhouse_meta::field::{ErrorList, Path};
 use wheelhouse_schema::Schema;
 
+use super::defaulting::Defaults;
 use super::rules::{self, Rules};
 use super::schema;
 use super::validate::Validator;
@@ -19,6 +20,7 @@ pub struct VersionSchema {
     json: Box<str>,
     validator: OnceLock<Validator>,
     structure: OnceLock<Schema>,
+    defaults: OnceLock<Defaults>,
     rules: OnceLock<Rules>,
 }
 
@@ -57,6 +59,10 @@ impl VersionSchema {
             Some(validator) => schema::of_object(validator.props()),
             None => schema::of_object(&self.parse()),
         })
+    }
+
+    pub(super) fn apply_defaults(&self, object: &mut Value) {
+        self.defaults.get_or_init(|| Defaults::find(self.props()).unwrap_or_default()).apply(object, self.props());
     }
 
     pub(super) fn rules(&self) -> &Rules {
