@@ -324,31 +324,35 @@ impl Kind for CustomResource {
     }
 
     fn prepare_write(&self, new: &mut Value, old: Option<&Value>, cx: &RequestContext<'_>) -> Prepared {
-        let mut status = None;
-        if let Some(old) = old {
-            status = if cx.subresource == "status" { new.get("status").cloned() } else { old.get("status").cloned() };
-            if cx.subresource == "status" {
-                *new = old.clone();
+        let status_of = old.filter(|_| cx.subresource == "status");
+        match status_of {
+            Some(old) => {
+                restore(new, old, |name| name != "metadata" && (name != "status" || !self.has_status));
+                if let Some(metadata) = old.get("metadata") {
+                    restore(&mut new["metadata"], metadata, |name| name != "managedFields");
+                }
             }
+            None if self.has_status => restore(new, old.unwrap_or(&Value::Null), |name| name == "status"),
+            None => {}
         }
-        if self.has_status
-            && let Some(fields) = new.as_object_mut()
-        {
-            match status {
-                Some(status) => fields.insert("status".to_owned(), status),
-                None => fields.remove("status"),
-            };
+        // To rules, a write to the status changes no metadata, not even the managed fields.
+        let stored = status_of.filter(|_| self.schema.rules().sees_metadata()).and_then(|old| old.get("metadata"));
+        let own = stored.map(|stored| std::mem::replace(&mut new["metadata"], stored.clone()));
+        let verdict = self.check(new, old, cx.subresource);
+        if let Some(own) = own {
+            new["metadata"] = own;
         }
-        gates::settle(self.check(new, old, cx.subresource), Vec::new(), scalars::gate_of, self.minor)
+        gates::settle(verdict, Vec::new(), scalars::gate_of, self.minor)
+    }
+
+    fn keeps_managed_fields(&self) -> bool {
+        true
     }
 
     fn spec_changed(&self, new: &Value, old: &Value) -> bool {
-        let part = |object: &Value| -> Value {
-            let own = |key: &str| !matches!(key, "metadata" | "apiVersion" | "kind") && (key != "status" || !self.has_status);
-            let kept = object.as_object().into_iter().flatten().filter(|(key, _)| own(key));
-            Value::Object(kept.map(|(key, value)| (key.clone(), value.clone())).collect())
-        };
-        part(new) != part(old)
+        let own = |key: &str| !matches!(key, "metadata" | "apiVersion" | "kind") && (key != "status" || !self.has_status);
+        let [new, old] = [new, old].map(|object| object.as_object().into_iter().flatten().filter(move |(key, _)| own(key)));
+        new.ne(old)
     }
 
     fn columns(&self) -> &[Column] {
@@ -411,6 +415,17 @@ impl Kind for CustomResource {
 
     fn deprecation(&self) -> Option<&str> {
         self.deprecation.as_deref()
+    }
+}
+
+/// Makes the selected fields of `new` those of `old`. Copies only the ones that differ.
+fn restore(new: &mut Value, old: &Value, is_selected: impl Fn(&str) -> bool) {
+    let Some(fields) = new.as_object_mut() else { return new.clone_from(old) };
+    fields.retain(|name, _| !is_selected(name) || old.get(name).is_some());
+    for (name, value) in old.as_object().into_iter().flatten() {
+        if is_selected(name) && fields.get(name) != Some(value) {
+            fields.insert(name.clone(), value.clone());
+        }
     }
 }
 

@@ -76,6 +76,11 @@ impl Rules {
     pub fn is_empty(&self) -> bool {
         self.0.is_none()
     }
+
+    /// Whether the `self` of any rule may include the object's metadata.
+    pub(super) fn sees_metadata(&self) -> bool {
+        self.0.as_ref().is_some_and(|root| !root.rules.is_empty() || root.values.is_some() || root.properties.contains_key("metadata"))
+    }
 }
 
 #[cfg(test)]
