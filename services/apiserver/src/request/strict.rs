@@ -5,8 +5,10 @@ use std::fmt::{self, Write};
 
 use serde::Deserializer;
 use serde::de::{DeserializeSeed, MapAccess, SeqAccess, Visitor};
+use serde_json::Value;
 use wheelhouse_meta::gotext::quote;
 use wheelhouse_schema::MAX_PROBLEMS;
+use wheelhouse_schema::scan::{Scanner, Token};
 
 /// Reporting stops after this many bytes of paths, because each problem repeats its path and one key can fill a request.
 const MAX_PATH_BYTES: usize = 64 * 1024;
@@ -14,6 +16,22 @@ const MAX_PATH_BYTES: usize = 64 * 1024;
 /// Returns `duplicate field "data.a"` for each repeated key, in document order.
 pub fn duplicate_fields(json: &[u8]) -> Vec<String> {
     Scan::default().run(json)
+}
+
+/// Whether `json`, which was parsed into `value`, repeats a key. If so, the value has fewer strings.
+pub fn has_duplicates(json: &[u8], value: &Value) -> bool {
+    let mut scanner = Scanner::new(json);
+    let written = std::iter::from_fn(|| scanner.token()).filter(|token| matches!(token, Token::String(_))).count();
+    written != count_strings(value) && !duplicate_fields(json).is_empty()
+}
+
+/// Keys count too.
+fn count_strings(value: &Value) -> usize {
+    match value {
+        Value::Object(fields) => fields.values().map(|field| 1 + count_strings(field)).sum(),
+        Value::Array(items) => items.iter().map(count_strings).sum(),
+        scalar => usize::from(scalar.is_string()),
+    }
 }
 
 /// Returns the duplicate keys of a JSON patch and the unknown fields of its operations.
@@ -130,5 +148,16 @@ mod tests {
     fn duplicates_below_a_huge_key_are_not_all_reported() {
         let json = format!(r#"{{"{}":{{"a":1,"a":1,"b":1,"b":1}}}}"#, "k".repeat(MAX_PATH_BYTES));
         assert_eq!(duplicate_fields(json.as_bytes()).len(), 1);
+    }
+
+    #[test]
+    fn counting_strings_finds_the_same_duplicates_as_the_scan() {
+        let keys = [r#""a""#, r#""\u0061""#, r#""\"""#, r#""\\""#, r#""""#];
+        let values = ["1", r#""\":""#, r#"[ "a", "a" ]"#, r#"{"a": null}"#, r#"[{"a": 1, "a": 1}]"#];
+        let members: Vec<String> = keys.iter().flat_map(|key| values.map(|value| format!("{key} : {value}"))).collect();
+        for json in members.iter().flat_map(|first| members.iter().map(move |second| format!("{{{first},\n{second}}}"))) {
+            let value: Value = serde_json::from_str(&json).unwrap();
+            assert_eq!(has_duplicates(json.as_bytes(), &value), !duplicate_fields(json.as_bytes()).is_empty(), "{json}");
+        }
     }
 }

@@ -27,8 +27,8 @@ pub fn parse(text: &[u8]) -> Result<Document, String> {
     let text = decoded.as_bytes();
     // Clients mostly send JSON under this name, which is YAML too and faster to read as what it is.
     if text.iter().find(|b| !b.is_ascii_whitespace()).is_some_and(|b| *b == b'{')
-        && let Ok(mut value) = untrusted::from_slice(text)
-        && crate::request::strict::duplicate_fields(text).is_empty()
+        && let Ok(mut value) = untrusted::check(text).and_then(|()| serde_json::from_str::<Value>(&decoded))
+        && !crate::request::strict::has_duplicates(text, &value)
     {
         whole_floats_to_integers(&mut value);
         return Ok(Document { value, repeated: Vec::new() });
