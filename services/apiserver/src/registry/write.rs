@@ -316,7 +316,7 @@ impl Writer<'_> {
     }
 }
 
-/// Reads an object of a built-in kind.
+/// Reads an object of a kind without a conversion webhook.
 pub fn current(resource: &Resource, snapshot: &Snapshot, key: &[u8]) -> Answer<Option<Current>> {
     let Some(record) = snapshot.get(key) else { return Ok(None) };
     let object = read(resource, Item { revision: record.mod_revision, value: &record.value })?;
@@ -326,7 +326,7 @@ pub fn current(resource: &Resource, snapshot: &Snapshot, key: &[u8]) -> Answer<O
 /// Reads an object of any kind. Calls its conversion webhook and leaves out invalid stored values.
 pub async fn served(call: &Call<'_>, resource: &Resource, snapshot: &Snapshot, key: &[u8]) -> Answer<Option<Current>> {
     let Some(record) = snapshot.get(key) else { return Ok(None) };
-    if repair::is_typed(resource)
+    if repair::is_stored_directly(resource)
         && let Ok(Some(current)) = current(resource, snapshot, key)
         && repair::is_intact(resource, &current.object)
     {

@@ -14,7 +14,7 @@ use serde_json::Value;
 use wheelhouse_schema::{ApiTime, Layout, Minor, Scalar, Schema, canonical_quantity, catalog_of};
 
 use crate::resource::Resource;
-use crate::stored;
+use crate::{conversion, stored};
 
 /// Well below the nesting that serde_json parses.
 const MAX_DEPTH: usize = 100;
@@ -53,7 +53,7 @@ fn is_untyped(schema: &Schema) -> bool {
     matches!(schema, Schema::Any | Schema::Choice(_) | Schema::Scalar(Scalar::RawObject | Scalar::FieldsV1))
 }
 
-/// Whether clients decode all of an object into Go types. Only such a kind is stored in the form that the registry works on.
+/// Whether clients decode all of an object into Go types.
 pub fn is_typed(resource: &Resource) -> bool {
     resource.protobuf && !resource.is_custom()
 }
@@ -68,7 +68,12 @@ pub fn is_of_another_minor(schema: &Schema, field: &str) -> bool {
 
 /// True only if the stored form of `object` passes [`check`](super::check()).
 pub fn is_intact(resource: &Resource, object: &Value) -> bool {
-    is_typed(resource) && fits(object, &resource.stored_schema, 0)
+    is_stored_directly(resource) && fits(object, super::typed_part(resource), 0)
+}
+
+/// Whether the object that the registry works on shows all that [`Check`] looks at in the store.
+pub fn is_stored_directly(resource: &Resource) -> bool {
+    is_typed(resource) || (resource.is_custom() && !conversion::is_needed(resource))
 }
 
 fn fits(value: &Value, schema: &Schema, depth: usize) -> bool {
@@ -87,12 +92,12 @@ fn fits(value: &Value, schema: &Schema, depth: usize) -> bool {
     }
 }
 
-/// Whether an untyped value certainly parses again. The text of a float may be out of range.
+/// Whether an untyped value certainly parses again. The text of a huge float may be out of range.
 fn parses(value: &Value, depth: usize) -> bool {
     match value {
         Value::Object(fields) => fields.is_empty() || (depth < MAX_DEPTH && fields.values().all(|field| parses(field, depth + 1))),
         Value::Array(items) => depth < MAX_DEPTH && items.iter().all(|item| parses(item, depth + 1)),
-        Value::Number(number) => !number.is_f64(),
+        Value::Number(number) => number.as_f64().is_some_and(|number| number.abs() < 1e300),
         _ => true,
     }
 }
@@ -208,6 +213,20 @@ mod tests {
             intact += usize::from(compare(resource, &Sampler::new(seed).with_defects().value(&resource.stored_schema)));
         }
         assert!((300..1450).contains(&intact), "{intact} samples are intact");
+    }
+
+    #[test]
+    fn intact_custom_objects_pass_the_check_of_their_text() {
+        let catalog = wheelhouse_schema::catalog();
+        let mut intact = 0;
+        for (seed, kind) in (0..1500).zip(catalog.kinds().iter().cycle()) {
+            let object = Sampler::new(seed).with_defects().value(&kind.schema);
+            if fits(&object, catalog.partial_object(), 0) {
+                assert!(crate::repair::check_as(catalog.partial_object(), &stored::encode_versioned(&object)).is_ok(), "{object}");
+                intact += 1;
+            }
+        }
+        assert!((300..1500).contains(&intact), "{intact} samples are intact");
     }
 
     #[test]

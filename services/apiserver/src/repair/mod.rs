@@ -25,7 +25,7 @@ use crate::request::Answer;
 use crate::resource::Resource;
 use crate::stored;
 use check::{Check, is_of_another_minor};
-pub use check::{compare, is_intact, is_typed};
+pub use check::{compare, is_intact, is_stored_directly, is_typed};
 pub use verified::Verified;
 pub(crate) use verified::{ById, RecordId};
 
