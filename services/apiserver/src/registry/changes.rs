@@ -23,9 +23,12 @@ pub fn update_generation(resource: &Resource, subresource: &str, new: &mut Value
 /// Restores the timestamps of managed fields if nothing else has changed, so that they alone do not cause a write.
 pub fn keep_manager_times(new: &mut Value, old: &Value) {
     if only_times_differ(new, old)
-        && let Some(managed) = old["metadata"].get("managedFields")
+        && let Some(Value::Array(entries)) = new.metadata_mut().get_mut("managedFields")
     {
-        new.metadata_mut().insert("managedFields".into(), managed.clone());
+        for (time, stored) in entries.iter_mut().zip(old.meta_list("managedFields")).filter_map(|(new, old)| new.get_mut("time").zip(old.get("time")))
+        {
+            time.clone_from(stored);
+        }
     }
 }
 

@@ -63,7 +63,9 @@ where
 
         if attempt == 0 && matches!(decision, Err(_) | Ok(Decision::Unchanged)) {
             let newest = call.trail.reading(storage.linearizable()).await?;
-            if newest.revision() != snapshot.revision() {
+            // Like a commit, a no-op is conditional on its record. An error may have any cause.
+            let version = |of: &Snapshot| if decision.is_ok() { of.get(&writer.key).map(|record| record.mod_revision) } else { Some(of.revision()) };
+            if version(&newest) != version(&snapshot) {
                 snapshot = newest;
                 continue;
             }
