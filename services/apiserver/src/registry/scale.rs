@@ -7,6 +7,7 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_meta::duration::human_duration;
 use wheelhouse_meta::field::{FieldError, Path};
 use wheelhouse_meta::gvk::GroupKind;
+use wheelhouse_meta::object::Object;
 use wheelhouse_meta::selector::LabelSelector;
 use wheelhouse_meta::{Status, time};
 use wheelhouse_mvcc::Snapshot;
@@ -99,7 +100,6 @@ async fn change(
 ) -> Answer<Decision> {
     let target = call.target();
     let current = current.ok_or_else(|| target.not_found())?;
-    let parent = scale_fields::entries(&current.object);
     let mut live = shown_or(call.resource(), &current.object, Some(UNSET_REPLICAS))?;
     // An apply would conflict with the placeholder, and does not need it if it sets the count.
     if live["spec"]["replicas"] == UNSET_REPLICAS && matches!(body, Body::Applied(applied) if applied["spec"]["replicas"].is_number()) {
@@ -111,7 +111,7 @@ async fn change(
     let scalable = versions.iter().filter(|version| version.kind().scale().is_some());
     let by_version = scalable.map(|version| (version.api_version.as_str(), replicas_path(version))).collect();
     let paths = scale_fields::ReplicasPaths { served: &path, by_version };
-    scale_fields::set_entries(&mut live, scale_fields::to_scale(&parent, &paths));
+    scale_fields::set_entries(&mut live, scale_fields::to_scale(current.object.meta_list("managedFields"), &paths));
     let manager = call.field_manager(&options.manager);
     let mut scale = match body {
         Body::Whole(scale) => tracked(&manager, &live, scale.clone(), expected),
@@ -127,7 +127,8 @@ async fn change(
 
     let mut new = current.to_served(target.resource).into_owned();
     put(&mut new, &path, replicas.into());
-    scale_fields::set_entries(&mut new, scale_fields::to_parent(&parent, &scale_fields::entries(&scale), &target.resource.api_version, &paths));
+    let parent = scale_fields::take_entries(&mut new);
+    scale_fields::set_entries(&mut new, scale_fields::to_parent(parent, scale.meta_list("managedFields"), &target.resource.api_version, &paths));
     let before = shown_or(target.resource, &current.object, Some(0))?;
     let after = shown(target.resource, &new)?;
     let projection = update::Projection { mutated, new: &after, old: &before };

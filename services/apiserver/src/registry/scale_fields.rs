@@ -5,7 +5,7 @@
 //! ```
 
 use serde_json::{Map, Value, json};
-use wheelhouse_meta::apply::Managed;
+use wheelhouse_meta::apply::normalise_entries;
 
 const SCALE_VERSION: &str = "autoscaling/v1";
 
@@ -31,29 +31,26 @@ pub fn to_scale(parent: &[Value], paths: &ReplicasPaths<'_>) -> Vec<Value> {
 }
 
 /// The parent's entries after those of its Scale have become `scale`.
-pub fn to_parent(parent: &[Value], scale: &[Value], parent_version: &str, paths: &ReplicasPaths<'_>) -> Vec<Value> {
-    let mut entries = Vec::new();
-    for entry in parent {
-        let path = paths.of(entry);
-        let keeps = !owns(entry, path) || scale.iter().any(|other| owns(other, &REPLICAS) && same_owner(entry, other));
-        if keeps {
-            entries.push(entry.clone());
-        } else if let Some(rest) = without(entry, path) {
-            entries.push(rest);
-        }
-    }
+pub fn to_parent(mut entries: Vec<Value>, scale: &[Value], parent_version: &str, paths: &ReplicasPaths<'_>) -> Vec<Value> {
+    let mut added = Vec::new();
     for entry in scale.iter().filter(|entry| owns(entry, &REPLICAS)) {
-        if !parent.iter().any(|other| owns(other, paths.of(other)) && same_owner(entry, other)) {
+        if !entries.iter().any(|other| owns(other, paths.of(other)) && same_owner(entry, other)) {
             let mut entry = entry_of(entry, parent_version, paths.served);
             // Upstream loses the time on this way, and clients compare.
             if let Some(fields) = entry.as_object_mut() {
                 fields.remove("time");
             }
-            entries.push(entry);
+            added.push(entry);
         }
     }
-    // Encoding sorts them.
-    Managed::decode(&entries).map_or(entries, |managed| managed.encode())
+    entries.retain_mut(|entry| {
+        let path = paths.of(entry);
+        let keeps = !owns(entry, path) || scale.iter().any(|other| owns(other, &REPLICAS) && same_owner(entry, other));
+        keeps || disown(entry, path)
+    });
+    entries.extend(added);
+    normalise_entries(&mut entries);
+    entries
 }
 
 fn owns(entry: &Value, path: &[&str]) -> bool {
@@ -65,18 +62,18 @@ fn same_owner(a: &Value, b: &Value) -> bool {
 }
 
 fn entry_of(entry: &Value, api_version: &str, path: &[&str]) -> Value {
-    let mut made = entry.clone();
+    let kept = entry.as_object().into_iter().flatten().filter(|(key, _)| *key != "fieldsV1");
+    let mut made: Value = kept.map(|(key, value)| (key.clone(), value.clone())).collect();
     made["apiVersion"] = api_version.into();
     made["fieldsV1"] = path.iter().rev().fold(json!({}), |below, name| json!({ format!("f:{name}"): below }));
     made
 }
 
-/// The entry without the replica count; `None` if nothing else is left.
-fn without(entry: &Value, path: &[&str]) -> Option<Value> {
-    let mut rest = entry.clone();
-    let fields = rest.get_mut("fieldsV1")?.as_object_mut()?;
+/// Takes the replica count from an entry. Returns false if nothing else is left.
+fn disown(entry: &mut Value, path: &[&str]) -> bool {
+    let Some(Value::Object(fields)) = entry.get_mut("fieldsV1") else { return false };
     remove(fields, path);
-    (!fields.is_empty()).then_some(rest)
+    !fields.is_empty()
 }
 
 /// Takes a path out, and every parent that is then empty and not owned itself.
@@ -95,9 +92,9 @@ fn remove(fields: &mut Map<String, Value>, path: &[&str]) {
     }
 }
 
-/// The entries of an object's metadata.
-pub fn entries(object: &Value) -> Vec<Value> {
-    object["metadata"]["managedFields"].as_array().cloned().unwrap_or_default()
+/// Takes the entries out of an object's metadata.
+pub fn take_entries(object: &mut Value) -> Vec<Value> {
+    object.pointer_mut("/metadata/managedFields").and_then(Value::as_array_mut).map(std::mem::take).unwrap_or_default()
 }
 
 /// Replaces the entries of an object's metadata.
@@ -133,7 +130,7 @@ mod tests {
         assert_eq!(shown[0]["apiVersion"], SCALE_VERSION);
         let mut scaler = entry("scaler", json!({"f:spec": {"f:replicas": {}}}));
         scaler["subresource"] = json!("scale");
-        let after = to_parent(&parent, &[scaler], "apps/v1", &paths);
+        let after = to_parent(parent.into(), &[scaler], "apps/v1", &paths);
         let summary: Vec<(&str, &Value)> = after.iter().map(|e| (e["manager"].as_str().unwrap(), &e["fieldsV1"]["f:spec"])).collect();
         assert_eq!(summary, [("owner", &json!({"f:selector": {}})), ("scaler", &json!({"f:replicas": {}}))]);
         assert_eq!((after[1].get("time"), &after[1]["apiVersion"]), (None, &json!("apps/v1")));
