@@ -1,5 +1,6 @@
 //! Checks that several kinds share, each appending to an [`ErrorList`].
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta, Time};
@@ -47,6 +48,11 @@ const STANDARD_FINALIZERS: [&str; 3] = ["kubernetes", "orphan", "foregroundDelet
 /// An optional list as a slice.
 pub fn items<T>(list: &Option<Vec<T>>) -> &[T] {
     list.as_deref().unwrap_or_default()
+}
+
+/// An optional struct, or its zero value, without a copy.
+pub(crate) fn or_default<T: Clone + Default>(value: &Option<T>) -> Cow<'_, T> {
+    value.as_ref().map_or_else(|| Cow::Owned(T::default()), Cow::Borrowed)
 }
 
 /// An optional text as a slice.

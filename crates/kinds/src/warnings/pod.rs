@@ -111,7 +111,7 @@ fn container(pod: &Field<'_>, container: &Field<'_>, out: &mut Warnings) {
     }
     // A pod gets this warning when the annotation is copied to the field.
     let is_template = !pod.path.is_empty();
-    if is_template && container.value["securityContext"]["appArmorProfile"].is_null() {
+    if is_template && has_annotations(pod) && container.value["securityContext"]["appArmorProfile"].is_null() {
         let annotation = pod.annotation(&format!("{APP_ARMOR_PREFIX}{name}"));
         let profile = app_armor_profile(annotation.text()).and_then(|profile| serde_json::to_value(profile).ok());
         if profile.as_ref() != Some(&pod.value["spec"]["securityContext"]["appArmorProfile"]) {
@@ -119,15 +119,17 @@ fn container(pod: &Field<'_>, container: &Field<'_>, out: &mut Warnings) {
         }
     }
     for resource in BYTE_RESOURCES {
-        storage::fractional_bytes(&container.get("resources.limits").key(resource), out);
-        storage::fractional_bytes(&container.get("resources.requests").key(resource), out);
+        for list in ["limits", "requests"].into_iter().filter(|list| !container.value["resources"][*list][resource].is_null()) {
+            storage::fractional_bytes(&container.get("resources").get(list).key(resource), out);
+        }
     }
     let mut seen = BTreeSet::new();
-    for variable in container.select("env[]") {
-        let name = variable.get("name").text();
+    for (index, variable) in container.value["env"].as_array().into_iter().flatten().enumerate() {
+        let name = variable["name"].as_str().unwrap_or_default();
         if seen.insert(name) {
             continue;
         }
+        let variable = Field { path: format!("{container}.env[{index}]"), value: variable };
         // Extending the previous value, as in `PATH=$(PATH):/opt`, is deliberate.
         let reference = format!("$({name})");
         let value = variable.get("value").text();
@@ -140,8 +142,8 @@ fn container(pod: &Field<'_>, container: &Field<'_>, out: &mut Warnings) {
 fn port_numbers(ports: &[Field<'_>], out: &mut Warnings) {
     let mut seen = BTreeMap::<_, Vec<(&Field<'_>, &str, i64)>>::new();
     for port in ports {
-        let [name, protocol, host_ip] = ["name", "protocol", "hostIP"].map(|field| port.get(field).text());
-        let [number, host_port] = ["containerPort", "hostPort"].map(|field| port.get(field).number());
+        let [name, protocol, host_ip] = ["name", "protocol", "hostIP"].map(|field| port.value[field].as_str().unwrap_or_default());
+        let [number, host_port] = ["containerPort", "hostPort"].map(|field| port.value[field].as_i64().unwrap_or_default());
         if !host_ip.is_empty() && host_port == 0 {
             let fields = format!("Name:{name} HostPort:0 ContainerPort:{number} Protocol:{protocol} HostIP:{host_ip}");
             out.if_set(port, format_args!("hostIP set without hostPort: {{{fields}}}"));

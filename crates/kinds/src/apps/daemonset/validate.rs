@@ -10,7 +10,7 @@ use crate::prelude::*;
 pub fn create(object: &DaemonSet, cx: &RequestContext<'_>) -> ErrorList {
     let mut errors = ErrorList::new();
     let path = Path::new("spec");
-    let spec = object.spec.clone().unwrap_or_default();
+    let spec = validation::or_default(&object.spec);
     let (selector, here) = (&spec.selector, path.child("template"));
     validation::label_selector(selector, &path.child("selector"), &mut errors);
     let labels = spec.template.metadata.as_ref().and_then(|m| m.labels.clone());

@@ -9,7 +9,7 @@ use crate::prelude::*;
 pub fn create(object: &Deployment, cx: &RequestContext<'_>) -> ErrorList {
     let mut errors = ErrorList::new();
     let path = Path::new("spec");
-    let spec = object.spec.clone().unwrap_or_default();
+    let spec = validation::or_default(&object.spec);
     validation::nonnegative(&[("replicas", spec.replicas)], &path, &mut errors);
     if workload::selector(&spec.selector, "deployment", cx, &path.child("selector"), &mut errors) {
         workload::replicated_template(&spec.template, &spec.selector, cx, &path.child("template"), &mut errors);

@@ -8,10 +8,10 @@ use crate::prelude::*;
 pub fn create(object: &ReplicaSet, cx: &RequestContext<'_>) -> ErrorList {
     let mut errors = ErrorList::new();
     let path = Path::new("spec");
-    let spec = object.spec.clone().unwrap_or_default();
+    let spec = validation::or_default(&object.spec);
     validation::nonnegative(&[("replicas", spec.replicas), ("minReadySeconds", spec.min_ready_seconds)], &path, &mut errors);
     if workload::selector(&spec.selector, "deployment", cx, &path.child("selector"), &mut errors) {
-        let pods = spec.template.clone().unwrap_or_default();
+        let pods = validation::or_default(&spec.template);
         workload::replicated_template(&pods, &spec.selector, cx, &path.child("template"), &mut errors);
     }
     errors

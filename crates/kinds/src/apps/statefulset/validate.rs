@@ -16,7 +16,7 @@ use crate::prelude::*;
 pub fn create(object: &StatefulSet, cx: &RequestContext<'_>) -> ErrorList {
     let mut errors = ErrorList::new();
     let spec_path = Path::new("spec");
-    let spec = object.spec.clone().unwrap_or_default();
+    let spec = validation::or_default(&object.spec);
     for (index, claim) in items(&spec.volume_claim_templates).iter().enumerate() {
         let claim = claim.spec.clone().unwrap_or_default();
         persistentvolumeclaim::validate::spec(&claim, &spec_path.child("volumeClaimTemplates").index(index).child("spec"), &mut errors);

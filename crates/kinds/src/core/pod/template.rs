@@ -39,7 +39,7 @@ pub fn validate(template: &PodTemplateSpec, path: &Path<'_>, errors: &mut ErrorL
         // Upstream leaves the metadata out of these paths.
         self::metadata(metadata, path, errors);
     }
-    let spec = template.spec.clone().unwrap_or_default();
+    let spec = validation::or_default(&template.spec);
     template.metadata.iter().for_each(|metadata| annotations::validate(metadata, &spec, &path.child("annotations"), errors));
     validate::pod_spec(&spec, None, &path.child("spec"), errors);
     template.metadata.iter().for_each(|metadata| annotations::match_fields(metadata, &spec, &path.child("spec"), errors));

@@ -38,6 +38,9 @@ impl<'a> Field<'a> {
 
     /// All fields that are set and match a pattern such as `subsets[].addresses[].ip`.
     pub fn select(&self, pattern: &str) -> Vec<Self> {
+        if !self.is_set() {
+            return Vec::new();
+        }
         let Some((list, rest)) = pattern.split_once('[').map(|(list, rest)| (list, rest.trim_start_matches(']'))) else {
             return Some(self.get(pattern)).into_iter().filter(Self::is_set).collect();
         };
