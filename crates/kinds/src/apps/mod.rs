@@ -6,3 +6,5 @@ pub mod deployment;
 pub mod replicaset;
 pub mod statefulset;
 pub(crate) mod workload;
+#[cfg(test)]
+mod write_tests;

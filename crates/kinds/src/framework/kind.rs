@@ -26,6 +26,7 @@ pub use super::later_fields::LaterField;
 use super::later_fields::LaterFields;
 use super::managed_fields::{self, ManagedFields};
 use super::scale::ScalePaths;
+use super::status_template::StatusTemplate;
 use super::strategy::Strategy;
 use super::{conversion, gates, overwrite, ratchet, semantic, typed, warnings};
 
@@ -345,6 +346,15 @@ pub trait TypedKind: Send + Sync + 'static {
     /// Skips [`TypedKind::spec_changed`], and with it two decodings in each update. For a large kind that does not override it.
     const SPEC_CHANGED_BY_VALUE: bool = false;
 
+    /// Answers [`TypedKind::spec_changed`] without the typed structs, where the values leave no doubt.
+    fn spec_changed_from_values(new: &Value, old: &Value) -> Option<bool> {
+        let _ = (new, old);
+        None
+    }
+
+    /// Whether the hooks of a write to `status` work without `spec.template`.
+    const STATUS_IGNORES_TEMPLATE: bool = false;
+
     const COLUMNS: &'static [Column];
 
     fn row(object: &Self::Object, now: Timestamp) -> Vec<Value>;
@@ -436,6 +446,9 @@ impl<T: TypedKind> Typed<T> {
 
     fn spec_differs(new: &Value, old: &Value) -> bool {
         let old = &*semantic::comparable(&T::INFO, new, old, "");
+        if let Some(changed) = T::spec_changed_from_values(new, old) {
+            return changed;
+        }
         let typed = if T::SPEC_CHANGED_BY_VALUE { None } else { Self::read_stored(new).ok().zip(Self::read_stored(old).ok()) };
         typed.and_then(|(new, old)| T::spec_changed(&new, &old)).unwrap_or_else(|| differs_outside_metadata_and_status(new, old))
     }
@@ -543,17 +556,22 @@ impl<T: TypedKind> Kind for Typed<T> {
         let stored = old.map(|old| semantic::comparable(&T::INFO, new, old, cx.subresource));
         let stored = stored.as_deref();
         let later = LaterFields::read(old.filter(|_| !writes_status).unwrap_or(&*new), T::LATER_FIELDS, minor);
+        let detached = stored.filter(|_| writes_status && T::STATUS_IGNORES_TEMPLATE).and_then(|stored| StatusTemplate::detach(new, stored));
         let prepare = |typed: &mut T::Object, raw: &Value| {
             let cx = RequestContext { raw: Some(raw), ..*cx };
             let Some(stored) = stored else { return Ok(T::prepare_create_in(typed, &cx, minor)) };
-            let mut old = Self::read_stored(stored)?;
+            let mut old = Self::read_stored(detached.as_ref().map_or(stored, |detached| &detached.stored))?;
             if self.has_later_defaults() && !writes_status {
                 T::default_in(typed, minor);
                 T::default_in(&mut old, minor);
             }
             Ok(T::prepare_update_in(typed, &old, &cx, minor))
         };
-        let verdict = match (self.edit(new, typed::Stage::Stored, prepare), stored) {
+        let edited = self.edit(new, typed::Stage::Stored, prepare);
+        if let Some(detached) = detached {
+            detached.attach(new);
+        }
+        let verdict = match (edited, stored) {
             (Ok(verdict), Some(stored)) => ratchet::tolerate_stored::<T>(verdict, stored, cx, minor),
             (Ok(verdict), None) => verdict,
             (Err(unreadable), _) => return unreadable.into(),

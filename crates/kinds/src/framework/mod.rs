@@ -43,6 +43,7 @@ pub(crate) mod semantic;
 pub mod service_network;
 pub(crate) mod status;
 pub(crate) mod status_metadata;
+mod status_template;
 pub mod strategy;
 pub mod subresource;
 pub mod table;

@@ -66,6 +66,16 @@ pub(crate) fn restore_field(value: &mut Value, sent: &Value, field: &Field, stag
     true
 }
 
+/// Whether two canonical values have different scalars in one place, so that their structs differ
+/// too. A field that only one of them has may be read as its zero value, and proves nothing.
+pub(crate) fn contradict(left: &Value, right: &Value) -> bool {
+    match (left, right) {
+        (Value::Object(left), Value::Object(right)) => left.iter().any(|(name, left)| right.get(name).is_some_and(|right| contradict(left, right))),
+        (Value::Array(left), Value::Array(right)) => left.iter().zip(right).any(|(left, right)| contradict(left, right)),
+        _ => !left.is_null() && !right.is_null() && left != right,
+    }
+}
+
 pub(crate) fn is_empty(value: &Value) -> bool {
     value == "" || value.as_array().is_some_and(Vec::is_empty) || value.as_object().is_some_and(serde_json::Map::is_empty)
 }

@@ -74,6 +74,7 @@ impl TypedKind for DaemonSetKind {
     }
 
     const SPEC_CHANGED_BY_VALUE: bool = true;
+    const STATUS_IGNORES_TEMPLATE: bool = true;
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 

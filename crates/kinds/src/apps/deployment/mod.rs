@@ -11,7 +11,7 @@ use k8s_openapi::api::apps::v1::{Deployment, DeploymentStatus};
 use super::workload;
 use crate::framework::restore::Restore;
 use crate::prelude::*;
-use crate::warnings;
+use crate::{typed, warnings};
 
 pub struct DeploymentKind;
 
@@ -61,6 +61,16 @@ impl TypedKind for DeploymentKind {
     fn spec_changed(new: &Deployment, old: &Deployment) -> Option<bool> {
         Some(new.spec != old.spec || !validation::same(&new.metadata.annotations, &old.metadata.annotations))
     }
+
+    fn spec_changed_from_values(new: &Value, old: &Value) -> Option<bool> {
+        let parts = [(&new["spec"], &old["spec"]), (&new["metadata"]["annotations"], &old["metadata"]["annotations"])];
+        if parts.iter().all(|(new, old)| new == old) {
+            return Some(false);
+        }
+        parts.iter().any(|(new, old)| typed::contradict(new, old)).then_some(true)
+    }
+
+    const STATUS_IGNORES_TEMPLATE: bool = true;
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 

@@ -56,6 +56,7 @@ impl TypedKind for ReplicaSetKind {
     }
 
     const SPEC_CHANGED_BY_VALUE: bool = true;
+    const STATUS_IGNORES_TEMPLATE: bool = true;
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 

@@ -67,6 +67,7 @@ impl TypedKind for StatefulSetKind {
     }
 
     const SPEC_CHANGED_BY_VALUE: bool = true;
+    const STATUS_IGNORES_TEMPLATE: bool = true;
 
     const COLUMNS: &'static [Column] = columns::COLUMNS;
 
