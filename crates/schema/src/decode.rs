@@ -93,6 +93,16 @@ pub fn decode_value(mut value: Value, schema: &Schema, validation: FieldValidati
     if in_place::decode(&mut value, schema) { Ok(Decoded { value, problems: Vec::new() }) } else { rebuild(value, schema, validation) }
 }
 
+/// Drops the fields that the schema does not know. A value that does not decode keeps them, and
+/// loses at most null fields of built-in types.
+pub fn prune(value: &mut Value, schema: &Schema) {
+    if !in_place::decode(value, schema)
+        && let Ok(decoded) = rebuild(value.clone(), schema, FieldValidation::Ignore)
+    {
+        *value = decoded.value;
+    }
+}
+
 fn rebuild(value: Value, schema: &Schema, validation: FieldValidation) -> Result<Decoded, DecodeError> {
     let mut reading = Reading::new(validation);
     match Seed::root(schema, &mut reading).deserialize(value) {

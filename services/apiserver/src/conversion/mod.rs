@@ -24,7 +24,7 @@ use wheelhouse_kinds::apiextensions::customresource::conversion::{Webhook, faile
 use wheelhouse_meta::Status;
 use wheelhouse_meta::object::Object;
 use wheelhouse_mvcc::{Event, KeyRange, KeyValue, Snapshot};
-use wheelhouse_schema::{FieldValidation, Wording, decode_value};
+use wheelhouse_schema::{Wording, prune};
 
 use crate::request::{Answer, decode};
 use crate::resource::Resource;
@@ -145,9 +145,7 @@ fn completed(resource: &Resource, record: &KeyValue) -> Answer<Value> {
 
 /// A converted object as a record's value, without what the served version does not know.
 fn shown(resource: &Resource, mut object: Value) -> Bytes {
-    if let Ok(decoded) = decode_value(object.clone(), &resource.schema, FieldValidation::Ignore) {
-        object = decoded.value;
-    }
+    prune(&mut object, &resource.schema);
     stored::encode_whole(&object)
 }
 

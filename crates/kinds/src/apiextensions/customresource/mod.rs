@@ -32,7 +32,7 @@ use std::sync::Arc;
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_meta::field::{BadValue, ErrorList, FieldErrorKind};
-use wheelhouse_schema::{FieldValidation, Gate, Minor, Schema, decode_value, normalise};
+use wheelhouse_schema::{Gate, Minor, Schema, normalise, prune};
 
 use columns::Columns;
 pub use json_path::JsonPath;
@@ -432,14 +432,6 @@ fn restore(new: &mut Value, old: &Value, is_selected: impl Fn(&str) -> bool) {
 fn set_api_version(object: &mut Value, api_version: &str) {
     if let Some(fields) = object.as_object_mut() {
         fields.insert("apiVersion".to_owned(), api_version.into());
-    }
-}
-
-/// Drops what a schema does not know.
-fn prune(object: &mut Value, schema: &Schema) {
-    // Values of a wrong type are kept under a schema that is made at run time, so this refuses nothing that was once stored.
-    if let Ok(decoded) = decode_value(object.clone(), schema, FieldValidation::Ignore) {
-        *object = decoded.value;
     }
 }
 
