@@ -151,8 +151,11 @@ impl Hook {
     /// The `AdmissionReview` to send, with a fresh `uid`.
     pub fn review(&self, seen: &Seen<'_>, uid: &str) -> Value {
         let mut asked = describe(seen.request, seen.matched, seen.object.or(seen.old));
-        (asked["uid"], asked["object"], asked["oldObject"]) = (uid.into(), json!(seen.object), json!(seen.old));
-        json!({"kind": "AdmissionReview", "apiVersion": self.version(), "request": asked})
+        (asked["uid"], asked["object"], asked["oldObject"]) =
+            (uid.into(), seen.object.cloned().unwrap_or_default(), seen.old.cloned().unwrap_or_default());
+        let mut review = json!({"kind": "AdmissionReview", "apiVersion": self.version()});
+        review["request"] = asked;
+        review
     }
 
     /// What an answer means. Warnings and annotations are noted also when it refuses.

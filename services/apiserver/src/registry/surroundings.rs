@@ -104,7 +104,10 @@ impl<'a> Surroundings<'a> {
     }
 
     /// The way back.
-    pub async fn object_here(&self, object: &Value, place: Matched) -> Answer<Value> {
+    pub async fn object_here(&self, object: Value, place: Matched) -> Answer<Value> {
+        if !conversion::is_needed(self.call.resource()) {
+            return Ok(self.object_from(object, place));
+        }
         loop {
             let here = self.object_from(object.clone(), place);
             if !self.learn().await? {

@@ -15,6 +15,7 @@ pub(crate) mod pool;
 mod wire;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde_json::Value;
 use wheelhouse_access::admission::Plugin;
@@ -36,8 +37,8 @@ use crate::security::derived::{Derived, View};
 /// Every webhook of the cluster, configurations by name.
 #[derive(Default)]
 pub struct Webhooks {
-    mutating: BTreeMap<String, Vec<Hook>>,
-    validating: BTreeMap<String, Vec<Hook>>,
+    mutating: BTreeMap<String, Vec<Arc<Hook>>>,
+    validating: BTreeMap<String, Vec<Arc<Hook>>>,
 }
 
 impl Derived for Webhooks {
@@ -46,9 +47,10 @@ impl Derived for Webhooks {
     fn put(&mut self, key: &str, object: Option<Value>) {
         self.delete(key);
         let Some(object) = object else { return };
+        let shared = |mutating: bool| hooks(&object, mutating).into_iter().map(Arc::new).collect::<Vec<_>>();
         match key.split_once('/') {
-            Some(("mutatingwebhookconfigurations", name)) => drop(self.mutating.insert(name.to_owned(), hooks(&object, true))),
-            Some(("validatingwebhookconfigurations", name)) => drop(self.validating.insert(name.to_owned(), hooks(&object, false))),
+            Some(("mutatingwebhookconfigurations", name)) => drop(self.mutating.insert(name.to_owned(), shared(true))),
+            Some(("validatingwebhookconfigurations", name)) => drop(self.validating.insert(name.to_owned(), shared(false))),
             _ => {}
         }
     }
@@ -63,7 +65,7 @@ impl Derived for Webhooks {
 }
 
 impl Webhooks {
-    fn of(view: &View<Self>, call: &Call<'_>, mutating: bool) -> Vec<Hook> {
+    fn of(view: &View<Self>, call: &Call<'_>, mutating: bool) -> Vec<Arc<Hook>> {
         if !call.server.security.runs(if mutating { Plugin::MutatingAdmissionWebhook } else { Plugin::ValidatingAdmissionWebhook }) {
             return Vec::new();
         }
@@ -119,7 +121,7 @@ pub async fn mutate(admission: Admission<'_>, mut object: Option<&mut Value>) ->
 /// Asks the hooks one after the other, the second time only those that are wanted again. Tells whether one of them changed the object.
 async fn round(
     admission: Admission<'_>,
-    hooks: &[Hook],
+    hooks: &[Arc<Hook>],
     reinvocation: &mut Reinvocation,
     again: bool,
     mut object: Option<&mut Value>,
@@ -253,7 +255,7 @@ impl<'h> Asked<'h> {
         let mut patched = admission.surroundings.decode_mutated(patched, self.matched).map_err(Status::internal_error)?;
         admission.call.warn(restore_managed_fields(&mut patched, object));
         invocation.patched(&patch);
-        admission.surroundings.object_here(&patched, self.matched).await.map(Some)
+        admission.surroundings.object_here(patched, self.matched).await.map(Some)
     }
 
     fn passed_over(&self, why: &str, invocation: Invocation<'_>) -> Answer<()> {
