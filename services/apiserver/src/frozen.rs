@@ -95,8 +95,9 @@ impl Freezes {
         // Without a gap and without such an event, both keys are as they were at the last search.
         let mut may_differ = from > searched || self.last.load(Ordering::Relaxed) == searched;
         let mut last = 0;
-        for batch in state.history_since(from).into_iter().flatten() {
-            for event in batch.events.iter().filter(|event| event.kv.key == KEY || event.kv.key == version::KEY) {
+        let is_marker = |key: &[u8]| key == KEY.as_bytes() || key == version::KEY.as_bytes();
+        for batch in state.history_of(from, is_marker).into_iter().flatten() {
+            for event in batch.events.iter().filter(|event| is_marker(&event.kv.key)) {
                 may_differ = true;
                 last = if event.kv.key == KEY { batch.revision } else { last };
             }

@@ -189,6 +189,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
     tasks.spawn("notices", host.audit.send_notices(tasks.stop_signal()));
     tasks.spawn("disk-space", Arc::clone(&host).watch_disk(tasks.stop_signal()));
     tasks.spawn("memory", memory::guard(Arc::clone(&host), tasks.stop_signal()));
+    tasks.spawn("histories", memory::histories::pack(Arc::clone(&host), tasks.stop_signal()));
     tasks.spawn("huge-pages", memory::huge_pages::follow(Arc::clone(&host), tasks.stop_signal()));
     tasks.spawn("write-buffers", memory::write_buffers::release(Arc::clone(&host), tasks.stop_signal()));
     if let Some(period) = flags.unload_after() {

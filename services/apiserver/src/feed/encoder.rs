@@ -46,7 +46,8 @@ impl Encoder {
     /// The resource's events in `(after, through]`.
     pub fn events(&self, state: &Snapshot, after: Revision, through: Revision) -> Result<Vec<Event>, Refusal> {
         let range = self.range();
-        let history = state.history_since(after).map_err(|_| Refusal::Expired)?.take_while(|batch| batch.revision <= through);
+        let history = state.history_of(after, |key| range.contains(key)).map_err(|_| Refusal::Expired)?;
+        let history = history.take_while(|batch| batch.revision <= through);
         Ok(history.flat_map(|batch| &batch.events).filter(|event| range.contains(&event.kv.key)).cloned().collect())
     }
 

@@ -286,7 +286,7 @@ fn span(state: &Snapshot, mut reached: Revision) -> (Revision, Revision) {
     }
     let kept = state.history_start().saturating_sub(1);
     let is_quiet_until_kept = || {
-        let mut events = state.history_since(kept).into_iter().flatten().flat_map(|batch| &batch.events);
+        let mut events = state.history_of(kept, |key| key == Receipt::KEY.as_bytes()).into_iter().flatten().flat_map(|batch| &batch.events);
         let first = events.find(|event| event.kv.key == Receipt::KEY.as_bytes());
         first.is_some_and(|first| first.prev.as_ref().is_none_or(|before| before.mod_revision <= reached))
     };

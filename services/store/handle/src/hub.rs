@@ -98,9 +98,31 @@ struct Bucket {
 struct Recent {
     /// Every batch of this bucket after this revision is in `batches`.
     floor: Revision,
-    batches: VecDeque<Arc<Batch>>,
+    batches: VecDeque<BatchRef>,
     /// In a resource's bucket that has a member: indexes `batches`.
     mentions: Option<Mentions>,
+}
+
+/// A batch of the history. Weak, so that it keeps no compacted or packed batch in memory.
+#[derive(Clone, Debug)]
+struct BatchRef {
+    revision: Revision,
+    batch: Weak<Batch>,
+}
+
+impl BatchRef {
+    fn to(batch: &Arc<Batch>) -> Self {
+        Self { revision: batch.revision, batch: Arc::downgrade(batch) }
+    }
+
+    /// `None` if the batch has left the history.
+    fn get(&self, root: &Root) -> Option<Arc<Batch>> {
+        self.batch.upgrade().or_else(|| {
+            let root = root.load();
+            let next = root.history_since(self.revision - 1).ok()?.next()?;
+            (next.revision == self.revision).then(|| next.clone())
+        })
+    }
 }
 
 impl Recent {
@@ -109,13 +131,13 @@ impl Recent {
     }
 
     /// Like [`between`](Self::between), but only the batches that may mention a value of `slot`.
-    fn mentioning(&self, slot: Slot, after: Revision, upto: Revision) -> Option<impl Iterator<Item = &Arc<Batch>>> {
+    fn mentioning(&self, slot: Slot, after: Revision, upto: Revision) -> Option<impl Iterator<Item = &BatchRef>> {
         let revisions = self.mentions.as_ref()?.since(slot, after)?.take_while(move |revision| *revision <= upto);
         Some(revisions.filter_map(|revision| self.batches.get(self.batches.partition_point(|batch| batch.revision < revision))))
     }
 
     /// The bucket's batches with `after < revision <= upto`; `None` if some of them are no longer here.
-    fn between(&self, after: Revision, upto: Revision) -> Option<impl Iterator<Item = &Arc<Batch>>> {
+    fn between(&self, after: Revision, upto: Revision) -> Option<impl Iterator<Item = &BatchRef>> {
         if self.floor > after {
             return None;
         }
@@ -169,14 +191,14 @@ impl WatchHub {
     /// Drops the state until a reader needs it and calls `reload`. Nothing may be published until it is [restored](Self::restore).
     pub fn unload(&self, reload: Reload) {
         let revision = self.root.outline().revision();
-        // Their batches would keep the newest records in memory.
+        // Their lists grow with the history.
         for bucket in self.buckets.read().values() {
             *bucket.recent.lock() = Recent::after(revision);
         }
         self.root.unload(reload);
     }
 
-    /// Puts back the state that was unloaded.
+    /// Puts back the state that was unloaded, or replaces the state with an equal one.
     pub fn restore(&self, root: Snapshot) {
         self.root.store(Arc::new(root));
     }
@@ -191,7 +213,7 @@ impl WatchHub {
             batches.iter().for_each(|batch| add_to_buckets(&buckets, batch, &mut touched));
         }
         if compacted != self.root.load().compacted() {
-            // Or a quiet bucket would hold compacted records for ever.
+            // Or a quiet bucket would list compacted batches for ever.
             buckets.values().for_each(|bucket| bucket.recent.lock().shorten(compacted));
         }
         self.root.store(Arc::new(root));
@@ -372,7 +394,7 @@ impl Bucket {
         if recent.batches.back().is_some_and(|last| last.revision == batch.revision) {
             return false;
         }
-        recent.batches.push_back(batch.clone());
+        recent.batches.push_back(BatchRef::to(batch));
         true
     }
 }
@@ -390,8 +412,7 @@ pub struct HubWatch {
     /// Everything up to here has been returned or did not concern the range.
     position: Revision,
     /// Batches to look at, all those after `position` that may concern the range up to `looked`.
-    /// Weak, so that a stalled watch does not keep compacted batches in memory.
-    ready: VecDeque<Weak<Batch>>,
+    ready: VecDeque<BatchRef>,
     looked: Revision,
 }
 
@@ -406,14 +427,14 @@ enum Look {
 }
 
 /// The first of `batches`, and up to which revision they are all.
-fn take_ready<'b>(mut batches: impl Iterator<Item = &'b Arc<Batch>>, upto: Revision) -> (VecDeque<Weak<Batch>>, Revision) {
-    let ready = batches.by_ref().take(READY_BATCHES).map(Arc::downgrade).collect();
+fn take_ready<'b>(mut batches: impl Iterator<Item = &'b BatchRef>, upto: Revision) -> (VecDeque<BatchRef>, Revision) {
+    let ready = batches.by_ref().take(READY_BATCHES).cloned().collect();
     (ready, batches.next().map_or(upto, |next| next.revision - 1))
 }
 
 impl HubWatch {
     /// The next batches that may concern the watch, and up to which revision they are all. `None` if no bucket reaches back to its position.
-    fn recent(&self, upto: Revision) -> Option<(VecDeque<Weak<Batch>>, Revision)> {
+    fn recent(&self, upto: Revision) -> Option<(VecDeque<BatchRef>, Revision)> {
         self.buckets.iter().find_map(|bucket| {
             let recent = bucket.recent.lock();
             if let Some(batches) = self.slot.and_then(|slot| recent.mentioning(slot, self.position, upto)) {
@@ -425,7 +446,7 @@ impl HubWatch {
 
     fn look(&mut self) -> Result<Look, WatchError> {
         while let Some(batch) = self.ready.pop_front() {
-            let Some(batch) = batch.upgrade() else {
+            let Some(batch) = batch.get(&self.hub.root) else {
                 // Compacted, or replaced by a snapshot: the newest history decides whether the watch can continue.
                 self.ready.clear();
                 self.looked = self.position;
@@ -455,13 +476,14 @@ impl HubWatch {
         let mut ready = VecDeque::new();
         // Not every revision has a batch: an empty store's first has none.
         self.looked = root.revision();
-        for (scanned, batch) in root.history_since(self.position).map_err(|_| WatchError::Lagged)?.enumerate() {
+        let history = root.history_of(self.position, |key| self.interest.range.contains(key)).map_err(|_| WatchError::Lagged)?;
+        for (scanned, batch) in history.enumerate() {
             if scanned == SCAN_BATCHES {
                 self.looked = batch.revision - 1;
                 break;
             }
             if self.concerns(batch) {
-                ready.push_back(Arc::downgrade(batch));
+                ready.push_back(BatchRef::to(batch));
             }
         }
         self.ready = ready;
@@ -509,10 +531,12 @@ impl Watch for HubWatch {
         if root.revision() <= self.position {
             return self.position;
         }
+        let may_concern = |batch: &BatchRef| batch.get(&self.hub.root).is_none_or(|batch| self.concerns(&batch));
+        let in_range = |key: &[u8]| self.interest.range.contains(key);
         // Outside the bucket's lock, for which the applier would wait.
         let pending = match self.recent(root.revision()) {
-            Some((batches, upto)) => upto < root.revision() || batches.iter().any(|batch| batch.upgrade().is_none_or(|batch| self.concerns(&batch))),
-            None => root.history_since(self.position).map_or(true, |mut history| history.any(|batch| self.concerns(batch))),
+            Some((batches, upto)) => upto < root.revision() || batches.iter().any(may_concern),
+            None => root.history_of(self.position, in_range).map_or(true, |mut history| history.any(|batch| self.concerns(batch))),
         };
         if pending { self.position } else { root.revision() }
     }

@@ -36,6 +36,7 @@ pub use command::{
 };
 pub use event::{Batch, Event, EventKind, KeyValue};
 pub use footprint::Footprint;
+pub use history::Packing;
 pub use lease::Lease;
 pub use memory::{EVENT_OVERHEAD, MemoryUse, RECORD_OVERHEAD, record_bytes};
 pub use outline::Outline;

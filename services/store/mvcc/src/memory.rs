@@ -1,6 +1,6 @@
 //! What a store's records weigh, counted as they come and go. An estimate of the heap that is the same on every replica.
 
-use crate::event::{Event, KeyValue};
+use crate::event::{Batch, Event, KeyValue};
 
 /// The heap that one record takes beside its key and value: the `Arc` with its counters, two shared byte buffers, its place in the tree.
 pub const RECORD_OVERHEAD: u64 = 240;
@@ -25,4 +25,9 @@ pub fn record_bytes(kv: &KeyValue) -> u64 {
 /// What an event adds to the history. Its new record is not counted: it is either live or some later event's old one.
 pub(crate) fn event_bytes(event: &Event) -> u64 {
     EVENT_OVERHEAD + event.prev.as_deref().map_or(0, record_bytes)
+}
+
+/// The same for all events of a batch.
+pub(crate) fn batch_bytes(batch: &Batch) -> u64 {
+    batch.events.iter().map(event_bytes).sum()
 }

@@ -10,7 +10,7 @@ use crate::command::{KeyRange, Refusal};
 use crate::event::{Batch, KeyValue};
 use crate::history::History;
 use crate::lease::Lease;
-use crate::memory::{MemoryUse, event_bytes};
+use crate::memory::MemoryUse;
 use crate::past::PastRoots;
 
 /// The live records at one revision, the retained history before it, and the leases. Cloning costs a few reference counts; it shares
@@ -111,10 +111,16 @@ impl Snapshot {
 
     /// Batches after `after` up to this snapshot's revision, oldest first. Refused if some of them are gone.
     pub fn history_since(&self, after: Revision) -> Result<impl Iterator<Item = &Arc<Batch>> + use<'_>, Refusal> {
+        self.history_of(after, |_| true)
+    }
+
+    /// Like [`history_since`](Self::history_since), but may leave out batches that change no `wanted`
+    /// key. A search far into the past then decompresses less.
+    pub fn history_of<F: Fn(&[u8]) -> bool>(&self, after: Revision, wanted: F) -> Result<impl Iterator<Item = &Arc<Batch>> + use<'_, F>, Refusal> {
         if after.saturating_add(1) < self.history_start() {
             return Err(Refusal::Compacted { requested: after + 1, compacted: self.compacted });
         }
-        Ok(self.history.between(after, self.revision))
+        Ok(self.history.between_of(after, self.revision, wanted))
     }
 
     /// The oldest revision that a watch may start at.
@@ -124,14 +130,7 @@ impl Snapshot {
 
     /// The lowest revision to compact to so that at most `bytes` of history remain. The newest batch always remains, whatever its size.
     pub fn compaction_keeping(&self, bytes: u64) -> Revision {
-        let mut remaining = self.memory.history;
-        for batch in self.history.between(0, self.revision) {
-            if remaining <= bytes {
-                return batch.revision;
-            }
-            remaining -= batch.events.iter().map(event_bytes).sum::<u64>();
-        }
-        self.revision
+        self.history.first_after_dropping(self.memory.history.saturating_sub(bytes)).map_or(self.revision, |first| first.min(self.revision))
     }
 
     /// The same records without the history, for a holder that must not keep compacted versions in memory.

@@ -99,11 +99,9 @@ impl State {
     }
 
     pub(crate) fn drop_history_before(&mut self, revision: Revision) {
-        while let Some(batch) = self.root.history.pop_before(revision) {
-            let bytes = batch.events.iter().map(event_bytes).sum::<u64>();
-            self.root.memory.history -= bytes;
-            self.root.dropped_history += bytes;
-        }
+        let bytes = self.root.history.drop_before(revision);
+        self.root.memory.history -= bytes;
+        self.root.dropped_history += bytes;
         self.root.past.drop_before(revision);
     }
 

@@ -9,6 +9,7 @@
 //! Answers leave after the state is published, so that whoever was answered finds its write in the next snapshot. The disk gets the state
 //! lazily and each record once per flush; after a crash the log replays what the disk had not yet seen.
 
+mod packing;
 mod unload;
 
 use std::collections::BTreeMap;
@@ -83,6 +84,8 @@ struct Inner {
     membership: StoredMembership,
     generation: Generation,
     dirty: Dirty,
+    /// The revision at the last [`Machine::pack_history`].
+    seen_by_packing: Revision,
 }
 
 /// What the disk has not been told.
@@ -100,14 +103,14 @@ struct Dirty {
 impl Machine {
     /// Reads the state back from disk.
     pub fn open(disk: Arc<GroupDisk>, boot: &Boot) -> Result<Self, OpenGroupError> {
-        let state = disk.load(boot.generation)?;
+        let state = disk.load(boot.generation)?.packed();
         let (applied, membership) = match &boot.applied {
             None => (None, StoredMembership::default()),
             Some(bytes) => read_applied(bytes.clone()).map_err(|e| e.in_record("applied"))?,
         };
         let hub = WatchHub::new(state.snapshot());
         let position = watch::Sender::new(position(applied.as_ref(), state.root().revision()));
-        let inner = Inner { state, residence: Residence::Loaded, applied, membership, generation: boot.generation, dirty: Dirty::default() };
+        let inner = Inner::new(state, applied, membership, boot.generation);
         let fault = watch::Sender::new(None);
         Ok(Self(Arc::new(Core { disk, hub, position, fault, inner: Mutex::new(inner), loading: Mutex::default(), budget: OnceLock::new() })))
     }
@@ -181,6 +184,10 @@ impl Machine {
 }
 
 impl Inner {
+    fn new(state: State, applied: Option<LogId>, membership: StoredMembership, generation: Generation) -> Self {
+        Self { state, residence: Residence::Loaded, applied, membership, generation, dirty: Dirty::default(), seen_by_packing: 0 }
+    }
+
     /// Applies one entry's commands. A panic inside must not take the host down; the state is then unusable and the replica stops.
     fn run(&mut self, commands: &[Command], term: Term, batches: &mut Vec<Arc<Batch>>) -> Result<Vec<Outcome>, String> {
         let mut outcomes = Vec::with_capacity(commands.len());
@@ -334,7 +341,7 @@ impl RaftStateMachine<TypeConfig> for Machine {
         {
             let mut inner = self.0.inner.lock();
             let membership = meta.last_membership.clone();
-            *inner = Inner { state, residence: Residence::Loaded, applied: meta.last_log_id, membership, generation, dirty: Dirty::default() };
+            *inner = Inner::new(state, meta.last_log_id, membership, generation);
         }
         let revision = root.revision();
         self.0.hub.reset(root);

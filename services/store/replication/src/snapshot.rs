@@ -83,7 +83,7 @@ pub async fn send(
     }
     // Newest first, as the receiver undoes them.
     let since = root.history_start().saturating_sub(1);
-    let history: Vec<_> = root.history_since(since).map(|batches| batches.cloned().collect()).unwrap_or_default();
+    let history: Vec<_> = blocking(|| root.history_since(since).map(|batches| batches.cloned().collect()).unwrap_or_default());
     for batch in history.iter().rev() {
         codec::encode_batch(batch, &mut part.item);
         part.add(BATCH);
@@ -289,7 +289,7 @@ impl Incoming {
         }
         self.fill(StateWrite { header: Some(self.header.clone()), ..StateWrite::default() }).await?;
         let (records, history) = (std::mem::take(&mut self.records), std::mem::take(&mut self.history));
-        let state = blocking(|| State::restore(&self.header, records, history))?;
+        let state = blocking(|| State::restore(&self.header, records, history).map(State::packed))?;
         Ok((self.staged, state, self.vote, self.meta))
     }
 

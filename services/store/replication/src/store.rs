@@ -107,6 +107,12 @@ impl ReplicatedStore {
         })
     }
 
+    /// Compresses some of the history that is older than the previous call. It blocks, and changes
+    /// nothing that a reader can see.
+    pub fn pack_history(&self) {
+        self.group.machine.pack_history();
+    }
+
     /// Reads an unloaded state back now. It blocks, and a failure faults the replica.
     pub fn load(&self) -> std::io::Result<()> {
         self.group.machine.load()

@@ -9,6 +9,7 @@ use std::sync::atomic::Ordering;
 use openraft::async_runtime::watch::WatchReceiver;
 use wheelhouse_mvcc::{Command, MemoryUse};
 
+use crate::blocking::blocking;
 use crate::group::Group;
 
 /// History of a small cluster. Holds about two minutes of lease renewals of 5,000 nodes.
@@ -51,7 +52,7 @@ impl Group {
         self.tasks.spawn("trim-history", async move {
             let root = group.machine.hub().snapshot();
             // Small steps keep the pause in applying short.
-            let revision = root.compaction_keeping(limit - limit.min(HISTORY_BYTES) / 16);
+            let revision = blocking(|| root.compaction_keeping(limit - limit.min(HISTORY_BYTES) / 16));
             let advances = revision > root.compacted();
             drop(root);
             if advances {

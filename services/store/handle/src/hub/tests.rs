@@ -44,7 +44,7 @@ fn a_resumed_watch_reads_only_the_batches_of_its_node() {
     let newest = revisions[999];
     for (node, expected) in [(1, vec![revisions[0], revisions[500]]), (2, vec![])] {
         let (batches, upto) = replica.watch(node, after).unwrap().recent(newest).unwrap();
-        assert_eq!((batches.iter().map(|batch| batch.upgrade().unwrap().revision).collect::<Vec<_>>(), upto), (expected, newest));
+        assert_eq!((batches.iter().map(|batch| batch.revision).collect::<Vec<_>>(), upto), (expected, newest));
     }
 }
 
@@ -61,6 +61,10 @@ fn a_resumed_watch_returns_what_a_scan_of_the_history_finds() {
         };
         if step % 400 == 399 {
             replica.apply(&Command::Compact { revision: newest.saturating_sub(700) });
+        }
+        if let Some(packing) = (step % 50 == 0).then(|| replica.state.root().plan_packing(newest)).flatten() {
+            replica.state.pack(packing);
+            replica.hub.restore(replica.state.snapshot());
         }
         if step == 1_500 {
             replica.hub.reset(replica.state.snapshot());

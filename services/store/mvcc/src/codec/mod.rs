@@ -7,12 +7,14 @@
 mod batch;
 mod command;
 mod header;
+mod pack;
 mod record;
 mod wire;
 
 pub use batch::{StoredBatch, StoredEvent, decode_batch, encode_batch};
 pub use command::{decode_command, encode_command};
 pub use header::{Header, decode_header, encode_header};
+pub(crate) use pack::Pack;
 pub use record::{decode_record, encode_record};
 
 /// The version this program writes, and the newest it reads.

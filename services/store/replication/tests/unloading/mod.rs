@@ -97,3 +97,25 @@ async fn a_state_that_is_gone_from_the_disk_faults_the_replica_instead_of_readin
     assert!(matches!(stores[1].state(), ReplicaState::Faulted { reason } if reason.starts_with("failed to load the state from disk")));
     assert!(std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| stores[1].snapshot())).is_err());
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_replica_that_packs_its_history_frees_it_and_its_watch_misses_nothing() {
+    let world = World::new(3);
+    let (_managers, stores) = three(&world).await;
+    let start = stores[1].barrier().await.unwrap().revision();
+    let mut watch = stores[1].watch(KeyRange::prefix("/k/"), start).unwrap();
+    let values: Vec<String> = (0..10).map(|version| version.to_string().repeat(30_000)).collect();
+    for value in &values {
+        stores[0].commit(put("/k/a", value)).await.unwrap();
+    }
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    let first = Arc::downgrade(&stores[1].snapshot().history_since(start).unwrap().next().unwrap().events[0].kv);
+    for is_freed in [false, true] {
+        stores[1].pack_history();
+        assert_eq!(first.strong_count() == 0, is_freed);
+    }
+    for value in &values {
+        assert!(watch.next().await.unwrap().events[0].kv.value == *value);
+    }
+    assert!(contents(&stores[1].snapshot()) == contents(&stores[2].snapshot()));
+}
