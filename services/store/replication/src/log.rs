@@ -27,6 +27,9 @@ const CACHED_BYTES: usize = 1 << 20;
 /// A leader's entries also hold their commands uncompressed.
 const CACHED_OPENED_BYTES: usize = 4 << 20;
 
+/// Entries that stay cached although nobody needs them now. A new leader may have to send them.
+const SPARE_ENTRIES: u64 = 64;
+
 /// One replication message's entries at most, so that a follower that catches up does not delay the heartbeats behind them.
 const MESSAGE_BYTES: usize = 1 << 20;
 
@@ -108,6 +111,15 @@ impl Log {
         inner.quiet = (inner.last, looks);
         if looks == QUIET_LOOKS {
             inner.forget_cache();
+        }
+    }
+
+    /// Evicts the entries well before `needed`. A trickle of writes would keep a burst cached for long.
+    pub fn evict_before(&self, needed: u64) {
+        let mut inner = self.inner.lock();
+        let end = needed.min(inner.written).saturating_sub(SPARE_ENTRIES);
+        while inner.cache.front().is_some_and(|entry| entry.log_id.index < end) {
+            inner.drop_front();
         }
     }
 
@@ -404,6 +416,17 @@ mod tests {
         assert!(held_after(10).await);
         drop(hold);
         assert_eq!((held_after(19).await, held_after(2).await), (true, false));
+    }
+
+    #[tokio::test]
+    async fn entries_that_are_not_needed_leave_the_cache_and_stay_readable() {
+        let host = HostDisk::simulated(&MemoryDisk::default());
+        let disk = Arc::new(host.group(&GroupId::new(ClusterId::system(), ReplicaId(1)), DataKey::random(), Expect::MayBeNew).unwrap());
+        let mut log = Log::open(disk.clone(), &disk.boot().unwrap(), None).unwrap();
+        log.blocking_append((0..200).map(|index| Entry { log_id: log_id(1, index), payload: EntryPayload::Blank })).await.unwrap();
+        log.evict_before(150);
+        assert_eq!(log.inner.lock().cache.len() as u64, 50 + SPARE_ENTRIES);
+        assert_eq!(log.try_get_log_entries(..).await.unwrap().len(), 200);
     }
 
     #[tokio::test]

@@ -97,12 +97,21 @@ pub async fn look(group: &Arc<Group>, limits: LogLimits, now: Timestamp) {
 async fn look_awake(group: &Group, limits: LogLimits) {
     group.flush_state();
     group.log.look();
+    group.log.evict_before(first_needed_entry(group));
     if !group.is_far_ahead_of_disk() {
         shorten_log(group, limits).await;
         group.trim_log().await;
     }
     let silent = quorum_is_silent(group) || leader_is_silent(group);
     group.lapsed.send_if_modified(|lapsed| std::mem::replace(lapsed, silent) != *lapsed);
+}
+
+/// The first entry that this replica has yet to apply or, as the leader, to send to a member.
+fn first_needed_entry(group: &Group) -> u64 {
+    let metrics = group.raft.metrics();
+    let metrics = metrics.borrow_watched();
+    let matched = metrics.replication.iter().flat_map(|members| members.values().copied());
+    matched.fold(metrics.last_applied, Ord::min).map_or(0, |id| id.index() + 1)
 }
 
 /// Whether this replica leads and its quorum has not answered for longer than any election takes.
