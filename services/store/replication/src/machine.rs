@@ -42,6 +42,10 @@ use crate::snapshot::Staged;
 const DIRTY_RECORDS: usize = 512;
 const DIRTY_BYTES: usize = wheelhouse_rocks::BULK_BYTES;
 
+/// A steady trickle of changes waits for this many maintenance passes, while it is below this size.
+const TRICKLE_PASSES: u32 = 10;
+const TRICKLE_BYTES: usize = 64 << 10;
+
 /// About what a replica spends on an entry's messages and its sync. It shows a follower's host that the cluster works.
 const ENTRY_COST: Duration = Duration::from_micros(100);
 
@@ -98,6 +102,9 @@ struct Dirty {
     bytes: usize,
     /// Anything was applied, even if it changed no record.
     any: bool,
+    /// Maintenance passes that have seen these changes, and `bytes` at the last one.
+    passes: u32,
+    bytes_at_pass: usize,
 }
 
 impl Machine {
@@ -169,6 +176,11 @@ impl Machine {
     /// Queues what the disk has not been told. That may release held state, which takes time to seal.
     pub fn flush(&self) {
         blocking_if_large(self.0.disk.held_bytes(), || self.0.inner.lock().flush(&self.0.disk));
+    }
+
+    /// Whether this maintenance pass may leave the flush to a later one. The log has the changes.
+    pub fn postpone_flush(&self) -> bool {
+        self.0.inner.lock().dirty.postpone()
     }
 
     /// Runs the state's own invariants. For tests.
@@ -243,6 +255,12 @@ impl Dirty {
             self.records.insert(event.kv.key.clone(), record);
         }
         self.batches.push(batch.clone());
+    }
+
+    fn postpone(&mut self) -> bool {
+        let has_grown = std::mem::replace(&mut self.bytes_at_pass, self.bytes) < self.bytes;
+        self.passes += u32::from(has_grown);
+        has_grown && self.passes < TRICKLE_PASSES && self.bytes < TRICKLE_BYTES
     }
 
     fn is_large(&self) -> bool {
@@ -391,4 +409,23 @@ fn read_applied(bytes: Bytes) -> Result<(Option<LogId>, StoredMembership), wheel
     let membership = encode::read_stored_membership(&mut r)?;
     r.finish()?;
     Ok((applied, membership))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flush_waits_only_for_a_small_and_steady_trickle() {
+        let flushing_pass = |growth: &[usize]| {
+            let mut dirty = Dirty::default();
+            growth.iter().position(|bytes| {
+                dirty.bytes += bytes;
+                !dirty.postpone()
+            })
+        };
+        assert_eq!(flushing_pass(&[500; 20]), Some(9));
+        assert_eq!(flushing_pass(&[500, 0, 500]), Some(1));
+        assert_eq!(flushing_pass(&[TRICKLE_BYTES]), Some(0));
+    }
 }

@@ -95,7 +95,9 @@ pub async fn look(group: &Arc<Group>, limits: LogLimits, now: Timestamp) {
 }
 
 async fn look_awake(group: &Group, limits: LogLimits) {
-    group.flush_state();
+    if !group.machine.postpone_flush() {
+        group.flush_state();
+    }
     group.log.look();
     group.log.evict_before(first_needed_entry(group));
     if !group.is_far_ahead_of_disk() {
