@@ -5,9 +5,14 @@
 
 use std::cell::Cell;
 use std::convert::Infallible;
+use std::sync::LazyLock;
 use std::time::Duration;
 
-use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
+use openraft::{AsyncRuntime, Instant as _, OptionalSend, TokioRuntime};
+
+use crate::timing::TICK_SLACK;
+
+type Instant = <TokioRuntime as AsyncRuntime>::Instant;
 
 thread_local! {
     static SEED: Cell<Option<u64>> = const { Cell::new(None) };
@@ -31,7 +36,7 @@ impl AsyncRuntime for Runtime {
     type JoinError = <TokioRuntime as AsyncRuntime>::JoinError;
     type JoinHandle<T: OptionalSend + 'static> = <TokioRuntime as AsyncRuntime>::JoinHandle<T>;
     type Sleep = <TokioRuntime as AsyncRuntime>::Sleep;
-    type Instant = <TokioRuntime as AsyncRuntime>::Instant;
+    type Instant = Instant;
     type TimeoutError = <TokioRuntime as AsyncRuntime>::TimeoutError;
     type Timeout<R, T: Future<Output = R> + OptionalSend> = <TokioRuntime as AsyncRuntime>::Timeout<R, T>;
     type ThreadLocalRng = Random;
@@ -53,7 +58,12 @@ impl AsyncRuntime for Runtime {
     }
 
     fn sleep_until(deadline: Self::Instant) -> Self::Sleep {
-        TokioRuntime::sleep_until(deadline)
+        static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
+        // A simulation must not depend on the time at which its process started.
+        if SEED.get().is_some() {
+            return TokioRuntime::sleep_until(deadline);
+        }
+        TokioRuntime::sleep_until(coalesce(deadline, Instant::now(), *ORIGIN))
     }
 
     fn timeout<R, F: Future<Output = R> + OptionalSend>(duration: Duration, future: F) -> Self::Timeout<R, F> {
@@ -89,6 +99,18 @@ impl AsyncRuntime for Runtime {
     {
         self.0.block_on(future)
     }
+}
+
+/// Moves a tick to the next multiple of [`TICK_SLACK`] after `origin`. Waking a thread costs more
+/// than a tick, and heartbeats that leave together share a packet.
+///
+/// A near deadline stays exact: Raft also sleeps for a microsecond between two syncs.
+fn coalesce(deadline: Instant, now: Instant, origin: Instant) -> Instant {
+    if deadline < now + TICK_SLACK / 2 {
+        return deadline;
+    }
+    let nanos = (deadline - origin).as_nanos();
+    deadline + Duration::from_nanos((nanos.next_multiple_of(TICK_SLACK.as_nanos()) - nanos) as u64)
 }
 
 /// The thread's generator, or a seeded one.
@@ -131,5 +153,18 @@ impl rand::TryRng for Random {
             chunk.copy_from_slice(&value[..chunk.len()]);
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ticks_share_their_deadlines_and_short_sleeps_stay_exact() {
+        let origin = Instant::now();
+        let at = |millis: u64| origin + Duration::from_millis(millis);
+        let deadlines = [1011, 1051, 1099, 1100, 1101].map(|millis| coalesce(at(millis), at(1010), origin));
+        assert_eq!(deadlines, [1011, 1100, 1100, 1100, 1150].map(at));
     }
 }

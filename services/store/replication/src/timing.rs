@@ -10,6 +10,10 @@ use std::time::Duration;
 /// Must stay below 700 ms, the lease of followers on older builds, so that both work together during an upgrade.
 pub const HEARTBEAT_MILLIS: u64 = 500;
 
+/// How late a tick may fire, so that a host's groups tick together. openraft ticks five times for
+/// each heartbeat, so two heartbeats are at most 650 ms apart.
+pub const TICK_SLACK: Duration = Duration::from_millis(50);
+
 /// Range of the election timeout. openraft also discards a vote that takes longer than the minimum, disk sync included.
 pub const ELECTION_MILLIS: (u64, u64) = (1500, 2500);
 
