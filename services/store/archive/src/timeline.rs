@@ -142,9 +142,13 @@ impl Timeline {
         loop {
             let revision = store.snapshot().revision();
             self.committed(revision);
-            tokio::time::sleep(RESOLUTION).await;
+            let next_mark = Instant::now() + RESOLUTION;
             if let Err(ReadError::Stopped) = store.wait_for(revision + 1, FOR_EVER).await {
                 return;
+            }
+            // A lone write sets no timer.
+            if Instant::now() < next_mark {
+                tokio::time::sleep_until(next_mark).await;
             }
         }
     }
