@@ -14,6 +14,8 @@ const MARKS: u32 = 10;
 pub struct Retention {
     /// Revisions with the time at which they were seen to be the newest, oldest first.
     marks: VecDeque<(Timestamp, Revision)>,
+    /// The time of the mark that the last compaction used.
+    used: Option<Timestamp>,
 }
 
 impl Retention {
@@ -34,9 +36,10 @@ impl Retention {
         while self.marks.get(1).is_some_and(|(at, _)| now.since(*at) >= RETAINED_TIME) {
             self.marks.pop_front();
         }
-        let by_time = self.marks.front().filter(|(at, _)| now.since(*at) >= RETAINED_TIME).map(|(_, revision)| *revision)?;
+        let (at, by_time) = *self.marks.front().filter(|(at, _)| now.since(*at) >= RETAINED_TIME)?;
         let target = by_time.min(revision.saturating_sub(RETAINED_REVISIONS));
-        (target > compacted).then_some(target)
+        // Once for each mark, or a compaction would follow nearly every write of a slow cluster.
+        (target > compacted && self.used.replace(at) != Some(at)).then_some(target)
     }
 }
 
@@ -54,6 +57,13 @@ mod tests {
         assert_eq!(retention.advance(at(300), 900_000, 500_000), None, "nothing is left to drop");
         assert_eq!(retention.advance(at(1000), 900_000, 500_000), Some(800_000), "the number of revisions bounds it");
         assert_eq!(Retention::default().advance(at(1000), 50, 0), None);
+    }
+
+    #[test]
+    fn a_trickle_of_writes_is_compacted_once_in_an_interval() {
+        let mut retention = Retention::default();
+        let compactions = (0..600).filter_map(|second| retention.advance(Timestamp::from_secs(second), 500_000 + second as u64, 0));
+        assert_eq!(compactions.count(), 10);
     }
 
     #[test]
