@@ -340,12 +340,7 @@ fn decode(resources: &Resources, reference: ObjectRef, kv: &KeyValue) -> Option<
     let place = resources.find(resource)?;
     let api_version = if resource.group.is_empty() { place.stored_version } else { format!("{}/{}", resource.group, place.stored_version) };
     let is_definition = *resource == DEFINITIONS;
-    let record = if is_definition {
-        Record::parse(reference.resource, reference.key, api_version, place.kind, kv.mod_revision, kv.value.clone())
-    } else {
-        Record::without_managed_fields(reference, api_version, place.kind, kv.mod_revision, kv.value.clone())
-    };
-    match record {
+    match Record::without_managed_fields(reference, api_version, place.kind, kv.mod_revision, kv.value.clone()) {
         Ok(record) => {
             if is_definition {
                 resources.define(&record.value());
