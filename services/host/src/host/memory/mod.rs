@@ -23,6 +23,9 @@ use crate::host::Host;
 /// Memory grows by tens of MiB in this time at most.
 const INTERVAL: Duration = Duration::from_millis(100);
 
+/// With this much memory below half of the limit, the guard sleeps five times as long.
+const AMPLE_BYTES: u64 = 1 << 30;
+
 /// jemalloc returns freed pages to the kernel within 10 s. Until then a stopped replica still counts as resident.
 const RELEASE_TIME: Duration = Duration::from_secs(12);
 
@@ -106,8 +109,10 @@ pub(crate) async fn guard(host: Arc<Host>, mut stop: Stop) {
     let memory = &host.memory;
     // When a replica was last stopped, and the resident memory then.
     let mut last_stop: Option<(Instant, u64)> = None;
-    while stop.or(tokio::time::sleep(INTERVAL)).await.is_some() {
+    let mut pause = INTERVAL;
+    while stop.or(tokio::time::sleep(pause)).await.is_some() {
         let used = measure::resident();
+        pause = if used + AMPLE_BYTES < memory.limit / 2 { 5 * INTERVAL } else { INTERVAL };
         let before = *memory.level.lock();
         let level = before.next(used, memory.limit);
         if level != before {
