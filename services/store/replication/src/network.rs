@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -57,12 +58,42 @@ pub struct Link {
     log: Log,
 }
 
+/// Whether Raft is still to get the response to an append.
+///
+/// openraft matches responses by their last log id, so it would count a late one for a following
+/// empty append too. A read that began between the two would then pass on an acknowledgement older
+/// than itself. So the empty append's response replaces the earlier one.
+#[derive(Clone, Default)]
+struct Awaited {
+    is_taken: Arc<AtomicBool>,
+}
+
+impl Awaited {
+    /// True for the first caller.
+    fn take(&self) -> bool {
+        !self.is_taken.swap(true, Ordering::Relaxed)
+    }
+}
+
 type RpcError = RPCError<TypeConfig>;
 
 impl Link {
     fn append(&self, request: &AppendRequest, timeout: Duration) -> impl Future<Output = Result<Bytes, RpcError>> + Send + use<> {
-        let operation = if self.parking.is_quiet() { Operation::Probe } else { Operation::Append };
-        self.call(operation, &|w| encode::write_append_request(w, request), timeout)
+        self.call(self.append_operation(), &|w| encode::write_append_request(w, request), timeout)
+    }
+
+    /// Sends an append that only advances the commit index, and returns whether it was queued.
+    ///
+    /// Its response would repeat the previous append's, so Raft gets none and counts nothing as
+    /// acknowledged. If it is lost, the next append or heartbeat has the index too.
+    fn announce_commit(&self, request: &AppendRequest) -> bool {
+        let mut w = Writer::default();
+        encode::write_append_request(&mut w, request);
+        self.peers.notify(&self.host, &self.route, self.append_operation(), &w.0).is_ok()
+    }
+
+    fn append_operation(&self) -> Operation {
+        if self.parking.is_quiet() { Operation::Probe } else { Operation::Append }
     }
 
     /// Begins a call now; the future waits for the answer.
@@ -107,8 +138,20 @@ impl RaftNetworkV2<TypeConfig> for Link {
         S: Stream<Item = AppendRequest> + Send + Unpin + 'static,
     {
         let link = &*self;
+        let mut previous: Option<Awaited> = None;
+        let input = input.filter_map(move |request| {
+            if request.entries.is_empty()
+                && let Some(previous) = &previous
+            {
+                let replaces_response = previous.take();
+                if !replaces_response && link.announce_commit(&request) {
+                    return std::future::ready(None);
+                }
+            }
+            std::future::ready(Some((request, previous.insert(Awaited::default()).clone())))
+        });
         // Sending happens when a request is taken from the input, so requests leave in order; answers are waited for in that order too.
-        let answers = input.map(move |request| {
+        let answers = input.map(move |(request, awaited)| {
             let prev = request.prev_log_id;
             let last = request.entries.last().map(|entry| entry.log_id).or(prev);
             let answer = link.append(&request, APPEND_TIMEOUT);
@@ -118,7 +161,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
                     return Err(malformed(DecodeError::Invalid("conflict reported at the start of the log")));
                 }
                 let partial = matches!(&answer, openraft::raft::AppendEntriesResponse::PartialSuccess(upto) if *upto != last);
-                Ok((answer.into_stream_result(prev, last), partial))
+                Ok((answer.into_stream_result(prev, last), partial, awaited))
             }
         });
         // The first request goes alone. Until Raft has seen a success, it sleeps out its backoff before each one, and the follower would lag that long.
@@ -128,10 +171,11 @@ impl RaftNetworkV2<TypeConfig> for Link {
             if *ended {
                 return std::future::ready(None);
             }
-            *ended = !matches!(&answer, Ok((Ok(_), false)));
-            std::future::ready(Some(answer.map(|(result, _)| result)))
+            *ended = !matches!(&answer, Ok((Ok(_), false, _)));
+            let is_wanted = *ended || answer.as_ref().is_ok_and(|(_, _, awaited)| Awaited::take(awaited));
+            std::future::ready(Some(is_wanted.then(|| answer.map(|(result, _, _)| result))))
         });
-        let answers: BoxStream<'s, _> = Box::pin(answers);
+        let answers: BoxStream<'s, _> = Box::pin(answers.filter_map(std::future::ready));
         Box::pin(std::future::ready(Ok(answers)))
     }
 

@@ -38,6 +38,9 @@ const REQUEST: u8 = 1;
 pub(crate) const ANSWER: u8 = 2;
 pub(crate) const BEAT: u8 = 3;
 
+/// The call id of a request that needs no response. Older builds send one, which is dropped.
+const ONE_WAY: u64 = u64::MAX;
+
 /// Requests of one host that are being handled at most; more wait.
 const RUNNING_REQUESTS: usize = 4096;
 /// Requests of one host that wait at most; more are refused, which their callers know as not done.
@@ -236,21 +239,13 @@ impl Peers {
         timeout: Duration,
     ) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
         let call = self.next_call.fetch_add(1, Ordering::Relaxed);
-        let mut w = Writer::with_capacity(body.len() + 48);
-        w.u8(VERSION);
-        w.u8(REQUEST);
-        w.u64(call);
-        w.bytes(route.cluster.as_str().as_bytes());
-        w.u64(route.to.0);
-        w.u64(route.from.0);
-        w.u8(operation.code());
-        w.0.extend_from_slice(body);
+        let frame = request_frame(call, route, operation, body);
         let (tx, rx) = oneshot::channel();
         // Waited for before it is sent: the answer may be quick.
         self.waiting.lock().insert(call, Waiting { host: host.clone(), answer: tx });
         let is_request = matches!(operation, Operation::Propose | Operation::ReadIndex);
         // Raft's own messages go on trying; a client's request is answered sooner by another replica.
-        let sent = if is_request && self.is_unresponsive(host) { Err(NotSent) } else { self.transport.send(host, w.finish()) };
+        let sent = if is_request && self.is_unresponsive(host) { Err(NotSent) } else { self.transport.send(host, frame) };
         let forget = Forget { peers: self.this.clone(), call };
         async move {
             let _forget = forget;
@@ -263,7 +258,15 @@ impl Peers {
         }
     }
 
+    /// Sends a request in order with the calls, and asks for no response.
+    pub fn notify(&self, host: &HostName, route: &Route, operation: Operation, body: &[u8]) -> Result<(), NotSent> {
+        self.transport.send(host, request_frame(ONE_WAY, route, operation, body))
+    }
+
     fn answer(&self, host: &HostName, call: u64, answer: Result<Bytes, Refused>) {
+        if call == ONE_WAY {
+            return;
+        }
         let mut w = Writer::with_capacity(answer.as_ref().map_or(0, Bytes::len) + 16);
         w.u8(VERSION);
         w.u8(ANSWER);
@@ -353,6 +356,19 @@ impl FrameReceiver for Peers {
         let verdicts = self.detector.lock().refused(host);
         self.judge(verdicts);
     }
+}
+
+fn request_frame(call: u64, route: &Route, operation: Operation, body: &[u8]) -> Bytes {
+    let mut w = Writer::with_capacity(body.len() + 48);
+    w.u8(VERSION);
+    w.u8(REQUEST);
+    w.u64(call);
+    w.bytes(route.cluster.as_str().as_bytes());
+    w.u64(route.to.0);
+    w.u64(route.from.0);
+    w.u8(operation.code());
+    w.0.extend_from_slice(body);
+    w.finish()
 }
 
 /// Forgets a call when its caller stops waiting.
