@@ -32,6 +32,8 @@ struct Faulty {
     inner: MemoryStore,
     faults: Mutex<VecDeque<Fault>>,
     in_flight: Mutex<Vec<Command>>,
+    /// What local reads see until the next linearizable one.
+    lagging: Mutex<Option<Snapshot>>,
 }
 
 #[async_trait::async_trait]
@@ -54,10 +56,11 @@ impl Store for Faulty {
     }
 
     fn snapshot(&self) -> Snapshot {
-        self.inner.snapshot()
+        self.lagging.lock().clone().unwrap_or_else(|| self.inner.snapshot())
     }
 
     async fn barrier(&self) -> Result<Snapshot, ReadError> {
+        *self.lagging.lock() = None;
         self.inner.barrier().await
     }
 
@@ -135,4 +138,23 @@ async fn a_pod_is_deleted_although_a_full_disk_refuses_its_deletion_timestamp() 
     store.faults.lock().extend([Fault::DiskFull; 3]);
     h.delete(&format!("{PODS}/a")).await.expect(200);
     h.get(&format!("{PODS}/a")).await.expect(404);
+}
+
+#[tokio::test]
+async fn a_write_that_looks_like_a_no_op_to_a_lagging_replica_takes_effect() {
+    let store = Arc::new(Faulty::default());
+    let h = Harness::over(store.clone(), Limits::default(), Registry::new(Profile::Tenant)).await;
+    let body = manifest("ConfigMap", "data: {k: one}");
+    let created = h.apply(MAP, &body).await.expect(201);
+
+    let earlier = store.snapshot();
+    h.post(MAPS, &named("other")).await.expect(201);
+    *store.lagging.lock() = Some(earlier);
+    assert_eq!(h.apply(MAP, &body).await.expect(200), created);
+
+    let earlier = store.snapshot();
+    h.merge(MAP, &json!({"data": {"k": "two"}})).await.expect(200);
+    *store.lagging.lock() = Some(earlier);
+    h.apply(MAP, &body).await.expect(200);
+    assert_eq!(h.get(MAP).await.expect(200)["data"]["k"], "one");
 }

@@ -142,3 +142,14 @@ fn the_range_of_a_format_and_the_owner_of_metadata_follow_the_minor() {
         assert_eq!(kind.strategy().reset_fields_of(kind.info(), "status") == strategy::METADATA_AND_SPEC, minor.has(Gate::StatusMetadataOwnership));
     }
 }
+
+#[test]
+fn a_status_write_keeps_only_its_status_and_its_managed_fields() {
+    let old = json!({"metadata": {"name": "a", "labels": {"k": "v"}, "managedFields": [{"manager": "old"}]}, "spec": {"n": 1}});
+    let mut new = json!({"metadata": {"name": "a", "finalizers": ["f"], "managedFields": [{"manager": "new"}]}, "other": 1, "status": {"n": 2}});
+    let mut expected = old.clone();
+    expected["status"] = new["status"].clone();
+    expected["metadata"]["managedFields"] = new["metadata"]["managedFields"].clone();
+    kind(json!({"type": "object"})).prepare_update(&mut new, &old, &RequestContext { subresource: "status", ..RequestContext::default() });
+    assert_eq!(new, expected);
+}
