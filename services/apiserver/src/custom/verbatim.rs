@@ -10,6 +10,7 @@ use wheelhouse_base::Revision;
 use wheelhouse_schema::scan::Scanner;
 use wheelhouse_schema::{Scalar, Schema, Struct};
 
+use crate::list::literal;
 use crate::resource::Resource;
 use crate::stored;
 
@@ -158,12 +159,14 @@ fn element(json: &mut Scanner<'_>, schema: &Schema, props: &Value) -> Option<()>
     }
 }
 
-/// Panics if the text differs from what a tree gives. Returns the tree, and whether text sufficed.
+/// Panics if the text, or a field selector's view of it, differs from what a tree gives. Returns
+/// the tree, and whether text sufficed.
 pub fn compare(resource: &Resource, object: &Value, revision: Revision) -> (Value, bool) {
     let value = stored::encode_versioned(object);
     let mut tree = stored::decode(&value, &resource.api_version, resource.info().kind, revision).unwrap_or_default();
     resource.kind().complete(&mut tree);
     resource.kind().to_served(&mut tree);
+    literal::compare_custom(resource, &value, "", &tree);
     let Some(verbatim) = Verbatim::converted(resource, &value) else { return (tree, false) };
     let mut text = Vec::new();
     verbatim.push(&mut text, revision);

@@ -76,6 +76,17 @@ pub fn compare(resource: &Resource, object: &Value) -> usize {
     searched
 }
 
+/// Panics if any field of a custom object counts as absent from the value that it was read from.
+/// `path` leads to `part`, and is empty for the whole object.
+pub fn compare_custom(resource: &Resource, stored: &[u8], path: &str, part: &Value) {
+    let members = part.as_object().into_iter().flatten();
+    for (name, member) in members.filter(|(name, _)| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric())) {
+        let (field, selected) = (format!("{path}{name}"), member.as_str().map_or_else(|| member.to_string(), str::to_owned));
+        assert!(member.is_null() || !Literal::new(resource, &field, &selected).is_absent_from(stored), "{field} of {}", stored.escape_ascii());
+        compare_custom(resource, stored, &format!("{field}."), member);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
