@@ -88,7 +88,7 @@ def _objects(name: str) -> list[Any]:
         {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": name}},
         {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": {f"SETTING_{number}": name for number in range(12)}},
         resource("v1", "Service", name, selector=labels, ports=[{"port": 80}]),
-        # Paused, because the peer has no controllers that would create pods.
+        # Paused, so that no pods are created.
         resource("apps/v1", "Deployment", name, paused=True, selector={"matchLabels": labels}, template=template),
     ]
 

@@ -57,7 +57,7 @@ var (
 	podSpec = `{"schedulerName":"{team}","volumes":[{"name":"config","configMap":{"name":"{name}"}}],
 		"containers":[` + appContainer("app", 8080) + "," + appContainer("proxy", 8443) + `]}`
 	podStatus = `{"phase":"Running",` + conditions + `,"containerStatuses":[` + containerStatus("app") + "," + containerStatus("proxy") + `]}`
-	// A paused Deployment gets no ReplicaSet, as on a peer without controllers.
+	// A paused Deployment gets no ReplicaSet, so a cell does not measure rollouts.
 	workload = `"spec":{"replicas":2,"paused":true,"selector":{"matchLabels":{"app":"{name}"}},
 		"template":{"metadata":{"labels":` + appLabels + `},"spec":` + podSpec + `}}`
 	releaseStatus = `{"phase":"Healthy","replicas":2,"selector":"app={name}",` + conditions + `}`

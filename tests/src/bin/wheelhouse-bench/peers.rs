@@ -51,6 +51,16 @@ impl Kubernetes {
         format!("three kube-apiservers {} on three members of etcd {}", self.apiserver_version, self.etcd_version)
     }
 
+    /// The kube-controller-manager next to kube-apiserver.
+    pub fn controller_manager(&self) -> PathBuf {
+        self.apiserver.with_file_name("kube-controller-manager")
+    }
+
+    /// Whether the scheduler and the controller manager are installed too.
+    pub fn has_controllers(&self) -> bool {
+        self.scheduler.is_some() && self.controller_manager().exists()
+    }
+
     /// Why a comparison with these programs flatters Wheelhouse, if it does.
     pub fn flaw(&self) -> Option<String> {
         is_old(&self.etcd_version).then(|| {

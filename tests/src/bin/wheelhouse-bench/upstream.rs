@@ -98,7 +98,7 @@ impl Upstream {
             std::fs::write(file(&format!("{member}.kubeconfig")), kubeconfig)?;
         }
         let connections = kubeconfigs.iter().map(|config| Connection::parse(config)).collect::<Result<Vec<_>, _>>()?;
-        let (scheduler_program, controllers_program) = (programs.scheduler.clone(), programs.apiserver.with_file_name("kube-controller-manager"));
+        let (scheduler_program, controllers_program) = (programs.scheduler.clone(), programs.controller_manager());
         let upstream = Self { scheduler: None, controllers: None, servers, etcd, connections, scheduler_program, controllers_program, files };
         upstream.until_ready().await?;
         Ok(upstream)

@@ -61,7 +61,7 @@ pub fn run(runtime: &Runtime) -> Result<()> {
     let flags = ["-time=100ms".to_owned(), format!("-scale={scale}"), format!("-cells={}", std::env::var(CELLS).unwrap_or_default())];
     let our_flags = [flags.as_slice(), &[floor.flag(&service)?, format!("-webhook={webhook}")]].concat();
     let ours = Side::start("Wheelhouse", &[account.kubectl(CLUSTER).path().to_owned()], &our_flags, service.processes())?;
-    let upstream = programs.as_ref().ok().map(|programs| runtime.block_on(Upstream::start(programs)));
+    let upstream = programs.as_ref().ok().map(|programs| start_peer(runtime, programs));
     let upstream = upstream.transpose().context("failed to start Kubernetes")?;
     let peer = upstream.as_ref().map(|upstream| Side::start("Kubernetes", &upstream.kubeconfigs(), &flags, upstream.processes())).transpose()?;
     let mut grid = Grid { ours, peer, floor: Gauge::calibrate("the floor", floor.processes(&service)?)?, scale };
@@ -80,6 +80,16 @@ pub fn run(runtime: &Runtime) -> Result<()> {
         measured.push((cell, costs));
     }
     report::print(measured, &programs)
+}
+
+/// A write also costs what the controllers do about it, so both sides have theirs.
+fn start_peer(runtime: &Runtime, programs: &Kubernetes) -> Result<Upstream> {
+    let mut upstream = runtime.block_on(Upstream::start(programs))?;
+    if programs.has_controllers() {
+        upstream.start_scheduler()?;
+        upstream.start_controllers()?;
+    }
+    Ok(upstream)
 }
 
 fn scale() -> Result<f64> {

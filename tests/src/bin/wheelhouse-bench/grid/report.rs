@@ -43,7 +43,10 @@ pub fn print(mut cells: Vec<(String, Result<Costs>)>, peer: &Result<Kubernetes, 
 fn figure(name: String, costs: &Costs, peer: &Result<Kubernetes, Missing>) -> Figure {
     let figure = Figure::new(name, costs.ours, "us over all servers, per operation").cost().floor(costs.floor);
     match (peer, costs.peer) {
-        (Ok(peer), Some(cost)) => figure.peer(peer.description(), cost).note(peer.flaw()),
+        (Ok(peer), Some(cost)) => {
+            let with = if peer.has_controllers() { "with" } else { "without" };
+            figure.peer(format!("{}, {with} controllers and scheduler", peer.description()), cost).note(peer.flaw())
+        }
         (Ok(_), None) => figure,
         (Err(Missing(variable)), _) => figure.without_peer(variable),
     }
