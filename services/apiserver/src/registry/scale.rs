@@ -21,6 +21,7 @@ use super::patcher::Patcher;
 use super::write::{Current, Decision, guaranteed_update, served};
 use super::{Call, preconditions, scale_fields, update};
 use crate::encode::{Item, encode_value, read};
+use crate::partial;
 use crate::request::media::{self, APPLY_YAML, View};
 use crate::request::{Answer, decode};
 use crate::resource::Resource;
@@ -75,7 +76,9 @@ pub async fn set(call: &Call<'_>, patch: bool) -> Answer<Reply> {
     };
     let attempt = |current, snapshot| change(call, &body, expected, &options, current, snapshot);
     let written = guaranteed_update(call, call.target(), options.dry_run, attempt).await?;
-    let scale = shown(resource, &read(resource, Item { revision: written.revision, value: &written.value })?)?;
+    let item = Item { revision: written.revision, value: &written.value };
+    let inputs = if resource.is_custom() { None } else { inputs_of(item) };
+    let scale = shown(resource, &inputs.map_or_else(|| read(resource, item), Ok)?)?;
     Ok(Reply::new(StatusCode::OK, media.encoding.media_type(), encode_value(&scale, media.encoding)?))
 }
 
@@ -224,6 +227,15 @@ fn put(object: &mut Value, path: &[&str], value: Value) {
     *at = value;
 }
 
+/// Decodes only the fields that [`scale_of`] reads.
+fn inputs_of(item: Item<'_>) -> Option<Value> {
+    const FIELDS: &[&str] =
+        &["metadata.name", "metadata.namespace", "metadata.uid", "metadata.creationTimestamp", "spec.replicas", "spec.selector", "status.replicas"];
+    let mut object = partial::decode(item.value, FIELDS)?;
+    object.metadata_mut().insert("resourceVersion".into(), item.revision.to_string().into());
+    Some(object)
+}
+
 /// The Scale that stands for an object of a built-in kind.
 pub fn scale_of(object: &Value) -> Value {
     let metadata = |field: &str| object["metadata"][field].clone();
@@ -255,4 +267,26 @@ fn selector_text(selector: &Value) -> Option<String> {
     let structured = fields.contains_key("matchLabels") || fields.contains_key("matchExpressions");
     let parsed = if structured { LabelSelector::from_object(Some(selector)).ok()? } else { LabelSelector::from_map(fields) };
     Some(parsed.to_string()).filter(|text| !text.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use wheelhouse_schema::catalog;
+    use wheelhouse_schema::sample::Sampler;
+
+    use super::*;
+    use crate::stored;
+
+    #[test]
+    fn the_inputs_give_the_scale_of_the_whole_object() {
+        let kinds = [("apps", "Deployment"), ("apps", "ReplicaSet"), ("apps", "StatefulSet"), ("", "ReplicationController")];
+        let mut compared = 0;
+        for (seed, (group, kind)) in (0..800).zip(kinds.into_iter().cycle()) {
+            let value = stored::encode(&Sampler::new(seed).value(&catalog().kind(group, "v1", kind).unwrap().schema));
+            let Some(inputs) = inputs_of(Item { revision: 7, value: &value }) else { continue };
+            assert_eq!(scale_of(&inputs), scale_of(&stored::decode(&value, "v1", kind, 7).unwrap()), "seed {seed}");
+            compared += 1;
+        }
+        assert!(compared > 400, "only {compared} objects were compared");
+    }
 }
