@@ -632,7 +632,7 @@ impl<T: TypedKind> Kind for Typed<T> {
     }
 
     fn grace_period(&self, object: &Value) -> Option<i64> {
-        Self::read(object).ok().and_then(|typed| T::grace_period(&typed))
+        Self::read_stored(object).ok().and_then(|typed| T::grace_period(&typed))
     }
 }
 
