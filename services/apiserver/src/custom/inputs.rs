@@ -1,21 +1,25 @@
 //! Decodes only the fields of a custom object that its columns and field selectors read.
 //!
-//! A JSONPath never leaves the value that it has descended into, so its first two names bound what
+//! A JSONPath never leaves the value that it has descended into, so its leading names bound what
 //! it can read: `status.conditions` for `.status.conditions[?(@.type=="Ready")].status`.
 
-use serde_json::Value;
+use serde_json::{Map, Value};
+use wheelhouse_schema::scan::Scanner;
 
 use super::Verbatim;
-use crate::partial;
+use super::verbatim::Member;
 use crate::resource::Resource;
 
 /// Each member of an object is compared with each field, and a tenant chooses both numbers.
 const MAX_PATHS: usize = 32;
 
+/// Each name of a field costs another scan of the value that it descends into.
+const MAX_NAMES: usize = 6;
+
 /// The paths of the name and of the default column.
 const IMPLIED_PATHS: [&str; 2] = [".metadata.name", ".metadata.creationTimestamp"];
 
-/// The fields that `paths` read, for [`partial::decode`]. `None` if they need the whole object.
+/// The fields that `paths` read, for [`decode`]. `None` if they need the whole object.
 pub fn fields(paths: &[&str]) -> Option<Vec<String>> {
     if paths.len() > MAX_PATHS {
         return None;
@@ -24,13 +28,11 @@ pub fn fields(paths: &[&str]) -> Option<Vec<String>> {
 }
 
 fn field(path: &str) -> Option<String> {
-    let (first, rest) = plain_name(path)?;
-    match (first, plain_name(rest)) {
-        // A stored value lacks its kind and its resource version, and may have another version.
-        ("kind" | "apiVersion", _) | ("metadata", None | Some(("resourceVersion", _))) => None,
-        (_, Some((second, _))) => Some(format!("{first}.{second}")),
-        (_, None) => Some(first.to_owned()),
-    }
+    let steps = std::iter::successors(plain_name(path), |&(_, rest)| plain_name(rest));
+    let names: Vec<&str> = steps.map(|(name, _)| name).take(MAX_NAMES).collect();
+    // A stored value lacks its kind and its resource version, and may have another version.
+    let needs_whole = matches!(names[..], [] | ["kind" | "apiVersion", ..] | ["metadata"] | ["metadata", "resourceVersion", ..]);
+    (!needs_whole).then(|| names.join("."))
 }
 
 /// Splits off a leading `.name` that has no escape or wildcard.
@@ -45,8 +47,43 @@ fn plain_name(path: &str) -> Option<(&str, &str)> {
 /// and for an object that a read would prune or default.
 pub fn decode(resource: &Resource, value: &[u8]) -> Option<Value> {
     let fields: Vec<&str> = resource.inputs.as_ref()?.iter().map(String::as_str).collect();
-    Verbatim::converted(resource, value)?;
-    partial::decode(value, &fields)
+    let Verbatim { metadata, others, .. } = Verbatim::converted(resource, value)?;
+    let mut object = select(&others, &fields)?;
+    object["metadata"] = select(&metadata, &below(&fields, b"metadata"))?;
+    Some(object)
+}
+
+/// An object with the parts of `members` that `fields` name.
+fn select(members: &[Member<'_>], fields: &[&str]) -> Option<Value> {
+    let mut object = Map::new();
+    for &(name, json) in members {
+        let inner = below(fields, name);
+        if inner.is_empty() {
+            continue;
+        }
+        let parts = if inner.contains(&"") { None } else { split(json) };
+        let value = parts.map_or_else(|| serde_json::from_slice(json).ok(), |parts| select(&parts, &inner))?;
+        object.insert(str::from_utf8(name).ok()?.to_owned(), value);
+    }
+    Some(object.into())
+}
+
+/// The rest of each field that starts with `name`. An empty one stands for the whole member.
+fn below<'a>(fields: &[&'a str], name: &[u8]) -> Vec<&'a str> {
+    let rests = fields.iter().copied().filter(|field| field.as_bytes().starts_with(name)).filter_map(|field| field.get(name.len()..));
+    rests.filter_map(|rest| if rest.is_empty() { Some(rest) } else { rest.strip_prefix('.') }).collect()
+}
+
+/// `None` unless the JSON is an object whose names have no escapes.
+fn split(object: &[u8]) -> Option<Vec<Member<'_>>> {
+    let mut json = Scanner::new(object.strip_prefix(b"{")?);
+    let (mut members, mut is_first) = (Vec::new(), true);
+    while json.has_next(b'}', &mut is_first)? {
+        let name = json.unescaped_string()?;
+        json.eat(b':').then_some(())?;
+        members.push((name, json.skip_element()?));
+    }
+    Some(members)
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@ use crate::resource::Resource;
 use crate::stored;
 
 /// A name without escapes, and the JSON of its value.
-type Member<'a> = (&'a [u8], &'a [u8]);
+pub(super) type Member<'a> = (&'a [u8], &'a [u8]);
 
 /// How many fields are compared with a member's name before the name is hashed.
 const LOOKAHEAD: usize = 6;
@@ -23,9 +23,9 @@ const LOOKAHEAD: usize = 6;
 /// An object that is stored with all its defaults and no unknown field.
 pub struct Verbatim<'a> {
     resource: &'a Resource,
-    metadata: Vec<Member<'a>>,
+    pub(super) metadata: Vec<Member<'a>>,
     /// The first is `apiVersion`.
-    others: Vec<Member<'a>>,
+    pub(super) others: Vec<Member<'a>>,
 }
 
 impl<'a> Verbatim<'a> {
