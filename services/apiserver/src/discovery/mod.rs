@@ -8,6 +8,7 @@ mod order;
 pub mod swagger;
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -15,6 +16,7 @@ use bytes::Bytes;
 use http::HeaderMap;
 use http::header::{ETAG, HeaderName, HeaderValue, IF_NONE_MATCH};
 use http::{StatusCode, header};
+use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
 use wheelhouse_kinds::registry::Entry;
 use wheelhouse_kinds::{Group, Scope};
@@ -158,9 +160,7 @@ impl Documents {
             if more.is_empty() {
                 return Some(hashed(JSON, &document.json, &document.hash, headers));
             }
-            let mut index: Value = serde_json::from_slice(&document.json).ok()?;
-            index["paths"].as_object_mut()?.extend(more);
-            let index = Bytes::from(index.to_string());
+            let index = index_with(&document.json, &more).ok()?;
             return Some(hashed(JSON, &index, &digest(&index), headers));
         }
         let below = path.strip_prefix("/openapi/v3/")?;
@@ -224,6 +224,16 @@ impl Aggregated {
         let reply = hashed(content_type, bytes, &self.etag, headers);
         reply.with_header(header::CACHE_CONTROL, HeaderValue::from_static("public")).with_header(header::VARY, HeaderValue::from_static("Accept"))
     }
+}
+
+/// `/openapi/v3` with more entries. The built-in ones are copied as text.
+fn index_with(builtin: &[u8], more: &[(String, Value)]) -> serde_json::Result<Bytes> {
+    let rendered = more.iter().map(|(_, entry)| to_raw_value(entry)).collect::<Result<Vec<_>, _>>()?;
+    let mut index: BTreeMap<&str, BTreeMap<&str, &RawValue>> = serde_json::from_slice(builtin)?;
+    index.entry("paths").or_default().extend(more.iter().zip(&rendered).map(|((path, _), entry)| (path.as_str(), &**entry)));
+    let mut out = Vec::with_capacity(2 * builtin.len());
+    serde_json::to_writer(&mut out, &index)?;
+    Ok(out.into())
 }
 
 /// Converts a JSON document to the encoding that the client asked for.
