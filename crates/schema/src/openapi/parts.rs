@@ -21,9 +21,12 @@ impl V3Part {
     /// The document of all `parts`, which must belong to one group and version. `None` if there are none.
     pub fn join(parts: &[&Self]) -> Option<Bytes> {
         let info = &parts.first()?.info;
-        let paths = join_members(parts.iter().flat_map(|part| &part.paths));
-        let schemas = join_members(parts.iter().flat_map(|part| &part.schemas));
-        Some(format!(r#"{{"components":{{"schemas":{{{schemas}}}}},"info":{info},"openapi":"3.0.0","paths":{{{paths}}}}}"#).into())
+        let mut pieces = vec![r#"{"components":{"schemas":{"#];
+        pieces.extend(join_members(parts.iter().flat_map(|part| &part.schemas)));
+        pieces.extend([r#"}},"info":"#, info.as_str(), r#","openapi":"3.0.0","paths":{"#]);
+        pieces.extend(join_members(parts.iter().flat_map(|part| &part.paths)));
+        pieces.push("}}");
+        Some(pieces.concat().into())
     }
 }
 
@@ -52,9 +55,9 @@ fn members(object: &Value) -> Vec<(String, String)> {
 }
 
 /// Sorted by key and without duplicates: every part has its own copy of `ObjectMeta`.
-fn join_members<'a>(members: impl Iterator<Item = &'a (String, String)>) -> String {
+fn join_members<'a>(members: impl Iterator<Item = &'a (String, String)>) -> impl Iterator<Item = &'a str> {
     let by_key: BTreeMap<&str, &str> = members.map(|(key, text)| (key.as_str(), text.as_str())).collect();
-    by_key.into_values().collect::<Vec<_>>().join(",")
+    by_key.into_values().flat_map(|member| [",", member]).skip(1)
 }
 
 #[cfg(test)]
