@@ -223,7 +223,8 @@ impl Form {
                 protobuf::transcode(item.value, &version, &resource.schema)
             }
             View::Partial { .. } | View::PartialList { .. } if resource.kind().annotations_from_fields().is_empty() => {
-                protobuf::transcode_metadata(item.value, &version)
+                // Only a list of whole objects leaves the check of a record to the transcoder.
+                protobuf::transcode_valid_metadata(item.value, &version)
             }
             _ => None,
         };

@@ -56,9 +56,13 @@ pub fn transcode<'a>(json: &'a [u8], resource_version: &'a str, schema: &Schema)
 
 /// Like [`transcode`], but makes a PartialObjectMetadata. What follows the metadata is not checked.
 pub fn transcode_metadata<'a>(json: &'a [u8], resource_version: &'a str) -> Option<Message<'a>> {
-    let mut transcoder = Transcoder::new(json)?;
-    let content = transcoder.metadata(METADATA, catalog().partial_object().child("metadata")?, resource_version)?;
-    Some(Message { rope: transcoder.rope, content })
+    Transcoder::new(json)?.partial_object(resource_version)
+}
+
+/// Like [`transcode_metadata`], for JSON that is known to be valid, and whose metadata serde_json
+/// wrote. The field sets, which are most of it, are copied without a check.
+pub fn transcode_valid_metadata<'a>(json: &'a [u8], resource_version: &'a str) -> Option<Message<'a>> {
+    Transcoder::over(Scanner::new(json), true).partial_object(resource_version)
 }
 
 /// Panics if the transcoder accepts `json` and its bytes are not those of the encoder of trees. Returns whether it accepts.
@@ -73,6 +77,7 @@ pub fn compare(json: &[u8], schema: &Schema) -> bool {
     let metadata = transcode_metadata(json, VERSION);
     let Some(message) = transcode(json, VERSION, schema) else { return false };
     assert!(Some(message.to_vec()) == through_tree(schema), "{}", json.escape_ascii());
+    assert!(metadata.is_none() || metadata.as_ref().map(Message::to_vec) == transcode_valid_metadata(json, VERSION).as_ref().map(Message::to_vec));
     assert!(metadata.is_none_or(|metadata| Some(metadata.to_vec()) == through_tree(catalog().partial_object())), "{}", json.escape_ascii());
     true
 }
@@ -109,11 +114,22 @@ struct Transcoder<'a> {
     rope: Rope<'a>,
     /// The fields of the open structs, each struct's by rank.
     fields: Vec<Chain>,
+    /// Whether embedded JSON is known to be canonical.
+    is_trusted: bool,
 }
 
 impl<'a> Transcoder<'a> {
     fn new(json: &'a [u8]) -> Option<Self> {
-        Some(Self { json: Scanner::checked(json)?, rope: Rope::for_json(json.len()), fields: Vec::with_capacity(128) })
+        Some(Self::over(Scanner::checked(json)?, false))
+    }
+
+    fn over(json: Scanner<'a>, is_trusted: bool) -> Self {
+        Self { rope: Rope::for_json(json.rest().len()), json, fields: Vec::with_capacity(128), is_trusted }
+    }
+
+    fn partial_object(mut self, resource_version: &'a str) -> Option<Message<'a>> {
+        let content = self.metadata(METADATA, catalog().partial_object().child("metadata")?, resource_version)?;
+        Some(Message { rope: self.rope, content })
     }
 
     fn metadata(&mut self, number: u32, schema: &Schema, resource_version: &'a str) -> Option<Chain> {
@@ -221,7 +237,11 @@ impl<'a> Transcoder<'a> {
             return Some(self.rope.nested(number, Chain::EMPTY));
         }
         let start = self.json.rest();
-        self.skip_canonical(depth)?;
+        if self.is_trusted {
+            self.json.skip_element()?;
+        } else {
+            self.skip_canonical(depth)?;
+        }
         let json = &start[..start.len() - self.json.rest().len()];
         let content = self.rope.bytes(1, Text::Borrowed(json));
         Some(self.rope.nested(number, content))
