@@ -18,6 +18,7 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use k8s_openapi::api::core::v1::ResourceQuota;
 use tokio::sync::watch;
@@ -46,6 +47,11 @@ const QUOTAS: ResourceName = ResourceName::new("", "resourcequotas");
 
 /// More than an empty cluster holds, so that its controllers start without waiting for a CPU slot.
 const HEAVY_SNAPSHOT_BYTES: usize = 512 * 1024;
+
+/// A batch after such a pause counts as [`QUIET_CHANGES`] changes, which moves the sweeper one step.
+/// With only lease renewals, it would take hours to release the decoded workloads.
+const QUIET_PAUSE: Duration = Duration::from_millis(300);
+const QUIET_CHANGES: usize = 1024;
 
 /// Told of every change after the view that holds it is published. Must not block: it notes keys and returns.
 pub trait Consumer: Send + Sync + 'static {
@@ -80,6 +86,7 @@ pub struct Feed {
     published: watch::Sender<Arc<View>>,
     view: View,
     sweeper: Sweeper,
+    last_batch: Instant,
     /// The namespaces whose Events are in the view.
     with_events: BTreeSet<Arc<str>>,
     /// What lagging consumers have not received of the first list.
@@ -104,6 +111,7 @@ impl Feed {
             published,
             view,
             sweeper: Sweeper::default(),
+            last_batch: Instant::now(),
             with_events: BTreeSet::new(),
             owed: None,
             standby_at: None,
@@ -310,7 +318,9 @@ impl Feed {
         }
         self.view.advance(batch.revision);
         self.publish(&changes);
-        self.sweeper.advance(&self.view, changes.len());
+        let now = Instant::now();
+        let was_quiet = now >= std::mem::replace(&mut self.last_batch, now) + QUIET_PAUSE;
+        self.sweeper.advance(&self.view, if was_quiet { QUIET_CHANGES } else { changes.len() });
     }
 
     fn publish(&self, changes: &[ObjectChange]) {
@@ -458,6 +468,24 @@ mod tests {
             assert_eq!(lagging.recv().await, Some(size));
         }
         assert!(!is_lagging.load(Ordering::Acquire));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_trickle_of_changes_releases_unused_decoded_objects() {
+        let store = Arc::new(wheelhouse_store::MemoryStore::default());
+        let txn = wheelhouse_mvcc::Txn::default().put("/registry/core/pods/a/b", r#""name":"b"}}"#);
+        store.commit(wheelhouse_mvcc::Command::Txn { txn, fence: None }).await.unwrap();
+        let mut feed = Feed::new(store.clone(), Resources::new(Arc::new(Registry::new(Profile::Tenant))), Vec::new());
+        feed.load(&store.snapshot());
+        let pod = feed.view.get::<k8s_openapi::api::core::v1::Pod>("a", "b").unwrap();
+        for (pause, holders) in [(QUIET_PAUSE / 2, 2), (QUIET_PAUSE, 1)] {
+            for _ in 0..2 {
+                tokio::time::advance(pause).await;
+                let revision = feed.view.revision() + 1;
+                feed.apply(&Changes { revision, events: Vec::new() });
+            }
+            assert_eq!(Arc::strong_count(&pod), holders);
+        }
     }
 
     #[tokio::test]
