@@ -88,8 +88,7 @@ struct Inner {
     membership: StoredMembership,
     generation: Generation,
     dirty: Dirty,
-    /// The revision at the last [`Machine::pack_history`].
-    seen_by_packing: Revision,
+    packing: packing::Schedule,
 }
 
 /// What the disk has not been told.
@@ -197,7 +196,7 @@ impl Machine {
 
 impl Inner {
     fn new(state: State, applied: Option<LogId>, membership: StoredMembership, generation: Generation) -> Self {
-        Self { state, residence: Residence::Loaded, applied, membership, generation, dirty: Dirty::default(), seen_by_packing: 0 }
+        Self { state, residence: Residence::Loaded, applied, membership, generation, dirty: Dirty::default(), packing: packing::Schedule::default() }
     }
 
     /// Applies one entry's commands. A panic inside must not take the host down; the state is then unusable and the replica stops.
