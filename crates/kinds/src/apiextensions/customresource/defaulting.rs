@@ -3,6 +3,7 @@
 //! A field that is absent takes its default, and so does one that is null and may not be. A null that has neither goes, as upstream's does.
 
 use serde_json::{Map, Number, Value};
+use wheelhouse_base::limits::MAX_VALUE_BYTES;
 use wheelhouse_schema::catalog;
 
 use super::extensions::is_collection;
@@ -14,58 +15,73 @@ const MAX_EXACT: f64 = 9_007_199_254_740_992.0;
 /// the many more that its schema declares.
 #[derive(Default)]
 pub struct Defaults {
-    has_own: bool,
+    /// The length of the JSON of this node's default.
+    own_bytes: Option<usize>,
+    /// The properties that have a default, with the length of their name and its JSON.
+    defaulted: Vec<(Box<str>, usize)>,
     /// Those with a default in or below them, sorted by name.
     properties: Vec<(Box<str>, Defaults)>,
     values: Option<Box<Defaults>>,
     items: Option<Box<Defaults>>,
 }
 
-static NONE: Defaults = Defaults { has_own: false, properties: Vec::new(), values: None, items: None };
+static NONE: Defaults = Defaults { own_bytes: None, defaulted: Vec::new(), properties: Vec::new(), values: None, items: None };
 
 impl Defaults {
     /// `None` if the schema has no default at any depth.
     pub fn find(props: &Value) -> Option<Self> {
         let below = |keyword: &str| props.get(keyword).and_then(Self::find).map(Box::new);
         let declared = props["properties"].as_object().into_iter().flatten();
+        let properties: Vec<(Box<str>, Self)> = declared.filter_map(|(name, props)| Some((name.as_str().into(), Self::find(props)?))).collect();
         let found = Self {
-            has_own: props.get("default").is_some(),
-            properties: declared.filter_map(|(name, props)| Some((Box::from(name.as_str()), Self::find(props)?))).collect(),
+            own_bytes: props.get("default").map(|default| default.to_string().len()),
+            defaulted: properties.iter().filter_map(|(name, below)| Some((name.clone(), name.len() + r#""":"#.len() + below.own_bytes?))).collect(),
+            properties,
             values: below("additionalProperties"),
             items: below("items"),
         };
-        (found.has_own || !found.properties.is_empty() || found.values.is_some() || found.items.is_some()).then_some(found)
+        (found.own_bytes.is_some() || !found.properties.is_empty() || found.values.is_some() || found.items.is_some()).then_some(found)
     }
 
-    /// Fills `value` in place. `props` is the schema that was searched. Idempotent.
+    /// Fills `value` in place. `props` is the schema that was searched.
+    ///
+    /// Stops once the defaults alone make the object too large to store. Each item of a list gets a
+    /// copy, so a small request could otherwise take all of a host's memory.
     pub fn apply(&self, value: &mut Value, props: &Value) {
+        self.fill(value, props, &mut 0);
+    }
+
+    /// `added` counts the bytes of the defaults so far.
+    fn fill(&self, value: &mut Value, props: &Value, added: &mut usize) {
         match value {
-            Value::Object(fields) if props.is_object() => self.object(fields, props),
+            _ if *added > MAX_VALUE_BYTES => {}
+            Value::Object(fields) if props.is_object() => self.object(fields, props, added),
             Value::Array(items) => {
                 let props = &props["items"];
-                items.iter_mut().for_each(|item| self.items.as_deref().unwrap_or(&NONE).element(item, props));
+                items.iter_mut().for_each(|item| self.items.as_deref().unwrap_or(&NONE).element(item, props, added));
             }
             _ => {}
         }
     }
 
-    fn object(&self, fields: &mut Map<String, Value>, props: &Value) {
-        for (name, _) in self.properties.iter().filter(|(_, below)| below.has_own) {
+    fn object(&self, fields: &mut Map<String, Value>, props: &Value, added: &mut usize) {
+        for (name, bytes) in &self.defaulted {
             if !fields.contains_key(&**name) {
+                *added += bytes;
                 fields.insert(name.to_string(), props["properties"][&**name]["default"].clone());
             }
         }
-        fields.retain(|name, field| !(field.is_null() || is_collection(field)) || self.field(name, field, props));
+        fields.retain(|name, field| !(field.is_null() || is_collection(field)) || self.field(name, field, props, added));
     }
 
     /// Fills a field of an object with the schema `parent`. Returns false if it must be removed.
-    fn field(&self, name: &str, field: &mut Value, parent: &Value) -> bool {
+    fn field(&self, name: &str, field: &mut Value, parent: &Value, added: &mut usize) -> bool {
         let (props, below) = match parent["properties"].get(name) {
             Some(declared) => (declared, self.properties.binary_search_by(|(known, _)| (**known).cmp(name)).ok().map(|at| &self.properties[at].1)),
             None => (&parent["additionalProperties"], self.values.as_deref()),
         };
         let below = below.unwrap_or(&NONE);
-        below.element(field, props);
+        below.element(field, props, added);
         if name == "metadata"
             && parent["x-kubernetes-embedded-resource"] == true
             && let Some(metadata) = field.as_object_mut()
@@ -74,15 +90,16 @@ impl Defaults {
             let known = catalog().object_meta();
             metadata.retain(|name, _| known.child(name).is_some());
         }
-        !field.is_null() || below.has_own || !props.is_object() || props["nullable"] == true
+        !field.is_null() || below.own_bytes.is_some() || !props.is_object() || props["nullable"] == true
     }
 
-    /// Like [`Self::apply`], for a field or an item, where a null takes the default.
-    fn element(&self, value: &mut Value, props: &Value) {
-        if self.has_own && value.is_null() && props["nullable"] != true {
+    /// Like [`Self::fill`], for a field or an item, where a null takes the default.
+    fn element(&self, value: &mut Value, props: &Value, added: &mut usize) {
+        if let Some(bytes) = self.own_bytes.filter(|_| value.is_null() && props["nullable"] != true && *added <= MAX_VALUE_BYTES) {
+            *added += bytes;
             value.clone_from(&props["default"]);
         }
-        self.apply(value, props);
+        self.fill(value, props, added);
     }
 }
 
@@ -128,5 +145,17 @@ mod tests {
         let mut numbers = json!({"a": [2.0, 2.5]});
         whole_numbers(&mut numbers);
         assert_eq!(numbers, json!({"a": [2, 2.5]}));
+    }
+
+    #[test]
+    fn defaults_stop_once_the_object_is_too_large_to_store() {
+        let text = json!({"default": "x".repeat(10_000)});
+        let nested = (0..3).fold(text.clone(), |items, _| json!({"default": vec![Value::Null; 10], "items": items}));
+        let field = json!({"properties": {"a": text}});
+        for (items, item, count) in [(text, Value::Null, 1000), (field, json!({}), 1000), (nested, Value::Null, 1)] {
+            let (props, mut value) = (json!({"items": items}), Value::from(vec![item; count]));
+            Defaults::find(&props).unwrap().apply(&mut value, &props);
+            assert!((MAX_VALUE_BYTES..MAX_VALUE_BYTES + 20_000).contains(&value.to_string().len()));
+        }
     }
 }
