@@ -110,11 +110,18 @@ pub(super) fn item_element(list: &List, item: &Value) -> Result<PathElement, Str
     Ok(PathElement::Key(key))
 }
 
+/// What the defaults of all its keys may add to an item's name. Every item gets a copy of them.
+const MAX_DEFAULT_KEY_BYTES: usize = 512;
+
 pub(super) fn default_of(list: &List, name: &str) -> Option<Value> {
     let field = list.items.field(name)?;
     // In the OpenAPI of a built-in type, a field that Go always writes defaults to its zero value.
     let always_written = field.presence == Presence::Always && !field.pointer;
-    field.default.as_deref().cloned().or_else(|| match field.schema {
+    let is_small = |default: &&Value| match default {
+        Value::Array(_) | Value::Object(_) => false,
+        scalar => (name.len() + scalar.as_str().map_or(size_of::<i64>(), str::len)) * list.keys.len() <= MAX_DEFAULT_KEY_BYTES,
+    };
+    field.default.as_deref().filter(is_small).cloned().or_else(|| match field.schema {
         Schema::Scalar(ScalarType::String) if always_written => Some("".into()),
         Schema::Scalar(ScalarType::Int32 | ScalarType::Int64) if always_written => Some(0.into()),
         _ => None,
@@ -302,5 +309,24 @@ fn go_syntax(value: &Value) -> String {
             format!("map[string]interface {{}}{{{}}}", fields.join(", "))
         }
         other => plain(other),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use serde_json::json;
+    use wheelhouse_schema::Field;
+
+    use super::*;
+
+    #[test]
+    fn a_large_default_does_not_name_an_item() {
+        for (length, is_named) in [(MAX_DEFAULT_KEY_BYTES - 1, true), (MAX_DEFAULT_KEY_BYTES, false)] {
+            let key = Field { default: Some(Arc::new("x".repeat(length).into())), ..Field::verbatim("k", Schema::Scalar(ScalarType::String)) };
+            let list = Schema::list(Struct::new(vec![key]).into(), ListKind::Map, vec!["k".into()]);
+            assert_eq!(validate(&json!([{}]), &list).is_ok(), is_named);
+        }
     }
 }
