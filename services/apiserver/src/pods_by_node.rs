@@ -81,7 +81,8 @@ impl View<PodsByNode> {
         let mut keys = self.current(store).pods.get(node.as_bytes()).cloned().unwrap_or_default();
         // The index may be newer than `state`, and lack the pods that were deleted since.
         let newest = store.snapshot();
-        let changed = newest.history_since(state.revision()).ok()?.flat_map(|batch| &batch.events).filter_map(|event| event.prev.as_ref());
+        let history = newest.history_of(state.revision(), |key| range.contains(key)).ok()?;
+        let changed = history.flat_map(|batch| &batch.events).filter_map(|event| event.prev.as_ref());
         let is_candidate = |pod: &&Arc<KeyValue>| range.contains(&pod.key) && NODE_NAME.values(&pod.value).any(|name| name == node.as_bytes());
         keys.extend(changed.filter(is_candidate).map(|pod| pod.key.clone()));
         Some(keys.iter().filter(|key| range.contains(key)).filter_map(|key| state.get(key)).cloned().collect())

@@ -178,6 +178,8 @@ pub async fn replay(
         }
     }
     let from = after.max(compacted);
+    // Older history may have to be decompressed, however short the range is.
+    let is_light = state.revision().saturating_sub(from) <= LIGHT_REVISIONS;
     let mut visit_history = move || {
         let mut records: Vec<&KeyValue> = Vec::new();
         for batch in state.history_since(from).into_iter().flatten().take_while(|batch| batch.revision <= until) {
@@ -188,7 +190,7 @@ pub async fn replay(
             }
         }
     };
-    if until.saturating_sub(from) <= LIGHT_REVISIONS {
+    if is_light {
         visit_history();
     } else {
         server.cpu().compute("history", visit_history).await;

@@ -213,9 +213,9 @@ impl Archiver {
 
     /// When the oldest change after `archived` was committed, heartbeats aside. For replicas that do not lead.
     pub fn first_change_after(archived: Revision, state: &Snapshot, timeline: &Timeline, urgency: fn(&Event) -> Urgency) -> Option<Committed> {
-        let mut pending = Pending::after(archived);
-        pending.scan(state, urgency, Instant::now());
-        pending.first_change.map(|revision| timeline.committed(revision))
+        let Ok(mut batches) = state.history_since(archived) else { return Some(timeline.committed(archived + 1)) };
+        let first = batches.find(|batch| batch.events.iter().any(|event| urgency(event) > Urgency::Heartbeat))?;
+        Some(timeline.committed(first.revision))
     }
 
     async fn write_segments(&self) {

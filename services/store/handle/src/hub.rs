@@ -43,6 +43,9 @@ const READY_BATCHES: usize = 256;
 /// How many batches a watch that reads the history looks at before it lets other tasks run.
 const SCAN_BATCHES: usize = 1024;
 
+/// The same for the bytes of their values, which may have to be decompressed.
+const SCAN_BYTES: usize = 4 << 20;
+
 /// The applier itself wakes up to this many watches of a bucket, which takes about as long as waking the relay.
 const CROWD: usize = 16;
 
@@ -422,6 +425,8 @@ enum Look {
     Found(Arc<Batch>),
     /// More is to be looked at.
     Again,
+    /// The same, after other tasks have had their turn.
+    Later,
     /// Everything published is known.
     Done,
 }
@@ -466,28 +471,29 @@ impl HubWatch {
         }
         match self.recent(root.revision()) {
             Some(recent) => (self.ready, self.looked) = recent,
-            None => self.scan(&root)?,
+            None => return self.scan(&root),
         }
         Ok(Look::Again)
     }
 
     /// Takes what concerns this watch from the next stretch of the history.
-    fn scan(&mut self, root: &Snapshot) -> Result<(), WatchError> {
-        let mut ready = VecDeque::new();
+    fn scan(&mut self, root: &Snapshot) -> Result<Look, WatchError> {
+        let (mut ready, mut bytes) = (VecDeque::new(), 0);
         // Not every revision has a batch: an empty store's first has none.
         self.looked = root.revision();
         let history = root.history_of(self.position, |key| self.interest.range.contains(key)).map_err(|_| WatchError::Lagged)?;
         for (scanned, batch) in history.enumerate() {
-            if scanned == SCAN_BATCHES {
+            if scanned == SCAN_BATCHES || bytes >= SCAN_BYTES {
                 self.looked = batch.revision - 1;
                 break;
             }
+            bytes += batch.events.iter().map(|event| event.kv.value.len()).sum::<usize>();
             if self.concerns(batch) {
                 ready.push_back(BatchRef::to(batch));
             }
         }
         self.ready = ready;
-        Ok(())
+        Ok(if bytes >= SCAN_BYTES { Look::Later } else { Look::Again })
     }
 
     fn concerns(&self, batch: &Batch) -> bool {
@@ -510,6 +516,7 @@ impl Watch for HubWatch {
             match self.look()? {
                 Look::Found(batch) => return Ok(Changes { revision: batch.revision, events: self.events_of(&batch).cloned().collect() }),
                 Look::Again => tokio::task::coop::consume_budget().await,
+                Look::Later => tokio::task::yield_now().await,
                 // The bucket lives as long as this watch, so the channel cannot be closed.
                 Look::Done => drop(self.changed.changed().await),
             }

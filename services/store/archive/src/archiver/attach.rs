@@ -53,7 +53,7 @@ impl Archiver {
     async fn resume(&self, catalog: &Catalog, state: &Snapshot) -> Result<Option<Cursor>, ArchiveError> {
         let Some(run) = catalog.runs.last().filter(|run| run.id.founded == self.parts.founded) else { return Ok(None) };
         let end = run.end();
-        let Ok(then) = state.at(end.revision) else { return Ok(None) };
+        let Ok(then) = self.parts.archive.compute(|| state.at(end.revision)).await else { return Ok(None) };
         let digest = match self.digest_at_end(run, end).await {
             Err(ArchiveError::Damaged { .. }) => return Ok(None),
             digest => digest?,

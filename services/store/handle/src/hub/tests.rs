@@ -80,7 +80,7 @@ fn a_resumed_watch_returns_what_a_scan_of_the_history_finds() {
         loop {
             match watch.look().unwrap() {
                 Look::Found(batch) => found.push(batch.revision),
-                Look::Again => {}
+                Look::Again | Look::Later => {}
                 Look::Done => break,
             }
         }
