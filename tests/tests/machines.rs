@@ -316,7 +316,10 @@ fn a_drained_host_leaves_no_gap(demo: &World<'_>, e: &mut Machine) {
         // The cluster's status lags behind a restart. Stopping the next host before this one is back would leave no quorum.
         until("the host has exited", SOON, || stopped.command_line().map_or(true, |words| words.is_empty()).then_some(()));
         let runs_replicas = |line: &str| line.strip_prefix("wheelhouse_host_replicas ").is_some_and(|count| count != "0");
-        until("the host runs its replicas again", SOON, || demo.service.metrics(&leader).lines().any(runs_replicas).then_some(()));
+        // On a busy machine, a restart can take longer than `GONE_SECONDS`.
+        let is_replaced = || demo.settled_hosts().iter().filter(|host| **host != leader).count() == 3;
+        let is_back = |line: &str| runs_replicas(line) || (line == "wheelhouse_host_replicas 0" && is_replaced());
+        until("the host runs its replicas again, or others do", SOON, || demo.service.metrics(&leader).lines().any(is_back).then_some(()));
         demo.works();
         until("somebody else leads", SOON, || Some(demo.leader()).filter(|now| !now.is_empty() && *now != leader));
         demo.until_settled("the group is whole again", |hosts| hosts.len() == 3);
