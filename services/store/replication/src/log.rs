@@ -27,7 +27,7 @@ const CACHED_BYTES: usize = 1 << 20;
 /// A leader's entries also hold their commands uncompressed.
 const CACHED_OPENED_BYTES: usize = 4 << 20;
 
-/// Entries that stay cached although nobody needs them now. A new leader may have to send them.
+/// How many applied entries stay cached, so that a new leader can send them without a disk read.
 const SPARE_ENTRIES: u64 = 64;
 
 /// One replication message's entries at most, so that a follower that catches up does not delay the heartbeats behind them.
