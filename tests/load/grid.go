@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"net/http/httptest"
 	"regexp"
 	"sync/atomic"
@@ -60,7 +61,7 @@ func (g *grid) size() int { return teams * max(int(25*g.scale), 1) }
 func (g *grid) setUp(outcome *result) error {
 	filter, err := regexp.Compile(g.filter)
 	if err != nil {
-		return err
+		return fmt.Errorf("invalid selection of cells: %w", err)
 	}
 	// The endpoint spreads connections evenly only if they come one after the other.
 	for index := range gridClients + gridWatchers {

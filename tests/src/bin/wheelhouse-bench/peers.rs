@@ -44,7 +44,8 @@ impl Kubernetes {
         let Some(apiserver) = path(KUBE_APISERVER) else { return Ok(Err(Missing(KUBE_APISERVER))) };
         let Some(etcd) = path(ETCD) else { return Ok(Err(Missing(ETCD))) };
         let scheduler = path(KUBE_SCHEDULER).or_else(|| Some(apiserver.with_file_name("kube-scheduler")).filter(|path| path.is_file()));
-        Ok(Ok(Self { apiserver_version: version(&apiserver)?, etcd_version: etcd_version(&etcd)?, apiserver, scheduler, etcd }))
+        let apiserver_version = version(&apiserver).context(KUBE_APISERVER)?;
+        Ok(Ok(Self { apiserver_version, etcd_version: etcd_version(&etcd)?, apiserver, scheduler, etcd }))
     }
 
     pub fn description(&self) -> String {
@@ -92,7 +93,13 @@ fn require_kubernetes() -> Result<()> {
 
 /// The version of the `etcd` in a directory.
 pub fn etcd_version(programs: &Path) -> Result<String> {
-    version(&programs.join("etcd"))
+    version(&programs.join("etcd")).context(ETCD)
+}
+
+/// Fails unless the folder that [`OPERATORS`] names has this checkout.
+pub fn require_checkout(folder: &Path, name: &str) -> Result<()> {
+    ensure!(folder.join(name).is_dir(), "{OPERATORS}: {} has no checkout of {name}", folder.display());
+    Ok(())
 }
 
 pub fn path(variable: &str) -> Option<PathBuf> {
@@ -119,5 +126,13 @@ mod tests {
     fn etcd_before_3_6_or_of_unknown_version_is_old() {
         assert_eq!(["3.5.1", "3.5.21", "unknown"].map(is_old), [true; 3]);
         assert_eq!(["3.6.0", "3.6.0-rc.1", "3.10.2", "4.0.0"].map(is_old), [false; 4]);
+    }
+
+    #[test]
+    fn a_wrong_folder_is_reported_with_its_variable() {
+        let wrong = Path::new("/dev/null");
+        assert!(format!("{:#}", etcd_version(wrong).unwrap_err()).starts_with("WHEELHOUSE_ETCD: failed to run /dev/null/etcd"));
+        assert_eq!(require_checkout(wrong, "argo-cd").unwrap_err().to_string(), "WHEELHOUSE_OPERATORS: /dev/null has no checkout of argo-cd");
+        require_checkout(Path::new("/"), "dev").unwrap();
     }
 }

@@ -61,6 +61,12 @@ pub fn run(runtime: &Runtime) -> Result<()> {
     let flags = ["-time=100ms".to_owned(), format!("-scale={scale}"), format!("-cells={}", std::env::var(CELLS).unwrap_or_default())];
     let our_flags = [flags.as_slice(), &[floor.flag(&service)?, format!("-webhook={webhook}")]].concat();
     let ours = Side::start("Wheelhouse", &[account.kubectl(CLUSTER).path().to_owned()], &our_flags, service.processes())?;
+    // The cell comes last, so it would fail after a quarter of an hour.
+    if let Some(folder) = peers::path(peers::OPERATORS)
+        && ours.cells.iter().any(|cell| cell == ARGO_CD)
+    {
+        peers::require_checkout(&folder, "argo-cd")?;
+    }
     let upstream = programs.as_ref().ok().map(|programs| start_peer(runtime, programs));
     let upstream = upstream.transpose().context("failed to start Kubernetes")?;
     let peer = upstream.as_ref().map(|upstream| Side::start("Kubernetes", &upstream.kubeconfigs(), &flags, upstream.processes())).transpose()?;
