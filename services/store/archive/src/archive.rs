@@ -84,6 +84,8 @@ impl Archive {
         for (number, start) in starts.iter().enumerate() {
             let end = starts.get(number + 1).map(|key| &key[..]);
             self.compute(|| state.range(start, end).for_each(|record| digest.add(record))).await;
+            // A free slot is entered without yielding, and the segments are written by the same task.
+            tokio::task::yield_now().await;
         }
         digest
     }

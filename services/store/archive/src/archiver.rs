@@ -10,6 +10,7 @@
 //! while the bucket is away, the moments in between are lost, and a new run starts with the present.
 
 mod attach;
+mod bursts;
 mod upkeep;
 
 use std::sync::Arc;
@@ -291,14 +292,27 @@ impl Archiver {
                 }
                 match continued {
                     Some(cursor) => cursor,
-                    None => self.attach(&catalog, &mut state).await?,
+                    None => {
+                        if let Some(overtaken) = log.cursor {
+                            self.close_overtaken_run(overtaken).await?;
+                        }
+                        self.attach(&catalog, &mut state).await?
+                    }
                 }
             }
         };
         log.cursor = Some(cursor);
+        let mut held = state.clone();
         while cursor.revision < state.revision() {
-            cursor = self.write_segment(cursor, &state).await?;
+            cursor = tokio::select! {
+                biased;
+                never = self.hold_history(state.revision(), &mut held) => match never {},
+                written = self.write_segment(cursor, &state) => written?,
+            };
             log.cursor = Some(cursor);
+            if cursor.revision == state.revision() && self.parts.store.snapshot().history_since(cursor.revision).is_err() {
+                state = held.clone();
+            }
         }
         let mut progress = self.progress.lock();
         progress.waiting_since = None;

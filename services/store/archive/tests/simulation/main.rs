@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "helpers of tests may panic")]
 
 mod bucket;
+mod bursts;
 mod keys;
 mod losses;
 mod times;
@@ -177,23 +178,6 @@ async fn restored_state_is_archived_at_once_and_also_without_a_quorum() {
     world.store.stop();
     archiver.flush().await.unwrap();
     assert_eq!(world.recall(Moment::Latest).await.unwrap(), restored);
-}
-
-#[tokio::test(start_paused = true)]
-async fn mass_deletion_is_uploaded_before_the_history_is_compacted() {
-    let mut world = archived().await;
-    for number in 0..5 {
-        world.write(Txn::default().put(format!("{number}"), vec![0; 1 << 20])).await;
-    }
-    sleep(Duration::from_secs(10)).await;
-    let just_before = world.put("small", 1).await;
-    for number in 0..5 {
-        world.write(Txn::default().delete(format!("{number}"))).await;
-    }
-    sleep(Duration::from_millis(200)).await;
-    world.compact().await;
-    sleep(Duration::from_secs(10)).await;
-    assert_eq!(world.recall(Moment::Revision(just_before)).await.unwrap(), just_before);
 }
 
 #[tokio::test(start_paused = true)]
