@@ -14,6 +14,7 @@ use crate::disks::mount::Mount;
 
 const DISK_MIB: u64 = 2048;
 const OBJECTS: usize = 300;
+const CONFIG_MAPS: &str = "/api/v1/namespaces/default/configmaps";
 
 /// Below the tests' reserve of 64 MiB.
 const LEFT_MIB: u64 = 48;
@@ -29,18 +30,25 @@ fn restore_waits_for_room_and_then_finishes() {
     tenant.run(&["cluster", "create", "demo", "--wait=3m"]).ok();
     let kubectl = tenant.kubectl("demo");
     until_all_replicas_serve(&service, 2);
+    // Beyond its CPU limit, the cluster would give way to every other test.
+    let operator = service.operator();
+    let namespace =
+        operator.run(&["get", "clusters", "-A", "--field-selector=metadata.name=demo", "-o=jsonpath={.items[0].metadata.namespace}"]).ok();
+    operator.run(&["patch", "cluster", "demo", "-n", &namespace, "--type=merge", "-p", r#"{"spec":{"limits":{"cpuMillicores":4000}}}"#]).ok();
+
+    let mut random = vec![0; 700_000];
+    File::open("/dev/urandom").unwrap().read_exact(&mut random).unwrap();
+    let (value, https) = (STANDARD.encode(random), kubectl.https());
+    let without_echo = https.adding_header("Accept: application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1");
     for number in 0..OBJECTS {
-        let mut random = vec![0; 700_000];
-        File::open("/dev/urandom").unwrap().read_exact(&mut random).unwrap();
-        let object = json!({"metadata": {"name": format!("large-{number}")}, "data": {"value": STANDARD.encode(random)}});
-        kubectl.feed(&["create", "--raw", "/api/v1/namespaces/default/configmaps", "-f", "-"], &object.to_string()).ok();
+        let object = format!(r#"{{"metadata":{{"name":"large-{number}"}},"data":{{"value":"{value}"}}}}"#);
+        assert_eq!(without_echo.send(&Request::new("POST", CONFIG_MAPS, object)).status, 201);
     }
     let count = || kubectl.run(&["get", "configmaps", "--no-headers"]).out.matches("large-").count();
     assert_eq!(count(), OBJECTS);
     let full = rfc3339(SystemClock.now());
-    kubectl.run(&["delete", "--raw", "/api/v1/namespaces/default/configmaps"]).ok();
+    kubectl.run(&["delete", "--disable-compression", "--raw", CONFIG_MAPS]).ok();
 
-    let https = kubectl.https();
     assert_eq!(tenant.api().send(&Request::new("POST", "/v1/clusters/demo/restore", json!({"at": full}).to_string())).status, 202);
     until("the cluster is frozen", SOON, || (https.get("/api/v1/namespaces/default").status == 503).then_some(()));
     let filler = disk.path().join("filler");
