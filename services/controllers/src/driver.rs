@@ -26,13 +26,14 @@ use wheelhouse_kinds::framework::dependency::Dependency;
 use wheelhouse_kinds::plan::{EffectKind, MAX_OPERATIONS, Plan};
 use wheelhouse_kinds::reconciler::{ANY, AnyReconciler, Context, Failure, Trigger};
 use wheelhouse_kinds::view::{Key, ObjectChange, View};
+use wheelhouse_mvcc::Snapshot;
 use wheelhouse_runtime::Metrics;
 use wheelhouse_runtime::cpu::CpuShare;
 use wheelhouse_runtime::cpu_time::inherit;
 use wheelhouse_store::Store;
 
 use crate::effects::EffectHandler;
-use crate::feed::{Consumer, DEFINITIONS};
+use crate::feed::{Consumer, DEFINITIONS, REGISTRY_PREFIX};
 use crate::queue_metrics::MeteredQueue;
 pub(crate) use pace::Pace;
 
@@ -347,8 +348,15 @@ async fn execute(hands: Arc<Hands>, key: Key, plan: Plan, depends: Dependency, r
         }
     }
     // The leader answers a write after applying it here, so this replica's snapshot holds all that the plan wrote.
-    let revision = if wrote { hands.store.snapshot().revision() } else { 0 };
+    let revision = if wrote { last_object_change(&hands.store.snapshot()) } else { 0 };
     Done { key, revision, result, outcomes, requeue_at: plan.requeue_at, rest }
+}
+
+/// The newest revision of `state` that a view is sure to reach, or 0 if the history has none. Keys outside the registry do not advance a view.
+fn last_object_change(state: &Snapshot) -> Revision {
+    let mut newest_first = (0..state.revision()).rev().map_while(|after| state.history_since(after).ok()?.next());
+    let found = newest_first.find(|batch| batch.events.iter().any(|event| event.kv.key.starts_with(REGISTRY_PREFIX.as_bytes())));
+    found.map_or(0, |batch| batch.revision)
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use wheelhouse_base::{ManualClock, Timestamp};
 use wheelhouse_kinds::batch::cronjob::reconcile::CronJobController;
 use wheelhouse_kinds::core::persistentvolume::reconcile::PvBinderController;
 use wheelhouse_kinds::view::{ObjectRef, Record, ResourceName};
+use wheelhouse_mvcc::{Command, State, Txn};
 
 use super::*;
 
@@ -106,4 +107,15 @@ fn the_first_list_queues_a_key_once_and_a_later_change_queues_it_again() {
     harness.reconcile();
     harness.driver.listed(&harness.view, &part, true);
     assert!(harness.driver.queue.lock().is_empty() && harness.driver.listed.lock().is_empty());
+}
+
+#[test]
+fn key_does_not_wait_for_a_revision_that_changes_no_object() {
+    let (mut state, object, other) = (State::new(), "/registry/core/pods/a/b", "/wheelhouse/version");
+    for (key, awaited) in [(other, 0), (object, 3), (object, 4), (other, 4), (other, 4)] {
+        state.apply(&Command::Txn { txn: Txn::default().put(key, "value"), fence: None }, 1);
+        assert_eq!(last_object_change(&state.snapshot()), awaited);
+    }
+    state.apply(&Command::Compact { revision: 6 }, 1);
+    assert_eq!(last_object_change(&state.snapshot()), 0);
 }
