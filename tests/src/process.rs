@@ -84,8 +84,7 @@ impl Process {
 
     pub fn children(self) -> Vec<Self> {
         let parent = format!("PPid:\t{}", self.0);
-        let is_child =
-            |pid: &u32| std::fs::read_to_string(format!("/proc/{pid}/status")).is_ok_and(|status| status.lines().any(|line| line == parent));
+        let is_child = |pid: &u32| std::fs::read_to_string(format!("/proc/{pid}/status")).is_ok_and(|status| status.lines().any(|line| line == parent));
         let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
         entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).filter(is_child).map(Self).collect()
     }

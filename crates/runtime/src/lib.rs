@@ -8,9 +8,9 @@
 
 pub mod boxed;
 pub mod budget;
-mod certificate_chain;
 pub mod certificate_expiry;
 pub mod certificate_files;
+mod certificate_chain;
 mod certificate_rules;
 pub mod delay;
 pub mod egress;

@@ -197,8 +197,7 @@ async fn one_of_many_bindings_wins_and_changes_only_its_fields() {
     let pod = json!({"metadata": {"name": "p", "labels": {"app": "a"}}, "spec": {"serviceAccountName": "runner", "containers": [{"name": "c", "image": "i"}]}});
     let mut expected = h.post(&format!("{NAMESPACE}/pods"), &pod).await.body;
     let path = format!("{NAMESPACE}/pods/p/binding");
-    let binding =
-        |metadata: Value, node: usize| json!({"apiVersion": "v1", "kind": "Binding", "metadata": metadata, "target": {"name": format!("n{node}")}});
+    let binding = |metadata: Value, node: usize| json!({"apiVersion": "v1", "kind": "Binding", "metadata": metadata, "target": {"name": format!("n{node}")}});
     for stale in [json!({"name": "p", "uid": "other"}), json!({"name": "p", "resourceVersion": "1"})] {
         assert_eq!(h.post(&path, &binding(stale, 0)).await.code, 409);
     }

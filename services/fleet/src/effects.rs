@@ -126,8 +126,7 @@ pub async fn write_proof(bundle: &ClusterBundle, endpoint: &str, server_name: St
 
     let configmaps = client.api("", "v1", "configmaps", "kube-system");
     let stamp = now.as_micros().to_string();
-    let body =
-        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": PROOF_OBJECT, "namespace": "kube-system"}, "data": {"written": stamp}});
+    let body = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": PROOF_OBJECT, "namespace": "kube-system"}, "data": {"written": stamp}});
     let written: Result<Value, _> = configmaps.patch(PROOF_OBJECT, "", PatchKind::Merge, "", &body).await;
     if let Err(error) = written {
         if !error.is_not_found() {

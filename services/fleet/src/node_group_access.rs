@@ -193,8 +193,7 @@ mod tests {
 
     #[test]
     fn a_cluster_with_groups_has_a_credential_that_is_renewed_and_goes_with_the_last_group() {
-        let settings =
-            Settings { base_domain: "x.internal".into(), endpoint: "https://e:6443".into(), patience: Default::default(), has_archive: false };
+        let settings = Settings { base_domain: "x.internal".into(), endpoint: "https://e:6443".into(), patience: Default::default(), has_archive: false };
         let reconciler = NodeGroupAccessReconciler { settings };
         let (mut view, mut memory, mut effects, key) = (View::default(), Memory::default(), Effects::new(), Key::new("tenant-t", "demo"));
         let cluster = ready_cluster();

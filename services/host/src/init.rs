@@ -58,21 +58,15 @@ pub fn init(flags: &Init) -> anyhow::Result<()> {
     let now = SystemClock.now();
     let host = host_file(&flags.identity, &flags.endpoint);
     let authority = Authority::create("wheelhouse-operator", Validity::lasting(now, AUTHORITY_LIFE)).context("failed to create the service's CA")?;
-    let bundle = ClusterBundle::with_authority(ClusterId::system(), &authority, &RsaKey::generate()?, now)
-        .context("failed to create the system cluster's keys")?;
+    let bundle =
+        ClusterBundle::with_authority(ClusterId::system(), &authority, &RsaKey::generate()?, now).context("failed to create the system cluster's keys")?;
     let mut cluster = bootstrap::system_cluster_object(Member { replica_id: ReplicaId(1), host: host.name.clone() });
     ClusterKind::default(&mut cluster);
     create(&directory, &host, &bundle, SealingKey::generate()?, &cluster)
 }
 
 /// Writes the first host of a new or a recovered service. It founds the system cluster, whose CA is the service's.
-pub(crate) fn create(
-    directory: &Directory,
-    host: &HostFile,
-    bundle: &ClusterBundle,
-    operator_key: SealingKey,
-    system: &Cluster,
-) -> anyhow::Result<()> {
+pub(crate) fn create(directory: &Directory, host: &HostFile, bundle: &ClusterBundle, operator_key: SealingKey, system: &Cluster) -> anyhow::Result<()> {
     let authority = bundle.authority()?;
     let keys = HostKeys { operator: operator_key.into(), host: SealingKey::generate()? };
     directory.write_keys(&authority, &keys)?;

@@ -228,12 +228,7 @@ impl Policy {
     }
 
     /// Calls back with every binding of the user until the callback answers false.
-    fn visit<'a>(
-        &'a self,
-        user: &'a User,
-        namespace: &str,
-        mut each: impl FnMut(Result<(&'a Binding, &'a Subject, &'a [Rule]), RoleNotFound>) -> bool,
-    ) {
+    fn visit<'a>(&'a self, user: &'a User, namespace: &str, mut each: impl FnMut(Result<(&'a Binding, &'a Subject, &'a [Rule]), RoleNotFound>) -> bool) {
         let cluster = self.scopes.get("");
         let local = if namespace.is_empty() { None } else { self.scopes.get(namespace) };
         for scope in [cluster, local].into_iter().flatten() {
@@ -328,8 +323,7 @@ fn allowed_by(binding: &Binding, subject: &Subject) -> String {
         ("RoleBinding", format!("{}/{}", binding.name, binding.namespace))
     };
     let role = &binding.role_ref;
-    ["RBAC: allowed by ", kind, " ", &quote(&name), " of ", &role.kind, " ", &quote(&role.name), " to ", &subject.describe(&binding.namespace)]
-        .concat()
+    ["RBAC: allowed by ", kind, " ", &quote(&name), " of ", &role.kind, " ", &quote(&role.name), " to ", &subject.describe(&binding.namespace)].concat()
 }
 
 /// Errors as upstream joins them: one plain, several in brackets, repeats once.

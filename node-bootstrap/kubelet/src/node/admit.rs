@@ -254,10 +254,7 @@ mod tests {
         };
         assert_eq!(with("net.ipv4.tcp_syncookies", false), Ok(()));
         assert_eq!(with("net/ipv4/tcp_syncookies", false), Ok(()));
-        assert_eq!(
-            with("kernel.msgmax", false),
-            Err("SysctlForbidden: Pod was rejected: forbidden sysctl: \"kernel.msgmax\" not allowlisted".into())
-        );
+        assert_eq!(with("kernel.msgmax", false), Err("SysctlForbidden: Pod was rejected: forbidden sysctl: \"kernel.msgmax\" not allowlisted".into()));
         assert!(with("net.ipv4.tcp_syncookies", true).unwrap_err().contains("host net"));
     }
 

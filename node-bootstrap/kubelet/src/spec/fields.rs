@@ -140,8 +140,7 @@ mod tests {
     fn a_missing_limit_is_the_pods_or_the_nodes() {
         let node = NodeFacts { allocatable_memory: 1 << 30, allocatable_ephemeral_storage: 5000, ..NodeFacts::default() };
         let pod = serde_json::from_value(json!({"metadata": {}, "spec": {"resources": {"limits": {"memory": "1Ki"}}, "containers": []}})).unwrap();
-        let of =
-            |name: &str| resource(&pod, &node, Some(&Container::default()), &ResourceFieldSelector { resource: name.into(), ..Default::default() });
+        let of = |name: &str| resource(&pod, &node, Some(&Container::default()), &ResourceFieldSelector { resource: name.into(), ..Default::default() });
         assert_eq!(["limits.memory", "limits.ephemeral-storage", "requests.memory"].map(|name| of(name).unwrap()), ["1024", "5000", "0"]);
     }
 }

@@ -128,10 +128,8 @@ impl Place {
             }
         };
         let key = Key { host: self.host_and_port().to_owned(), bundle_hash: wheelhouse_pki::sha256_hex(self.authority.as_bytes()), peer };
-        let request = Request::post(self.target())
-            .header(HOST, self.host_and_port())
-            .header(CONTENT_TYPE, "application/json")
-            .header(ACCEPT, "application/json, */*");
+        let request =
+            Request::post(self.target()).header(HOST, self.host_and_port()).header(CONTENT_TYPE, "application/json").header(ACCEPT, "application/json, */*");
         let request = request.body(Full::new(Bytes::from(review.to_string()))).map_err(|error| CallError::Address(error.to_string()))?;
         let (connection, response) = 'sent: {
             // The peer may be closing an idle connection just now. Repeating a review is safe: a

@@ -45,9 +45,7 @@ pub use self::restores::{NO_ARCHIVE, OWN_BUCKET, restore_patch};
 pub use self::upgrades::{PREPARE_TIMEOUT, upgrade_patch};
 use crate::facts;
 use crate::host::Patience;
-use crate::names::{
-    CLUSTER_LABEL, CLUSTERS, CONFIG_MAPS, HOSTS, REPLICAS, ROLE_BINDINGS, ROLES, SECRETS, SERVICE_SETTINGS, TENANTS, bundle_name, host_user,
-};
+use crate::names::{CLUSTER_LABEL, CLUSTERS, CONFIG_MAPS, HOSTS, REPLICAS, ROLE_BINDINGS, ROLES, SECRETS, SERVICE_SETTINGS, TENANTS, bundle_name, host_user};
 use crate::placement::{Placement, Wanted, place};
 
 /// How long after a failed effect the next attempt is made.

@@ -57,9 +57,7 @@ pub(super) fn report(subject: &Subject<'_>, placement: &Placement, cx: &Context<
     let within_limits = limits::within_limits(&status.usage, low_memory);
     conditions.retain(|condition| condition.type_ != WITHIN_LIMITS || within_limits.is_some());
     conditions.retain(|condition| condition.type_ != ARCHIVED || subject.has_archive());
-    for reading in
-        [placed, progressing, readiness].into_iter().chain(degraded).chain(quota).chain(within_limits).chain(super::archiving::archived(subject))
-    {
+    for reading in [placed, progressing, readiness].into_iter().chain(degraded).chain(quota).chain(within_limits).chain(super::archiving::archived(subject)) {
         conditions::set(&mut conditions, reading, subject.cluster.generation(), subject.now);
     }
     status.conditions = conditions;
@@ -73,8 +71,7 @@ pub(super) fn report(subject: &Subject<'_>, placement: &Placement, cx: &Context<
 
 /// The status as a merge patch: what became empty is left out of the JSON and must be named to go.
 fn with_nulls(status: &ClusterStatus) -> Value {
-    let mut patch =
-        json!({"members": null, "leader": null, "proven": null, "usage": null, "rollbackUntil": null, "issuerKeys": null, "issuerRotation": null});
+    let mut patch = json!({"members": null, "leader": null, "proven": null, "usage": null, "rollbackUntil": null, "issuerKeys": null, "issuerRotation": null});
     if let (Some(patch), Ok(Value::Object(status))) = (patch.as_object_mut(), serde_json::to_value(status)) {
         patch.extend(status);
     }
@@ -221,11 +218,7 @@ fn event(cluster: &Cluster, old: &[Condition], new: &[Condition]) -> Option<Even
     }
     let Some(ready) = turned(READY) else {
         let behind = turned(ARCHIVED).filter(|archived| archived.status == "False");
-        return turned(DEGRADED)
-            .or(turned(WITHIN_QUOTA))
-            .or(turned(WITHIN_LIMITS))
-            .or(behind)
-            .map(|limit| warning(cluster, &limit.reason, &limit.message));
+        return turned(DEGRADED).or(turned(WITHIN_QUOTA)).or(turned(WITHIN_LIMITS)).or(behind).map(|limit| warning(cluster, &limit.reason, &limit.message));
     };
     match ready.status.as_str() {
         "True" => Some(note(cluster, EventType::Normal, "Ready", "readiness probe through the endpoint succeeded")),

@@ -77,8 +77,7 @@ impl World {
         let effects = self.effects.clone();
         let cx = Context { now: self.now, failure: None, effects: &effects };
         let has_archive = self.has_archive;
-        let settings =
-            Settings { base_domain: "w.internal".into(), endpoint: "https://127.0.0.1:6443".into(), patience: Patience::default(), has_archive };
+        let settings = Settings { base_domain: "w.internal".into(), endpoint: "https://127.0.0.1:6443".into(), patience: Patience::default(), has_archive };
         let reconciler = ClusterReconciler { settings };
         let plan = reconciler.reconcile(&Key::new(KEY.0, KEY.1), &self.view, &cx, &mut self.memory);
         for operation in plan.operations.clone() {
@@ -201,10 +200,7 @@ fn added_pod_ranges_and_a_raised_node_quota_reach_running_replicas() {
     let mut cluster = json!(*world.cluster());
     cluster["spec"]["additionalPodCIDRs"] = json!(["10.1.0.0/16"]);
     world.put(CLUSTERS, cluster);
-    world.put(
-        TENANTS,
-        json!({"apiVersion": wheelhouse_kinds::fleet::API_VERSION, "kind": "Tenant", "metadata": {"name": "t"}, "spec": {"quota": {"nodes": 5000}}}),
-    );
+    world.put(TENANTS, json!({"apiVersion": wheelhouse_kinds::fleet::API_VERSION, "kind": "Tenant", "metadata": {"name": "t"}, "spec": {"quota": {"nodes": 5000}}}));
     world.settle();
     assert!(world.replicas().iter().all(|r| r.spec.additional_pod_cidrs == ["10.1.0.0/16"] && r.spec.limits.max_nodes() == 5000));
 }

@@ -31,8 +31,8 @@ use wheelhouse_rocks::{Boot, DiskError, Generation, GroupDisk, OpenGroupError, S
 use wheelhouse_runtime::cpu_time::CpuBudget;
 use wheelhouse_store::WatchHub;
 
-use self::unload::Residence;
 use crate::blocking::{blocking, blocking_if_large};
+use self::unload::Residence;
 use crate::encode;
 use crate::propose;
 use crate::raft_types::{LogId, Outcomes, SnapshotMeta, SnapshotOf, StoredMembership, TypeConfig, term_of};

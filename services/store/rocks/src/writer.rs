@@ -94,14 +94,7 @@ impl Writer {
     /// `space_interval`: how long an answer about free space holds. `reserve`: bytes that stay free, if not the usual share.
     pub fn new(engine: Arc<dyn Engine>, space_interval: Duration, reserve: Option<u64>) -> Arc<Self> {
         let space = Mutex::new(SpaceCheck { interval: space_interval, looked: None, pressure: DiskPressure::None, reserve });
-        Arc::new(Self {
-            engine,
-            queue: Mutex::default(),
-            ready: Condvar::new(),
-            notify: tokio::sync::Notify::new(),
-            space,
-            sync_observer: OnceLock::new(),
-        })
+        Arc::new(Self { engine, queue: Mutex::default(), ready: Condvar::new(), notify: tokio::sync::Notify::new(), space, sync_observer: OnceLock::new() })
     }
 
     pub fn submit(&self, mut job: Job) {
