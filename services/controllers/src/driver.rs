@@ -352,7 +352,7 @@ async fn execute(hands: Arc<Hands>, key: Key, plan: Plan, depends: Dependency, r
     Done { key, revision, result, outcomes, requeue_at: plan.requeue_at, rest }
 }
 
-/// The newest revision of `state` that a view is sure to reach, or 0 if the history has none. Keys outside the registry do not advance a view.
+/// The last revision that changed an API object, or 0 if the history has none. Only such revisions advance a view.
 fn last_object_change(state: &Snapshot) -> Revision {
     let mut newest_first = (0..state.revision()).rev().map_while(|after| state.history_since(after).ok()?.next());
     let found = newest_first.find(|batch| batch.events.iter().any(|event| event.kv.key.starts_with(REGISTRY_PREFIX.as_bytes())));
