@@ -20,6 +20,8 @@ ENVIRONMENT = {
     # Build machines' disks are often nearly full.
     "WHEELHOUSE_DISK_RESERVE_MIB": "64",
     "WHEELHOUSE_NODE_DISK_RESERVE": "0",
+    # A version that is deprecated adds warnings to the output.
+    "WHEELHOUSE_VERSIONS_AS_OF": "2026-12-01",
 }
 
 # The first process. It exits when the test closes its input, and the kernel then ends everything else.

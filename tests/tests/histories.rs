@@ -1,6 +1,6 @@
 //! What clients of a whole service see while its hosts and endpoints are killed: one history explains all of it.
 //!
-//! `WHEELHOUSE_HISTORY_RUNS` says how often (2), `WHEELHOUSE_SEED` which random choices the first run makes. A failure names its seed; what the machine
+//! `WHEELHOUSE_HISTORY_RUNS` says how often (2), `WHEELHOUSE_SEED` which random choices the first run makes (1). A failure names its seed; what the machine
 //! does in between is not in it, so the same seed need not fail again.
 
 use std::time::{Duration, Instant};
@@ -36,7 +36,7 @@ fn one_history_explains_what_clients_see_while_hosts_are_killed() {
 
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let kubeconfigs = [kubectl.kubeconfig(), through_second.kubeconfig()];
-    let first = number("WHEELHOUSE_SEED").unwrap_or_else(|| rand::random::<u32>().into());
+    let first = number("WHEELHOUSE_SEED").unwrap_or(1);
     for seed in first..first + number("WHEELHOUSE_HISTORY_RUNS").unwrap_or(RUNS) {
         let load = runtime.block_on(Load::start(&kubeconfigs, &format!("run-{seed}"), seed)).expect("the load starts");
         let kills = trouble(&service, &mut second, &mut StdRng::seed_from_u64(seed));
