@@ -8,6 +8,11 @@ CACHE := $(if $(WHEELHOUSE_CACHE),$(WHEELHOUSE_CACHE),$(if $(XDG_CACHE_HOME),$(X
 export CARGO_TARGET_DIR ?= $(CACHE)/target
 BIN := $(CARGO_TARGET_DIR)/release
 
+# The pinned compiler. Finding it may download it, which `make help` should not do.
+ifneq ($(filter-out help clean,$(MAKECMDGOALS)),)
+export RUSTUP_TOOLCHAIN := $(shell RUSTUP_TOOLCHAIN='$(RUSTUP_TOOLCHAIN)' tools/toolchain)
+endif
+
 # The archive's directory is worked out once per make, after `setup` has brought the compiler.
 ROCKSDB = archive="$$(tools/rocksdb-archive)" && export ROCKSDB_LIB_DIR="$$archive" ROCKSDB_STATIC=1 &&
 
@@ -17,7 +22,10 @@ help:
 	@echo "make up     build, start a whole service here, sign up a demo tenant, create cluster 'demo', write demo.kubeconfig"
 	@echo "make package  Debian packages, programs, container image, SBOM and checksums, in dist/"
 	@echo "make terraform  put the Terraform provider where terraform finds it"
-	@echo "make test   install what the tests need and run them; of the slow ones, two that the commit selects and some of the changed areas"
+	@echo "make test [TEST=FILTER]  all in-process tests, the public items, and the service's main job with real processes"
+	@echo "make test-service [TEST=FILTER]  the other tests that start a service; needs nextest or micromamba"
+	@echo "make test-peers [TEST=FILTER]  the tests with Terraform, a browser, packages, AWS, Kubernetes and clients, and the guides; needs micromamba"
+	@echo "make test-all  those three tiers, and rustdoc"
 	@echo "make check CRATE=NAME [TEST=FILTER]  the unit tests of one crate"
 	@echo "make suite NAME=SUITE [TEST=FILTER]  one suite, after building the programs"
 	@echo "make quick [BASE=COMMIT]  the fast linters, and the tests that a change can affect, without those that start a service"
@@ -27,7 +35,7 @@ help:
 	@echo "make instructions [ARGS=record]  compare the instructions of single requests with the recorded counts, or record them"
 	@echo "make aws-model  boot the AWS modules' hosts against a model of AWS"
 	@echo "make vm-test  a node in QEMU with cgroup v2, systemd, containerd 2, AppArmor, NFS and firewalls, and node groups on libvirt; ARGS=--help lists the options"
-	@echo "make soak [ARGS=PART]  1,000 simulated seeds, power cuts, the model test, kill -9 and churn: several hours; tools/soak lists the parts"
+	@echo "make soak [ARGS=PART]  every slow test, fresh seeds, power cuts, the model test, kill -9 and churn: several hours; tools/soak lists the parts"
 	@echo "make fuzz [ARGS=TARGET]  fuzz each parser and each shortcut for a minute; ARGS=--list names the targets"
 	@echo "make conformance  Kubernetes' conformance suite, from the e2e.test that E2E_TEST names"
 	@echo "make e2e  Kubernetes' other end-to-end tests, from E2E_TEST and the images in E2E_IMAGES; ARGS=--help lists the options"
@@ -65,34 +73,50 @@ package: tuned
 terraform: build
 	@tools/terraform
 
+.PHONY: test-service test-peers test-all
+test: TIERS = test
+test-service: TIERS = service
+test-peers: TIERS = peers
+test-all: TIERS = test service peers
+test-all: export WHEELHOUSE_BESIDE_TESTS = make rustdoc
 # The report is written in Python, which a bare machine lacks.
-test:
-	@tools/setup lint
-	@tools/ci/report tools/test
+test test-service test-peers test-all:
+	@tools/provision check $(TIERS)
+	@tools/setup python
+	@WHEELHOUSE_FILTER='$(TEST)' tools/ci/report tools/test $(TIERS)
 
 .PHONY: check suite quick seeds
-check: setup
+check:
+	@tools/setup test
 	@tools/ci/report tools/ci/check "$(CRATE)" $(TEST) $(ARGS)
 
 suite: setup
 	@tools/ci/report tools/ci/suite "$(NAME)" $(TEST) $(ARGS)
 
-quick: setup
+quick:
+	@tools/setup test
+	@tools/setup lint
 	@tools/ci/report tools/ci/quick $(BASE)
 
 seeds: setup
 	@set -e; . tools/environment.sh; tools/provision peers >/dev/null; tools/ci/report tools/ci/seeds $(TEST) $(ARGS)
 
-.PHONY: format-check deep-lint
+.PHONY: format-check deep-lint rustdoc
 lint: format-check deep-lint
 
 format-check:
 	@tools/setup lint
 	@tools/ci/step "format and scripts" tools/lint rustfmt shellcheck ruff mypy
 
-deep-lint: setup
-	@$(ROCKSDB) status=0 && for check in links dependencies go clippy rustdoc; do tools/ci/step $$check tools/lint $$check || status=1; done && \
+deep-lint: CHECKS = links dependencies go clippy rustdoc
+deep-lint:
+	@tools/setup build
+	@$(ROCKSDB) status=0 && for check in $(CHECKS); do tools/ci/step $$check tools/lint $$check || status=1; done && \
 	tools/ci/step "generated code" tools/codegen/generate check && exit $$status
+
+rustdoc:
+	@tools/setup build
+	@$(ROCKSDB) tools/ci/step rustdoc tools/lint rustdoc
 
 .PHONY: public-api
 public-api:
@@ -121,7 +145,8 @@ bench: setup build
 	$(ROCKSDB) PROFILE=$(PROFILE) WHEELHOUSE_BIN="$(CARGO_TARGET_DIR)/$(PROFILE)" tools/bench $(ARGS)
 
 .PHONY: instructions
-instructions: setup
+instructions:
+	@tools/setup instructions
 	@$(ROCKSDB) tools/ci/step "instruction counts" tools/instructions $(ARGS)
 
 compare: $(if $(filter --nodes,$(ARGS)),programs)

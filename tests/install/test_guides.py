@@ -5,42 +5,21 @@ import subprocess
 import sys
 import unittest
 
-from package.release import CHECKOUT
-
-from .debian import output
 from .guides import pages
-from .terminal import open_terminal
-from .transcript import Example, parse
-
-PER_RUN = 3
 
 
+@unittest.skipUnless(os.geteuid() == 0, "needs root")
 class Guides(unittest.TestCase):
-    @unittest.skipUnless(os.geteuid() == 0, "needs root")
-    def test_the_pages_that_the_commit_selects_work_as_written(self) -> None:
-        seed = int(output(CHECKOUT / "tools/ci/commit-seed"))
-        every = pages()
-        chosen = [every[(seed + turn * len(every) // PER_RUN) % len(every)] for turn in range(PER_RUN)]
-        subprocess.run([sys.executable, "-m", "install.guides", *chosen], check=True)
+    """Each third has a service of its own, so that they can run side by side."""
 
+    def follow(self, third: int) -> None:
+        subprocess.run([sys.executable, "-m", "install.guides", *pages()[third::3]], check=True)
 
-class Transcripts(unittest.TestCase):
-    def test_ids_and_times_may_differ_but_words_counts_and_versions_may_not(self) -> None:
-        example = Example("", "shop   c-uoyczsec3k   Ready   3/3   v1.36   5s   2026-01-02T03:04:05Z\n", (0, 0))
-        printed = "shop c-abcdefghij Ready 3/3 v1.36 2m10s 2027-11-12T13:14:15Z\n"
-        self.assertTrue(example.accepts(0, printed))
-        for old, new in (("Ready", "Pending"), ("3/3", "3/5"), ("v1.36", "v1.35"), ("\n", "\nwarning\n")):
-            self.assertFalse(example.accepts(0, printed.replace(old, new)), new)
+    def test_first_third(self) -> None:
+        self.follow(0)
 
-    def test_an_ellipsis_spans_lines_only_if_it_is_alone(self) -> None:
-        example = Example("", "…\nsaved in …\n", (0, 0))
-        self.assertEqual([example.accepts(0, text) for text in ("saved in a", "1\n2\nsaved in a", "saved in a\nb")], [True, True, False])
+    def test_second_third(self) -> None:
+        self.follow(1)
 
-    def test_a_wrong_output_or_status_fails_the_page(self) -> None:
-        with open_terminal(["bash"], os.environ) as terminal:
-            terminal.follow("```console\n$ A=error\n$ echo $A; false\nerror\n```")
-            for block in ("$ echo a\nb", "$ false", "$ echo error\nerror"):
-                self.assertRaises(AssertionError, terminal.follow, f"```console\n{block}\n```")
-
-    def test_a_misspelt_directive_is_refused(self) -> None:
-        self.assertRaises(ValueError, parse, "<!-- test: untill true -->")
+    def test_last_third(self) -> None:
+        self.follow(2)

@@ -64,7 +64,7 @@ class ReleaseCheck(unittest.TestCase):
             return [step.name for step in check.select(steps.all_steps(), list(wanted))]
 
         self.assertEqual(names("soak-churn", "packages"), ["packages", "soak-churn"])
-        self.assertEqual(names(), ["packages", "install", "upgrade", "conformance", *names("soak")])
+        self.assertEqual(names(), ["packages", "install", "upgrade", "tests", "conformance", *names("soak")])
         self.assertIn("soak-power-store", names("soak"))
 
     def test_a_run_without_tests_fails(self) -> None:

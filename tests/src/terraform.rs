@@ -9,7 +9,7 @@ use wheelhouse_test_support::installed;
 
 use crate::service::{Ran, Tenant, binary};
 
-const MISSING: &str = "terraform is not on the PATH; run these tests through `make test` or `make suite`, which install it";
+const MISSING: &str = "terraform is not on the PATH; run these tests through `make test-peers` or `make suite`, which install it";
 
 /// A root module and its state.
 pub struct Terraform {

@@ -39,11 +39,6 @@ class KeptCheckout(unittest.TestCase):
         self.assertEqual(self.run_in(self.clone(edited="1", removed="1"), "touch ignored untracked; echo 2 >edited"), (0, ""))
         self.assertEqual(self.run_in(self.clone(edited="1"), "ls; cat edited"), (0, "edited\ntools\n1"))
 
-    def test_only_a_commit_that_passed_is_remembered(self):
-        self.run_in(self.clone(file="passed"), "true")
-        self.run_in(self.clone(file="failed"), "false")
-        self.assertEqual(self.run_in(self.clone(file="next"), "git show refs/passed:file"), (0, "passed"))
-
     def test_uncommitted_changes_are_not_left_out(self):
         clone = self.clone(edited="1")
         (clone / "edited").write_text("2")

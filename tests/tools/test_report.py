@@ -35,6 +35,12 @@ class Report(unittest.TestCase):
         self.assertEqual((ran.returncode, ran.stdout.count("\ntotal ")), (1, 1))
         self.assertRegex(ran.stdout, r"\ninner +\d+:\d\d +\d+:\d\d  ok\n")
 
+    def test_the_slowest_tests_of_each_tier_are_printed(self):
+        times = "".join(f"test\\t{seconds}\\tcase_{seconds}\\n" for seconds in range(1, 13)) + "service\\t0.5\\tother\\n"
+        printed = report(f"printf '{times}' > \"$WHEELHOUSE_REPORT/times\"").stdout
+        self.assertIn("Tier test: 12 tests, 78 s in all. The slowest:\n   12.0 s  case_12\n   11.0 s  case_11\n", printed)
+        self.assertIn("    3.0 s  case_3\n\nTier service: 1 tests", printed)
+
     def test_a_failed_step_is_marked_and_its_status_is_kept(self):
         ran = report("tools/ci/step first true; tools/ci/step 'second step' bash -c 'exit 7'")
         self.assertEqual(ran.returncode, 7)

@@ -1,13 +1,8 @@
-"""What `make check`, `make suite`, `make quick` and the turn of the slow tests select."""
+"""What `make check`, `make suite` and `make quick` select."""
 
-import contextlib
-import re
-import runpy
 import sys
-import tempfile
 import unittest
 from pathlib import Path
-from types import SimpleNamespace
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tools"))
@@ -57,47 +52,3 @@ class Names(unittest.TestCase):
     def test_an_ambiguous_suite_needs_its_crate(self):
         self.assertRaisesRegex(rules.NotFound, "one of: archive/simulation store/simulation$", rules.suite, PACKAGES, "simulation")
         self.assertEqual(rules.suite(PACKAGES, "archive/simulation"), ["--package=wheelhouse-archive", "--test=simulation"])
-
-
-class SlowTurn(unittest.TestCase):
-    tool = SimpleNamespace(**runpy.run_path(str(ROOT / "tools/ci/slow-turn")))
-    audit = frozenset(f"visibility::losses::case_{number}" for number in range(20))
-    slow = tuple(sorted([*audit, "csi::faults", "unlisted::case", "node::leases_and_grace_periods"]))
-
-    def test_each_seed_selects_two_and_every_slow_test_gets_a_turn(self):
-        turns = [self.tool.drawn(list("abcde"), seed) for seed in range(5)]
-        self.assertEqual({len(turn) for turn in turns}, {2})
-        self.assertEqual(set().union(*turns), set("abcde"))
-
-    def test_a_change_selects_its_area_or_its_own_suite(self):
-        for file, expected in {
-            "node-bootstrap/kubelet/src/csi/driver.rs": ["csi::faults"],
-            "tests/tests/nodes/unlisted/helper.rs": ["unlisted::case"],
-            "docs/tenant/audit.md": [],
-        }.items():
-            self.assertEqual(self.tool.affected(self.slow, [file], 0), expected)
-
-    def test_areas_share_the_budget_and_their_tests_take_turns(self):
-        changed = ["services/audit/a.rs", "services/audit/b.rs", "node-bootstrap/kubelet/src/csi/a.rs", "tests/tests/node.rs"]
-        turns = [set(self.tool.affected(self.slow, changed, seed)) for seed in range(20)]
-        self.assertEqual({sum(map(self.tool.cost, turn)) for turn in turns}, {self.tool.BUDGET})
-        self.assertEqual(set.intersection(*turns), {"csi::faults", "node::leases_and_grace_periods"})
-        self.assertLess(self.audit, set.union(*turns))
-
-    def test_every_area_names_a_suite_and_sources_that_exist(self):
-        files = self.tool.git("-C", str(ROOT), "ls-files", "*.rs")
-        for suite, pattern in self.tool.AREAS.items():
-            self.assertRegex(files, rf"tests/tests/(\w+/)?{suite}\b")
-            self.assertTrue(re.search(pattern, files, re.MULTILINE), suite)
-
-    def test_changes_count_from_the_last_commit_that_passed(self):
-        git = self.tool.git
-        with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
-            git("init")
-            for name in "abc":
-                Path(name).write_text(name)
-                git("add", name)
-                git("-c", "user.name=test", "-c", "user.email=test@example.test", "-c", "commit.gpgsign=false", "commit", "-m", name)
-            git("update-ref", "refs/passed", "HEAD~2")
-            self.assertEqual([self.tool.changes(base)[1] for base in ("", "HEAD~", "HEAD")], [["b", "c"], ["c"], []])
-            self.assertRaisesRegex(SystemExit, "BASE must be", self.tool.changes, "unknown")

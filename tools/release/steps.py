@@ -17,9 +17,9 @@ from .step import CannotRun, Failed, Run, Step
 
 
 def all_steps() -> list[Step]:
-    soaks = [Step(f"soak-{part}", partial(soak, part)) for part in soak_parts()]
+    soaks = [Step(f"soak-{part}", partial(soak, part)) for part in soak_parts() if part != "upgrade"]
     builds = [Step("packages", packages), Step("install", install, builds_checkout=False), Step("upgrade", upgrade)]
-    return [*builds, Step("conformance", conformance), *soaks]
+    return [*builds, Step("tests", tests), Step("conformance", conformance), *soaks]
 
 
 def packages(run: Run) -> None:
@@ -46,6 +46,12 @@ def packages(run: Run) -> None:
 
 def upgrade(run: Run) -> None:
     require_passed_test(run.command("make", "upgrade-test", f"BASE={list(releases())[-1]}"))
+
+
+def tests(run: Run) -> None:
+    require_root()
+    run.command("make", "setup")
+    require_passed_test(run.command("tools/ci/report", "--strict", "make", "test-all"))
 
 
 def conformance(run: Run) -> None:

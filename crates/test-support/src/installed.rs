@@ -7,7 +7,7 @@ use crate::skip;
 
 /// The path that `tools/install <tool>` prints. If the script fails, this records a skip and returns `None`.
 ///
-/// Suites run without a network, so its row in `tools/peers.txt` must have the use `suites`.
+/// Suites run without a network, so its row in `tools/peers.txt` must have the use of the test's tier.
 pub fn installed(tool: &str, arguments: &[&str]) -> Option<PathBuf> {
     // Tests run in their package's folder.
     let package = std::env::current_dir().expect("the working directory exists");

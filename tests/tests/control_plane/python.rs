@@ -38,9 +38,24 @@ fn the_join_script_takes_a_bare_machine_behind_a_proxy_to_ready() {
 }
 
 #[test]
+fn the_first_third_of_the_guides_works_as_written() {
+    unittest(&["install.test_guides.Guides.test_first_third"]);
+}
+
+#[test]
+fn the_second_third_of_the_guides_works_as_written() {
+    unittest(&["install.test_guides.Guides.test_second_third"]);
+}
+
+#[test]
+fn the_last_third_of_the_guides_works_as_written() {
+    unittest(&["install.test_guides.Guides.test_last_third"]);
+}
+
+#[test]
 fn the_release_files_and_tools_pass_their_unit_tests() {
     // tools/test runs `test_cargo` before all others.
-    let own_runs = ["test_cargo", "test_join_script", "test_packages"];
+    let own_runs = ["test_cargo", "test_guides", "test_join_script", "test_packages"];
     let files = std::fs::read_dir("install").expect("the folder exists").flatten().map(|entry| entry.path());
     for module in files.filter_map(|file| Some(file.file_stem()?.to_str()?.to_owned())) {
         if module.starts_with("test_") && !own_runs.contains(&module.as_str()) {
@@ -82,8 +97,8 @@ fn the_comparison_passes_its_unit_tests() {
 }
 
 #[test]
-fn the_java_client_and_one_more_follow_an_object() {
-    run("python3", &["-m", "ecosystem", "java", "--turn"]);
+fn the_java_javascript_and_ruby_clients_follow_an_object() {
+    run("python3", &["-m", "ecosystem", "java", "javascript", "ruby"]);
 }
 
 #[test]
