@@ -1,1 +1,1 @@
-"""Tests of the release files, outside the checkout. `make test` runs them after the build."""
+"""Tests of the release files, outside the checkout. `make test-all` runs them after the build."""
