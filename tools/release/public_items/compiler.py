@@ -4,12 +4,15 @@ import json
 import os
 import subprocess
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Collection
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Self
 
 from package.release import output
+
+from .parts import Part, part_of
 
 
 @dataclass(frozen=True)
@@ -27,10 +30,12 @@ class Libraries:
     externs: dict[str, Path]
 
     @classmethod
-    def build(cls, root: Path) -> Self:
+    def build(cls, root: Path, parts: Collection[Part]) -> Self:
         """After `make build`, this compiles nothing."""
         graph = json.loads(output("cargo", "metadata", "--locked", "--format-version=1", cwd=root))
-        own = {package["id"]: package["name"] for package in graph["packages"] if Path(package["manifest_path"]).is_relative_to(root / "crates")}
+        # wheelhouse-features has no code, and no build compiles it.
+        members = [package for package in graph["packages"] if package["id"] in graph["workspace_members"] and package["name"] != "wheelhouse-features"]
+        own = {package["id"]: package["name"] for package in members if part_of(Path(package["manifest_path"]).relative_to(root)) in parts}
         edges = [edge for node in graph["resolve"]["nodes"] if node["id"] in own for edge in node["deps"]]
         wanted = own.keys() | {edge["pkg"] for edge in edges if {"kind": None, "target": None} in edge["dep_kinds"]}
         selection = [f"--package={name}" for name in own.values()]
@@ -45,15 +50,19 @@ class Libraries:
                     sources[name] = Path(message["target"]["src_path"])
         # Build scripts have their own copy of some dependencies. A crate's metadata has the suffix of the one that it links.
         metadata = b"".join(files[name][0].read_bytes() for name in sources)
-        return cls(sources, {name: max(copies, key=lambda file: file.stem.rpartition("-")[2].encode() in metadata) for name, copies in files.items()})
 
-    def documents(self) -> Iterator[Any]:
+        def linked(copies: list[Path]) -> Path:
+            return copies[0] if len(copies) == 1 else max(copies, key=lambda file: file.stem.rpartition("-")[2].encode() in metadata)
+
+        return cls(sources, {name: linked(copies) for name, copies in files.items()})
+
+    @cached_property
+    def documents(self) -> list[Any]:
         """rustdoc's JSON of each crate."""
-        variables = os.environ | {"RUSTC_BOOTSTRAP": "1", "CARGO_PKG_VERSION": "0.0.0"}
+        variables = os.environ | {"RUSTC_BOOTSTRAP": "1", "CARGO_PKG_VERSION": "0.0.0", "CARGO_PKG_DESCRIPTION": "unused"}
         options = ["-Zunstable-options", "--output-format=json", "--document-hidden-items", "--out-dir=-"]
-        for name, source in sorted(self.sources.items()):
-            command = ["rustdoc", *self._arguments(name), *options, str(source)]
-            yield json.loads(subprocess.run(command, env=variables, stdout=subprocess.PIPE, check=True).stdout)
+        commands = [["rustdoc", *self._arguments(name), *options, str(source)] for name, source in sorted(self.sources.items())]
+        return [json.loads(subprocess.run(command, env=variables, stdout=subprocess.PIPE, check=True).stdout) for command in commands]
 
     def errors(self, program: str) -> list[Error]:
         """Checks types and borrows, and generates no code."""

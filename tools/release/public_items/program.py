@@ -4,7 +4,7 @@ import itertools
 import re
 import sys
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Any
 
 from .compiler import Libraries
@@ -14,21 +14,33 @@ from .uses import PRELUDE, Crate, Use
 HEADER = ["// Written by tools/release/public-api. Do not edit.", "#![cfg_attr(rustfmt, rustfmt::skip)]", PRELUDE]
 NAME = re.compile("«[^»]*»")
 # Crates whose items programs reach through another crate.
-FACADES = {"alloc": "std", "core": "std", "futures_core": "futures", "rustls_pki_types": "rustls::pki_types", "serde_core": "serde"}
+FACADES = {
+    "alloc": "std",
+    "axum_core": "axum",
+    "clap_builder": "clap",
+    "core": "std",
+    "futures_core": "futures",
+    "rustls_pki_types": "rustls::pki_types",
+    "serde_core": "serde",
+    "tower_service": "tower",
+}
 # Items whose public path is not a part of their definition's.
 ELSEWHERE = {"«rustls::webpki::VerifierBuilderError»": "rustls::server::VerifierBuilderError", "«serde_json::raw::RawValue»": "serde_json::value::RawValue"}
 
 
-def generate(libraries: Libraries) -> str:
+def generate(libraries: Libraries, covered: Collection[str], *, may_grow: bool) -> str:
+    """Uses the items of the `covered` crates. The other libraries only supply the public paths of their types."""
     public: dict[str, str] = {}
     modules: dict[str, list[str]] = {}
     uses: list[Use] = []
-    for document in libraries.documents():
-        crate = Crate(document["index"], Syntax(document["paths"]))
+    for document in libraries.documents:
+        crate = Crate(document["index"], Syntax(document["paths"]), may_grow)
         [root] = crate.items([document["root"]])
         for module, name, number in exports(crate, root, root["name"]):
-            modules.setdefault(module, []).append(name)
             public.setdefault(crate.syntax.name(number), f"{module}::{name}")
+            if root["name"] not in covered:
+                continue
+            modules.setdefault(module, []).append(name)
             uses += [use for item in crate.items([number]) for use in crate.uses(item)]
     uses = list({use[0]: use for use in uses}.values())
     mentioned = {name for use in uses for name in NAME.findall(use[0])}

@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from typing import Any
 
-KEYWORDS = frozenset({"continue", "final", "gen", "in", "match", "move", "override", "ref", "static", "type", "use"})
+KEYWORDS = frozenset({"continue", "final", "gen", "in", "match", "move", "override", "ref", "return", "static", "type", "use"})
 
 
 def identifier(name: str) -> str:
@@ -80,6 +80,9 @@ class Syntax:
                 return "dyn " + self.bounds([{"trait_bound": one} for one in traits] + [{"outlives": outlives}] * bool(outlives))
             case {"function_pointer": pointer}:
                 return f"{self._binder(pointer)}fn{self._callable([one for _, one in pointer['sig']['inputs']], pointer['sig']['output'])}"
+            case {"qualified_path": {"self_type": {"generic": name}, "trait": {"path": ""}} as path} if name != "Self":
+                # For `T::Error`, the JSON lacks the trait's arguments.
+                return f"{name}::{path['name']}{self._arguments(path['args'])}"
             case {"qualified_path": path}:
                 return f"<{self.type(path['self_type'])} as {self.path(path['trait'])}>::{path['name']}{self._arguments(path['args'])}"
         raise SystemExit(f"unknown type in rustdoc's JSON; add it to {__file__}: {node}")

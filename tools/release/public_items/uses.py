@@ -9,6 +9,8 @@ from .syntax import Generics, Syntax, angled, identifier
 PRELUDE = "struct Of<T: ?Sized>(*mut T); fn any<T>() -> T { loop {} }"
 # rustdoc lists these, but a stable program cannot name them in a bound.
 UNSTABLE = frozenset({"Freeze", "StructuralPartialEq", "TrivialClone", "UnsafeUnpin"})
+# Almost any new field with a lock or a trait object removes these, so a type that may grow does not promise them.
+UNWINDING = frozenset({"RefUnwindSafe", "UnwindSafe"})
 
 # Alternatives, the strictest first. The program keeps the first that compiles against the release,
 # because the JSON does not say, for example, whether a future is `Send`.
@@ -19,6 +21,8 @@ Use = list[str]
 class Crate:
     index: dict[str, Any]
     syntax: Syntax
+    # Treats every type and variant as `non_exhaustive`.
+    may_grow: bool
 
     def items(self, ids: list[int | None]) -> list[Any]:
         return [self.index[str(one)] for one in ids if str(one) in self.index]
@@ -53,7 +57,7 @@ class Crate:
         for shape in self.items(inner["variants"]) if is_enum else [item]:
             path = f"{name}::{shape['name']}" if is_enum else name
             kind = (shape["inner"]["variant"] if is_enum else inner)["kind"]
-            is_open = "non_exhaustive" in shape["attrs"]
+            is_open = self.may_grow or "non_exhaustive" in shape["attrs"]
             if isinstance(kind, str):
                 arms.append(f"{path} {{ .. }}" if is_open else path)
                 continue
@@ -64,18 +68,20 @@ class Crate:
             fields = {identifier(field["name"]): syntax.type(field["inner"]["struct_field"]) for field in visible}
             if is_open:
                 for field, of in fields.items():
-                    yield [f"{head} {{ if let {path} {{ {field}: y, .. }} = &x {{ let _: *const {of} = y; }} }}", f"{head} {{ let _ = x.{field}; }}"]
+                    # The second is for a type that has no public name.
+                    yield [f"{head} {{ if let {path} {{ {field}: y, .. }} = &x {{{check}}} }}" for check in (f" let _: *const {of} = y; ", "")]
                 continue
             literals = []
             for values in ({field: f"any::<{of}>()" for field, of in fields.items()}, dict.fromkeys(fields, "any()")):
                 literals.append(f"({', '.join(values.values())})" if style == "tuple" else f" {{ {', '.join(map(': '.join, values.items()))} }}")
             yield [f"{head} {{ [x, {path}{literal}]; }}" for literal in literals]
         if is_enum or inner["kind"] == "unit":
-            arms += ["_"] * ("non_exhaustive" in item["attrs"])
+            arms += ["_"] * (self.may_grow or "non_exhaustive" in item["attrs"])
             yield [f"{head} {{ match x {{ {' | '.join(arms)}{' => {}' * bool(arms)} }} }}"]
 
     def _implementations(self, ids: list[int | None]) -> Iterator[Use]:
         traits: dict[tuple[Generics, str], list[tuple[str, str]]] = {}
+        ignored = UNSTABLE | UNWINDING if self.may_grow else UNSTABLE
         for block in (item["inner"]["impl"] for item in self.items(ids)):
             if block["blanket_impl"] or block["is_negative"]:
                 continue
@@ -93,7 +99,7 @@ class Crate:
                 generics += Generics(("'any",))
             if not bound:
                 yield from member_uses(syntax, f"<{target}>", members, generics)
-            elif block["trait"]["path"].rpartition("::")[2] not in UNSTABLE:
+            elif block["trait"]["path"].rpartition("::")[2] not in ignored:
                 # The second is for an associated type that has no public name.
                 traits.setdefault((generics, target), []).append((bound, named.path(block["trait"])))
         for (generics, target), pairs in traits.items():
