@@ -1,9 +1,11 @@
 """Fills a new service with the data that tests/released/README.md describes."""
 
 import json
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
+from . import node
 from .service import Service, until
 
 KINDS = "all,configmaps,secrets,persistentvolumeclaims,gadgets"
@@ -16,6 +18,13 @@ POLICY = {
 }
 # Three of the Deployment, one of the StatefulSet and one of the Job.
 PODS = 5
+# Without a pod, only the annotation selects a node.
+CLAIM = {
+    "apiVersion": "v1",
+    "kind": "PersistentVolumeClaim",
+    "metadata": {"name": "files", "annotations": {"volume.kubernetes.io/selected-node": node.NAME}},
+    "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}},
+}
 
 
 def fill(service: Service) -> None:
@@ -25,6 +34,8 @@ def fill(service: Service) -> None:
     service.kubectl("shop", "wait", "--for=condition=Established", "customresourcedefinition/gadgets.example.com")
     service.kubectl("shop", "create", "--filename=-", text=json.dumps(GADGET))
     until("the workloads have their pods", lambda: len(service.kubectl("shop", "get", "pods", "--namespace=apps", "--output=name").split()) == PODS)
+    # A revocation fails for clusters that are suspended or have an address list, so it comes before those.
+    add_revoked_token(service)
 
     # Creating a cluster on each side keeps the moment apart from both writes.
     service.create_cluster("asleep")
@@ -38,6 +49,9 @@ def fill(service: Service) -> None:
     service.wheelhouse("key", "rotate", shop, "data", "--wait", "--kubeconfig=data/system.kubeconfig")
     service.wheelhouse("cluster", "get", "shop", "--wait")
     add_upgraded_cluster(service)
+    with node.joined(service, "shop") as volumes:
+        add_settings(service)
+        add_deleted_volume(service, volumes)
     key = json.loads(service.wheelhouse("api-key", "create", "--role=viewer", "--output=json"))["key"]
     (service.folder / "viewer.key").write_text(f"{key}\n")
     for verb in ("create", "delete"):
@@ -53,6 +67,42 @@ def add_upgraded_cluster(service: Service) -> None:
     service.wheelhouse("cluster", "allow", "newer", "203.0.113.0/24")
     (service.folder / "policy.yaml").write_text(json.dumps(POLICY))
     service.wheelhouse("cluster", "audit-policy", "newer", "--file=policy.yaml")
+
+
+def add_revoked_token(service: Service) -> None:
+    """Two tokens of one service account: the owner's, and one that is revoked with the key that created it."""
+    service.kubectl("shop", "create", "serviceaccount", "robot")
+    key = json.loads(service.wheelhouse("api-key", "create", "--role=admin", "--output=json"))
+    admin = replace(service, variables=service.variables | {"WHEELHOUSE_API_KEY": key["key"]})
+    for name, creator in (("revoked-token", admin), ("valid-token", service)):
+        kubeconfig = service.folder / f"{name}.kubeconfig"
+        kubeconfig.write_text(creator.wheelhouse("cluster", "kubeconfig", "shop"))
+        token = creator.kubectl(name, "create", "token", "robot", "--duration=720h").strip()
+        service.kubectl(name, "config", "unset", "users")
+        service.kubectl(name, "config", "set-credentials", "robot", f"--token={token}")
+        service.kubectl(name, "config", "set-context", "--current", "--user=robot")
+        service.kubectl(name, "auth", "whoami")
+    service.wheelhouse("member", "remove", f"--user=key:{key['id']}", "--revoke")
+
+
+def add_settings(service: Service) -> None:
+    """One setting that the Cluster's spec has a field for, and one that an annotation holds."""
+    service.wheelhouse("cluster", "settings", "shop", "deletionProtection=true")
+    service.wheelhouse("cluster", "upgrade", "shop", "--agents")
+    clusters = json.loads(service.kubectl("data/system", "get", "clusters", "--all-namespaces", "--output=json"))["items"]
+    [shop] = [cluster["metadata"] for cluster in clusters if cluster["metadata"]["name"] == "shop"]
+    (service.folder / "agent-upgrade.json").write_text(shop["annotations"]["settings.fleet.wheelhouse.dev/agentUpgrade"])
+
+
+def add_deleted_volume(service: Service, volumes: Path) -> None:
+    service.kubectl("shop", "create", "--filename=-", text=json.dumps(CLAIM))
+    service.kubectl("shop", "wait", "--for=jsonpath={.status.phase}=Bound", "persistentvolumeclaim/files", "--timeout=3m")
+    claims = json.loads(service.kubectl("shop", "get", "--raw=/api/v1/namespaces/default/persistentvolumeclaims"))
+    volume = claims["items"][0]["spec"]["volumeName"]
+    (volumes / volume / "note").write_text("kept\n")
+    service.kubectl("shop", "delete", "persistentvolumeclaim/files")
+    until("the volume is deleted", lambda: not service.kubectl("shop", "get", "persistentvolumes", "--output=name"))
+    (service.folder / "deleted-volume.json").write_text(json.dumps({"volume": volume, "revision": claims["metadata"]["resourceVersion"]}))
 
 
 def objects(service: Service) -> str:

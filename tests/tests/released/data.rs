@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
-use wheelhouse_tests::{Kubectl, until};
+use wheelhouse_tests::until;
 
+use super::clients::Kubectl;
 use super::saved::{Saved, TIMEOUT};
-use super::{BEFORE_0_3, releases};
+use super::{BEFORE_0_3, BEFORE_0_4, releases};
 
 /// The kinds in `objects.txt`.
 const KINDS: &str = "all,configmaps,secrets,persistentvolumeclaims,gadgets";
@@ -39,7 +40,10 @@ fn data_of_every_release_is_served_unchanged() {
             past_moment_can_be_cloned(&saved, &shop);
         }
         if has_newer {
-            super::since_0_3::additions_are_kept(&saved, &shop);
+            super::since_0_3::additions_are_kept(&version, &saved, &shop);
+        }
+        if !BEFORE_0_4.contains(&version.as_str()) {
+            super::since_0_4::additions_are_kept(&saved, &shop);
         }
         cluster_is_upgraded_and_rolled_back(&saved, &shop);
     }
@@ -126,7 +130,7 @@ fn past_moment_can_be_cloned(saved: &Saved, shop: &Kubectl) {
     assert_eq!([setting(&saved.new_kubectl("then")), setting(shop)], ["1", "2"]);
 }
 
-/// Whether the object is a Job of a CronJob, or a pod of such a Job. They appear whenever the schedule has come due since the data was saved.
+/// Whether the object is a Job of a CronJob, or a pod of such a Job. They appear if the schedule comes due after the data was saved.
 fn is_from_cron_job(object: &Value, all: &[Value]) -> bool {
     let owner = &object["metadata"]["ownerReferences"][0];
     owner["kind"] == "CronJob" || all.iter().any(|other| other["metadata"]["uid"] == owner["uid"] && is_from_cron_job(other, all))

@@ -1,10 +1,13 @@
 //! This build opens the data of every release and offers its interface. `tests/released/README.md` describes the files.
 
+mod clients;
 mod data;
 mod interface;
 mod roles;
 mod saved;
 mod since_0_3;
+mod since_0_4;
+mod time;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -16,6 +19,9 @@ fn in_checkout(path: &str) -> PathBuf {
 
 /// The releases without audit logs, roles and a second minor, and without a saved program.
 const BEFORE_0_3: [&str; 2] = ["0.1.0", "0.2.0"];
+
+/// The releases without revoked tokens, settings by name and deleted volumes, and without a saved program for the services.
+const BEFORE_0_4: [&str; 3] = ["0.1.0", "0.2.0", "0.3.0"];
 
 fn saved_file(version: &str, extension: &str) -> PathBuf {
     in_checkout(&format!("tests/released/{version}.{extension}"))
@@ -36,8 +42,11 @@ fn table_and_saved_files_name_the_same_releases() {
     let mut expected: BTreeSet<String> =
         releases().iter().flat_map(|version| [format!("{version}.interface"), format!("{version}.tar.xz")]).collect();
     expected.extend(releases().iter().filter(|version| !BEFORE_0_3.contains(&version.as_str())).map(|version| format!("{version}.rs")));
+    expected.extend(releases().iter().filter(|version| !BEFORE_0_4.contains(&version.as_str())).map(|version| format!("{version}.services.rs")));
     let entries = std::fs::read_dir(in_checkout("tests/released")).expect("the folder is readable");
     let names = entries.map(|entry| entry.expect("the entry is readable").file_name().to_string_lossy().into_owned());
+    // `tools/release/public-api check ec2` requires these.
+    let names = names.filter(|name| !name.ends_with(".ec2.rs"));
     let present: BTreeSet<String> = names.filter(|name| !["README.md", "openapi.json"].contains(&name.as_str())).collect();
     assert_eq!(present, expected, "tools/release-save writes a release's row and all its files");
 }

@@ -1,30 +1,29 @@
 //! What the data holds since release 0.3.0: another minor, a cluster's settings, a key with a role,
 //! and audit logs.
 
-use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
-use wheelhouse_tests::{Kubectl, until};
+use wheelhouse_tests::until;
 
+use super::clients::Kubectl;
 use super::saved::{Saved, TIMEOUT};
 
-/// A day less than the service keeps audit events.
-const EVENTS_KEPT: SignedDuration = SignedDuration::from_hours(29 * 24);
-
-pub fn additions_are_kept(saved: &Saved, shop: &Kubectl) {
+pub fn additions_are_kept(version: &str, saved: &Saved, shop: &Kubectl) {
     // First, because an event takes some seconds to reach the log.
     for verb in ["create", "delete"] {
         shop.run(&[verb, "configmap", "afterwards"]).ok();
     }
-    upgraded_cluster_keeps_its_settings(saved);
+    upgraded_cluster_keeps_its_settings(version, saved);
     viewer_only_reads(saved);
     audit_logs_continue(saved);
 }
 
-fn upgraded_cluster_keeps_its_settings(saved: &Saved) {
+fn upgraded_cluster_keeps_its_settings(version: &str, saved: &Saved) {
     let newer = saved.wheelhouse(&["cluster", "get", "newer", "-o", "json"]).json();
     assert_eq!(newer["version"], "v1.37");
     assert_eq!(newer["allowedAddresses"], json!(["203.0.113.0/24"]));
-    assert_eq!(newer["additionalPodCIDRs"], json!(["10.60.0.0/16"]));
+    // In the data of 0.3.0, the cluster named its first range, and so did not get the two default ones.
+    let initial: &[&str] = if version == "0.3.0" { &[] } else { &["10.248.0.0/14", "10.112.0.0/12"] };
+    assert_eq!(newer["additionalPodCIDRs"], json!([initial, &["10.60.0.0/16"]].concat()));
     let policy = saved.wheelhouse(&["cluster", "audit-policy", "newer"]).ok();
     assert!(policy.contains("configmaps"), "{policy}");
 
@@ -46,10 +45,7 @@ fn audit_logs_continue(saved: &Saved) {
     let deletions = until("the log has a new deletion", TIMEOUT, || {
         Some(saved.wheelhouse(&["cluster", "audit", "shop", "--since=30d", "--verb=delete"]).out).filter(|log| log.contains("afterwards"))
     });
-    let saved_at: Timestamp = saved.text("moment").trim().parse().expect("the moment is a time");
-    if Timestamp::now().duration_since(saved_at) < EVENTS_KEPT {
-        assert!(deletions.contains("audited"), "{deletions}");
-        let creations = saved.wheelhouse(&["account", "audit", "--since=30d", "--verb=create", "--resource=clusters"]).ok();
-        assert!(creations.contains("asleep"), "{creations}");
-    }
+    assert!(deletions.contains("audited"), "{deletions}");
+    let creations = saved.wheelhouse(&["account", "audit", "--since=30d", "--verb=create", "--resource=clusters"]).ok();
+    assert!(creations.contains("asleep"), "{creations}");
 }
