@@ -14,6 +14,7 @@ use bytes::Bytes;
 use serde_json::Value;
 use wheelhouse_apiserver::backup::rewinds;
 use wheelhouse_apiserver::resource::ROOT;
+use wheelhouse_apiserver::security::ledger;
 use wheelhouse_apiserver::stored;
 use wheelhouse_kinds::backup::{self, Backup, Meaning};
 use wheelhouse_kinds::fleet::node_group::FIELD_MANAGER;
@@ -68,7 +69,10 @@ pub fn in_place(past: &Snapshot, present: &Snapshot) -> InPlace {
 /// Without the original's machines, disks and credentials. The clone's leader publishes its own identity.
 pub fn clone(past: &Snapshot) -> Records {
     let entries = copied(past).filter_map(Entry::parse).filter(|entry| entry.meaning.is_rewound());
-    entries.map(|entry| (entry.record.key.clone(), entry.detached())).collect()
+    // Bindings and token Secrets keep their creators.
+    let of_objects = ledger::key_of_object(ROOT.as_bytes());
+    let creators = copied(past).filter(|record| record.key.starts_with(&of_objects)).map(|record| (record.key.clone(), Record::of(record)));
+    entries.map(|entry| (entry.record.key.clone(), entry.detached())).chain(creators).collect()
 }
 
 pub fn recovery(past: &Snapshot) -> Records {

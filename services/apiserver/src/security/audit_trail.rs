@@ -38,6 +38,8 @@ pub(crate) struct Seen {
     pub user: Option<User>,
     /// The key that the ledger's entry of the user's credential would have.
     pub ledger_entry: Option<Bytes>,
+    /// The request is one write of a restore of objects.
+    pub is_restore: bool,
     pub impersonated: Option<Impersonated>,
     pub decision: Option<Decision>,
     pub annotations: BTreeMap<String, String>,

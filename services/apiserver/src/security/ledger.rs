@@ -26,7 +26,7 @@ use crate::registry::Call;
 use crate::server::ApiServer;
 use crate::transit::too_many_requests;
 
-/// Starts every entry's key. A restore keeps what is outside `/registry/`, and a clone omits it.
+/// Starts every entry's key. A restore keeps the entries, and a clone copies those of objects.
 pub const PREFIX: &str = "/wheelhouse/issued";
 
 /// Starts the value of a revoked credential's entry.
@@ -58,6 +58,8 @@ pub struct Author {
     pub entry: Option<Bytes>,
     /// The users and keys that their API key stems from.
     pub creators: Vec<String>,
+    /// They restore an object that somebody else may have created.
+    pub is_restore: bool,
 }
 
 impl Author {
@@ -65,7 +67,7 @@ impl Author {
         let members = call.server.security.members.get();
         let creators = members.and_then(|members| members.key.creators(&authn::bearer_token(call.headers)?)).unwrap_or_default();
         let seen = call.trail.seen();
-        Self { user: seen.user.as_ref().unwrap_or(call.user).clone(), entry: seen.ledger_entry.clone(), creators }
+        Self { user: seen.user.as_ref().unwrap_or(call.user).clone(), entry: seen.ledger_entry.clone(), creators, is_restore: seen.is_restore }
     }
 }
 
@@ -81,6 +83,16 @@ pub fn key_of_object(key: &[u8]) -> Bytes {
     Bytes::from([PREFIX.as_bytes(), key].concat())
 }
 
+/// Where a token Secret's entry moves from `key` when a namesake holds another account's token.
+pub fn key_of_displaced(key: &[u8], account_uid: &str) -> Bytes {
+    Bytes::from([key, b"/", account_uid.as_bytes()].concat())
+}
+
+/// The key of the entry of one account's token in the Secret whose own entry is at `key`.
+pub fn key_of_token_secret(state: &Snapshot, key: Bytes, account_uid: &str) -> Bytes {
+    Some(key_of_displaced(&key, account_uid)).filter(|displaced| state.get(displaced).is_some()).unwrap_or(key)
+}
+
 /// By serial number and not by fingerprint, which the holder of an ECDSA signature can change.
 pub fn key_of_certificate(certificate: &CertificateInfo) -> Bytes {
     Bytes::from(format!("{PREFIX}/certificates/{}", URL_SAFE_NO_PAD.encode(&certificate.serial)))
@@ -93,13 +105,16 @@ pub fn key_of_jti(jti: &str) -> Option<Bytes> {
 }
 
 /// For an accepted token. One without claims is a bootstrap token.
-pub(super) fn key_of_token(token: &str, claims: Option<&Claims>) -> Option<Bytes> {
-    let secret = match claims {
-        Some(claims) if !claims.jti.is_empty() => return key_of_jti(&claims.jti),
-        Some(claims) => object_key("", "secrets", &claims.kubernetes.namespace, &claims.kubernetes.secret.as_ref()?.name),
-        None => object_key("", "secrets", "kube-system", &format!("bootstrap-token-{}", token.split_once('.')?.0)),
-    };
-    Some(key_of_object(secret.as_bytes()))
+pub(super) fn key_of_token(state: &Snapshot, token: &str, claims: Option<&Claims>) -> Option<Bytes> {
+    let of_secret = |namespace: &str, name: &str| key_of_object(object_key("", "secrets", namespace, name).as_bytes());
+    match claims {
+        Some(claims) if !claims.jti.is_empty() => key_of_jti(&claims.jti),
+        Some(claims) => {
+            let key = of_secret(&claims.kubernetes.namespace, &claims.kubernetes.secret.as_ref()?.name);
+            Some(key_of_token_secret(state, key, &claims.kubernetes.serviceaccount.uid))
+        }
+        None => Some(of_secret("kube-system", &format!("bootstrap-token-{}", token.split_once('.')?.0))),
+    }
 }
 
 /// Whether the entry at `key` is revoked.

@@ -210,8 +210,9 @@ impl Security {
         let claims = self.credentials.verify(credentials, token);
         let check = |snapshot: Snapshot| {
             let claims = claims.as_deref();
-            authn::token(token, claims, &credentials.issuer, audiences, &SnapshotLookups(snapshot), self.clock.now())
-                .map(|accepted| (accepted, ledger::key_of_token(token, claims.ok())))
+            let lookups = SnapshotLookups(snapshot);
+            authn::token(token, claims, &credentials.issuer, audiences, &lookups, self.clock.now())
+                .map(|accepted| (accepted, ledger::key_of_token(&lookups.0, token, claims.ok())))
         };
         match check(self.store.snapshot()) {
             // A bad signature stays bad; everything else was looked up.
@@ -376,7 +377,7 @@ impl Security {
             }
             let claims = self.credentials.verify(&credentials, token);
             let accepted = authn::token(token, claims.as_deref(), &credentials.issuer, audiences, &current, self.clock.now())?;
-            if ledger::key_of_token(token, claims.as_deref().ok()).is_some_and(|key| ledger::is_revoked(&current.0, &key)) {
+            if ledger::key_of_token(&current.0, token, claims.as_deref().ok()).is_some_and(|key| ledger::is_revoked(&current.0, &key)) {
                 return Err(InvalidToken::Refused("the token was revoked with its creator's credentials".to_owned()));
             }
             Ok(accepted)

@@ -204,3 +204,10 @@ fn clone_has_nothing_that_belongs_to_the_original() {
     assert_eq!(get(&records, "core/services/web/a")["status"], json!({"loadBalancer": {}}));
     assert_eq!(get(&records, "resource.k8s.io/resourceclaims/web/gpu")["status"], json!({}));
 }
+
+#[test]
+fn clone_keeps_the_creators_of_objects_and_not_those_of_the_originals_tokens() {
+    let keys = ["registry/core/secrets/web/token", "tokens/a"].map(|path| Bytes::from(format!("{}/{path}", ledger::PREFIX)));
+    let records = clone(&holding(keys.iter().map(|key| (key.clone(), Bytes::from("{}")))));
+    assert_eq!(records.into_keys().collect::<Vec<_>>(), keys[..1]);
+}

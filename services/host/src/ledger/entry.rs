@@ -50,8 +50,11 @@ pub(super) struct Entry {
     pub expires: Option<Timestamp>,
     /// The node that a certificate or its request is for.
     pub node: Option<String>,
-    /// The service account of a revoked token Secret.
+    /// The service account of a token Secret. Release 0.4.0 set it only with a revocation.
     pub account_uid: Option<String>,
+    /// When its object was first found missing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub missed: Option<Timestamp>,
 }
 
 impl Entry {
@@ -62,7 +65,11 @@ impl Entry {
     /// Stores it, on condition that the key has not changed since `state`.
     pub fn put(&self, key: &Bytes, state: &Snapshot, txn: &mut Txn) {
         require_unchanged(key, state, txn);
-        *txn = std::mem::take(txn).put(key.clone(), serde_json::to_vec(self).expect("an entry has string keys"));
+        *txn = std::mem::take(txn).put(key.clone(), self.encode());
+    }
+
+    pub fn encode(&self) -> Vec<u8> {
+        serde_json::to_vec(self).expect("an entry has string keys")
     }
 
     /// Whether its object is deleted, or it has expired by `time`.
@@ -87,6 +94,13 @@ pub(super) fn decode(value: &[u8]) -> Value {
 /// Null if there is no such object.
 pub(super) fn object_at(state: &Snapshot, key: &str) -> Value {
     state.get(key.as_bytes()).map(|record| decode(&record.value)).unwrap_or_default()
+}
+
+/// The uid of the service account that a token Secret names, if that exists.
+pub(super) fn account_of(state: &Snapshot, secret: &Value) -> Option<String> {
+    let (namespace, name) = (&secret["metadata"]["namespace"], &secret["metadata"]["annotations"]["kubernetes.io/service-account.name"]);
+    let account = object_at(state, &format!("/registry/core/serviceaccounts/{}/{}", text(namespace), text(name)));
+    account["metadata"]["uid"].as_str().map(str::to_owned)
 }
 
 pub(super) fn text(value: &Value) -> &str {

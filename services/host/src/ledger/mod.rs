@@ -9,6 +9,9 @@
 //! Entries are records outside `/registry/`, so a cluster's admins cannot edit them, and a restore
 //! does not undo a revocation. The audit log would not do: it expires, and its policy can omit
 //! writes. What pods and controllers create has no creator, and gets no entry.
+//!
+//! An entry outlives its object, which a restore may bring back. A token Secret's entry stands for
+//! the token, which depends only on the Secret's name and its account's uid.
 
 mod entry;
 mod record;

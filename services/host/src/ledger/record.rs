@@ -17,7 +17,7 @@ use wheelhouse_mvcc::command::prefix_end;
 use wheelhouse_mvcc::{Op, Snapshot, Txn};
 use wheelhouse_pki::{CertificateInfo, CertificateRequest, certificates_from_pem};
 
-use super::entry::{Entry, Kind, TOKEN_SECRET_TYPE, admits_anonymous, decode, object_at, require_unchanged, subjects, text};
+use super::entry::{Entry, Kind, TOKEN_SECRET_TYPE, account_of, admits_anonymous, decode, object_at, require_unchanged, subjects, text};
 
 const CLIENT_SIGNER: &str = "kubernetes.io/kube-apiserver-client";
 const KUBELET_SIGNER: &str = "kubernetes.io/kube-apiserver-client-kubelet";
@@ -31,6 +31,12 @@ const PRUNED_NEIGHBOURS: usize = 8;
 
 /// Entries outlive their credentials, so that a clock that is ahead does not undo a revocation.
 const RETENTION_SECONDS: i64 = 7 * 86_400;
+
+/// How long a deleted binding's entry waits for a restore. By default the archive keeps 30 days.
+const BINDING_RETENTION_SECONDS: i64 = 31 * 86_400;
+
+/// The same for what gives access by itself. It is rarer, and outlasts an archive that keeps a year.
+const ACCESS_RETENTION_SECONDS: i64 = 400 * 86_400;
 
 const HOUR: i64 = 3600;
 
@@ -54,10 +60,13 @@ impl Recorder<'_> {
             ("core", "secrets") if old.is_null() || old["data"] != new["data"] => {
                 let id = |prefix: &str| name.strip_prefix("kube-system/").and_then(|name| name.strip_prefix(prefix));
                 let secret = match text(&new["type"]) {
-                    TOKEN_SECRET_TYPE if self.repeats_revoked_token(&entry_key, &new) => {
-                        return Ok(Some(format!("the token of Secret {name} was revoked, and stays invalid; give the Secret another name")));
+                    TOKEN_SECRET_TYPE => {
+                        let is_revoked = self.token_secret(author, &entry_key, entry(Kind::TokenSecret, name), &new, old.is_null());
+                        if is_revoked {
+                            return Ok(Some(format!("the token of Secret {name} was revoked, and stays invalid; give the Secret another name")));
+                        }
+                        None
                     }
-                    TOKEN_SECRET_TYPE => Some(entry(Kind::TokenSecret, name)),
                     credential::SECRET_TYPE => id(credential::SECRET_PREFIX).map(|id| entry(Kind::Kubeconfig, id)),
                     _ => id(bootstrap_token::NAME_PREFIX).map(|id| entry(Kind::NodeToken, id)),
                 };
@@ -69,10 +78,14 @@ impl Recorder<'_> {
                 let id = format!("{plural}/{name}");
                 let known: HashSet<&Value> = subjects(&old).iter().collect();
                 if old.is_null() || subjects(&new).iter().any(|subject| !known.contains(subject)) {
-                    self.attribute(&entry_key, entry(Kind::Binding, &id), old.is_null());
+                    self.attribute(&entry_key, entry(Kind::Binding, &id), old.is_null() && !author.is_restore);
                 }
                 if admits_anonymous(&new) && !admits_anonymous(&old) {
-                    self.attribute(&Bytes::from([&entry_key[..], &b"/anonymous"[..]].concat()), entry(Kind::Anonymous, &id), true);
+                    let key = Bytes::from([&entry_key[..], &b"/anonymous"[..]].concat());
+                    self.attribute(&key, entry(Kind::Anonymous, &id), !author.is_restore);
+                    if author.is_restore && ledger::is_revoked(self.state, &key) {
+                        return Ok(Some(format!("{id} gives anonymous users access that was revoked; repeat `wheelhouse member remove --revoke`")));
+                    }
                 }
             }
             ("certificates.k8s.io", _) if [CLIENT_SIGNER, KUBELET_SIGNER].contains(&text(&new["spec"]["signerName"])) => {
@@ -139,7 +152,7 @@ impl Recorder<'_> {
         Ok(if is_machine { Vec::new() } else { merged(vec![user.name.clone()], author.creators.clone()) })
     }
 
-    /// A new object replaces the entry of a deleted namesake. A change adds its author.
+    /// A new object replaces the entry of a deleted namesake. A change or a restore adds its author.
     fn attribute(&mut self, key: &Bytes, mut entry: Entry, is_new: bool) {
         let known = Entry::read(self.state, key);
         if entry.creators.is_empty() {
@@ -149,7 +162,7 @@ impl Recorder<'_> {
             return;
         }
         if let Some(known) = known.filter(|_| !is_new) {
-            entry = Entry { creators: merged(entry.creators, known.creators), ..known };
+            entry = Entry { creators: merged(entry.creators, known.creators), missed: None, ..known };
         }
         entry.put(key, self.state, self.txn);
     }
@@ -166,12 +179,35 @@ impl Recorder<'_> {
         Some(())
     }
 
-    /// A Secret of the same name for the same service account gets the very same token again.
-    fn repeats_revoked_token(&self, key: &[u8], secret: &Value) -> bool {
-        let Some(entry) = Entry::read(self.state, key).filter(|entry| entry.revoked) else { return false };
-        let (namespace, name) = (&secret["metadata"]["namespace"], &secret["metadata"]["annotations"]["kubernetes.io/service-account.name"]);
-        let account = object_at(self.state, &format!("/registry/core/serviceaccounts/{}/{}", text(namespace), text(name)));
-        account["metadata"]["uid"].as_str().is_none_or(|uid| entry.account_uid.as_deref() == Some(uid))
+    /// Returns whether the token is revoked. A Secret of the same name for the same service account
+    /// gets the very same token again, so it keeps the entry. Restoring a token is not creating it.
+    fn token_secret(&mut self, author: &Author, own_key: &Bytes, mut entry: Entry, secret: &Value, is_new: bool) -> bool {
+        entry.account_uid = account_of(self.state, secret);
+        let returns = author.is_restore && secret["data"]["token"].is_string();
+        if returns {
+            entry.creators.clear();
+        }
+        let key = ledger::key_of_token_secret(self.state, own_key.clone(), entry.account_uid.as_deref().unwrap_or_default());
+        if let Some(known) = Entry::read(self.state, &key) {
+            let is_same_token = match (&known.account_uid, &entry.account_uid) {
+                (Some(then), now) => now.as_ref().is_none_or(|now| now == then),
+                (None, _) => returns || !is_new || known.revoked,
+            };
+            if is_same_token && known.revoked {
+                return true;
+            }
+            if is_same_token {
+                let creators = merged(entry.creators, known.creators);
+                Entry { creators, account_uid: known.account_uid.or(entry.account_uid), missed: None, ..known }.put(&key, self.state, self.txn);
+                return false;
+            }
+            // A restore can bring the earlier account back, and its token with it.
+            if let Some(account) = &known.account_uid {
+                known.put(&ledger::key_of_displaced(own_key, account), self.state, self.txn);
+            }
+        }
+        self.attribute(own_key, entry, true);
+        false
     }
 
     /// Looks at both sides of `key`, because names often ascend. Does nothing unless the
@@ -184,12 +220,24 @@ impl Recorder<'_> {
         let before = self.state.range(ledger::PREFIX.as_bytes(), Some(&key[..])).rev().take(PRUNED_NEIGHBOURS);
         // This skips the entries below `key`, which the transaction may write too.
         let after = self.state.range(&prefix_end(key), Some(&prefix_end(ledger::PREFIX.as_bytes()))).take(PRUNED_NEIGHBOURS);
-        let horizon = Timestamp::from_secs(self.now.as_secs() - RETENTION_SECONDS);
-        let is_obsolete = |entry: Entry| entry.is_gone(self.state, horizon) && !(entry.revoked && entry.kind == Kind::TokenSecret);
-        for record in before.chain(after).filter(|record| serde_json::from_slice(&record.value).is_ok_and(is_obsolete)) {
+        for record in before.chain(after) {
+            let Ok(entry) = serde_json::from_slice::<Entry>(&record.value) else { continue };
             // Nested, so that two requests that prune the same entry do not conflict.
-            let deletion = Txn::default().if_mod_revision(record.key.clone(), record.mod_revision).delete(record.key.clone());
-            self.txn.success.push(Op::Txn(Box::new(deletion)));
+            let unchanged = Txn::default().if_mod_revision(record.key.clone(), record.mod_revision);
+            let is_gone = entry.is_gone(self.state, Timestamp::from_secs(self.now.as_secs() - RETENTION_SECONDS));
+            let retention = match entry.kind {
+                Kind::TokenSecret if entry.revoked => continue,
+                Kind::TokenSecret | Kind::Anonymous => ACCESS_RETENTION_SECONDS,
+                Kind::Binding => BINDING_RETENTION_SECONDS,
+                _ => 0,
+            };
+            let missed = is_gone.then(|| entry.missed.unwrap_or(self.now));
+            let change = match missed {
+                Some(since) if self.now.as_secs() - since.as_secs() >= retention => unchanged.delete(record.key.clone()),
+                _ if missed != entry.missed => unchanged.put(record.key.clone(), Entry { missed, ..entry }.encode()),
+                _ => continue,
+            };
+            self.txn.success.push(Op::Txn(Box::new(change)));
         }
     }
 }

@@ -11,7 +11,7 @@ use wheelhouse_base::Timestamp;
 use wheelhouse_meta::time::rfc3339;
 use wheelhouse_mvcc::{Snapshot, Txn};
 
-use super::entry::{Entry, Kind, TOKEN_SECRET_TYPE, admits_anonymous, below, decode, object_at, subjects, text};
+use super::entry::{Entry, Kind, TOKEN_SECRET_TYPE, account_of, admits_anonymous, below, decode, object_at, subjects, text};
 
 const SECRETS: &str = "/registry/core/secrets/";
 
@@ -45,12 +45,20 @@ impl Query {
         for record in below(state, ledger::PREFIX) {
             let Ok(entry) = serde_json::from_slice::<Entry>(&record.value) else { continue };
             let is_theirs = self.creators.as_ref().is_none_or(|names| entry.creators.iter().any(|name| names.contains(name)));
-            if !is_theirs || entry.is_gone(state, now) {
+            if !is_theirs {
                 continue;
             }
             let object = entry.object.as_ref().map(|key| object_at(state, key)).unwrap_or_default();
+            if entry.is_gone(state, now) || !still_applies(&entry, &object, state) {
+                // There is nothing to delete or to show, but a restore could bring it back.
+                let may_return = matches!(entry.kind, Kind::TokenSecret | Kind::Anonymous);
+                if may_return && self.revoke && !entry.revoked && txn.success.len() < MAX_REVOKED {
+                    Entry { revoked: true, ..entry }.put(&record.key, state, txn);
+                }
+                continue;
+            }
             let ends_with_mark = matches!(entry.kind, Kind::Token | Kind::Certificate | Kind::Request);
-            if (entry.revoked && ends_with_mark) || !still_applies(&entry, &object) {
+            if entry.revoked && ends_with_mark {
                 continue;
             }
             if let Some(reason) = reason_to_keep(&entry, &object, state).filter(|_| !entry.revoked) {
@@ -60,7 +68,7 @@ impl Query {
             } else if txn.success.len() < MAX_REVOKED {
                 found.revoked.extend(ends_with_mark.then(|| shown(&entry, "")));
                 let account_uid = object["metadata"]["annotations"]["kubernetes.io/service-account.uid"].as_str().map(str::to_owned);
-                Entry { revoked: true, account_uid, ..entry }.put(&record.key, state, txn);
+                Entry { revoked: true, account_uid: account_uid.or(entry.account_uid), ..entry }.put(&record.key, state, txn);
             }
         }
         if txn.success.is_empty() {
@@ -71,11 +79,14 @@ impl Query {
 }
 
 /// An entry stays when its object changes, or is replaced by one that grants nothing.
-fn still_applies(entry: &Entry, object: &Value) -> bool {
+fn still_applies(entry: &Entry, object: &Value, state: &Snapshot) -> bool {
     match entry.kind {
         Kind::Request => object["status"]["certificate"].is_null(),
         Kind::Anonymous => admits_anonymous(object),
-        Kind::TokenSecret => object["type"] == TOKEN_SECRET_TYPE,
+        Kind::TokenSecret => {
+            let accounts = entry.account_uid.clone().zip(account_of(state, object));
+            object["type"] == TOKEN_SECRET_TYPE && accounts.is_none_or(|(then, now)| then == now)
+        }
         Kind::Binding => !subjects(object).is_empty(),
         Kind::Kubeconfig | Kind::NodeToken | Kind::Token | Kind::Certificate => true,
     }

@@ -121,3 +121,107 @@ async fn anonymous_access_belongs_only_to_the_user_who_granted_it() {
     assert_eq!((&found["items"], &found["kept"][0]["id"]), (&json!([]), &json!("clusterrolebindings/open")));
     assert_eq!(book.revoke("acme:bob").await["items"][0]["kind"], "anonymous access");
 }
+
+impl StoredLedger {
+    async fn set_account(&self, uid: &str) {
+        self.commit(Txn::default().put(ACCOUNT, stored::encode(&json!({"metadata": {"name": "robot", "uid": uid}})))).await;
+    }
+
+    /// Deletes the object, and writes a neighbouring entry, which prunes.
+    async fn delete(&self, key: &str) {
+        self.commit(Txn::default().delete(key.to_owned())).await;
+        self.write("acme:cy", "/registry/rbac.authorization.k8s.io/clusterrolebindings/other", &json!({"metadata": {"name": "other"}})).await;
+        self.commit(Txn::default().delete("/registry/rbac.authorization.k8s.io/clusterrolebindings/other")).await;
+    }
+
+    /// As bob's restore of objects does. Returns the warning.
+    async fn restore(&self, key: &str, object: &Value) -> Option<String> {
+        let mut bob = author("acme:bob", None);
+        bob.is_restore = true;
+        let (txn, warning) = self.plan(&bob, key, object);
+        assert!(self.commit(txn).await);
+        warning
+    }
+
+    /// Whether authentication refuses the token that the Secret holds for this account.
+    fn refuses(&self, account_uid: &str) -> bool {
+        let state = self.store.snapshot();
+        ledger::is_revoked(&state, &ledger::key_of_token_secret(&state, ledger::key_of_object(SECRET.as_bytes()), account_uid))
+    }
+}
+
+fn filled_secret() -> Value {
+    let mut secret = token_secret();
+    secret["data"] = json!({"token": "YQ=="});
+    secret
+}
+
+/// Ann has created a token Secret for the account `1`, and it is deleted.
+async fn with_deleted_token() -> (StoredLedger, Arc<ManualClock>) {
+    let (book, clock) = empty();
+    book.set_account("1").await;
+    book.write("acme:ann", SECRET, &token_secret()).await;
+    book.delete(SECRET).await;
+    (book, clock)
+}
+
+#[tokio::test]
+async fn a_restored_token_belongs_to_its_creator_and_not_to_who_restored_it() {
+    let (book, clock) = with_deleted_token().await;
+    clock.advance(Duration::from_secs(30 * 86_400));
+    book.delete(SECRET).await;
+    assert_eq!(book.restore(SECRET, &filled_secret()).await, None);
+    assert_eq!(book.revoke("acme:bob").await["items"], json!([]));
+    assert!(!book.refuses("1"));
+    assert_eq!(book.revoke("acme:ann").await["items"][0]["id"], "web/robot");
+    assert!(book.refuses("1"));
+}
+
+#[tokio::test]
+async fn a_token_whose_secret_was_deleted_during_the_revocation_returns_revoked() {
+    let (book, _) = with_deleted_token().await;
+    assert_eq!(book.revoke("acme:ann").await["items"], json!([]));
+    assert!(book.restore(SECRET, &filled_secret()).await.unwrap().contains("stays invalid"));
+    assert!(book.refuses("1"));
+}
+
+#[tokio::test]
+async fn a_namesake_with_the_same_token_belongs_to_both_creators() {
+    for creator in ["acme:ann", "acme:bob"] {
+        let (book, _) = with_deleted_token().await;
+        book.write("acme:bob", SECRET, &token_secret()).await;
+        book.revoke(creator).await;
+        assert!(book.refuses("1"), "{creator}");
+    }
+}
+
+#[tokio::test]
+async fn a_namesake_for_another_account_does_not_hide_the_earlier_token() {
+    let (book, _) = with_deleted_token().await;
+    book.set_account("2").await;
+    book.write("acme:bob", SECRET, &token_secret()).await;
+    assert_eq!(book.revoke("acme:ann").await["items"], json!([]), "bob's Secret must not be deleted");
+    assert_eq!(["1", "2"].map(|account| book.refuses(account)), [true, false]);
+}
+
+#[tokio::test]
+async fn a_restored_token_without_a_recorded_creator_is_still_listed_as_such() {
+    let (book, clock) = with_deleted_token().await;
+    clock.advance(Duration::from_secs(400 * 86_400));
+    book.delete(SECRET).await;
+    book.restore(SECRET, &filled_secret()).await;
+    assert_eq!(book.revoke("acme:ann").await["unattributed"][0]["id"], "web/robot");
+}
+
+#[tokio::test]
+async fn restored_anonymous_access_keeps_its_creator() {
+    let ((book, _), key) = (empty(), "/registry/rbac.authorization.k8s.io/clusterrolebindings/open");
+    let binding = json!({"metadata": {"name": "open"}, "roleRef": {"name": "view"}, "subjects": [{"name": "system:anonymous"}]});
+    book.write("acme:ann", key, &binding).await;
+    book.delete(key).await;
+    assert_eq!(book.restore(key, &binding).await, None);
+    let found = book.revoke("acme:ann").await;
+    assert_eq!([&found["items"][0]["kind"], &found["kept"][0]["kind"]], ["anonymous access", "binding"]);
+    book.delete(key).await;
+    assert!(book.restore(key, &binding).await.unwrap().contains("access that was revoked"));
+}

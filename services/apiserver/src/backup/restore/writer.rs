@@ -150,6 +150,8 @@ impl<'a> Write<'a> {
             _ => (format!("{collection}/{}", object.name()), Target::Object),
         };
         let headers = [(CONTENT_TYPE, media::JSON), (USER_AGENT, "wheelhouse-restore")];
+        let trail = request.trail.child();
+        trail.seen().is_restore = true;
         Self {
             request,
             info: RequestInfo::parse(method, &path, &Query::default()),
@@ -160,7 +162,7 @@ impl<'a> Write<'a> {
             body: if method == Method::DELETE { Bytes::new() } else { object.to_string().into() },
             received: request.server.clock.now(),
             warnings: Mutex::default(),
-            trail: request.trail.child(),
+            trail,
         }
     }
 
