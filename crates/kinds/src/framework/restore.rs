@@ -39,6 +39,10 @@ pub struct Restore {
     pub replacement: Option<Propagation>,
     /// A condition of a new object that the restore waits for, and the note if it does not come.
     pub awaits: Option<(&'static str, &'static str)>,
+    /// Whether the object runs pods that mount the claim of this name.
+    pub mounts: fn(object: &Value, claim: &str) -> bool,
+    /// For a kind that stands for data: why a past object does not have its data now.
+    pub missing_data: Option<fn(past: &Value, now: &dyn Present) -> Option<MissingData>>,
     pub adapt: Adapt,
     /// Takes fields from the object that was deleted to make room.
     pub inherit: fn(object: &mut Value, replaced: &Value),
@@ -70,6 +74,8 @@ impl Restore {
         placeholder: None,
         replacement: Some(Propagation::Orphan),
         awaits: None,
+        mounts: |_, _| false,
+        missing_data: None,
         adapt: |_, _, _| Ok(None),
         inherit: |_, _| {},
         reconnect: |_, _| Reconnection::default(),
@@ -85,7 +91,29 @@ impl Restore {
     pub(crate) const CASCADING: Self = Self { replacement: Some(Propagation::Background), ..Self::DEFAULT };
 
     /// A workload that is replaced together with its pods.
-    pub(crate) const WORKLOAD: Self = Self { needs_controller: true, ..Self::CASCADING };
+    pub(crate) const WORKLOAD: Self = Self { needs_controller: true, mounts: template_mounts, ..Self::CASCADING };
+}
+
+/// The result of [`Restore::missing_data`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum MissingData {
+    /// The data cannot return.
+    Gone,
+    /// The data may exist, but the object is missing or stands for other data.
+    Detached,
+    /// The object waits for its old data, which may not exist.
+    Unknown,
+}
+
+/// Whether the spec of a pod has a volume for the claim.
+pub(crate) fn pod_mounts(pod: &Value, claim: &str) -> bool {
+    pod["spec"]["volumes"].as_array().into_iter().flatten().any(|volume| volume["persistentVolumeClaim"]["claimName"] == claim)
+}
+
+/// [`Restore::mounts`] of a kind with a pod template.
+pub(crate) fn template_mounts(workload: &Value, claim: &str) -> bool {
+    workload["spec"]["replicas"] != 0 && pod_mounts(&workload["spec"]["template"], claim)
 }
 
 /// The result of [`Restore::reconnect`].

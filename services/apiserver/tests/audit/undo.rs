@@ -240,12 +240,36 @@ async fn undo_of_a_claim_that_was_created_again_names_the_way_to_its_data() {
     for is_preview in [true, false] {
         undo["dryRun"] = is_preview.into();
         let report = jane.undo(&undo).await.concat();
+        assert!(report.starts_with("Failed data "), "{report}");
         assert!(report.contains("whose data still exists; stop its pods, delete the claim and repeat") && !report.contains("--replace"), "{report}");
     }
     assert_eq!(jane.get(&path, 200).await, new);
     delete().await;
     jane.undo(&undo).await;
     assert_eq!(jane.get(&path, 200).await["spec"]["volumeName"], "old");
+}
+
+#[tokio::test]
+async fn undo_fails_without_the_data_even_if_another_request_deleted_the_claim() {
+    const CLAIMS: &str = "/api/v1/namespaces/default/persistentvolumeclaims";
+    const DEPLOYMENTS: &str = "/apis/apps/v1/namespaces/default/deployments";
+    let cluster = Cluster::start().await;
+    let (jane, claim) = (cluster.admin("jane"), format!("{CLAIMS}/data"));
+    let spec = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}, "volumeName": "erased"});
+    jane.call("POST", CLAIMS, json!({"metadata": {"name": "data"}, "spec": spec}), 201).await;
+    jane.call("PATCH", &claim, json!({"metadata": {"finalizers": null}}), 200).await;
+    let pod = json!({"containers": [{"name": "db", "image": "db"}], "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]});
+    let spec = json!({"selector": {"matchLabels": {"app": "db"}}, "template": {"metadata": {"labels": {"app": "db"}}, "spec": pod}});
+    jane.call("POST", DEPLOYMENTS, json!({"metadata": {"name": "db"}, "spec": spec}), 201).await;
+    jane.delete(&format!("{DEPLOYMENTS}/db")).await;
+    let of_workload = cluster.printed_undo();
+    jane.delete(&claim).await;
+    let of_claim = cluster.printed_undo();
+    for (undo, start) in [(&of_workload, "Failed db held back"), (&of_claim, "Failed data its volume"), (&of_claim, "Failed data it was created")] {
+        let report = jane.undo(undo).await.concat();
+        assert!(report.starts_with(start) && report.contains("is gone"), "{report}");
+    }
+    jane.get(&format!("{DEPLOYMENTS}/db"), 404).await;
 }
 
 #[tokio::test]

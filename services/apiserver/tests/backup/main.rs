@@ -9,6 +9,7 @@ mod held;
 mod minors;
 mod reading;
 mod restore;
+mod restore_data;
 mod restore_kinds;
 mod token_secrets;
 

@@ -139,6 +139,15 @@ fn deleted_volume_returns_while_its_node_has_the_files() {
 }
 
 #[test]
+fn claim_keeps_its_volume_while_the_node_is_missing() {
+    let mut disk = volume("data", "old", "Delete");
+    disk["metadata"] = json!({"annotations": {"storage.wheelhouse.dev/node": "a"}});
+    let InPlace { records, warnings } = restore(&[(CLAIM, claim("old", "pvc-old")), ("core/persistentvolumes/pvc-old", disk)], &[]);
+    assert_eq!(get(&records, CLAIM)["spec"]["volumeName"], "pvc-old");
+    assert!(warnings.concat().contains("its data is unknown: it was on node a"), "{warnings:?}");
+}
+
+#[test]
 fn claim_takes_its_volume_back_from_a_later_claim_of_its_name() {
     let present = [(CLAIM, claim("new", "disk")), ("core/persistentvolumes/disk", volume("data", "new", "Delete"))];
     let InPlace { records, warnings } = restore(&[(CLAIM, claim("old", "disk"))], &present);
@@ -154,6 +163,7 @@ fn claim_returns_unbound_if_its_volume_is_gone_or_taken() {
         let InPlace { records, warnings } = restore(&[(CLAIM, claim("old", "disk"))], present);
         let claim = get(&records, CLAIM);
         assert_eq!([&claim["spec"], &claim["status"], &claim["metadata"]["annotations"]], [&json!({}), &json!({"phase": "Pending"}), &Value::Null]);
+        assert_ne!(claim["metadata"]["uid"], "old");
         assert!(warnings.len() == 1 && warnings[0].contains(cause), "{warnings:?}");
     }
 }

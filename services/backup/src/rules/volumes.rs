@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use bytes::Bytes;
 use serde_json::{Value, json};
+use wheelhouse_base::Revision;
 use wheelhouse_kinds::core::persistentvolume::trash;
 use wheelhouse_kinds::core::persistentvolumeclaim::backup::{Fate, fate, unbind, volume_name};
 use wheelhouse_meta::object::Object;
@@ -50,7 +51,7 @@ pub fn reconcile(records: &mut Records, past: &Snapshot) -> Vec<String> {
     let bound: HashMap<Bytes, &str> = bound.filter_map(|(_, volume)| Some((VOLUMES.claim_key(volume)?, volume.name()))).collect();
     let mut warnings = Vec::new();
     for (key, claim) in objects(records, VOLUMES.claims) {
-        let warning = reconnect(records, &key, &claim, bound.get(&key).copied());
+        let warning = reconnect(records, &key, &claim, bound.get(&key).copied(), past.revision());
         warnings.extend(warning.map(|warning| format!("claim {}/{}: {warning}", claim.namespace(), claim.name())));
     }
     for storage in [VOLUMES, SNAPSHOTS] {
@@ -59,23 +60,26 @@ pub fn reconcile(records: &mut Records, past: &Snapshot) -> Vec<String> {
     warnings
 }
 
-/// Whether a past volume is gone, its claim returns, and its node still has the files.
+/// Whether a past volume is gone, its claim returns, and its node has the files or cannot say.
 fn returns_from_trash(records: &Records, volume: &Value) -> bool {
     let get = |key: &[u8]| records.get(key).map(Record::object);
     let Some(node) = volume.annotation(trash::NODE_ANNOTATION) else { return false };
     let Some(claim) = VOLUMES.claim_key(volume).and_then(|key| get(&key)) else { return false };
     volume_name(&claim) == Some(volume.name())
         && fate(&claim, get(&volume_key(volume.name())).as_ref()) == Fate::VolumeGone
-        && get(format!("/registry/core/nodes/{node}").as_bytes()).is_some_and(|node| trash::holds(&node, volume.name()))
+        && get(format!("/registry/core/nodes/{node}").as_bytes()).is_none_or(|node| trash::holds(&node, volume.name()))
 }
 
 /// `successor` is the volume that is bound to a claim of this name now.
-fn reconnect(records: &mut Records, key: &Bytes, claim: &Value, successor: Option<&str>) -> Option<String> {
+fn reconnect(records: &mut Records, key: &Bytes, claim: &Value, successor: Option<&str>, moment: Revision) -> Option<String> {
     // Skip claims that name a volume but were not bound yet; the binder handles them.
     let name = volume_name(claim).filter(|_| claim.annotation("pv.kubernetes.io/bind-completed").is_some())?;
     let volume = records.get(&volume_key(name)).map(Record::object);
     let fate = fate(claim, volume.as_ref());
-    let warning = fate.warning(name, volume.as_ref());
+    let node = volume.as_ref().and_then(|volume| volume.annotation(trash::NODE_ANNOTATION)).filter(|_| !fate.is_unbound());
+    let missing_node = node.filter(|node| !records.contains_key(format!("/registry/core/nodes/{node}").as_bytes()));
+    let unknown = missing_node.map(|node| format!("its data is unknown: it was on node {node}, and its pods wait until that joins again"));
+    let warning = unknown.or_else(|| fate.warning(name, volume.as_ref()));
     match (fate, successor) {
         (Fate::Binds, _) => warning,
         (Fate::Rebinds, _) => {
@@ -89,7 +93,13 @@ fn reconnect(records: &mut Records, key: &Bytes, claim: &Value, successor: Optio
             Some(format!("its volume {name:?} is not available, so it keeps its present volume {successor:?}"))
         }
         (Fate::VolumeGone | Fate::VolumeTaken(_), None) => {
-            records.get_mut(key)?.edit(unbind);
+            // Provisioners name a volume after this uid, and an empty one must not pass for the old one.
+            let digest = wheelhouse_pki::sha256_hex(format!("{}@{moment}", claim.uid()).as_bytes());
+            let uid = uuid::Uuid::try_parse(&digest[..32]).expect("32 hexadecimal digits are a UUID");
+            records.get_mut(key)?.edit(|claim| {
+                unbind(claim);
+                claim["metadata"]["uid"] = uid.to_string().into();
+            });
             warning
         }
     }

@@ -7,12 +7,12 @@ use crate::core::persistentvolume::PersistentVolumeKind;
 use crate::core::persistentvolumeclaim::PersistentVolumeClaimKind;
 use crate::core::persistentvolumeclaim::backup::volume_name;
 use crate::core::pod::PodKind;
-use crate::framework::restore::{Casualty, Present, Restore};
+use crate::framework::restore::{Casualty, Present, Restore, template_mounts};
 use crate::kind::{KindInfo, TypedKind};
 
 /// A replacement orphans its dependents, because they may include claims.
 pub(super) const RULES: Restore =
-    Restore { needs_controller: true, collects: Some(super::collected::CLAIMS), casualties: scaled_away, ..Restore::DEFAULT };
+    Restore { needs_controller: true, collects: Some(super::collected::CLAIMS), casualties: scaled_away, mounts, ..Restore::DEFAULT };
 
 const CLAIMS: &KindInfo = &PersistentVolumeClaimKind::INFO;
 const VOLUMES: &KindInfo = &PersistentVolumeKind::INFO;
@@ -32,6 +32,12 @@ fn scaled_away(set: &Value, live: Option<&Value>, now: &dyn Present) -> Vec<Casu
         casualties.extend(removed.filter_map(|name| now.get(CLAIMS, set.namespace(), name)).map(|claim| retain(&claim, now)));
     }
     casualties
+}
+
+fn mounts(set: &Value, claim: &str) -> bool {
+    let templates = set["spec"]["volumeClaimTemplates"].as_array().into_iter().flatten();
+    let mut ordinals = templates.filter_map(|template| claim.strip_prefix(&format!("{}-{}-", template.name(), set.name()))?.parse().ok());
+    ordinals.any(|ordinal| wants(set, ordinal)) || template_mounts(set, claim)
 }
 
 fn wants(set: &Value, ordinal: i64) -> bool {

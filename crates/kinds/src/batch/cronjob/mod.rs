@@ -12,7 +12,7 @@ use k8s_openapi::api::batch::v1::{CronJob, CronJobStatus};
 use crate::core::pod::defaults::or_text;
 use crate::framework::backup::remove;
 use crate::framework::cluster_state::ApiResult;
-use crate::framework::restore::{Present, Restore};
+use crate::framework::restore::{Present, Restore, template_mounts};
 use crate::prelude::*;
 use crate::warnings;
 
@@ -67,7 +67,11 @@ impl TypedKind for CronJobKind {
     }
 }
 
-const RESTORE: Restore = Restore { needs_controller: true, keeps_status: true, adapt: restart_schedule, ..Restore::DEFAULT };
+const RESTORE: Restore = Restore { needs_controller: true, keeps_status: true, adapt: restart_schedule, mounts, ..Restore::DEFAULT };
+
+fn mounts(cron_job: &serde_json::Value, claim: &str) -> bool {
+    template_mounts(&cron_job["spec"]["jobTemplate"], claim)
+}
 
 /// Counts from the new creation time, so that no run since the restored moment counts as missed.
 fn restart_schedule(cron_job: &mut Value, live: Option<&Value>, _: &dyn Present) -> ApiResult<Option<String>> {

@@ -4,13 +4,13 @@ use serde_json::Value;
 
 use crate::framework::backup::{Backup, Rank, generated_if_controlled, remove};
 use crate::framework::import::Import;
-use crate::framework::restore::{Restore, has_condition, keep};
+use crate::framework::restore::{Restore, has_condition, keep, template_mounts};
 
 pub const RULES: Backup =
     Backup::intent(Rank::Workload).except(generated_if_controlled).portable_by(remove_generated_selector).restored_as(&RESTORE).imported_as(&IMPORT);
 
 /// The status says that the Job has run.
-const RESTORE: Restore = Restore { keeps_status: true, inherit: keep_finished, ..Restore::WORKLOAD };
+const RESTORE: Restore = Restore { keeps_status: true, inherit: keep_finished, mounts, ..Restore::WORKLOAD };
 
 const IMPORT: Import = Import { as_created: accept_selector, ..Import::DEFAULT };
 
@@ -25,9 +25,16 @@ fn remove_generated_selector(job: &mut Value) {
     }
 }
 
+fn mounts(job: &Value, claim: &str) -> bool {
+    template_mounts(job, claim) && !is_finished(job)
+}
+
+fn is_finished(job: &Value) -> bool {
+    has_condition(job, "Complete") || has_condition(job, "Failed")
+}
+
 /// Gives a Job the status of the one that it replaces, if only that one has finished.
 fn keep_finished(job: &mut Value, replaced: &Value) {
-    let is_finished = |job: &Value| has_condition(job, "Complete") || has_condition(job, "Failed");
     if is_finished(replaced) && !is_finished(job) {
         keep(job, replaced, "status");
     }

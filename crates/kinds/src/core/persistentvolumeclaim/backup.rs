@@ -52,7 +52,7 @@ impl Fate {
     pub fn warning(&self, name: &str, volume: Option<&Value>) -> Option<String> {
         let is_reclaimed = |volume: &Value| volume["status"]["phase"] == "Released" && volume["spec"]["persistentVolumeReclaimPolicy"] == "Delete";
         let consequence = match self {
-            Self::VolumeGone => "no longer exists, so the claim returns unbound and the data on that volume is lost".to_owned(),
+            Self::VolumeGone => "no longer exists, so the claim returns unbound and the data on that volume is gone".to_owned(),
             Self::VolumeTaken(holder) => format!("now belongs to the claim {holder}, so this claim returns unbound and without its data"),
             _ if volume.is_some_and(is_reclaimed) => "was released with the reclaim policy Delete, so its data may already be lost".to_owned(),
             Self::Binds | Self::Rebinds => return None,

@@ -5,6 +5,7 @@
 pub mod backup;
 mod changes;
 mod columns;
+mod data;
 mod data_source;
 pub mod reconcile;
 mod restore;

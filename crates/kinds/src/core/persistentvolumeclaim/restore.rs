@@ -3,44 +3,38 @@
 use serde_json::Value;
 use wheelhouse_meta::object::Object;
 
+use super::PersistentVolumeClaimKind;
 use super::backup::{BINDING, Fate, fate, forget_binding, unbind, volume_name};
-use crate::core::node::NodeKind;
-use crate::core::persistentvolume::{PersistentVolumeKind, node_disk, trash};
+use super::data::{Data, SELECTED_NODE, VOLUMES, is_unreachable, locate};
+use crate::core::persistentvolume::{node_disk, trash};
 use crate::framework::backup::remove;
 use crate::framework::cluster_state::ApiResult;
-use crate::framework::restore::{Present, Reconnection, Restore, keep, keep_annotations};
+use crate::framework::restore::{MissingData, Present, Reconnection, Restore, keep, keep_annotations};
 use crate::kind::{KindInfo, TypedKind};
 
-pub(super) const RULES: Restore = Restore { adapt: keep_binding, reconnect, ..Restore::IRREPLACEABLE };
+pub(super) const RULES: Restore = Restore { adapt: keep_binding, reconnect, missing_data: Some(missing_data), ..Restore::IRREPLACEABLE };
 
-const NODES: &KindInfo = &NodeKind::INFO;
-const VOLUMES: &KindInfo = &PersistentVolumeKind::INFO;
-const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
+const CLAIMS: &KindInfo = &PersistentVolumeClaimKind::INFO;
 const NO_VOLUME: &str = "it had no volume, and so no data";
 
-/// Lets a new claim find its volume, or else unbinds it.
+/// Lets a new claim find its volume or wait for it, or else unbinds it.
 fn reconnect(claim: &mut Value, now: &dyn Present) -> Reconnection {
     let noted = |note: Option<String>| Reconnection { note, update: None };
     let Some(name) = volume_name(claim).map(str::to_owned) else { return noted(now.is_dry_run().then(|| NO_VOLUME.to_owned())) };
-    let is_assumed = now.is_assumed(VOLUMES, "", &name);
+    let data = locate(claim, &name, now);
     let volume = now.get(VOLUMES, "", &name);
     let fate = fate(claim, volume.as_ref());
-    if matches!(fate, Fate::VolumeGone | Fate::Binds)
-        && let Some(node) = keeper(claim, &name, now)
-    {
+    if data == Data::Gone {
+        unbind(claim);
+        // Provisioners name a volume after this uid, and an empty one must not pass for the old one.
+        remove(claim, "/metadata", &["uid"]);
+        return noted(fate.warning(&name, volume.as_ref()));
+    }
+    let note = describe(claim, &name, &data, now);
+    if let Data::InTrash(node) | Data::OnMissingNode(node) = data {
         // The claim waits for its volume, which the provisioner creates only for the uid in its name.
         forget_binding(claim);
-        claim["metadata"]["annotations"][SELECTED_NODE] = node.as_str().into();
-        let returns = is_assumed || fate == Fate::Binds || name == node_disk::volume_name(claim.uid());
-        let when = if returns { "with the claim".to_owned() } else { format!("once you restore persistentvolumes/{name} too") };
-        return noted(Some(format!("its data still exists on node {node}, and returns {when}")));
-    }
-    if is_assumed {
-        return noted(Some(format!("its volume {name:?} returns as an object; the data exists only if its storage was kept")));
-    }
-    let note = fate.warning(&name, volume.as_ref()).or_else(|| describe(volume.as_ref()?, now));
-    if fate.is_unbound() {
-        unbind(claim);
+        claim["metadata"]["annotations"][SELECTED_NODE] = node.into();
     }
     let update = volume.filter(|_| fate == Fate::Rebinds).map(|mut volume| {
         // Without a uid, the volume is reserved for the name.
@@ -48,6 +42,19 @@ fn reconnect(claim: &mut Value, now: &dyn Present) -> Reconnection {
         (VOLUMES, volume)
     });
     Reconnection { note, update }
+}
+
+fn missing_data(past: &Value, now: &dyn Present) -> Option<MissingData> {
+    let old = volume_name(past)?;
+    let live = now.get(CLAIMS, past.namespace(), past.name()).filter(|live| !live.is_being_deleted());
+    let is_attached = live.is_some_and(|live| volume_name(&live) == Some(old)) || now.is_assumed(CLAIMS, past.namespace(), past.name());
+    match locate(past, old, now) {
+        Data::Gone => Some(MissingData::Gone),
+        _ if !is_attached => Some(MissingData::Detached),
+        Data::OnMissingNode(_) | Data::Reclaimed => Some(MissingData::Unknown),
+        Data::InTrash(_) if !returns_by_itself(past, old, now) => Some(MissingData::Unknown),
+        Data::InTrash(_) | Data::OnVolume | Data::Assumed => None,
+    }
 }
 
 /// A claim that exists stays with its volume, and cannot shrink.
@@ -66,35 +73,42 @@ fn keep_binding(claim: &mut Value, live: Option<&Value>, now: &dyn Present) -> A
 /// Says where the old data of an existing claim is.
 fn describe_binding(past: &Value, live: &Value, now: &dyn Present) -> Option<String> {
     let Some(old) = volume_name(past) else { return now.is_dry_run().then(|| NO_VOLUME.to_owned()) };
-    let volume = now.get(VOLUMES, "", old);
-    let exists = !fate(past, volume.as_ref()).is_unbound() || now.is_assumed(VOLUMES, "", old) || keeper(past, old, now).is_some();
-    // A claim that has just returned may still wait for the provisioner.
-    let waits = volume_name(live) == Some(old) && live["status"]["phase"] == "Pending";
-    if !exists && !waits {
-        Some(format!("its old volume {old:?} no longer exists or has another claim, so that data does not return"))
-    } else if volume_name(live) == Some(old) {
-        describe(&volume?, now)
-    } else {
-        Some(format!("it is not bound to its old volume {old:?}, whose data still exists; stop its pods, delete the claim and repeat the restore"))
+    let data = locate(past, old, now);
+    if data == Data::Gone {
+        let advice = if volume_name(live) == Some(old) { "; delete the claim to start with an empty one" } else { "" };
+        return Some(format!("its old volume {old:?} no longer exists or has another claim, so that data is gone{advice}"));
+    }
+    if volume_name(live) == Some(old) {
+        return describe(past, old, &data, now);
+    }
+    let state = if matches!(data, Data::OnVolume | Data::InTrash(_)) { "still exists" } else { "is unknown" };
+    Some(format!("it is not bound to its old volume {old:?}, whose data {state}; stop its pods, delete the claim and repeat the restore"))
+}
+
+/// The note for a claim that names its old volume. Only a preview says that all is well.
+fn describe(claim: &Value, name: &str, data: &Data, now: &dyn Present) -> Option<String> {
+    let unreachable = |node: &str| is_unreachable(node, now).then(|| format!("its data is unknown until node {node} reports again"));
+    match data {
+        Data::OnVolume => {
+            let stale = now.get(VOLUMES, "", name).and_then(|volume| unreachable(volume.annotation(trash::NODE_ANNOTATION)?));
+            stale.or_else(|| now.is_dry_run().then(|| format!("its data still exists on the volume {name:?}")))
+        }
+        Data::InTrash(node) if returns_by_itself(claim, name, now) => {
+            unreachable(node).or_else(|| Some(format!("its data still exists on node {node}, and returns with the claim")))
+        }
+        Data::InTrash(node) => Some(format!("its data still exists on node {node}, and returns once you restore persistentvolumes/{name} too")),
+        Data::OnMissingNode(node) => {
+            Some(format!("its data is unknown: it was on node {node}, and the claim waits until that joins again; delete the claim to start empty"))
+        }
+        Data::Reclaimed => Some(format!("its data is unknown: its volume {name:?} was released with the reclaim policy Delete")),
+        Data::Assumed => Some(format!("its data is unknown: its volume {name:?} returns as an object, and has data only if its storage was kept")),
+        Data::Gone => None,
     }
 }
 
-/// The note for a volume that exists. Only a preview says that all is well.
-fn describe(volume: &Value, now: &dyn Present) -> Option<String> {
-    match volume.annotation(trash::NODE_ANNOTATION).filter(|node| now.uid_of(NODES, "", node).is_none()) {
-        Some(node) => Some(format!("its data was on node {node}, and is lost unless that node joins again")),
-        None => now.is_dry_run().then(|| format!("its data still exists on the volume {:?}", volume.name())),
-    }
-}
-
-/// The node that has the volume in its trash. A claim that was bound by hand does not name a node.
-fn keeper(claim: &Value, volume: &str, now: &dyn Present) -> Option<String> {
-    let candidates = match claim.annotation(SELECTED_NODE) {
-        _ if !node_disk::is_volume_name(volume) => return None,
-        Some(node) => vec![node.to_owned()],
-        // Another provisioner's claim, which need not cost a search.
-        None if volume == node_disk::volume_name(claim.uid()) => return None,
-        None => now.names(NODES, "", ""),
-    };
-    candidates.into_iter().find(|name| now.get(NODES, "", name).is_some_and(|node| trash::holds(&node, volume)))
+/// Whether a volume in a node's trash has a PersistentVolume, or gets one from the provisioner.
+fn returns_by_itself(claim: &Value, name: &str, now: &dyn Present) -> bool {
+    name == node_disk::volume_name(claim.uid())
+        || now.is_assumed(VOLUMES, "", name)
+        || fate(claim, now.get(VOLUMES, "", name).as_ref()) == Fate::Binds
 }

@@ -8,7 +8,7 @@ use crate::core::serviceaccount::ServiceAccountKind;
 use crate::framework::backup::{Backup, Meaning, Rank, observed_if_controlled, remove};
 use crate::framework::cluster_state::ApiResult;
 use crate::framework::import::Import;
-use crate::framework::restore::{Present, Restore, keep};
+use crate::framework::restore::{Present, Restore, keep, pod_mounts};
 use crate::kind::TypedKind;
 use crate::node::runtimeclass::RuntimeClassKind;
 use crate::scheduling::priorityclass::PriorityClassKind;
@@ -27,6 +27,7 @@ const RESTORE: Restore = Restore {
         (&RuntimeClassKind::INFO, "runtimeClassName"),
     ],
     adapt: place,
+    mounts: pod_mounts,
     ..Restore::DEFAULT
 };
 

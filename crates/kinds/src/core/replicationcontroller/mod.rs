@@ -9,7 +9,7 @@ use k8s_openapi::api::core::v1::{ReplicationController, ReplicationControllerSta
 
 use crate::core::pod::template;
 use crate::framework::deletion::GarbageCollection;
-use crate::framework::restore::Restore;
+use crate::framework::restore::{Restore, template_mounts};
 use crate::prelude::*;
 use crate::warnings;
 
@@ -31,7 +31,7 @@ impl TypedKind for ReplicationControllerKind {
         warnings: Some(warnings::workload::replication_controller),
         garbage_collection: GarbageCollection::OrphanDependents { warning: None },
         etcd_folder: Some("controllers"),
-        backup: Some(Backup::intent(Rank::Workload).restored_as(&Restore::CASCADING)),
+        backup: Some(Backup::intent(Rank::Workload).restored_as(&Restore { mounts: template_mounts, ..Restore::CASCADING })),
         ..Strategy::DEFAULT
     };
 

@@ -8,6 +8,7 @@
 //! There is no transaction around the objects. Each is compared with the present and written by itself, so a restore that was interrupted or has
 //! partly failed can be repeated.
 
+mod data;
 mod object;
 mod owners;
 mod rules;
@@ -124,6 +125,8 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
 
     let (mut objects, _charge) = then.objects(&selection, server.transit())?;
     let now = server.storage.linearizable().await?;
+    let is_at_stake = |object: &&Stored| !writes.as_ref().is_some_and(|writes| writes.updates(object));
+    let claims = data::Claims::among(objects.iter().filter(is_at_stake), writes.is_some());
     let undo = match &writes {
         Some(writes) => undo::Plan::narrow(&mut objects, writes, &then.types, &now, options.replace),
         None => {
@@ -138,6 +141,7 @@ pub async fn restore(request: &Request<'_>) -> Answer<Reply> {
         writer: Writer::new(request, options.dry_run, now.revision()),
         catalogue: request.catalogue,
         undo: &undo,
+        claims,
         replace: options.replace,
         began: now.revision(),
         types: types_now.with_definitions(&then.snapshot),
@@ -204,6 +208,7 @@ struct Restorer<'a> {
     catalogue: &'a Catalogue,
     /// Empty unless one request is undone.
     undo: &'a undo::Plan,
+    claims: data::Claims,
     replace: bool,
     /// The revision before its first write.
     began: Revision,
@@ -245,6 +250,7 @@ impl Restorer<'_> {
                 let second = self.restore(object).await.map_err(|status| interrupted(status, objects.len()))?;
                 first.merge(second);
             }
+            self.judge_data(object, first).await.map_err(|status| interrupted(status, objects.len()))?;
         }
         Ok(outcomes)
     }

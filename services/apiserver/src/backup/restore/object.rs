@@ -68,12 +68,22 @@ impl Restorer<'_> {
         let is_placeholder = live.as_ref().is_some_and(|live| self.is_placeholder(live));
         let live = live.and_then(|live| live.decode());
         let attempt = Attempt { restorer: self, stored, hooks: stored.of.backup.restore(), past, resource, snapshot };
+        self.claims.check_workload(stored, &attempt.past, live.as_ref(), &attempt)?;
         match live {
             None => attempt.create(None).await,
             Some(live) if live.is_being_deleted() => Err(still_deleting(&stored.of.kind, stored.name())),
             Some(live) if is_placeholder && live.uid() != attempt.past.uid() => attempt.take_over(&live).await,
             Some(live) => attempt.update(&live).await,
         }
+    }
+
+    /// Fails the outcome of a claim that is not on its old data, now that it has had its turn.
+    pub(super) async fn judge_data(&self, stored: &Stored, outcome: &mut Outcome) -> Answer<()> {
+        let Some(claim) = self.claims.past_of(stored) else { return Ok(()) };
+        let (resource, snapshot) = (self.resource(stored)?, self.writer.snapshot().await?);
+        let now = Attempt { restorer: self, stored, hooks: stored.of.backup.restore(), past: Value::Null, resource, snapshot };
+        self.claims.judge(claim, outcome, &now);
+        Ok(())
     }
 
     /// Whether a controller has created it because this restore has brought its namespace back.

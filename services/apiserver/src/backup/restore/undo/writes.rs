@@ -99,6 +99,11 @@ impl Writes {
         Selection::new(namespace, [own.as_str()].into_iter().chain(collected.as_deref()))
     }
 
+    /// Whether the request changed this object, and did not delete it.
+    pub(in crate::backup::restore) fn updates(&self, object: &crate::backup::state::Stored) -> bool {
+        !self.is_deletion() && self.own.contains_key(&object.record.key)
+    }
+
     pub(super) fn is_deletion(&self) -> bool {
         self.verb.starts_with("delete")
     }
