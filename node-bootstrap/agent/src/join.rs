@@ -117,6 +117,10 @@ pub async fn join(flags: &Join) -> Result<(), JoinError> {
     if let Some(directory) = kubelet_dir {
         kubelet_dir::claim(&layout, &directory)?;
     }
+    if !layout.node_file().exists() {
+        let volumes = layout.volumes();
+        crate::volume_owners::Owners::join(&volumes, &file.server_name).map_err(|source| LayoutError::File { path: volumes, source })?;
+    }
     layout.write(&file)?;
     println!("node {} has joined {}", file.node_name, file.server_name);
     if flags.no_start {

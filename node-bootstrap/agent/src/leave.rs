@@ -205,6 +205,7 @@ async fn clean_up(layout: &Layout, file: &NodeFile) {
     }
     let volumes = layout.volumes();
     // Succeeds only if there are no volumes.
+    let _ = std::fs::remove_dir(crate::volume_owners::Owners::of(&volumes, &file.server_name).directory);
     let _ = std::fs::remove_dir(&volumes);
     for folder in [layout.state(), layout.run()] {
         if let Err(error) = remove_folder(folder).await {

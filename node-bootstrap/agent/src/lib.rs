@@ -53,5 +53,6 @@ mod trash_sweeper;
 pub mod trust;
 pub mod unit;
 mod upgrade;
+mod volume_owners;
 pub mod warnings;
 pub mod watchdog;

@@ -21,6 +21,8 @@ use wheelhouse_kubelet::volumes::trash::Trash;
 use wheelhouse_runtime::Stop;
 use wheelhouse_runtime::removal::{self, Loss};
 
+use crate::volume_owners::Owners;
+
 /// Delay before a failed request or watch is retried.
 const RETRY: Duration = Duration::from_secs(5);
 /// Deleted volumes that the Node lists. They take a sixth of the room for its annotations.
@@ -33,6 +35,8 @@ pub struct NodeDisk {
     /// Absolute path of the directory that holds the volumes.
     pub root: PathBuf,
     pub trash: Arc<Trash>,
+    /// The id of the node's cluster.
+    pub cluster: String,
 }
 
 impl NodeDisk {
@@ -73,8 +77,9 @@ impl NodeDisk {
         }
         pending.retain(|_, request| steps.contains(&request.step));
         for (volume, request) in pending {
-            let (root, name, step) = (self.root.clone(), volume.to_owned(), request.step);
-            let mut result = self.blocking(move |trash| execute(&root, trash, &name, step)).await;
+            let owners = Owners { directory: self.root.clone(), cluster: self.cluster.clone() };
+            let (name, step) = (volume.to_owned(), request.step);
+            let mut result = self.blocking(move |trash| execute_if_own(&owners, trash, &name, step)).await;
             if step == Step::Delete && result.is_ok() && to_erase.contains(&volume) {
                 result = self.erase(volume).await.and(result);
             }
@@ -122,6 +127,17 @@ fn advertisement(node: &ObjectMeta, root: &Path) -> Value {
         metadata["labels"][ENABLED_LABEL] = "true".into();
     }
     metadata
+}
+
+/// [`execute`], without touching another cluster's volume of the same name.
+fn execute_if_own(owners: &Owners, trash: &Trash, volume: &str, step: Step) -> io::Result<Step> {
+    match step {
+        Step::Create => owners.claim(volume)?,
+        Step::Delete | Step::Discard if !owners.may_delete(volume) => return Ok(Step::Deleted),
+        _ => {}
+    }
+    let reply = execute(&owners.directory, trash, volume, step)?;
+    owners.release(volume).map(|()| reply)
 }
 
 /// Executes a request idempotently and returns the reply.
@@ -185,6 +201,53 @@ mod tests {
         trash.erase("pvc-a").unwrap();
         assert_eq!(fs::read_dir(&root).unwrap().count(), 1);
         assert!(!root.join("pvc-a").exists() && root.join("pvc-b/data").exists());
+    }
+
+    /// Starts the agent of `cluster`, and executes a request for `pvc-a`. Returns that directory.
+    fn request(root: &Path, cluster: &str, step: Step) -> io::Result<PathBuf> {
+        let owners = Owners::of(root, cluster);
+        owners.adopt()?;
+        execute_if_own(&owners, &Trash::open(&owners.directory, cluster), "pvc-a", step)?;
+        Ok(owners.directory.join("pvc-a"))
+    }
+
+    fn written_by_an_older_agent() -> tempfile::TempDir {
+        let root = tempfile::tempdir().unwrap();
+        fs::create_dir_all(root.path().join("pvc-a/rows")).unwrap();
+        root
+    }
+
+    #[test]
+    fn a_clone_neither_reads_nor_deletes_the_originals_volume() {
+        for last_step in [Step::Created, Step::Delete] {
+            let state = written_by_an_older_agent();
+            let root = state.path();
+            let original = request(root, "c-1", last_step).unwrap();
+            Owners::join(root, "c-clone.example.com").unwrap();
+            let cloned = request(root, "c-clone", Step::Create).unwrap();
+            assert_ne!(cloned, original);
+            assert_eq!(fs::read_dir(&cloned).unwrap().count(), 0);
+            request(root, "c-clone", Step::Delete).unwrap();
+            assert_eq!(original.join("rows").exists(), last_step == Step::Created);
+
+            Owners::join(root, "c-1.example.com").unwrap();
+            assert_eq!(request(root, "c-1", Step::Create).unwrap(), original);
+            assert!(original.join("rows").exists());
+            assert_eq!(Owners::of(root, "c-1").other_directories(root), [cloned.parent().unwrap()]);
+        }
+    }
+
+    #[test]
+    fn a_volume_left_before_a_join_is_given_to_no_new_claim_but_can_be_deleted_and_restored() {
+        let state = written_by_an_older_agent();
+        let root = state.path();
+        Owners::join(root, "c-clone").unwrap();
+        assert!(request(root, "c-clone", Step::Create).unwrap_err().to_string().contains("belongs to another cluster"));
+        assert!(request(root, "c-clone", Step::Discard).unwrap().join("rows").exists());
+        Owners::join(root, "c-1").unwrap();
+        assert!(!request(root, "c-1", Step::Delete).unwrap().exists());
+        assert!(request(root, "c-1", Step::Create).unwrap().join("rows").exists());
+        assert!(request(root, "c-clone", Step::Delete).unwrap().join("rows").exists(), "it is recorded now");
     }
 
     #[test]

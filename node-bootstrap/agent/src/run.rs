@@ -30,6 +30,7 @@ use crate::stock::{self, StockError};
 use crate::transport::{IdentityError, NodeTransport};
 use crate::trash_sweeper::Sweeper;
 use crate::upgrade::{Upgrader, launch};
+use crate::volume_owners::Owners;
 use crate::watchdog::{Watchdog, WatchdogError};
 
 /// Between attempts at a renewal that failed; there are months left.
@@ -97,10 +98,20 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
     let client = Client::new(Arc::new(measured)).user_agent("wheelhouse-node").with_node_informers();
     let logs = stock::logs(&layout, &file).into_iter().chain([layout.containerd_log()]).collect();
     tasks.spawn("program logs", program_log::limit(logs, tasks.stop_signal()));
-    let cluster_id = file.server_name.split('.').next().unwrap_or_default();
-    let trash = Arc::new(Trash::open(&layout.volumes(), cluster_id));
-    let sweeper = Sweeper { trash: Arc::clone(&trash), file: file.clone(), volumes: layout.volumes(), kubelet_root: layout.kubelet_root() };
-    tasks.spawn("deleted volumes", sweeper.run(client.clone(), tasks.stop_signal()));
+    let owners = Owners::of(&layout.volumes(), &file.server_name);
+    if let Err(error) = owners.adopt() {
+        tracing::warn!(%error, "failed to record the cluster of the node-disk volumes");
+    }
+    let sweep = |volumes: PathBuf| {
+        let trash = Arc::new(Trash::open(&volumes, &owners.cluster));
+        let sweeper = Sweeper { trash: Arc::clone(&trash), file: file.clone(), volumes, kubelet_root: layout.kubelet_root() };
+        tasks.spawn("deleted volumes", sweeper.run(client.clone(), tasks.stop_signal()));
+        trash
+    };
+    let trash = sweep(owners.directory.clone());
+    for directory in owners.other_directories(&layout.volumes()) {
+        sweep(directory);
+    }
     let (failures, mut failed) = mpsc::channel(1);
     let graceful = OnceLock::new();
     let running = async {
@@ -135,7 +146,8 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
         Parts { layout: &layout, file: &file, network: &network, client: &client, metrics: &metrics, tasks: &tasks, failures: &failures }
             .start(dns_listening)
             .await?;
-        let disk = NodeDisk { client: client.clone(), node_name: file.node_name.clone(), root: layout.volumes(), trash: Arc::clone(&trash) };
+        let Owners { directory: root, cluster } = owners.clone();
+        let disk = NodeDisk { client: client.clone(), node_name: file.node_name.clone(), root, trash: Arc::clone(&trash), cluster };
         tasks.spawn("node-disk volumes", disk.run(tasks.stop_signal()));
         let (tunnel_up, has_tunnel) = watch::channel(false);
         tasks.spawn("tunnel", wheelhouse_tunnel::run_and_report(layout.tunnel(&file, client.clone()), api_listening, tunnel_up, tasks.stop_signal()));

@@ -49,14 +49,15 @@ fn deleted_volume_returns(saved: &Saved, shop: &Kubectl) {
 
     let root = saved.path("node/volumes");
     let cluster = saved.wheelhouse(&["cluster", "get", "shop", "-o", "json"]).json();
-    let trash = Arc::new(Trash::open(&root, cluster["id"].as_str().expect("the cluster has an id")));
+    let cluster = cluster["id"].as_str().expect("the cluster has an id").to_owned();
+    let trash = Arc::new(Trash::open(&root, &cluster));
     assert!(trash.sweep(false).is_none(), "the volume is not due");
     assert_eq!(trash.list().expect("the trash is readable"), [volume]);
 
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let (_running, stop) = stop_pair();
     let client = saved.time.client(&shop.kubeconfig());
-    runtime.spawn(NodeDisk { client, node_name: NODE.to_owned(), root, trash }.run(stop));
+    runtime.spawn(NodeDisk { client, node_name: NODE.to_owned(), root, trash, cluster }.run(stop));
     let restore = ["cluster", "restore", "shop", "--at", revision, "--namespace=default", "--kind=persistentvolumeclaims/files"];
     let preview = saved.wheelhouse(&restore).ok();
     assert!(preview.contains(&format!("its data still exists on node {NODE}")), "{preview}");
