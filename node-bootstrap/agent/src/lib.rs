@@ -33,6 +33,7 @@ pub mod node_disk;
 mod own_files;
 pub mod pause;
 pub mod pinning_flags;
+mod pod_probe;
 pub mod pod_ranges;
 pub mod ports;
 pub mod processes;

@@ -22,6 +22,7 @@ use crate::layout::{Layout, LayoutError};
 use crate::metrics::{self, MeasuredTransport};
 use crate::network::{ClusterNetwork, PartError, Parts};
 use crate::node_disk::NodeDisk;
+use crate::pod_probe::PodProbe;
 use crate::processes;
 use crate::program_log;
 use crate::serving;
@@ -60,6 +61,8 @@ pub enum RunError {
     Signals(#[source] std::io::Error),
     #[error("failed to start the new build of the agent")]
     Upgrade(#[source] std::io::Error),
+    #[error("{0}")]
+    Trial(String),
 }
 
 /// Runs until the process is asked to stop. Containers run on.
@@ -164,9 +167,10 @@ pub async fn run(place: &Place) -> Result<(), RunError> {
             Some(part) = failed.recv() => return Err(RunError::Part(part)),
         }
         let works = || *has_tunnel.borrow() && watched.get().is_none_or(Server::is_healthy);
-        let upgrader = Upgrader { layout: &layout, file: &file, client: &client, builds };
+        let probe = PodProbe { runtime: Runtime::new(&layout.socket(&file)), file: &file, network: &network };
+        let upgrader = Upgrader { layout: &layout, file: &file, client: &client, builds, probe };
         tokio::select! {
-            program = upgrader.run(works) => Ok(Some(program)),
+            program = upgrader.run(works) => program.map(Some).map_err(RunError::Trial),
             Some(part) = failed.recv() => Err(RunError::Part(part)),
         }
     };

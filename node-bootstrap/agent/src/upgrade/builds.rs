@@ -9,6 +9,7 @@ use wheelhouse_runtime::removal::{self, Loss};
 use wheelhouse_tenant_types::agent_protocol::{is_sha256, trial_limit_seconds};
 
 use crate::layout::Layout;
+use crate::pod_probe::Reached;
 
 const STATE_FILE: &str = "state.json";
 /// A failure goes into an annotation, and may quote a program's output.
@@ -39,6 +40,9 @@ pub struct Trial {
     /// In Unix seconds.
     pub deadline: i64,
     pub process: u32,
+    /// How far the previous build got with a probe. Release 0.4.0 did not record it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub baseline: Option<Reached>,
 }
 
 #[derive(Clone)]
@@ -148,7 +152,7 @@ mod tests {
     }
 
     fn trial(sha256: &str) -> Trial {
-        Trial { order: sha256.into(), sha256: sha256.into(), seconds: 60, deadline: 150, process: 0 }
+        Trial { order: sha256.into(), sha256: sha256.into(), seconds: 60, deadline: 150, process: 0, baseline: None }
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! Reports the agent's build on its Node, and replaces it when the control plane asks.
 //!
 //! ```text
-//! old build   download, verify, stand-in, record the trial, guard ── exec
-//! new build                                                          └─ works throughout ── keep
+//! old build   download, verify, probe, stand-in, record the trial, guard ── exec
+//! new build                                                                 └─ works throughout, probe ── keep
 //! guard                                  kills the process unless the trial has passed in time
 //! installed   at each start: an open trial has failed; exec the build that was kept last
 //! ```
@@ -15,6 +15,7 @@ mod builds;
 mod download;
 pub mod guard;
 pub mod launch;
+mod pods;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -32,6 +33,7 @@ use wheelhouse_tenant_types::agent_protocol::{AgentNode, REPORT_ANNOTATION, Repo
 
 use self::builds::{Builds, Trial};
 use crate::layout::{Layout, NodeFile};
+use crate::pod_probe::{PodProbe, Reached};
 use crate::stand_in;
 
 const NODES: Resource = Resource { group: "", version: "v1", plural: "nodes" };
@@ -45,12 +47,14 @@ pub struct Upgrader<'a> {
     pub file: &'a NodeFile,
     pub client: &'a Client,
     pub builds: Builds,
+    pub probe: PodProbe<'a>,
 }
 
 impl Upgrader<'_> {
     /// Returns the program to execute, once its trial is recorded and guarded. Call it when all
-    /// parts have started. `works` is their health.
-    pub async fn run(mut self, works: impl Fn() -> bool) -> PathBuf {
+    /// parts have started. `works` is their health. An error says why this build has failed its
+    /// trial: the process must exit, and the next start runs the previous build.
+    pub async fn run(mut self, works: impl Fn() -> bool) -> Result<PathBuf, String> {
         let (sender, node) = watch::channel(None);
         let own = ListOptions { field_selector: format!("metadata.name={}", self.file.node_name), ..ListOptions::default() };
         let publish = move |nodes: &Objects<Node>| drop(sender.send_replace(nodes.values().next().map(|node| AgentNode::of(node))));
@@ -61,15 +65,18 @@ impl Upgrader<'_> {
         }
     }
 
-    async fn serve(&mut self, mut node: watch::Receiver<Option<AgentNode>>, works: impl Fn() -> bool) -> PathBuf {
-        self.pass_trial(&node, works).await;
+    async fn serve(&mut self, mut node: watch::Receiver<Option<AgentNode>>, works: impl Fn() -> bool) -> Result<PathBuf, String> {
+        if self.builds.state.failure.is_some() {
+            self.probe.clean().await;
+        }
+        self.pass_trial(&node, works).await?;
         loop {
             let current = node.borrow_and_update().clone();
             if let Some(current) = current {
                 let is_open = |request: &&Request| request.order != self.builds.state.order && SystemClock.now().as_secs() < request.deadline;
                 if let Some(request) = current.request.as_ref().filter(is_open) {
                     match self.prepare(request).await {
-                        Ok(Some(program)) => return program,
+                        Ok(Some(program)) => return Ok(program),
                         Ok(None) => self.builds.conclude(&request.order, None),
                         Err(error) => {
                             stand_in::release(self.layout);
@@ -85,8 +92,8 @@ impl Upgrader<'_> {
         }
     }
 
-    /// Waits until this build has worked for the whole trial without a break.
-    async fn pass_trial(&mut self, node: &watch::Receiver<Option<AgentNode>>, works: impl Fn() -> bool) {
+    /// Waits until this build has worked for the whole trial without a break, and then probes.
+    async fn pass_trial(&mut self, node: &watch::Receiver<Option<AgentNode>>, works: impl Fn() -> bool) -> Result<(), String> {
         let mut since = Instant::now();
         while let Some(trial) = self.builds.state.trial.clone() {
             sleep(POLL_INTERVAL).await;
@@ -96,12 +103,31 @@ impl Upgrader<'_> {
             };
             self.report(&current).await;
             if since.elapsed().as_secs() >= u64::from(trial.seconds) {
+                self.check_pods(&trial).await?;
                 match self.builds.keep(trial) {
                     Ok(()) => tracing::info!("this build of the agent has passed its trial"),
                     Err(error) => tracing::warn!(error = format!("{error:#}"), "failed to record the passed trial; retrying"),
                 }
             }
         }
+        Ok(())
+    }
+
+    /// At the end of the trial, when the previous build's stand-in no longer answers for this one.
+    async fn check_pods(&mut self, trial: &Trial) -> Result<(), String> {
+        let expected = match trial.baseline {
+            Some(baseline) => baseline,
+            // Another CNI plugin may refuse a sandbox that has no Pod.
+            None if self.layout.attaches_pods(self.file) && !self.file.network.no_kube_proxy && self.probe.finds_pods().await => Reached::Service,
+            None => Reached::Nothing,
+        };
+        let Err(fault) = pods::verify(expected, || self.probe.run()).await else { return Ok(()) };
+        if let Err(error) = stand_in::start(self.layout).await {
+            tracing::warn!(%error, "pods may lack DNS and the API address until the agent runs again");
+        }
+        let failure = format!("the new agent was withdrawn, because it {fault}");
+        self.builds.conclude(&trial.order, Some(&failure));
+        Err(failure)
     }
 
     /// `None` if this is the requested build.
@@ -118,6 +144,7 @@ impl Upgrader<'_> {
         self.builds.prune().context("failed to remove earlier builds")?;
         let program = self.builds.program(&request.sha256);
         download::install(self.client, &request.sha256, &program).await?;
+        let baseline = pods::baseline(|| self.probe.run()).await;
         stand_in::start_within(self.layout, STAND_IN_TIMEOUT).await?;
         self.builds.state.trial = Some(Trial {
             order: request.order.clone(),
@@ -125,6 +152,7 @@ impl Upgrader<'_> {
             seconds: request.trial_seconds,
             deadline: SystemClock.now().as_secs() + i64::from(trial_limit_seconds(request.trial_seconds)),
             process: std::process::id(),
+            baseline: Some(baseline),
         });
         self.builds.save()?;
         guard::start(self.layout).context("failed to start the trial's guard")?;

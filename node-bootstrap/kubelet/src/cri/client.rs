@@ -181,6 +181,16 @@ impl Runtime {
         answer.status.ok_or(CriError::Empty("PodSandboxStatus"))
     }
 
+    /// The network namespace of a running sandbox. CRI has no field for it, but containerd and
+    /// CRI-O both name the sandbox's process in their verbose status.
+    pub async fn sandbox_network(&self, id: &str) -> Result<PathBuf, CriError> {
+        let request = within(api::PodSandboxStatusRequest { pod_sandbox_id: id.to_owned(), verbose: true }, LOOK);
+        let answer = self.runtime.clone().pod_sandbox_status(request).await?.into_inner();
+        let info = answer.info.get("info").and_then(|info| serde_json::from_str::<serde_json::Value>(info).ok());
+        let pid = info.and_then(|info| info["pid"].as_u64()).filter(|pid| *pid > 0).ok_or(CriError::Empty("verbose PodSandboxStatus"))?;
+        Ok(format!("/proc/{pid}/ns/net").into())
+    }
+
     pub async fn container_status(&self, id: &str) -> Result<api::ContainerStatus, CriError> {
         let request = within(api::ContainerStatusRequest { container_id: id.to_owned(), verbose: false }, LOOK);
         let answer = self.runtime.clone().container_status(request).await?.into_inner();

@@ -45,6 +45,25 @@ fn a_build_that_exits_is_undone_and_a_good_one_reaches_all_nodes_unnoticed() {
 
 #[test]
 #[ignore = "slow; make soak runs it"]
+fn a_build_that_starts_no_pod_is_withdrawn_from_the_first_node() {
+    const VARIABLE: &[u8] = b"CNI_COMMAND";
+    let Some(mut site) = AgentSite::start() else { return };
+    let before = program(&site.nodes[0]);
+    // The same agent, whose CNI plugin no longer finds its command.
+    let mut build = fs::read(&before).unwrap();
+    let places: Vec<usize> = build.windows(VARIABLE.len()).enumerate().filter(|(_, bytes)| *bytes == VARIABLE).map(|(at, _)| at).collect();
+    places.into_iter().for_each(|at| build[at] = b'X');
+    let bad = site.offer(&build);
+    let ran = site.upgrade("1s", |_| ());
+    assert!(ran.code == 1 && ran.err.contains("node a: the new agent was withdrawn, because it failed to start a pod's sandbox"), "{}", ran.err);
+    assert_eq!(program(&site.nodes[0]), before);
+    assert!(!downloaded(&site.nodes[1], &bad).exists());
+    site.cluster.run("delete pods --all");
+    site.cluster.run("rollout status daemonset/web --timeout=60s");
+}
+
+#[test]
+#[ignore = "slow; make soak runs it"]
 fn a_build_that_hangs_is_undone_and_an_upgrade_outlives_its_leader() {
     let Some(mut site) = AgentSite::start() else { return };
     let good = site.offer_agent("good");

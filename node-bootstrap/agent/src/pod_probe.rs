@@ -1,0 +1,179 @@
+//! Checks that a pod would work on this node: starts a sandbox, resolves a name in it, and connects
+//! to the Service of that name.
+//!
+//! ```text
+//! runtime, CNI plugin ── sandbox ──▶ the node's DNS ── kubernetes.default ──▶ Service rules ──▶ the node's API port
+//! ```
+//!
+//! No packet leaves the node, and no image or API object is needed, so a fault elsewhere in the
+//! cluster does not fail it. The sandbox lacks the kubelet's labels, so the built-in kubelet ignores
+//! it. Kubernetes' kubelet may stop it as an orphan, so repeat a probe before believing its fault.
+
+use std::fmt;
+use std::fs::File;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream, UdpSocket};
+use std::os::fd::AsFd;
+use std::time::Duration;
+
+use anyhow::Context;
+use hickory_proto::op::{Message, MessageType, OpCode, Query};
+use hickory_proto::rr::{Name, RecordType};
+use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+use serde::{Deserialize, Serialize};
+use tokio::sync::oneshot;
+use tokio::time::timeout;
+use wheelhouse_base::{Clock, SystemClock};
+use wheelhouse_kubelet::cri::{Runtime, api};
+use wheelhouse_kubelet::spec::cgroups;
+
+use crate::layout::NodeFile;
+use crate::network::ClusterNetwork;
+
+/// The sandbox's name and namespace. No namespace has a dot, so no NetworkPolicy applies to it.
+const NAME: &str = "probe.wheelhouse.dev";
+/// Longer than the CNI plugin waits for the agent.
+const SANDBOX_TIMEOUT: Duration = Duration::from_secs(20);
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(10);
+const PACKET_TIMEOUT: Duration = Duration::from_secs(2);
+const DNS_PORT: u16 = 53;
+const API_PORT: u16 = 443;
+
+/// How far a probe has come. Each step needs the earlier ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Reached {
+    Nothing,
+    Sandbox,
+    Name,
+    Service,
+}
+
+/// The first step that failed.
+#[derive(Debug)]
+pub struct Fault {
+    pub reached: Reached,
+    cause: String,
+}
+
+impl fmt::Display for Fault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let step = match self.reached {
+            Reached::Nothing => "start a pod's sandbox",
+            Reached::Sandbox => "resolve a name in a pod",
+            Reached::Name | Reached::Service => "reach a Service from a pod",
+        };
+        write!(f, "failed to {step}: {}", self.cause)
+    }
+}
+
+/// Makes an error the fault of the step that follows `reached`.
+pub fn after(reached: Reached) -> impl Fn(anyhow::Error) -> Fault {
+    move |error| Fault { reached, cause: format!("{error:#}") }
+}
+
+pub struct PodProbe<'a> {
+    pub runtime: Runtime,
+    pub file: &'a NodeFile,
+    pub network: &'a ClusterNetwork,
+}
+
+impl PodProbe<'_> {
+    /// Takes about a second, and at most 35. Run one probe at a time.
+    pub async fn run(&self) -> Result<(), Fault> {
+        let result = self.check().await;
+        self.clean().await;
+        result
+    }
+
+    /// Removes the sandboxes of earlier probes, which a broken CNI plugin may have left.
+    pub async fn clean(&self) {
+        let removal = async {
+            for sandbox in self.runtime.sandboxes(None).await?.into_iter().filter(is_probe) {
+                self.runtime.stop_sandbox(&sandbox.id).await?;
+                self.runtime.remove_sandbox(&sandbox.id).await?;
+            }
+            anyhow::Ok(())
+        };
+        if let Err(error) = timeout(CLEANUP_TIMEOUT, removal).await.context("timed out").and_then(|removed| removed) {
+            tracing::warn!(error = format!("{error:#}"), "failed to remove the probe's sandbox");
+        }
+    }
+
+    /// Whether a pod runs with an address of its own, which shows that sandboxes used to start.
+    pub async fn finds_pods(&self) -> bool {
+        let sandboxes = self.runtime.sandboxes(None).await.unwrap_or_default();
+        for sandbox in sandboxes.iter().filter(|sandbox| sandbox.state == api::PodSandboxState::SandboxReady as i32 && !is_probe(sandbox)) {
+            if self.runtime.sandbox_status(&sandbox.id).await.is_ok_and(|status| status.network.is_some_and(|network| !network.ip.is_empty())) {
+                return true;
+            }
+        }
+        false
+    }
+
+    async fn check(&self) -> Result<(), Fault> {
+        let started = timeout(SANDBOX_TIMEOUT, self.start_sandbox()).await.context("timed out").and_then(|started| started);
+        let namespace = started.map_err(after(Reached::Nothing))?;
+        let network = self.network.clone();
+        let (sender, result) = oneshot::channel();
+        // A thread stays in the namespace that it enters, so it cannot be one of a pool.
+        let thread = std::thread::Builder::new().spawn(move || drop(sender.send(check_inside(&namespace, &network))));
+        thread.context("failed to start a thread").map_err(after(Reached::Sandbox))?;
+        result.await.context("the probe's thread has panicked").map_err(after(Reached::Sandbox))?
+    }
+
+    /// Returns the sandbox's network namespace.
+    async fn start_sandbox(&self) -> anyhow::Result<File> {
+        let driver = self.runtime.profile().await?.cgroup_driver.unwrap_or(self.file.containers.cgroup_driver);
+        // A sandbox that could not be removed keeps its uid reserved.
+        let uid = format!("probe-{}", SystemClock.now().as_micros());
+        let pid = api::NamespaceMode::Container as i32;
+        let config = api::PodSandboxConfig {
+            metadata: Some(api::PodSandboxMetadata { name: NAME.into(), namespace: NAME.into(), uid, attempt: 0 }),
+            hostname: "probe".into(),
+            linux: Some(api::LinuxPodSandboxConfig {
+                cgroup_parent: cgroups::path(&self.file.cgroup_root, &["besteffort"], driver),
+                security_context: Some(api::LinuxSandboxSecurityContext {
+                    namespace_options: Some(api::NamespaceOption { pid, ..Default::default() }),
+                    ..Default::default()
+                }),
+                ..Default::default()
+            }),
+            ..Default::default()
+        };
+        let id = self.runtime.run_sandbox(config, String::new()).await?;
+        let path = self.runtime.sandbox_network(&id).await?;
+        File::open(&path).with_context(|| format!("cannot open {}", path.display()))
+    }
+}
+
+fn is_probe(sandbox: &api::PodSandbox) -> bool {
+    sandbox.metadata.as_ref().is_some_and(|metadata| metadata.namespace == NAME)
+}
+
+/// Moves this thread into the sandbox's network for good.
+fn check_inside(namespace: &File, network: &ClusterNetwork) -> Result<(), Fault> {
+    let entered = move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network));
+    entered.context("cannot enter its network").map_err(after(Reached::Nothing))?;
+    let service = SocketAddr::new(resolve_api(network).map_err(after(Reached::Sandbox))?, API_PORT);
+    TcpStream::connect_timeout(&service, PACKET_TIMEOUT).with_context(|| service.to_string()).map(drop).map_err(after(Reached::Name))
+}
+
+/// The Service `kubernetes` has an address of the first Service range.
+fn resolve_api(network: &ClusterNetwork) -> anyhow::Result<IpAddr> {
+    let server = *network.dns.first().context("the cluster has no DNS address")?;
+    let name = format!("kubernetes.default.svc.{}.", network.domain);
+    let kind = if network.services.first().is_some_and(|range| range.contains(':')) { RecordType::AAAA } else { RecordType::A };
+    let mut query = Message::new(1, MessageType::Query, OpCode::Query);
+    query.metadata.recursion_desired = true;
+    query.add_query(Query::query(Name::from_ascii(&name)?, kind));
+
+    let any: IpAddr = if server.is_ipv6() { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() };
+    let socket = UdpSocket::bind((any, 0))?;
+    socket.set_read_timeout(Some(PACKET_TIMEOUT))?;
+    socket.connect((server, DNS_PORT))?;
+    socket.send(&query.to_vec()?)?;
+    let mut buffer = [0; 512];
+    let length = socket.recv(&mut buffer).with_context(|| format!("no reply from {server}"))?;
+    let reply = Message::from_vec(&buffer[..length])?;
+    reply.answers.iter().find_map(|record| record.data.ip_addr()).with_context(|| format!("{server} has no address for {name}"))
+}
