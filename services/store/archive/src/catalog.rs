@@ -143,21 +143,25 @@ impl Run {
         self.idle.iter().filter(|idle| idle.at.revision == end.revision).map(|idle| idle.at.time).fold(end.time, Timestamp::max)
     }
 
-    /// The spans with their idle time, cut at the gaps. The revisions of a gap belong to the period after it.
+    /// The spans with their idle time, cut at the gaps. A gap hides only times: its revisions belong to the period after it, or else to the last one.
+    ///
+    /// A gap may reach beyond its span, because its segment never arrived, or another leader uploaded the same revisions with earlier times.
     fn periods(&self) -> Vec<Span> {
         let mut periods = Vec::new();
         for span in self.spans() {
+            let earlier_periods = periods.len();
             let (mut from, to) = (span.from, Point { time: self.lasts_until(span.to), ..span.to });
             for gap in self.gaps.iter().filter(|gap| gap.last.time > span.from.time && gap.first.time < to.time) {
-                if gap.first.time >= from.time && gap.first.revision >= from.revision {
-                    periods.push(Span { from, to: gap.first });
-                    from.revision = gap.first.revision + 1;
+                if gap.first.time >= from.time {
+                    periods.push(Span { from, to: Point { revision: gap.first.revision.clamp(from.revision, to.revision), ..gap.first } });
+                    from.revision = (gap.first.revision + 1).clamp(from.revision, to.revision);
                 }
                 from.time = from.time.max(gap.last.time);
             }
-            // A gap is uploaded before its segment.
-            if from == span.from || (from.revision <= to.revision && from.time <= to.time) {
-                periods.push(Span { from, to });
+            match periods[earlier_periods..].last_mut() {
+                _ if from.time <= to.time => periods.push(Span { from, to }),
+                Some(last) => last.to.revision = to.revision,
+                None => periods.push(Span { from: span.from, to: Point { time: span.from.time, ..to } }),
             }
         }
         periods
@@ -187,6 +191,8 @@ impl Run {
         let end = chain.last().map_or(base.at, |(segment, _)| segment.last);
         let is_reached = match moment {
             Moment::Latest => true,
+            // A base is a leader's state at its time, whatever a gap says about the segments.
+            Moment::Time(time) if time == base.at.time => true,
             Moment::Time(time) => time <= self.lasts_until(end) && !self.gaps.iter().any(|gap| gap.first.time < time && time < gap.last.time),
             Moment::Revision(revision) => revision <= end.revision,
         };
@@ -259,6 +265,17 @@ pub(crate) mod tests {
         assert_eq!(spans, [[(1, 1), (3, 3)], [(4, 6), (9, 9)]]);
         assert_eq!([3, 4, 5, 6].map(|today| route(archive, Moment::Time(day(today)))), ["1 2-9", "none", "none", "1 2-9"]);
         assert_eq!(route(archive, Moment::Revision(4)), "1 2-9");
+    }
+
+    #[test]
+    fn gap_beyond_the_last_segment_hides_no_revision_and_adds_none() {
+        let days = |point: Point| (point.revision, point.time.as_secs() / 86_400);
+        let periods = |text| catalog(text).spans().iter().map(|span| [days(span.from), days(span.to)]).collect::<Vec<_>>();
+        assert_eq!(periods("1 2-5 3?8"), [[(1, 1), (5, 3)]]);
+        assert_eq!(periods("1 2-5 5?8"), [[(1, 1), (5, 5)]]);
+        assert_eq!(periods("1 2-5 5@12 7?9"), [[(1, 1), (5, 7)], [(5, 9), (5, 12)]]);
+        assert_eq!(periods("4 5-6 3?8 | 20"), [[(4, 4), (6, 4)], [(20, 20), (20, 20)]]);
+        assert_eq!([4, 5].map(|today| route("4 5-6 3?8 | 20", Moment::Time(day(today)))), ["4", "none"]);
     }
 
     #[test]

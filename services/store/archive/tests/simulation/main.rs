@@ -38,38 +38,50 @@ async fn archived() -> World {
 #[tokio::test(start_paused = true)]
 async fn every_archived_moment_replays_to_the_oracle_whatever_fails() {
     for seed in wheelhouse_test_support::seeds(0..SEEDS) {
-        let (mut world, mut random) = (World::new(seed), StdRng::seed_from_u64(seed));
-        let compacts = seed % 2 == 1;
-        world.elect();
-        world.put("first", 60).await;
-        for _ in 0..120 {
-            match random.random_range(0..20) {
-                0 => world.elect(),
-                1 if compacts => world.compact().await,
-                2 => {
-                    let failures = [0.0, 0.2, 1.0][random.random_range(0..3)];
-                    let listing_lag = Duration::from_secs(random.random_range(0..30));
-                    *world.bucket.faults.lock() = Faults { failures, max_delay: Duration::from_secs(2), listing_lag };
-                }
-                6 => world.restart().await,
-                3..6 => drop(world.write(Txn::default().delete(format!("{}", random.random_range(0..9)))).await),
-                _ => drop(world.write(Txn::default().put(format!("{}", random.random_range(0..9)), format!("{}", random.random::<u32>()))).await),
-            }
-            sleep(Duration::from_millis(random.random_range(110..3000))).await;
-        }
-        *world.bucket.faults.lock() = Faults::default();
-        let last = world.put("last", 20).await;
+        simulate(seed).await;
+    }
+}
 
-        assert_eq!((world.recall(Moment::Latest).await.unwrap(), world.archiver().problem()), (last, None), "seed {seed}");
-        let (spans, periods) = (world.spans().await, world.archive.catalog().await.unwrap().spans());
-        for (revision, (written, _)) in world.oracle.range(2..) {
-            let is_listed = spans.iter().any(|(from, to)| (from..=to).contains(&revision));
-            assert!(is_listed || compacts, "seed {seed}: revision {revision} is lost though the history had it: {spans:?}");
-            assert_eq!(world.recall(Moment::Revision(*revision)).await.ok(), is_listed.then_some(*revision), "seed {seed}");
-            let time = written.plus(Duration::from_millis(6));
-            let is_listed = periods.iter().any(|period| (period.from.time..=period.to.time).contains(&time)) || *revision == last;
-            assert_eq!(world.recall(Moment::Time(time)).await.ok(), is_listed.then_some(*revision), "seed {seed}: {time:?} in {periods:?}");
+/// Each leaves a gap that ends after the last segment of its span.
+#[tokio::test(start_paused = true)]
+async fn revisions_under_a_gap_at_the_end_of_a_span_are_listed() {
+    for seed in [102_169, 102_413] {
+        simulate(seed).await;
+    }
+}
+
+async fn simulate(seed: u64) {
+    let (mut world, mut random) = (World::new(seed), StdRng::seed_from_u64(seed));
+    let compacts = seed % 2 == 1;
+    world.elect();
+    world.put("first", 60).await;
+    for _ in 0..120 {
+        match random.random_range(0..20) {
+            0 => world.elect(),
+            1 if compacts => world.compact().await,
+            2 => {
+                let failures = [0.0, 0.2, 1.0][random.random_range(0..3)];
+                let listing_lag = Duration::from_secs(random.random_range(0..30));
+                *world.bucket.faults.lock() = Faults { failures, max_delay: Duration::from_secs(2), listing_lag };
+            }
+            6 => world.restart().await,
+            3..6 => drop(world.write(Txn::default().delete(format!("{}", random.random_range(0..9)))).await),
+            _ => drop(world.write(Txn::default().put(format!("{}", random.random_range(0..9)), format!("{}", random.random::<u32>()))).await),
         }
+        sleep(Duration::from_millis(random.random_range(110..3000))).await;
+    }
+    *world.bucket.faults.lock() = Faults::default();
+    let last = world.put("last", 20).await;
+
+    assert_eq!((world.recall(Moment::Latest).await.unwrap(), world.archiver().problem()), (last, None), "seed {seed}");
+    let (spans, periods) = (world.spans().await, world.archive.catalog().await.unwrap().spans());
+    for (revision, (written, _)) in world.oracle.range(2..) {
+        let is_listed = spans.iter().any(|(from, to)| (from..=to).contains(&revision));
+        assert!(is_listed || compacts, "seed {seed}: revision {revision} is lost though the history had it: {spans:?}");
+        assert_eq!(world.recall(Moment::Revision(*revision)).await.ok(), is_listed.then_some(*revision), "seed {seed}");
+        let time = written.plus(Duration::from_millis(6));
+        let is_listed = periods.iter().any(|period| (period.from.time..=period.to.time).contains(&time)) || *revision == last;
+        assert_eq!(world.recall(Moment::Time(time)).await.ok(), is_listed.then_some(*revision), "seed {seed}: {time:?} in {periods:?}");
     }
 }
 
