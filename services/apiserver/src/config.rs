@@ -54,6 +54,8 @@ pub struct Limits {
     pub long_running: usize,
     /// How long an ordinary request may take; upstream's `--request-timeout`.
     pub request_timeout: Duration,
+    /// How long a new connection may be silent, and an HTTP/1 client may take to send its next request's headers.
+    pub header_timeout: Duration,
     /// Memory for request bodies and unread responses.
     pub transit_bytes: usize,
     /// See [`crate::definition_limit`].
@@ -69,6 +71,7 @@ impl Default for Limits {
             in_flight: 600,
             long_running: default(Limit::Streams),
             request_timeout: Duration::from_secs(60),
+            header_timeout: Duration::from_secs(30),
             transit_bytes: default(Limit::Transit),
             definition_bytes: default(Limit::Definitions),
             connections: default(Limit::Connections),

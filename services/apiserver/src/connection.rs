@@ -40,8 +40,6 @@ const MAX_HTTP1_HEADERS: usize = 512;
 /// A dead peer is noticed after the interval and the timeout together.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(30);
 const KEEP_ALIVE_TIMEOUT: Duration = Duration::from_secs(20);
-/// A client that opens a connection must say something in this time.
-const HEADER_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a connection beyond the cluster's limit stays open to get its 429.
 const REFUSAL_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -118,12 +116,13 @@ fn serve_boxed(server: Arc<ApiServer>, io: BoxStream, info: ConnectionInfo) -> B
 
 async fn serve(server: Arc<ApiServer>, io: BoxStream, info: ConnectionInfo) {
     let Ok(_counted) = server.connections().try_charge(1) else { return refuse(io, server.connections().limit()).await };
-    let Ok(io) = first_bytes(io, HEADER_TIMEOUT).await else {
+    let header_timeout = server.config.limits.header_timeout;
+    let Ok(io) = first_bytes(io, header_timeout).await else {
         tracing::debug!("closed a connection that sent no request");
         return;
     };
     let mut builder = auto::Builder::new(ClusterExecutor);
-    builder.http1().timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT).max_headers(MAX_HTTP1_HEADERS);
+    builder.http1().timer(TokioTimer::new()).header_read_timeout(header_timeout).max_headers(MAX_HTTP1_HEADERS);
     builder
         .http2()
         .timer(TokioTimer::new())

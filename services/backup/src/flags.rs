@@ -1,9 +1,10 @@
 //! The flags that name an archive.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Args;
-use wheelhouse_archive::{RecoveryPublicKey, Retention};
+use wheelhouse_archive::{CUT_AFTER, RecoveryPublicKey, Retention};
 use wheelhouse_base::{ClusterId, Moment};
 
 #[derive(Clone, Debug, Args)]
@@ -48,6 +49,46 @@ pub struct ArchiveFlags {
     /// S3-compatible endpoints at which tenants may keep a copy of their archive or receive events, besides Amazon S3.
     #[arg(long, env = "WHEELHOUSE_TENANT_BUCKET_ENDPOINTS", value_name = "URL,…", value_delimiter = ',')]
     pub tenant_bucket_endpoints: Vec<String>,
+    #[command(flatten)]
+    pub timers: Timers,
+}
+
+// Uploads cannot be delayed further: a clone waits only 10 s for those of its source.
+#[derive(Clone, Copy, Debug, Args)]
+pub struct Timers {
+    /// Seconds for which a cluster's changes are collected before an upload, from 1 to 5. Fewer cost more requests.
+    #[arg(long, env = "WHEELHOUSE_ARCHIVE_UPLOAD_SECONDS", value_name = "SECONDS")]
+    #[arg(default_value_t = Timers::default().archive_upload_seconds, value_parser = clap::value_parser!(u64).range(1..=5))]
+    pub archive_upload_seconds: u64,
+    /// Seconds for which audit events are collected before an upload, from 1 to 5. Fewer cost more requests.
+    #[arg(long, env = "WHEELHOUSE_AUDIT_UPLOAD_SECONDS", value_name = "SECONDS")]
+    #[arg(default_value_t = Timers::default().audit_upload_seconds, value_parser = clap::value_parser!(u64).range(1..=5))]
+    pub audit_upload_seconds: u64,
+    /// Seconds after which a write's missing audit event is recovered from its receipt. An event that arrives later is logged twice.
+    #[arg(long, env = "WHEELHOUSE_AUDIT_REPAIR_SECONDS", value_name = "SECONDS")]
+    #[arg(default_value_t = Timers::default().audit_repair_seconds, value_parser = clap::value_parser!(u64).range(1..=300))]
+    pub audit_repair_seconds: u64,
+}
+
+impl Default for Timers {
+    /// A healthy replica's audit event is in the bucket after about 6 s.
+    fn default() -> Self {
+        Self { archive_upload_seconds: CUT_AFTER.as_secs(), audit_upload_seconds: 5, audit_repair_seconds: 10 }
+    }
+}
+
+impl Timers {
+    pub fn archive_upload(self) -> Duration {
+        Duration::from_secs(self.archive_upload_seconds)
+    }
+
+    pub fn audit_upload(self) -> Duration {
+        Duration::from_secs(self.audit_upload_seconds)
+    }
+
+    pub fn audit_repair(self) -> Duration {
+        Duration::from_secs(self.audit_repair_seconds)
+    }
 }
 
 impl ArchiveFlags {

@@ -49,7 +49,7 @@ use wheelhouse_kinds::fleet::cluster::backup::RestoreStatus;
 use wheelhouse_pki::ClusterBundle;
 use wheelhouse_runtime::Metrics;
 
-use crate::flags::ArchiveFlags;
+use crate::flags::{ArchiveFlags, Timers};
 
 pub use load::Loader;
 pub use parts::{Group, Hooks, Id, Replica, Service};
@@ -64,6 +64,7 @@ pub struct Backups {
     location: String,
     recipient: watch::Sender<RecoveryPublicKey>,
     retention: Retention,
+    timers: Timers,
     /// The hash of the service's CA.
     service: String,
     tenant_endpoints: Vec<String>,
@@ -86,12 +87,17 @@ impl Backups {
         Ok(Some(Self::new(Bucket::open_existing(location)?, location.trim_end_matches('/').to_owned(), recipient, flags, service)))
     }
 
-    /// Archives to an open `bucket`. `flags` supply the retention and the tenants' endpoints.
+    /// Archives to an open `bucket`. `flags` supply the retention, the timers and the tenants' endpoints.
     pub fn new(bucket: Bucket, location: String, recipient: RecoveryPublicKey, flags: &ArchiveFlags, service: String) -> Self {
         let retention = Retention { days: flags.archive_days, daily_days: flags.archive_daily_days };
         let tenant_endpoints = flags.tenant_bucket_endpoints.clone();
         let recipient = watch::Sender::new(recipient);
-        Self { bucket, location, recipient, retention, service, tenant_endpoints, runtime: Handle::current(), moved_at: Arc::default() }
+        let timers = flags.timers;
+        Self { bucket, location, recipient, retention, timers, service, tenant_endpoints, runtime: Handle::current(), moved_at: Arc::default() }
+    }
+
+    pub fn timers(&self) -> Timers {
+        self.timers
     }
 
     /// The S3-compatible endpoints at which tenants may have buckets.
@@ -149,6 +155,7 @@ impl Backups {
         let store = Arc::clone(&backup.replica.store);
         let timeline = backup.timeline.clone();
         Archiver::new(ArchiverParts { archive, store, timeline, escrow, retention: self.retention, founded, rebuilt_from, urgency: urgency::of })
+            .with_cut_after(self.timers.archive_upload())
     }
 
     /// The archive of `bundle`'s cluster, read and written at the expense of `server`'s.

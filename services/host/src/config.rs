@@ -166,6 +166,10 @@ pub struct Run {
     /// Lifetime of the host's and its replicas' certificates in seconds. They are renewed after two thirds of it.
     #[arg(long, env = "WHEELHOUSE_CERTIFICATE_SECONDS", default_value_t = 90 * 86_400, value_parser = clap::value_parser!(u64).range(10..))]
     pub certificate_seconds: u64,
+    /// Seconds after which a silent new connection to a cluster is closed, and an HTTP/1 connection that has not sent its next request's headers.
+    #[arg(long, env = "WHEELHOUSE_HEADER_TIMEOUT_SECONDS", value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=3600))]
+    #[arg(default_value_t = wheelhouse_apiserver::Limits::default().header_timeout.as_secs())]
+    pub header_timeout_seconds: u64,
     /// Refuse writes other than deletes when less disk space than this is free. Defaults to 5 % of the disk, at least 1 GiB.
     #[arg(long, env = "WHEELHOUSE_DISK_RESERVE_MIB", value_name = "MIB")]
     pub disk_reserve_mib: Option<u64>,

@@ -85,6 +85,7 @@ pub struct Host {
     pub patience: Patience,
     /// How long clusters' nodes may be silent.
     pub node_grace: Duration,
+    pub header_timeout: Duration,
     pub agents: Arc<crate::agents::Agents>,
     /// How long the certificates live that are made here.
     pub certificate_life: Duration,
@@ -172,6 +173,7 @@ pub struct HostParts {
     pub scheduler: bool,
     pub patience: Patience,
     pub node_grace: Duration,
+    pub header_timeout: Duration,
     pub agents: Arc<crate::agents::Agents>,
     pub certificate_life: Duration,
     pub metrics: Metrics,
@@ -215,6 +217,7 @@ impl Host {
             scheduler,
             patience,
             node_grace,
+            header_timeout,
             agents,
             certificate_life,
             metrics,
@@ -251,6 +254,7 @@ impl Host {
             scheduler,
             patience,
             node_grace,
+            header_timeout,
             agents,
             certificate_life,
             metrics,

@@ -127,6 +127,7 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
         scheduler: !flags.no_scheduler,
         patience: flags.patience(),
         node_grace: Duration::from_secs(flags.node_grace_seconds),
+        header_timeout: Duration::from_secs(flags.header_timeout_seconds),
         agents: crate::agents::Agents::new(flags.agents.clone()),
         certificate_life: flags.certificate_life(),
         metrics: metrics.clone(),

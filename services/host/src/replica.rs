@@ -188,6 +188,7 @@ impl Replica {
                 server: host.file.endpoint.clone(),
                 tls_server_name: format!("{}.{}", id.cluster, host.file.base_domain),
             }),
+            limits: wheelhouse_apiserver::Limits { header_timeout: host.header_timeout, ..Default::default() },
             ..Config::default()
         };
         let shared = host.shared(&id.cluster);

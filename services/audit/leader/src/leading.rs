@@ -220,7 +220,8 @@ impl Leading {
         let create = || {
             let clock = Arc::clone(&self.host.service.clock);
             let leader = Arc::new(LogLeader { leading: self.this.clone(), clock: Arc::clone(&clock), owner: owner.clone() });
-            Sequencer::new(self.log_of(owner), leader, clock, Timing::default(), self.tasks.clone())
+            let timing = Timing { cut_after: self.host.timers().audit_upload(), ..Timing::default() };
+            Sequencer::new(self.log_of(owner), leader, clock, timing, self.tasks.clone())
         };
         self.sequencers.lock().entry(owner.clone()).or_insert_with(create).clone()
     }

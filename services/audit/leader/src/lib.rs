@@ -50,7 +50,8 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::watch;
-use wheelhouse_backup::{Replica, Service};
+use wheelhouse_backup::flags::Timers;
+use wheelhouse_backup::{Backups, Replica, Service};
 use wheelhouse_base::{ClusterId, Term, Timestamp};
 use wheelhouse_kinds::fleet::{AuditPolicy, Destinations};
 use wheelhouse_runtime::egress::Egress;
@@ -154,6 +155,10 @@ impl HostAudit {
 
     fn now(&self) -> Timestamp {
         self.service.clock.now()
+    }
+
+    fn timers(&self) -> Timers {
+        self.service.backups.as_ref().map(Backups::timers).unwrap_or_default()
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! receipts after the checkpoint ─▶ Checklist ◀─ events after the checkpoint
-//!                                      └─ still open after 10 s ─▶ an event from the receipt ─▶ the log
+//!                                      └─ still open after the grace period ─▶ an event from the receipt ─▶ the log
 //! ```
 //!
 //! The leader compares all the time, and not only after a Gap. So it need not know whether a host was killed, is cut off or will ever return.
@@ -23,9 +23,6 @@ use wheelhouse_mvcc::Snapshot;
 
 use crate::checklist::{Checklist, Checkpoint, Write};
 use crate::{Leading, Owner};
-
-/// A healthy replica's event is in the bucket after about 6 s.
-const GRACE: Duration = Duration::from_secs(10);
 
 /// The longest that a write waits while spools send their backlog.
 const MAX_GRACE: Duration = Duration::from_secs(300);
@@ -163,7 +160,7 @@ impl Repair {
         if sequencer.backlog() {
             self.troubled = leading.host.now();
         }
-        let has_overdue = self.list.has_overdue(self.due(occasion, leading.host.now()));
+        let has_overdue = self.list.has_overdue(self.due(leading, occasion));
         if has_overdue {
             timeout(UPLOAD_TIMEOUT, sequencer.flush()).await??;
         }
@@ -236,7 +233,7 @@ impl Repair {
     }
 
     async fn recover(&mut self, leading: &Leading, occasion: Occasion) -> anyhow::Result<()> {
-        let due = self.due(occasion, leading.host.now());
+        let due = self.due(leading, occasion);
         let entries: Vec<Entry> = self.list.take_overdue(due, leading.host.now()).into_iter().map(Committed::to_entry).collect();
         if !entries.is_empty() {
             tracing::info!(cluster = %leading.replica.id.cluster, writes = entries.len(), "recovering audit events from receipts");
@@ -246,11 +243,13 @@ impl Repair {
     }
 
     /// Writes that have waited since this time are overdue.
-    fn due(&self, occasion: Occasion, now: Timestamp) -> Timestamp {
+    fn due(&self, leading: &Leading, occasion: Occasion) -> Timestamp {
+        let now = leading.host.now();
+        let usual = leading.host.timers().audit_repair();
         let grace = match occasion {
             Occasion::Stop => Duration::ZERO,
-            _ if now.since(self.troubled) < GRACE => MAX_GRACE,
-            _ => GRACE,
+            _ if now.since(self.troubled) < usual => MAX_GRACE,
+            _ => usual,
         };
         Timestamp::from_micros(now.as_micros() - grace.as_micros() as i64)
     }

@@ -24,7 +24,7 @@ use wheelhouse_schema::Minor;
 use wheelhouse_store::Store;
 
 use self::world::{MemoryGroup, World};
-use crate::flags::ArchiveFlags;
+use crate::flags::{ArchiveFlags, Timers};
 use crate::keys::{self, FROZEN, Marker};
 use crate::{Backups, Group, Hooks, Replica, ReplicaBackup, Restorer, Service, upload_last_changes};
 

@@ -26,13 +26,14 @@ use wheelhouse_pki::{ClusterBundle, RsaKey, SealingKey, certificates_from_pem};
 use wheelhouse_store::{MemoryStore, Store};
 
 use self::bucket::{FaultyBucket, PausedClock};
-use super::{ArchiveFlags, Backups, Group, Replica, Service};
+use super::{ArchiveFlags, Backups, Group, Replica, Service, Timers};
 
 static SIGNING_KEY: LazyLock<RsaKey> = LazyLock::new(|| RsaKey::generate().unwrap());
 
 pub struct World {
     pub clock: Arc<dyn Clock>,
     pub system: Arc<MemoryGroup>,
+    pub timers: Timers,
     operator_key: SealingKey,
     objects: Arc<FaultyBucket>,
 }
@@ -49,13 +50,20 @@ impl World {
     pub fn new() -> Self {
         let clock = PausedClock { began: Instant::now(), ahead: Duration::ZERO };
         let system = MemoryGroup::new(ClusterId::system(), Arc::new(clock));
-        Self { clock: Arc::new(clock), system, operator_key: SealingKey::generate().unwrap(), objects: Arc::new(FaultyBucket::new(0, clock)) }
+        let objects = Arc::new(FaultyBucket::new(0, clock));
+        Self { clock: Arc::new(clock), system, timers: Timers::default(), operator_key: SealingKey::generate().unwrap(), objects }
     }
 
     /// One host's view of the service.
     pub fn service(&self, data_dir: &Path, has_archive: bool) -> Arc<Service> {
-        let flags =
-            ArchiveFlags { archive: None, recovery_public_key: None, archive_days: 7, archive_daily_days: 30, tenant_bucket_endpoints: Vec::new() };
+        let flags = ArchiveFlags {
+            archive: None,
+            recovery_public_key: None,
+            archive_days: 7,
+            archive_daily_days: 30,
+            tenant_bucket_endpoints: Vec::new(),
+            timers: self.timers,
+        };
         let open = || Backups::new(self.bucket(), "memory".into(), RecoveryKey::generate().public().clone(), &flags, "service".into());
         let system = Client::new(Arc::new(InProcess(self.system.server()))).identity(Identity::loopback());
         let key = self.operator_key.clone().into();

@@ -72,6 +72,7 @@ pub struct ArchiverParts {
 
 pub struct Archiver {
     parts: ArchiverParts,
+    cut_after: Duration,
     /// Held during an upload of segments.
     log: tokio::sync::Mutex<Log>,
     /// Held during an upload of a base.
@@ -145,12 +146,19 @@ impl Archiver {
     pub fn new(parts: ArchiverParts) -> Self {
         Self {
             parts,
+            cut_after: CUT_AFTER,
             log: Default::default(),
             basing: Default::default(),
             progress: Default::default(),
             uploaded: Notify::new(),
             is_superseded: watch::Sender::new(false),
         }
+    }
+
+    /// Sets how long a change waits for others to share its upload.
+    #[must_use]
+    pub fn with_cut_after(self, cut_after: Duration) -> Self {
+        Self { cut_after, ..self }
     }
 
     /// Runs until the store stops. Cancel-safe.
@@ -223,9 +231,9 @@ impl Archiver {
         let ArchiverParts { store, timeline, urgency, .. } = &self.parts;
         // After a restore, the history since the cursor is gone, which makes a new run due at once.
         let archived = self.log.lock().await.cursor.map(|cursor| cursor.revision);
-        let mut pending = Pending::after(archived.unwrap_or_else(|| store.snapshot().revision()));
+        let mut pending = Pending::after(archived.unwrap_or_else(|| store.snapshot().revision()), self.cut_after);
         // The previous leader may have left changes behind.
-        pending.due = Some(Instant::now() + CUT_AFTER);
+        pending.due = Some(Instant::now() + self.cut_after);
         self.progress.lock().waiting_since.get_or_insert(timeline.now());
         loop {
             pending.scan(&store.snapshot(), *urgency, Instant::now());
@@ -235,7 +243,7 @@ impl Archiver {
             let wait = pending.due.map_or(FOR_EVER, |due| due.saturating_duration_since(Instant::now()));
             if wait.is_zero() {
                 match self.flush_log().await {
-                    Ok(archived) => pending = Pending::after(archived),
+                    Ok(archived) => pending = Pending::after(archived, self.cut_after),
                     Err(error) => self.back_off(&error).await,
                 }
                 continue;

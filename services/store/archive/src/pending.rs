@@ -6,7 +6,7 @@ use tokio::time::Instant;
 use wheelhouse_base::Revision;
 use wheelhouse_mvcc::{Event, Snapshot};
 
-/// How long a change waits for others to share its upload.
+/// How long a change waits for others to share its upload, by default.
 pub const CUT_AFTER: Duration = Duration::from_secs(5);
 
 /// Nothing is lost with a heartbeat, and uploading each would cost a cluster half a million requests a month. With merges and bases, this makes
@@ -32,11 +32,12 @@ pub(crate) struct Pending {
     pub first_change: Option<Revision>,
     pub due: Option<Instant>,
     bytes: usize,
+    cut_after: Duration,
 }
 
 impl Pending {
-    pub(crate) fn after(archived: Revision) -> Self {
-        Self { scanned: archived, first_change: None, due: None, bytes: 0 }
+    pub(crate) fn after(archived: Revision, cut_after: Duration) -> Self {
+        Self { scanned: archived, first_change: None, due: None, bytes: 0, cut_after }
     }
 
     pub(crate) fn scan(&mut self, state: &Snapshot, urgency: fn(&Event) -> Urgency, now: Instant) {
@@ -61,7 +62,7 @@ impl Pending {
     fn note(&mut self, revision: Revision, urgency: Urgency, now: Instant) {
         let wait = match urgency {
             Urgency::Heartbeat => HEARTBEATS_AFTER,
-            Urgency::Normal => CUT_AFTER,
+            Urgency::Normal => self.cut_after,
             Urgency::Immediate => Duration::ZERO,
         };
         self.due = Some(self.due.map_or(now + wait, |due| due.min(now + wait)));

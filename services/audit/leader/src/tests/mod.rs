@@ -19,7 +19,7 @@ use serde_json::json;
 use wheelhouse_access::audit::{Entry, annotation};
 use wheelhouse_apiserver::{ConnectionInfo, Origin};
 use wheelhouse_audit_log::{Limit, Log, LogId, Query};
-use wheelhouse_backup::flags::ArchiveFlags;
+use wheelhouse_backup::flags::{ArchiveFlags, Timers};
 use wheelhouse_backup::{Backups, Group, Replica, Service};
 use wheelhouse_base::{ClusterId, ReplicaId};
 use wheelhouse_kinds::fleet::control_plane_replica::ReplicaSpec;
@@ -51,7 +51,10 @@ impl Cluster {
     }
 
     async fn start_with(follower_has_archive: bool) -> Self {
-        let world = World::new();
+        Self::start_in(World::new(), follower_has_archive).await
+    }
+
+    async fn start_in(world: World, follower_has_archive: bool) -> Self {
         let group = MemoryGroup::new(ClusterId::from_random(1), Arc::clone(&world.clock));
         let network = Arc::new(Network::default());
         let leader = network.add(&world, "host-1", true);

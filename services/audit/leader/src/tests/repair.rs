@@ -1,12 +1,13 @@
 //! Every committed write gets an event.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use wheelhouse_access::audit::Receipt;
 use wheelhouse_archive::AUDIT_FOLDER;
 use wheelhouse_mvcc::Txn;
 
-use super::{Cluster, settle};
+use super::{Cluster, Timers, World, settle};
 
 #[tokio::test(start_paused = true)]
 async fn only_a_write_whose_event_is_missing_is_recovered() {
@@ -17,6 +18,27 @@ async fn only_a_write_whose_event_is_missing_is_recovered() {
     cluster.write("cut-off").await;
     settle().await;
     assert_eq!(cluster.log().await, ["jane: create sent", "jane: create cut-off, recovered"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn shorter_timers_store_and_recover_events_sooner() {
+    let short = Timers { audit_upload_seconds: 1, audit_repair_seconds: 3, ..Timers::default() };
+    for (timers, is_soon) in [(short, true), (Timers::default(), false)] {
+        let mut world = World::new();
+        world.timers = timers;
+        let cluster = Cluster::start_in(world, true).await;
+        cluster.write("first").await;
+        settle().await;
+        let is_logged = async |event: &str| cluster.log().await.iter().any(|logged| logged == event);
+        cluster.write("sent").await;
+        tokio::time::sleep(Duration::from_millis(2500)).await;
+        assert_eq!(is_logged("jane: create sent").await, is_soon);
+        settle().await;
+        cluster.network.set_partitioned(true);
+        cluster.write("cut-off").await;
+        tokio::time::sleep(Duration::from_secs(6)).await;
+        assert_eq!(is_logged("jane: create cut-off, recovered").await, is_soon);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -104,6 +104,21 @@ async fn idle_cluster_uploads_nothing_and_heartbeats_at_most_once_in_five_minute
 }
 
 #[tokio::test(start_paused = true)]
+async fn change_is_uploaded_after_five_seconds_or_the_configured_time() {
+    for (configured, seconds) in [(None, 5), (Some(Duration::from_secs(1)), 1)] {
+        let mut world = World::new(0);
+        let archiver = Archiver::new(world.parts());
+        world.elect_archiver(if let Some(cut_after) = configured { archiver.with_cut_after(cut_after) } else { archiver });
+        let first = world.put("first", 10).await;
+        let second = world.put("second", 0).await;
+        sleep(Duration::from_millis(seconds * 1000 - 100)).await;
+        assert_eq!(world.recall(Moment::Latest).await.unwrap(), first);
+        sleep(Duration::from_millis(200)).await;
+        assert_eq!(world.recall(Moment::Latest).await.unwrap(), second);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn bucket_that_is_away_is_reported_and_caught_up_with() {
     let mut world = archived().await;
     world.bucket.faults.lock().failures = 1.0;

@@ -69,7 +69,11 @@ impl World {
 
     /// Kills the leader wherever it is, and starts another one.
     pub fn elect_with(&mut self, parts: ArchiverParts) {
-        let archiver = Arc::new(Archiver::new(parts));
+        self.elect_archiver(Archiver::new(parts));
+    }
+
+    pub fn elect_archiver(&mut self, archiver: Archiver) {
+        let archiver = Arc::new(archiver);
         let running = archiver.clone();
         if let Some((_, task)) = self.leader.replace((archiver, tokio::spawn(async move { running.run().await }))) {
             task.abort();
