@@ -29,7 +29,7 @@ pub use https::{Answer, Https, Request};
 pub use machine::{Endpoint, Machine};
 pub use process::Process;
 pub use proxy::Wire;
-pub use service::{Kubectl, Options, Ran, Running, Service, Tenant, binary, free_port, holds};
+pub use service::{Kubectl, Options, Ran, Running, Service, Tenant, binary, free_port, holds, keep_default_timers};
 pub use stream::{Ended, exec};
 pub use terraform::Terraform;
 pub use traffic::{Faults, Traffic};

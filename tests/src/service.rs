@@ -5,6 +5,7 @@ use std::io::{BufRead, BufReader};
 use std::net::{TcpListener, TcpStream};
 use std::path::PathBuf;
 use std::process::{Child, ChildStdout, Command, Output, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use serde_json::Value;
@@ -41,6 +42,18 @@ pub struct Options {
     pub address: Option<String>,
     /// How many hosts; 0 for as many as `up` runs by itself.
     pub hosts: u8,
+    /// Leaves out `SHORT_TIMERS`, for a test that needs changes or audit events to wait for their upload.
+    pub default_timers: bool,
+}
+
+/// Most tests only wait for uploads. Hosts of a build without these settings ignore them.
+const SHORT_TIMERS: [&str; 2] = ["WHEELHOUSE_ARCHIVE_UPLOAD_SECONDS", "WHEELHOUSE_AUDIT_UPLOAD_SECONDS"];
+
+static KEEPS_DEFAULT_TIMERS: AtomicBool = AtomicBool::new(false);
+
+/// Sets [`Options::default_timers`] for every service of this process. The benchmarks measure what operators run.
+pub fn keep_default_timers() {
+    KEEPS_DEFAULT_TIMERS.store(true, Ordering::Relaxed);
 }
 
 /// A tenant's command line: its own configuration directory.
@@ -179,6 +192,11 @@ impl Service {
         Self::start_with(Options::default())
     }
 
+    /// See [`Options::default_timers`].
+    pub fn start_with_default_timers() -> Self {
+        Self::start_with(Options { default_timers: true, ..Options::default() })
+    }
+
     pub fn start_with(options: Options) -> Self {
         let mut service = Self::stopped(options);
         service.up();
@@ -262,7 +280,9 @@ impl Service {
     pub(crate) fn environment(&self) -> impl Iterator<Item = (&'static str, String)> {
         // With the date fixed, no Kubernetes version expires under the tests.
         let fixed = [("WHEELHOUSE_DISK_RESERVE_MIB", DISK_RESERVE_MIB.to_owned()), ("WHEELHOUSE_VERSIONS_AS_OF", "2026-12-01".to_owned())];
-        fixed.into_iter().chain(self.options.environment.iter().cloned())
+        let is_short = !self.options.default_timers && !KEEPS_DEFAULT_TIMERS.load(Ordering::Relaxed);
+        let timers = SHORT_TIMERS.into_iter().filter(move |_| is_short).map(|name| (name, "1".to_owned()));
+        fixed.into_iter().chain(timers).chain(self.options.environment.iter().cloned())
     }
 
     /// The URL of the tenant API.

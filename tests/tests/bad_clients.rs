@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use rustls::pki_types::ServerName;
 use rustls::{ClientConnection, StreamOwned};
 use wheelhouse_client::kubeconfig::Connection;
-use wheelhouse_tests::{Https, Kubectl, Request, Service, Tenant};
+use wheelhouse_tests::{Https, Kubectl, Options, Request, Service, Tenant};
 
 /// What a client may send at most, as upstream's `--max-request-bytes` for resources.
 const BODY_LIMIT: usize = 3 << 20;
@@ -17,8 +17,8 @@ const BODY_LIMIT: usize = 3 << 20;
 /// More than the tenant API takes, and little enough that a client has sent it before it hears so.
 const TOO_MUCH_FOR_THE_API: usize = 100 << 10;
 
-/// The endpoint waits 5 s for a hello, a replica 30 s for a request's head. A busy machine is later.
-const LET_GO: Duration = Duration::from_secs(50);
+/// The endpoint waits 5 s for a hello, and here a replica waits as long for a request's head. A busy machine is later.
+const LET_GO: Duration = Duration::from_secs(25);
 
 /// Above the burst that one address may send to the tenant API.
 const TOO_MANY: usize = 900;
@@ -28,7 +28,8 @@ const CLIENTS: usize = 4;
 
 #[test]
 fn bad_clients_are_answered_or_let_go() {
-    let service = Service::start();
+    let environment = vec![("WHEELHOUSE_HEADER_TIMEOUT_SECONDS", "5".to_owned())];
+    let service = Service::start_with(Options { environment, ..Options::default() });
     let tenant = service.tenant("first");
     tenant.run(&["cluster", "create", "demo", "--wait=3m"]).ok();
     let kubectl = tenant.kubectl("demo");

@@ -42,6 +42,7 @@ struct Args {
 }
 
 fn main() -> ExitCode {
+    wheelhouse_tests::keep_default_timers();
     match run(&Args::parse()) {
         Ok(code) => ExitCode::from(code),
         Err(error) => {

@@ -93,6 +93,7 @@ const ONLY_BY_NAME: [&str; 4] = ["backup", "grid", "life", "visibility"];
 fn main() -> ExitCode {
     // A thousand nodes are a thousand connections, here and in the servers, which get their limits from this process.
     wheelhouse_tests::open_files::raise_limit();
+    wheelhouse_tests::keep_default_timers();
     let mut chosen: Vec<String> = std::env::args().skip(1).collect();
     let runtime = Runtime::new().expect("a process that just started can start threads");
     if let [flag, address, files] = chosen.as_slice()

@@ -12,7 +12,8 @@ use crate::archive::{SOON, burn, create, during_outage, get, object, set, until_
 
 #[test]
 fn stopped_clusters_keep_their_last_writes_and_stay_recoverable() {
-    let mut service = Service::start();
+    // A new cluster's first revisions must precede its first upload.
+    let mut service = Service::start_with_default_timers();
     let tenant = service.tenant("acme");
     suspension_and_deletion_wait_for_the_bucket(&service, &tenant);
     suspended_cluster_is_missed_and_archived_again(&mut service);

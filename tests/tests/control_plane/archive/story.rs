@@ -12,7 +12,8 @@ const PASSWORD: &str = "correct-horse-battery";
 
 #[test]
 fn objects_clusters_and_the_whole_service_come_back_from_the_archive() {
-    let mut service = Service::start();
+    // This story keeps the default timers, so it shows what an operator's service does. Its clone also has to wait for an upload.
+    let mut service = Service::start_with_default_timers();
     let tenant = service.tenant("acme");
     let shop = create(&tenant, "shop");
 

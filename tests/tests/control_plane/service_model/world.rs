@@ -73,7 +73,8 @@ impl World {
     pub fn start() -> Self {
         let trail = Trail::start();
         let environment = vec![("WHEELHOUSE_HEARTBEAT_SECONDS", "2".to_owned()), trail.allowance()];
-        let service = Service::start_with(Options { environment, ..Options::default() });
+        // Failures must meet changes and events that are not uploaded yet.
+        let service = Service::start_with(Options { environment, default_timers: true, ..Options::default() });
         let tenants = ["first", "second"].map(|name| service.tenant(name));
         tenants.iter().for_each(|tenant| trail.subscribe(&tenant.api()));
         let mut world = Self {

@@ -50,7 +50,8 @@ pub(super) fn evacuate(service: &Service, tenant: &Tenant, host: &str) {
 
 #[test]
 fn log_keeps_every_write_and_only_a_kill_is_a_gap() {
-    let mut service = Service::start();
+    // Each stop must find events that are not uploaded yet.
+    let mut service = Service::start_with_default_timers();
     let tenant = service.tenant("acme");
     let (cluster, api) = (create(&tenant, "shop").https(), tenant.api());
 
@@ -114,7 +115,8 @@ fn suspension_empties_the_spools(service: &Service, tenant: &Tenant, cluster: &H
 #[test]
 #[ignore = "takes a minute"]
 fn host_that_burns_just_after_a_deletion_hides_nothing_and_a_move_is_not_a_gap() {
-    let service = Service::start();
+    // The host must burn before its last events are uploaded.
+    let service = Service::start_with_default_timers();
     let tenant = service.tenant("acme");
     let (cluster, api) = (create(&tenant, "shop").https(), tenant.api());
     let burning = Machine::join(&service, "host-d");

@@ -135,7 +135,7 @@ fn a_frozen_host_is_down(service: &Service, kubectl: &Kubectl, cluster: &Https) 
 #[ignore = "takes half a minute"]
 fn events_of_a_follower_leave_the_leader_unloaded() {
     let environment = ["WHEELHOUSE_UNLOAD_AFTER_SECONDS", "WHEELHOUSE_PARK_AFTER_SECONDS"].map(|name| (name, "1".to_owned())).into();
-    let service = Service::start_with(Options { environment, ..Options::default() });
+    let service = Service::start_with(Options { environment, default_timers: true, ..Options::default() });
     let kubectl = create(&service.tenant("idle"), "shop");
     kubectl.run(&["create", "configmap", "written"]).ok();
     let (shop, leader) = until("the cluster has three members and a leader", SOON, || {
