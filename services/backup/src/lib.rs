@@ -17,6 +17,7 @@
 mod escrow;
 pub mod export;
 pub mod flags;
+mod holder;
 pub mod keys;
 mod leading;
 mod load;

@@ -96,7 +96,7 @@ fn report(backup: &ReplicaBackup, hooks: &dyn Hooks, revision: Revision, report:
 }
 
 /// False for a group that has not loaded its origin, or whose records are being replaced. It has acknowledged no write that the archive lacks.
-fn is_whole(replica: &Replica, state: &Snapshot) -> bool {
+pub(crate) fn is_whole(replica: &Replica, state: &Snapshot) -> bool {
     let is_loaded =
         replica.orders().borrow().origin.as_ref().is_none_or(|origin| origin.kind == OriginKind::Import) || state.get(FOUNDED.as_bytes()).is_some();
     is_loaded && (!is_frozen(state) || matches!(keys::read(state, FROZEN), Some(Marker::Archiving)))

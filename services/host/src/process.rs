@@ -113,7 +113,8 @@ pub async fn run(flags: &Run) -> anyhow::Result<()> {
         transport: Arc::new(Frames(Arc::clone(&transport))),
         clock: Arc::new(SystemClock),
     };
-    let groups = consensus.enter(|| GroupManager::with_limits(parts, Limits { park_after: flags.park_after(), ..Limits::default() }));
+    let limits = Limits { park_after: flags.park_after(), awaits_history_holder: true, ..Limits::default() };
+    let groups = consensus.enter(|| GroupManager::with_limits(parts, limits));
     let system = Client::new(SystemTransport::new(directory.clone(), routes.clone(), file.base_domain.clone())).user_agent("wheelhouse-host");
     let parts = HostParts {
         directory: directory.clone(),

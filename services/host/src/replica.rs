@@ -112,7 +112,7 @@ pub struct Replica {
     /// False for a suspended cluster, whose store runs only to move a replica.
     pub serves: bool,
     pub(crate) meters: Meters,
-    pub(crate) backup: ReplicaBackup,
+    pub(crate) backup: Arc<ReplicaBackup>,
     pub(crate) audit: Arc<ReplicaAudit>,
     pub(crate) residency: Residency,
     pub(crate) versions: Versions,
@@ -230,7 +230,8 @@ impl Replica {
             orders.clone(),
             settings.subscribe(),
         );
-        let backup = ReplicaBackup::new(Arc::clone(&host.service), Arc::clone(&parts));
+        let backup = Arc::new(ReplicaBackup::new(Arc::clone(&host.service), Arc::clone(&parts)));
+        store.set_history_holder(Arc::<ReplicaBackup>::downgrade(&backup));
         let peers = ReplicaPeers { dialer: host.node_peers.clone(), cluster: id.cluster.clone(), own: id.replica, orders: orders.subscribe() };
         server.nodes().set_up(NodeAccess {
             kubelet: tls::client_config(&bundle.trusted_cas(), Some(kubelet_client.clone()), &[b"http/1.1"])?,

@@ -21,7 +21,7 @@ use wheelhouse_kinds::fleet::{ControlPlaneReplica, GROUP, SYSTEM_NAMESPACE};
 use wheelhouse_mvcc::{KeyRange, Txn};
 use wheelhouse_pki::ClusterBundle;
 use wheelhouse_schema::Minor;
-use wheelhouse_store::Store;
+use wheelhouse_store::{HistoryHolder, Store};
 
 use self::world::{MemoryGroup, World};
 use crate::flags::{ArchiveFlags, Timers};
@@ -124,6 +124,22 @@ impl Hooks for Cluster {
     async fn finish_audit(&self) {
         self.asked.lock().push("finish audit");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn history_is_held_from_the_start_unless_nothing_would_archive_it() {
+    let world = World::new();
+    assert_eq!(Cluster::new(&world, 2, false, |_| {}).backup.held_after(), None);
+    assert_eq!(Cluster::new(&world, 3, true, |_| {}).backup.held_after(), Some(0));
+    let (cluster, archived) = Cluster::with_a_past(&world).await;
+    assert_eq!(cluster.backup.held_after(), Some(archived));
+    assert_eq!(Cluster::recovered(&world, &cluster).backup.held_after(), None);
+
+    cluster.group.commit(Txn::default().put(FROZEN, keys::encode(&Marker::Archiving))).await;
+    assert_eq!(cluster.backup.held_after(), Some(archived), "a restore uploads the present first");
+    let marker = Marker::Restoring { id: "a".into(), generation: 1, target: Point::default(), before: archived, author: None };
+    cluster.group.commit(Txn::default().put(FROZEN, keys::encode(&marker))).await;
+    assert_eq!(cluster.backup.held_after(), None);
 }
 
 #[tokio::test(start_paused = true)]

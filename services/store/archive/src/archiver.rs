@@ -6,11 +6,12 @@
 //!            checks, merging, retention  ─┘
 //! ```
 //!
-//! The three run side by side, so that a large base does not delay the segments. The store's own history is the only buffer: if it is compacted
-//! while the bucket is away, the moments in between are lost, and a new run starts with the present.
+//! The three run side by side, so that a large base does not delay the segments. The store's own history is the only buffer, and [`hold`] keeps it
+//! until it is uploaded. If it is compacted while the bucket is away, the moments in between are lost, and a new run starts with the present.
 
 mod attach;
-mod bursts;
+mod hold;
+mod timed;
 mod upkeep;
 
 use std::sync::Arc;
@@ -25,6 +26,7 @@ use wheelhouse_runtime::boxed::BoxFuture;
 use wheelhouse_store::{ReadError, Store};
 use zeroize::Zeroizing;
 
+use self::hold::Hold;
 use crate::codec::{self, Digest};
 use crate::names::{Name, RunId, Segment};
 use crate::pending::{CUT_AFTER, Pending, SEGMENT_BYTES};
@@ -73,6 +75,9 @@ pub struct ArchiverParts {
 pub struct Archiver {
     parts: ArchiverParts,
     cut_after: Duration,
+    hold: Arc<Hold>,
+    /// For the requests that the history waits for. Those of bases and merges may take long.
+    timed: Archive,
     /// Held during an upload of segments.
     log: tokio::sync::Mutex<Log>,
     /// Held during an upload of a base.
@@ -144,7 +149,10 @@ impl BaseState {
 
 impl Archiver {
     pub fn new(parts: ArchiverParts) -> Self {
+        let hold = Arc::default();
         Self {
+            timed: timed::timed(&parts.archive, &hold),
+            hold,
             parts,
             cut_after: CUT_AFTER,
             log: Default::default(),
@@ -164,6 +172,7 @@ impl Archiver {
     /// Runs until the store stops. Cancel-safe.
     pub fn run(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
+            let _running = self.hold.start();
             tokio::select! {
                 () = self.write_segments() => {}
                 () = self.write_bases() => {}
@@ -244,11 +253,22 @@ impl Archiver {
             if wait.is_zero() {
                 match self.flush_log().await {
                     Ok(archived) => pending = Pending::after(archived, self.cut_after),
-                    Err(error) => self.back_off(&error).await,
+                    Err(error) => {
+                        self.hold.failed();
+                        self.back_off(&error).await;
+                    }
                 }
                 continue;
             }
-            match store.wait_for(pending.scanned + 1, wait).await.map(drop) {
+            let waited = tokio::select! {
+                biased;
+                () = self.hold.awaited.notified() => {
+                    pending.due = Some(Instant::now());
+                    continue;
+                }
+                waited = store.wait_for(pending.scanned + 1, wait) => waited.map(drop),
+            };
+            match waited {
                 Err(ReadError::Stopped) => return,
                 // The first change is scanned at once, so that the lag never reads zero while one waits.
                 Ok(()) if pending.first_change.is_some() => sleep(SCAN_PAUSE).await,
@@ -286,11 +306,12 @@ impl Archiver {
     async fn flush_log(&self) -> Result<Revision, ArchiveError> {
         let mut log = self.log.lock().await;
         let Escrow { service, recipient, secrets } = &self.parts.escrow;
-        let (archive, secrets) = (&self.parts.archive, secrets());
+        let (archive, secrets) = (&self.timed, secrets());
         let mut state = self.parts.store.snapshot();
         let mut cursor = match log.cursor.filter(|cursor| state.history_since(cursor.revision).is_ok()) {
             Some(cursor) if secrets == log.escrowed => cursor,
             continued => {
+                let began = Instant::now();
                 archive.bucket.claim(service).await?;
                 // Before the keys are written: those of a superseded group would pass for the newest.
                 let catalog = self.fenced_catalog().await?;
@@ -304,23 +325,23 @@ impl Archiver {
                         if let Some(overtaken) = log.cursor {
                             self.close_overtaken_run(overtaken).await?;
                         }
-                        self.attach(&catalog, &mut state).await?
+                        let cursor = self.attach(&catalog, &mut state).await?;
+                        self.hold.attached(cursor.revision, began);
+                        cursor
                     }
                 }
             }
         };
         log.cursor = Some(cursor);
-        let mut held = state.clone();
-        while cursor.revision < state.revision() {
-            cursor = tokio::select! {
-                biased;
-                never = self.hold_history(state.revision(), &mut held) => match never {},
-                written = self.write_segment(cursor, &state) => written?,
-            };
+        let present = state.revision();
+        while cursor.revision < present {
+            cursor = self.write_segment(cursor, &state).await?;
             log.cursor = Some(cursor);
-            if cursor.revision == state.revision() && self.parts.store.snapshot().history_since(cursor.revision).is_err() {
-                state = held.clone();
-            }
+            // An older state would keep the uploaded history in memory.
+            state = Some(self.parts.store.snapshot()).filter(|newer| newer.history_since(cursor.revision).is_ok()).unwrap_or(state);
+        }
+        if cursor.revision == state.revision() {
+            self.hold.caught_up();
         }
         let mut progress = self.progress.lock();
         progress.waiting_since = None;
@@ -333,7 +354,10 @@ impl Archiver {
 
     /// `state` has history after the cursor.
     async fn write_segment(&self, mut cursor: Cursor, state: &Snapshot) -> Result<Cursor, ArchiveError> {
-        let ArchiverParts { archive, timeline, urgency, .. } = &self.parts;
+        let ArchiverParts { timeline, urgency, .. } = &self.parts;
+        let archive = &self.timed;
+        let began = Instant::now();
+        let mut written = 0;
         let (mut body, mut gaps, mut covered) = (Vec::new(), Vec::new(), None::<Segment>);
         let encode = || {
             for batch in state.history_since(cursor.revision).expect("the caller checked the history") {
@@ -345,6 +369,7 @@ impl Archiver {
                     let first = Point { time: cursor.known.time.max(committed.earliest), ..cursor.known };
                     add_gap(&mut gaps, Segment { run: cursor.run, first, last: point });
                 }
+                written += batch.events.iter().map(|event| (event.kv.key.len() + event.kv.value.len()) as u64).sum::<u64>();
                 cursor.digest.apply(batch);
                 cursor.revision = batch.revision;
                 codec::push_entry(&mut body, batch, point.time, cursor.digest);
@@ -361,6 +386,7 @@ impl Archiver {
             archive.put(Name::Gap(gap), &[]).await?;
         }
         archive.put(Name::Segment(segment), &body).await?;
+        self.hold.uploaded(cursor.revision, written, began);
         let mut progress = self.progress.lock();
         progress.uploads += 1;
         progress.last_upload = timeline.now();

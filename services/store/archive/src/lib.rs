@@ -19,7 +19,9 @@
 //! history was compacted while the bucket was away.
 //!
 //! - **Effects, not commands.** A Raft entry needs the `apply` of its day, so segments hold the records that were put and deleted. The Raft log is
-//!   shortened without regard to the archive, and no write waits for the bucket.
+//!   shortened without regard to the archive.
+//! - **The history is the buffer.** While the bucket works, the store keeps each change until it is uploaded, and writers that outrun the uploads
+//!   wait. No write waits for a bucket that is out.
 //! - **No lock.** Only applied revisions are uploaded, so two leaders' uploads can overlap but never contradict each other.
 //! - **Names carry revisions and times.** One listing answers what can be restored, and every object is authenticated together with its name.
 //! - **A digest of the state follows each revision.** It proves that a leader continues this very archive, and that a replay is right.

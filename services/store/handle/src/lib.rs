@@ -10,6 +10,7 @@
 //! Both implementations pass the suite in [`suite`]. Reads never lock: a [`Snapshot`](wheelhouse_mvcc::Snapshot) is an immutable root.
 
 mod error;
+mod holder;
 mod hub;
 mod memory;
 mod mentions;
@@ -21,6 +22,7 @@ pub mod suite;
 mod topic;
 
 pub use error::{CommitError, ReadError, WatchError};
+pub use holder::HistoryHolder;
 pub use hub::{HubWatch, WatchHub};
 pub use memory::MemoryStore;
 pub use retention::Retention;

@@ -23,6 +23,7 @@ use crate::election;
 use crate::encode;
 use crate::format::FormatLevel;
 use crate::forward::{self, Forwarder};
+use crate::hold::Hold;
 use crate::lateness::Lateness;
 use crate::log::Log;
 use crate::machine::{Machine, SnapshotData};
@@ -65,6 +66,7 @@ pub struct Group {
     pub parking: Arc<Parking>,
     pub agenda: Arc<Agenda>,
     pub quota: Quota,
+    pub hold: Hold,
     pub pacing: Pacing,
     /// Held while a vote request is handled, which includes a disk sync.
     pub voting: Mutex<()>,
@@ -99,11 +101,12 @@ pub struct HostShares {
     pub agenda: Arc<Agenda>,
     pub pacing: Pacing,
     pub runtime: tokio::runtime::Handle,
+    pub awaits_history_holder: bool,
 }
 
 impl Group {
     pub fn new(id: GroupId, raft: Raft, machine: Machine, log: Log, host: HostShares) -> (Arc<Self>, Queues) {
-        let HostShares { peers, parking, agenda, pacing, runtime } = host;
+        let HostShares { peers, parking, agenda, pacing, runtime, awaits_history_holder } = host;
         let (proposals, proposed) = batcher::channel(propose::POLICY);
         let forwarder = Forwarder::start(&peers, id.clone());
         let (reads, asked) = batcher::channel(read_index::POLICY);
@@ -126,6 +129,7 @@ impl Group {
             agenda,
             pacing,
             quota: Quota::unlimited(),
+            hold: Hold::new(awaits_history_holder),
             voting: Mutex::default(),
             changing: Mutex::default(),
             trimming: AtomicBool::new(false),
@@ -224,10 +228,13 @@ impl Group {
         if self.has_disk_backlog() {
             return Err(ProposeError::Failed(CommitError::Overloaded));
         }
+        if self.trim_history(memory) {
+            // Boxed, so that the future of a usual write stays small.
+            Box::pin(self.hold.admit(&command, self.history_limit(memory))).await.map_err(ProposeError::Failed)?;
+        }
         if self.leads().is_some() && !self.wake_to_write().await {
             return Err(ProposeError::NotLeader);
         }
-        self.trim_history(memory);
         let (tx, rx) = oneshot::channel();
         let bytes = propose::size(&command);
         match self.proposals.push(Pending { command, answer: tx }, bytes) {

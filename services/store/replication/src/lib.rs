@@ -24,6 +24,7 @@ mod format;
 mod forward;
 mod group;
 mod hand_over;
+mod hold;
 mod lateness;
 mod liveness;
 mod log;

@@ -143,7 +143,9 @@ pub fn next_deadline(group: &Group) -> Option<Instant> {
     group.leads()?;
     let root = group.machine.hub().outline();
     let memory = group.maintenance.lock();
-    let compaction = Retention::is_pending(root.revision(), root.compacted()).then(|| Instant::now() + Retention::INTERVAL);
+    // A group can park while its history is held beyond the limit.
+    let is_over = root.memory().history > group.history_limit(root.memory()) && root.compacted() < root.revision();
+    let compaction = (is_over || Retention::is_pending(root.revision(), root.compacted())).then(|| Instant::now() + Retention::INTERVAL);
     memory.leases.values().map(|clock| clock.ends).chain(compaction).min()
 }
 
@@ -174,7 +176,8 @@ fn due(group: &Group, term: Term, now: Timestamp) -> Vec<Command> {
         *memory = Memory { led: Some(term), hand_over: memory.hand_over.for_next_term(), ..Memory::default() };
     }
     let mut commands = Vec::new();
-    if let Some(revision) = memory.retention.advance(now, root.revision(), root.compacted()) {
+    let expired = memory.retention.advance(now, root.revision(), root.compacted());
+    if let Some(revision) = expired.map(|revision| revision.min(group.hold.compaction_bound())).filter(|revision| *revision > root.compacted()) {
         commands.push(Command::Compact { revision });
     }
     let instant = Instant::now();

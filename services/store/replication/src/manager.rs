@@ -59,11 +59,13 @@ pub struct Limits {
     pub log: LogLimits,
     /// How long nothing is written before a group parks; `None` never.
     pub park_after: Option<Duration>,
+    /// A replica compacts nothing by itself until [`ReplicatedStore::set_history_holder`] is called. It may lead before that.
+    pub awaits_history_holder: bool,
 }
 
 impl Default for Limits {
     fn default() -> Self {
-        Self { log: LogLimits::default(), park_after: Some(PARK_AFTER) }
+        Self { log: LogLimits::default(), park_after: Some(PARK_AFTER), awaits_history_holder: false }
     }
 }
 
@@ -182,7 +184,14 @@ impl GroupManager {
             let starting = Raft::new(id.replica.0, config(&id), network, log.clone(), machine.clone());
             let raft = spawning_on(&self.runtime, starting).await.map_err(|e| StartError::Raft(e.to_string()))?;
             let pacing = Pacing::new(self.elections.clone());
-            let shares = HostShares { peers: self.peers.clone(), parking, agenda: self.agenda.clone(), pacing, runtime: self.runtime.clone() };
+            let shares = HostShares {
+                peers: self.peers.clone(),
+                parking,
+                agenda: self.agenda.clone(),
+                pacing,
+                runtime: self.runtime.clone(),
+                awaits_history_holder: self.limits.awaits_history_holder,
+            };
             let (group, queues) = Group::new(id.clone(), raft, machine, log, shares);
             group.run(queues);
             if let Some(voters) = founding {

@@ -1,6 +1,6 @@
 //! [`ReplicatedStore`]: one replica of a cluster's store, as the rest of the process sees it.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -13,7 +13,7 @@ use wheelhouse_mvcc::{Command, Fence, KeyRange, Outcome, Outline, Snapshot};
 use wheelhouse_rocks::GroupId;
 use wheelhouse_runtime::boxed::BoxFuture;
 use wheelhouse_runtime::cpu_time::CpuBudget;
-use wheelhouse_store::{CommitError, Leadership, LogPosition, ReadError, Store, Watch, WatchError, check_size};
+use wheelhouse_store::{CommitError, HistoryHolder, Leadership, LogPosition, ReadError, Store, Watch, WatchError, check_size};
 
 use crate::format::FormatLevel;
 use crate::group::{Group, Leader};
@@ -146,6 +146,11 @@ impl ReplicatedStore {
     /// Sets the history that this replica keeps as the leader. A store keeps a quarter of its live bytes if that is more.
     pub fn set_history_limit(&self, bytes: u64) {
         self.group.quota.history_bytes.store(bytes, std::sync::atomic::Ordering::Relaxed);
+    }
+
+    /// While this replica leads, the history keeps what `holder` needs. Only the first call counts.
+    pub fn set_history_holder(&self, holder: Weak<dyn HistoryHolder>) {
+        self.group.hold.set(holder);
     }
 
     /// The history limit in effect.

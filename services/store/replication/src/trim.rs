@@ -41,18 +41,27 @@ impl Group {
         }
     }
 
-    /// Starts a compaction if the history is over its limit. Called for every write, since a fast client outruns periodic maintenance.
-    pub fn trim_history(&self, memory: MemoryUse) {
+    /// Starts a compaction if the history is over its limit, and returns whether it is.
+    ///
+    /// Called for every write, since a fast client outruns periodic maintenance.
+    pub fn trim_history(&self, memory: MemoryUse) -> bool {
         let limit = self.history_limit(memory);
-        if memory.history <= limit || self.trimming.swap(true, Ordering::AcqRel) {
-            return;
+        let is_over = memory.history > limit;
+        if is_over && !self.trimming.swap(true, Ordering::AcqRel) {
+            self.start_trimming(limit);
         }
+        is_over
+    }
+
+    fn start_trimming(&self, limit: u64) {
         let Some(group) = self.this() else { return };
         let mut stop = self.tasks.stop_signal();
         self.tasks.spawn("trim-history", async move {
             let root = group.machine.hub().snapshot();
             // Small steps keep the pause in applying short.
-            let revision = blocking(|| root.compaction_keeping(limit - limit.min(HISTORY_BYTES) / 16));
+            let wanted = || blocking(|| root.compaction_keeping(limit - limit.min(HISTORY_BYTES) / 16));
+            let bound = group.hold.compaction_bound();
+            let revision = if bound > root.compacted() { wanted().min(bound) } else { bound };
             let advances = revision > root.compacted();
             drop(root);
             if advances {

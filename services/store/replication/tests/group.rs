@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod acknowledgements;
+mod archiving;
 mod bulk;
 mod catch_up;
 mod limits;

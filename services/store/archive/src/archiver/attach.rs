@@ -1,6 +1,6 @@
 //! Finds the place in the archive at which a leader continues.
 
-use wheelhouse_base::Point;
+use wheelhouse_base::{Point, Timestamp};
 use wheelhouse_mvcc::Snapshot;
 
 use super::{Archiver, BaseState, Cursor, RunProgress};
@@ -12,7 +12,7 @@ use crate::{ArchiveError, Catalog};
 impl Archiver {
     /// Fails if a later group of the cluster has written to the archive.
     pub(super) async fn fenced_catalog(&self) -> Result<Catalog, ArchiveError> {
-        let catalog = self.parts.archive.catalog().await?;
+        let catalog = self.timed.catalog().await?;
         let is_superseded = catalog.founding() > self.parts.founded;
         self.is_superseded.send_replace(is_superseded);
         if is_superseded { Err(ArchiveError::Superseded) } else { Ok(catalog) }
@@ -34,18 +34,28 @@ impl Archiver {
         self.close_previous_run(catalog).await?;
         let run = RunId { founded: self.parts.founded, random: rand::random() };
         let known = Point { revision: state.revision(), time: self.parts.timeline.time_of(state.revision()) };
-        let cursor = Cursor { run, revision: state.revision(), digest: self.parts.archive.digest(state).await, known };
-        tracing::info!(cluster = %self.parts.archive.cluster, revision = cursor.revision, "starting a new run of the archive");
+        let cursor = Cursor { run, revision: state.revision(), digest: self.timed.digest(state).await, known };
+        tracing::info!(cluster = %self.timed.cluster, revision = cursor.revision, "starting a new run of the archive");
         let since = self.behind_since().unwrap_or_else(|| self.parts.timeline.now());
         self.begin(RunProgress { id: run, base: BaseState::MissingSince(since), log_bytes: 0 });
         Ok(cursor)
+    }
+
+    /// The changes after `end` are lost, but its state lasted until the first of them.
+    pub(super) async fn close_overtaken_run(&self, end: Cursor) -> Result<(), ArchiveError> {
+        let first_lost = self.parts.timeline.committed(end.revision + 1).earliest;
+        if first_lost <= end.known.time {
+            return Ok(());
+        }
+        let at = Point { revision: end.revision, time: Timestamp::from_micros(first_lost.as_micros() - 1) };
+        self.timed.put(Name::Idle(Base { run: end.run, at }), &[]).await
     }
 
     /// A group that was rebuilt from a run's last state continues that state, so it covers the time in between.
     async fn close_previous_run(&self, catalog: &Catalog) -> Result<(), ArchiveError> {
         let previous = catalog.runs.iter().rfind(|run| !run.bases.is_empty()).filter(|run| run.id.founded < self.parts.founded);
         match previous.zip(self.parts.rebuilt_from) {
-            Some((run, at)) if run.end().revision == at.revision => self.parts.archive.put(Name::Idle(Base { run: run.id, at }), &[]).await,
+            Some((run, at)) if run.end().revision == at.revision => self.timed.put(Name::Idle(Base { run: run.id, at }), &[]).await,
             _ => Ok(()),
         }
     }
@@ -53,16 +63,15 @@ impl Archiver {
     async fn resume(&self, catalog: &Catalog, state: &Snapshot) -> Result<Option<Cursor>, ArchiveError> {
         let Some(run) = catalog.runs.last().filter(|run| run.id.founded == self.parts.founded) else { return Ok(None) };
         let end = run.end();
-        let Ok(then) = self.parts.archive.compute(|| state.at(end.revision)).await else { return Ok(None) };
+        let Ok(then) = self.timed.compute(|| state.at(end.revision)).await else { return Ok(None) };
         let digest = match self.digest_at_end(run, end).await {
             Err(ArchiveError::Damaged { .. }) => return Ok(None),
             digest => digest?,
         };
-        if digest != self.parts.archive.digest(&then).await {
+        if digest != self.timed.digest(&then).await {
             return Ok(None);
         }
-        let is_whole =
-            run.spans().last().is_some_and(|span| span.to.revision == end.revision) && self.parts.archive.holds(catalog, end.revision).await?;
+        let is_whole = run.spans().last().is_some_and(|span| span.to.revision == end.revision) && self.timed.holds(catalog, end.revision).await?;
         let base = run.bases.last().filter(|_| is_whole);
         let log_bytes = base.map_or(0, |base| run.chain(base.at.revision).iter().map(|(_, bytes)| bytes).sum());
         let base = base.map_or(BaseState::MissingSince(end.time), |base| BaseState::WrittenAt(base.at.time));
@@ -71,7 +80,7 @@ impl Archiver {
     }
 
     async fn digest_at_end(&self, run: &Run, end: Point) -> Result<Digest, ArchiveError> {
-        let archive = &self.parts.archive;
+        let archive = &self.timed;
         match run.segments.iter().find(|(segment, _)| segment.last == end) {
             Some((segment, _)) => archive.get(Name::Segment(*segment), |body| Some(codec::decode_segment(body)?.pop()?.digest)).await,
             None => archive.get(Name::Index(Base { run: run.id, at: end }), |body| Some(codec::decode_index(body)?.digest)).await,

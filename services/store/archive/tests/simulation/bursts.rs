@@ -35,7 +35,7 @@ async fn changes_that_leave_the_history_during_a_slow_upload_are_archived() {
     world.bucket.faults.lock().max_delay = Duration::ZERO;
     let compacted = world.put("compacted", 1).await;
     world.put("kept", 1).await;
-    world.compact().await;
+    world.trim().await;
     assert!(world.recall(Moment::Revision(uploading)).await.is_err(), "the upload is under way");
     let last = world.put("last", 1300).await;
     assert_eq!(world.spans().await, [(2, last)]);

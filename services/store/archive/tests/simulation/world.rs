@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use wheelhouse_archive::{Archive, ArchiveError, Archiver, ArchiverParts, Bucket, Escrow, RecoveryKey, Retention, Selection, Timeline, Urgency};
 use wheelhouse_base::{Clock, ClusterId, Moment, Revision, Timestamp};
 use wheelhouse_mvcc::{Command, Snapshot, State, Txn};
-use wheelhouse_store::{MemoryStore, Store};
+use wheelhouse_store::{HistoryHolder, MemoryStore, Store};
 
 use crate::bucket::{FaultyBucket, PausedClock};
 
@@ -116,6 +116,12 @@ impl World {
 
     pub async fn compact(&self) {
         self.store.commit(Command::Compact { revision: self.store.snapshot().revision() }).await.unwrap();
+    }
+
+    /// Compacts as far as the archiver allows, as a leader does whose history is over its limit.
+    pub async fn trim(&self) {
+        let revision = self.archiver().held_after().unwrap_or_else(|| self.store.snapshot().revision());
+        self.store.commit(Command::Compact { revision }).await.unwrap();
     }
 
     /// Recalls a moment, checks it against the oracle, and returns its revision.

@@ -24,7 +24,7 @@ const KEYS: usize = 5;
 /// How long trouble lasts, in virtual time.
 const TROUBLE: Duration = Duration::from_secs(30);
 /// Short, so that replicas that were away need snapshots.
-const LIMITS: Limits = Limits { log: LogLimits { entries: 40, kept: 10 }, park_after: Some(Duration::from_secs(1)) };
+const LIMITS: Limits = Limits { log: LogLimits { entries: 40, kept: 10 }, park_after: Some(Duration::from_secs(1)), awaits_history_holder: false };
 /// Between what a client asks while nobody writes.
 const LULL_PAUSE: Duration = Duration::from_millis(200);
 /// Longer than a write is waited for.
