@@ -163,7 +163,7 @@ impl ThroughEndpoint {
 
     async fn see(&self, group: &str, busy: bool) -> Result<ClusterSeen, ClientError> {
         let selector = ListOptions { label_selector: format!("{NODE_LABEL}={group}"), ..ListOptions::default() };
-        let nodes: Vec<Node> = self.all("", "nodes", selector).await?;
+        let nodes: Vec<Node> = self.all("", "nodes", selector.clone()).await?;
         let version: Value = self.client.read("/version").await.unwrap_or_default();
         let minor = version["gitVersion"].as_str().and_then(minor_number);
         let seen = |node: &Node| NodeSeen {
@@ -171,7 +171,7 @@ impl ThroughEndpoint {
             missed_rotation: self.ca_not_before.is_none_or(|not_before| missed_rotation(node, &self.ca_cert_hash, not_before)),
             ..NodeSeen::of(node)
         };
-        let nodes: Vec<NodeSeen> = nodes.iter().map(seen).collect();
+        let mut nodes: Vec<NodeSeen> = nodes.iter().map(seen).collect();
         let mut budgets: Vec<PodDisruptionBudget> = Vec::new();
         let mut pods = Vec::new();
         if busy || nodes.iter().any(|node| node.drain.is_some() || node.agent.is_some_and(Agent::is_old)) {
@@ -185,6 +185,10 @@ impl ThroughEndpoint {
         // Last, so that the list has the volumes of pods that have just finished. During an
         // upgrade, the cluster's role may not allow it yet.
         let volumes: Option<Vec<PersistentVolume>> = self.all("", "persistentvolumes", ListOptions::default()).await.ok();
+        // A volume that was deleted since the first list of the nodes is in neither list.
+        for later in self.all::<Node>("", "nodes", selector).await?.iter().map(NodeSeen::of) {
+            nodes.iter_mut().filter(|node| node.name == later.name).for_each(|node| node.has_trash |= later.has_trash);
+        }
         let claims = claims_by_host(volumes.as_deref().unwrap_or_default());
         let volume_hosts = volumes.map(|_| claims.keys().cloned().collect());
         Ok(ClusterSeen::Seen { nodes, pods, budgets: budgets.iter().map(BudgetSeen::of).collect(), volume_hosts, claims })

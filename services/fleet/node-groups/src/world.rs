@@ -258,9 +258,11 @@ impl ClusterSeen {
         }
     }
 
-    /// Whether a PersistentVolume has its data on `node`. `None` if that is unknown.
+    /// Whether `node` has data that can still come back: a claimed volume, or a deleted one that
+    /// waits for an undo. `None` if that is unknown.
     pub fn holds_volumes(&self, node: &str) -> Option<bool> {
         match self {
+            ClusterSeen::Seen { nodes, .. } if nodes.iter().any(|seen| seen.name == node && seen.has_trash) => Some(true),
             ClusterSeen::Seen { volume_hosts, .. } => volume_hosts.as_ref().map(|hosts| hosts.contains(node)),
             _ => None,
         }

@@ -50,6 +50,9 @@ impl Round<'_, '_> {
     pub(super) fn keeps_for_volumes(&mut self, node: &str) -> bool {
         let message = match self.world.cluster.holds_volumes(node) {
             Some(false) => return false,
+            Some(true) if self.nodes.iter().any(|seen| seen.name == node && seen.has_trash) && self.world.cluster.claims(node).is_empty() => {
+                format!("{node} keeps deleted volumes for an undo, and is not terminated until they are erased")
+            }
             Some(true) => format!("{node} holds the data of PersistentVolumes and is not terminated; delete their claims and volumes to release it"),
             None => format!("{node} is not terminated until the cluster's PersistentVolumes can be listed"),
         };

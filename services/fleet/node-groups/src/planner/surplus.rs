@@ -30,7 +30,7 @@ impl Round<'_, '_> {
         candidates.sort_by_cached_key(|at| {
             let machine = &self.machines[*at];
             let holds_volumes = cluster.holds_volumes(&machine.instance.node).unwrap_or(machine.joined);
-            let data = (holds_volumes, machine.node.is_some_and(|node| node.has_trash));
+            let data = (holds_volumes, !cluster.claims(&machine.instance.node).is_empty());
             (data, machine.going.is_none(), machine.updated, machine.ready(), pods(&machine.instance.node), -machine.instance.ordinal)
         });
         let surplus = usize::try_from(count(candidates.iter()) - self.wanted()).unwrap_or(0);

@@ -140,3 +140,26 @@ async fn a_roll_replaces_each_machine_once_from_a_new_template_and_waits_for_vol
     assert_eq!(site.open_nodes(), ["i-4", "i-5"]);
     assert_eq!(state(&site), "Ready");
 }
+
+#[tokio::test]
+async fn a_roll_an_update_and_a_repair_wait_until_a_deleted_volume_is_erased() {
+    for cause in ["roll", "update", "repair"] {
+        let mut site = Site::new(0).await;
+        let set_trash = |site: &Site, has_trash| site.cluster.change(|state| state.nodes.get_mut("i-1").unwrap().has_trash = has_trash);
+        match cause {
+            "roll" => site.roll(true),
+            "update" => site.records.edit(&site.key, |group| group.spec.image = "ami-2".into()),
+            _ => site.machine(0, |machine| machine.is_broken = true),
+        }
+        site.run(12).await;
+        site.machine(0, |machine| machine.has_data = false);
+        set_trash(&site, true);
+        site.run(12).await;
+        assert!(site.account.lock().machines[0].instance.is_active(), "{cause}");
+        let blockers = site.records.get(&site.key).unwrap().status.unwrap().blocked_by;
+        assert!(blockers[0].message.starts_with("i-1 keeps deleted volumes"), "{cause}: {blockers:?}");
+        set_trash(&site, false);
+        site.run(12).await;
+        assert!(!site.account.lock().machines[0].instance.exists(), "{cause}");
+    }
+}
