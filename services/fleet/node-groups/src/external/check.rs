@@ -50,11 +50,17 @@ pub async fn check(program: &Program, mut report: impl FnMut(&'static str, Resul
         // It may be interrupted at any step, or finish.
         let _ = impatient.change("create", &request(&other)).await;
         report("delete removes what an interrupted create left", change(program, "delete", &json!({"name": other.name()}), &other, None).await);
-        report("delete leaves other machines alone", expect(program, &note, Some(State::Running)).await);
+        let mut spared = expect(program, &note, Some(State::Running)).await;
+        // The first machine's name is a prefix of the other's, so each direction can fail by itself.
+        spared = spared.and(change(program, "create", &request(&other), &other, Some(State::Running)).await);
+        report("delete removes the machine", change(program, "delete", &name, &note, None).await);
+        spared = spared.and(expect(program, &other, Some(State::Running)).await);
+        let removed = change(program, "delete", &json!({"name": other.name()}), &other, None).await;
+        report("delete leaves other machines alone", spared.and(removed));
+    } else {
+        report("delete removes the machine", change(program, "delete", &name, &note, None).await);
     }
-    for rule in ["delete removes the machine", "delete succeeds if the machine is gone"] {
-        report(rule, change(program, "delete", &name, &note, None).await);
-    }
+    report("delete succeeds if the machine is gone", change(program, "delete", &name, &note, None).await);
 }
 
 /// A note that no controller takes for its own, and that is as long as a real one.

@@ -193,6 +193,22 @@ async fn a_list_that_fails_or_lies_is_reported_and_changes_no_machine() {
 }
 
 #[tokio::test]
+async fn the_shipped_drivers_fail_once_their_folder_of_machines_is_lost() {
+    for (driver, needed) in [("tofu", "module"), ("libvirt", "images")] {
+        let home = tempfile::tempdir().unwrap();
+        [needed, "machines"].iter().for_each(|folder| fs::create_dir(home.path().join(folder)).unwrap());
+        std::os::unix::fs::symlink("/bin/true", home.path().join("virsh")).unwrap();
+        let mut command = tokio::process::Command::new(format!("../../../tools/package/drivers/{driver}"));
+        let path = format!("{}:{}", home.path().display(), std::env::var("PATH").unwrap());
+        command.arg("list").env("DRIVER_DIR", home.path()).env("PATH", path).stdin(std::process::Stdio::null());
+        let mut list = async || serde_json::from_slice::<Value>(&command.output().await.unwrap().stdout).unwrap();
+        assert_eq!(list().await, json!({"machines": []}), "{driver}");
+        fs::remove_dir(home.path().join("machines")).unwrap();
+        assert_eq!(list().await, json!({"message": "the driver's folder of machines is missing"}), "{driver}");
+    }
+}
+
+#[tokio::test]
 async fn a_driver_that_hangs_or_floods_is_ended() {
     let (mut hanging, flooding) = (Lab::new(0, "").await, Lab::new(0, "").await);
     hanging.hook("trap '' TERM; exec 9>lock; flock 9; sleep 600");
@@ -342,6 +358,7 @@ async fn check_names_the_broken_rule_and_leaves_no_machine() {
     tokio::join!(
         case("", None),
         case("[ $verb != list ] || exec echo []", Some("list prints an array of machines")),
+        case("[ $at != delete.2 ] || rm -rf $name*", Some("delete leaves other machines alone")),
         case("note=short", Some("create adds a running machine with its note")),
         case("[ $at != create.0 ] || [ ! -e $name ]", Some("create succeeds and changes nothing if the name exists")),
         case("[ $at != delete.0 ] || [ -e $name ]", Some("delete succeeds if the machine is gone")),
