@@ -8,7 +8,7 @@ use wheelhouse_kinds::fleet::node_group::{Launch, NodeGroupStatus};
 
 use crate::gate::Cleared;
 
-/// Carried out in order; the first that fails ends the round, and the next one starts from what is seen then.
+/// Carried out in order; the first that fails ends the round, unless it concerns one machine only. The next round starts from what is seen then.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Action {
     /// Puts the finalizer on, before anything exists that must be taken away again.

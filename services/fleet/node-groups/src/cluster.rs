@@ -28,8 +28,9 @@ use wheelhouse_kinds::plan::{DeleteOptions, EventNote};
 use wheelhouse_kinds::time::api_time;
 use wheelhouse_pki::{CertificateInfo, SIGNING_CAS_ANNOTATION, Validity};
 
+use crate::data;
 use crate::well_known::{EXCLUDE_FROM_LOAD_BALANCERS_LABEL, UNINITIALIZED_TAINT};
-use crate::world::{Agent, BudgetSeen, ClusterSeen, DRAIN_ANNOTATION, NodeSeen, PodSeen, claims_by_host, minor_number};
+use crate::world::{Agent, BudgetSeen, ClusterSeen, DRAIN_ANNOTATION, NodeSeen, PodSeen, minor_number};
 
 /// Where the fleet keeps the credentials.
 pub const ACCESS_NAMESPACE: &str = "wheelhouse-node-groups";
@@ -163,7 +164,7 @@ impl ThroughEndpoint {
 
     async fn see(&self, group: &str, busy: bool) -> Result<ClusterSeen, ClientError> {
         let selector = ListOptions { label_selector: format!("{NODE_LABEL}={group}"), ..ListOptions::default() };
-        let nodes: Vec<Node> = self.all("", "nodes", selector.clone()).await?;
+        let mut objects: Vec<Node> = self.all("", "nodes", selector.clone()).await?;
         let version: Value = self.client.read("/version").await.unwrap_or_default();
         let minor = version["gitVersion"].as_str().and_then(minor_number);
         let seen = |node: &Node| NodeSeen {
@@ -171,7 +172,7 @@ impl ThroughEndpoint {
             missed_rotation: self.ca_not_before.is_none_or(|not_before| missed_rotation(node, &self.ca_cert_hash, not_before)),
             ..NodeSeen::of(node)
         };
-        let mut nodes: Vec<NodeSeen> = nodes.iter().map(seen).collect();
+        let nodes: Vec<NodeSeen> = objects.iter().map(seen).collect();
         let mut budgets: Vec<PodDisruptionBudget> = Vec::new();
         let mut pods = Vec::new();
         if busy || nodes.iter().any(|node| node.drain.is_some() || node.agent.is_some_and(Agent::is_old)) {
@@ -186,12 +187,9 @@ impl ThroughEndpoint {
         // upgrade, the cluster's role may not allow it yet.
         let volumes: Option<Vec<PersistentVolume>> = self.all("", "persistentvolumes", ListOptions::default()).await.ok();
         // A volume that was deleted since the first list of the nodes is in neither list.
-        for later in self.all::<Node>("", "nodes", selector).await?.iter().map(NodeSeen::of) {
-            nodes.iter_mut().filter(|node| node.name == later.name).for_each(|node| node.has_trash |= later.has_trash);
-        }
-        let claims = claims_by_host(volumes.as_deref().unwrap_or_default());
-        let volume_hosts = volumes.map(|_| claims.keys().cloned().collect());
-        Ok(ClusterSeen::Seen { nodes, pods, budgets: budgets.iter().map(BudgetSeen::of).collect(), volume_hosts, claims })
+        objects.extend(self.all::<Node>("", "nodes", selector).await?);
+        let holdings = volumes.map(|volumes| data::holdings(&objects, &volumes));
+        Ok(ClusterSeen::of(nodes, pods, budgets.iter().map(BudgetSeen::of).collect(), holdings))
     }
 }
 

@@ -89,6 +89,7 @@ impl Controller {
             Ok(cluster) => cluster.look(group.group_name(), is_busy(&group, instances.as_deref())).await,
             Err(seen) => seen.clone(),
         };
+        let seen = seen.remembering(group.status.as_ref().map_or(&[], |status| &status.conditions));
         if let (Ok(cluster), Some(instances)) = (&opened, &instances) {
             let current = instances.iter().filter(|instance| !cluster.has_rotated_since(Timestamp::from_secs(instance.launched)));
             memory.of_current_ca = current.map(|instance| instance.id.clone()).collect();
@@ -171,7 +172,7 @@ impl Controller {
             }
             Action::Terminate { instance, .. } => {
                 memory.consoles.remove(instance.id());
-                instance.terminate(&*self.provider).await.map_err(|error| self.trouble(memory, &error))
+                self.switched(memory, instance.terminate(&*self.provider).await)
             }
             Action::Retain { instance, until } => self.switched(memory, self.provider.retain(instance, *until).await),
             Action::Rejoin { instance } => self.rejoin(group, owner, cluster.ok_or(Cut::Failed)?, memory, instance).await,
@@ -288,7 +289,7 @@ impl Controller {
         self.switched(memory, renewed.and(started))
     }
 
-    /// A machine that fails to stop or start is reported, and does not hold up the others.
+    /// A machine that fails to stop, start or terminate is reported, and does not hold up the others.
     fn switched(&self, memory: &mut Memory, result: Result<(), ProviderError>) -> Result<(), Cut> {
         if let Err(error) = result {
             self.trouble(memory, &error);

@@ -14,18 +14,19 @@ pub(crate) const EXPIRY_DELAY: Duration = Duration::from_secs(3600);
 /// What the user has asked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Consent {
-    /// Nothing: a roll, a repair, an autoscaler or the provider chose the machine.
+    /// Nothing that covers all the machine's volumes: a roll, a repair, an autoscaler or the
+    /// provider chose the machine, or the group has more machines than its size.
     None,
-    /// A size that has no place for the machine, or the deletion of its group or cluster.
+    /// A recorded request gave up its volumes, or its cluster is deleted.
     Removal,
-    /// The removal, and the retention has expired or the user has ended it.
+    /// The removal, and the retention has expired or the user has discarded the machine.
     Erasure,
 }
 
 /// What is known of a machine.
 pub(crate) struct Facts {
     pub is_ours: bool,
-    /// Whether a claimed volume is on its disk. `None` if that is unknown.
+    /// Whether [data](crate::data) is on its disk. `None` if that is unknown.
     pub holds_claims: Option<bool>,
     pub consent: Consent,
     /// The provider can stop it, and note until when.

@@ -15,6 +15,7 @@ mod addresses;
 pub mod autoscaler;
 pub mod cluster;
 pub mod controller;
+pub mod data;
 pub mod driver;
 pub mod election;
 pub mod external;

@@ -16,6 +16,7 @@ use wheelhouse_kinds::view::Key;
 use wheelhouse_meta::Status;
 
 use crate::cluster::{Clusters, Join, TenantCluster};
+use crate::data::{Holdings, Volume};
 use crate::records::Records;
 use crate::world::{BudgetSeen, ClusterSeen, NodeSeen, PodSeen};
 
@@ -112,6 +113,8 @@ pub struct ClusterState {
     pub budgets: Vec<BudgetSeen>,
     /// The claims on each node that holds volumes.
     pub claims: BTreeMap<String, Vec<String>>,
+    /// Further volumes, with their details.
+    pub volumes: Holdings,
     /// Listing the volumes fails.
     pub volumes_unlisted: bool,
     /// It does not answer.
@@ -156,12 +159,14 @@ impl TenantCluster for MemoryCluster {
     }
 
     async fn look(&self, _: &str, _: bool) -> ClusterSeen {
-        let seen = self.answer(|state| ClusterSeen::Seen {
-            nodes: state.nodes.values().cloned().collect(),
-            pods: state.pods.values().cloned().collect(),
-            budgets: state.budgets.clone(),
-            volume_hosts: (!state.volumes_unlisted).then(|| state.claims.keys().cloned().collect()),
-            claims: state.claims.clone(),
+        let seen = self.answer(|state| {
+            let mut holdings = state.volumes.clone();
+            for (node, claims) in &state.claims {
+                let volumes = claims.iter().map(|claim| Volume { name: claim.clone(), label: claim.clone(), created: 0 });
+                holdings.entry(node.clone()).or_default().extend(volumes);
+            }
+            let (nodes, pods) = (state.nodes.values().cloned().collect(), state.pods.values().cloned().collect());
+            ClusterSeen::of(nodes, pods, state.budgets.clone(), (!state.volumes_unlisted).then_some(holdings))
         });
         seen.unwrap_or_else(|error| ClusterSeen::Unreachable(error.to_string()))
     }

@@ -15,6 +15,7 @@ use wheelhouse_kinds::validation::{items, selects, text};
 pub use wheelhouse_schema::minor_number;
 
 use crate::cluster::Join;
+use crate::data::Holdings;
 use crate::well_known::{EXCLUDE_FROM_LOAD_BALANCERS_LABEL, UNINITIALIZED_TAINT};
 
 /// On a node that is to go: when that was decided and why, `<seconds since 1970> <reason>`. It outlives the controller, so that a drain goes on.
@@ -51,6 +52,12 @@ pub struct Instance {
     pub always_on: bool,
     /// Why its creation failed. Unless it has joined, it is given up before its join deadline.
     pub failure: Option<Blocker>,
+    /// The provider's list lacks it, and it is known only from the group's status.
+    pub unlisted: bool,
+    /// It is ending, but the call that deletes it may still fail. So it counts toward `max`.
+    pub may_survive: bool,
+    /// A problem with this machine that the group reports.
+    pub problem: Option<Blocker>,
 }
 
 impl Instance {
@@ -174,12 +181,14 @@ pub enum ClusterSeen {
         /// Of the group's nodes, and only those that have to move.
         pods: Vec<PodSeen>,
         budgets: Vec<BudgetSeen>,
-        /// See [`volume_hosts`]. `None` if the volumes were not listed.
+        /// The nodes with [data](crate::data). `None` if the volumes were not listed.
         #[serde(default, rename = "volumeHosts")]
         volume_hosts: Option<BTreeSet<String>>,
-        /// The claims of those volumes by host, each as `namespace/name`.
+        /// The label of each volume, by node.
         #[serde(default)]
         claims: BTreeMap<String, Vec<String>>,
+        #[serde(default)]
+        volumes: Holdings,
     },
 }
 
@@ -258,11 +267,9 @@ impl ClusterSeen {
         }
     }
 
-    /// Whether `node` has data that can still come back: a claimed volume, or a deleted one that
-    /// waits for an undo. `None` if that is unknown.
+    /// Whether `node` has [data](crate::data) that can still come back. `None` if that is unknown.
     pub fn holds_volumes(&self, node: &str) -> Option<bool> {
         match self {
-            ClusterSeen::Seen { nodes, .. } if nodes.iter().any(|seen| seen.name == node && seen.has_trash) => Some(true),
             ClusterSeen::Seen { volume_hosts, .. } => volume_hosts.as_ref().map(|hosts| hosts.contains(node)),
             _ => None,
         }
@@ -276,18 +283,6 @@ pub fn volume_hosts(volumes: &[PersistentVolume]) -> BTreeSet<String> {
     let terms = claimed.filter_map(|spec| spec.node_affinity.as_ref()?.required.as_ref()).flat_map(|selector| &selector.node_selector_terms);
     let requirements = terms.flat_map(|term| items(&term.match_expressions).iter().chain(items(&term.match_fields)));
     requirements.filter(|requirement| requirement.operator == "In").flat_map(|requirement| items(&requirement.values)).cloned().collect()
-}
-
-/// The claims on each of the [`volume_hosts`].
-pub(crate) fn claims_by_host(volumes: &[PersistentVolume]) -> BTreeMap<String, Vec<String>> {
-    let mut claims: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for volume in volumes {
-        let Some(claim) = volume.spec.as_ref().and_then(|spec| spec.claim_ref.as_ref()) else { continue };
-        for host in volume_hosts(std::slice::from_ref(volume)) {
-            claims.entry(host).or_default().push(format!("{}/{}", text(&claim.namespace), text(&claim.name)));
-        }
-    }
-    claims
 }
 
 pub fn has_taint(node: &Node, key: &str) -> bool {

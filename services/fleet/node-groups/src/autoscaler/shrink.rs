@@ -115,7 +115,7 @@ fn candidates<'a>(cluster: &Snapshot, pools: &'a [Pool<'a>]) -> Vec<Candidate<'a
             let pods = pods.get(node).map(Vec::as_slice).unwrap_or_default();
             let is_disabled = annotation(&member.node.metadata.annotations, SCALE_DOWN_DISABLED_ANNOTATION) == Some("true");
             let percent = requested_percent(member, pods);
-            let is_protected = is_disabled || member.seen.has_trash || cluster.volume_hosts.contains(node);
+            let is_protected = is_disabled || cluster.volume_hosts.contains(node);
             if !is_protected && percent < UNDERUSED_PERCENT && pods.iter().all(|pod| may_evict(pod, cluster)) {
                 candidates.push(Candidate { pool, member, percent });
             }

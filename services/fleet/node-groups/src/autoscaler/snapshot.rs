@@ -16,7 +16,7 @@ use wheelhouse_kinds::typed;
 use wheelhouse_kinds::validation::{items, text};
 use wheelhouse_scheduler::simulation::{INPUTS, Input, Simulation, TAINT_RULES};
 
-use crate::world::volume_hosts;
+use crate::data;
 
 /// Selects the pods that wait for a node.
 pub const UNBOUND_PODS: &str = "spec.nodeName=,status.phase=Pending";
@@ -111,7 +111,7 @@ pub struct Snapshot {
     pub pending: Vec<Arc<Pod>>,
     pub daemon_sets: Vec<DaemonSet>,
     pub budgets: Vec<PodDisruptionBudget>,
-    /// See [`volume_hosts`].
+    /// The nodes with [`data`].
     pub volume_hosts: BTreeSet<String>,
     /// The filters' other inputs.
     others: Vec<(Input, Value)>,
@@ -139,7 +139,7 @@ impl Snapshot {
         let bound_uids: BTreeSet<&str> = bound.iter().map(|pod| text(&pod.metadata.uid)).collect();
         let waits = |pod: &Pod| needs_node(pod) && !bound_uids.contains(text(&pod.metadata.uid));
         snapshot.pending = unbound.into_iter().filter(waits).map(Arc::new).collect();
-        Self { bound, volume_hosts: volume_hosts(&volumes), ..snapshot }
+        Self { bound, volume_hosts: data::holdings(&snapshot.nodes, &volumes).into_keys().collect(), ..snapshot }
     }
 
     /// The cluster without its pending pods, and without the expendable pods that others would preempt.

@@ -3,7 +3,7 @@
 //! ```text
 //! Controller ─▶ Driver ─▶ `list`, shared by all groups ─┐
 //!                 ├─▶ `create`, in the background       ├─▶ Program: `PROGRAM VERB`, JSON in and out
-//!                 └─▶ `delete`, `stop`, `start` ────────┘
+//!                 └─▶ `delete`, `stop`, `start`, too ───┘
 //! ```
 //!
 //! A machine's name follows from its group and ordinal, and the program stores a note with it. So a
@@ -11,8 +11,9 @@
 //! the program lists what it left as incomplete, and the planner deletes that through the gate.
 //!
 //! A wrong `list` would make the planner launch every machine again. It is rejected if it lacks a
-//! machine that has just been created, or one whose Node is ready.
+//! machine that has just been created. `verify.rs` compares it with the cluster.
 
+mod calls;
 mod check;
 mod creation;
 mod inventory;
@@ -21,8 +22,11 @@ mod protocol;
 mod provider;
 #[cfg(test)]
 mod tests;
+pub(crate) mod verify;
 
 pub use check::check;
 pub use program::Program;
 pub use protocol::Description;
+#[cfg(test)]
+pub(crate) use protocol::name_prefix;
 pub use provider::{Driver, Options};

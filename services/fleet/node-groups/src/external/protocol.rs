@@ -111,7 +111,7 @@ impl Description {
 }
 
 /// How the names of a group's machines begin. It contains nothing that the tenant wrote.
-pub(super) fn name_prefix(uid: &str) -> String {
+pub(crate) fn name_prefix(uid: &str) -> String {
     format!("wh-{:012x}-", fnv::hash64(uid.bytes()) & 0xffff_ffff_ffff)
 }
 

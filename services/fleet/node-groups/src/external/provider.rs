@@ -6,23 +6,28 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use serde_json::json;
 use wheelhouse_base::{Clock, Timestamp};
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::{Blocker, Launch, NodeGroupSpec, reason};
 
+use super::calls::{Call, Calls};
 use super::creation::{Creations, Order, Stage};
 use super::inventory::Inventory;
 use super::program::Program;
-use super::protocol::{Description, Listed, Note, State, name_prefix};
+use super::protocol::{Description, Listed, Note, State};
+use super::verify::{lacks, verify};
 use crate::cluster::Join;
 use crate::provider::{Found, Mark, Owner, Provider, ProviderError, Registration, Shape};
 use crate::user_data::{self, Source};
 use crate::well_known::{ARCH_LABEL, INSTANCE_TYPE_LABEL, ZONE_LABEL};
-use crate::world::{ClusterSeen, Instance, Notice, Phase};
+use crate::world::{ClusterSeen, Instance, Phase};
 
 /// The share of the nominal memory and disk that the autoscaler counts on, as on EC2.
 const USABLE_PERCENT: i64 = 92;
+/// The group reports a call that takes longer.
+const SLOW_CALL: Duration = Duration::from_secs(30);
+/// The reason of that blocker.
+const PROVIDER_SLOW: &str = "ProviderSlow";
 
 /// The operator's settings of a [`Driver`].
 #[derive(Clone, Debug, Default)]
@@ -45,13 +50,14 @@ pub struct Driver {
     description: Description,
     inventory: Arc<Inventory>,
     pub(super) creations: Creations,
+    pub(super) calls: Calls,
 }
 
 impl Driver {
     /// `description` is the result of [`Program::describe`].
     pub fn new(program: Program, description: Description, options: Options, clock: Arc<dyn Clock>) -> Self {
         let inventory = Arc::new(Inventory::new(program, clock));
-        Self { options, description, creations: Creations::new(Arc::clone(&inventory)), inventory }
+        Self { options, description, creations: Creations::new(Arc::clone(&inventory)), calls: Calls::new(Arc::clone(&inventory)), inventory }
     }
 
     fn is_ours(&self, note: &Note) -> bool {
@@ -60,7 +66,7 @@ impl Driver {
 
     async fn note(&self, name: &str) -> Result<Note, ProviderError> {
         let machines = self.inventory.machines().await?;
-        machines.iter().find(|(_, listed)| listed.name == name).map(|(note, _)| note.clone()).ok_or_else(|| unlisted(name, "which it had listed"))
+        machines.iter().find(|(_, listed)| listed.name == name).map(|(note, _)| note.clone()).ok_or_else(|| lacks(name, "which it had listed"))
     }
 
     /// A driver without zones counts as one zone with an empty name.
@@ -89,14 +95,22 @@ impl Driver {
             let failure = Some(Blocker { reason: reason::PROVIDER_UNAVAILABLE.to_owned(), message });
             return Instance { failure, ..self.pending(note) };
         }
-        let stopped = listed.state == State::Stopped;
-        let notice = stopped.then(|| Notice { what: "it was stopped".to_owned(), at: note.launched, survives: false });
-        Instance { phase: Phase::Running, stopped, notice, can_retain: self.description.has("stop"), ..self.pending(note) }
+        Instance { phase: Phase::Running, stopped: listed.state == State::Stopped, can_retain: self.description.has("stop"), ..self.pending(note) }
     }
-}
 
-fn unlisted(name: &str, evidence: &str) -> ProviderError {
-    ProviderError::Unavailable(format!("the driver's `list` lacks {name}, {evidence}"))
+    /// Shows a machine as its running call will leave it, so that the planner does not count on it.
+    fn apply(&self, call: &Call, instance: &mut Instance) {
+        if call.verb == "delete" {
+            (instance.phase, instance.may_survive) = (Phase::Ending, true);
+        }
+        if let Some(note) = &call.note {
+            instance.retained_until = note.retained_until;
+        }
+        if self.inventory.clock.now().since(call.since) >= SLOW_CALL {
+            let message = format!("the driver's `{}` of {} has taken more than {} s", call.verb, instance.id, SLOW_CALL.as_secs());
+            instance.problem = Some(Blocker { reason: PROVIDER_SLOW.to_owned(), message });
+        }
+    }
 }
 
 #[async_trait]
@@ -122,7 +136,8 @@ impl Provider for Driver {
     }
 
     async fn list_with_addresses(&self, owner: &Owner) -> Result<(Vec<Instance>, Vec<String>), ProviderError> {
-        // In this order, so that the list is newer than each `create` that has ended.
+        // In this order, so that the list is newer than each call that has ended.
+        let calls = self.calls.running();
         let creations = self.creations.of_group(&owner.uid);
         let machines = self.inventory.machines().await?;
         let own: Vec<_> = machines.iter().filter(|(note, _)| self.is_ours(note) && note.uid == owner.uid).collect();
@@ -136,29 +151,21 @@ impl Provider for Driver {
                 Stage::Created(_) if instances.contains_key(&name) => {
                     self.creations.forget(&name);
                 }
-                Stage::Created(_) => return Err(unlisted(&name, "which it has just created")),
+                Stage::Created(_) => return Err(lacks(&name, "which it has just created")),
                 Stage::Failed(_, failure) => {
                     instances.entry(name).or_insert_with(|| Instance { phase: Phase::Gone, ..self.pending(&note) }).failure = Some(failure);
                 }
             }
         }
+        for (name, call) in &calls {
+            instances.get_mut(name).into_iter().for_each(|instance| self.apply(call, instance));
+        }
         let addresses = own.iter().flat_map(|(_, listed)| &listed.addresses).map(ToString::to_string).collect();
         Ok((instances.into_values().collect(), addresses))
     }
 
-    fn verify_list(&self, group: &NodeGroup, cluster: &ClusterSeen, mut listed: Vec<Instance>) -> Result<Vec<Instance>, ProviderError> {
-        // A driver forgets a deleted machine at once, but the planner has yet to delete its Node.
-        for known in group.status.iter().flat_map(|status| &status.instances).filter(|known| known.state == "Terminating") {
-            if listed.iter().all(|instance| instance.id != known.id) {
-                listed.push(Instance { id: known.id.clone(), node: known.node.clone(), phase: Phase::Gone, ..Instance::default() });
-            }
-        }
-        let ClusterSeen::Seen { nodes, .. } = cluster else { return Ok(listed) };
-        let prefix = name_prefix(group.uid());
-        match nodes.iter().find(|node| node.ready && node.name.starts_with(&prefix) && listed.iter().all(|instance| instance.node != node.name)) {
-            Some(node) => Err(unlisted(&node.name, "whose node is ready")),
-            None => Ok(listed),
-        }
+    fn verify_list(&self, group: &NodeGroup, cluster: &ClusterSeen, listed: Vec<Instance>) -> Result<Vec<Instance>, ProviderError> {
+        verify(group, cluster, listed, self.description.has("stop"))
     }
 
     async fn prepare(&self, _: &Owner, spec: &NodeGroupSpec, join: &Join) -> Result<String, ProviderError> {
@@ -207,13 +214,13 @@ impl Provider for Driver {
 
     /// Does nothing while `create` runs. The machine stays listed, so the planner asks again.
     async fn terminate(&self, instance: &str) -> Result<(), ProviderError> {
-        if self.creations.forget(instance) { self.inventory.change("delete", &json!({"name": instance})).await } else { Ok(()) }
+        if self.creations.forget(instance) { self.calls.request("delete", instance, None).await } else { Ok(()) }
     }
 
     /// `stop` stores the note. A machine is meant to be off when its retention begins and ends.
     async fn retain(&self, instance: &str, retained_until: Option<i64>) -> Result<(), ProviderError> {
         let note = Note { retained_until, ..self.note(instance).await? };
-        self.inventory.change("stop", &note.stop_request()).await
+        self.calls.request("stop", instance, Some(note)).await
     }
 
     async fn stop(&self, instance: &str) -> Result<(), ProviderError> {
@@ -221,14 +228,14 @@ impl Provider for Driver {
             return Ok(());
         }
         let note = self.note(instance).await?;
-        self.inventory.change("stop", &note.stop_request()).await
+        self.calls.request("stop", instance, Some(note)).await
     }
 
     async fn start(&self, instance: &str) -> Result<(), ProviderError> {
         if !self.description.has("start") {
             return Err(ProviderError::Refused(format!("{instance} is stopped, and the driver cannot start it; ask the operator")));
         }
-        self.inventory.change("start", &json!({"name": instance})).await
+        self.calls.request("start", instance, None).await
     }
 
     async fn shape(&self, _: &Owner, spec: &NodeGroupSpec) -> Result<Shape, ProviderError> {
@@ -271,6 +278,6 @@ impl Provider for Driver {
     }
 
     async fn wind_down(&self, timeout: Duration) {
-        self.creations.wind_down(timeout).await;
+        tokio::join!(self.creations.wind_down(timeout), self.calls.wind_down(timeout));
     }
 }

@@ -122,6 +122,7 @@ impl Lab {
     async fn run(&mut self, rounds: usize) {
         for _ in 0..rounds {
             self.reconcile().await;
+            until("no call runs", || self.driver.calls.running().is_empty()).await;
             let creations = &self.driver.creations;
             until("no create runs", || creations.of_group("u").keys().all(|name| !creations.is_under_way(name))).await;
         }
@@ -190,6 +191,69 @@ async fn a_list_that_fails_or_lies_is_reported_and_changes_no_machine() {
     lab.hook("");
     lab.settle().await;
     assert_eq!((lab.calls("create.0"), lab.calls("delete.0")), (2, 0));
+}
+
+#[tokio::test]
+async fn a_list_that_shows_ready_nodes_as_stopped_is_rejected() {
+    let mut lab = Lab::new(3, "").await;
+    lab.settle().await;
+    lab.hook(r#"[ $verb != list ] || [ -n "${INNER:-}" ] || { echo {} | INNER=1 ./driver list | sed s/running/stopped/g; exit; }"#);
+    lab.run(8).await;
+    lab.assert_blocked("ProviderUnavailable", "as stopped, but its node is ready");
+    assert_eq!((lab.calls("create.0"), lab.calls("delete.0")), (3, 0));
+}
+
+#[tokio::test]
+async fn stopped_machines_are_started_and_else_replaced_one_at_a_time() {
+    let mut lab = Lab::new(2, "").await;
+    lab.records.edit(&lab.key, |group| group.spec.join_deadline_seconds = 90);
+    lab.settle().await;
+    let machines = lab.machines();
+    let stop_all = |lab: &Lab| machines.iter().for_each(|name| fs::write(lab.path(&format!("{name}/state")), "stopped\n").unwrap());
+    stop_all(&lab);
+    lab.settle().await;
+    assert_eq!((&lab.running(), lab.calls("delete.0")), (&machines, 0));
+
+    lab.hook("[ $verb != start ] || exit 1");
+    stop_all(&lab);
+    for _ in 0..40 {
+        lab.run(1).await;
+        assert!(lab.calls("delete.0") < 2 || !lab.running().is_empty(), "the second goes before the first is replaced");
+    }
+    assert_eq!((lab.running().len(), lab.calls("delete.0")), (2, 2));
+}
+
+#[tokio::test]
+async fn a_delete_that_fails_holds_up_no_other_machine() {
+    let mut lab = Lab::new(3, "").await;
+    lab.settle().await;
+    let first = lab.machines().remove(0);
+    lab.hook(&format!("[ $at != delete.0 ] || [ $name != {first} ] || exit 1"));
+    lab.scale(0);
+    lab.run(6).await;
+    assert_eq!(lab.machines(), [first]);
+    lab.assert_blocked("ProviderUnavailable", "`delete` failed");
+}
+
+#[tokio::test]
+async fn a_delete_that_hangs_is_reported_and_the_group_follows_a_new_size() {
+    let mut lab = Lab::new(1, "[ $at != delete.0 ] || flock gate true").await;
+    lab.settle().await;
+    let first = lab.machines().remove(0);
+    let gate = fs::File::create(lab.path("gate")).unwrap();
+    gate.lock().unwrap();
+    for size in [0, 1] {
+        lab.scale(size);
+        for _ in 0..6 {
+            lab.reconcile().await;
+        }
+    }
+    until("another machine runs", || lab.running().len() == 2).await;
+    lab.assert_blocked("ProviderSlow", &format!("`delete` of {first} has taken more than 30 s"));
+    assert!(lab.cluster.change(|state| state.nodes[&first].unschedulable), "a machine that is being deleted must take no pods");
+    drop(gate);
+    lab.settle().await;
+    assert_eq!((lab.machines().len(), lab.calls("delete.0")), (1, 1));
 }
 
 #[tokio::test]
@@ -312,6 +376,7 @@ async fn a_machine_with_a_volume_is_retained_and_only_its_own_controller_erases_
         for _ in 0..2 {
             lab.clock.advance(Duration::from_secs(8 * 24 * 3600));
             lab.controller().sweep(&mut strays).await.unwrap();
+            until("no call runs", || lab.driver.calls.running().is_empty()).await;
         }
         assert_eq!(lab.machines().len(), left, "{provider} of {identity}");
     }

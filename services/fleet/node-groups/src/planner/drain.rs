@@ -53,7 +53,7 @@ impl<'w> Round<'w, '_> {
             // A node that was not closed yet when it was looked at may have got another pod since.
             let empty = left.is_empty() && machine.node.is_none_or(|node| node.unschedulable);
             let expired = limit.is_some_and(|limit| limit <= self.world.now);
-            if machine.node.is_none() || empty || expired {
+            if machine.node.is_none() || instance.unlisted || empty || expired {
                 self.machines[at].ending = expired || !self.awaits_deregistration(at);
                 continue;
             }

@@ -113,7 +113,8 @@ impl Round<'_, '_> {
             return;
         }
         let missing = self.wanted() - self.serving_count() - self.launches();
-        let room = self.spec.ceiling() - count(self.machines.iter()) - self.launches();
+        let surviving = count(self.world.instances.unwrap_or_default().iter().filter(|instance| instance.may_survive));
+        let room = self.spec.ceiling() - count(self.machines.iter()) - surviving - self.launches();
         let new = missing.min(room);
         let new = new - self.bring_back(new);
         if new <= 0 {

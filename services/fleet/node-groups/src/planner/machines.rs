@@ -27,7 +27,7 @@ pub(super) struct Machine<'w> {
     pub going: Option<(String, Timestamp)>,
     /// Nothing keeps it any more: this plan ends it.
     pub ending: bool,
-    /// The size that the user set has no place for it.
+    /// The group's size has no place for it.
     pub is_surplus: bool,
     pub power: Power,
     /// Its retention has ended, and it has not registered again.
@@ -36,7 +36,7 @@ pub(super) struct Machine<'w> {
     pub notice: Option<&'w Notice>,
 }
 
-/// Whether a machine is off and must start again, after a suspension or because of its volumes.
+/// Whether a machine is off and must start again, after a suspension, because of its volumes, or because its provider gives no notice.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Power {
     On,
@@ -50,6 +50,10 @@ impl Machine<'_> {
     /// Whether the provider is about to terminate it. Its other events only stop or reboot a machine.
     pub fn is_reclaimed(&self) -> bool {
         self.instance.spot && self.notice.is_some_and(|notice| !notice.survives)
+    }
+
+    pub fn is_scaling_down(&self) -> bool {
+        self.going.as_ref().is_some_and(|(why, _)| why == reason::SCALING_DOWN)
     }
 
     pub fn ready(&self) -> bool {
@@ -74,7 +78,7 @@ pub(super) fn of<'w>(
             let power = match known.map(|known| known.state.as_str()) {
                 Some("Stopped") => Power::Stopped,
                 Some("Starting") => Power::Starting,
-                _ if instance.stopped && holds_volumes != Some(false) => Power::Stopped,
+                _ if instance.stopped && (holds_volumes != Some(false) || instance.notice.is_none()) => Power::Stopped,
                 _ => Power::On,
             };
             let notice = instance.notice.as_ref().filter(|_| power == Power::On || !instance.stopped);
@@ -104,13 +108,21 @@ impl Round<'_, '_> {
         let removals = scaling::removals(self.world.group);
         for at in 0..self.machines.len() {
             let machine = &self.machines[at];
+            let holds_volumes = self.world.cluster.holds_volumes(&machine.instance.node);
+            let is_named = removals.contains(machine.instance.id.as_str());
+            if all.is_none() && is_named && holds_volumes == Some(true) && !machine.is_reclaimed() && !machine.ending {
+                // It goes once it is empty. Until then, the pods of its volumes need the node.
+                self.cancel_drain(at);
+                self.machines[at].going = Some((reason::SCALING_DOWN.to_owned(), now));
+                continue;
+            }
             if machine.going.is_some() {
                 continue;
             }
-            let may_replace = machine.is_reclaimed() || self.world.cluster.holds_volumes(&machine.instance.node) == Some(false);
+            let may_replace = machine.is_reclaimed() || holds_volumes == Some(false);
             if let Some(why) = all {
                 self.send_away(at, why);
-            } else if removals.contains(machine.instance.id.as_str()) {
+            } else if is_named {
                 self.send_away(at, reason::SCALING_DOWN);
             } else if let Some(notice) = machine.notice.filter(|notice| !notice.survives && may_replace) {
                 let urgent_from = Timestamp::from_secs(notice.at.saturating_sub(i64::try_from(URGENT.as_secs()).unwrap_or(0)));
@@ -122,7 +134,18 @@ impl Round<'_, '_> {
             }
         }
         if all.is_none() && self.cluster_is_seen() {
+            self.repeat_terminations();
             self.give_up_one_that_never_joined();
+        }
+    }
+
+    /// Ends the machines whose termination has failed and that no mark on a node sends away.
+    fn repeat_terminations(&mut self) {
+        for machine in self.machines.iter_mut().filter(|machine| machine.going.is_none() && !machine.joined) {
+            if let Some(known) = self.old.instances.iter().find(|known| known.id == machine.instance.id && known.state == "Terminating") {
+                machine.going = Some((known.reason.clone(), self.world.now));
+                machine.ending = true;
+            }
         }
     }
 

@@ -12,6 +12,7 @@
 
 mod agents;
 mod cloud_node;
+mod consent;
 mod drain;
 mod launch;
 mod machines;
@@ -68,6 +69,8 @@ pub fn plan(world: &World<'_>, memory: &mut Memory) -> Plan {
     if let Some(instances) = world.instances {
         round.settle_launches(instances);
         round.count_early_termination(instances);
+        round.blockers.extend(instances.iter().filter_map(|instance| instance.problem.clone()));
+        round.note_request();
         round.keep_retained(instances);
         if *world.cluster == ClusterSeen::Suspended {
             round.memory.not_ready_since.clear();
@@ -75,12 +78,14 @@ pub fn plan(world: &World<'_>, memory: &mut Memory) -> Plan {
             return round.finish();
         }
         round.resume();
+        round.end_discarded();
         round.decide_who_goes();
         round.repair();
         round.restart_silent();
         round.judge_agents();
+        round.record_request();
         round.choose_surplus();
-        round.cancel_replacements();
+        round.prune_record();
         round.choose_outdated();
         round.drain();
         round.launch();
@@ -187,6 +192,11 @@ impl<'w, 'm> Round<'w, 'm> {
         for node in self.nodes {
             let of = |instance: &&Instance| instance.node == node.name;
             if instances.iter().any(|instance| of(&instance) && !instance.has_left()) {
+                continue;
+            }
+            // The Node may be the only record of what is on a machine that can return.
+            let is_gone = instances.iter().any(|instance| of(&instance) && !instance.exists());
+            if !is_gone && self.world.cluster.holds_volumes(&node.name).is_none() {
                 continue;
             }
             let was_ours = instances.iter().any(|instance| of(&instance));

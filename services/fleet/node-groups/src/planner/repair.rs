@@ -10,6 +10,7 @@ use wheelhouse_base::Timestamp;
 use super::Round;
 use super::machines::Machine;
 use crate::action::Action;
+use crate::data::Volume;
 
 /// Why such a machine is terminated.
 const NOT_READY: &str = "NotReady";
@@ -28,11 +29,12 @@ impl Round<'_, '_> {
             let is_cordoned = machine.going.is_none() && machine.node.is_some_and(|node| node.unschedulable);
             // A new agent that hangs is undone on the machine, which may outlast the join deadline.
             let is_upgrading = machine.node.and_then(|node| node.upgrading_until).is_some_and(|until| self.world.now.as_secs() < until);
-            if is_cordoned || is_upgrading || self.keeps_for_volumes(&node) {
+            if machine.ending || is_cordoned || is_upgrading || self.keeps_for_volumes(&node) {
                 continue;
             }
             if self.machines[at].going.is_none() {
-                if !self.is_complete() {
+                // A machine that is stuck on its way out does not count once it is replaced.
+                if self.serving_count() < self.wanted() || self.serving().any(|machine| !machine.joined) {
                     continue;
                 }
                 let (seconds, instance) = (self.spec.join_deadline_seconds, &self.machines[at].instance.id);
@@ -48,9 +50,10 @@ impl Round<'_, '_> {
 
     /// Whether `node` may hold the data of a PersistentVolume. If so, reports a blocker.
     pub(super) fn keeps_for_volumes(&mut self, node: &str) -> bool {
+        let volumes = self.world.cluster.volumes(node);
         let message = match self.world.cluster.holds_volumes(node) {
             Some(false) => return false,
-            Some(true) if self.nodes.iter().any(|seen| seen.name == node && seen.has_trash) && self.world.cluster.claims(node).is_empty() => {
+            Some(true) if !volumes.is_empty() && volumes.iter().all(Volume::is_deleted) => {
                 format!("{node} keeps deleted volumes for an undo, and is not terminated until they are erased")
             }
             Some(true) => format!("{node} holds the data of PersistentVolumes and is not terminated; delete their claims and volumes to release it"),
@@ -62,7 +65,10 @@ impl Round<'_, '_> {
 
     /// Machines that have been NotReady for the group's join deadline, as this controller has observed it.
     fn overdue(&mut self) -> Vec<usize> {
-        let is_down = |machine: &Machine<'_>| machine.joined && !machine.ready() && !machine.instance.stopped;
+        // A stopped machine is started first. If it holds volumes, that is all that can be done.
+        let may_replace =
+            |machine: &Machine<'_>| !machine.instance.stopped || self.world.cluster.holds_volumes(&machine.instance.node) == Some(false);
+        let is_down = |machine: &Machine<'_>| machine.joined && machine.node.is_none_or(|node| !node.ready) && may_replace(machine);
         let deadline = Duration::from_secs(self.spec.join_deadline_seconds.unsigned_abs());
         let known = std::mem::take(&mut self.memory.not_ready_since);
         let mut overdue = Vec::new();

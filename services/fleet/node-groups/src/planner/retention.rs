@@ -8,6 +8,8 @@
 //!
 //! A retained machine does not count toward the group's size, and does not hold up its deletion.
 
+use std::collections::BTreeMap;
+
 use wheelhouse_kinds::fleet::conditions::{self, Reading};
 use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION, HOLDS_VOLUMES, MACHINES_RETAINED, RETENTION_DAYS};
 
@@ -22,7 +24,14 @@ impl<'w> Round<'w, '_> {
             let machine = &self.machines[at];
             let (Some((why, _)), true) = (machine.going.clone(), machine.ending) else { continue };
             let instance = machine.instance;
-            match gate::check(&instance.id, &self.facts(instance, self.consent(at))) {
+            let consent = self.consent(at);
+            match gate::check(&instance.id, &self.facts(instance, consent)) {
+                // A deleted group leaves it to the sweep, which never erases it. Others wait for it.
+                _ if instance.unlisted && consent == Consent::Removal => {
+                    if self.deleting() || self.cluster_is_gone() {
+                        continue;
+                    }
+                }
                 Verdict::Terminate(instance) => {
                     self.actions.push(Action::Terminate { instance, why });
                     continue;
@@ -37,10 +46,6 @@ impl<'w> Round<'w, '_> {
             }
             self.machines[at].ending = false;
         }
-    }
-
-    pub(super) fn consent(&self, at: usize) -> Consent {
-        if self.deleting() || self.cluster_is_gone() || self.machines[at].is_surplus { Consent::Removal } else { Consent::None }
     }
 
     fn facts(&self, instance: &Instance, consent: Consent) -> Facts {
@@ -63,7 +68,9 @@ impl<'w> Round<'w, '_> {
             let retention = group_volumes::retention(&instance.id, until);
             let since = (until <= now).then(|| expired_since.get(&instance.id).copied().unwrap_or(now));
             self.memory.expired_since.extend(since.map(|since| (instance.id.clone(), since)));
-            let is_expired = since.is_some_and(|since| now - since >= EXPIRY_DELAY.as_secs().cast_signed());
+            // The deadline may be from a stale list, or the user has scaled up to get the machine back.
+            let is_wanted = self.serving_count() < self.wanted() && self.world.cluster.holds_volumes(&instance.node) != Some(false);
+            let is_expired = !is_wanted && since.is_some_and(|since| now - since >= EXPIRY_DELAY.as_secs().cast_signed());
             let is_over = is_expired || discards.split(',').any(|discard| discard == retention);
             if is_over && let Verdict::Terminate(instance) = gate::check(&instance.id, &self.facts(instance, Consent::Erasure)) {
                 self.actions.push(Action::Terminate { instance, why: "its retention is over".to_owned() });
@@ -76,7 +83,7 @@ impl<'w> Round<'w, '_> {
         }
     }
 
-    /// Brings back up to `most` retained machines whose claims still exist. Returns how many.
+    /// Brings back up to `most` retained machines whose volumes still exist. Returns how many.
     pub(super) fn bring_back(&mut self, most: i64) -> i64 {
         let mut returning = 0;
         for (instance, _) in &self.retained {
@@ -99,10 +106,31 @@ impl<'w> Round<'w, '_> {
             let entries: Vec<_> = nodes.map(|node| group_volumes::entry(node, cluster.claims(node))).collect();
             self.set_condition(HOLDS_VOLUMES, (!entries.is_empty()).then(|| group_volumes::holders_message(&entries)));
         }
-        let entries: Vec<_> =
-            self.retained.iter().map(|(instance, retention)| group_volumes::entry(retention, cluster.claims(&instance.node))).collect();
+        let entries = self.retained_entries();
         let message = (!entries.is_empty()).then(|| group_volumes::retained_message(&entries, &self.spec.cluster_ref, self.world.group.group_name()));
         self.set_condition(MACHINES_RETAINED, message);
+    }
+
+    /// An entry is all that is known of a retained machine's deleted volumes. So it stays as it is
+    /// while the volumes are unknown, and while the provider's list lacks the machine.
+    fn retained_entries(&self) -> Vec<String> {
+        let cluster = self.world.cluster;
+        let mut entries = BTreeMap::new();
+        for (instance, retention) in &self.retained {
+            entries.insert(instance.id.as_str(), group_volumes::entry(retention, cluster.claims(&instance.node)));
+        }
+        let discards = self.world.group.annotation(DISCARDS_ANNOTATION).unwrap_or_default();
+        let old = group_volumes::retentions(&self.old.conditions).zip(group_volumes::entries(&self.old.conditions, MACHINES_RETAINED));
+        for ((id, retention), entry) in old {
+            let stays = match self.world.instances.unwrap_or_default().iter().find(|instance| instance.id == id) {
+                Some(instance) => cluster.holds_volumes(&instance.node).is_none() && (instance.is_active() || entries.contains_key(id)),
+                None => discards.split(',').all(|discard| discard != retention),
+            };
+            if stays {
+                entries.insert(id, entry.to_owned());
+            }
+        }
+        entries.into_values().collect()
     }
 
     /// The condition is present only while it has a message.

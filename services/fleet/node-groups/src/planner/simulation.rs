@@ -96,13 +96,7 @@ impl Sim {
             ClusterSeen::Unreachable("timed out".into())
         } else {
             let pods = self.pods.values().cloned().collect();
-            ClusterSeen::Seen {
-                nodes: self.nodes.values().cloned().collect(),
-                pods,
-                budgets: vec![self.budget()],
-                volume_hosts: Some(BTreeSet::new()),
-                claims: BTreeMap::new(),
-            }
+            ClusterSeen::of(self.nodes.values().cloned().collect(), pods, vec![self.budget()], Some(BTreeMap::new()))
         };
         let world = World {
             group: &group,

@@ -71,6 +71,8 @@ impl Round<'_, '_> {
         let may_ask = !self.in_trouble();
         let stops_are_visible = self.memory.stopped_at.is_none_or(|at| self.now().since(Timestamp::from_secs(at)) >= STOP_VISIBLE_AFTER);
         for machine in self.machines.iter_mut().filter(|machine| machine.power != Power::On) {
+            // Asking a provider that cannot start machines only reports why this one stays.
+            let may_ask = may_ask && (!machine.instance.always_on || self.world.cluster.holds_volumes(&machine.instance.node) == Some(true));
             machine.power = if machine.ready() && stops_are_visible { Power::On } else { Power::Starting };
             if may_ask && machine.instance.stopped {
                 let instance = machine.instance.id.clone();

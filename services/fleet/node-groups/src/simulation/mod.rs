@@ -5,6 +5,9 @@
 //! same account. In the end, every volume that the user kept must be on a ready node again.
 
 mod cloud;
+mod consent;
+mod hypervisor;
+mod lies;
 mod scenarios;
 
 use std::sync::Arc;

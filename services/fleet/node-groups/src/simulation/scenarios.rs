@@ -3,6 +3,7 @@
 use wheelhouse_tenant_types::group_volumes::{self, HOLDS_VOLUMES, MACHINES_RETAINED};
 
 use super::{DAY, Site};
+use crate::data::{Holdings, Volume};
 
 impl Site {
     fn open_nodes(&self) -> Vec<String> {
@@ -145,7 +146,9 @@ async fn a_roll_replaces_each_machine_once_from_a_new_template_and_waits_for_vol
 async fn a_roll_an_update_and_a_repair_wait_until_a_deleted_volume_is_erased() {
     for cause in ["roll", "update", "repair"] {
         let mut site = Site::new(0).await;
-        let set_trash = |site: &Site, has_trash| site.cluster.change(|state| state.nodes.get_mut("i-1").unwrap().has_trash = has_trash);
+        let set_trash = |site: &Site, has_trash: bool| {
+            site.cluster.change(|state| state.volumes = Holdings::from_iter(has_trash.then(|| ("i-1".to_owned(), vec![Volume::deleted("pvc-1")]))))
+        };
         match cause {
             "roll" => site.roll(true),
             "update" => site.records.edit(&site.key, |group| group.spec.image = "ami-2".into()),
@@ -158,7 +161,11 @@ async fn a_roll_an_update_and_a_repair_wait_until_a_deleted_volume_is_erased() {
         assert!(site.account.lock().machines[0].instance.is_active(), "{cause}");
         let blockers = site.records.get(&site.key).unwrap().status.unwrap().blocked_by;
         assert!(blockers[0].message.starts_with("i-1 keeps deleted volumes"), "{cause}: {blockers:?}");
+        // Only a running agent erases a volume.
         set_trash(&site, false);
+        site.machine(0, |machine| machine.is_broken = false);
+        site.run(1).await;
+        site.machine(0, |machine| machine.is_broken = cause == "repair");
         site.run(12).await;
         assert!(!site.account.lock().machines[0].instance.exists(), "{cause}");
     }

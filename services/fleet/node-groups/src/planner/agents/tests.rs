@@ -66,8 +66,14 @@ impl Site {
         for round in 1..=100 {
             self.now += 10;
             let volume_hosts = Some(self.volume_hosts.clone());
-            let cluster =
-                ClusterSeen::Seen { nodes: self.nodes.clone(), pods: Vec::new(), budgets: Vec::new(), volume_hosts, claims: Default::default() };
+            let cluster = ClusterSeen::Seen {
+                nodes: self.nodes.clone(),
+                pods: Vec::new(),
+                budgets: Vec::new(),
+                volume_hosts,
+                claims: Default::default(),
+                volumes: Default::default(),
+            };
             let (instances, now) = (Some(self.instances.as_slice()), Timestamp::from_secs(self.now));
             let planned =
                 plan(&World { group: &self.group, cluster: &cluster, instances, places: 1, has_console: false, now }, &mut Memory::default());
