@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wheelhouse_kinds::fleet::NodeGroup;
-use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION, RETAINED_PREFIX};
+use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION, HOLDS_VOLUMES, RETAINED_PREFIX};
 use wheelhouse_tenant_types::scaling::{self, DELAY_ANNOTATION, DELAY_SECONDS, ENABLED_ANNOTATION, REMOVALS_ANNOTATION};
 
 use crate::node_groups::Settings;
@@ -77,16 +77,31 @@ fn annotate(mut annotations: Annotations, enabled: bool, request: &Settings) -> 
     Ok(annotations)
 }
 
-/// The value of [`DISCARDS_ANNOTATION`] with the retained machines `ids`.
+/// The value of [`DISCARDS_ANNOTATION`] with the machines `ids`.
 fn discards_with(group: &NodeGroup, ids: &[String]) -> Result<String, Problem> {
-    let retained: BTreeMap<&str, &str> = group.status.iter().flat_map(|status| group_volumes::retentions(&status.conditions)).collect();
+    let known = discardable(group);
     let earlier = group.annotation(DISCARDS_ANNOTATION).unwrap_or_default().split(',');
-    let mut discards: BTreeSet<&str> = earlier.filter(|discard| retained.values().any(|retention| retention == discard)).collect();
+    let mut discards: BTreeSet<&str> = earlier.filter(|discard| known.values().any(|record| record == discard)).collect();
     for (index, id) in ids.iter().enumerate() {
-        let retention = id.strip_prefix(RETAINED_PREFIX).and_then(|id| retained.get(id).copied());
-        discards.insert(retention.ok_or_else(|| Problem::invalid(&format!("removeInstances[{index}]"), "is not a retained machine of this group"))?);
+        let rule = "is not a retained machine of this group, or one with volumes that is NotReady, Starting or Draining";
+        let record = id.strip_prefix(RETAINED_PREFIX).and_then(|id| known.get(id));
+        discards.insert(record.ok_or_else(|| Problem::invalid(&format!("removeInstances[{index}]"), rule))?.as_str());
     }
     Ok(Vec::from_iter(discards).join(","))
+}
+
+/// The machines that a user may erase, each with what the user is shown of it: its retention, or
+/// its volumes. The controller erases a machine only while that is still true.
+fn discardable(group: &NodeGroup) -> BTreeMap<&str, String> {
+    let Some(status) = &group.status else { return BTreeMap::new() };
+    let retained = group_volumes::retentions(&status.conditions).map(|(id, retention)| (id, retention.to_owned()));
+    let is_out_of_service = |state: &str| ["NotReady", "Starting", "Draining"].contains(&state);
+    let holders = status.instances.iter().filter(|instance| is_out_of_service(&instance.state)).filter_map(|instance| {
+        let entry =
+            group_volumes::entries(&status.conditions, HOLDS_VOLUMES).find(|entry| entry.split(' ').next() == Some(instance.node.as_str()))?;
+        Some((instance.id.as_str(), entry.replace(',', "")))
+    });
+    holders.chain(retained).collect()
 }
 
 /// How many of the machines `ids` are not leaving already. A repeated request therefore lowers `desired` only once.
@@ -158,6 +173,20 @@ mod tests {
         let remove = |id: &str| update(&group, &request(json!({"removeInstances": [id]})));
         assert_eq!(remove("retained/i-7").unwrap(), Update { annotations: [(DISCARDS_ANNOTATION.to_owned(), retention)].into(), desired: None });
         assert!(remove("i-7").is_err() && remove("retained/i-1").is_err());
+    }
+
+    #[test]
+    fn discarding_a_machine_that_is_not_ready_records_its_volumes() {
+        let message = "n-1 (a/db); n-2 (a/x, deleted pvc-1)";
+        let condition =
+            json!({"type": HOLDS_VOLUMES, "status": "True", "reason": "R", "message": message, "lastTransitionTime": "2026-01-01T00:00:00Z"});
+        let states = [(1, "Ready"), (2, "NotReady"), (3, "NotReady")];
+        let instances = states.map(|(number, state)| json!({"id": format!("i-{number}"), "node": format!("n-{number}"), "state": state}));
+        let group: NodeGroup =
+            serde_json::from_value(json!({"metadata": {}, "status": {"instances": instances, "conditions": [condition]}})).unwrap();
+        let discard = |id: &str| update(&group, &request(json!({"removeInstances": [format!("retained/{id}")]})));
+        assert_eq!(discard("i-2").unwrap().annotations[DISCARDS_ANNOTATION], "n-2 (a/x deleted pvc-1)");
+        assert!(discard("i-1").is_err() && discard("i-3").is_err());
     }
 
     #[test]

@@ -488,14 +488,14 @@ pub enum NodeGroup {
     },
     /// List the providers that you can use, with their machine types and images.
     Providers,
-    /// Erase a machine that was removed and is retained for its volumes.
+    /// Erase a machine that is kept for its volumes: a retained one, or one that is out of service.
     Discard {
         /// Name of the cluster.
         cluster: String,
         /// Name of the node group.
         #[arg(value_name = "GROUP")]
         name: String,
-        /// ID of the machine, from the condition MachinesRetained in `node-group get`.
+        /// ID of the machine, from `node-group get`.
         instance: String,
         /// Do not ask for confirmation.
         #[arg(short, long)]

@@ -107,11 +107,10 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
             }
         }
         Cluster::Delete { name, yes, wait } => {
-            super::node_group::warn_of_deletion(&api, &name).await;
-            if !yes {
-                let effect = format!("This deletes cluster {name} and everything in it, and terminates the machines of its node groups.");
-                confirm(&name, &format!("{effect} If the service keeps backups, its objects can be undeleted for 7 days."))?;
-            }
+            let effect = format!("This deletes cluster {name} and everything in it, and terminates the machines of its node groups.");
+            let effect = format!("{effect} If the service keeps backups, its objects can be undeleted for 7 days.");
+            let warnings = async || super::node_group::deletion_warnings(&api, &name).await;
+            super::node_group::agree(warnings, || if yes { Ok(false) } else { confirm(&name, &effect).map(|()| true) }).await?;
             api.delete_cluster(&name).await?;
             if let Some(limit) = wait.wait {
                 let what = format!("cluster {name} still exists");

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::json;
-use wheelhouse_tenant_client::types::group_volumes::{self, MACHINES_RETAINED, RETAINED_PREFIX};
+use wheelhouse_tenant_client::types::group_volumes::{self, HOLDS_VOLUMES, MACHINES_RETAINED, RETAINED_PREFIX};
 use wheelhouse_tenant_client::types::offer::Offer;
 use wheelhouse_tenant_client::types::{self, Instance, NodeGroupPatch, NodeGroupRequest, NodeGroupState, Taint};
 
@@ -98,24 +98,18 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
             output::list(output, &offers.items, &PROVIDERS, "No provider is running. Ask the operator to start one.");
         }
         NodeGroup::Discard { cluster, name, instance, yes } => {
-            warn(&api, &cluster, &name, |group| {
-                let entry = group_volumes::entries(&group.conditions, MACHINES_RETAINED).find(|entry| entry.starts_with(&format!("{instance} ")))?;
-                Some(format!("This ends the retention of {entry}."))
-            })
-            .await;
-            if !yes {
-                confirm(&instance, &format!("This terminates machine {instance} and erases its volumes."))?;
-            }
+            let warnings = async || warning(&api, &cluster, &name, |group| discard_warning(group, &instance)).await;
+            let effect = format!("This terminates machine {instance} and erases its volumes.");
+            agree(warnings, || if yes { Ok(false) } else { confirm(&instance, &effect).map(|()| true) }).await?;
             let patch = NodeGroupPatch { remove_instances: Some(vec![format!("{RETAINED_PREFIX}{instance}")]), ..NodeGroupPatch::default() };
             api.patch_node_group(&cluster, &name, &patch).await?;
             output::result(output, &json!({"id": instance, "state": "Terminating"}), &format!("Machine {instance} is being terminated."));
         }
         NodeGroup::Externalgrpc { cluster, listen } => super::autoscaler_provider::run(api, &cluster, listen).await?,
         NodeGroup::Delete { cluster, name, yes, wait } => {
-            warn(&api, &cluster, &name, group_volumes::deletion_warning).await;
-            if !yes {
-                confirm(&name, &format!("This drains and terminates the machines of node group {name}."))?;
-            }
+            let warnings = async || warning(&api, &cluster, &name, group_volumes::deletion_warning).await;
+            let effect = format!("This drains and terminates the machines of node group {name}.");
+            agree(warnings, || if yes { Ok(false) } else { confirm(&name, &effect).map(|()| true) }).await?;
             api.delete_node_group(&cluster, &name).await?;
             if let Some(limit) = wait.wait {
                 let mut progress = Progress::default();
@@ -133,19 +127,51 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
     Ok(())
 }
 
-/// Names the claims that a command affects. If the group cannot be read, the command's own request
-/// reports why.
-async fn warn(api: &Api, cluster: &str, name: &str, warning: impl FnOnce(&types::NodeGroup) -> Option<String>) {
-    if let Some(warning) = api.node_group(cluster, name).await.ok().and_then(|group| warning(&group.value)) {
-        eprintln!("warning: {}", output::printable(&warning));
+/// Names the claims that a command affects.
+async fn warn(api: &Api, cluster: &str, name: &str, of: impl FnOnce(&types::NodeGroup) -> Option<String>) {
+    print_warnings(&warning(api, cluster, name, of).await);
+}
+
+/// Empty if the group cannot be read, because the command's own request then reports why.
+async fn warning(api: &Api, cluster: &str, name: &str, of: impl FnOnce(&types::NodeGroup) -> Option<String>) -> Vec<String> {
+    api.node_group(cluster, name).await.ok().and_then(|group| of(&group.value)).into_iter().collect()
+}
+
+fn print_warnings(warnings: &[String]) {
+    for warning in warnings {
+        eprintln!("warning: {}", output::printable(warning));
     }
 }
 
-/// Names the claims on the machines of a cluster that is about to be deleted.
-pub(super) async fn warn_of_deletion(api: &Api, cluster: &str) {
-    for warning in api.node_groups(cluster).await.iter().flatten().filter_map(|group| group_volumes::deletion_warning(group)) {
-        eprintln!("warning: {}", output::printable(&warning));
+/// Prints the warnings and calls `ask`, which returns whether it has waited for an answer. Asks
+/// again if there is a new warning by then, so that the user confirms only what was shown.
+pub(super) async fn agree(warnings: impl AsyncFn() -> Vec<String>, mut ask: impl FnMut() -> Result<bool, CliError>) -> Result<(), CliError> {
+    let mut shown = warnings().await;
+    print_warnings(&shown);
+    while ask()? {
+        let current = warnings().await;
+        if current.iter().all(|warning| shown.contains(warning)) {
+            break;
+        }
+        eprintln!("The volumes have changed meanwhile.");
+        print_warnings(&current);
+        shown = current;
     }
+    Ok(())
+}
+
+/// Names the claims on the machines of a cluster that is about to be deleted.
+pub(super) async fn deletion_warnings(api: &Api, cluster: &str) -> Vec<String> {
+    api.node_groups(cluster).await.iter().flatten().filter_map(|group| group_volumes::deletion_warning(group)).collect()
+}
+
+fn discard_warning(group: &types::NodeGroup, id: &str) -> Option<String> {
+    let find = |kind, name: &str| group_volumes::entries(&group.conditions, kind).find(|entry| entry.starts_with(&format!("{name} ")));
+    if let Some(entry) = find(MACHINES_RETAINED, id) {
+        return Some(format!("This ends the retention of {entry}."));
+    }
+    let instance = group.instances.iter().find(|instance| instance.id == id)?;
+    Some(format!("This gives up the volumes of {}.", find(HOLDS_VOLUMES, &instance.node)?))
 }
 
 /// The fields of the API that the flags stand for.
@@ -261,6 +287,18 @@ mod tests {
         });
         assert_eq!(json!(settings(None, None, None, machine).unwrap()), expected);
         assert!(taint("k=v").is_err());
+    }
+
+    #[tokio::test]
+    async fn a_volume_that_appears_during_the_question_is_asked_about_again() {
+        let readings = std::cell::RefCell::new(vec!["a, b", "a, b", "a"]);
+        let mut questions = 0;
+        let ask = || {
+            questions += 1;
+            Ok(true)
+        };
+        agree(async || vec![readings.borrow_mut().pop().unwrap().to_owned()], ask).await.unwrap();
+        assert_eq!(questions, 2);
     }
 
     #[test]
