@@ -45,7 +45,7 @@ help:
 	@echo "make lint   both of the following"
 	@echo "make format-check  rustfmt, shellcheck, ruff and mypy on new files"
 	@echo "make deep-lint  clippy, rustdoc, gofmt and go vet on new files, links, dependencies, and that generated code is current"
-	@echo "make public-api  check that programs written against the releases' crates/ still compile"
+	@echo "make public-api  check that programs written against the releases' libraries still compile"
 	@echo "make release-check [ARGS=STEP]  what a release must pass; see docs/contributing/releasing.md"
 	@echo "make generate  write the generated code and manual pages"
 	@echo "make next-minor V=1.38 SOURCE=FOLDER [DEFINITIONS=FILE]  generate a minor's tables from Kubernetes' sources, and list what is left to write"
