@@ -62,6 +62,10 @@ impl Round<'_, '_> {
         let known = conditions::find(&self.status.conditions, GIVEN_UP);
         let is_new = if self.deleting() { known.is_none_or(|known| known.reason != DELETING) } else { self.has_user_lowered_size() };
         let is_withdrawn = !self.deleting() && self.spec.wanted() > self.old.desired && known.is_some_and(|known| known.status != "True");
+        if self.world.group.status.is_some() {
+            // Also while the provider fails, or a later write would pass for the time of the request.
+            self.status.desired = self.spec.wanted();
+        }
         if is_new || is_withdrawn {
             self.status.conditions.retain(|condition| condition.type_ != GIVEN_UP);
         }

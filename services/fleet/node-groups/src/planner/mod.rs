@@ -66,11 +66,11 @@ pub fn plan(world: &World<'_>, memory: &mut Memory) -> Plan {
     let mut round = Round::new(world, memory);
     round.note_trouble();
     round.remember_empty_machines();
+    round.note_request();
     if let Some(instances) = world.instances {
         round.settle_launches(instances);
         round.count_early_termination(instances);
         round.blockers.extend(instances.iter().filter_map(|instance| instance.problem.clone()));
-        round.note_request();
         round.keep_retained(instances);
         if *world.cluster == ClusterSeen::Suspended {
             round.memory.not_ready_since.clear();

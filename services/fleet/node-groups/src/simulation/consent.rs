@@ -207,3 +207,16 @@ async fn the_node_of_an_unlisted_machine_stays_while_its_volumes_are_unknown() {
     lab.run(20).await;
     assert!(lab.all().contains(&1));
 }
+
+#[tokio::test]
+async fn a_request_keeps_its_time_while_the_list_is_rejected() {
+    let mut lab = Lab::new(ALWAYS_ON).await;
+    lab.add_volume(0, false);
+    lab.rack.lock().lie = Lie::Empty;
+    lab.scale(0);
+    lab.run(2).await;
+    lab.add_volume(1, false);
+    lab.scale(1);
+    lab.heal().await;
+    assert!(lab.all().contains(&2));
+}
