@@ -72,6 +72,24 @@ impl Round<'_, '_> {
         if is_new && !self.cluster_is_gone() {
             self.set_record(None, "waiting for the list of the cluster's volumes".to_owned());
         }
+        self.withdraw_entries();
+    }
+
+    /// A higher size takes back as many entries as it adds places, the most valuable first. It does
+    /// so at once, because another machine may get a volume before the next reading.
+    fn withdraw_entries(&mut self) {
+        let places = usize::try_from(self.spec.wanted() - self.old.desired).unwrap_or(0);
+        if places == 0 || self.deleting() || !conditions::is_true(&self.status.conditions, GIVEN_UP) {
+            return;
+        }
+        let mut entries: Vec<String> = group_volumes::entries(&self.status.conditions, GIVEN_UP).map(str::to_owned).collect();
+        entries.sort_by_cached_key(|entry| {
+            let node = parse_entry(entry).0;
+            let known = self.old.instances.iter().find(|known| known.node == node && known.state != "Terminating");
+            known.map(|known| (Worth::of(self.world.cluster.volumes(node)), -known.ordinal))
+        });
+        entries.truncate(entries.len().saturating_sub(places));
+        self.set_entries(entries);
     }
 
     /// Completes a noted request with the machines that it removes, and their volumes of that time.

@@ -95,7 +95,11 @@ impl Round<'_, '_> {
             let why = known(&instance.id).map_or("", |known| known.reason.as_str());
             show(instance, "Terminating", instance.fingerprint == self.fingerprint, why)
         });
-        let mut all: Vec<InstanceStatus> = there.chain(ending).collect();
+        // Until its Node is deleted, only this entry tells a terminated machine from one that a driver has lost.
+        let is_away = matches!(self.world.cluster, ClusterSeen::Unreachable(_) | ClusterSeen::NotReady);
+        let gone = self.world.instances.unwrap_or_default().iter().filter(|instance| is_away && instance.phase == Phase::Gone);
+        let gone = gone.filter_map(|instance| known(&instance.id)).filter(|known| known.state == "Terminating").cloned();
+        let mut all: Vec<InstanceStatus> = there.chain(ending).chain(gone).collect();
         all.sort_by_key(|instance| instance.ordinal);
         all
     }

@@ -239,7 +239,8 @@ fn volumes(machine: &Machine) -> impl Iterator<Item = PersistentVolume> {
 
 #[tokio::test]
 async fn no_file_is_gone_unless_the_user_named_it_whatever_the_driver_says() {
-    for seed in wheelhouse_test_support::seeds(0..100) {
+    // In 4476 the size rises while the volumes are unknown. In 5141 a machine is deleted just before the cluster stops answering.
+    for seed in wheelhouse_test_support::seeds(0..100).chain([4476, 5141]) {
         let mut lab = Lab::new(seed).await;
         for _ in 0..STEPS {
             lab.step().await;
