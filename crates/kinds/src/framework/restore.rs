@@ -41,8 +41,8 @@ pub struct Restore {
     pub awaits: Option<(&'static str, &'static str)>,
     /// Whether the object runs pods that mount the claim of this name.
     pub mounts: fn(object: &Value, claim: &str) -> bool,
-    /// For a kind that stands for data: why a past object does not have its data now.
-    pub missing_data: Option<fn(past: &Value, now: &dyn Present) -> Option<MissingData>>,
+    /// Set for a kind that stands for data.
+    pub missing_data: Option<FindMissingData>,
     pub adapt: Adapt,
     /// Takes fields from the object that was deleted to make room.
     pub inherit: fn(object: &mut Value, replaced: &Value),
@@ -183,3 +183,6 @@ pub fn keep_annotations(object: &mut Value, live: &Value, names: &[&str]) {
 pub fn has_condition(object: &Value, name: &str) -> bool {
     object["status"]["conditions"].as_array().into_iter().flatten().any(|condition| condition["type"] == name && condition["status"] == "True")
 }
+
+/// Returns why a past object does not have its data now.
+pub type FindMissingData = fn(past: &Value, now: &dyn Present) -> Option<MissingData>;
