@@ -13,7 +13,7 @@ from package.release import CHECKOUT, PROGRAMS
 class CargoInstall(unittest.TestCase):
     def test_every_program_is_installed_from_the_existing_build(self):
         root = self.enterContext(tempfile.TemporaryDirectory())
-        command = [os.environ.get("CARGO", "cargo"), "install", "--locked", "--path", "programs", "--root", root, "wheelhouse"]
+        command = [os.environ.get("CARGO", "cargo"), "install", "--locked", "--offline", "--path", "programs", "--root", root, "wheelhouse"]
         log = ""
         with subprocess.Popen(command, cwd=CHECKOUT, stderr=subprocess.PIPE, text=True, start_new_session=True) as cargo:
             for line in cargo.stderr:
