@@ -93,6 +93,8 @@ impl Saved {
         let mut command = Command::new(binary(program));
         command.current_dir(&self.folder).stdin(Stdio::null()).env("XDG_CONFIG_HOME", self.path("home/.config"));
         command.envs(self.time.environment.clone()).env("WHEELHOUSE_DISK_RESERVE_MIB", "64");
+        // The saved node has no agent, and must stay Ready however long the test takes.
+        command.env("WHEELHOUSE_NODE_GRACE_SECONDS", "3600");
         command.env("WHEELHOUSE_SYSTEM_KUBECONFIG", "data/host-a/credentials/operator.kubeconfig");
         command
     }
