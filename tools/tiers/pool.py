@@ -77,7 +77,8 @@ class Pool:
             for executor in executors:
                 executor.shutdown(wait=False, cancel_futures=True)
             for group in self._running.copy():
-                _kill(group)
+                # `wheelhouse up` needs the chance to stop its hosts, which are not in that group.
+                _kill(group, signal.SIGTERM)
 
     def _run_one(self, test: Test) -> Result:
         wrapper = [ISOLATE] if test.binary.id in ISOLATED else []
@@ -93,13 +94,13 @@ class Pool:
                 ending = f"exit status {process.wait(self._limit_seconds)}"
             except subprocess.TimeoutExpired:
                 ending = f"killed after {self._limit_seconds:g} s"
-                _kill(process.pid)
+                _kill(process.pid, signal.SIGKILL)
                 process.wait()
             self._running.discard(process.pid)
             log.seek(0)
             return Result(str(test), time.monotonic() - started, None if process.returncode == 0 else f"{log.read()}{ending}")
 
 
-def _kill(group: int) -> None:
+def _kill(group: int, how: signal.Signals) -> None:
     with contextlib.suppress(ProcessLookupError):
-        os.killpg(group, signal.SIGKILL)
+        os.killpg(group, how)
