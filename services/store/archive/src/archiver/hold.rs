@@ -1,9 +1,9 @@
 //! Holds the store's history until it is uploaded, and paces writers so that its memory stays bounded.
 //!
 //! ```text
-//! history within its limit ─▶ nobody waits
+//! history within its limit ─▶ writes do not wait
 //! history over its limit   ─▶ writes draw on an allowance, and uploads refill it ─▶ allowance used up: writes wait
-//! the bucket is out        ─▶ nothing is held, and nobody waits
+//! the bucket has an outage ─▶ the history may be compacted, and writes do not wait
 //! ```
 //!
 //! Only the bucket's own failures and delays end the hold. An archiver that gets no CPU time keeps it, however long that lasts.
