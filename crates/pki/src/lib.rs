@@ -13,6 +13,7 @@
 mod authority;
 mod bundle;
 mod certificate;
+pub mod certificate_chain;
 pub mod certificate_form;
 mod certificate_names;
 mod encode;

@@ -10,7 +10,6 @@ pub mod boxed;
 pub mod budget;
 pub mod certificate_expiry;
 pub mod certificate_files;
-mod certificate_chain;
 mod certificate_rules;
 pub mod delay;
 pub mod egress;

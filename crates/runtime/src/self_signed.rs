@@ -14,9 +14,10 @@ use rustls::client::{WebPkiServerVerifier, verify_server_cert_signed_by_trust_an
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use wheelhouse_pki::Usage;
+use wheelhouse_pki::certificate_chain::{Issuers, may_sign, path_length};
 
-use crate::certificate_chain::Issuers;
-use crate::certificate_rules::{may_sign, parse, path_length, usable};
+use crate::certificate_rules::{parse, seconds, usable};
 use crate::tls::{TlsError, provider};
 
 /// webpki builds no longer chain, so a greater path length limits nothing.
@@ -76,15 +77,15 @@ impl BundleVerifier {
 
     fn has_chain(&self, leaf: &CertificateDer<'_>, sent: &[CertificateDer<'_>], now: UnixTime) -> bool {
         let Ok(leaf) = usable(leaf, now) else { return false };
-        let intermediates: Vec<_> = sent.iter().filter_map(|der| usable(der, now).ok()).filter(|issuer| issuer.is_ca() && may_sign(issuer)).collect();
+        let intermediates: Vec<_> = sent.iter().filter_map(|der| parse(der).ok()).collect();
         let mut roots = Vec::new();
         for (der, anchor) in self.bundle.iter().zip(&self.anchors.roots) {
             // The name comes first, because the system's bundle is too long to parse for each call.
             if intermediates.iter().chain([&leaf]).any(|certificate| certificate.issuer().as_raw().ends_with(&anchor.subject)) {
-                roots.extend(usable(der, now).ok().filter(may_sign));
+                roots.extend(parse(der).ok());
             }
         }
-        let issuers = Issuers { roots, intermediates, now };
+        let issuers = Issuers { roots: &roots, intermediates: &intermediates, usage: Usage::Server, now: seconds(now) };
         issuers.vouch_for(&leaf)
     }
 }
@@ -231,6 +232,8 @@ mod tests {
     #[test]
     fn chains_get_the_verdict_of_go() {
         const CA: &str = "basicConstraints=CA:TRUE";
+        const MAPS_POLICY: &str =
+            "basicConstraints=CA:TRUE policyConstraints=requireExplicitPolicy:0 certificatePolicies=1.2.3 policyMappings=1.2.3:1.2.4";
         const UNREADABLE: &str =
             "-----BEGIN CERTIFICATE-----\n!\n-----END CERTIFICATE-----\n-----BEGIN CERTIFICATE-----\nYQ==\n-----END CERTIFICATE-----\n";
         // A chain from its root, which of it is in the bundle, and Go 1.26's verdict two days later.
@@ -248,6 +251,10 @@ mod tests {
             (&[CA, "policyConstraints=requireExplicitPolicy:0 certificatePolicies=1.2.3"], 0, true),
             (&[CA, "certificatePolicies=1.2.3,1.2.3"], 0, false),
             (&[CA, "-sha1"], 0, false),
+            (&[CA, "-sha512"], 0, true),
+            (&["basicConstraints=CA:TRUE -pkeyopt ec_paramgen_curve:P-521", "-sha512"], 0, true),
+            (&[CA, MAPS_POLICY, "certificatePolicies=1.2.4"], 0, true),
+            (&[CA, MAPS_POLICY, "certificatePolicies=1.2.3"], 0, false),
             (&[CA, "-days 1"], 1, false),
             (&[CA, "-set_serial -1"], 0, false),
             (&[CA, "-set_serial -1"], 1, false),

@@ -2,27 +2,23 @@
 //!
 //! TLS accepts any certificate, so that a foreign one is answered 401 in HTTP instead of a broken handshake; the chain is checked here.
 
-mod name_constraints;
-mod policies;
-
 use std::fmt::Write as _;
 
 use aws_lc_rs::digest;
 use wheelhouse_base::Timestamp;
+use wheelhouse_pki::Usage;
+use wheelhouse_pki::certificate_chain::{Issuers, allows, is_valid_at};
 use wheelhouse_pki::certificate_form::{self, is_understood};
 use x509_parser::certificate::X509Certificate;
-use x509_parser::oid_registry::{OID_X509_EXT_SUBJECT_ALT_NAME, Oid, asn1_rs::oid};
+use x509_parser::oid_registry::{Oid, asn1_rs::oid};
 use x509_parser::pem::Pem;
-use x509_parser::prelude::{FromDer, X509Version};
+use x509_parser::prelude::FromDer;
 
 use super::CREDENTIAL_ID;
 use crate::user::User;
 
 /// Subject attribute that holds the user's uid (upstream's arc of the Kubernetes enterprise number).
 const UID: Oid<'static> = oid!(1.3.6.1.4.1.57683.2);
-
-/// The two names of RSA signatures over SHA-1, which Go refuses.
-const SHA1_WITH_RSA: [Oid<'static>; 2] = [oid!(1.2.840.113549.1.1.5), oid!(1.3.14.3.2.29)];
 
 /// The longest chain that is followed: a leaf, two intermediates and a root are more than anybody issues here.
 const MAX_CHAIN: usize = 4;
@@ -62,7 +58,7 @@ pub fn certificates_from_pem(pem: &[u8]) -> Result<Vec<Vec<u8>>, CertificateErro
 /// [`authenticate`] does not require that of a root, because a cluster's own CA must always work.
 /// Filter all other client CAs with this.
 pub fn is_client_ca(der: &[u8]) -> bool {
-    certificate_form::parse(der).is_some_and(|authority| allows_clients(&authority))
+    certificate_form::parse(der).is_some_and(|authority| allows(&authority, Usage::Client))
 }
 
 /// The user that a chain (DER, leaf first, as TLS brought it) proves against the cluster's client CAs (DER).
@@ -74,13 +70,14 @@ pub fn authenticate<C: AsRef<[u8]>, R: AsRef<[u8]>>(chain: &[C], roots: &[R], no
     if !is_understood(leaf) {
         return Err(CertificateError::Malformed);
     }
-    if !valid(leaf, now) {
+    if !is_valid_at(leaf, now.as_secs()) {
         return Err(CertificateError::NotNow);
     }
-    if !roots.iter().any(|root| root.as_raw() == leaf.as_raw()) && !reaches_root(&[leaf], &parsed[1..], &roots, now) {
+    let issuers = Issuers { roots: &roots, intermediates: &parsed[1..], usage: Usage::Client, now: now.as_secs() };
+    if !roots.iter().any(|root| root.as_raw() == leaf.as_raw()) && !issuers.vouch_for(leaf) {
         return Err(CertificateError::UnknownAuthority);
     }
-    if !allows_clients(leaf) {
+    if !allows(leaf, Usage::Client) {
         return Err(CertificateError::NotForClients);
     }
     let until = parsed.iter().map(|c| c.validity().not_after.timestamp()).min().unwrap_or_default();
@@ -89,57 +86,6 @@ pub fn authenticate<C: AsRef<[u8]>, R: AsRef<[u8]>>(chain: &[C], roots: &[R], no
 
 fn parse_all<'a>(ders: impl Iterator<Item = &'a [u8]>) -> Result<Vec<X509Certificate<'a>>, CertificateError> {
     ders.map(|der| X509Certificate::from_der(der).map(|(_, c)| c).map_err(|_| CertificateError::Malformed)).collect()
-}
-
-fn valid(certificate: &X509Certificate<'_>, now: Timestamp) -> bool {
-    let validity = certificate.validity();
-    (validity.not_before.timestamp()..=validity.not_after.timestamp()).contains(&now.as_secs())
-}
-
-/// A certificate without extended key usages has them all.
-fn allows_clients(certificate: &X509Certificate<'_>) -> bool {
-    certificate.extended_key_usage().is_ok_and(|usage| usage.is_none_or(|usage| usage.value.client_auth || usage.value.any))
-}
-
-/// Whether it may sign a chain with so many intermediates. Version 1 has no extensions to say so.
-fn may_sign(issuer: &X509Certificate<'_>, intermediates: usize) -> bool {
-    let limit = issuer.basic_constraints().ok().flatten().and_then(|constraints| constraints.value.path_len_constraint);
-    (issuer.is_ca() || issuer.version() != X509Version::V3)
-        && issuer.key_usage().is_ok_and(|usage| usage.is_none_or(|usage| usage.value.key_cert_sign()))
-        && limit.is_none_or(|limit| intermediates <= limit as usize)
-        && is_understood(issuer)
-}
-
-/// Go uses a subject with the same key and alternative names only once in a chain.
-fn is_same_entity(one: &X509Certificate<'_>, other: &X509Certificate<'_>) -> bool {
-    fn raw_names<'a>(certificate: &X509Certificate<'a>) -> Option<&'a [u8]> {
-        certificate.get_extension_unique(&OID_X509_EXT_SUBJECT_ALT_NAME).ok().flatten().map(|extension| extension.value)
-    }
-    one.subject().as_raw() == other.subject().as_raw() && one.public_key().raw == other.public_key().raw && raw_names(one) == raw_names(other)
-}
-
-/// Searches depth first, as Go's `crypto/x509` does. `chain` starts with the leaf.
-fn reaches_root<'a>(chain: &[&X509Certificate<'a>], intermediates: &[X509Certificate<'a>], roots: &[X509Certificate<'a>], now: Timestamp) -> bool {
-    let Some((child, below)) = chain.split_last() else { return false };
-    let is_issuer = |parent: &X509Certificate<'a>| {
-        child.issuer().as_raw() == parent.subject().as_raw()
-            && !chain.iter().any(|known| is_same_entity(known, parent))
-            && valid(parent, now)
-            && may_sign(parent, below.len())
-            && !SHA1_WITH_RSA.iter().any(|weak| weak.as_bytes() == child.signature_algorithm.algorithm.as_bytes())
-            && child.verify_signature(Some(parent.public_key())).is_ok()
-            && name_constraints::allow(parent, chain)
-    };
-    // An imported CA that was meant for servers alone signs the cluster's own client certificates
-    // too. Go would refuse them, which here would lock everybody out.
-    let names_own_usage = below.is_empty() && matches!(child.extended_key_usage(), Ok(Some(_)));
-    if roots.iter().any(|root| (names_own_usage || allows_clients(root)) && is_issuer(root)) && policies::hold(chain) {
-        return true;
-    }
-    intermediates.iter().any(|next| {
-        let longer: Vec<&X509Certificate<'a>> = chain.iter().copied().chain([next]).collect();
-        next.is_ca() && allows_clients(next) && is_issuer(next) && reaches_root(&longer, intermediates, roots, now)
-    })
 }
 
 fn user(leaf: &X509Certificate<'_>, der: &[u8]) -> Result<User, CertificateError> {

@@ -5,10 +5,11 @@
 
 use std::net::Ipv4Addr;
 
-use wheelhouse_pki::certificate_form::can_be_constrained;
 use x509_parser::prelude::{GeneralName, NameConstraints, X509Certificate};
 
-/// Bounds the work for one CA, since a client chooses the names and may choose the constraints.
+use crate::certificate_form::can_be_constrained;
+
+/// Bounds the work for one CA, since the peer chooses the names and may choose the constraints.
 const MAX_COMPARISONS: usize = 50_000;
 
 /// Whether `issuer` allows all names of the certificates below it.
