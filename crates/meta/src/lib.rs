@@ -20,6 +20,7 @@ pub mod status;
 pub mod strfmt;
 pub mod table;
 pub mod time;
+pub mod trail;
 pub mod uri;
 pub mod validation;
 

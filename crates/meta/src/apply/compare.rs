@@ -8,6 +8,7 @@ use wheelhouse_schema::{List, Schema};
 use super::path::PathElement;
 use super::set::{Node, Set};
 use super::typed::{Shape, associative, child_schema, is_atomic_map, named_items, shape, shared_names};
+use crate::trail::Trail;
 
 /// The difference between an old and a new object.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -34,28 +35,20 @@ pub(super) fn compare(old: &Value, new: &Value, schema: &Schema) -> Comparison {
     comparison
 }
 
-/// The way down, on the stack: a path is built only where something changed.
-enum Trail<'a> {
-    Root,
-    Field(&'a Trail<'a>, &'a str),
-    Item(&'a Trail<'a>, &'a PathElement),
-}
-
+/// A path is built only where something changed.
 impl Trail<'_> {
     fn add_to(&self, set: &mut Set, node: Node) {
-        match self {
+        match self.split() {
             // The whole object is nobody's; only what lies below it can be.
-            Self::Root => set.extend(node.children),
-            Self::Field(parent, name) => parent.below(set).add(PathElement::field(*name), node),
-            Self::Item(parent, element) => parent.below(set).add((*element).clone(), node),
+            None => set.extend(node.children),
+            Some((parent, step)) => parent.below(set).add(step, node),
         }
     }
 
     fn below<'s>(&self, set: &'s mut Set) -> &'s mut Set {
-        match self {
-            Self::Root => set,
-            Self::Field(parent, name) => parent.below(set).below(PathElement::field(*name)),
-            Self::Item(parent, element) => parent.below(set).below((*element).clone()),
+        match self.split() {
+            None => set,
+            Some((parent, step)) => parent.below(set).below(step),
         }
     }
 
@@ -152,7 +145,8 @@ fn walk_lists(old: &[Value], new: &[Value], list: &List, at: &Trail<'_>, out: &m
         names.entry(element).or_default().1.push(value);
     }
     for (element, (left, right)) in &names {
-        let item = Trail::Item(at, element);
+        let name = || element.clone();
+        let item = Trail::Item(at, &name);
         let mut compare_one = |l: Option<&&Value>, r: Option<&&Value>| walk(l.copied(), r.copied(), &list.items, &item, out);
         match (left.len(), right.len()) {
             (0 | 1, 0 | 1) => compare_one(left.first(), right.first()),

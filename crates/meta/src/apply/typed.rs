@@ -12,6 +12,7 @@ use wheelhouse_schema::{List, ListKind, Presence, Scalar as ScalarType, Schema, 
 use super::path::{PathElement, Scalar};
 use super::set::{Node, Set};
 use crate::gotext::{plain, quote};
+use crate::trail::Trail;
 
 /// Which of the three merge rules a value follows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -193,27 +194,8 @@ pub(super) fn validate(value: &Value, schema: &Schema) -> Result<(), String> {
     }
 }
 
-/// The way to a value, on the stack. It is printed only for an error.
-enum Trail<'a> {
-    Root,
-    Field(&'a Trail<'a>, &'a str),
-    Index(&'a Trail<'a>, usize),
-    Item(&'a Trail<'a>, &'a List, &'a Value),
-}
-
-impl fmt::Display for Trail<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Root => Ok(()),
-            Self::Field(parent, name) => write!(f, "{parent}.{name}"),
-            Self::Index(parent, index) => write!(f, "{parent}[{index}]"),
-            Self::Item(parent, list, item) => item_element(list, item).map_or(Ok(()), |element| write!(f, "{parent}{element}")),
-        }
-    }
-}
-
 fn report(errors: &mut Vec<String>, path: &Trail<'_>, text: impl fmt::Display) {
-    errors.push(if matches!(path, Trail::Root) { text.to_string() } else { format!("{path}: {text}") });
+    errors.push(if matches!(path, Trail::Root) { text.to_string() } else { format!("{path:#}: {text}") });
 }
 
 fn check(value: &Value, schema: &Schema, path: &Trail<'_>, errors: &mut Vec<String>) {
@@ -257,7 +239,8 @@ fn check_list(items: &[Value], schema: &Schema, path: &Trail<'_>, errors: &mut V
             Some(Err(error)) => return report(errors, path, format_args!("element {i}: {error}")),
             None => {}
         }
-        check(item, item_schema, &list.map_or(Trail::Index(path, i), |list| Trail::Item(path, list, item)), errors);
+        let name = || list.and_then(|list| item_element(list, item).ok()).unwrap_or(PathElement::Index(i as i64));
+        check(item, item_schema, &Trail::Item(path, &name), errors);
     }
 }
 

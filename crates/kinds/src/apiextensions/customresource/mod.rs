@@ -19,7 +19,6 @@ pub(super) mod patterns;
 pub mod rules;
 pub(super) mod scalars;
 mod schema;
-mod trail;
 pub mod validate;
 mod version_schema;
 #[cfg(test)]

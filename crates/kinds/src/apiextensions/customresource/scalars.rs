@@ -4,11 +4,11 @@ use std::cmp::Ordering;
 
 use serde_json::Value;
 use wheelhouse_meta::field::{FieldError, FieldErrorKind};
+use wheelhouse_meta::trail::Trail;
 use wheelhouse_meta::{gotext, strfmt};
 use wheelhouse_schema::Gate;
 
 use super::keywords::Keywords;
-use super::trail::Trail;
 use super::validate::error;
 
 /// The relative error up to which Kubernetes takes a quotient for a whole number.

@@ -8,11 +8,11 @@ use std::fmt::Display;
 use regex::{Regex, RegexBuilder};
 use serde_json::Value;
 use wheelhouse_meta::field::{BadValue, ErrorList, FieldError, FieldErrorKind, Path};
+use wheelhouse_meta::trail::Trail;
 use wheelhouse_meta::{gotext, strfmt};
 
 use super::keywords::Keywords;
 use super::patterns::Patterns;
-use super::trail::Trail;
 use super::{extensions, scalars};
 
 /// Validation stops after about this many errors: each can quote a long `enum` or `pattern`.

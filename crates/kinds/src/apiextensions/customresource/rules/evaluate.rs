@@ -7,8 +7,8 @@ use serde_json::Value;
 use wheelhouse_cel::{Bindings, Budget, EvalError, Value as Cel};
 use wheelhouse_meta::field::{BadValue, FieldError, FieldErrorKind};
 use wheelhouse_meta::gotext::quote;
+use wheelhouse_meta::trail::Trail;
 
-use super::super::trail::Trail;
 use super::super::validate::error;
 use super::shape::value;
 use super::{Node, Reason, Rule, Rules};
