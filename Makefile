@@ -164,7 +164,7 @@ e2e: build
 
 .PHONY: ecosystem
 ecosystem: setup build
-	@tools/setup ecosystem && PYTHONPATH=tests python3 -m ecosystem $(ARGS)
+	@tools/setup ecosystem && PYTHONPATH=tests:tools python3 -m ecosystem $(ARGS)
 
 .PHONY: upgrade-test
 upgrade-test: setup

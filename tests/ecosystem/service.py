@@ -10,6 +10,8 @@ from enum import Enum
 from pathlib import Path
 from typing import Any
 
+import launcher
+
 from .images import SHELL, Image
 
 HERE = Path(__file__).parent
@@ -57,6 +59,10 @@ class Service:
             process = subprocess.Popen(command, env=self._environment | environment, cwd=self.work, stdout=log, stderr=log)
         self._started[name] = self._stack.enter_context(process)
         self._stack.callback(process.terminate)
+
+    def up(self, *flags: str) -> None:
+        service = launcher.up(self.programs / "wheelhouse", self.work, self._environment | launcher.FIXED_DATE, *flags)
+        self._started["up"] = self._stack.enter_context(service)
 
     def until(self, what: str, condition: Callable[[], object]) -> None:
         print(f"  waiting until {what}", flush=True)
@@ -122,9 +128,7 @@ def running(programs: Path, work: Path, address: Address) -> Iterator[Service]:
         service = Service(programs, work, stack)
         listen, *flags = address.value
         flags += [f"--endpoint-listen={listen}:24700", f"--api-listen={listen}:{API_PORT}", "--host-port=24710"]
-        settings: dict[str, Any] = {"WHEELHOUSE_DISK_RESERVE_MIB": "64", "WHEELHOUSE_VERSIONS_AS_OF": "2026-12-01"}
-        service.start("up", "wheelhouse", "up", f"--data-dir={work}/data", *flags, **settings)
-        service.until("the service is up", lambda: "Wheelhouse is up" in (work / "up.log").read_text())
+        service.up(f"--data-dir={work}/data", *flags)
         api = (f"--endpoint=https://127.0.0.1:{API_PORT}", f"--ca={work}/data/api/ca.crt")
         service.run("wheelhouse", *api, "signup", "--name=acme", "--email=ops@example.com")
         service.create_cluster("shop")

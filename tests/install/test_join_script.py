@@ -7,8 +7,10 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from .machine import TIMEOUT_SECONDS, until
-from .proxied import PROXY, SERVICE, boot, running
+import launcher
+
+from .machine import ENVIRONMENT, TIMEOUT_SECONDS, until
+from .proxied import PROXY, SERVICE, boot
 
 
 @unittest.skipUnless(os.geteuid() == 0, "needs root")
@@ -17,10 +19,9 @@ class JoinScript(unittest.TestCase):
         self.programs = Path(os.environ.get("WHEELHOUSE_BIN") or Path(os.environ["CARGO_TARGET_DIR"], "release"))
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="wheelhouse-join-")))
         self.worker = self.enterContext(boot(self.folder))
-        log = self.folder / "up.log"
         flags = ["--advertise", SERVICE, "--endpoint-listen", f"{SERVICE}:6443", "--no-archive"]
-        up = self.enterContext(running(log, "env", f"WHEELHOUSE_AGENTS={self.folder}", self.programs / "wheelhouse", "up", *flags))
-        until("the service is up", lambda: "Wheelhouse is up" in log.read_text() or up.poll() is not None)
+        environment = ENVIRONMENT | {"HOME": str(self.folder), "WHEELHOUSE_AGENTS": str(self.folder)}
+        self.enterContext(launcher.up(self.programs / "wheelhouse", self.folder, environment, *flags))
         self.tenant("wheelhouse signup --endpoint https://127.0.0.1:7443 --ca .wheelhouse/api/ca.crt --name acme --email ops@example.com")
         self.tenant("wheelhouse cluster create shop --wait; wheelhouse cluster kubeconfig shop --save")
 

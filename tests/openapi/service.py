@@ -5,7 +5,6 @@ import json
 import os
 import shutil
 import ssl
-import subprocess
 import urllib.error
 import urllib.request
 from collections.abc import Iterator
@@ -13,7 +12,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from install.machine import until
+import launcher
 
 
 @dataclass(frozen=True)
@@ -46,13 +45,5 @@ def start(programs: Path, work: Path, port: int) -> Iterator[Api]:
     for name in ("wheelhouse-host", "wheelhouse-endpoint", "wheelhouse-api"):
         (work / name).symlink_to(programs / name)
     ports = [f"--endpoint-listen=127.0.0.1:{port}", f"--api-listen=127.0.0.1:{port + 1}", f"--host-port={port + 10}"]
-    environment = os.environ | {"HOME": str(work), "WHEELHOUSE_DISK_RESERVE_MIB": "64", "WHEELHOUSE_VERSIONS_AS_OF": "2026-12-01"}
-    log = work / "up.log"
-    command = [str(work / "wheelhouse"), "up", f"--data-dir={work}/data", *ports]
-    with log.open("w") as file, subprocess.Popen(command, env=environment, stdout=file, stderr=file) as up:
-        try:
-            until("the service is up", lambda: "Wheelhouse is up" in log.read_text() or up.poll() is not None)
-            assert up.poll() is None, log.read_text()
-            yield Api(f"https://127.0.0.1:{port + 1}", str(work / "data/api/ca.crt"))
-        finally:
-            up.terminate()
+    with launcher.up(work / "wheelhouse", work, os.environ | launcher.FIXED_DATE | {"HOME": str(work)}, f"--data-dir={work}/data", *ports):
+        yield Api(f"https://127.0.0.1:{port + 1}", str(work / "data/api/ca.crt"))

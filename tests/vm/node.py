@@ -8,6 +8,8 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+import launcher
+
 from .guest import HOST_ADDRESS, Guest, until
 
 Object = dict[str, Any]
@@ -25,19 +27,12 @@ def output(*command: str, stdin: str = "") -> str:
 @contextlib.contextmanager
 def cluster(work: Path, *flags: str) -> Iterator[str]:
     """Points kubectl at a new cluster, and yields its join command."""
-    log = work / "service.log"
-    command = ["wheelhouse", "up", "--hosts=3", f"--data-dir={work}/service", f"--advertise={HOST_ADDRESS}", "--no-archive", *flags]
-    environment = os.environ | {"WHEELHOUSE_DISK_RESERVE_MIB": "64"}
-    with log.open("w") as file, subprocess.Popen(command, env=environment, stdout=file, stderr=file) as service:
-        try:
-            until("the service is up", lambda: "Wheelhouse is up" in log.read_text() or service.poll() is not None)
-            assert service.poll() is None, log.read_text()
-            output("wheelhouse", "signup", "--name=vm", "--email=vm@example.com")
-            output("wheelhouse", "cluster", "create", "demo", "--wait=300s")
-            output("wheelhouse", "cluster", "kubeconfig", "demo", "--save")
-            yield json.loads(output("wheelhouse", "node-token", "create", "demo", "-o", "json"))["joinCommand"]
-        finally:
-            service.terminate()
+    usual = ("--hosts=3", f"--data-dir={work}/service", f"--advertise={HOST_ADDRESS}", "--no-archive")
+    with launcher.up("wheelhouse", work, os.environ, *usual, *flags):
+        output("wheelhouse", "signup", "--name=vm", "--email=vm@example.com")
+        output("wheelhouse", "cluster", "create", "demo", "--wait=300s")
+        output("wheelhouse", "cluster", "kubeconfig", "demo", "--save")
+        yield json.loads(output("wheelhouse", "node-token", "create", "demo", "-o", "json"))["joinCommand"]
 
 
 def kubeconfig_by_name(work: Path) -> Path:

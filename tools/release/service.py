@@ -7,13 +7,14 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+import launcher
 from package.release import CHECKOUT, output
 
 from .step import Failed, environment
 
 API = "127.0.0.1:18444"
 # A data directory records its ports, so tests/tests/released starts saved data with the same arguments.
-UP = ("up", "--data-dir", "data", "--endpoint-listen", "127.0.0.1:18443", "--api-listen", API, "--host-port", "18500")
+FLAGS = ("--data-dir", "data", "--endpoint-listen", "127.0.0.1:18443", "--api-listen", API, "--host-port", "18500")
 # Ends a wait that hangs; it is not a performance target.
 TIMEOUT_SECONDS = 180
 POLL_SECONDS = 0.2
@@ -59,16 +60,5 @@ def running(programs: Path, folder: Path) -> Iterator[Service]:
     home = folder / "home"
     home.mkdir()
     variables = environment() | {"HOME": str(home), "XDG_CONFIG_HOME": str(home / ".config"), "PATH": path_with_kubectl()}
-    # Build machines' disks are often nearly full.
-    variables["WHEELHOUSE_DISK_RESERVE_MIB"] = "64"
-    log = folder / "up.log"
-    with log.open("w") as file:
-        up = subprocess.Popen([programs / "wheelhouse", *UP], cwd=folder, env=variables, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
-    try:
-        until("the service is up", lambda: "Wheelhouse is up" in log.read_text() or up.poll() is not None)
-        if up.poll() is not None:
-            raise Failed(f"wheelhouse up exited: {log.read_text().strip()}")
+    with launcher.up(programs / "wheelhouse", folder, variables, *FLAGS):
         yield Service(programs, folder, variables)
-    finally:
-        up.terminate()
-        up.wait()

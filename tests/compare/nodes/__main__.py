@@ -27,7 +27,7 @@ def main() -> int:
         agent = (options.agent or options.programs) / "wheelhouse-node"
         player = Player(*site.start(options.inside, options.programs, agent, options.kubernetes))
         return Run(player, options.replays, options.shrink, options.report).play(cases, max(options.parallel, 1))
-    except (SetupError, OSError, subprocess.CalledProcessError) as error:
+    except (SetupError, OSError, subprocess.SubprocessError) as error:
         print(f"compare: {error}", file=sys.stderr)
         return 2
     except KeyboardInterrupt:

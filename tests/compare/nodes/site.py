@@ -10,6 +10,8 @@ import uuid
 from dataclasses import dataclass
 from pathlib import Path
 
+import launcher
+
 from ..client import wait_for
 from ..sandbox import SetupError, require_loopback_only
 from . import image, isolation
@@ -54,18 +56,12 @@ def start(folder: Path, programs: Path, agent: Path, kubernetes: Path) -> tuple[
 
 def _start_service(home: Path, program: Path) -> tuple[Api, list[str]]:
     subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "tmpfs", home], check=True)
-    variables = {"PATH": os.environ["PATH"], "HOME": str(home), "WHEELHOUSE_DISK_RESERVE_MIB": "64"}
+    variables = {"PATH": os.environ["PATH"], "HOME": str(home)}
 
     def wheelhouse(*arguments: str) -> str:
         return subprocess.check_output([program, "--quiet", *arguments], env=variables, text=True)
 
-    log = home / "up.log"
-    with log.open("w") as file:
-        flags = [f"--data-dir={home}/data", "--no-archive", f"--advertise={_GATEWAY}"]
-        up = subprocess.Popen([program, "up", *flags], env=variables, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
-    wait_for("the service", lambda: "Wheelhouse is up" in log.read_text() or up.poll() is not None)
-    if up.poll() is not None:
-        raise SetupError(f"wheelhouse up exited: {log.read_text()}")
+    launcher.start(program, home, variables, f"--data-dir={home}/data", "--no-archive", f"--advertise={_GATEWAY}")
     wheelhouse("signup", "--name=compare", "--email=compare@example.org")
     wheelhouse("cluster", "create", "compare", "--wait")
     join = json.loads(wheelhouse("node-token", "create", "compare", "--output=json"))["joinCommand"]

@@ -154,7 +154,7 @@ impl Side {
     /// The cost of one application that Argo CD syncs.
     fn sync(&self, applications: f64) -> Result<f64> {
         let mut command = Command::new("python3");
-        command.args(["-m", "ecosystem.sync_load", &applications.to_string()]).arg(&self.kubeconfig).env("PYTHONPATH", "tests");
+        command.args(["-m", "ecosystem.sync_load", &applications.to_string()]).arg(&self.kubeconfig).env("PYTHONPATH", "tests:tools");
         let mut load = GoLoad::spawn(command)?;
         let cost = load.flawless_step("prepare").and_then(|_| {
             // A sync takes long, and Argo CD's definitions and watches change the idle rate.
