@@ -22,7 +22,7 @@ def build(folder: Path, tiers: list[str]) -> int:
     metadata = subprocess.check_output(["cargo", "metadata", "--locked", "--format-version=1"], text=True)
     built = binaries.build(json.loads(metadata), excluded)
     tests = table.sort([test for binary in built for test in binaries.tests(binary)])
-    (folder / "tests").write_bytes(pickle.dumps(tests))
+    (folder / "tests").write_bytes(pickle.dumps({tier: tests[tier] for tier in tiers}))
     if tiers != ["test"]:
         (folder / "cargo.json").write_text(metadata)
         (folder / "binaries.json").write_text(nextest.describe(binaries.selection(excluded)))
@@ -32,9 +32,11 @@ def build(folder: Path, tiers: list[str]) -> int:
 
 
 def run(folder: Path, tier: str, part: str = "") -> int:
-    tests = [test for test in pickle.loads((folder / "tests").read_bytes())[tier] if part in str(test)]
-    if not tests:
-        sys.exit(f"the tier {tier} has no test whose name contains {part!r}")
+    chosen = {name: [test for test in own if part in str(test)] for name, own in pickle.loads((folder / "tests").read_bytes()).items()}
+    if not any(chosen.values()):
+        sys.exit(f"no test of the tier {' or '.join(chosen)} has {part!r} in its name")
+    if not (tests := chosen[tier]):
+        return 0
     # tools/install refuses the programs of a later tier.
     os.environ |= {"WHEELHOUSE_TIER": tier, "WHEELHOUSE_BUILT": str(folder)}
     results = Pool().run(tests) if tier == "test" else nextest.run(tests)
