@@ -41,7 +41,7 @@ async fn read<T: DeserializeOwned>(api: &Api<'_>, what: &str, name: &str) -> Res
     api.get(name).await.map_err(|error| Problem::from_client(what, name, &error))
 }
 
-async fn next_change<T: DeserializeOwned>(api: &Api<'_>, what: &str, name: &str, after: &str) -> Result<T, Problem> {
+pub(crate) async fn next_change<T: DeserializeOwned>(api: &Api<'_>, what: &str, name: &str, after: &str) -> Result<T, Problem> {
     let problem = |error: &ClientError| Problem::from_client(what, name, error);
     let options = ListOptions { field_selector: format!("metadata.name={name}"), resource_version: after.to_owned(), ..ListOptions::default() };
     let mut watch = match api.watch(&options).await {

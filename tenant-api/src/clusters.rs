@@ -215,10 +215,18 @@ pub async fn patch(
 }
 
 pub async fn remove(caller: &Caller, name: &str) -> Result<(), Problem> {
+    remove_as_shown(caller, name, None).await
+}
+
+/// `shown` identifies the volumes that the client has shown, if it shows any.
+pub(crate) async fn remove_as_shown(caller: &Caller, name: &str, shown: Option<&str>) -> Result<(), Problem> {
     let mut attempt = 1;
     loop {
         let cluster = find(caller, name).await?;
         deletion_protection::check_cluster(&cluster)?;
+        if attempt == 1 {
+            crate::node_groups::record_deletion(caller, |group| group.spec.cluster_ref == name, shown).await?;
+        }
         let options = DeleteOptions { resource_version: cluster.metadata.resource_version, ..DeleteOptions::default() };
         match caller.clusters().delete(name, &options).await {
             Err(error) if error.is_conflict() && attempt < WRITE_ATTEMPTS => attempt += 1,
@@ -231,7 +239,7 @@ pub async fn delete(caller: Caller, Path(name): Path<String>, headers: HeaderMap
     if crate::old_provider::is_caller(&headers) {
         crate::old_provider::check_deletion(&find(&caller, &name).await?)?;
     }
-    remove(&caller, &name).await?;
+    remove_as_shown(&caller, &name, crate::node_groups::shown_in(&headers)).await?;
     Ok(StatusCode::ACCEPTED)
 }
 

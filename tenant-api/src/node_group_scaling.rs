@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wheelhouse_kinds::fleet::NodeGroup;
-use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION, HOLDS_VOLUMES, RETAINED_PREFIX};
+use wheelhouse_tenant_types::consent::{self, Inventory, Request};
+use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION, RETAINED_PREFIX};
 use wheelhouse_tenant_types::scaling::{self, DELAY_ANNOTATION, DELAY_SECONDS, ENABLED_ANNOTATION, REMOVALS_ANNOTATION};
 
 use crate::node_groups::Settings;
@@ -53,6 +54,17 @@ pub fn update(group: &NodeGroup, request: &Settings) -> Result<Update, Problem> 
     Ok(Update { annotations, desired: (request.desired.is_none() && desired != group.spec.wanted()).then_some(desired) })
 }
 
+/// What a PATCH adds to the record of consent. `removeInstances` gives up nothing, because
+/// cluster-autoscaler sends it. Nor does the present size, unless the client shows volumes:
+/// Terraform and scripts repeat it without a user.
+pub fn requests<'a>(group: &NodeGroup, request: &'a Settings, shows_volumes: bool) -> Result<Vec<Request<'a>>, Problem> {
+    let of_range = update(group, request)?.desired.filter(|_| request.remove_instances.is_none());
+    let size = request.desired.or(of_range).filter(|size| shows_volumes || *size != group.spec.wanted());
+    let retentions = retentions(group);
+    let discards = request.remove_instances.iter().flatten().filter_map(|id| id.strip_prefix(RETAINED_PREFIX));
+    Ok(discards.filter(|id| !retentions.contains_key(*id)).map(Request::Discard).chain(size.map(Request::Size)).collect())
+}
+
 /// Why an annotation's value is invalid, if it is an autoscaling setting.
 pub fn check_annotation(key: &str, value: &str) -> Result<(), String> {
     match key {
@@ -77,31 +89,30 @@ fn annotate(mut annotations: Annotations, enabled: bool, request: &Settings) -> 
     Ok(annotations)
 }
 
-/// The value of [`DISCARDS_ANNOTATION`] with the machines `ids`.
+/// The value of [`DISCARDS_ANNOTATION`] with the retained machines among `ids`. The others go into the record of consent.
 fn discards_with(group: &NodeGroup, ids: &[String]) -> Result<String, Problem> {
-    let known = discardable(group);
+    let (retentions, holders) = (retentions(group), Inventory::of(group).unwrap_or_default().holders);
+    let machines = group.status.iter().flat_map(|status| &status.instances);
+    let out_of_service = machines.filter(|machine| ["NotReady", "Starting", "Draining"].contains(&machine.state.as_str()));
+    let discardable: Vec<_> = out_of_service.filter(|machine| consent::find(&holders, &machine.node).is_some()).collect();
     let earlier = group.annotation(DISCARDS_ANNOTATION).unwrap_or_default().split(',');
-    let mut discards: BTreeSet<&str> = earlier.filter(|discard| known.values().any(|record| record == discard)).collect();
+    let mut discards: BTreeSet<&str> = earlier.filter(|discard| retentions.values().any(|retention| retention == discard)).collect();
     for (index, id) in ids.iter().enumerate() {
-        let rule = "is not a retained machine of this group, or one with volumes that is NotReady, Starting or Draining";
-        let record = id.strip_prefix(RETAINED_PREFIX).and_then(|id| known.get(id));
-        discards.insert(record.ok_or_else(|| Problem::invalid(&format!("removeInstances[{index}]"), rule))?.as_str());
+        let id = id.strip_prefix(RETAINED_PREFIX).unwrap_or_default();
+        if let Some(retention) = retentions.get(id) {
+            discards.insert(retention);
+        } else if discardable.iter().all(|machine| machine.id != id) {
+            let rule = "is not a retained machine of this group, or one with volumes that is NotReady, Starting or Draining";
+            return Err(Problem::invalid(&format!("removeInstances[{index}]"), rule));
+        }
     }
     Ok(Vec::from_iter(discards).join(","))
 }
 
-/// The machines that a user may erase, each with what the user is shown of it: its retention, or
-/// its volumes. The controller erases a machine only while that is still true.
-fn discardable(group: &NodeGroup) -> BTreeMap<&str, String> {
-    let Some(status) = &group.status else { return BTreeMap::new() };
-    let retained = group_volumes::retentions(&status.conditions).map(|(id, retention)| (id, retention.to_owned()));
-    let is_out_of_service = |state: &str| ["NotReady", "Starting", "Draining"].contains(&state);
-    let holders = status.instances.iter().filter(|instance| is_out_of_service(&instance.state)).filter_map(|instance| {
-        let entry =
-            group_volumes::entries(&status.conditions, HOLDS_VOLUMES).find(|entry| entry.split(' ').next() == Some(instance.node.as_str()))?;
-        Some((instance.id.as_str(), entry.replace(',', "")))
-    });
-    holders.chain(retained).collect()
+/// The retention of each retained machine. A controller of release 0.4.0 writes no inventory, and names them only in a condition.
+fn retentions(group: &NodeGroup) -> BTreeMap<String, String> {
+    let named = group.status.iter().flat_map(|status| group_volumes::retentions(&status.conditions));
+    Inventory::of(group).map_or_else(|| named.map(|(id, retention)| (id.to_owned(), retention.to_owned())).collect(), |known| known.retentions)
 }
 
 /// How many of the machines `ids` are not leaving already. A repeated request therefore lowers `desired` only once.
@@ -176,17 +187,32 @@ mod tests {
     }
 
     #[test]
-    fn discarding_a_machine_that_is_not_ready_records_its_volumes() {
-        let message = "n-1 (a/db); n-2 (a/x, deleted pvc-1)";
-        let condition =
-            json!({"type": HOLDS_VOLUMES, "status": "True", "reason": "R", "message": message, "lastTransitionTime": "2026-01-01T00:00:00Z"});
+    fn only_a_holder_that_is_not_ready_or_a_retained_machine_can_be_discarded() {
+        let inventory = json!({"holders": [{"node": "n-1"}, {"node": "n-2"}], "retentions": {"i-7": "i-7 until then"}}).to_string();
         let states = [(1, "Ready"), (2, "NotReady"), (3, "NotReady")];
         let instances = states.map(|(number, state)| json!({"id": format!("i-{number}"), "node": format!("n-{number}"), "state": state}));
-        let group: NodeGroup =
-            serde_json::from_value(json!({"metadata": {}, "status": {"instances": instances, "conditions": [condition]}})).unwrap();
+        let metadata = json!({"annotations": {consent::INVENTORY_ANNOTATION: inventory}});
+        let group: NodeGroup = serde_json::from_value(json!({"metadata": metadata, "status": {"instances": instances}})).unwrap();
+        let both = request(json!({"removeInstances": ["retained/i-2", "retained/i-7"]}));
+        assert_eq!(requests(&group, &both, false).unwrap(), [Request::Discard("i-2")]);
+        assert_eq!(update(&group, &both).unwrap().annotations[DISCARDS_ANNOTATION], "i-7 until then");
         let discard = |id: &str| update(&group, &request(json!({"removeInstances": [format!("retained/{id}")]})));
-        assert_eq!(discard("i-2").unwrap().annotations[DISCARDS_ANNOTATION], "n-2 (a/x deleted pvc-1)");
         assert!(discard("i-1").is_err() && discard("i-3").is_err());
+    }
+
+    #[test]
+    fn a_size_is_a_request_unless_an_autoscaler_or_a_repetition_sets_it() {
+        let group = group(&json!({ENABLED_ANNOTATION: "true"}));
+        for (body, shows_volumes, size) in [
+            (json!({"desired": 2}), false, Some(2)),
+            (json!({"max": 2}), false, Some(2)),
+            (json!({"desired": 3}), true, Some(3)),
+            (json!({"desired": 3}), false, None),
+            (json!({"max": 4}), true, None),
+            (json!({"removeInstances": ["i-1"]}), false, None),
+        ] {
+            assert_eq!(requests(&group, &request(body.clone()), shows_volumes).unwrap(), Vec::from_iter(size.map(Request::Size)), "{body}");
+        }
     }
 
     #[test]

@@ -3,6 +3,8 @@
 //! A group is a NodeGroup object `<cluster>.<group>` in the tenant's namespace; the controller of its provider makes the machines. Creation and deletion
 //! answer 202 at once; `GET …?after=<resourceVersion>` waits for the next change. A field that a PATCH names is replaced as a whole.
 
+use std::time::Duration;
+
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
@@ -14,11 +16,12 @@ use wheelhouse_kinds::fleet::node_group::{self, Blocker, Failure, InstanceStatus
 use wheelhouse_kinds::fleet::{self, NodeGroup};
 use wheelhouse_kinds::plan::DeleteOptions;
 pub use wheelhouse_tenant_types::NodeGroupPatch as Settings;
+use wheelhouse_tenant_types::consent::{self, Consent, INVENTORY_ANNOTATION, REFRESH_ANNOTATION, Request};
 use wheelhouse_tenant_types::scaling;
 use wheelhouse_tenant_types::{self as types, NodeGroupRequest, parse};
 
 use crate::auth::Caller;
-use crate::changes::Wait;
+use crate::changes::{Wait, next_change};
 use crate::clusters;
 use crate::idempotency::Idempotency;
 use crate::node_group_scaling;
@@ -30,6 +33,8 @@ use crate::state::App;
 const WHAT: &str = "node group";
 /// A group's controller writes its status several times a second while it launches machines.
 const ATTEMPTS: usize = 8;
+/// How long a request waits for the controllers to read the volumes again. They usually need under a second.
+const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What is said once: a [`Settings`] with the group's name and provider beside it.
 pub struct Create {
@@ -170,6 +175,17 @@ pub async fn get(caller: Caller, Path((cluster, name)): Path<(String, String)>, 
 }
 
 pub async fn change(caller: &Caller, cluster: &str, name: &str, request: &Settings) -> Result<NodeGroup, Problem> {
+    change_as_shown(caller, cluster, name, request, None).await
+}
+
+/// `shown` is the client's [`consent::shown`], if it shows volumes.
+pub(crate) async fn change_as_shown(
+    caller: &Caller,
+    cluster: &str,
+    name: &str,
+    request: &Settings,
+    shown: Option<&str>,
+) -> Result<NodeGroup, Problem> {
     let object = object_name(cluster, name)?;
     let add = |path: &str, value: Value| json!({"op": "add", "path": path, "value": value});
     let fields: Vec<Value> = spec_fields(request).into_iter().map(|(field, value)| add(&format!("/spec/{field}"), value)).collect();
@@ -178,9 +194,18 @@ pub async fn change(caller: &Caller, cluster: &str, name: &str, request: &Settin
     }
     let mut attempt = 1;
     loop {
-        let group: NodeGroup = caller.node_groups().get(&object).await.map_err(|error| problem(caller, name, &error))?;
+        let mut group: NodeGroup = caller.node_groups().get(&object).await.map_err(|error| problem(caller, name, &error))?;
         check_image(caller, cluster, request.image.as_deref(), &group.spec.image).await?;
-        let update = node_group_scaling::update(&group, request)?;
+        if attempt == 1 && node_group_scaling::requests(&group, request, shown.is_some())?.iter().any(|request| may_cost_data(&group, *request)) {
+            refresh_volumes(caller, std::slice::from_mut(&mut group)).await?;
+        }
+        let mut update = node_group_scaling::update(&group, request)?;
+        let mut recorded = group.clone();
+        recorded.metadata.annotations = Some(update.annotations);
+        for request in node_group_scaling::requests(&group, request, shown.is_some())? {
+            give_up(&mut recorded, request, shown)?;
+        }
+        update.annotations = recorded.metadata.annotations.unwrap_or_default();
         let mut changes = fields.clone();
         // Only a change that depends on what was read is conditional.
         if update.desired.is_some() || update.annotations != group.metadata.annotations.unwrap_or_default() {
@@ -199,11 +224,92 @@ pub async fn change(caller: &Caller, cluster: &str, name: &str, request: &Settin
     }
 }
 
-/// [`patch`], after a check of the provider's offer.
+/// Whether `request` can give up volumes. A higher size only takes consent back.
+pub(crate) fn may_cost_data(group: &NodeGroup, request: Request<'_>) -> bool {
+    !matches!(request, Request::Size(size) if size > group.spec.wanted() || group.is_deleting())
+}
+
+/// Has the groups' controllers read the volumes now, since an inventory can be 30 s old. If a
+/// controller does not answer, the last inventory counts, and newer volumes are not given up.
+pub(crate) async fn refresh_volumes(caller: &Caller, groups: &mut [NodeGroup]) -> Result<(), Problem> {
+    let api = caller.node_groups();
+    let has_machines = |group: &NodeGroup| group.status.as_ref().is_some_and(|status| !status.instances.is_empty());
+    let ask = json!({"metadata": {"annotations": {REFRESH_ANNOTATION: "true"}}});
+    for group in groups.iter_mut().filter(|group| has_machines(group) && group.annotation(INVENTORY_ANNOTATION).is_some()) {
+        match api.patch::<NodeGroup>(group.name(), "", PatchKind::Merge, "", &ask).await {
+            Err(error) if error.is_not_found() => {}
+            asked => *group = asked.map_err(|error| problem(caller, group.group_name(), &error))?,
+        }
+    }
+    let answers = async {
+        for group in groups {
+            while group.annotation(REFRESH_ANNOTATION).is_some() {
+                let version = group.metadata.resource_version.as_deref().unwrap_or_default();
+                let Ok(changed) = next_change::<NodeGroup>(&api, WHAT, group.name(), version).await else { break };
+                *group = changed;
+            }
+        }
+    };
+    let _ = tokio::time::timeout(REFRESH_TIMEOUT, answers).await;
+    Ok(())
+}
+
+/// Adds `request` to the record in `group`. Fails with 409 if it gives up other volumes than the client has shown.
+fn give_up(group: &mut NodeGroup, request: Request<'_>, shown: Option<&str>) -> Result<(), Problem> {
+    consent::record(group, request);
+    let record = Consent::of(group);
+    let costs_data = may_cost_data(group, request) && (matches!(request, Request::Discard(_)) || record.deletion || !record.removals.is_empty());
+    let current = consent::shown([&public(group)]);
+    if costs_data && shown.is_some_and(|shown| shown.split(',').all(|item| item.trim() != current)) {
+        return Err(Problem::conflict(format!(
+            "the volumes of node group {:?} have changed; check them, and repeat the request",
+            group.group_name()
+        )));
+    }
+    Ok(())
+}
+
+/// A merge patch that stores the record of `group`, unless the group has been written since.
+pub(crate) fn record_patch(group: &NodeGroup) -> Value {
+    let annotations = [consent::ANNOTATION, INVENTORY_ANNOTATION, REFRESH_ANNOTATION].map(|key| (key, group.annotation(key)));
+    json!({"metadata": {"resourceVersion": group.metadata.resource_version, "annotations": Value::from_iter(annotations)}})
+}
+
+/// Stores the record of a deletion on the groups that it concerns, and returns them. A DELETE
+/// cannot carry the record, so it comes first; the controller drops it if no deletion follows.
+pub(crate) async fn record_deletion(caller: &Caller, concerns: impl Fn(&NodeGroup) -> bool, shown: Option<&str>) -> Result<Vec<NodeGroup>, Problem> {
+    let api = caller.node_groups();
+    let mut groups: Vec<NodeGroup> = api.items(&ListOptions::default()).await.map_err(|error| Problem::from_client(WHAT, "", &error))?;
+    groups.retain(concerns);
+    refresh_volumes(caller, &mut groups).await?;
+    // All groups are checked before any is written.
+    groups.iter().try_for_each(|group| give_up(&mut group.clone(), Request::Deletion, shown))?;
+    for group in &mut groups {
+        // A record that names fewer volumes than a newer inventory is safe, so the write needs no precondition but the uid.
+        let earlier = Consent::of(group);
+        consent::record(group, Request::Deletion);
+        if Consent::of(group) != earlier {
+            let patch = json!({"metadata": {"uid": group.uid(), "annotations": {consent::ANNOTATION: group.annotation(consent::ANNOTATION)}}});
+            match api.patch::<NodeGroup>(group.name(), "", PatchKind::Merge, "", &patch).await {
+                Err(error) if error.is_not_found() => {}
+                written => *group = written.map_err(|error| problem(caller, group.group_name(), &error))?,
+            }
+        }
+    }
+    Ok(groups)
+}
+
+/// The value of [`consent::SHOWN_HEADER`]. One that is not text matches no volumes.
+pub(crate) fn shown_in(headers: &HeaderMap) -> Option<&str> {
+    headers.get(consent::SHOWN_HEADER).map(|value| value.to_str().unwrap_or_default())
+}
+
+/// [`patch`], after a check of the provider's offer, and with the volumes that the client has shown.
 pub(crate) async fn patch_if_offered(
     State(app): State<App>,
     caller: Caller,
     Path((cluster, name)): Path<(String, String)>,
+    headers: HeaderMap,
     sent: Sent<Settings>,
 ) -> Result<Json<types::NodeGroup>, Problem> {
     let request: Settings = sent.read()?;
@@ -212,7 +318,7 @@ pub(crate) async fn patch_if_offered(
         let group: NodeGroup = caller.node_groups().get(&object).await.map_err(|error| problem(&caller, &name, &error))?;
         check_offer(&app, &caller, &group.spec.provider, &request).await?;
     }
-    patch(caller, Path((cluster, name)), sent).await
+    Ok(Json(public(&change_as_shown(&caller, &cluster, &name, &request, shown_in(&headers)).await?)))
 }
 
 pub async fn patch(caller: Caller, Path((cluster, name)): Path<(String, String)>, sent: Sent<Settings>) -> Result<Json<types::NodeGroup>, Problem> {
@@ -241,7 +347,12 @@ pub(crate) async fn cancel_roll(caller: Caller, Path((cluster, name)): Path<(Str
 }
 
 pub async fn remove(caller: &Caller, cluster: &str, name: &str) -> Result<(), Problem> {
+    remove_as_shown(caller, cluster, name, None).await
+}
+
+pub(crate) async fn remove_as_shown(caller: &Caller, cluster: &str, name: &str, shown: Option<&str>) -> Result<(), Problem> {
     let object = object_name(cluster, name)?;
+    record_deletion(caller, |group| group.name() == object, shown).await?;
     let deleted = caller.node_groups().delete(&object, &DeleteOptions::default()).await;
     deleted.map_err(|error| Problem::from_client(WHAT, name, &error))?;
     Ok(())
@@ -250,6 +361,15 @@ pub async fn remove(caller: &Caller, cluster: &str, name: &str) -> Result<(), Pr
 pub async fn delete(caller: Caller, Path((cluster, name)): Path<(String, String)>) -> Result<StatusCode, Problem> {
     remove(&caller, &cluster, &name).await?;
     Ok(StatusCode::ACCEPTED)
+}
+
+/// [`delete`], with the volumes that the client has shown.
+pub(crate) async fn delete_as_shown(
+    caller: Caller,
+    Path((cluster, name)): Path<(String, String)>,
+    headers: HeaderMap,
+) -> Result<StatusCode, Problem> {
+    remove_as_shown(&caller, &cluster, &name, shown_in(&headers)).await.map(|()| StatusCode::ACCEPTED)
 }
 
 /// A group's name with a dot in it would be a group of another of the tenant's clusters.
@@ -357,6 +477,24 @@ mod tests {
         let stored = json!({"metadata": {"name": "demo.workers"}, "spec": {}, "status": {"instances": instances, "lastFailure": failure}});
         let shown = json!(public(&serde_json::from_value(stored).unwrap()));
         assert_eq!((&shown["name"], &shown["instances"], &shown["lastFailure"]), (&json!("workers"), &instances, &failure));
+    }
+
+    #[test]
+    fn a_request_that_costs_data_is_refused_unless_the_client_showed_the_present_volumes() {
+        let inventory = json!({"holders": [{"node": "n", "volumes": ["pvc-1"]}]}).to_string();
+        let condition = json!({"type": "HoldsVolumes", "status": "True", "reason": "R", "message": "", "lastTransitionTime": "2026-01-01T00:00:09Z"});
+        let status = json!({"instances": [{"id": "i-1", "node": "n"}], "conditions": [condition]});
+        let metadata = json!({"name": "demo.pool", "annotations": {INVENTORY_ANNOTATION: inventory}});
+        let group: NodeGroup = serde_json::from_value(json!({"metadata": metadata, "spec": {"desired": 2}, "status": status})).unwrap();
+        let outcome = |request, shown| {
+            let mut group = group.clone();
+            give_up(&mut group, request, shown).map(|()| group.annotation(consent::ANNOTATION).is_some()).map_err(|problem| problem.status.as_u16())
+        };
+        for request in [Request::Size(0), Request::Deletion, Request::Discard("i-1")] {
+            let shown = [None, Some("a=b,pool=2026-01-01T00:00:09Z"), Some("pool=2026-01-01T00:00:08Z"), Some("none")];
+            assert_eq!(shown.map(|shown| outcome(request, shown)), [Ok(true), Ok(true), Err(409), Err(409)], "{request:?}");
+        }
+        assert_eq!([1, 3].map(|size| outcome(Request::Size(size), Some("none"))), [Ok(false), Ok(false)]);
     }
 
     #[test]

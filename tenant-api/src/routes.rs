@@ -76,7 +76,8 @@ pub(crate) fn all() -> Vec<Route> {
         get("/v1/clusters/{name}", clusters::get).named("getCluster", "Get a cluster, or wait for its next change").needs(Cluster(User)),
         patch("/v1/clusters/{name}", clusters::patch).named("updateCluster", "Change a cluster's settings")
             .needs(Cluster(Admin)),
-        delete("/v1/clusters/{name}", 202, clusters::delete).named("deleteCluster", "Delete a cluster and everything in it").needs(Cluster(Admin)),
+        delete("/v1/clusters/{name}", 202, clusters::delete).named("deleteCluster", "Delete a cluster and everything in it").needs(Cluster(Admin))
+            .gives_up_volumes(),
         get("/v1/clusters/{name}/settings", cluster_settings::get).named("getClusterSettings", "Get a cluster's settings by name")
             .needs(Cluster(Viewer)),
         patch("/v1/clusters/{name}/settings", cluster_settings::patch).named("updateClusterSettings", "Change settings by name")
@@ -141,9 +142,9 @@ pub(crate) fn all() -> Vec<Route> {
         get("/v1/clusters/{name}/node-groups/{group}", node_groups::get).named("getNodeGroup", "Get a node group, or wait for its next change")
             .needs(Cluster(Viewer)),
         patch("/v1/clusters/{name}/node-groups/{group}", node_groups::patch_if_offered).named("updateNodeGroup", "Scale or change a node group")
-            .needs(Cluster(Admin)),
-        delete("/v1/clusters/{name}/node-groups/{group}", 202, node_groups::delete)
-            .named("deleteNodeGroup", "Drain and terminate a group's machines, then delete it").needs(Cluster(Admin)),
+            .gives_up_volumes().needs(Cluster(Admin)),
+        delete("/v1/clusters/{name}/node-groups/{group}", 202, node_groups::delete_as_shown)
+            .named("deleteNodeGroup", "Drain and terminate a group's machines, then delete it").gives_up_volumes().needs(Cluster(Admin)),
         post("/v1/clusters/{name}/node-groups/{group}/roll", 202, node_groups::start_roll)
             .named("rollNodeGroup", "Replace a group's current machines gradually").needs(Cluster(Admin)),
         delete("/v1/clusters/{name}/node-groups/{group}/roll", 202, node_groups::cancel_roll)

@@ -12,7 +12,7 @@ use rustls::pki_types::pem::PemObject;
 use serde_json::Value;
 use wheelhouse_client::{Client, ClientError, HttpsTransport, ResponseBody, Target, TlsOptions, TransportError};
 use wheelhouse_tenant_types::parse::trim;
-use wheelhouse_tenant_types::{PageQuery, WaitQuery, oauth};
+use wheelhouse_tenant_types::{PageQuery, WaitQuery, consent, oauth};
 
 use crate::download::{Download, IDLE_TIMEOUT, idle};
 use crate::error::{ApiError, Problem};
@@ -93,6 +93,12 @@ impl Api {
     pub fn once(&self, key: &str) -> Result<Self, ApiError> {
         let value = HeaderValue::from_str(key).map_err(|_| ApiError::Settings("the idempotency key fits no header".into()))?;
         Ok(Self { client: self.client.clone().header(IDEMPOTENCY_KEY, value), address: self.address.clone() })
+    }
+
+    /// A client whose requests give up only the volumes that [`consent::shown`] identifies, and fail with 409 if those have changed.
+    pub fn showing(&self, shown: &str) -> Result<Self, ApiError> {
+        let value = HeaderValue::from_str(shown).map_err(|_| ApiError::Settings("a node group's name contains invalid characters".into()))?;
+        Ok(Self { client: self.client.clone().header(HeaderName::from_static(consent::SHOWN_HEADER), value), address: self.address.clone() })
     }
 
     pub async fn patch(&self, path: &str, body: &Value) -> Result<Value, ApiError> {

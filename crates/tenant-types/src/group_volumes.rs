@@ -6,7 +6,7 @@
 
 use crate::{Condition, NodeGroup};
 
-/// Lists the machines with claimed volumes, as `NODE (NAMESPACE/CLAIM, …)`.
+/// Lists the machines with data that can still come back, as `NODE (NAMESPACE/CLAIM, deleted VOLUME, …)`.
 pub const HOLDS_VOLUMES: &str = "HoldsVolumes";
 /// Lists the removed machines that are stopped with their disks, as `ID until TIME (CLAIMS)`.
 pub const MACHINES_RETAINED: &str = "MachinesRetained";
@@ -66,6 +66,11 @@ pub fn shrink_warning(group: &NodeGroup, size: i64) -> Option<String> {
     warning(group, usize::try_from(size).ok().filter(|_| size < group.desired)?, "scaling up brings it back")
 }
 
+/// Like [`shrink_warning`], also for the present size: a user who repeats that gives up the volumes that exceed it.
+pub fn resize_warning(group: &NodeGroup, size: i64) -> Option<String> {
+    shrink_warning(&NodeGroup { desired: group.desired + 1, ..group.clone() }, size)
+}
+
 /// Names the claims that lose their node if the group or its cluster is deleted.
 pub fn deletion_warning(group: &NodeGroup) -> Option<String> {
     warning(group, 0, "only the operator can reach its disk")
@@ -83,7 +88,9 @@ fn warning(group: &NodeGroup, staying: usize, remedy: &str) -> Option<String> {
         (_, true) => "Spot Instances cannot be stopped, so the data is erased.".to_owned(),
         _ => format!("Such a machine is stopped, and erased after {RETENTION_DAYS} days; until then, {remedy}."),
     };
-    Some(format!("This removes {which}the machines of node group {} that hold volumes: {}. {fate}", group.name, holders.join(SEPARATOR)))
+    let holders = holders.join(SEPARATOR);
+    let undo = if holders.contains("deleted ") { " An undo needs the machine to bring back a deleted volume." } else { "" };
+    Some(format!("This removes {which}the machines of node group {} that hold volumes: {holders}.{undo} {fate}", group.name))
 }
 
 #[cfg(test)]
@@ -105,6 +112,13 @@ mod tests {
         assert!(warning.contains("1 of the machines") && warning.contains("i-1 (a/db); i-2 (a/x") && warning.contains("and 2 more"), "{warning}");
         assert!(deletion_warning(&NodeGroup { spot: true, ..group }).unwrap().ends_with("the data is erased."));
         assert_eq!(deletion_warning(&NodeGroup::default()), None);
+    }
+
+    #[test]
+    fn repeating_the_size_warns_of_the_excess_and_explains_deleted_volumes() {
+        let group = NodeGroup { desired: 0, ..group(HOLDS_VOLUMES, "i-1 (a/db); i-2 (deleted pvc-1)") };
+        assert!(resize_warning(&group, 0).unwrap().contains("i-2 (deleted pvc-1). An undo needs the machine"));
+        assert_eq!([shrink_warning(&group, 0), resize_warning(&group, 1)], [None, None]);
     }
 
     #[test]

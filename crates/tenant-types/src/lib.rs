@@ -13,6 +13,7 @@ pub mod agent_protocol;
 mod audit;
 mod backup;
 mod cluster;
+pub mod consent;
 mod credential;
 mod destination;
 mod foreign;

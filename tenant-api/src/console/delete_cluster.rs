@@ -6,6 +6,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_tenant_types::group_volumes::deletion_warning;
+use wheelhouse_tenant_types::{NodeGroup, consent};
 
 use super::backups::deleted::prospect;
 use super::cluster::shell;
@@ -23,9 +24,12 @@ use crate::state::App;
 pub struct Delete {
     #[serde(default)]
     confirmation: String,
+    /// Identifies the volumes that the page named.
+    #[serde(default)]
+    shown: String,
 }
 
-fn view(token: &str, cluster: &PublicCluster, warnings: &[String], problem: Option<&Problem>) -> Markup {
+fn view(token: &str, cluster: &PublicCluster, groups: &[NodeGroup], problem: Option<&Problem>) -> Markup {
     let label = format!("Type {} to confirm", cluster.name);
     // A name is a DNS label: no character of it means anything in a pattern.
     let confirmation = Field { name: "confirmation", label: &label, required: true, pattern: Some(&cluster.name), ..Field::default() };
@@ -35,7 +39,8 @@ fn view(token: &str, cluster: &PublicCluster, warnings: &[String], problem: Opti
             h2 { "Delete " (cluster.name) "?" }
             p { "This deletes all objects in the cluster, its keys and its kubeconfigs. " (prospect(cluster)) }
             p { "The machines of its node groups are terminated. Machines that you joined yourself keep running until you shut them down." }
-            @for warning in warnings { p { (warning) } }
+            @for warning in groups.iter().filter_map(deletion_warning) { p { (warning) } }
+            input type="hidden" name="shown" value=(consent::shown(groups));
             @if cluster.deletion_protection && problem.is_none() {
                 p.trouble { "Deletion protection is on. " a href={ "/clusters/" (cluster.name) "/settings" } { "Turn it off in the settings" } " first." }
             }
@@ -50,10 +55,10 @@ fn view(token: &str, cluster: &PublicCluster, warnings: &[String], problem: Opti
 async fn shown(app: &App, session: &Session, name: &str, problem: Option<&Problem>) -> Result<Response, Problem> {
     let cluster = public(app, &find(&session.caller, name).await?);
     let groups = node_groups::all(&session.caller, name, &Page::whole()).await?.items;
-    let warnings: Vec<String> = groups.iter().filter_map(|group| deletion_warning(&node_groups::public(group))).collect();
+    let groups: Vec<NodeGroup> = groups.iter().map(node_groups::public).collect();
     let account = Account::of(session, token(app, session));
     let status = problem.map_or(StatusCode::OK, |problem| problem.status);
-    Ok(page_with(status, &shell(&account, &cluster, view(&account.token, &cluster, &warnings, problem)), []))
+    Ok(page_with(status, &shell(&account, &cluster, view(&account.token, &cluster, &groups, problem)), []))
 }
 
 pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
@@ -68,7 +73,7 @@ pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Subm
         let problem = Problem::invalid("confirmation", format!("must be the cluster's name, {}", cluster.name()));
         return shown(&app, &session, &name, Some(&problem)).await;
     }
-    match clusters::remove(&session.caller, &name).await {
+    match clusters::remove_as_shown(&session.caller, &name, Some(&form.fields.shown)).await {
         Ok(()) => Ok(Redirect::to("/clusters?done=deleting").into_response()),
         Err(problem) => shown(&app, &session, &name, Some(&problem)).await,
     }

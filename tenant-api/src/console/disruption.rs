@@ -20,7 +20,9 @@ pub fn of(group: &NodeGroup, settings: &Settings) -> Vec<String> {
     let mut effects = Vec::new();
     if after < before {
         effects.push(format!("The group shrinks from {before} to {after}, which terminates {}.", machines(before - after)));
-        effects.extend(group_volumes::shrink_warning(&public(group), after));
+    }
+    if after < before || settings.desired.is_some() {
+        effects.extend(group_volumes::resize_warning(&public(group), after));
     }
     if kept > 0 && changed.spec.fingerprint() != group.spec.fingerprint() {
         effects.push(format!("Changing the labels replaces {}, {} at a time.", machines(kept), group.spec.max_unavailable));

@@ -11,7 +11,7 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::roll;
-use wheelhouse_tenant_types::scaling;
+use wheelhouse_tenant_types::{consent, scaling};
 
 use super::cluster::shell;
 use super::disruption;
@@ -39,6 +39,8 @@ pub struct Fields {
     autoscaling: Option<String>,
     /// The effects that the user accepted. If the group has changed since and they differ, the console asks again.
     confirmed: String,
+    /// Identifies the volumes that the confirmation named.
+    shown: String,
 }
 
 impl Fields {
@@ -102,7 +104,7 @@ pub async fn submit(
     if !effects.is_empty() && fields.confirmed != effects.join(" ") {
         return shown(&app, &session, &name, StatusCode::OK, |token| confirmation(token, &group, &fields, &effects)).await;
     }
-    match async { node_groups::change(&session.caller, &name, group.group_name(), &settings?).await }.await {
+    match async { node_groups::change_as_shown(&session.caller, &name, group.group_name(), &settings?, Some(&fields.shown)).await }.await {
         Ok(_) => Ok(Redirect::to(&format!("{}?done={}", nodes_page(&group), fields.done())).into_response()),
         Err(problem) => shown(&app, &session, &name, problem.status, |token| form(token, &group, &fields, Some(&problem))).await,
     }
@@ -159,7 +161,7 @@ fn roll_form(token: &str, group: &NodeGroup) -> Markup {
     html! {
         section.card.form {
             h2 { "Roll the group" }
-            p { "A roll replaces each machine with one from the current image. It waits for machines that hold volumes." }
+            p { "A roll replaces each machine with one from the current image. It waits for machines that hold volumes, including deleted ones that an undo can bring back." }
             @if roll::is_under_way(group) {
                 form method="post" action={ (action) "/delete" } { (hidden(token)) button type="submit" { "Stop the roll" } }
             } @else {
@@ -180,17 +182,18 @@ pub async fn cancel_roll(Path((name, group)): Path<(String, String)>, form: Subm
 }
 
 fn confirmation(token: &str, group: &NodeGroup, fields: &Fields, effects: &[String]) -> Markup {
-    let Fields { desired, min, max, labels, autoscaling, confirmed: _ } = fields;
+    let Fields { desired, min, max, labels, autoscaling, .. } = fields;
     html! {
         form.card.form.grave method="post" action=(action(group)) {
             h2 { "Terminate machines of " (group.group_name()) "?" }
             @for effect in effects { p { (effect) } }
-            p { "Each node is drained first, within its pods' disruption budgets. Data on its disk can be lost." }
+            p { "Each node is drained first, within its pods' disruption budgets. Files that pods keep outside volumes are lost." }
             (hidden(token))
             @for (name, value) in [("desired", desired), ("min", min), ("max", max), ("labels", labels), ("autoscaling", autoscaling)] {
                 @if let Some(value) = value { input type="hidden" name=(name) value=(value); }
             }
             input type="hidden" name="confirmed" value=(effects.join(" "));
+            input type="hidden" name="shown" value=(consent::shown([&node_groups::public(group)]));
             div.buttons { button.danger type="submit" { "Change node group" } a.button href=(nodes_page(group)) { "Cancel" } }
         }
     }

@@ -1,6 +1,6 @@
 //! Node groups of a cluster, on the page of its nodes: machines that the service makes. Make and delete; `edit_node_group` changes them.
 
-use axum::extract::{Path, State};
+use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
@@ -9,7 +9,7 @@ use wheelhouse_kinds::fleet::NodeGroup;
 use wheelhouse_kinds::fleet::node_group::{reason, state};
 use wheelhouse_tenant_types::group_volumes::{self, MACHINES_RETAINED};
 use wheelhouse_tenant_types::offer::Offer;
-use wheelhouse_tenant_types::scaling;
+use wheelhouse_tenant_types::{consent, scaling, url};
 
 use super::cluster::shell;
 use super::edit_node_group::{format_labels, labels_field, parse_labels};
@@ -168,7 +168,10 @@ fn row(group: &NodeGroup, base: &str, token: Option<&str>) -> Markup {
 /// The last two cells of a row.
 fn controls(group: &NodeGroup, base: &str, token: &str) -> Markup {
     let (name, spec) = (group.group_name(), &group.spec);
-    let warning = group_volumes::deletion_warning(&node_groups::public(group));
+    let public = node_groups::public(group);
+    let warning = group_volumes::deletion_warning(&public);
+    let delete = format!("{base}/{name}/delete");
+    let delete = if warning.is_some() { url::with_query(&delete, &[("shown", consent::shown([&public]))]) } else { delete };
     let question = warning.as_deref().unwrap_or("Its nodes are drained and its machines are terminated.");
     html! {
         td.size {
@@ -191,7 +194,7 @@ fn controls(group: &NodeGroup, base: &str, token: &str) -> Markup {
         }
         td.actions { div.pair {
             a.button.small href={ (base) "/" (name) } { "Edit" span.unseen { " node group " (name) } }
-            (confirmed("Delete", &format!("node group {name}"), question, &format!("{base}/{name}/delete"), token))
+            (confirmed("Delete", &format!("node group {name}"), question, &delete, token))
         } }
     }
 }
@@ -284,8 +287,19 @@ pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Subm
     }
 }
 
-pub async fn delete(Path((name, group)): Path<(String, String)>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
-    node_groups::remove(&form.holder.caller, &name, &group).await?;
+/// Identifies the volumes that the question named.
+#[derive(Deserialize)]
+pub struct Shown {
+    #[serde(default)]
+    shown: String,
+}
+
+pub async fn delete(
+    Path((name, group)): Path<(String, String)>,
+    Query(query): Query<Shown>,
+    form: Submitted<Session, Nothing>,
+) -> Result<Redirect, Problem> {
+    node_groups::remove_as_shown(&form.holder.caller, &name, &group, Some(&query.shown)).await?;
     Ok(Redirect::to(&format!("/clusters/{name}/nodes?done=group-deleted")))
 }
 
@@ -315,6 +329,7 @@ mod tests {
         let group = json!({"metadata": {"name": "demo.workers"}, "status": {"conditions": conditions}});
         let text = row(&serde_json::from_value(group).unwrap(), "/", Some("t")).into_string();
         assert!(text.contains("hold volumes: i-1 (shop/data)") && text.contains("their volumes: i-2 until"), "{text}");
+        assert!(text.contains("/workers/delete?shown=workers%3D2026-01-01T00"), "{text}");
     }
 
     #[test]

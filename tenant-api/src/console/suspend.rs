@@ -49,7 +49,7 @@ fn view(token: &str, cluster: &PublicCluster, groups: &[NodeGroup]) -> Markup {
 fn fate(group: &NodeGroup) -> String {
     let machines = usize::try_from(group.spec.wanted()).unwrap_or_default();
     if group.spec.spot {
-        format!("terminates {}, except any with a PersistentVolume", count(machines, "Spot Instance"))
+        format!("terminates {}, except any that holds volumes, even deleted ones", count(machines, "Spot Instance"))
     } else {
         format!("stops {}", count(machines, "machine"))
     }

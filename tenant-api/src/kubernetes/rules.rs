@@ -105,7 +105,12 @@ fn check_keys(prefix: &str, object: &Value, allowed: impl Fn(&str) -> bool) -> R
 
 /// An object that is already over the limit may still shrink.
 fn check_size(object: &Value, current: &Value) -> Result<(), Failure> {
-    let size = |object: &Value| select(&object["metadata"], |field| WRITABLE.contains(&field)).to_string().len();
+    let size = |object: &Value| {
+        let mut metadata = select(&object["metadata"], |field| WRITABLE.contains(&field));
+        // The service's lists of volumes do not count against the tenant.
+        metadata["annotations"] = select(&metadata["annotations"], |key| !is_reserved(key));
+        metadata.to_string().len()
+    };
     if size(object) > size(current).clamp(MAX_METADATA_BYTES, 2 * MAX_METADATA_BYTES) {
         return Err(Failure::new(413, format!("metadata exceeds {MAX_METADATA_BYTES} bytes; remove labels or annotations")));
     }
@@ -168,6 +173,17 @@ mod tests {
         ] {
             assert_eq!(admit(Kind::Cluster, &sent, &stored()).unwrap_err().0["code"], code, "{sent}");
         }
+    }
+
+    #[test]
+    fn a_manifest_can_neither_forge_nor_read_nor_drop_a_record_of_consent() {
+        let key = wheelhouse_tenant_types::consent::ANNOTATION;
+        let current = json!({"metadata": {"name": "a.b", "annotations": {key: "x".repeat(3 * MAX_METADATA_BYTES)}}, "spec": {}});
+        assert_eq!(admit(Kind::NodeGroup, &json!({"metadata": {"annotations": {key: "{}"}}}), &current).unwrap_err().0["code"], 400);
+        let view = crate::kubernetes::view::public(Kind::NodeGroup, &current);
+        assert!(view["metadata"]["annotations"].is_null());
+        assert_eq!(replacement(Kind::NodeGroup, &view, &current).unwrap()["metadata"]["annotations"], current["metadata"]["annotations"]);
+        assert!(check_applied(Kind::NodeGroup, &current, &current).is_ok() && check_applied(Kind::NodeGroup, &view, &current).is_err());
     }
 
     #[test]

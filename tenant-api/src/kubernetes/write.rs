@@ -6,10 +6,14 @@ use axum::Json;
 use axum::body::Bytes;
 use axum::http::{Method, Response, StatusCode};
 use http_body_util::BodyExt;
+use serde::Deserialize;
 use serde_json::{Value, json};
-use wheelhouse_client::{ClientError, ListOptions, ResponseBody};
-use wheelhouse_kinds::fleet::{self, Cluster};
-use wheelhouse_meta::patch::{json_patch, merge_patch};
+use wheelhouse_client::{ClientError, ListOptions, PatchKind, ResponseBody};
+use wheelhouse_kinds::fleet::node_group::NodeGroupKind;
+use wheelhouse_kinds::fleet::{self, Cluster, NodeGroup};
+use wheelhouse_kinds::kind::TypedKind;
+use wheelhouse_meta::patch::{json_patch, merge_patch, merge_value};
+use wheelhouse_tenant_types::consent::{self, Request};
 
 use super::status::Failure;
 use super::view::{Kind, public, select};
@@ -103,7 +107,55 @@ async fn delete_unprotected(call: &Call, mut options: Value) -> Result<Written, 
             options["preconditions"]["resourceVersion"] = json!(cluster.metadata.resource_version);
         }
     }
+    record_deletion(call, &mut options).await?;
     send(call, Method::DELETE, &call.url(&[]), &options).await
+}
+
+/// Gives up the volumes that the deleted groups have now, unless the API server will not delete anything.
+async fn record_deletion(call: &Call, options: &mut Value) -> Result<(), Failure> {
+    let current = current(call).await?;
+    let expects = |field: &str| options["preconditions"][field].as_str().filter(|value| !value.is_empty());
+    let is_refused = ["uid", "resourceVersion"].into_iter().any(|field| expects(field).is_some_and(|value| current["metadata"][field] != value));
+    if is_refused || !(options["dryRun"].is_null() || options["dryRun"] == json!([])) {
+        return Ok(());
+    }
+    let is_pinned = call.kind == Kind::NodeGroup && expects("resourceVersion").is_some();
+    let concerns = |group: &NodeGroup| call.name == if call.kind == Kind::Cluster { &group.spec.cluster_ref } else { group.name() };
+    let groups = node_groups::record_deletion(&call.caller, concerns, None).await?;
+    // The record has changed the version.
+    if let Some(group) = groups.first().filter(|group| is_pinned && is_same_for_tenant(group, &current)) {
+        options["preconditions"]["resourceVersion"] = json!(group.metadata.resource_version);
+    }
+    Ok(())
+}
+
+/// For a NodeGroup whose size `object` changes: the merge patch that records the volumes that it gives up or takes back.
+async fn record_size(call: &Call, object: &Value, current: &Value) -> Result<Option<Value>, Failure> {
+    // The API server refuses an object that does not decode.
+    let (Kind::NodeGroup, Ok(mut new), Ok(mut group)) = (call.kind, NodeGroup::deserialize(object), NodeGroup::deserialize(current)) else {
+        return Ok(None);
+    };
+    <NodeGroupKind as TypedKind>::default(&mut new);
+    if is_dry_run(call) || new.spec.wanted() == group.spec.wanted() {
+        return Ok(None);
+    }
+    let request = Request::Size(new.spec.wanted());
+    if node_groups::may_cost_data(&group, request) {
+        node_groups::refresh_volumes(&call.caller, std::slice::from_mut(&mut group)).await?;
+    }
+    if !is_same_for_tenant(&group, current) {
+        return Err(modified(call));
+    }
+    consent::record(&mut group, request);
+    Ok(Some(node_groups::record_patch(&group)))
+}
+
+/// Whether only the service has written `group` since it was `earlier`.
+fn is_same_for_tenant(group: &NodeGroup, earlier: &Value) -> bool {
+    let own = |object: &Value| {
+        select(&public(Kind::NodeGroup, object)["metadata"], |field| ["uid", "generation", "labels", "annotations"].contains(&field))
+    };
+    own(&json!(group)) == own(earlier)
 }
 
 /// Patches the tenant's view, so that `copy` and `test` operations cannot read private fields.
@@ -123,6 +175,9 @@ async fn update(call: &Call, sent: &Value, current: &Value) -> Result<Written, F
     check_machines(call, &object, current).await?;
     addresses::check_change(call, &object, current).await?;
     pin_version(call, &mut object, current)?;
+    if let Some(record) = record_size(call, &object, current).await? {
+        merge_value(&mut object, record);
+    }
     with_upgrade(call, current, send(call, Method::PUT, &call.url(&PARAMETERS), &object).await?, upgrade).await
 }
 
@@ -157,6 +212,12 @@ async fn apply(call: &Call, sent: &Value) -> Result<Written, Failure> {
     pin_version(call, &mut object, &current)?;
     let dry_run = send(call, Method::PATCH, &format!("{url}dryRun=All"), &object).await?;
     rules::check_applied(call.kind, &dry_run.1, &current)?;
+    // An applied annotation would belong to the tenant's field manager. So the record comes
+    // first, and the apply succeeds only at the version that has it.
+    if let Some(record) = record_size(call, &dry_run.1, &current).await? {
+        let recorded: Value = call.caller.node_groups().patch(&call.name, "", PatchKind::Merge, "", &record).await?;
+        object["metadata"]["resourceVersion"] = recorded["metadata"]["resourceVersion"].clone();
+    }
     let is_unchanged = public(call.kind, &dry_run.1) == public(call.kind, &current);
     let written = if is_dry_run(call) || is_unchanged { dry_run } else { send(call, Method::PATCH, &url, &object).await? };
     with_upgrade(call, &current, written, upgrade).await
@@ -215,13 +276,17 @@ async fn current(call: &Call) -> Result<Value, ClientError> {
 /// Makes the write conditional on `current`. The uid keeps an apply from recreating an object that was deleted in the meantime.
 fn pin_version(call: &Call, object: &mut Value, current: &Value) -> Result<(), Failure> {
     if version(object).is_some_and(|sent| Some(sent) != version(current)) {
-        return Err(Failure::new(409, format!("{} {:?} has been modified; read it again and retry", call.kind.name(), call.name)));
+        return Err(modified(call));
     }
     object["metadata"]["resourceVersion"] = current["metadata"]["resourceVersion"].clone();
     if object["metadata"]["uid"].as_str().is_none_or(str::is_empty) {
         object["metadata"]["uid"] = current["metadata"]["uid"].clone();
     }
     Ok(())
+}
+
+fn modified(call: &Call) -> Failure {
+    Failure::new(409, format!("{} {:?} has been modified; read it again and retry", call.kind.name(), call.name))
 }
 
 fn version(object: &Value) -> Option<&str> {

@@ -120,6 +120,16 @@ impl Route {
         self
     }
 
+    /// Declares the header with which a client limits what the request gives up.
+    pub fn gives_up_volumes(mut self) -> Self {
+        self.parameters().push(json!({
+            "name": "Wheelhouse-Shown-Volumes", "in": "header", "schema": {"type": "string"},
+            "description": "The volumes that the user saw: `GROUP=TIME,…` with the `lastTransitionTime` of each group's condition `HoldsVolumes`, \
+                or `none`. A request that would give up others fails with 409.",
+        }));
+        self
+    }
+
     /// Marks a POST that can be repeated without an `Idempotency-Key`.
     pub fn creates_nothing(mut self) -> Self {
         self.parameters().retain(|parameter| parameter["in"] != "header");

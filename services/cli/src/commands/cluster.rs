@@ -109,9 +109,10 @@ pub async fn run(connection: &Connection, output: Output, command: Cluster) -> R
         Cluster::Delete { name, yes, wait } => {
             let effect = format!("This deletes cluster {name} and everything in it, and terminates the machines of its node groups.");
             let effect = format!("{effect} If the service keeps backups, its objects can be undeleted for 7 days.");
-            let warnings = async || super::node_group::deletion_warnings(&api, &name).await;
-            super::node_group::agree(warnings, || if yes { Ok(false) } else { confirm(&name, &effect).map(|()| true) }).await?;
-            api.delete_cluster(&name).await?;
+            let groups = async || api.node_groups(&name).await.into_iter().flatten().map(|group| group.value).collect();
+            let ask = || if yes { Ok(()) } else { confirm(&name, &effect) };
+            let send = async |shown: String| api.showing(&shown)?.delete_cluster(&name).await;
+            super::node_group::agree(groups, types::group_volumes::deletion_warning, ask, send).await?;
             if let Some(limit) = wait.wait {
                 let what = format!("cluster {name} still exists");
                 let mut progress = Progress::default();

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use serde_json::json;
+use wheelhouse_tenant_client::ApiError;
 use wheelhouse_tenant_client::types::group_volumes::{self, HOLDS_VOLUMES, MACHINES_RETAINED, RETAINED_PREFIX};
 use wheelhouse_tenant_client::types::offer::Offer;
-use wheelhouse_tenant_client::types::{self, Instance, NodeGroupPatch, NodeGroupRequest, NodeGroupState, Taint};
+use wheelhouse_tenant_client::types::{self, Instance, NodeGroupPatch, NodeGroupRequest, NodeGroupState, Taint, consent};
 
 use super::cluster::{conditions, confirm};
 use crate::api::{self, Api, Reply};
@@ -67,8 +68,9 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
             }
         }
         NodeGroup::Scale { cluster, name, desired, min, max, wait } => {
-            warn(&api, &cluster, &name, |group| group_volumes::shrink_warning(group, desired.into())).await;
-            let group = api.patch_node_group(&cluster, &name, &settings(min, Some(desired), max, Machine::default())?).await?;
+            let patch = settings(min, Some(desired), max, Machine::default())?;
+            let warning = |group: &types::NodeGroup| group_volumes::resize_warning(group, desired.into());
+            let group = change(&api, &cluster, &name, &patch, warning, || Ok(())).await?;
             settled(&api, output, &cluster, &name, group, wait.wait).await?;
         }
         NodeGroup::Update { cluster, name, min, max, machine, wait } => {
@@ -76,12 +78,10 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
             if patch == NodeGroupPatch::default() {
                 return Err(CliError::Usage("nothing to update; see `wheelhouse node-group update --help`".into()));
             }
-            if let Some(max) = patch.max {
-                // Without autoscaling, the service refuses a maximum below the size.
-                let shrinks = |group: &types::NodeGroup| group.autoscaling || patch.autoscaling == Some(true);
-                warn(&api, &cluster, &name, |group| group_volumes::shrink_warning(group, max).filter(|_| shrinks(group))).await;
-            }
-            let group = api.patch_node_group(&cluster, &name, &patch).await?;
+            // Without autoscaling, the service refuses a maximum below the size.
+            let shrinks = |group: &types::NodeGroup| group.autoscaling || patch.autoscaling == Some(true);
+            let warning = |group: &types::NodeGroup| group_volumes::shrink_warning(group, patch.max?).filter(|_| shrinks(group));
+            let group = change(&api, &cluster, &name, &patch, warning, || Ok(())).await?;
             settled(&api, output, &cluster, &name, group, wait.wait).await?;
         }
         NodeGroup::Roll { cluster, name, cancel, wait } => {
@@ -98,19 +98,18 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
             output::list(output, &offers.items, &PROVIDERS, "No provider is running. Ask the operator to start one.");
         }
         NodeGroup::Discard { cluster, name, instance, yes } => {
-            let warnings = async || warning(&api, &cluster, &name, |group| discard_warning(group, &instance)).await;
-            let effect = format!("This terminates machine {instance} and erases its volumes.");
-            agree(warnings, || if yes { Ok(false) } else { confirm(&instance, &effect).map(|()| true) }).await?;
+            let effect = format!("This terminates machine {instance} and erases its volumes, including deleted ones.");
             let patch = NodeGroupPatch { remove_instances: Some(vec![format!("{RETAINED_PREFIX}{instance}")]), ..NodeGroupPatch::default() };
-            api.patch_node_group(&cluster, &name, &patch).await?;
+            let ask = || if yes { Ok(()) } else { confirm(&instance, &effect) };
+            change(&api, &cluster, &name, &patch, |group| discard_warning(group, &instance), ask).await?;
             output::result(output, &json!({"id": instance, "state": "Terminating"}), &format!("Machine {instance} is being terminated."));
         }
         NodeGroup::Externalgrpc { cluster, listen } => super::autoscaler_provider::run(api, &cluster, listen).await?,
         NodeGroup::Delete { cluster, name, yes, wait } => {
-            let warnings = async || warning(&api, &cluster, &name, group_volumes::deletion_warning).await;
             let effect = format!("This drains and terminates the machines of node group {name}.");
-            agree(warnings, || if yes { Ok(false) } else { confirm(&name, &effect).map(|()| true) }).await?;
-            api.delete_node_group(&cluster, &name).await?;
+            let ask = || if yes { Ok(()) } else { confirm(&name, &effect) };
+            let send = async |shown: String| api.showing(&shown)?.delete_node_group(&cluster, &name).await;
+            agree(async || read(&api, &cluster, &name).await, group_volumes::deletion_warning, ask, send).await?;
             if let Some(limit) = wait.wait {
                 let mut progress = Progress::default();
                 let what = format!("node group {name} still exists");
@@ -127,42 +126,49 @@ pub async fn run(connection: &Connection, output: Output, command: NodeGroup) ->
     Ok(())
 }
 
-/// Names the claims that a command affects.
-async fn warn(api: &Api, cluster: &str, name: &str, of: impl FnOnce(&types::NodeGroup) -> Option<String>) {
-    print_warnings(&warning(api, cluster, name, of).await);
+/// Sends `patch` through [`agree`].
+async fn change(
+    api: &Api,
+    cluster: &str,
+    name: &str,
+    patch: &NodeGroupPatch,
+    warning: impl Fn(&types::NodeGroup) -> Option<String>,
+    ask: impl FnMut() -> Result<(), CliError>,
+) -> Result<Group, CliError> {
+    let send = async |shown: String| api.showing(&shown)?.patch_node_group(cluster, name, patch).await;
+    agree(async || read(api, cluster, name).await, warning, ask, send).await
 }
 
 /// Empty if the group cannot be read, because the command's own request then reports why.
-async fn warning(api: &Api, cluster: &str, name: &str, of: impl FnOnce(&types::NodeGroup) -> Option<String>) -> Vec<String> {
-    api.node_group(cluster, name).await.ok().and_then(|group| of(&group.value)).into_iter().collect()
+async fn read(api: &Api, cluster: &str, name: &str) -> Vec<types::NodeGroup> {
+    api.node_group(cluster, name).await.into_iter().map(|group| group.value).collect()
 }
 
-fn print_warnings(warnings: &[String]) {
-    for warning in warnings {
-        eprintln!("warning: {}", output::printable(warning));
-    }
-}
-
-/// Prints the warnings and calls `ask`, which returns whether it has waited for an answer. Asks
-/// again if there is a new warning by then, so that the user confirms only what was shown.
-pub(super) async fn agree(warnings: impl AsyncFn() -> Vec<String>, mut ask: impl FnMut() -> Result<bool, CliError>) -> Result<(), CliError> {
-    let mut shown = warnings().await;
-    print_warnings(&shown);
-    while ask()? {
-        let current = warnings().await;
-        if current.iter().all(|warning| shown.contains(warning)) {
-            break;
+/// Prints the warning of each group, asks, and sends the request with what was shown. If the
+/// service refuses it because the volumes have changed meanwhile, shows them and asks again.
+pub(super) async fn agree<T>(
+    groups: impl AsyncFn() -> Vec<types::NodeGroup>,
+    warning: impl Fn(&types::NodeGroup) -> Option<String>,
+    mut ask: impl FnMut() -> Result<(), CliError>,
+    send: impl AsyncFn(String) -> Result<T, ApiError>,
+) -> Result<T, CliError> {
+    let mut shown = groups().await;
+    loop {
+        for warning in shown.iter().filter_map(&warning) {
+            eprintln!("warning: {}", output::printable(&warning));
+        }
+        ask()?;
+        let sent = consent::shown(&shown);
+        let conflict = match send(sent.clone()).await {
+            Err(error) if error.code() == 409 => error,
+            result => return Ok(result?),
+        };
+        shown = groups().await;
+        if consent::shown(&shown) == sent {
+            return Err(conflict.into());
         }
         eprintln!("The volumes have changed meanwhile.");
-        print_warnings(&current);
-        shown = current;
     }
-    Ok(())
-}
-
-/// Names the claims on the machines of a cluster that is about to be deleted.
-pub(super) async fn deletion_warnings(api: &Api, cluster: &str) -> Vec<String> {
-    api.node_groups(cluster).await.iter().flatten().filter_map(|group| group_volumes::deletion_warning(group)).collect()
 }
 
 fn discard_warning(group: &types::NodeGroup, id: &str) -> Option<String> {
@@ -291,14 +297,22 @@ mod tests {
 
     #[tokio::test]
     async fn a_volume_that_appears_during_the_question_is_asked_about_again() {
-        let readings = std::cell::RefCell::new(vec!["a, b", "a, b", "a"]);
+        let group = |second: u8| {
+            let time = format!("2026-01-01T00:00:0{second}Z");
+            let condition = json!({"type": HOLDS_VOLUMES, "status": "True", "reason": "R", "message": "", "lastTransitionTime": time});
+            serde_json::from_value(json!({"name": "pool", "conditions": [condition]})).unwrap()
+        };
+        let readings = std::cell::RefCell::new(vec![group(2), group(1)]);
         let mut questions = 0;
         let ask = || {
             questions += 1;
-            Ok(true)
+            Ok(())
         };
-        agree(async || vec![readings.borrow_mut().pop().unwrap().to_owned()], ask).await.unwrap();
+        let refusal = || ApiError::Refused { code: 409, problem: Default::default(), retry_after: None };
+        let send = async |shown: String| if shown == "pool=2026-01-01T00:00:02Z" { Ok(()) } else { Err(refusal()) };
+        agree(async || vec![readings.borrow_mut().pop().unwrap()], |_| None, ask, send).await.unwrap();
         assert_eq!(questions, 2);
+        assert!(agree(async || vec![group(1)], |_| None, || Ok(()), send).await.is_err(), "another conflict is not retried");
     }
 
     #[test]

@@ -231,7 +231,7 @@ fn launched(instance: &types::Instance) -> i64 {
     instance.launch_time().map_or(0, DateTime::secs)
 }
 
-/// An instance that somebody stopped is no node and will not be one by itself: unless it holds volumes, it is replaced, as if EC2 had announced it.
+/// A stopped instance still exists. The planner starts it, and replaces it only if its node stays NotReady.
 fn phase(instance: &types::Instance) -> (Phase, Option<&'static str>) {
     match instance.state().and_then(|state| state.name()) {
         Some(InstanceStateName::Pending) => (Phase::Pending, None),

@@ -164,7 +164,7 @@ impl Bench {
     }
 
     async fn delete(&mut self, key: &Key) {
-        self.records.edit(key, |group| group.metadata.deletion_timestamp = Some(wheelhouse_kinds::time::api_time(Default::default())));
+        self.records.delete(key);
         for _ in 0..ROUNDS {
             if self.round(key).await == Next::Gone && self.records.get(key).is_none() {
                 return;
@@ -180,7 +180,8 @@ impl Bench {
 }
 
 fn size(key: &Key, bench: &Bench, min: i64, desired: i64, max: i64) {
-    bench.records.edit(key, |group| (group.spec.min, group.spec.desired, group.spec.max) = (min, Some(desired), Some(max)));
+    bench.records.edit(key, |group| (group.spec.min, group.spec.max) = (min, Some(max)));
+    bench.records.resize(key, desired);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -246,7 +247,7 @@ async fn a_life(bench: &mut Bench) {
         bench.round(&key).await;
     }
     bench.settle(&key).await;
-    assert!(bench.living().await.len() == 1 && bench.living().await != again, "a stopped machine is replaced");
+    assert_eq!((bench.state(&again[0].0).await, bench.living().await), (InstanceStateName::Running, again), "a stopped machine is started");
 
     bench.delete(&key).await;
     assert_eq!((bench.living().await.len(), bench.templates().await), (0, 0), "nothing is left");

@@ -56,6 +56,8 @@ pub struct Plan {
     pub actions: Vec<Action>,
     /// When to look again even if nothing is heard.
     pub again_at: Option<Timestamp>,
+    /// All of the group's annotations, if they change. They are stored in one write with the status.
+    pub annotations: Option<BTreeMap<String, String>>,
 }
 
 impl Plan {

@@ -68,7 +68,7 @@ impl Controller {
     /// One look at a group, and what follows from it.
     #[tracing::instrument(name = "reconcile", skip_all, fields(namespace = %key.namespace, group = %key.name))]
     pub async fn round(&self, key: &Key, memory: &mut Memory) -> Next {
-        let group = match self.records.find(key).await {
+        let mut group = match self.records.find(key).await {
             Ok(Some(group)) => group,
             Ok(None) => return Next::Gone,
             Err(error) => {
@@ -105,6 +105,12 @@ impl Controller {
             now: self.clock.now(),
         };
         let mut plan = plan(&world, memory);
+        if let Some(annotations) = plan.annotations.take() {
+            group.metadata.annotations = Some(annotations);
+            if !plan.actions.iter().any(|action| matches!(action, Action::WriteStatus(_) | Action::Release)) {
+                plan.actions.insert(0, Action::WriteStatus(Box::new(group.status.clone().unwrap_or_default())));
+            }
+        }
         if let Some(addresses) = addresses.filter(|_| instances.is_some()) {
             crate::addresses::report(&group, addresses, &mut plan.actions);
         }

@@ -40,13 +40,11 @@ pub struct Volume {
     pub name: String,
     /// What users see: `NAMESPACE/CLAIM`, `deleted NAME` or `new NAME`.
     pub label: String,
-    /// Seconds since 1970, or 0 if that is unknown.
-    pub created: i64,
 }
 
 impl Volume {
     pub(crate) fn deleted(name: &str) -> Self {
-        Self { name: name.to_owned(), label: format!("{DELETED}{name}"), created: 0 }
+        Self { name: name.to_owned(), label: format!("{DELETED}{name}") }
     }
 
     pub(crate) fn is_deleted(&self) -> bool {
@@ -60,11 +58,7 @@ pub fn holdings(nodes: &[Node], volumes: &[PersistentVolume]) -> Holdings {
     let no_labels = BTreeMap::new();
     for object in volumes {
         let Some((spec, claim)) = object.spec.as_ref().and_then(|spec| Some((spec, spec.claim_ref.as_ref()?))) else { continue };
-        let volume = Volume {
-            name: text(&object.metadata.name).to_owned(),
-            label: format!("{}/{}", text(&claim.namespace), text(&claim.name)),
-            created: object.metadata.creation_timestamp.as_ref().map_or(0, |time| time.0.as_second()),
-        };
+        let volume = Volume { name: text(&object.metadata.name).to_owned(), label: format!("{}/{}", text(&claim.namespace), text(&claim.name)) };
         for host in volume_hosts(std::slice::from_ref(object)) {
             add(&mut holdings, &host, volume.clone());
         }
@@ -86,7 +80,7 @@ pub fn holdings(nodes: &[Node], volumes: &[PersistentVolume]) -> Holdings {
             add(&mut holdings, name, Volume::deleted(deleted));
         }
         for (new, _) in node_disk::requests(&node.metadata).into_iter().filter(|(_, request)| request.step == Step::Created) {
-            add(&mut holdings, name, Volume { name: new.to_owned(), label: format!("new {new}"), created: i64::MAX });
+            add(&mut holdings, name, Volume { name: new.to_owned(), label: format!("new {new}") });
         }
     }
     holdings
@@ -99,12 +93,12 @@ fn add(holdings: &mut Holdings, node: &str, volume: Volume) {
     }
 }
 
-/// Splits a condition's `NODE … (A, B and N more)` into the node, the items and N.
-pub(crate) fn parse_entry(entry: &str) -> (&str, Vec<&str>, usize) {
+/// Splits an entry of `HoldsVolumes` or `MachinesRetained` into the node and the volumes that it names.
+fn parse_entry(entry: &str) -> (&str, Vec<&str>) {
     let node = entry.split(' ').next().unwrap_or_default();
     let list = entry.split_once(" (").and_then(|(_, list)| list.strip_suffix(')')).unwrap_or_default();
-    let (named, more) = list.strip_suffix(" more").and_then(|list| list.rsplit_once(" and ")).unwrap_or((list, "0"));
-    (node, named.split_terminator(", ").collect(), more.parse().unwrap_or(0))
+    let named = list.strip_suffix(" more").and_then(|list| list.rsplit_once(" and ")).map_or(list, |(named, _)| named);
+    (node, named.split_terminator(", ").collect())
 }
 
 /// Whether the last successful reading found volumes on `node`.
@@ -134,7 +128,7 @@ impl ClusterSeen {
         let Self::Seen { nodes, pods, budgets, volume_hosts: Some(_), volumes: mut holdings, .. } = self else { return self };
         let by_labels = holdings.remove(BY_LABELS).unwrap_or_default();
         let entries = [HOLDS_VOLUMES, MACHINES_RETAINED].into_iter().flat_map(|kind| group_volumes::entries(conditions, kind));
-        for (node, labels, _) in entries.map(parse_entry) {
+        for (node, labels) in entries.map(parse_entry) {
             let is_silent = !nodes.iter().any(|seen| seen.name == node && seen.ready);
             for label in labels {
                 let volume = match label.strip_prefix(DELETED) {

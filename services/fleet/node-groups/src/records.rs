@@ -25,7 +25,7 @@ pub trait Records: Send + Sync + 'static {
         self.all(unnamed.map_err(|source| ClientError::Decode { method: http::Method::GET, path: "nodegroups".into(), source })?).await
     }
     async fn find(&self, key: &Key) -> Result<Option<NodeGroup>, ClientError>;
-    /// Loses with a conflict if anybody has written the group since it was read.
+    /// Also stores the annotations of `group`. Loses with a conflict if anybody has written the group since it was read.
     async fn write_status(&self, group: &NodeGroup, status: &NodeGroupStatus) -> Result<(), ClientError>;
     /// Puts the finalizer on or takes it off, on the same condition.
     async fn hold(&self, group: &NodeGroup, on: bool) -> Result<(), ClientError>;

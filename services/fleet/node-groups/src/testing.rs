@@ -14,6 +14,7 @@ use wheelhouse_kinds::kind::TypedKind;
 use wheelhouse_kinds::plan::EventNote;
 use wheelhouse_kinds::view::Key;
 use wheelhouse_meta::Status;
+use wheelhouse_tenant_types::consent::{self, Request};
 
 use crate::cluster::{Clusters, Join, TenantCluster};
 use crate::data::{Holdings, Volume};
@@ -57,6 +58,24 @@ impl MemoryRecords {
         }
     }
 
+    /// Sets the size as the tenant API does: with the record of the volumes that the last reconcile saw.
+    pub fn resize(&self, key: &Key, size: i64) {
+        self.edit(key, |group| {
+            if size != group.spec.wanted() {
+                consent::record(group, Request::Size(size));
+            }
+            group.spec.desired = Some(size);
+        });
+    }
+
+    /// Deletes the group, with such a record.
+    pub fn delete(&self, key: &Key) {
+        self.edit(key, |group| {
+            consent::record(group, Request::Deletion);
+            group.metadata.deletion_timestamp = Some(wheelhouse_kinds::time::api_time(Timestamp::default()));
+        });
+    }
+
     fn write(&self, read: &NodeGroup, write: impl FnOnce(&mut NodeGroup)) -> Result<(), ClientError> {
         let key = Key::new(read.namespace(), read.name());
         let mut all = self.0.lock();
@@ -94,7 +113,10 @@ impl Records for MemoryRecords {
     }
 
     async fn write_status(&self, group: &NodeGroup, status: &NodeGroupStatus) -> Result<(), ClientError> {
-        self.write(group, |group| group.status = Some(status.clone()))
+        self.write(group, |stored| {
+            stored.status = Some(status.clone());
+            stored.metadata.annotations.clone_from(&group.metadata.annotations);
+        })
     }
 
     async fn hold(&self, group: &NodeGroup, on: bool) -> Result<(), ClientError> {
@@ -162,7 +184,7 @@ impl TenantCluster for MemoryCluster {
         let seen = self.answer(|state| {
             let mut holdings = state.volumes.clone();
             for (node, claims) in &state.claims {
-                let volumes = claims.iter().map(|claim| Volume { name: claim.clone(), label: claim.clone(), created: 0 });
+                let volumes = claims.iter().map(|claim| Volume { name: claim.clone(), label: claim.clone() });
                 holdings.entry(node.clone()).or_default().extend(volumes);
             }
             let (nodes, pods) = (state.nodes.values().cloned().collect(), state.pods.values().cloned().collect());

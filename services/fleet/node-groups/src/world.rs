@@ -220,6 +220,8 @@ pub struct Memory {
     pub without_volumes: BTreeSet<String>,
     /// Since when each retained machine has been seen past its deadline.
     pub expired_since: BTreeMap<String, i64>,
+    /// Since when the group has had the record of a deletion, without being deleted.
+    pub deletion_awaited_since: Option<i64>,
     /// When each machine was stopped to get a new token.
     pub restarted_at: BTreeMap<String, i64>,
     /// Machines that were launched under the cluster's current CA.

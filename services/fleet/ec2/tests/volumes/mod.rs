@@ -33,6 +33,7 @@ impl Bench {
         self.settle(&key).await;
         let id = self.living().await.remove(0).0;
         self.cluster.change(|state| state.claims.insert(id.clone(), vec!["shop/data".into()]));
+        self.round(&key).await;
         (key, id)
     }
 

@@ -87,7 +87,7 @@ impl Lab {
     }
 
     fn scale(&self, size: i64) {
-        self.records.edit(&self.key, |group| group.spec.desired = Some(size));
+        self.records.resize(&self.key, size);
     }
 
     fn status(&self) -> NodeGroupStatus {
@@ -362,6 +362,7 @@ async fn a_machine_with_a_volume_is_retained_and_only_its_own_controller_erases_
     lab.settle().await;
     let machines = lab.machines();
     lab.cluster.change(|state| state.claims.insert(machines[0].clone(), vec!["default/data".into()]));
+    lab.run(1).await;
     for size in [0, 1, 0] {
         lab.scale(size);
         lab.restart().await;

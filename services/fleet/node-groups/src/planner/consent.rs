@@ -1,135 +1,97 @@
-//! Records which volumes a user has given up. The gate lets go of no others.
+//! Applies the [record](wheelhouse_tenant_types::consent) of the volumes that users have given up.
 //!
-//! ```text
-//! a user lowers the size, or deletes the group ─▶ Unknown: until the volumes can be listed
-//!     ─▶ True: the machines that must go, each with the volumes that it had at the request
-//!         ─▶ a machine has left, or has a place again: its entry is removed
-//! ```
-//!
-//! The record is a condition, so it is stored before anything that depends on it, whichever client
-//! sent the request. The number of machines is never consent: it also exceeds the size after a
-//! cancelled roll, or when a provider has lost a machine for a while.
+//! The planner only ever removes entries. A size, a deletion or a number of machines is never
+//! consent: a write without a record removes empty machines, and reports the others.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-use wheelhouse_kinds::fleet::conditions::{self, Reading, reason::DELETING};
-use wheelhouse_kinds::fleet::node_group::reason::SCALING_DOWN;
-use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION, HOLDS_VOLUMES};
-use wheelhouse_tenant_types::scaling;
+use serde_json::json;
+use wheelhouse_base::Timestamp;
+use wheelhouse_tenant_types::consent::{self, Holder, INVENTORY_ANNOTATION, REFRESH_ANNOTATION};
+use wheelhouse_tenant_types::group_volumes;
 
 use super::Round;
 use super::machines::Machine;
-use super::surplus::Worth;
-use crate::data::{Volume, parse_entry};
+use crate::data;
 use crate::gate::Consent;
-use crate::world::ClusterSeen;
 
-/// Lists the machines that a request removes, as `NODE (VOLUME, …)`.
+/// Shows the record's removals to people. No program reads it.
 const GIVEN_UP: &str = "VolumesGivenUp";
 /// The reason of a machine that the user erases with its volumes.
 const DISCARDED: &str = "Discarded";
-/// Volumes that are named for each machine; the rest are counted. 100 machines take about 200 KiB.
-const MAX_NAMED: usize = 50;
-/// A request wakes the controller, which then reads the cluster within this time.
-const PROMPT_SECONDS: i64 = 10;
+/// A deletion cannot carry an annotation, so its record is written first. If the deletion has not
+/// reached the group after this long, it has failed.
+const DELETION_TIMEOUT: Duration = Duration::from_secs(600);
 
 impl Round<'_, '_> {
     pub(super) fn consent(&self, at: usize) -> Consent {
         let machine = &self.machines[at];
-        let must_go = self.deleting() || machine.is_surplus;
-        // Even a machine that never joined, by the status, may have done so since.
-        let is_given_up = self.world.cluster.holds_volumes(&machine.instance.node).is_some() && self.is_given_up(machine);
         if self.is_discarded(machine) {
             Consent::Erasure
-        } else if self.cluster_is_gone() || (must_go && is_given_up) {
+        } else if (self.is_ending() || machine.is_surplus) && self.is_given_up(machine) {
             Consent::Removal
         } else {
             Consent::None
         }
     }
 
+    /// Whether the group or its cluster is being deleted.
+    pub(super) fn is_ending(&self) -> bool {
+        self.deleting() || self.cluster_is_gone()
+    }
+
     /// Whether the record has the machine, and all volumes that are on it now.
     pub(super) fn is_given_up(&self, machine: &Machine<'_>) -> bool {
         let node = &machine.instance.node;
-        let mut entries = group_volumes::entries(&self.status.conditions, GIVEN_UP).map(parse_entry);
-        entries.find(|(name, ..)| name == node).is_some_and(|(_, named, more)| {
-            self.world.cluster.volumes(node).iter().filter(|volume| !named.contains(&volume.name.as_str())).count() <= more
-        })
+        let entry = consent::find(&self.record.removals, node);
+        if self.cluster_is_gone() {
+            // The last reading is the only one. One of release 0.4.0 left no inventory.
+            let is_covered = |last: &Holder| entry.is_some_and(|entry| entry.covers(&last.volumes));
+            return consent::find(&self.inventory.holders, node)
+                .map_or(self.record.deletion || !data::was_holder(&self.old.conditions, node), is_covered);
+        }
+        (self.deleting() || !self.record.deletion) && self.covers(entry, node)
     }
 
-    /// Notes a new request. The same status records the new size, so this happens once for each.
-    pub(super) fn note_request(&mut self) {
-        let known = conditions::find(&self.status.conditions, GIVEN_UP);
-        let is_new = if self.deleting() { known.is_none_or(|known| known.reason != DELETING) } else { self.has_user_lowered_size() };
-        let is_withdrawn = !self.deleting() && self.spec.wanted() > self.old.desired && known.is_some_and(|known| known.status != "True");
-        if self.world.group.status.is_some() {
-            // Also while the provider fails, or a later write would pass for the time of the request.
-            self.status.desired = self.spec.wanted();
-        }
-        if is_new || is_withdrawn {
-            self.status.conditions.retain(|condition| condition.type_ != GIVEN_UP);
-        }
-        if is_new && !self.cluster_is_gone() {
-            self.set_record(None, "waiting for the list of the cluster's volumes".to_owned());
-        }
-        self.withdraw_entries();
+    /// False while the volumes are unknown.
+    fn covers(&self, entry: Option<&Holder>, node: &str) -> bool {
+        self.world.cluster.holds_volumes(node).is_some() && entry.is_some_and(|entry| entry.covers(&self.volume_names(node)))
     }
 
-    /// A higher size takes back as many entries as it adds places, the most valuable first. It does
-    /// so at once, because another machine may get a volume before the next reading.
-    fn withdraw_entries(&mut self) {
-        let places = usize::try_from(self.spec.wanted() - self.old.desired).unwrap_or(0);
-        if places == 0 || self.deleting() || !conditions::is_true(&self.status.conditions, GIVEN_UP) {
+    pub(super) fn volume_names(&self, node: &str) -> BTreeSet<String> {
+        self.world.cluster.volumes(node).iter().map(|volume| volume.name.clone()).collect()
+    }
+
+    /// Takes back what a higher size has a place for, and the record of a deletion that has failed.
+    pub(super) fn withdraw_consent(&mut self) {
+        let awaited_since = self.memory.deletion_awaited_since.take();
+        if self.is_ending() {
             return;
         }
-        let mut entries: Vec<String> = group_volumes::entries(&self.status.conditions, GIVEN_UP).map(str::to_owned).collect();
-        entries.sort_by_cached_key(|entry| {
-            let node = parse_entry(entry).0;
-            let known = self.old.instances.iter().find(|known| known.node == node && known.state != "Terminating");
-            known.map(|known| (Worth::of(self.world.cluster.volumes(node)), -known.ordinal))
-        });
-        entries.truncate(entries.len().saturating_sub(places));
-        self.set_entries(entries);
-    }
-
-    /// Completes a noted request with the machines that it removes, and their volumes of that time.
-    pub(super) fn record_request(&mut self) {
-        let cluster = self.world.cluster;
-        let Some(noted) = conditions::find(&self.status.conditions, GIVEN_UP).filter(|noted| noted.status != "True") else { return };
-        if !matches!(cluster, ClusterSeen::Seen { volume_hosts: Some(_), .. }) {
-            return;
+        self.record.follow(self.spec.wanted());
+        let since = awaited_since.unwrap_or(self.now().as_secs());
+        if self.record.deletion && self.now().since(Timestamp::from_secs(since)) >= DELETION_TIMEOUT {
+            self.record.deletion = false;
+            self.record.removals.clear();
         }
-        let asked_at = self.accepted_at().unwrap_or(i64::MAX).min(conditions::since(noted).as_secs());
-        let is_prompt = self.now().as_secs() - asked_at <= PROMPT_SECONDS;
-        let entries = group_volumes::entries(&self.old.conditions, HOLDS_VOLUMES).map(parse_entry);
-        let shown: BTreeMap<_, _> = entries.map(|(node, labels, more)| (node, (labels, more))).collect();
-        let of_then = |machine: &Machine<'_>| -> Vec<&Volume> {
-            let node = machine.instance.node.as_str();
-            // A deleted volume has no creation time.
-            let was_shown = |volume: &Volume| shown.get(node).is_some_and(|(labels, more)| *more > 0 || labels.contains(&volume.label.as_str()));
-            let existed = |volume: &&Volume| if volume.is_deleted() { is_prompt || was_shown(volume) } else { volume.created <= asked_at };
-            cluster.volumes(node).iter().filter(existed).collect()
-        };
-        let mut leaving =
-            if self.deleting() { (0..self.machines.len()).collect() } else { self.split_surplus(|machine| Worth::of(of_then(machine))).0 };
-        leaving.sort_unstable();
-        let entries = leaving.into_iter().filter_map(|at| entry(&self.machines[at].instance.node, &of_then(&self.machines[at]))).collect();
-        self.set_entries(entries);
+        self.memory.deletion_awaited_since = self.record.deletion.then_some(since);
     }
 
     /// Removes the entries of machines that have left or may stay, so that each is used only once.
     pub(super) fn prune_record(&mut self) {
-        if self.deleting() || !conditions::is_true(&self.status.conditions, GIVEN_UP) {
-            return;
-        }
+        let mut record = std::mem::take(&mut self.record);
         let instances = self.world.instances.unwrap_or_default();
-        let is_leaving = |node: &str| match self.machines.iter().find(|machine| machine.instance.node == node) {
-            Some(machine) => machine.is_surplus || self.world.cluster.holds_volumes(node).is_none(),
-            None => instances.iter().any(|instance| instance.node == node && !instance.has_left()),
-        };
-        let kept = group_volumes::entries(&self.status.conditions, GIVEN_UP).filter(|entry| is_leaving(parse_entry(entry).0));
-        let kept = kept.map(str::to_owned).collect();
-        self.set_entries(kept);
+        let is_pending =
+            |entry: &Holder, applies: &dyn Fn(&Machine<'_>) -> bool| match self.machines.iter().find(|machine| machine.instance.node == entry.node) {
+                Some(machine) => applies(machine) || self.world.cluster.holds_volumes(&entry.node).is_none(),
+                None => instances.iter().any(|instance| instance.node == entry.node && !instance.has_left()),
+            };
+        record.discards.retain(|entry| is_pending(entry, &|_| self.covers(Some(entry), &entry.node)));
+        if !record.deletion {
+            record.removals.retain(|entry| is_pending(entry, &|machine| machine.is_surplus || self.is_ending()));
+        }
+        self.record = record;
     }
 
     /// Ends the machines that the user has discarded. No drain: their nodes are usually dead.
@@ -142,50 +104,22 @@ impl Round<'_, '_> {
         }
     }
 
-    /// The tenant API stores the machine's entry in `HoldsVolumes`, without its commas. So a discard
-    /// does not apply to other volumes than those that the user was shown.
     fn is_discarded(&self, machine: &Machine<'_>) -> bool {
-        let (node, cluster) = (&machine.instance.node, self.world.cluster);
-        let Some(discards) = self.world.group.annotation(DISCARDS_ANNOTATION) else { return false };
-        let entry = group_volumes::entry(node, cluster.claims(node)).replace(',', "");
-        cluster.holds_volumes(node) == Some(true) && discards.split(',').any(|discard| discard == entry)
+        let node = &machine.instance.node;
+        self.world.cluster.holds_volumes(node) == Some(true) && self.covers(consent::find(&self.record.discards, node), node)
     }
 
-    /// An autoscaler lowers the size too. It names the machines to remove, or withdraws launches.
-    fn has_user_lowered_size(&self) -> bool {
-        let removals = scaling::removals(self.world.group);
-        let staying = || self.old.instances.iter().filter(|known| !["Draining", "Terminating"].contains(&known.state.as_str()));
-        let named = super::count(staying().filter(|known| removals.contains(known.id.as_str())));
-        let joined = super::count(self.old.instances.iter().filter(|known| !["Pending", "Joining"].contains(&known.state.as_str())));
-        let only_launches = scaling::is_enabled(self.world.group) && self.spec.wanted() >= joined;
-        self.spec.wanted() + named < self.old.desired && !only_launches
-    }
+    /// Shows the record in the status. Returns the group's annotations if they must change.
+    pub(super) fn report_record(&mut self) -> Option<BTreeMap<String, String>> {
+        let entry = |holder: &Holder| group_volumes::entry(&holder.node, &Vec::from_iter(holder.volumes.iter().cloned()));
+        let entries: Vec<String> = self.record.removals.iter().map(entry).collect();
+        self.set_condition(GIVEN_UP, (!entries.is_empty()).then(|| group_volumes::holders_message(&entries)));
 
-    /// When the API server accepted the request, which may be long before this controller sees it.
-    fn accepted_at(&self) -> Option<i64> {
-        let metadata = &self.world.group.metadata;
-        let writes = metadata.managed_fields.iter().flatten().filter(|write| write.subresource.as_deref().is_none_or(str::is_empty));
-        let last_write = writes.filter_map(|write| write.time.as_ref()).map(|time| time.0.as_second()).max();
-        metadata.deletion_timestamp.as_ref().map(|time| time.0.as_second()).or(last_write)
+        let mut group = self.world.group.clone();
+        self.record.store(&mut group);
+        let mut annotations = group.metadata.annotations.unwrap_or_default();
+        annotations.insert(INVENTORY_ANNOTATION.to_owned(), json!(self.inventory).to_string());
+        annotations.remove(REFRESH_ANNOTATION);
+        (Some(&annotations) != self.world.group.metadata.annotations.as_ref()).then_some(annotations)
     }
-
-    /// A deletion keeps its record even if it is empty, because nothing else marks it as noted.
-    fn set_entries(&mut self, entries: Vec<String>) {
-        if entries.is_empty() && !self.deleting() {
-            return self.status.conditions.retain(|condition| condition.type_ != GIVEN_UP);
-        }
-        self.set_record(Some(true), group_volumes::holders_message(&entries));
-    }
-
-    fn set_record(&mut self, status: Option<bool>, message: String) {
-        let reading = Reading { kind: GIVEN_UP, status, reason: if self.deleting() { DELETING } else { SCALING_DOWN }, message };
-        conditions::set(&mut self.status.conditions, reading, self.world.group.generation(), self.world.now);
-    }
-}
-
-/// `None` for a machine without volumes, which needs no consent.
-fn entry(node: &str, volumes: &[&Volume]) -> Option<String> {
-    let names: Vec<&str> = volumes.iter().take(MAX_NAMED).map(|volume| volume.name.as_str()).collect();
-    let more = if volumes.len() > MAX_NAMED { format!(" and {} more", volumes.len() - MAX_NAMED) } else { String::new() };
-    (!names.is_empty()).then(|| format!("{node} ({}{more})", names.join(", ")))
 }

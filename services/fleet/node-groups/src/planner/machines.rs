@@ -32,11 +32,11 @@ pub(super) struct Machine<'w> {
     pub power: Power,
     /// Its retention has ended, and it has not registered again.
     pub is_returning: bool,
-    /// The provider's notice, unless it only reports that a machine is stopped that will be started.
+    /// The provider's notice, unless the machine is stopped: that may be wrong, so the machine is started and not replaced.
     pub notice: Option<&'w Notice>,
 }
 
-/// Whether a machine is off and must start again, after a suspension, because of its volumes, or because its provider gives no notice.
+/// Whether a machine is off and must start again, after a suspension, or because its provider shows it as stopped.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Power {
     On,
@@ -78,10 +78,10 @@ pub(super) fn of<'w>(
             let power = match known.map(|known| known.state.as_str()) {
                 Some("Stopped") => Power::Stopped,
                 Some("Starting") => Power::Starting,
-                _ if instance.stopped && (holds_volumes != Some(false) || instance.notice.is_none()) => Power::Stopped,
+                _ if instance.stopped => Power::Stopped,
                 _ => Power::On,
             };
-            let notice = instance.notice.as_ref().filter(|_| power == Power::On || !instance.stopped);
+            let notice = instance.notice.as_ref().filter(|_| !instance.stopped);
             Machine {
                 instance,
                 node,

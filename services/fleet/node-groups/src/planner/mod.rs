@@ -27,6 +27,7 @@ use std::time::Duration;
 
 use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::node_group::{Blocker, FINALIZER, NodeGroupSpec, NodeGroupStatus, reason, roll};
+use wheelhouse_tenant_types::consent::{Consent, Inventory};
 use wheelhouse_tenant_types::scaling::CLUSTER_SUSPENDED;
 
 use crate::action::{Action, Plan};
@@ -46,6 +47,10 @@ struct Round<'w, 'm> {
     old: NodeGroupStatus,
     /// As it will be written.
     status: NodeGroupStatus,
+    /// What users have given up, as it will be written.
+    record: Consent,
+    /// As it was read, until the volumes are reported.
+    inventory: Inventory,
     machines: Vec<Machine<'w>>,
     /// Machines that stay retained, each with the name of its retention.
     retained: Vec<(&'w Instance, String)>,
@@ -61,12 +66,12 @@ pub fn plan(world: &World<'_>, memory: &mut Memory) -> Plan {
     let group = world.group;
     if !group.has_finalizer(FINALIZER) {
         let actions = if group.is_deleting() { Vec::new() } else { vec![Action::Hold] };
-        return Plan { actions, again_at: None };
+        return Plan { actions, ..Plan::default() };
     }
     let mut round = Round::new(world, memory);
     round.note_trouble();
     round.remember_empty_machines();
-    round.note_request();
+    round.withdraw_consent();
     if let Some(instances) = world.instances {
         round.settle_launches(instances);
         round.count_early_termination(instances);
@@ -77,13 +82,13 @@ pub fn plan(world: &World<'_>, memory: &mut Memory) -> Plan {
             round.suspend();
             return round.finish();
         }
+        round.report_contradictions();
         round.resume();
         round.end_discarded();
         round.decide_who_goes();
         round.repair();
         round.restart_silent();
         round.judge_agents();
-        round.record_request();
         round.choose_surplus();
         round.prune_record();
         round.choose_outdated();
@@ -115,6 +120,8 @@ impl<'w, 'm> Round<'w, 'm> {
             fingerprint,
             status: old.clone(),
             old,
+            record: Consent::of(world.group),
+            inventory: Inventory::of(world.group).unwrap_or_default(),
             machines,
             retained: Vec::new(),
             nodes,
@@ -184,7 +191,22 @@ impl<'w, 'm> Round<'w, 'm> {
 
     /// None while the group is being deleted.
     fn wanted(&self) -> i64 {
-        if self.deleting() || self.cluster_is_gone() { 0 } else { self.spec.wanted() }
+        if self.is_ending() { 0 } else { self.spec.wanted() }
+    }
+
+    /// Reports the machines that the provider shows as stopped although their nodes are ready. They are only started, which harms no running machine.
+    fn report_contradictions(&mut self) {
+        for at in 0..self.machines.len() {
+            let Machine { instance, node, .. } = self.machines[at];
+            if instance.stopped && node.is_some_and(|node| node.ready) && !self.had_state(instance, "Stopped") {
+                self.block(reason::PROVIDER_UNAVAILABLE, format!("the provider shows {} as stopped, but its node is ready", instance.id));
+            }
+        }
+    }
+
+    /// A Node stays ready for up to a minute after the group itself has stopped or terminated its machine.
+    fn had_state(&self, instance: &Instance, state: &str) -> bool {
+        self.old.instances.iter().any(|known| known.id == instance.id && known.state == state)
     }
 
     /// Nodes of machines that are no more.
@@ -197,6 +219,10 @@ impl<'w, 'm> Round<'w, 'm> {
             // The Node may be the only record of what is on a machine that can return.
             let is_gone = instances.iter().any(|instance| of(&instance) && !instance.exists());
             if !is_gone && self.world.cluster.holds_volumes(&node.name).is_none() {
+                continue;
+            }
+            if is_gone && node.ready && !instances.iter().any(|instance| of(&instance) && self.had_state(instance, "Terminating")) {
+                self.block(reason::PROVIDER_UNAVAILABLE, format!("the provider shows {} as terminated, but its node is ready", node.name));
                 continue;
             }
             let was_ours = instances.iter().any(|instance| of(&instance));
@@ -217,6 +243,7 @@ impl<'w, 'm> Round<'w, 'm> {
         } else {
             self.report_blockers();
         }
+        self.plan.annotations = self.report_record();
         let held = self.world.instances.is_some_and(|all| all.iter().any(|i| !i.has_left())) || !self.status.launches.is_empty();
         if self.deleting() && self.world.instances.is_some() && !held {
             // The status goes with the object, unless something keeps it.

@@ -10,7 +10,7 @@ use wheelhouse_base::Timestamp;
 use super::Round;
 use super::machines::Machine;
 use crate::action::Action;
-use crate::data::Volume;
+use crate::data::{self, Volume};
 
 /// Why such a machine is terminated.
 const NOT_READY: &str = "NotReady";
@@ -53,6 +53,10 @@ impl Round<'_, '_> {
         let volumes = self.world.cluster.volumes(node);
         let message = match self.world.cluster.holds_volumes(node) {
             Some(false) => return false,
+            holds if self.is_ending() && (holds.is_some() || (self.cluster_is_gone() && data::was_holder(&self.old.conditions, node))) => {
+                let command = format!("wheelhouse node-group delete {} {}", self.spec.cluster_ref, self.world.group.group_name());
+                format!("{node} holds volumes that no request gave up; if they may go, run `{command}`")
+            }
             Some(true) if !volumes.is_empty() && volumes.iter().all(Volume::is_deleted) => {
                 format!("{node} keeps deleted volumes for an undo, and is not terminated until they are erased")
             }

@@ -10,7 +10,10 @@
 
 use std::collections::BTreeMap;
 
+use wheelhouse_base::Timestamp;
 use wheelhouse_kinds::fleet::conditions::{self, Reading};
+use wheelhouse_kinds::time::api_time;
+use wheelhouse_tenant_types::consent::Holder;
 use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION, HOLDS_VOLUMES, MACHINES_RETAINED, RETENTION_DAYS};
 
 use super::Round;
@@ -28,7 +31,7 @@ impl<'w> Round<'w, '_> {
             match gate::check(&instance.id, &self.facts(instance, consent)) {
                 // A deleted group leaves it to the sweep, which never erases it. Others wait for it.
                 _ if instance.unlisted && consent == Consent::Removal => {
-                    if self.deleting() || self.cluster_is_gone() {
+                    if self.is_ending() {
                         continue;
                     }
                 }
@@ -102,22 +105,37 @@ impl<'w> Round<'w, '_> {
         let cluster = self.world.cluster;
         // Otherwise the last reading stays, so that deleting a suspended cluster warns too.
         if matches!(cluster, ClusterSeen::Seen { volume_hosts: Some(_), .. }) {
-            let nodes = self.machines.iter().map(|machine| &machine.instance.node).filter(|node| cluster.holds_volumes(node) == Some(true));
-            let entries: Vec<_> = nodes.map(|node| group_volumes::entry(node, cluster.claims(node))).collect();
+            let nodes = self.machines.iter().map(|machine| machine.instance.node.as_str());
+            let nodes: Vec<&str> = nodes.filter(|node| cluster.holds_volumes(node) == Some(true)).collect();
+            let entries: Vec<_> = nodes.iter().map(|node| group_volumes::entry(node, cluster.claims(node))).collect();
+            let has_claims = |node: &str| cluster.volumes(node).iter().any(|volume| !volume.is_deleted());
+            let holders = nodes.iter().map(|node| Holder::new(node, self.volume_names(node), has_claims(node), nodes.len())).collect();
             self.set_condition(HOLDS_VOLUMES, (!entries.is_empty()).then(|| group_volumes::holders_message(&entries)));
+            self.set_holders(holders);
         }
         let entries = self.retained_entries();
         let message = (!entries.is_empty()).then(|| group_volumes::retained_message(&entries, &self.spec.cluster_ref, self.world.group.group_name()));
         self.set_condition(MACHINES_RETAINED, message);
     }
 
+    /// Clients identify what they have shown by the time of `HoldsVolumes`, so each change advances it.
+    fn set_holders(&mut self, holders: Vec<Holder>) {
+        if holders != self.inventory.holders
+            && let Some(old) = conditions::find(&self.old.conditions, HOLDS_VOLUMES)
+            && let Some(new) = self.status.conditions.iter_mut().find(|condition| condition.type_ == HOLDS_VOLUMES)
+        {
+            new.last_transition_time = api_time(Timestamp::from_secs(conditions::since(old).as_secs() + 1).max(self.world.now));
+        }
+        self.inventory.holders = holders;
+    }
+
     /// An entry is all that is known of a retained machine's deleted volumes. So it stays as it is
     /// while the volumes are unknown, and while the provider's list lacks the machine.
-    fn retained_entries(&self) -> Vec<String> {
+    fn retained_entries(&mut self) -> Vec<String> {
         let cluster = self.world.cluster;
         let mut entries = BTreeMap::new();
         for (instance, retention) in &self.retained {
-            entries.insert(instance.id.as_str(), group_volumes::entry(retention, cluster.claims(&instance.node)));
+            entries.insert(instance.id.as_str(), (retention.as_str(), group_volumes::entry(retention, cluster.claims(&instance.node))));
         }
         let discards = self.world.group.annotation(DISCARDS_ANNOTATION).unwrap_or_default();
         let old = group_volumes::retentions(&self.old.conditions).zip(group_volumes::entries(&self.old.conditions, MACHINES_RETAINED));
@@ -127,14 +145,15 @@ impl<'w> Round<'w, '_> {
                 None => discards.split(',').all(|discard| discard != retention),
             };
             if stays {
-                entries.insert(id, entry.to_owned());
+                entries.insert(id, (retention, entry.to_owned()));
             }
         }
-        entries.into_values().collect()
+        self.inventory.retentions = entries.iter().map(|(id, (retention, _))| ((*id).to_owned(), (*retention).to_owned())).collect();
+        entries.into_values().map(|(_, entry)| entry).collect()
     }
 
     /// The condition is present only while it has a message.
-    fn set_condition(&mut self, kind: &str, message: Option<String>) {
+    pub(super) fn set_condition(&mut self, kind: &str, message: Option<String>) {
         let Some(message) = message else { return self.status.conditions.retain(|condition| condition.type_ != kind) };
         let reading = Reading { kind, status: Some(true), reason: "VolumesOnDisk", message };
         conditions::set(&mut self.status.conditions, reading, self.world.group.generation(), self.world.now);

@@ -10,38 +10,28 @@ use super::machines::Machine;
 use super::repair::HOLDS_VOLUMES;
 use super::{Round, count};
 use crate::action::Action;
-use crate::data::Volume;
 use crate::world::ClusterSeen;
 
 /// What a machine's removal costs, from the least to the most.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Worth {
+enum Worth {
     Empty,
-    /// Only deleted volumes, which the user has given up.
-    Deleted,
-    /// Claimed volumes, which the user has given up.
-    Claimed,
+    /// Volumes that the user has given up.
+    GivenUp,
     /// Volumes that the user has not given up.
     Kept,
-}
-
-impl Worth {
-    /// Of volumes that are given up.
-    pub(super) fn of<'v>(volumes: impl IntoIterator<Item = &'v Volume>) -> Self {
-        volumes.into_iter().map(|volume| if volume.is_deleted() { Self::Deleted } else { Self::Claimed }).max().unwrap_or(Self::Empty)
-    }
 }
 
 impl Round<'_, '_> {
     /// Drains the machines that the size has no place for, and cancels the drains of the others.
     pub(super) fn choose_surplus(&mut self) {
-        if self.deleting() || self.cluster_is_gone() {
+        if self.is_ending() {
             return;
         }
         let cluster = self.world.cluster;
         let (surplus, staying) = self.split_surplus(|machine| match cluster.holds_volumes(&machine.instance.node).unwrap_or(machine.joined) {
             false => Worth::Empty,
-            true if self.is_given_up(machine) => Worth::of(cluster.volumes(&machine.instance.node)),
+            true if self.is_given_up(machine) => Worth::GivenUp,
             true => Worth::Kept,
         });
         for at in surplus {
@@ -50,7 +40,8 @@ impl Round<'_, '_> {
             self.machines[at].is_surplus = true;
             if holds_volumes == Some(true) && !self.is_given_up(&self.machines[at]) {
                 self.cancel_drain(at);
-                let advice = "raise `desired`, and lower it again if the machine may go";
+                let (group, size) = (self.world.group.group_name(), self.wanted());
+                let advice = format!("if they may go, run `wheelhouse node-group scale {} {group} --desired {size}`", self.spec.cluster_ref);
                 self.block(HOLDS_VOLUMES, format!("{} exceeds the group's size, but holds volumes that no request gave up; {advice}", instance.node));
             } else if holds_volumes.is_none() && joined && self.wanted() > 0 {
                 // Without the volumes, the choice is a guess unless all machines go.
@@ -69,7 +60,7 @@ impl Round<'_, '_> {
     /// the newest. After a cancelled replacement pods do not count, so that the new machine goes.
     ///
     /// Launches do not count: one that waits for capacity must not displace a running machine.
-    pub(super) fn split_surplus(&self, worth: impl Fn(&Machine<'_>) -> Worth) -> (Vec<usize>, Vec<usize>) {
+    fn split_surplus(&self, worth: impl Fn(&Machine<'_>) -> Worth) -> (Vec<usize>, Vec<usize>) {
         let removals = scaling::removals(self.world.group);
         let is_candidate = |machine: &Machine<'_>| {
             let may_stay = machine.going.is_none() || machine.is_scaling_down() || self.is_replacement_cancelled(machine);

@@ -1,7 +1,7 @@
 //! Stops a group's machines while its cluster is suspended, and starts them when it resumes.
 //!
 //! A suspended cluster cannot report which machines hold volumes, so machines are stopped with their disks and not terminated. The status marks a
-//! machine as `Stopped` before the provider is asked, which distinguishes it from a machine that someone else stopped and that may be replaced.
+//! machine as `Stopped` before the provider is asked, which distinguishes it from a machine that someone else stopped.
 
 use std::time::Duration;
 

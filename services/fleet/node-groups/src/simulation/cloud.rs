@@ -41,8 +41,16 @@ pub(super) struct Account {
     pub has_shrunk: bool,
     /// Requests that change a machine fail.
     pub is_failing: bool,
+    /// The list shows all machines in this state, whatever they do.
+    pub lie: Option<Lie>,
     /// A driver reports the next machine as incomplete. Every other such machine still registers.
     pub fails_next_creation: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Lie {
+    Stopped,
+    Terminated,
 }
 
 #[derive(Clone)]
@@ -94,10 +102,13 @@ impl Provider for Cloud {
     }
 
     async fn list(&self, _: &Owner) -> Result<Vec<Instance>, ProviderError> {
+        let lie = self.account.lock().lie;
         // As the EC2 provider reports a stopped instance.
         let seen = |Machine { instance, .. }: &Machine| {
+            let phase = if lie == Some(Lie::Terminated) { Phase::Gone } else { instance.phase };
+            let instance = Instance { stopped: instance.stopped || lie == Some(Lie::Stopped), phase, ..instance.clone() };
             let stopped = instance.stopped.then(|| Notice { what: "it was stopped".into(), at: instance.launched, survives: false });
-            Instance { notice: stopped.or_else(|| instance.notice.clone()), ..instance.clone() }
+            Instance { notice: stopped.or_else(|| instance.notice.clone()), ..instance }
         };
         Ok(self.account.lock().machines.iter().map(seen).collect())
     }

@@ -1,8 +1,10 @@
 //! Fixed sequences with files on the machines, for results that the invariants leave open.
 
 use wheelhouse_base::Timestamp;
+use wheelhouse_kinds::fleet::conditions::{self, Reading};
 use wheelhouse_kinds::fleet::node_group::state;
 use wheelhouse_kinds::time::api_time;
+use wheelhouse_tenant_types::consent::{self, INVENTORY_ANNOTATION, REFRESH_ANNOTATION, Request};
 use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION, HOLDS_VOLUMES, MACHINES_RETAINED};
 use wheelhouse_tenant_types::scaling::REMOVALS_ANNOTATION;
 
@@ -31,6 +33,32 @@ impl Lab {
 
     fn annotate(&self, key: &str, value: String) {
         self.records.edit(&self.key, |group| group.metadata.annotations.get_or_insert_default().extend([(key.to_owned(), value)]));
+    }
+
+    fn record(&self, request: Request<'_>) {
+        self.records.edit(&self.key, |group| consent::record(group, request));
+    }
+
+    fn has_annotation(&self, key: &str) -> bool {
+        self.records.get(&self.key).unwrap().annotation(key).is_some()
+    }
+
+    fn delete_without_record(&self) {
+        self.records.edit(&self.key, |group| group.metadata.deletion_timestamp = Some(api_time(Timestamp::default())));
+    }
+
+    /// Lets the hypervisor accept the loss of one machine's files.
+    fn expect_loss(&self, index: usize) {
+        self.machine(index, |machine| machine.folders.values_mut().for_each(|folder| folder.is_given_up = true));
+        self.rack.lock().allowance = 1;
+    }
+
+    /// The first of two machines has a volume, and the controller has seen it.
+    async fn with_volume(seed: u64) -> Self {
+        let mut lab = Self::new(seed).await;
+        lab.add_volume(0, false);
+        lab.run(1).await;
+        lab
     }
 
     fn assert_blocked(&self, message: &str) {
@@ -75,13 +103,18 @@ async fn a_request_records_its_volumes_and_covers_no_later_one() {
         lab.add_volume(0, false);
         lab.add_volume(1, false);
         lab.set_budget(false);
+        lab.run(1).await;
         lab.scale(0);
-        let now = api_time(Timestamp::from_secs(lab.rack.lock().now));
-        lab.records.edit(&lab.key, |group| group.metadata.deletion_timestamp = is_deletion.then_some(now));
+        if is_deletion {
+            lab.records.delete(&lab.key);
+        }
         // Before the controller has seen the request.
         lab.add_volume(1, false);
         lab.run(2).await;
-        assert_eq!(lab.entries("VolumesGivenUp"), [format!("{} (pvc-1)", lab.id(0)), format!("{} (pvc-2)", lab.id(1))]);
+        let mut expected = [format!("{} (pvc-1)", lab.id(0)), format!("{} (pvc-2)", lab.id(1))];
+        // A lower size lists the newest machine first.
+        expected.rotate_left(usize::from(!is_deletion));
+        assert_eq!(lab.entries("VolumesGivenUp"), expected);
         lab.set_budget(true);
         lab.run(6).await;
         assert_eq!(lab.all(), [2]);
@@ -127,6 +160,7 @@ async fn a_machine_that_an_autoscaler_names_stays_open_while_it_has_a_deleted_vo
     let mut lab = Lab::new(ALWAYS_ON).await;
     lab.add_volume(0, false);
     lab.set_deleted(0, true);
+    lab.run(1).await;
     lab.annotate(REMOVALS_ANNOTATION, lab.id(0));
     lab.scale(1);
     lab.run(8).await;
@@ -153,17 +187,17 @@ async fn an_unlisted_machine_with_a_volume_keeps_its_place_and_holds_up_no_other
 
 #[tokio::test]
 async fn a_discard_erases_a_dead_machine_only_with_the_volumes_that_it_names() {
-    let mut lab = Lab::new(ALWAYS_ON).await;
-    lab.add_volume(0, false);
+    let mut lab = Lab::with_volume(ALWAYS_ON).await;
+    lab.record(Request::Discard(&lab.id(0)));
     lab.add_volume(0, false);
     lab.set_deleted(0, true);
     lab.machine(0, |machine| machine.is_cut_off = true);
-    lab.annotate(DISCARDS_ANNOTATION, format!("{} (deleted pvc-1)", lab.id(0)));
-    lab.run(8).await;
-    assert_eq!(lab.all(), [1, 2]);
-    lab.machine(0, |machine| machine.folders.values_mut().for_each(|folder| folder.is_given_up = true));
-    lab.rack.lock().allowance = 1;
+    // As an unreleased build stored a discard.
     lab.annotate(DISCARDS_ANNOTATION, format!("{} (deleted pvc-1 deleted pvc-2)", lab.id(0)));
+    lab.run(8).await;
+    assert_eq!((lab.all(), lab.has_annotation(consent::ANNOTATION)), (vec![1, 2], false));
+    lab.expect_loss(0);
+    lab.record(Request::Discard(&lab.id(0)));
     lab.run(8).await;
     assert_eq!(lab.all(), [2, 3]);
 }
@@ -182,8 +216,7 @@ async fn a_machine_that_cannot_be_deleted_holds_up_no_repair() {
 
 #[tokio::test]
 async fn a_scale_down_ends_no_machine_while_the_cluster_does_not_answer() {
-    let mut lab = Lab::new(ALWAYS_ON).await;
-    lab.add_volume(0, false);
+    let mut lab = Lab::with_volume(ALWAYS_ON).await;
     lab.cluster.change(|state| state.away = true);
     lab.records.edit(&lab.key, |group| group.status.as_mut().unwrap().instances.iter_mut().for_each(|known| known.state = "Joining".into()));
     lab.scale(0);
@@ -209,9 +242,8 @@ async fn the_node_of_an_unlisted_machine_stays_while_its_volumes_are_unknown() {
 }
 
 #[tokio::test]
-async fn a_request_keeps_its_time_while_the_list_is_rejected() {
-    let mut lab = Lab::new(ALWAYS_ON).await;
-    lab.add_volume(0, false);
+async fn a_request_covers_no_volume_that_appears_while_the_list_is_rejected() {
+    let mut lab = Lab::with_volume(ALWAYS_ON).await;
     lab.rack.lock().lie = Lie::Empty;
     lab.scale(0);
     lab.run(2).await;
@@ -219,4 +251,91 @@ async fn a_request_keeps_its_time_while_the_list_is_rejected() {
     lab.scale(1);
     lab.heal().await;
     assert!(lab.all().contains(&2));
+}
+
+#[tokio::test]
+async fn a_lower_size_without_a_record_removes_only_empty_machines_until_the_user_repeats_it() {
+    let mut lab = Lab::with_volume(ALWAYS_ON).await;
+    // As an unreleased build stored consent.
+    let reading = Reading { kind: "VolumesGivenUp", status: Some(true), reason: "ScalingDown", message: format!("{} (pvc-1)", lab.id(0)) };
+    lab.records.edit(&lab.key, |group| _ = conditions::set(&mut group.status.as_mut().unwrap().conditions, reading, 1, Timestamp::default()));
+    lab.shrink_without_record(0);
+    lab.run(8).await;
+    assert_eq!((lab.all(), lab.open(), lab.entries("VolumesGivenUp")), (vec![1], vec![1], vec![]));
+    lab.assert_blocked("run `wheelhouse node-group scale demo pool --desired 0`");
+    lab.expect_loss(0);
+    lab.record(Request::Size(0));
+    lab.run(8).await;
+    assert!(lab.all().is_empty());
+}
+
+#[tokio::test]
+async fn a_deletion_without_a_record_keeps_the_volumes_until_the_user_repeats_it() {
+    for is_cluster_gone in [false, true] {
+        let mut lab = Lab::with_volume(CAN_STOP).await;
+        lab.delete_without_record();
+        // No drain precedes the end of a deleted cluster's machines.
+        lab.cluster.change(|state| {
+            state.gone = is_cluster_gone;
+            state.pods.clear();
+            state.nodes.values_mut().for_each(|node| node.unschedulable = is_cluster_gone);
+        });
+        lab.run(8).await;
+        assert_eq!(lab.ordinals(|machine| machine.instance.is_active()), [1]);
+        lab.assert_blocked("run `wheelhouse node-group delete demo pool`");
+        lab.expect_loss(0);
+        lab.records.delete(&lab.key);
+        lab.run(8).await;
+        assert_eq!((lab.records.get(&lab.key), lab.rack.lock().removed), (None, 1));
+    }
+}
+
+#[tokio::test]
+async fn a_suspended_group_without_an_inventory_can_be_deleted_with_its_cluster() {
+    let mut lab = Lab::with_volume(CAN_STOP).await;
+    lab.records.edit(&lab.key, |group| _ = group.metadata.annotations.as_mut().unwrap().remove(INVENTORY_ANNOTATION));
+    lab.cluster.change(|state| state.suspended = true);
+    lab.run(3).await;
+    lab.expect_loss(0);
+    lab.records.delete(&lab.key);
+    lab.cluster.change(|state| state.gone = std::mem::take(&mut state.suspended));
+    lab.run(4).await;
+    assert_eq!((lab.records.get(&lab.key), lab.rack.lock().removed), (None, 1));
+}
+
+#[tokio::test]
+async fn a_record_is_used_once() {
+    let mut lab = Lab::with_volume(CAN_STOP).await;
+    lab.scale(0);
+    lab.run(8).await;
+    assert_eq!((lab.rack.lock().removed, lab.has_annotation(consent::ANNOTATION)), (1, false));
+    for size in [1, 0] {
+        lab.records.edit(&lab.key, |group| group.spec.desired = Some(size));
+        lab.run(8).await;
+        assert_eq!(lab.open(), [1]);
+    }
+}
+
+#[tokio::test]
+async fn the_record_of_a_failed_deletion_covers_no_lower_size_and_expires() {
+    let mut lab = Lab::with_volume(ALWAYS_ON).await;
+    lab.record(Request::Deletion);
+    lab.shrink_without_record(0);
+    lab.run(22).await;
+    lab.delete_without_record();
+    lab.run(8).await;
+    assert_eq!(lab.all(), [1]);
+}
+
+#[tokio::test]
+async fn a_refresh_is_answered_and_only_new_volumes_advance_the_time_that_clients_send_back() {
+    let mut lab = Lab::with_volume(ALWAYS_ON).await;
+    let time = |lab: &Lab| conditions::since(conditions::find(&lab.status().conditions, HOLDS_VOLUMES).unwrap());
+    let first = time(&lab);
+    lab.annotate(REFRESH_ANNOTATION, "true".to_owned());
+    lab.run(1).await;
+    assert_eq!((time(&lab), lab.has_annotation(REFRESH_ANNOTATION)), (first, false));
+    lab.add_volume(0, false);
+    lab.run(1).await;
+    assert!(time(&lab) > first);
 }

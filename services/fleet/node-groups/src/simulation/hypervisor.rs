@@ -21,7 +21,6 @@ use crate::world::{ClusterSeen, Instance, Phase};
 /// A volume's directory.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Folder {
-    pub created: i64,
     /// It is a `local` volume that selects its node by a label.
     pub is_labelled: bool,
     /// Its claim is deleted, and the node erases it at this time.

@@ -9,13 +9,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{Node, PersistentVolume};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use parking_lot::Mutex;
 use serde_json::json;
 use wheelhouse_base::{Timestamp, fnv};
 use wheelhouse_kinds::core::persistentvolume::trash;
 use wheelhouse_kinds::fleet::node_group::{NodeGroupStatus, roll};
-use wheelhouse_kinds::time::api_time;
 use wheelhouse_kinds::view::Key;
 use wheelhouse_tenant_types::group_volumes::{self, HOLDS_VOLUMES};
 
@@ -90,7 +88,7 @@ impl Lab {
     pub fn add_volume(&mut self, index: usize, is_labelled: bool) {
         self.volumes += 1;
         self.rack.lock().now += 1;
-        let folder = Folder { created: self.rack.lock().now, is_labelled, ..Folder::default() };
+        let folder = Folder { is_labelled, ..Folder::default() };
         self.machine(index, |machine| {
             if self.is_open(machine) && !machine.instance.stopped && !machine.is_cut_off {
                 machine.folders.insert(format!("pvc-{}", self.volumes), folder);
@@ -123,13 +121,15 @@ impl Lab {
             rack.allowance = rack.allowance.min(excess);
         }
         if size != self.size {
-            self.records.edit(&self.key, |group| {
-                group.spec.desired = Some(size as i64);
-                let time = Some(api_time(Timestamp::from_secs(rack.now)));
-                group.metadata.managed_fields = Some(vec![ManagedFieldsEntry { time, ..ManagedFieldsEntry::default() }]);
-            });
+            self.records.resize(&self.key, size as i64);
         }
         self.size = size;
+    }
+
+    /// As an older tenant API, an operator or an autoscaler lowers the size. That gives up nothing.
+    pub fn shrink_without_record(&mut self, size: usize) {
+        self.size = size.min(self.size);
+        self.records.edit(&self.key, |group| group.spec.desired = Some(self.size as i64));
     }
 
     pub fn roll(&self, starts: bool) {
@@ -177,7 +177,9 @@ impl Lab {
     async fn step(&mut self) {
         let number = self.draw(60);
         let id = self.machine(number, |machine| machine.instance.id.clone());
+        let has_other_writers = self.rack.lock().seed % 4 >= 2;
         match self.draw(25) {
+            0 if has_other_writers => self.shrink_without_record(number % (MAX_SIZE + 1)),
             0..=2 => self.scale(number % (MAX_SIZE + 1)),
             3..=6 => self.add_volume(number, number < 15),
             7 | 8 => self.set_deleted(number, true),
@@ -232,7 +234,7 @@ fn volumes(machine: &Machine) -> impl Iterator<Item = PersistentVolume> {
         let (key, value) = if folder.is_labelled { ("disk", format!("of-{node}")) } else { ("kubernetes.io/hostname", node.clone()) };
         let affinity = json!({"required": {"nodeSelectorTerms": [{"matchExpressions": [{"key": key, "operator": "In", "values": [value]}]}]}});
         let spec = json!({"local": {"path": "/data"}, "claimRef": {"namespace": "shop", "name": name}, "nodeAffinity": affinity});
-        let metadata = json!({"name": name, "creationTimestamp": api_time(Timestamp::from_secs(folder.created))});
+        let metadata = json!({"name": name});
         serde_json::from_value(json!({"metadata": metadata, "spec": spec})).unwrap()
     })
 }

@@ -16,7 +16,6 @@ use parking_lot::Mutex;
 use serde_json::json;
 use wheelhouse_base::{Timestamp, fnv};
 use wheelhouse_kinds::fleet::node_group::roll;
-use wheelhouse_kinds::time::api_time;
 use wheelhouse_kinds::view::Key;
 use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION};
 
@@ -82,7 +81,7 @@ impl Site {
         let mut account = self.account.lock();
         account.has_shrunk = size < launches + account.machines.iter().filter(|machine| machine.instance.is_active()).count();
         account.size = size;
-        self.records.edit(&self.key, |group| group.spec.desired = Some(size as i64));
+        self.records.resize(&self.key, size as i64);
     }
 
     fn set_budget(&self, allowed: i32) {
@@ -251,7 +250,7 @@ async fn no_claimed_data_is_gone_unless_the_user_asked() {
 
         site.scale(0);
         site.cluster.change(|state| state.gone = seed % 8 < 4);
-        site.records.edit(&site.key, |group| group.metadata.deletion_timestamp = Some(api_time(Timestamp::default())));
+        site.records.delete(&site.key);
         site.run(8).await;
         assert_eq!(site.records.get(&site.key), None, "seed {seed}: retained machines must not hold up a deletion");
         site.check("no running machine", |machine| !machine.instance.exists() || machine.instance.stopped);

@@ -2,6 +2,7 @@
 
 use wheelhouse_tenant_types::group_volumes::{self, HOLDS_VOLUMES, MACHINES_RETAINED};
 
+use super::cloud::Lie;
 use super::{DAY, Site};
 use crate::data::{Holdings, Volume};
 
@@ -168,5 +169,36 @@ async fn a_roll_an_update_and_a_repair_wait_until_a_deleted_volume_is_erased() {
         site.machine(0, |machine| machine.is_broken = cause == "repair");
         site.run(12).await;
         assert!(!site.account.lock().machines[0].instance.exists(), "{cause}");
+    }
+}
+
+#[tokio::test]
+async fn a_cloud_that_shows_ready_nodes_as_stopped_or_terminated_costs_no_machine_and_no_node() {
+    for (lie, state, rounds) in [(Lie::Stopped, "stopped", 12), (Lie::Terminated, "terminated", 1)] {
+        let mut site = Site::new(0).await;
+        site.account.lock().lie = Some(lie);
+        site.run(rounds).await;
+        assert_eq!(site.open_nodes(), ["i-1", "i-2"]);
+        let blockers = site.records.get(&site.key).unwrap().status.unwrap().blocked_by;
+        assert!(blockers.iter().any(|blocker| blocker.message.ends_with(&format!("i-2 as {state}, but its node is ready"))), "{blockers:?}");
+        site.account.lock().lie = None;
+        site.run(8).await;
+        assert_eq!(site.open_nodes(), ["i-1", "i-2"]);
+    }
+}
+
+#[tokio::test]
+async fn stopped_instances_are_started_and_else_replaced_one_at_a_time() {
+    for is_broken in [false, true] {
+        let mut site = Site::new(0).await;
+        for index in 0..2 {
+            site.machine(index, |machine| (machine.has_data, machine.instance.stopped, machine.is_broken) = (false, true, is_broken));
+        }
+        for _ in 0..20 {
+            site.run(1).await;
+            let terminated = site.account.lock().machines.iter().filter(|machine| !machine.instance.exists()).count();
+            assert!(terminated <= 1 + site.open_nodes().len(), "the second goes before the first is replaced");
+        }
+        assert_eq!(site.open_nodes(), if is_broken { ["i-3", "i-4"] } else { ["i-1", "i-2"] });
     }
 }
