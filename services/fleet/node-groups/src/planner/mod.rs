@@ -221,7 +221,8 @@ impl<'w, 'm> Round<'w, 'm> {
             if !is_gone && self.world.cluster.holds_volumes(&node.name).is_none() {
                 continue;
             }
-            if is_gone && node.ready && !instances.iter().any(|instance| of(&instance) && self.had_state(instance, "Terminating")) {
+            let is_expected = self.is_ending() || instances.iter().any(|instance| of(&instance) && self.had_state(instance, "Terminating"));
+            if is_gone && node.ready && !is_expected {
                 self.block(reason::PROVIDER_UNAVAILABLE, format!("the provider shows {} as terminated, but its node is ready", node.name));
                 continue;
             }
