@@ -18,13 +18,15 @@ use wheelhouse_tenant_types::parse::ROLE_KEY_PREFIX;
 pub use wheelhouse_tenant_types::{ApiKey as PublicKey, ApiKeyRequest as Create, NewApiKey as MadeKey};
 use wheelhouse_tenant_types::{RoleKeyRequest, UserQuery};
 
-use crate::auth::{Caller, NewKey, SCOPE_LABEL, Scope};
+use crate::accounts::account_settings;
+use crate::auth::{Caller, NewKey, SCOPE_LABEL, Scope, lineage};
+use crate::credentials::logins;
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
 use crate::pages::{Items, Page, Sent, page};
 use crate::problem::Problem;
+use crate::record;
 use crate::state::App;
-use crate::{account_settings, lineage, logins, record};
 
 const WHAT: &str = "API key";
 
@@ -111,7 +113,7 @@ pub async fn remove(app: &App, caller: &Caller, id: &str) -> Result<(), Problem>
     let key: ApiKey = caller.api_keys().get(id).await.map_err(|error| Problem::from_client(WHAT, id, &error))?;
     let has_settings = account_settings::revision(&account_settings::read(app, caller.id()).await?) > 0;
     if !has_settings && !account_settings::hosts_are_new(app).await? {
-        return crate::last_key::revoke_unless_last(&caller.api_keys(), id).await.inspect(|()| record::access_changed());
+        return crate::accounts::last_key::revoke_unless_last(&caller.api_keys(), id).await.inspect(|()| record::access_changed());
     }
     revoke_all(app, caller, &[key]).await
 }

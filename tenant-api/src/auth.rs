@@ -5,6 +5,9 @@
 //!
 //! An id begins with its tenant's id, so a key is found with one read and no index. A revoked key ends with its object: nothing is cached.
 
+pub(crate) mod lineage;
+pub(crate) mod permission;
+
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
@@ -27,11 +30,12 @@ pub use wheelhouse_tenant_types::Scope;
 pub use wheelhouse_tenant_types::parse::TENANT_ID_LENGTH;
 use wheelhouse_tenant_types::parse::{KEY_SUFFIX_LENGTH, Key, ROLE_KEY_PREFIX, api_key, bearer, trim};
 
+use self::permission::Need;
+use crate::accounts::account_settings;
 use crate::draw::Draw;
-use crate::permission::{self, Need};
 use crate::problem::Problem;
+use crate::record;
 use crate::state::App;
-use crate::{account_settings, record};
 
 const SECRET_BYTES: usize = 32;
 /// How exact `lastUsedAt` is.

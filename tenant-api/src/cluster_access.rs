@@ -6,6 +6,10 @@
 //! A caller acts there with a cluster token, so that RBAC and the audit log see the key or person. While a host's build is too old for
 //! tokens, keys without a role act as this service.
 
+pub(crate) mod availability;
+pub(crate) mod reader;
+pub(crate) mod starting;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,10 +26,12 @@ use wheelhouse_kinds::fleet::{Cluster, SYSTEM_NAMESPACE};
 use wheelhouse_pki::{ClusterBundle, Subject};
 use wheelhouse_runtime::trace_context;
 
+use crate::accounts::account_settings;
 use crate::auth::Caller;
+use crate::clusters;
+use crate::credentials::cluster_tokens;
 use crate::problem::Problem;
 use crate::state::App;
-use crate::{account_settings, cluster_tokens, clusters, starting};
 
 /// The group that is bound to cluster-admin in every cluster.
 pub const ADMINS_GROUP: &str = "wheelhouse:cluster-admins";
@@ -58,7 +64,7 @@ pub async fn bundle(app: &App, cluster: &Cluster) -> Result<ClusterBundle, Probl
     if let Ok(bundle) = ClusterBundle::unwrap(&sealed, &cluster.cluster_id(), &app.operator_key) {
         return Ok(bundle);
     }
-    let rotated = crate::operator_key::current(app).await;
+    let rotated = crate::state::operator_key::current(app).await;
     rotated.and_then(|key| Ok(ClusterBundle::unwrap(&sealed, &cluster.cluster_id(), &key)?)).map_err(|error| {
         tracing::error!(error = format!("{error:#}"), cluster = cluster.name(), "failed to decrypt a key bundle");
         Problem::internal("failed to decrypt the cluster's key bundle")
@@ -84,7 +90,7 @@ pub async fn open(app: &App, caller: &Caller, name: &str) -> Result<Client, Prob
 }
 
 pub(crate) fn refuse_suspended(cluster: &Cluster) -> Result<(), Problem> {
-    if cluster.spec.suspended && !cluster.is_ready() { crate::availability::refuse_lasting_state(cluster) } else { Ok(()) }
+    if cluster.spec.suspended && !cluster.is_ready() { crate::cluster_access::availability::refuse_lasting_state(cluster) } else { Ok(()) }
 }
 
 async fn hosts_take_tokens(app: &App) -> Result<bool, Problem> {

@@ -2,6 +2,16 @@
 //!
 //! Creation answers 202 at once; `GET …?after=<resourceVersion>` waits for the next change, so that a client follows progress without polling.
 
+pub(crate) mod allowed_addresses;
+pub(crate) mod backups;
+pub(crate) mod cluster_settings;
+pub(crate) mod deletion_protection;
+pub(crate) mod import;
+pub mod issuer;
+pub(crate) mod metrics;
+pub(crate) mod upgrades;
+pub(crate) mod usage;
+
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
@@ -13,17 +23,16 @@ use wheelhouse_kinds::plan::DeleteOptions;
 pub use wheelhouse_tenant_types::{Cluster as PublicCluster, ClusterState, Restore as PublicRestore};
 use wheelhouse_tenant_types::{ClusterAccessRequest, ClusterPatch, ClusterRequest, Network, parse};
 
+use self::backups::{clone, restore};
 use crate::auth::Caller;
-use crate::backups::{clone, restore};
 use crate::changes::Wait;
-use crate::deletion_protection;
 use crate::idempotency::Idempotency;
-use crate::openapi::objects::field;
-use crate::openapi::types::check_types;
 use crate::pages::{Items, Page, Sent, body, page};
 use crate::problem::Problem;
+use crate::schemas::objects::field;
+use crate::schemas::types::check_types;
 use crate::state::App;
-use crate::{allowed_addresses, issuer, record, upgrades, versions};
+use crate::{record, versions};
 
 /// How often a conditional write is tried. Controllers update a new cluster's status several times in its first second.
 pub(crate) const WRITE_ATTEMPTS: usize = 8;
@@ -85,7 +94,7 @@ pub(crate) async fn submit(caller: &Caller, name: &str, spec: Value, idempotency
         "metadata": {"name": name, "namespace": caller.namespace(), "finalizers": [fleet::cluster::FINALIZER]},
     });
     wheelhouse_meta::patch::merge_value(&mut object, settings::merge_patch(&spec));
-    crate::backups::deleted::mark_undeleted(&mut object);
+    crate::clusters::backups::deleted::mark_undeleted(&mut object);
     idempotency.check_reuse(&caller.clusters(), "cluster", "").await?;
     let made = idempotency.create(&caller.clusters(), name, &mut object).await;
     made.map_err(|error| quota(caller, &error).unwrap_or_else(|| Problem::from_client("cluster", name, &error)))
@@ -236,8 +245,8 @@ pub(crate) async fn remove_as_shown(caller: &Caller, name: &str, shown: Option<&
 }
 
 pub async fn delete(caller: Caller, Path(name): Path<String>, headers: HeaderMap) -> Result<StatusCode, Problem> {
-    if crate::old_provider::is_caller(&headers) {
-        crate::old_provider::check_deletion(&find(&caller, &name).await?)?;
+    if crate::versions::old_provider::is_caller(&headers) {
+        crate::versions::old_provider::check_deletion(&find(&caller, &name).await?)?;
     }
     remove_as_shown(&caller, &name, crate::node_groups::shown_in(&headers)).await?;
     Ok(StatusCode::ACCEPTED)

@@ -1,5 +1,7 @@
 //! Flags.
 
+pub mod kubeconfig_server;
+
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -54,7 +56,7 @@ pub struct Config {
     pub internal_endpoint: Option<String>,
     /// Which server address kubeconfigs contain.
     #[arg(long, value_enum, default_value = "auto")]
-    pub kubeconfig_server: crate::kubeconfig_server::ServerStyle,
+    pub kubeconfig_server: crate::config::kubeconfig_server::ServerStyle,
     /// Domain of the clusters' DNS names. Must match the hosts' value.
     #[arg(long, default_value = "wheelhouse.internal")]
     pub base_domain: String,
@@ -75,7 +77,7 @@ pub struct Config {
     #[arg(long, value_name = "YYYY-MM-DD", env = "WHEELHOUSE_VERSIONS_AS_OF")]
     pub versions_as_of: Option<jiff::civil::Date>,
     #[command(flatten)]
-    pub issuer: crate::issuer::IssuerFlags,
+    pub issuer: crate::clusters::issuer::IssuerFlags,
     /// Write logs as JSON lines.
     #[arg(long)]
     pub json_logs: bool,

@@ -2,6 +2,12 @@
 //!
 //! A credential is alive while its Secret exists in the cluster, so revoking is deleting, and it holds on every replica at once.
 
+pub(crate) mod cluster_tokens;
+pub(crate) mod issued;
+mod ledger;
+pub mod logins;
+pub mod oauth;
+
 use std::time::Duration;
 
 use base64::Engine;

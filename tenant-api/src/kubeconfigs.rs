@@ -12,14 +12,13 @@ use wheelhouse_pki::{Credential, Kubeconfig};
 use wheelhouse_tenant_types::ISSUED_BY_GROUP;
 pub use wheelhouse_tenant_types::NewKubeconfig as MadeKubeconfig;
 
-use crate::account_settings;
-use crate::auth::Caller;
+use crate::accounts::account_settings;
+use crate::auth::{Caller, lineage};
 use crate::cluster_access::{ADMINS_GROUP, bundle, client_as};
 use crate::clusters;
 use crate::credentials::{Create, Credentials, KUBE_SYSTEM, PublicCredential, Ttl, time_text};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
-use crate::lineage;
 use crate::pages::{Items, Page, Sent};
 use crate::problem::Problem;
 use crate::record;

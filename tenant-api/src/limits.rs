@@ -1,5 +1,7 @@
 //! Rate limits: token buckets by address, bounded in number.
 
+pub(crate) mod known_keys;
+
 use std::collections::HashMap;
 use std::hash::Hash;
 use std::net::{IpAddr, SocketAddr};
@@ -100,7 +102,7 @@ pub async fn per_address(
 
 /// Reads the whole body before anything is done about the request, so that a slow or an endless one holds no more than its own connection.
 pub async fn whole_body(request: Request, next: Next) -> Result<Response, Problem> {
-    if crate::import::is_upload(&request) {
+    if crate::clusters::import::is_upload(&request) {
         return Ok(next.run(request).await);
     }
     let (parts, mut body) = request.into_parts();

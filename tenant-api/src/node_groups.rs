@@ -24,10 +24,9 @@ use crate::auth::Caller;
 use crate::changes::{Wait, next_change};
 use crate::clusters;
 use crate::idempotency::Idempotency;
-use crate::node_group_scaling;
+use crate::nodes::{node_group_scaling, providers};
 use crate::pages::{Items, Page, Sent, body, page};
 use crate::problem::Problem;
-use crate::providers;
 use crate::state::App;
 
 const WHAT: &str = "node group";

@@ -7,13 +7,12 @@ use wheelhouse_kinds::core::secret::bootstrap_token::{self, BootstrapToken};
 pub use wheelhouse_tenant_types::NewNodeToken as MadeToken;
 use wheelhouse_tenant_types::NodeTokenRequest;
 
-use crate::auth::Caller;
+use crate::auth::{Caller, lineage};
 use crate::cluster_access::{bundle, client_as};
 use crate::clusters;
 use crate::credentials::{Create, Credentials, PublicCredential, Ttl, time_text};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
-use crate::lineage;
 use crate::pages::{Items, Page, Sent};
 use crate::problem::Problem;
 use crate::state::App;
@@ -37,7 +36,7 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw
     let ttl = TTL.of(request)?;
     let cluster = clusters::find(caller, name).await?;
     // Shortened and not refused, because scripts ask for 30 days under any limit.
-    let ttl = crate::account_settings::read(app, caller.id()).await?.spec.max_credential_lifetime().map_or(ttl, |most| most.min(ttl));
+    let ttl = crate::accounts::account_settings::read(app, caller.id()).await?.spec.max_credential_lifetime().map_or(ttl, |most| most.min(ttl));
     let bundle = bundle(app, &cluster).await?;
     let (made, now) = (BootstrapToken::generate(|length| draw.bytes(length)), app.clock.now());
     let expires = time_text(now.plus(ttl));

@@ -1,18 +1,16 @@
 //! The API's OpenAPI 3.1 document, derived from the routes and from the types of `wheelhouse-tenant-types`.
 
-mod components;
 #[cfg(test)]
 mod manual;
-pub(crate) mod objects;
 #[cfg(test)]
 mod released;
-pub(crate) mod route;
-pub(crate) mod types;
 
 use std::sync::LazyLock;
 
 use axum::Json;
 use serde_json::{Value, json};
+
+use crate::schemas::components;
 
 pub async fn document() -> Json<&'static Value> {
     Json(render())
@@ -21,7 +19,7 @@ pub async fn document() -> Json<&'static Value> {
 /// The whole document.
 pub fn render() -> &'static Value {
     static DOCUMENT: LazyLock<Value> = LazyLock::new(|| {
-        let routes = crate::routes::all();
+        let routes = crate::rest::all();
         let mut paths = json!({});
         for route in &routes {
             paths[route.path][route.method] = route.operation.clone();
@@ -48,7 +46,8 @@ mod tests {
     use wheelhouse_tenant_types::scaling::{DEFAULT_DELAY_SECONDS, DELAY_SECONDS};
 
     use super::*;
-    use crate::{kubeconfigs, node_tokens, pages, routes};
+    use crate::schemas::objects;
+    use crate::{kubeconfigs, node_tokens, pages, rest};
 
     #[test]
     fn every_reference_resolves() {
@@ -60,13 +59,13 @@ mod tests {
             assert!(document["components"]["schemas"].get(name).is_some(), "{name}");
             checked += 1;
         }
-        assert!(checked > routes::all().len(), "each operation refers to its problem at least");
+        assert!(checked > rest::all().len(), "each operation refers to its problem at least");
     }
 
     #[test]
     fn every_route_has_its_own_id_and_a_response_unless_its_status_has_none() {
         let mut ids = BTreeSet::new();
-        for route in routes::all() {
+        for route in rest::all() {
             let id = route.operation["operationId"].as_str().unwrap_or_else(|| panic!("{} {} is not named", route.method, route.path));
             assert!(ids.insert(id.to_owned()), "{id}");
             let has_response = route.operation["responses"][route.status.to_string()]["content"].is_object();
@@ -76,7 +75,7 @@ mod tests {
 
     #[test]
     fn every_route_declares_its_least_role_and_takes_a_caller_unless_it_is_open() {
-        for route in routes::all() {
+        for route in rest::all() {
             let what = format!("{} {}", route.method, route.path);
             let declared = &route.operation["x-role"];
             assert_eq!(declared.is_null(), route.operation["security"].is_null(), "{what} needs both a `Caller` and `.needs(…)`, or neither");

@@ -1,5 +1,7 @@
 //! Errors as RFC 9457 problem documents. `type` is a stable URI reference that programs may test; `detail` is for people and says what to do next.
 
+pub(crate) mod rejections;
+
 use axum::http::{HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
@@ -109,7 +111,7 @@ impl Problem {
                 "the `continue` token is not from this list; list again from the first page",
             ),
             404 => Self::not_found(what, name),
-            409 if error.reason() == crate::starting::REASON => Self::conflict(error.to_string()),
+            409 if error.reason() == crate::cluster_access::starting::REASON => Self::conflict(error.to_string()),
             409 if error.is_already_exists() => Self::already_exists(what, name),
             409 => Self::conflict(format!("another request changed {what} {name:?} at the same time; try again")),
             422 => match error {
@@ -128,7 +130,7 @@ impl Problem {
             },
             403 => Self::new(StatusCode::FORBIDDEN, "forbidden", "Not allowed", error.to_string()),
             429 => Self::too_many("the control plane is busy; try again", 1),
-            _ if error.is_unserved() => crate::availability::open_import(&error.to_string()).unwrap_or_else(|| {
+            _ if error.is_unserved() => crate::cluster_access::availability::open_import(&error.to_string()).unwrap_or_else(|| {
                 tracing::warn!(error = error as &dyn std::error::Error, what, name, "control plane unavailable");
                 Self::unavailable(format!("the control plane that stores the {what} is unavailable; try again"))
             }),

@@ -30,7 +30,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     handover.retain(|address| [Some(config.listen), issuer_listen, config.metrics_listen].contains(&Some(address)));
     let system = wheelhouse_client::kubeconfig::client_of_file(&config.kubeconfig).context("--kubeconfig")?;
     let system = system.user_agent("wheelhouse-api").traced(wheelhouse_runtime::trace_context::current).patient(PATIENCE);
-    let operator_key = crate::operator_key::read(&config.operator_key)?;
+    let operator_key = crate::state::operator_key::read(&config.operator_key)?;
     let files = CertificateFiles { certificate: config.tls_cert.clone(), key: config.tls_key.clone() };
     let certificate = files.load().context("--tls-cert and --tls-key")?;
     let tls = web_server_config(certificate.clone(), &[b"h2", b"http/1.1"])?;
@@ -39,7 +39,7 @@ pub async fn run(config: Config) -> anyhow::Result<()> {
     let listener = handover.bind(config.listen).with_context(|| format!("cannot listen on {}", config.listen))?;
     tracing::info!(address = %config.listen, "serving the tenant API");
     let app = App::new(system, operator_key, &config);
-    let issuer_certificate = crate::issuer::listener::start(&app, &config, &handover, &background)?;
+    let issuer_certificate = crate::clusters::issuer::listener::start(&app, &config, &handover, &background)?;
     if let Some(address) = config.metrics_listen {
         let (status, metrics) = (handover.bind(address).with_context(|| format!("cannot listen on {address}"))?, app.metrics.clone());
         status_server::serve(&background, status, move |path| match path {

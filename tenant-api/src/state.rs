@@ -1,5 +1,8 @@
 //! What handlers share.
 
+pub(crate) mod live;
+pub(crate) mod operator_key;
+
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -10,15 +13,15 @@ use wheelhouse_client::Client;
 use wheelhouse_pki::SealingKey;
 use wheelhouse_runtime::Metrics;
 
-use crate::account_settings::WriteBudget;
-use crate::cluster_reader::ReadPermits;
+use self::live::Live;
+use crate::accounts::account_settings::WriteBudget;
+use crate::accounts::oidc::Oidc;
+use crate::cluster_access::reader::ReadPermits;
+use crate::clusters::import::Uploads;
 use crate::config::Config;
-use crate::console::Live;
-use crate::import::Uploads;
-use crate::known_keys::KnownKeys;
 use crate::kubernetes::Gateway;
 use crate::limits::Buckets;
-use crate::oidc::Oidc;
+use crate::limits::known_keys::KnownKeys;
 use crate::record::Sender;
 
 /// Cloning is cheap.
@@ -35,7 +38,7 @@ pub struct Parts {
     pub endpoint: String,
     /// `host:port` at which this process reaches the endpoint.
     pub internal_endpoint: String,
-    pub kubeconfig_server: crate::kubeconfig_server::ServerStyle,
+    pub kubeconfig_server: crate::config::kubeconfig_server::ServerStyle,
     pub base_domain: String,
     pub invitation: Option<String>,
     /// The base of the clusters' public issuers.

@@ -146,7 +146,7 @@ pub async fn me(caller: Caller) -> Json<PublicTenant> {
 
 /// Deletes the tenant with all its clusters.
 pub async fn leave(State(app): State<App>, caller: Caller) -> Result<StatusCode, Problem> {
-    crate::deletion_protection::check_account(&caller).await?;
+    crate::clusters::deletion_protection::check_account(&caller).await?;
     crate::node_groups::record_deletion(&caller, |_| true, None).await?;
     let options = DeleteOptions { uid: caller.tenant.metadata.uid.clone(), ..DeleteOptions::default() };
     tenants(&app.system).delete(caller.id(), &options).await.map_err(|error| Problem::from_client("tenant", caller.id(), &error))?;

@@ -1,5 +1,7 @@
 //! Which Kubernetes versions a cluster may have, and where each is in its life.
 
+pub(crate) mod old_provider;
+
 use axum::Json;
 use axum::extract::State;
 use axum::http::HeaderMap;
@@ -12,7 +14,6 @@ use wheelhouse_schema::Minor;
 use wheelhouse_tenant_types::{Version, VersionState, Versions, parse};
 
 use crate::auth::Caller;
-use crate::old_provider;
 use crate::problem::Problem;
 use crate::state::App;
 

@@ -14,8 +14,7 @@ use super::form::{Submitted, token};
 use super::layout::{Account, cluster_head, page_with};
 use super::parts::{Field, confirmed, copyable, done, field, hidden, prose, trouble};
 use super::session::Session;
-use crate::clusters::{self, PublicCluster, find, public};
-use crate::issuer;
+use crate::clusters::{self, PublicCluster, find, issuer, public};
 use crate::problem::Problem;
 use crate::state::App;
 

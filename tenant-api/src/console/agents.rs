@@ -12,8 +12,8 @@ use super::layout::{self, Account, cluster_head_for};
 use super::parts::{hidden, notice, shortened, unread_in, warnings};
 use super::session::Session;
 use super::sign_in::Nothing;
-use crate::agents;
 use crate::clusters::{find, public};
+use crate::nodes::agents;
 use crate::problem::Problem;
 use crate::state::App;
 

@@ -17,10 +17,11 @@ use super::parts::{copyable, empty, exact_time, shortened, unread, unread_in};
 use super::session::Session;
 use crate::auth::Caller;
 use crate::clusters::{find, public};
+use crate::logs::audit;
 use crate::pages::Page;
 use crate::problem::Problem;
 use crate::state::App;
-use crate::{api_keys, audit, record};
+use crate::{api_keys, record};
 
 const SHOWN: u32 = 100;
 

@@ -16,8 +16,8 @@ use super::form::{Submitted, token};
 use super::layout::{Account, cluster_head_for, page_with};
 use super::parts::{choice, done, hidden, trouble};
 use super::session::Session;
-use crate::audit_policy;
 use crate::clusters::{find, public};
+use crate::logs::audit_policy;
 use crate::problem::Problem;
 use crate::state::App;
 

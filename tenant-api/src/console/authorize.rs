@@ -18,12 +18,13 @@ use super::form::{Submitted, token};
 use super::layout::{Shell, page_with};
 use super::parts::hidden;
 use super::session::{Id, Visit};
+use crate::accounts::oidc;
+use crate::accounts::oidc::sealed::Sealed;
 use crate::auth::Caller;
+use crate::credentials::logins::Login;
+use crate::credentials::oauth::request::{Authorization, Invalid, Waiting};
+use crate::credentials::oauth::{AUTHORIZE_PATH, Code, Error};
 use crate::draw::Draw;
-use crate::logins::Login;
-use crate::oauth::request::{Authorization, Invalid, Waiting};
-use crate::oauth::{AUTHORIZE_PATH, Code, Error};
-use crate::oidc::{self, sealed::Sealed};
 use crate::problem::Problem;
 use crate::state::App;
 

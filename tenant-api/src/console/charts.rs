@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use crate::usage::{DAY_MINUTES, History, NodeTotals, Sample};
+use crate::clusters::usage::{DAY_MINUTES, History, NodeTotals, Sample};
 
 /// The selectable ranges: label and minutes.
 pub const RANGES: [(&str, i64); 3] = [("1h", 60), ("6h", 360), ("24h", DAY_MINUTES)];
@@ -180,7 +180,7 @@ fn round_up(peak: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::usage::{ApiFigures, Levels};
+    use crate::clusters::usage::{ApiFigures, Levels};
 
     #[test]
     fn missing_samples_leave_a_gap() {

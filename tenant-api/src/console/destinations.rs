@@ -15,8 +15,8 @@ use super::layout::{Account, Shell, page_with};
 use super::parts::{Field, choice, confirmed, done, empty, field, hidden, time, trouble};
 use super::session::Session;
 use super::sign_in::Nothing;
-use crate::destinations;
-use crate::identity_providers::Mode;
+use crate::accounts::identity_providers::Mode;
+use crate::logs::destinations;
 use crate::problem::Problem;
 use crate::state::App;
 

@@ -6,8 +6,8 @@ use wheelhouse_kinds::kind::{RequestContext, TypedKind};
 use wheelhouse_tenant_types::{group_volumes, scaling};
 
 use super::parts::count;
-use crate::node_group_scaling;
 use crate::node_groups::{Settings, public};
+use crate::nodes::node_group_scaling;
 
 /// One sentence for each way in which new sizes, labels or autoscaling terminate machines.
 ///

@@ -16,7 +16,7 @@ use super::layout::{Account, cluster_head_for, page as answer};
 use super::parts::{empty, shortened, time, unread_in};
 use super::session::Session;
 use crate::auth::Caller;
-use crate::cluster_reader::ClusterReader;
+use crate::cluster_access::reader::ClusterReader;
 use crate::clusters::{PublicCluster, find, public};
 use crate::problem::Problem;
 use crate::state::App;

@@ -15,7 +15,7 @@ use super::layout::{Account, Shell, page_with};
 use super::parts::{Field, choice, confirmed, copyable, done, empty, error_of, field, hidden, trouble, warnings};
 use super::session::Session;
 use super::sign_in::Nothing;
-use crate::identity_providers::{self, Mode};
+use crate::accounts::identity_providers::{self, Mode};
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -236,9 +236,9 @@ async fn shown(app: &App, session: &Session, outcome: Outcome<'_>) -> Result<Res
 pub async fn page(State(app): State<App>, session: Session, Query(after): Query<Done>) -> Result<Response, Problem> {
     let (caller, mut warnings) = (&session.caller, Vec::new());
     if after.done.as_deref() == Some("provider-added") && caller.account_role() == Some(Role::Owner) {
-        let settings = crate::account_settings::read(&app, caller.id()).await?.spec;
+        let settings = crate::accounts::account_settings::read(&app, caller.id()).await?.spec;
         if let Some(newest) = settings.providers.last() {
-            warnings = crate::provider_warnings::from_discovery(&app, caller.id(), &IdentityProvider::of(newest, "")).await;
+            warnings = crate::accounts::provider_warnings::from_discovery(&app, caller.id(), &IdentityProvider::of(newest, "")).await;
         }
     }
     shown(&app, &session, Outcome { done: after.done.as_deref(), warnings, ..Outcome::default() }).await

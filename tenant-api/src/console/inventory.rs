@@ -11,7 +11,7 @@ use wheelhouse_meta::uri::escape;
 
 use super::parts::shortened;
 use super::rollout;
-use crate::cluster_reader::ClusterReader;
+use crate::cluster_access::reader::ClusterReader;
 use crate::problem::Problem;
 
 const TABLE: &str = "application/json;as=Table;v=v1;g=meta.k8s.io";

@@ -12,7 +12,7 @@ use super::layout::{self, Account, Shell};
 use super::parts::{Field, confirmed, done, field, time, warnings};
 use super::session::Session;
 use super::sign_in::Nothing;
-use crate::issued;
+use crate::credentials::issued;
 use crate::problem::Problem;
 use crate::state::App;
 

@@ -16,7 +16,7 @@ use super::layout::{self, Account, cluster_head_for};
 use super::parts::{empty, unread_in};
 use super::session::Session;
 use crate::auth::Caller;
-use crate::cluster_reader::ClusterReader;
+use crate::cluster_access::reader::ClusterReader;
 use crate::clusters::{find, public};
 use crate::problem::Problem;
 use crate::state::App;

@@ -17,9 +17,9 @@ use super::layout::{Account, Shell, page_with};
 use super::parts::{Field, choice, confirmed, done, empty, field, hidden, trouble, warnings};
 use super::session::Session;
 use super::sign_in::Nothing;
+use crate::accounts::{account_settings, members};
 use crate::problem::Problem;
 use crate::state::App;
-use crate::{account_settings, members};
 
 #[derive(Default, Deserialize)]
 #[serde(default)]

@@ -38,7 +38,6 @@ mod issued;
 mod kubeconfigs;
 mod layout;
 mod limits;
-mod live;
 mod live_nodes;
 mod logs;
 mod members;
@@ -68,15 +67,14 @@ mod yaml;
 
 pub(crate) use company_sign_in::router as login_router;
 pub use failure::as_pages;
-pub use live::Live;
-pub(crate) use live::Viewer as LiveViewer;
 
 use axum::Router;
 use axum::routing::{MethodRouter, get, post};
 use wheelhouse_kinds::fleet::Role::{Admin, Auditor, Owner, User, Viewer};
 
-use crate::permission::Need::{self, Account, Any, Cluster, Open, Somewhere};
+use crate::auth::permission::Need::{self, Account, Any, Cluster, Open, Somewhere};
 use crate::state::App;
+pub use crate::state::live::Live;
 
 /// The console's pages. No name of a cluster can meet a page's: `/clusters/` is followed by names alone.
 pub fn router() -> Router<App> {

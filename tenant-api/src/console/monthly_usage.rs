@@ -11,7 +11,7 @@ use super::form::token;
 use super::layout::{Account, Shell, page as answer};
 use super::parts::{empty, time};
 use super::session::Session;
-use crate::monthly_usage::read;
+use crate::accounts::monthly_usage::read;
 use crate::problem::Problem;
 use crate::state::App;
 

@@ -16,8 +16,7 @@ use super::form::{Submitted, token};
 use super::layout::{Account, cluster_head, page_with};
 use super::parts::{Field, choice, done, field, hidden, trouble};
 use super::session::Session;
-use crate::cluster_settings;
-use crate::clusters::{find, public};
+use crate::clusters::{cluster_settings, find, public};
 use crate::problem::Problem;
 use crate::state::App;
 

@@ -13,7 +13,7 @@ use super::form::{Submitted, token};
 use super::layout::{Account, Shell, page_with};
 use super::parts::{Field, choice, error_of, field, hidden, replicas, trouble};
 use super::session::Session;
-use crate::backups::deleted::addresses_of_namesake;
+use crate::clusters::backups::deleted::addresses_of_namesake;
 use crate::problem::Problem;
 use crate::state::App;
 use crate::{clusters, versions};

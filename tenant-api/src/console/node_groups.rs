@@ -265,7 +265,7 @@ fn view(token: &str, cluster: &PublicCluster, providers: &[Offer], fields: &NewG
 async fn shown(app: &App, session: &Session, name: &str, fields: &NewGroup, problem: Option<&Problem>) -> Result<Response, Problem> {
     let cluster = public(app, &find(&session.caller, name).await?);
     let account = Account::of(session, token(app, session));
-    let providers = crate::providers::running(app, &session.caller).await;
+    let providers = crate::nodes::providers::running(app, &session.caller).await;
     let status = problem.map_or(StatusCode::OK, |problem| problem.status);
     Ok(page_with(status, &shell(&account, &cluster, view(&account.token, &cluster, &providers, fields, problem)), []))
 }

@@ -127,7 +127,7 @@ pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Subm
 
 pub async fn script(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Response, Problem> {
     let caller = &form.holder.caller;
-    let script = crate::agents::script(&app, caller, &find(caller, &name).await?).await?;
+    let script = crate::nodes::agents::script(&app, caller, &find(caller, &name).await?).await?;
     let request = crate::credentials::Create { ttl_seconds: None, description: "join script".to_owned() };
     let made = make(&app, caller, &name, &request, &mut form.once.draw(&app)?).await?;
     Ok(([(CONTENT_DISPOSITION, "attachment; filename=join.sh")], script.with_token(&made.token, &[])).into_response())

@@ -10,7 +10,7 @@ use super::form::token;
 use super::layout::{Account, Shell, page as answer};
 use super::parts::{empty, time};
 use super::session::Session;
-use crate::notifications::visible;
+use crate::logs::notifications::visible;
 use crate::problem::Problem;
 use crate::state::App;
 

@@ -16,12 +16,11 @@ use super::parts::{count, unread_in};
 use super::session::Session;
 use super::{cluster, events, node_groups, rollout, workloads};
 use crate::auth::Caller;
-use crate::cluster_reader::ClusterReader;
-use crate::clusters::{ClusterState, PublicCluster, find, public};
+use crate::cluster_access::reader::ClusterReader;
+use crate::clusters::{ClusterState, PublicCluster, find, public, usage};
 use crate::pages::Page;
 use crate::problem::Problem;
 use crate::state::App;
-use crate::usage;
 
 /// Rows of each list. The other tabs have the rest.
 const ROWS: usize = 5;

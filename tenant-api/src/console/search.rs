@@ -15,7 +15,7 @@ use super::layout::{self, Account, Shell, sections, tabs};
 use super::parts::{count, empty};
 use super::session::Session;
 use crate::auth::Caller;
-use crate::cluster_reader::ClusterReader;
+use crate::cluster_access::reader::ClusterReader;
 use crate::clusters::{self, ClusterState, PublicCluster};
 use crate::pages::Page;
 use crate::problem::Problem;

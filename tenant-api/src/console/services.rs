@@ -12,7 +12,7 @@ use super::parts::{empty, unread_in};
 use super::session::Session;
 use super::workloads::{Filter, ROWS, heading, toolbar};
 use super::yaml;
-use crate::cluster_reader::ClusterReader;
+use crate::cluster_access::reader::ClusterReader;
 use crate::clusters::{find, public};
 use crate::problem::Problem;
 use crate::state::App;

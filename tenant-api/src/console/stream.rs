@@ -17,7 +17,6 @@ use tokio::time::Instant;
 use wheelhouse_kinds::fleet::{Cluster, NodeGroup, Role};
 
 use super::form::token;
-use super::live::{Picture, Viewer, version_of};
 use super::live_nodes::LiveNodes;
 use super::session::Session;
 use super::{backups, cluster, cluster_list, layout, node_groups, nodes};
@@ -25,6 +24,7 @@ use crate::cluster_access::open;
 use crate::clusters::{ClusterState, find, public};
 use crate::problem::Problem;
 use crate::state::App;
+use crate::state::live::{Picture, Viewer, version_of};
 
 /// After which a browser connects again, and its session and tenant are checked again.
 const LIFE: Duration = Duration::from_secs(600);

@@ -9,8 +9,8 @@ use wheelhouse_tenant_types::{Grant, ProviderTest};
 use super::identity_providers::verdict;
 use super::layout::{self, Shell};
 use super::parts::copyable;
-use crate::account_settings;
-use crate::oidc::client::Examined;
+use crate::accounts::account_settings;
+use crate::accounts::oidc::client::Examined;
 use crate::problem::Problem;
 use crate::state::App;
 

@@ -16,11 +16,11 @@ use super::layout::{Account, cluster_head, page_with};
 use super::parts::{Field, field, hidden, prose, shortened, time, trouble};
 use super::session::Session;
 use super::stream::Fragment;
+use crate::clusters::upgrades::{self, Way};
 use crate::clusters::{PublicCluster, find, public};
 use crate::idempotency::Idempotency;
 use crate::problem::Problem;
 use crate::state::App;
-use crate::upgrades::{self, Way};
 use crate::versions;
 
 #[derive(Deserialize)]

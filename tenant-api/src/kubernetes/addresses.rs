@@ -6,8 +6,8 @@ use wheelhouse_kinds::fleet::Cluster;
 
 use super::Call;
 use super::status::Failure;
-use crate::allowed_addresses;
-use crate::backups::deleted::addresses_of_namesake;
+use crate::clusters::allowed_addresses;
+use crate::clusters::backups::deleted::addresses_of_namesake;
 use crate::problem::Problem;
 
 /// GitOps tools replace an object by deleting it, so an omitted list is the deleted cluster's.

@@ -35,9 +35,9 @@ use wheelhouse_tenant_types::parse::{ROLE_KEY_PREFIX, bearer};
 
 use self::status::Failure;
 use self::view::{Format, Kind};
+use crate::auth::permission::Need;
 use crate::auth::{Caller, KeyId, Scope};
 use crate::limits::Buckets;
-use crate::permission::Need;
 use crate::problem::Problem;
 use crate::state::App;
 

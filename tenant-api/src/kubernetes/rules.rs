@@ -7,8 +7,8 @@ use wheelhouse_meta::patch::merge_value;
 use super::NAMESPACE;
 use super::status::Failure;
 use super::view::{Kind, is_reserved, restore_last_applied, select};
-use crate::node_group_scaling::check_annotation;
-use crate::openapi::types::check_types;
+use crate::nodes::node_group_scaling::check_annotation;
+use crate::schemas::types::check_types;
 
 /// The metadata that a tenant may send. Clients rewrite `managedFields` when they move to server-side apply.
 const WRITABLE: [&str; 7] = ["name", "generateName", "labels", "annotations", "uid", "resourceVersion", "managedFields"];

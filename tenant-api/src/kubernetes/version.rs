@@ -13,9 +13,9 @@ use wheelhouse_tenant_types::{UpgradeRequest, parse};
 use super::Call;
 use super::status::Failure;
 use super::view::Kind;
+use crate::clusters::upgrades::{self, Checked, Way};
 use crate::draw::Draw;
 use crate::problem::Problem;
-use crate::upgrades::{self, Checked, Way};
 
 /// An upgrade that has passed its check, and is ordered once the rest of the object is written.
 pub struct Pending {

@@ -10,7 +10,7 @@ use wheelhouse_meta::duration::human_duration;
 use wheelhouse_tenant_types::scaling;
 
 use super::NAMESPACE;
-use crate::openapi::objects;
+use crate::schemas::objects;
 
 const META_VERSION: &str = "meta.k8s.io/v1";
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
@@ -91,7 +91,7 @@ pub fn public(kind: Kind, stored: &Value) -> Value {
             spec["deletionProtection"] = (spec["deletionProtection"] == true).into();
             let cluster = Cluster::deserialize(stored).unwrap_or_default();
             status["readyReplicas"] = crate::clusters::ready_replicas(&cluster).into();
-            if let Some(order) = crate::upgrades::progress(&cluster) {
+            if let Some(order) = crate::clusters::upgrades::progress(&cluster) {
                 spec["version"] = super::version::desired(&cluster).into();
                 status["upgrade"] = json!(order);
             }

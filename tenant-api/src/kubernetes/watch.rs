@@ -23,9 +23,9 @@ use super::status::Failure;
 use super::view::Format;
 use super::write::decode_response;
 use crate::auth::{Caller, impersonate};
-use crate::console::LiveViewer;
 use crate::problem::Problem;
 use crate::state::App;
+use crate::state::live::Viewer;
 
 /// Ten tools that watch both kinds.
 const MAX_PER_ACCOUNT: usize = 20;
@@ -76,7 +76,7 @@ struct Watch {
     source: ResponseBody,
     buffer: Vec<u8>,
     /// Reports the key's revocation and the process's shutdown.
-    viewer: LiveViewer,
+    viewer: Viewer,
     recheck_at: Instant,
     _held: (Slot, Client),
 }

@@ -18,9 +18,10 @@ use wheelhouse_tenant_types::consent::{self, Request};
 use super::status::Failure;
 use super::view::{Kind, public, select};
 use super::{Call, addresses, rules};
+use crate::clusters::{deletion_protection, upgrades};
 use crate::limits::MAX_BODY_BYTES;
 use crate::problem::Problem;
-use crate::{deletion_protection, node_groups, record, upgrades, versions};
+use crate::{node_groups, record, versions};
 
 const JSON: &str = "application/json";
 const APPLY: &str = "application/apply-patch+yaml";
@@ -230,7 +231,7 @@ async fn new_object(call: &Call, sent: &Value) -> Result<Value, Failure> {
     let mut object = rules::admit(call.kind, sent, &initial(call, sent).await?)?;
     check_machines(call, &object, &Value::Null).await?;
     if call.kind == Kind::Cluster {
-        crate::issuer::add_to_new(&call.app, &mut object["spec"], None).await?;
+        crate::clusters::issuer::add_to_new(&call.app, &mut object["spec"], None).await?;
         addresses::add_to_new(call, name, &mut object["spec"]).await?;
     }
     Ok(object)
@@ -243,7 +244,7 @@ async fn check_machines(call: &Call, object: &Value, current: &Value) -> Result<
     if new["instanceTypes"] != old["instanceTypes"] || new["image"] != old["image"] {
         let provider = old["provider"].as_str().or(new["provider"].as_str()).unwrap_or_default();
         let types: Vec<String> = serde_json::from_value(new["instanceTypes"].clone()).unwrap_or_default();
-        crate::providers::check(&call.app, &call.caller, provider, &types, new["image"].as_str().unwrap_or_default()).await?;
+        crate::nodes::providers::check(&call.app, &call.caller, provider, &types, new["image"].as_str().unwrap_or_default()).await?;
     }
     node_groups::check_image(&call.caller, cluster, new["image"].as_str(), old["image"].as_str().unwrap_or_default()).await
 }

@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::components::resolve;
 use super::render;
+use crate::schemas::components::resolve;
 
 /// Tests run in the crate's directory.
 const PAGE: &str = "../docs/reference/api.md";
@@ -31,7 +31,7 @@ fn reference(document: &Value) -> String {
     let mut page = "\n## Operations\n\n| Request | Description | Role | Parameters | Body | Response |\n|---|---|---|---|---|---|\n".to_owned();
     let schemas = &document["components"]["schemas"];
     let mut parameter_rows = Vec::new();
-    for operation in crate::routes::all() {
+    for operation in crate::rest::all() {
         let described = &document["paths"][operation.path][operation.method];
         let mut names = Vec::new();
         for parameter in described["parameters"].as_array().unwrap().iter().filter(|parameter| parameter["in"] != "path") {

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::components::resolve;
 use super::render;
+use crate::schemas::components::resolve;
 
 /// `tools/release-save` writes it. Tests run in the crate's directory.
 const RELEASED: &str = "../tests/released/openapi.json";

@@ -217,7 +217,7 @@ impl Sender {
     }
 
     async fn append(&self, account: &str, lines: Vec<u8>, is_synced: bool) -> Outcome {
-        let path = format!("{}{}", crate::audit::account_path(account), if is_synced { "" } else { "?sync=false" });
+        let path = format!("{}{}", crate::logs::audit::account_path(account), if is_synced { "" } else { "?sync=false" });
         let sent = tokio::time::timeout(TIMEOUT, self.system.send(Method::POST, &path, Some("application/x-ndjson"), lines.into())).await;
         let status = sent.ok().and_then(Result::ok).map_or(0, |response| response.status().as_u16());
         match status {

@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::moment::{Choice, Picker};
 use super::shown;
-use crate::backups::clone::{self, Source};
+use crate::clusters::backups::clone::{self, Source};
 use crate::clusters::{Create, PublicCluster, find};
 use crate::console::form::Submitted;
 use crate::console::parts::{Field, field, hidden, trouble};

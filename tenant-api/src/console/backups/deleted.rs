@@ -9,8 +9,8 @@ use wheelhouse_kinds::fleet::cluster::backup::UNDELETE_WINDOW;
 use wheelhouse_kinds::fleet::{Grants, Role};
 
 use super::archived;
-use crate::backups::deleted::{self, PublicDeleted};
 use crate::clusters::PublicCluster;
+use crate::clusters::backups::deleted::{self, PublicDeleted};
 use crate::console::form::{Submitted, token};
 use crate::console::layout::{Account, Shell, page_with};
 use crate::console::parts::{Field, field, hidden, time, trouble, unread};

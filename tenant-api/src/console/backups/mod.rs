@@ -24,7 +24,7 @@ use super::layout::{Account, cluster_head_for, page_with};
 use super::parts::{done, empty, exact_time, prose, shortened, unread_in};
 use super::session::Session;
 use super::stream::Fragment;
-use crate::backups::past::{self, BackupStatus};
+use crate::clusters::backups::past::{self, BackupStatus};
 use crate::clusters::{PublicCluster, find, public};
 use crate::problem::Problem;
 use crate::state::App;

@@ -11,7 +11,7 @@ use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_tenant_types::parse;
 
 use crate::auth::Caller;
-use crate::backups::past;
+use crate::clusters::backups::past;
 use crate::console::parts::{error_of, exact_time, prose};
 use crate::problem::Problem;
 use crate::state::App;
@@ -42,7 +42,7 @@ impl Choice {
             Problem::invalid(field, if error == parse::MOMENT_HELP { "must be a time, an age, a revision or `latest`" } else { &error })
         })?;
         // The API's own check, which refuses the future.
-        crate::backups::past_moment(field, &moment.to_string(), now).map(Some)
+        crate::clusters::backups::past_moment(field, &moment.to_string(), now).map(Some)
     }
 
     /// The same for a form that needs a moment.

@@ -12,7 +12,7 @@ use wheelhouse_kinds::fleet::Cluster;
 use super::moment::{Choice, Picker};
 use super::{point, shown};
 use crate::auth::Caller;
-use crate::backups::past::{RestoreObjects, changes_since, put_back};
+use crate::clusters::backups::past::{RestoreObjects, changes_since, put_back};
 use crate::clusters::{PublicCluster, find};
 use crate::console::form::Submitted;
 use crate::console::parts::{Field, choice, count, field, hidden, shortened, trouble};

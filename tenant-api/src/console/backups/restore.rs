@@ -10,7 +10,7 @@ use wheelhouse_kinds::fleet::Cluster;
 
 use super::moment::{Choice, Picker};
 use super::shown;
-use crate::backups::restore;
+use crate::clusters::backups::restore;
 use crate::clusters::{PublicCluster, find};
 use crate::console::form::Submitted;
 use crate::console::parts::{Field, field, hidden, trouble};

@@ -1,0 +1,137 @@
+//! Members, the account's settings, and who the caller is.
+
+use axum::Json;
+use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
+use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_MEMBERS, Member as Stored};
+use wheelhouse_tenant_types::{Grant, Identity, Member, MemberRequest, Settings, SettingsPatch};
+
+use crate::accounts::account_settings;
+use crate::api_keys;
+use crate::auth::Caller;
+use crate::credentials::time_text;
+use crate::pages::{Items, Page, Sent};
+use crate::problem::Problem;
+use crate::state::App;
+
+/// Adds a member. Adding the same one again changes nothing.
+pub async fn add(app: &App, caller: &Caller, request: MemberRequest) -> Result<Member, Problem> {
+    let member = request.into_member();
+    account_settings::update(app, caller, |settings| insert(settings, &member)).await?;
+    Ok(Member::of(&member))
+}
+
+fn insert(settings: &mut AccountSettingsSpec, member: &Stored) -> Result<(), Problem> {
+    Problem::unless_empty(&member.validate(settings))?;
+    let id = member.id();
+    if settings.members.iter().any(|other| other.id() == id) {
+        return Ok(());
+    }
+    if settings.members.len() >= MAX_MEMBERS {
+        return Err(Problem::conflict(format!("the account has {MAX_MEMBERS} members; give roles to groups instead of users")));
+    }
+    settings.members.push(member.clone());
+    Ok(())
+}
+
+/// Logins stay, and lose this role at their next request.
+pub async fn remove(app: &App, caller: &Caller, id: &str) -> Result<(), Problem> {
+    let removal = |settings: &mut AccountSettingsSpec| {
+        let index = settings.members.iter().position(|member| member.id() == id).ok_or_else(|| Problem::not_found("member", id))?;
+        settings.members.remove(index);
+        Ok(())
+    };
+    account_settings::update(app, caller, removal).await
+}
+
+/// Sets `maxCredentialDays`, or removes it for 0. Existing keys and certificates keep their expiry.
+pub async fn limit_credentials(app: &App, caller: &Caller, days: u32) -> Result<Settings, Problem> {
+    let limit = |settings: &mut AccountSettingsSpec| {
+        settings.max_credential_days = Some(days).filter(|days| *days > 0);
+        Ok(Settings { max_credential_days: settings.max_credential_days })
+    };
+    account_settings::update(app, caller, limit).await
+}
+
+/// `POST /v1/members`
+pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<MemberRequest>) -> Result<(StatusCode, Json<Member>), Problem> {
+    Ok((StatusCode::CREATED, Json(add(&app, &caller, sent.read()?).await?)))
+}
+
+/// `GET /v1/members`
+pub async fn list(State(app): State<App>, caller: Caller, Query(query): Query<Page>) -> Result<Json<Items<Member>>, Problem> {
+    let mut members: Vec<Member> = account_settings::read(&app, caller.id()).await?.spec.members.iter().map(Member::of).collect();
+    members.sort_by(|a, b| a.id.cmp(&b.id));
+    query.cut(members, |member| &member.id).map(Json)
+}
+
+/// `DELETE /v1/members/{id}`
+pub async fn delete(State(app): State<App>, caller: Caller, Path(id): Path<String>) -> Result<StatusCode, Problem> {
+    remove(&app, &caller, &id).await.map(|()| StatusCode::NO_CONTENT)
+}
+
+/// `GET /v1/settings`
+pub async fn settings(State(app): State<App>, caller: Caller) -> Result<Json<Settings>, Problem> {
+    Ok(Json(Settings { max_credential_days: account_settings::read(&app, caller.id()).await?.spec.max_credential_days }))
+}
+
+/// `PATCH /v1/settings`
+pub async fn patch_settings(State(app): State<App>, caller: Caller, sent: Sent<SettingsPatch>) -> Result<Json<Settings>, Problem> {
+    let days = sent.read()?.max_credential_days.ok_or_else(|| Problem::bad_request("the patch is empty; set `maxCredentialDays`"))?;
+    limit_credentials(&app, &caller, days).await.map(Json)
+}
+
+/// `GET /v1/whoami`
+pub async fn whoami(caller: Caller) -> Json<Identity> {
+    Json(Identity {
+        account: caller.id().to_owned(),
+        key_id: caller.key().id.clone(),
+        user: caller.user().to_owned(),
+        groups: caller.stored_key().spec.groups.clone(),
+        grants: caller.grants().0.iter().map(Grant::of).collect(),
+        expires_at: caller.stored_key().expires_at().map(time_text),
+    })
+}
+
+/// `DELETE /v1/whoami`
+pub async fn log_out(State(app): State<App>, caller: Caller) -> Result<StatusCode, Problem> {
+    api_keys::end(&app, &caller).await.map(|()| StatusCode::NO_CONTENT)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+    use wheelhouse_kinds::fleet::account_settings::Provider;
+
+    use super::*;
+
+    fn added(settings: &mut AccountSettingsSpec, request: Value) -> Result<usize, Problem> {
+        insert(settings, &serde_json::from_value::<MemberRequest>(request).unwrap().into_member()).map(|()| settings.members.len())
+    }
+
+    fn with_provider() -> AccountSettingsSpec {
+        AccountSettingsSpec { providers: vec![Provider { name: "acme".into(), ..Provider::default() }], ..AccountSettingsSpec::default() }
+    }
+
+    #[test]
+    fn the_same_member_is_stored_once_and_the_limit_holds() {
+        let mut settings = with_provider();
+        assert_eq!(added(&mut settings, json!({"user": "acme:ada", "role": "viewer", "clusters": ["a", "b"]})), Ok(1));
+        assert_eq!(added(&mut settings, json!({"user": "acme:ada", "role": "viewer", "clusters": ["b", "a"]})), Ok(1));
+        settings.members = vec![settings.members[0].clone(); MAX_MEMBERS];
+        assert_eq!(added(&mut settings, json!({"user": "acme:bob", "role": "viewer"})).unwrap_err().status, 409);
+    }
+
+    #[test]
+    fn a_bad_member_names_its_field_and_is_not_stored() {
+        let mut settings = with_provider();
+        for (request, field) in [
+            (json!({"user": "ada", "role": "viewer"}), "user"),
+            (json!({"group": "okta:sre", "role": "viewer"}), "group"),
+            (json!({"user": "acme:ada", "role": "viewer", "clusters": ["Shop"]}), "clusters[0]"),
+        ] {
+            assert_eq!(added(&mut settings, request).unwrap_err().errors[0]["field"], field);
+        }
+        assert!(settings.members.is_empty());
+    }
+}

@@ -1,0 +1,155 @@
+//! Bounded reads from a tenant's cluster.
+//!
+//! The tenant controls what its cluster returns, and this process serves all tenants. So reads are limited in size, time and number.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use axum::body::Bytes;
+use axum::http::header::{ACCEPT, RETRY_AFTER, USER_AGENT};
+use axum::http::{Request, StatusCode};
+use http_body_util::{BodyExt, LengthLimitError, Limited};
+use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_meta::Status;
+use wheelhouse_pki::ClusterBundle;
+
+use crate::auth::Caller;
+use crate::cluster_access::{Connection, bundle};
+use crate::problem::Problem;
+use crate::state::App;
+
+/// Enough for a page of 250 objects with 32 KiB of metadata each.
+const MAX_BYTES: usize = 8 << 20;
+/// A user is waiting for the page.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// Concurrent reads of one account; further ones wait. One overview page needs up to 13.
+const MAX_READS: usize = 16;
+
+/// The read permits of the accounts that have a reader, by namespace.
+#[derive(Default)]
+pub struct ReadPermits(Mutex<HashMap<String, Weak<Semaphore>>>);
+
+impl ReadPermits {
+    fn of(&self, namespace: &str) -> Arc<Semaphore> {
+        self.limited_to(namespace, MAX_READS)
+    }
+
+    /// The account's semaphore. A new one has `limit` permits.
+    pub fn limited_to(&self, namespace: &str, limit: usize) -> Arc<Semaphore> {
+        let mut accounts = self.0.lock();
+        accounts.retain(|_, permits| permits.strong_count() > 0);
+        let permits = accounts.get(namespace).and_then(Weak::upgrade).unwrap_or_else(|| Arc::new(Semaphore::new(limit)));
+        accounts.insert(namespace.to_owned(), Arc::downgrade(&permits));
+        permits
+    }
+}
+
+/// Keeps `permit` until the last byte of `body` is dropped, so that a client that does not read its responses cannot pile them up.
+pub fn holding(body: Bytes, permit: OwnedSemaphorePermit) -> Bytes {
+    struct Held {
+        body: Bytes,
+        _permit: OwnedSemaphorePermit,
+    }
+    impl AsRef<[u8]> for Held {
+        fn as_ref(&self) -> &[u8] {
+            &self.body
+        }
+    }
+    Bytes::from_owner(Held { body, _permit: permit })
+}
+
+/// One connection to a cluster.
+pub struct ClusterReader {
+    connection: Connection,
+    permits: Arc<Semaphore>,
+}
+
+impl ClusterReader {
+    /// Connects to any ready replica as the caller. Fails at once if the cluster is not ready.
+    pub async fn open(app: &App, caller: &Caller, cluster: &Cluster) -> Result<Self, Problem> {
+        require_ready(cluster)?;
+        Ok(Self::new(app, cluster, Connection::as_caller(app, caller, cluster, &bundle(app, cluster).await?).await?))
+    }
+
+    /// Connects as this service, to one replica or to any. It is for the service's own routes, which RBAC does not open to viewers.
+    pub fn as_service(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle, replica: Option<u64>) -> Result<Self, Problem> {
+        caller.check_address(cluster)?;
+        let prefix = replica.map(|replica| format!("r{replica}.")).unwrap_or_default();
+        Ok(Self::new(app, cluster, Connection::as_service(app, cluster, bundle, &prefix)?))
+    }
+
+    /// Does not check the caller's address.
+    pub fn new(app: &App, cluster: &Cluster, connection: Connection) -> Self {
+        Self { connection, permits: app.read_permits.of(cluster.namespace()) }
+    }
+
+    /// GETs and decodes a JSON document.
+    pub async fn json<T: DeserializeOwned>(&self, path: &str, accept: &str) -> Result<T, Problem> {
+        wheelhouse_schema::untrusted::from_slice(&self.bytes(path, accept).await?)
+            .map_err(|error| failed(format!("cannot decode the cluster's response: {error}")))
+    }
+
+    /// GETs a body. An error carries the cluster's own message.
+    pub async fn bytes(&self, path: &str, accept: &str) -> Result<Bytes, Problem> {
+        let request = Request::get(path).header(ACCEPT, accept).header(USER_AGENT, "wheelhouse-api").body(Bytes::new());
+        let request = request.map_err(|_| Problem::bad_request("the URL is malformed"))?;
+        tokio::time::timeout(TIMEOUT, self.send(request)).await.unwrap_or_else(|_| Err(unreachable()))
+    }
+
+    async fn send(&self, request: Request<Bytes>) -> Result<Bytes, Problem> {
+        let _permit = self.permits.acquire().await;
+        let (head, body) = self.connection.send(request).await.map_err(|_| unreachable())?.into_parts();
+        let body = match Limited::new(axum::body::Body::new(body), MAX_BYTES).collect().await {
+            Ok(body) => body.to_bytes(),
+            Err(error) if error.is::<LengthLimitError>() => return Err(failed("the response is too large to show here; use kubectl".into())),
+            Err(_) => return Err(unreachable()),
+        };
+        if head.status.is_success() {
+            return Ok(body);
+        }
+        let message =
+            serde_json::from_slice::<Status>(&body).map_or_else(|_| format!("the cluster returned {}", head.status), |status| status.message);
+        // A restore freezes the cluster before its status says so.
+        let is_passing = head.status == StatusCode::SERVICE_UNAVAILABLE && head.headers.contains_key(RETRY_AFTER);
+        Err(if is_passing { Problem::unavailable(message) } else { failed(message) })
+    }
+}
+
+/// Fails with 409 unless the cluster serves requests.
+pub fn require_ready(cluster: &Cluster) -> Result<(), Problem> {
+    if cluster.is_ready() && !cluster.spec.suspended && !cluster.is_deleting() {
+        return Ok(());
+    }
+    crate::cluster_access::availability::refuse_lasting_state(cluster)?;
+    let detail = format!("cluster {0:?} is not ready; check its state with `wheelhouse cluster get {0}`", cluster.name());
+    Err(Problem::conflict(detail))
+}
+
+/// The error for a cluster that does not respond.
+pub fn unreachable() -> Problem {
+    Problem::unavailable("the cluster's API server did not respond; try again")
+}
+
+fn failed(detail: String) -> Problem {
+    Problem::new(StatusCode::BAD_GATEWAY, "cluster-error", "Cannot read from the cluster", detail)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_response_counts_until_its_last_byte_is_sent() {
+        let accounts = ReadPermits::default();
+        let permit = || accounts.limited_to("acme", 1).try_acquire_owned();
+        let mut unsent = holding(Bytes::from_static(b"page"), permit().unwrap());
+        assert_eq!(unsent.split_to(2), "pa");
+        assert!(permit().is_err());
+        drop(unsent);
+        assert!(permit().is_ok());
+    }
+}

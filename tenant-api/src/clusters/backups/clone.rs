@@ -1,0 +1,156 @@
+//! Clones: new clusters whose first state is a moment of another cluster of the same account.
+
+use axum::Json;
+use axum::extract::{Path, State};
+use serde_json::{Value, json};
+use wheelhouse_base::Moment;
+use wheelhouse_kinds::fleet::cluster::ClusterSpec;
+use wheelhouse_kinds::fleet::cluster::backup::Origin;
+use wheelhouse_kinds::fleet::{Cluster, Role};
+pub use wheelhouse_tenant_types::CloneSource as Source;
+
+use super::{past_moment, require_archive, require_not_deleting, require_on_both};
+use crate::accounts::account_settings;
+use crate::auth::Caller;
+use crate::clusters::{self, Create, Extras, PublicCluster, allowed_addresses, cluster_settings, find, issuer, public};
+use crate::idempotency::Idempotency;
+use crate::problem::Problem;
+use crate::state::App;
+use crate::versions;
+
+/// Creates a held clone. A suspended source is fine, because the clone reads only the archive.
+pub(crate) async fn make(
+    app: &App,
+    caller: &Caller,
+    request: Create,
+    from: &Source,
+    extras: Extras,
+    idempotency: &Idempotency,
+) -> Result<Cluster, Problem> {
+    caller.require(Role::Admin, &request.name)?;
+    // A retry succeeds even if the source is gone by now.
+    if let Some(made) = idempotency.made(&caller.clusters(), "cluster", &request.name).await? {
+        return Ok(made);
+    }
+    if from.cluster.is_empty() || from.cluster.contains(['/', '%']) || from.cluster.starts_with('.') {
+        return Err(Problem::invalid("from.cluster", "must be the name of a cluster"));
+    }
+    let at = from.at.as_deref().map_or(Ok(Moment::Latest), |at| past_moment("from.at", at, app.clock.now()))?;
+    let source = find(caller, &from.cluster).await?;
+    require_on_both(caller, source.name(), &request.name)?;
+    require_not_deleting(&source)?;
+    let spec = ClusterSpec {
+        deletion_protection: extras.protected,
+        public_issuer: Some(issuer::base(app, extras.public_issuer.unwrap_or(source.public_issuer().is_some()), source.public_issuer()).await?),
+        allowed_addresses: Some(addresses(app, caller, &source, &request.name, extras.allowed_addresses).await?),
+        ..spec(&source, at, &request)?
+    };
+    versions::require_offered(app, &spec.version).await?;
+    require_archive(app, caller, &source).await?;
+    let fields = Cluster { spec, ..source.cloned_at(at) }.fields();
+    cluster_settings::require_support(app, &fields).await?;
+    clusters::submit(caller, &request.name, fields, idempotency).await
+}
+
+/// A clone has its source's data, so replacing its address list needs the owner of both.
+async fn addresses(app: &App, caller: &Caller, source: &Cluster, name: &str, asked: Option<Vec<String>>) -> Result<Vec<String>, Problem> {
+    let inherited = source.allowed_addresses();
+    match asked.filter(|asked| *asked != inherited) {
+        Some(list) if inherited.is_empty() => allowed_addresses::check_first(app, &list).await.map(|()| list),
+        Some(list) => {
+            caller.require(Role::Owner, source.name())?;
+            allowed_addresses::check(app, caller, name, &list).await.map(|()| list)
+        }
+        None if inherited.is_empty() => Ok(inherited),
+        None => account_settings::require_new_hosts(app).await.map(|()| inherited),
+    }
+}
+
+/// The stored objects contain addresses, so a request may repeat the source's network but not change it. Only the archive knows the version
+/// of an earlier moment: the fleet corrects `version` to it, or fails a clone that asks for an older one.
+fn spec(source: &Cluster, at: Moment, request: &Create) -> Result<ClusterSpec, Problem> {
+    let ClusterSpec { version, network, .. } = source.spec.clone();
+    let minor = request.version.as_deref().filter(|asked| !asked.is_empty()).map(|asked| versions::minor("version", asked)).transpose()?;
+    if at == Moment::Latest && minor.is_some() && minor < source.minor() {
+        return Err(Problem::invalid("version", format!("a clone cannot be older than its source, which has {version}")));
+    }
+    let asked_version = minor.map(|minor| minor.to_string());
+    let inherited = json!(network);
+    let repeats =
+        |asked: &Value| asked.as_object().is_some_and(|asked| asked.iter().all(|(name, value)| value.is_null() || inherited[name] == *value));
+    if request.network.as_ref().is_some_and(|asked| !repeats(asked)) {
+        return Err(Problem::invalid("network", "a clone has the network of its source; omit this field"));
+    }
+    let inherited = source.additional_pod_cidrs();
+    if request.additional_pod_cidrs.as_ref().is_some_and(|asked| !asked.starts_with(&inherited)) {
+        return Err(Problem::invalid("additionalPodCIDRs", format!("must start with the ranges of the source: {}", inherited.join(", "))));
+    }
+    Ok(ClusterSpec {
+        additional_pod_cidrs: request.additional_pod_cidrs.clone().or((!inherited.is_empty()).then_some(inherited)),
+        replicas: request.replicas.unwrap_or_default(),
+        origin: Some(Origin { version: asked_version.clone().unwrap_or_default(), ..Origin::clone_of(source.cluster_id(), at) }),
+        version: asked_version.unwrap_or(version),
+        ..source.cloned_at(at).spec
+    })
+}
+
+/// Lets a held cluster act outside itself. A cluster that is not held stays as it is.
+pub async fn lift_hold(caller: &Caller, name: &str) -> Result<Cluster, Problem> {
+    clusters::patch_spec(caller, name, json!({"held": false})).await
+}
+
+/// `POST /v1/clusters/{name}/release`
+pub async fn release(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<PublicCluster>, Problem> {
+    Ok(Json(public(&app, &lift_hold(&caller, &name).await?)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn source() -> Cluster {
+        let spec = json!({
+            "replicas": 5, "version": "v1.36", "network": {"podCIDR": "10.8.0.0/16"}, "issuer": "https://issuer.test", "storageQuotaBytes": 1 << 30,
+            "members": [{"replicaID": 4, "host": "a"}], "lastReplicaID": 4, "suspended": true, "deletionProtection": true, "restore": {"id": "a"},
+        });
+        serde_json::from_value(json!({"metadata": {"name": "shop", "uid": "u"}, "spec": spec})).expect("a cluster")
+    }
+
+    #[test]
+    fn clone_inherits_settings_but_not_replicas_or_requests() {
+        let expected = json!({
+            "replicas": 0, "version": "v1.36", "network": source().spec.network, "issuer": "https://issuer.test", "storageQuotaBytes": 1 << 30,
+            "held": true, "origin": Origin::clone_of(source().cluster_id(), Moment::Revision(7)),
+        });
+        assert_eq!(spec(&source(), Moment::Revision(7), &Create::default()).map(|spec| json!(spec)), Ok(expected));
+    }
+
+    #[test]
+    fn clone_has_the_pod_ranges_of_its_source_and_may_add_some() {
+        let mut source = source();
+        source.spec.additional_pod_cidrs = Some(vec!["10.1.0.0/16".into()]);
+        let ranges = |asked: Value| {
+            let request = Create { additional_pod_cidrs: serde_json::from_value(asked).unwrap(), ..Create::default() };
+            spec(&source, Moment::Latest, &request).ok().and_then(|spec| spec.additional_pod_cidrs).map(|ranges| ranges.len())
+        };
+        assert_eq!([Value::Null, json!(["10.1.0.0/16", "10.2.0.0/16"]), json!(["10.2.0.0/16"])].map(ranges), [Some(1), Some(2), None]);
+    }
+
+    #[test]
+    fn clone_may_be_newer_than_its_source_and_older_only_at_an_earlier_moment() {
+        let versions = |at, asked: &str| {
+            let spec = spec(&source(), at, &Create { version: Some(asked.into()), ..Create::default() }).ok()?;
+            Some(format!("{} {}", spec.version, spec.origin?.version))
+        };
+        assert_eq!(versions(Moment::Latest, "1.37").as_deref(), Some("v1.37 v1.37"));
+        assert_eq!(versions(Moment::Revision(7), "v1.35").as_deref(), Some("v1.35 v1.35"));
+        assert_eq!([versions(Moment::Latest, "v1.35"), versions(Moment::Latest, "v2")], [None, None]);
+    }
+
+    #[test]
+    fn network_may_be_repeated_but_not_changed() {
+        let accepts = |network| spec(&source(), Moment::Latest, &Create { network: Some(network), ..Create::default() }).is_ok();
+        assert!(accepts(json!({"podCIDR": "10.8.0.0/16", "dns": null})));
+        assert!(!accepts(json!({"podCIDR": "10.9.0.0/16"})) && !accepts(json!({"other": "x"})) && !accepts(json!("x")));
+    }
+}

@@ -1,0 +1,139 @@
+//! Deleted clusters, and undeleting them.
+//!
+//! The fleet keeps a ConfigMap for each in the tenant's namespace, and removes it when the cluster is undeleted or its time is over.
+
+use axum::Json;
+use axum::extract::{Path, State};
+use axum::http::{HeaderMap, StatusCode};
+use k8s_openapi::api::core::v1::ConfigMap;
+use serde_json::Value;
+use wheelhouse_base::{ClusterId, Moment, Timestamp};
+use wheelhouse_client::{Api, ListOptions};
+use wheelhouse_kinds::fleet::cluster::backup::{DELETED_LABEL, DeletedCluster, Origin, OriginKind, UNDELETED_ANNOTATION};
+use wheelhouse_kinds::fleet::cluster::settings::ClusterSettings;
+use wheelhouse_kinds::fleet::{Cluster, Role};
+pub use wheelhouse_tenant_types::DeletedCluster as PublicDeleted;
+use wheelhouse_tenant_types::{DeletedClusters, UndeleteRequest};
+
+use super::{claim, require_on_both};
+use crate::auth::Caller;
+use crate::clusters::{self, PublicCluster, public};
+use crate::idempotency::{Idempotency, reused};
+use crate::pages::Sent;
+use crate::problem::Problem;
+use crate::state::App;
+
+const WHAT: &str = "deleted cluster";
+
+/// The clusters that can be undeleted now and that the caller may view, newest first.
+pub async fn all(app: &App, caller: &Caller) -> Result<Vec<PublicDeleted>, Problem> {
+    let options = ListOptions { label_selector: DELETED_LABEL.to_owned(), ..ListOptions::default() };
+    let records: Vec<ConfigMap> = records(caller).items(&options).await.map_err(|error| Problem::from_client(WHAT, "", &error))?;
+    let in_use: Vec<ClusterId> = clusters::stored(caller).await?.iter().map(Cluster::cluster_id).collect();
+    let now = app.clock.now();
+    let mut deleted: Vec<DeletedCluster> = records.iter().filter_map(DeletedCluster::read).collect();
+    deleted.retain(|deleted| now < deleted.expires_at() && !in_use.contains(&deleted.id) && caller.may(Role::Viewer, &deleted.name));
+    deleted.sort_by_key(|deleted| std::cmp::Reverse(deleted.deleted_at));
+    let time = |at: Timestamp| Moment::Time(Timestamp::from_secs(at.as_secs())).to_string();
+    let shown = deleted.iter().map(|deleted| PublicDeleted {
+        name: deleted.name.clone(),
+        id: deleted.id.to_string(),
+        deleted_at: time(deleted.deleted_at),
+        expires_at: time(deleted.expires_at()),
+    });
+    Ok(shown.collect())
+}
+
+/// The address list of the last deleted cluster of this name. Empty if there is no record of one.
+pub(crate) async fn addresses_of_namesake(caller: &Caller, name: &str) -> Result<Vec<String>, Problem> {
+    let options = ListOptions { label_selector: DELETED_LABEL.to_owned(), ..ListOptions::default() };
+    let records: Vec<ConfigMap> = records(caller).items(&options).await.map_err(|error| Problem::from_client(WHAT, "", &error))?;
+    let last = records.iter().filter_map(DeletedCluster::read).filter(|deleted| deleted.name == name).max_by_key(|deleted| deleted.deleted_at);
+    Ok(last.and_then(|deleted| deleted.spec.allowed_addresses).unwrap_or_default())
+}
+
+/// `GET /v1/deleted-clusters`
+pub async fn list(State(app): State<App>, caller: Caller) -> Result<Json<DeletedClusters>, Problem> {
+    Ok(Json(DeletedClusters { items: all(&app, &caller).await? }))
+}
+
+/// `POST /v1/deleted-clusters/{id}/undelete`
+pub async fn undelete(
+    State(app): State<App>,
+    caller: Caller,
+    Path(id): Path<String>,
+    headers: HeaderMap,
+    sent: Sent<UndeleteRequest>,
+) -> Result<(StatusCode, Json<PublicCluster>), Problem> {
+    let request = sent.read()?;
+    let cluster = bring_back(&app, &caller, &id, request.name.as_deref(), &Idempotency::of_request(&headers, &sent.bytes)?).await?;
+    Ok((StatusCode::ACCEPTED, Json(public(&app, &cluster))))
+}
+
+/// Creates a Cluster with the deleted one's id and keys. `name` defaults to the old name.
+pub async fn bring_back(app: &App, caller: &Caller, id: &str, name: Option<&str>, idempotency: &Idempotency) -> Result<Cluster, Problem> {
+    let id: ClusterId = id.parse().map_err(|_| Problem::not_found(WHAT, id))?;
+    // In this order: the record disappears only after the undeleted cluster exists.
+    let record = records(caller).find::<ConfigMap>(&DeletedCluster::config_map_name(&id)).await;
+    let record = record.map_err(|error| Problem::from_client(WHAT, id.as_str(), &error))?;
+    if let Some(made) = already_undeleted(caller, &id, idempotency).await? {
+        return Ok(made);
+    }
+    let deleted = record.as_ref().and_then(DeletedCluster::read).filter(|deleted| deleted.id == id && app.clock.now() < deleted.expires_at());
+    let deleted = deleted.filter(|deleted| caller.role_on(&deleted.name).is_some()).ok_or_else(|| Problem::not_found(WHAT, id.as_str()))?;
+    let name = name.unwrap_or(&deleted.name);
+    require_on_both(caller, &deleted.name, name)?;
+    // An older host would drop these fields, and so open the cluster or change its issuer.
+    if deleted.spec.allowed_addresses.is_some() || deleted.spec.public_issuer.is_some() {
+        crate::accounts::account_settings::require_new_hosts(app).await?;
+    }
+    crate::versions::require_offered(app, &deleted.spec.version).await?;
+    let settings = record.map(|record| ClusterSettings::annotated(&record.metadata)).unwrap_or_default();
+    let fields = deleted.undeleted(&caller.namespace(), name).with_settings(&settings).fields();
+    crate::clusters::cluster_settings::require_support(app, &fields).await?;
+    claim::acquire(app, caller, &id, name).await?;
+    let created = create(caller, &deleted, name, fields, idempotency).await;
+    // After a timeout the Cluster may still appear.
+    if !created.as_ref().is_err_and(|problem| problem.status == StatusCode::GATEWAY_TIMEOUT) {
+        claim::release(app, caller, &id).await;
+    }
+    created
+}
+
+/// Annotates a new Cluster that continues an old one, so that its leader can tell this from a
+/// recovery, in which the node groups' machines still run.
+pub(crate) fn mark_undeleted(cluster: &mut Value) {
+    let origin = cluster.pointer("/spec/origin").and_then(|origin| serde_json::from_value::<Origin>(origin.clone()).ok());
+    if let Some(origin) = origin.filter(|origin| origin.kind == OriginKind::Recovery) {
+        cluster["metadata"]["annotations"][UNDELETED_ANNOTATION] = origin.id().into();
+    }
+}
+
+/// Needs the claim.
+async fn create(caller: &Caller, deleted: &DeletedCluster, name: &str, fields: Value, idempotency: &Idempotency) -> Result<Cluster, Problem> {
+    if let Some(made) = already_undeleted(caller, &deleted.id, idempotency).await? {
+        return Ok(made);
+    }
+    match clusters::submit(caller, name, fields, idempotency).await {
+        Ok(cluster) if cluster.cluster_id() != deleted.id => Err(reused()),
+        Err(problem) if problem.status == StatusCode::CONFLICT => Err(Problem::conflict(format!("{}; undelete under another name", problem.detail))),
+        created => created,
+    }
+}
+
+/// The cluster that an earlier request with the same key undeleted. Fails with 409 if any other cluster has the id.
+async fn already_undeleted(caller: &Caller, id: &ClusterId, idempotency: &Idempotency) -> Result<Option<Cluster>, Problem> {
+    let Some(cluster) = clusters::stored(caller).await?.into_iter().find(|cluster| cluster.cluster_id() == *id) else { return Ok(None) };
+    if caller.role_on(cluster.name()).is_none() {
+        return Err(Problem::not_found(WHAT, id.as_str()));
+    }
+    if cluster.is_deleting() {
+        return Err(Problem::conflict(format!("cluster {:?} is still being deleted; try again when it is gone", cluster.name())));
+    }
+    let made = idempotency.made(&caller.clusters(), "cluster", cluster.name()).await?;
+    made.map(Some).ok_or_else(|| Problem::conflict(format!("cluster {id} is not deleted; its name is {:?}", cluster.name())))
+}
+
+fn records(caller: &Caller) -> Api<'_> {
+    caller.client().api("", "v1", "configmaps", &caller.namespace())
+}

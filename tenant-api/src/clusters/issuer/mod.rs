@@ -1,0 +1,143 @@
+//! The public issuer of a cluster's service-account tokens: turning it on and off, and rotating its key.
+//!
+//! A cluster's URL is `<--issuer-url>/<account>/<cluster id>`. The fleet puts the public keys into the Cluster's status, and the `listener` serves them.
+
+pub(crate) mod listener;
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+use axum::Json;
+use axum::extract::{Path, State};
+use axum::http::{StatusCode, Uri};
+use serde_json::{Value, json};
+use wheelhouse_client::PatchKind;
+use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_kinds::fleet::cluster::ROTATE_ISSUER_KEY_ANNOTATION;
+
+use crate::accounts::account_settings::require_new_hosts;
+use crate::auth::Caller;
+use crate::clusters::{PublicCluster, find, public};
+use crate::problem::Problem;
+use crate::state::App;
+
+// The flags of the public issuer. A doc comment here would replace the description of the command.
+#[derive(Clone, Debug, clap::Args)]
+pub struct IssuerFlags {
+    /// Publish the keys of clusters' service-account tokens below this URL, such as `https://issuer.example.com`. It becomes part of the tokens
+    /// of new clusters, so keep the name for good.
+    #[arg(long, env = "WHEELHOUSE_ISSUER_URL", value_name = "URL", value_parser = base_url)]
+    pub issuer_url: Option<String>,
+    /// Address to serve --issuer-url on. It expects no PROXY header.
+    #[arg(long, env = "WHEELHOUSE_ISSUER_LISTEN", default_value = "127.0.0.1:7444")]
+    pub issuer_listen: SocketAddr,
+    /// PEM certificate chain for --issuer-url, of a CA that verifiers trust. Defaults to --tls-cert. Reloaded when it changes.
+    #[arg(long, env = "WHEELHOUSE_ISSUER_CERT", value_name = "FILE", requires = "issuer_key")]
+    pub issuer_cert: Option<PathBuf>,
+    /// PEM private key of --issuer-cert.
+    #[arg(long, env = "WHEELHOUSE_ISSUER_KEY", value_name = "FILE", requires = "issuer_cert")]
+    pub issuer_key: Option<PathBuf>,
+}
+
+/// Verifiers compare issuers as strings, so the URL gets one spelling.
+fn base_url(text: &str) -> Result<String, String> {
+    origin(text)
+        .filter(|_| text.trim_end_matches('/').matches('/').count() == 2 && !text.contains(['?', '#', '@']))
+        .ok_or_else(|| "expected https://HOST or https://HOST:PORT, without a path".to_owned())
+}
+
+/// `https://host[:port]` in lower case, without the default port.
+fn origin(url: &str) -> Option<String> {
+    let url = url.parse::<Uri>().ok().filter(|url| url.scheme_str() == Some("https"))?;
+    let host = url.host().filter(|host| !host.is_empty())?.trim_end_matches('.').to_ascii_lowercase();
+    Some(url.port_u16().filter(|port| *port != 443).map_or_else(|| format!("https://{host}"), |port| format!("https://{host}:{port}")))
+}
+
+/// The value of `spec.publicIssuer` for a tenant's `publicIssuer`. An issuer that is on keeps its URL, whatever the flag says by now.
+pub(crate) async fn base(app: &App, enable: bool, current: Option<&str>) -> Result<String, Problem> {
+    match (enable, current, &app.issuer_url) {
+        (false, ..) => Ok(String::new()),
+        (true, Some(current), _) => Ok(current.to_owned()),
+        (true, None, Some(url)) => require_new_hosts(app).await.map(|()| url.clone()),
+        (true, None, None) => Err(Problem::conflict("this service has no public issuer; its operator must set --issuer-url")),
+    }
+}
+
+/// Sets `publicIssuer` in the spec of a new, empty cluster. Unless the tenant has chosen, it is on wherever it can be.
+pub(crate) async fn add_to_new(app: &App, spec: &mut Value, chosen: Option<bool>) -> Result<(), Problem> {
+    match base(app, chosen.unwrap_or(true), None).await {
+        Ok(base) if base.is_empty() => {}
+        Ok(base) => spec["publicIssuer"] = base.into(),
+        Err(problem) if chosen.is_none() && problem.status == StatusCode::CONFLICT => {}
+        Err(problem) => return Err(problem),
+    }
+    Ok(())
+}
+
+/// An imported cluster keeps its issuer, unless that would let it sign in the name of a cluster of this service.
+pub(crate) fn check_imported(app: &App, issuer: &str) -> Result<(), Problem> {
+    match &app.issuer_url {
+        Some(ours) if origin(issuer).as_ref() == Some(ours) => {
+            Err(Problem::invalid("issuer", format!("must not be below {ours}; import with another one, and then enable the public issuer")))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Where a rotation is, from the moment of its request. Empty if none is under way.
+pub(crate) fn rotation(cluster: &Cluster) -> String {
+    let reported = cluster.status.as_ref().map(|status| status.issuer_rotation.as_str()).unwrap_or_default();
+    let is_requested = signing_key(cluster).is_some_and(|kid| cluster.annotation(ROTATE_ISSUER_KEY_ANNOTATION) == Some(kid));
+    (if reported.is_empty() && is_requested { "a new key is being created" } else { reported }).to_owned()
+}
+
+fn signing_key(cluster: &Cluster) -> Option<&str> {
+    cluster.status.as_ref()?.issuer_keys.first().map(|key| key.kid.as_str())
+}
+
+/// Asks the fleet to replace the signing key. The request names that key, so repeating it before the switch changes nothing.
+pub(crate) async fn start_rotation(caller: &Caller, name: &str) -> Result<Cluster, Problem> {
+    let cluster = find(caller, name).await?;
+    if cluster.public_issuer().is_none() {
+        return Err(Problem::conflict(format!("cluster {name:?} has no public issuer; enable it with `wheelhouse cluster issuer {name} enable`")));
+    }
+    let kid = signing_key(&cluster).ok_or_else(|| Problem::unavailable("the issuer's key is not published yet; try again"))?;
+    if cluster.annotation(ROTATE_ISSUER_KEY_ANNOTATION) == Some(kid) {
+        return Ok(cluster);
+    }
+    let progress = rotation(&cluster);
+    if !progress.is_empty() {
+        return Err(Problem::conflict(format!("the last rotation has not ended: {progress}")));
+    }
+    let patch = json!({"metadata": {"uid": cluster.uid(), "annotations": {ROTATE_ISSUER_KEY_ANNOTATION: kid}}});
+    caller.clusters().patch(name, "", PatchKind::Merge, "", &patch).await.map_err(|error| Problem::from_client("cluster", name, &error))
+}
+
+/// `POST /v1/clusters/{name}/issuer/rotate`
+pub(crate) async fn rotate(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<(StatusCode, Json<PublicCluster>), Problem> {
+    Ok((StatusCode::ACCEPTED, Json(public(&app, &start_rotation(&caller, &name).await?))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn base_url_has_one_spelling_and_no_path() {
+        assert_eq!(base_url("https://Issuer.Example.com:443/").as_deref(), Ok("https://issuer.example.com"));
+        assert_eq!(base_url("https://[::1]:7444").as_deref(), Ok("https://[::1]:7444"));
+        for bad in ["", "issuer.example.com", "http://a.test", "https://a.test/oidc", "https://a.test?x", "https://user@a.test", "https://"] {
+            assert!(base_url(bad).is_err(), "{bad}");
+        }
+        assert_eq!(origin("https://ISSUER.example.com.:443/a/c-aaaaaaaaaa").as_deref(), Some("https://issuer.example.com"));
+    }
+
+    #[test]
+    fn rotation_shows_from_its_request_until_the_fleet_reports_its_end() {
+        let shown = |signing: &str, reported: &str| {
+            let status = json!({"issuerKeys": [{"kid": signing}], "issuerRotation": reported});
+            rotation(&serde_json::from_value(json!({"metadata": {"annotations": {ROTATE_ISSUER_KEY_ANNOTATION: "old"}}, "status": status})).unwrap())
+        };
+        assert_eq!([shown("old", ""), shown("new", "retiring"), shown("new", "")], ["a new key is being created", "retiring", ""]);
+    }
+}

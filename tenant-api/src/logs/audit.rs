@@ -1,0 +1,121 @@
+//! Reads audit logs: a cluster's from any of its replicas, and the account's from the system cluster.
+//!
+//! Hosts serve them only to the service, outside RBAC, so no cluster's admin can grant or deny access. The caller's role is checked here.
+
+use std::time::Duration;
+
+use axum::body::{Body, Bytes};
+use axum::extract::{Path, Query, State};
+use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use axum::http::{Method, StatusCode};
+use axum::response::{IntoResponse, Response};
+use http_body_util::{BodyExt, Limited};
+use wheelhouse_client::Client;
+use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_meta::Status;
+use wheelhouse_tenant_types::url::with_query;
+use wheelhouse_tenant_types::{AuditPage, AuditQuery};
+
+use crate::auth::Caller;
+use crate::cluster_access::availability::refuse_lasting_state;
+use crate::cluster_access::reader::holding;
+use crate::cluster_access::{self, HOST_PREFIX, bundle};
+use crate::problem::Problem;
+use crate::state::App;
+use crate::{clusters, record};
+
+/// Twice what a host puts on a page.
+const MAX_BYTES: usize = 8 << 20;
+
+/// Covers the longest `wait`, and ends before a client's own minute.
+const TIMEOUT: Duration = Duration::from_secs(50);
+
+/// Searches of one account in this process, followers included. Each may hold a page.
+const MAX_SEARCHES: usize = 32;
+
+/// Where the system cluster serves an account's log, and takes its events.
+pub(crate) fn account_path(account: &str) -> String {
+    format!("{HOST_PREFIX}accounts/{account}/audit")
+}
+
+/// `GET /v1/audit`
+pub async fn of_account(State(app): State<App>, caller: Caller, Query(query): Query<AuditQuery>) -> Result<Response, Problem> {
+    relay(&app, &caller, None, &query).await
+}
+
+/// `GET /v1/clusters/{name}/audit`
+pub async fn of_cluster(
+    State(app): State<App>,
+    caller: Caller,
+    Path(name): Path<String>,
+    Query(query): Query<AuditQuery>,
+) -> Result<Response, Problem> {
+    relay(&app, &caller, Some(&clusters::find(&caller, &name).await?), &query).await
+}
+
+async fn relay(app: &App, caller: &Caller, cluster: Option<&Cluster>, query: &AuditQuery) -> Result<Response, Problem> {
+    if query.wait.is_some_and(|seconds| seconds > 0) {
+        record::follows();
+    }
+    Ok(([(CONTENT_TYPE, "application/json"), (CACHE_CONTROL, "no-store")], search(app, caller, cluster, query).await?).into_response())
+}
+
+/// A page of the cluster's log, or of the account's for `None`.
+pub(crate) async fn page(app: &App, caller: &Caller, cluster: Option<&Cluster>, query: &AuditQuery) -> Result<AuditPage, Problem> {
+    serde_json::from_slice(&search(app, caller, cluster, query).await?).map_err(|error| failed(format!("cannot decode the page: {error}")))
+}
+
+async fn search(app: &App, caller: &Caller, cluster: Option<&Cluster>, query: &AuditQuery) -> Result<Bytes, Problem> {
+    let permit = app.audit_searches.limited_to(caller.id(), MAX_SEARCHES).try_acquire_owned();
+    let permit = permit.map_err(|_| Problem::too_many(format!("this account already runs {MAX_SEARCHES} searches of audit logs"), 2))?;
+    let page = match cluster {
+        None => get(&app.system, &account_path(caller.id()), query).await?,
+        Some(cluster) => {
+            caller.check_address(cluster)?;
+            refuse_lasting_state(cluster)?;
+            get(&cluster_access::client(app, cluster, &bundle(app, cluster).await?)?, &format!("{HOST_PREFIX}audit"), query).await?
+        }
+    };
+    Ok(holding(page, permit))
+}
+
+async fn get(client: &Client, path: &str, query: &AuditQuery) -> Result<Bytes, Problem> {
+    // An unescaped `+` of a time zone offset arrives as a space.
+    let time = |time: &Option<String>| time.as_ref().map(|time| time.trim().replace(' ', "+"));
+    let path = with_query(path, &AuditQuery { from: time(&query.from), to: time(&query.to), ..query.clone() }.pairs());
+    let exchange = async {
+        let (head, body) = client.send(Method::GET, &path, None, Bytes::new()).await.ok()?.into_parts();
+        Some((head.status, Limited::new(Body::new(body), MAX_BYTES).collect().await.ok()?.to_bytes()))
+    };
+    let answer = tokio::time::timeout(TIMEOUT, exchange).await.ok().flatten();
+    let (status, body) = answer.ok_or_else(|| Problem::unavailable("the host that serves the audit log did not respond; try again"))?;
+    if status.is_success() {
+        return Ok(body);
+    }
+    let message = serde_json::from_slice::<Status>(&body).map_or_else(|_| format!("the host returned {status}"), |status| status.message);
+    Err(match status.as_u16() {
+        400 | 414 | 431 => Problem::bad_request(message),
+        403 | 404 => Problem::conflict("a host of the service runs an older build that has no audit log; ask the operator to upgrade all hosts"),
+        409 => Problem::conflict(message),
+        429 => Problem::too_many(message, 2),
+        503 | 504 => Problem::unavailable(message),
+        _ => failed(message),
+    })
+}
+
+fn failed(detail: String) -> Problem {
+    Problem::new(StatusCode::BAD_GATEWAY, "cluster-error", "Cannot read the audit log", detail)
+}
+
+#[cfg(test)]
+mod tests {
+    use wheelhouse_access::audit::{Policy, Receipt};
+    use wheelhouse_kinds::fleet::audit_policy::MAX_POLICY_BYTES;
+    use wheelhouse_tenant_types::ISSUED_BY_GROUP;
+
+    #[test]
+    fn constants_that_two_crates_define_are_equal() {
+        assert_eq!(ISSUED_BY_GROUP, Receipt::ISSUED_BY_GROUP);
+        assert_eq!(MAX_POLICY_BYTES, Policy::MAX_BYTES);
+    }
+}

@@ -1,0 +1,148 @@
+//! The nodes' agents: the offered builds, the join script, and orders to upgrade.
+
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use futures::future::join_all;
+use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ListMeta;
+use serde::Deserialize;
+use serde_json::json;
+use wheelhouse_kinds::fleet::Cluster;
+use wheelhouse_kinds::fleet::cluster::settings::table::AGENT_UPGRADE;
+use wheelhouse_pki::ClusterBundle;
+use wheelhouse_tenant_types::agent_protocol::{self, AgentNode, Order, PATH, PROGRESS_NAME};
+use wheelhouse_tenant_types::{AgentBuild, AgentUpgrade, AgentUpgradeRequest, Agents, JoinScript, UpgradePhase};
+
+use crate::auth::Caller;
+use crate::cluster_access::bundle;
+use crate::cluster_access::reader::{ClusterReader, require_ready, unreachable};
+use crate::clusters::cluster_settings::require_support;
+use crate::clusters::{find, patch_spec};
+use crate::draw::Draw;
+use crate::pages::Sent;
+use crate::problem::Problem;
+use crate::state::App;
+
+const JSON: &str = "application/json";
+const DEFAULT_TRIAL_SECONDS: u32 = 60;
+const MAX_TRIAL_SECONDS: u32 = 600;
+/// Enough for the 100 waves of 5,000 nodes with the longest trial.
+const ORDER_LIFE: Duration = Duration::from_secs(24 * 3600);
+const ORDER_ID_LENGTH: usize = 10;
+/// Of 250 nodes each: twice the largest cluster.
+const MAX_PAGES: usize = 40;
+
+#[derive(Deserialize)]
+struct List<T> {
+    metadata: ListMeta,
+    items: Vec<T>,
+}
+
+/// `GET /v1/clusters/{name}/agents`
+pub async fn get(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<Agents>, Problem> {
+    Ok(Json(read(&app, &caller, &find(&caller, &name).await?).await?))
+}
+
+/// `POST /v1/clusters/{name}/agents`
+pub async fn post(
+    State(app): State<App>,
+    caller: Caller,
+    Path(name): Path<String>,
+    sent: Sent<AgentUpgradeRequest>,
+) -> Result<(StatusCode, Json<AgentUpgrade>), Problem> {
+    Ok((StatusCode::ACCEPTED, Json(upgrade(&app, &caller, &find(&caller, &name).await?, sent.read()?.trial_seconds).await?)))
+}
+
+/// `GET /v1/clusters/{name}/join-script`
+pub async fn join_script(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<JoinScript>, Problem> {
+    Ok(Json(script(&app, &caller, &find(&caller, &name).await?).await?))
+}
+
+pub async fn script(app: &App, caller: &Caller, cluster: &Cluster) -> Result<JoinScript, Problem> {
+    require_ready(cluster)?;
+    let bundle = bundle(app, cluster).await?;
+    // Any host's build can join, so this also works while the hosts are being upgraded.
+    let builds = offer(ClusterReader::as_service(app, caller, cluster, &bundle, None)?).await.ok_or_else(unreachable)?;
+    if builds.is_empty() {
+        return Err(Problem::conflict("the service offers no agent; ask the operator to install wheelhouse-node on the hosts"));
+    }
+    let authority = bundle.authority().map_err(|_| Problem::internal("failed to parse the cluster's CA"))?;
+    let server_name = format!("{}.{}", cluster.cluster_id(), app.base_domain);
+    Ok(JoinScript::new(&app.endpoint, &server_name, &authority.hash(), &bundle.trusted_cas(), &builds))
+}
+
+pub async fn read(app: &App, caller: &Caller, cluster: &Cluster) -> Result<Agents, Problem> {
+    let reader = ClusterReader::open(app, caller, cluster).await?;
+    let bundle = bundle(app, cluster).await?;
+    // First, so that the nodes are at least as new as a result.
+    let upgrade = last_upgrade(app, caller, cluster, &bundle).await?.map(|(_, status)| status);
+    let builds = common_builds(app, caller, cluster, &bundle).await?;
+    let mut nodes = Vec::new();
+    let mut next = String::new();
+    for _ in 0..MAX_PAGES {
+        let query = serde_urlencoded::to_string([("limit", "250"), ("continue", next.as_str())]).unwrap_or_default();
+        let page: List<AgentNode> = reader.json(&format!("/api/v1/nodes?{query}"), JSON).await?;
+        nodes.extend(page.items);
+        next = page.metadata.continue_.unwrap_or_default();
+        if next.is_empty() {
+            return Ok(agent_protocol::agents(builds, nodes, upgrade));
+        }
+    }
+    Err(Problem::conflict("the cluster has too many nodes to list here; use kubectl"))
+}
+
+/// Returns a running upgrade to the same builds instead of starting another.
+pub async fn upgrade(app: &App, caller: &Caller, cluster: &Cluster, trial_seconds: Option<u32>) -> Result<AgentUpgrade, Problem> {
+    let trial_seconds = trial_seconds.unwrap_or(DEFAULT_TRIAL_SECONDS);
+    if !(1..=MAX_TRIAL_SECONDS).contains(&trial_seconds) {
+        return Err(Problem::invalid("trialSeconds", format!("must be between 1 and {MAX_TRIAL_SECONDS} seconds")));
+    }
+    require_ready(cluster)?;
+    if cluster.spec.held {
+        return Err(Problem::conflict("the cluster is held; release it first"));
+    }
+    let bundle = bundle(app, cluster).await?;
+    let builds = common_builds(app, caller, cluster, &bundle).await?;
+    if builds.is_empty() {
+        return Err(Problem::conflict("the cluster's hosts offer no common agent; try again when the operator has upgraded all of them"));
+    }
+    let last = last_upgrade(app, caller, cluster, &bundle).await?;
+    if let Some((_, status)) = last.filter(|(order, status)| order.builds == builds && status.phase == UpgradePhase::Running) {
+        return Ok(status);
+    }
+    let now = app.clock.now();
+    let order = Order { id: Draw::fresh().id(ORDER_ID_LENGTH), builds, trial_seconds, expires: now.plus(ORDER_LIFE).as_secs() };
+    let fields = json!({AGENT_UPGRADE.name: json!(order).to_string()});
+    require_support(app, &fields).await?;
+    patch_spec(caller, cluster.name(), fields).await?;
+    Ok(order.status(None, now.as_secs()))
+}
+
+async fn last_upgrade(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Option<(Order, AgentUpgrade)>, Problem> {
+    let Some(order) = Order::of(&cluster.settings()) else { return Ok(None) };
+    let path = format!("/api/v1/namespaces/kube-system/configmaps?fieldSelector=metadata.name%3D{PROGRESS_NAME}");
+    let stored: List<ConfigMap> = ClusterReader::as_service(app, caller, cluster, bundle, None)?.json(&path, JSON).await?;
+    let status = order.status(stored.items.first(), app.clock.now().as_secs());
+    Ok(Some((order, status)))
+}
+
+/// The builds that a node gets from whichever replica it reaches.
+async fn common_builds(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Vec<AgentBuild>, Problem> {
+    let mut reads = Vec::new();
+    for member in cluster.status.iter().flat_map(|status| &status.members).filter(|member| member.ready) {
+        reads.push(offer(ClusterReader::as_service(app, caller, cluster, bundle, Some(member.replica_id.0))?));
+    }
+    let offers = join_all(reads).await.into_iter().flatten();
+    offers.reduce(|common, other| common.into_iter().filter(|build| other.contains(build)).collect()).ok_or_else(unreachable)
+}
+
+/// `None` if the replica does not answer. An older host refuses, and so offers nothing.
+async fn offer(reader: ClusterReader) -> Option<Vec<AgentBuild>> {
+    match reader.json(PATH, JSON).await {
+        Ok(builds) => Some(builds),
+        Err(problem) => (problem.status == StatusCode::BAD_GATEWAY).then(Vec::new),
+    }
+}
