@@ -12,21 +12,22 @@ use wheelhouse_client::ClientError;
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_CREDENTIAL_DAYS, MAX_REVOKED, member_name};
 use wheelhouse_kinds::fleet::api_key::{ApiKeySpec, KUBERNETES_SCOPE, ROLE_SCOPE};
 use wheelhouse_kinds::fleet::{ApiKey, Grant, Object, Role, tenant_namespace};
-use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_kinds::time::{api_time, timestamp};
 use wheelhouse_tenant_types::parse::ROLE_KEY_PREFIX;
 pub use wheelhouse_tenant_types::{ApiKey as PublicKey, ApiKeyRequest as Create, NewApiKey as MadeKey};
 use wheelhouse_tenant_types::{RoleKeyRequest, UserQuery};
 
 use crate::accounts::account_settings;
-use crate::auth::{Caller, NewKey, SCOPE_LABEL, Scope, lineage};
-use crate::credentials::logins;
+use crate::accounts::stored_keys::{delete, of_user};
+use crate::auth::{Caller, NewKey, SCOPE_LABEL, Scope, lineage, settings_of};
 use crate::draw::Draw;
+use crate::hosts::{hosts_are_new, require_new_hosts};
 use crate::idempotency::Idempotency;
 use crate::pages::{Items, Page, Sent, page};
 use crate::problem::Problem;
 use crate::record;
 use crate::state::App;
+use crate::state::live::version_of;
 
 const WHAT: &str = "API key";
 
@@ -65,10 +66,10 @@ fn plan(request: &RoleKeyRequest, settings: &AccountSettingsSpec) -> Result<(Opt
 }
 
 pub async fn make(app: &App, caller: &Caller, request: &RoleKeyRequest, draw: &mut Draw) -> Result<MadeKey, Problem> {
-    let (settings, now) = (account_settings::read(app, caller.id()).await?.spec, app.clock.now());
+    let (settings, now) = (settings_of(app, caller.id()).await?.spec, app.clock.now());
     let (grant, lifetime) = plan(request, &settings)?;
     if grant.is_some() || lifetime.is_some() {
-        account_settings::require_new_hosts(app).await?;
+        require_new_hosts(app).await?;
     }
     // A repeated request may draw a key that was just revoked, which the fleet would delete again.
     let key = loop {
@@ -111,8 +112,8 @@ pub async fn all(caller: &Caller, query: &Page) -> Result<Items<PublicKey>, Prob
 /// Revokes a key, unless it is the last way in for an owner.
 pub async fn remove(app: &App, caller: &Caller, id: &str) -> Result<(), Problem> {
     let key: ApiKey = caller.api_keys().get(id).await.map_err(|error| Problem::from_client(WHAT, id, &error))?;
-    let has_settings = account_settings::revision(&account_settings::read(app, caller.id()).await?) > 0;
-    if !has_settings && !account_settings::hosts_are_new(app).await? {
+    let has_settings = version_of(&settings_of(app, caller.id()).await?) > 0;
+    if !has_settings && !hosts_are_new(app).await? {
         return crate::accounts::last_key::revoke_unless_last(&caller.api_keys(), id).await.inspect(|()| record::access_changed());
     }
     revoke_all(app, caller, &[key]).await
@@ -120,7 +121,7 @@ pub async fn remove(app: &App, caller: &Caller, id: &str) -> Result<(), Problem>
 
 /// Revokes the caller's own key.
 pub async fn end(app: &App, caller: &Caller) -> Result<(), Problem> {
-    if caller.stored_key().is_login() && account_settings::read(app, caller.id()).await?.spec.revoked.len() >= MAX_REVOKED_FOR_LOGOUT {
+    if caller.stored_key().is_login() && settings_of(app, caller.id()).await?.spec.revoked.len() >= MAX_REVOKED_FOR_LOGOUT {
         return delete(caller, &caller.key().id).await;
     }
     match remove(app, caller, &caller.key().id).await {
@@ -146,13 +147,6 @@ pub(crate) async fn revoke_all(app: &App, caller: &Caller, keys: &[ApiKey]) -> R
         delete(caller, key.name()).await?;
     }
     Ok(())
-}
-
-pub(crate) async fn delete(caller: &Caller, id: &str) -> Result<(), Problem> {
-    match caller.api_keys().delete(id, &DeleteOptions::default()).await {
-        Err(error) if !error.is_not_found() => Err(Problem::from_client(WHAT, id, &error)),
-        _ => Ok(()),
-    }
 }
 
 fn public(key: &ApiKey) -> PublicKey {
@@ -205,7 +199,7 @@ pub async fn revoke(State(app): State<App>, caller: Caller, Path(id): Path<Strin
 pub async fn revoke_logins(State(app): State<App>, caller: Caller, Query(query): Query<UserQuery>) -> Result<StatusCode, Problem> {
     // An empty name would select all keys that are not logins.
     let user = member_name(&query.user).map_err(|message| Problem::invalid("user", message))?;
-    let keys = logins::of_user(&caller.api_keys(), user).await?;
+    let keys = of_user(&caller.api_keys(), user).await?;
     if keys.is_empty() {
         return Err(Problem::not_found("login of user", user));
     }

@@ -12,7 +12,6 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use aws_lc_rs::constant_time::verify_slices_are_equal;
-use aws_lc_rs::digest::{SHA256, digest};
 use axum::extract::{ConnectInfo, FromRequestParts};
 use axum::http::header::AUTHORIZATION;
 use axum::http::request::Parts;
@@ -24,6 +23,7 @@ use serde_json::{Value, json};
 use wheelhouse_base::Timestamp;
 use wheelhouse_base::phrases::REMOVED_MEMBER;
 use wheelhouse_client::{Api, Client, PatchKind};
+use wheelhouse_kinds::fleet::account_settings::{NAME, PLURAL};
 use wheelhouse_kinds::fleet::{self, AccountSettings, ApiKey, Cluster, Grants, Role, Tenant};
 use wheelhouse_kinds::time::{api_time, timestamp};
 pub use wheelhouse_tenant_types::Scope;
@@ -31,11 +31,12 @@ pub use wheelhouse_tenant_types::parse::TENANT_ID_LENGTH;
 use wheelhouse_tenant_types::parse::{KEY_SUFFIX_LENGTH, Key, ROLE_KEY_PREFIX, api_key, bearer, trim};
 
 use self::permission::Need;
-use crate::accounts::account_settings;
 use crate::draw::Draw;
+pub use crate::draw::sha256;
 use crate::problem::Problem;
 use crate::record;
 use crate::state::App;
+use crate::state::live::version_of;
 
 const SECRET_BYTES: usize = 32;
 /// How exact `lastUsedAt` is.
@@ -100,11 +101,6 @@ pub struct KeyId {
     pub hash: String,
 }
 
-/// Lower-case hexadecimal.
-pub fn sha256(text: &str) -> String {
-    digest(&SHA256, text.as_bytes()).as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 /// `None` unless `text` has the form of a key of this scope. A key with a role has every scope, and its role limits it.
 fn parse(text: &str, scope: Scope) -> Option<Key<'_>> {
     api_key(text).ok().filter(|key| key.scope == scope || key.has_role())
@@ -148,8 +144,8 @@ impl Caller {
     pub async fn of(app: &App, key: &KeyId) -> Result<Self, Problem> {
         let found = Self::authenticate(app, key).await;
         match &found {
-            Ok(caller) => record::authenticated(caller),
-            Err(problem) if problem.status == StatusCode::UNAUTHORIZED => record::refused_key(app, &key.id, problem).await,
+            Ok(caller) => record::authenticated(caller.id(), caller.user(), &caller.stored.spec.groups, &key.id),
+            Err(problem) if problem.status == StatusCode::UNAUTHORIZED => record::refused_key(&key.id, problem).await,
             Err(_) => {}
         }
         found
@@ -170,7 +166,7 @@ impl Caller {
             let remedy = if stored.is_login() { "the login has expired; log in again" } else { "the API key has expired; create a new one" };
             return Err(Problem::unauthorized(remedy));
         }
-        let settings = if stored.is_login() { account_settings::read(app, tenant).await? } else { AccountSettings::empty(tenant) };
+        let settings = if stored.is_login() { settings_of(app, tenant).await? } else { AccountSettings::empty(tenant) };
         let grants = stored.grants(&settings.spec);
         if grants.is_empty() {
             let was_removed = stored.is_login() && !settings.spec.is_revoked(&key.id);
@@ -187,7 +183,7 @@ impl Caller {
         let is_first_in_a_while = app.known_keys.remember(&key.hash, tenant.name(), now);
         let client = impersonate(app.system.clone(), tenant.name())?;
         let user = if stored.is_login() { stored.spec.user.clone() } else { format!("key:{}", key.id) };
-        let settings_revision = account_settings::revision(&settings);
+        let settings_revision = version_of(&settings);
         let caller = Self { tenant, client, key: key.clone(), stored, user, grants, settings_revision, address: None };
         if is_first_in_a_while {
             caller.record_use(now).await;
@@ -313,6 +309,16 @@ impl Caller {
 
     pub fn api_keys(&self) -> Api<'_> {
         self.client.api(fleet::GROUP, fleet::VERSION, "apikeys", &self.namespace())
+    }
+}
+
+/// The settings of the account with this id. They are empty, and have no resourceVersion, until their first change.
+pub(crate) async fn settings_of(app: &App, account: &str) -> Result<AccountSettings, Problem> {
+    let client = impersonate(app.system.clone(), account)?;
+    match client.api(fleet::GROUP, fleet::VERSION, PLURAL, &fleet::tenant_namespace(account)).get(NAME).await {
+        // Hosts of an older build neither serve the kind nor grant this read.
+        Err(error) if matches!(error.code(), 403 | 404) => Ok(AccountSettings::empty(account)),
+        read => read.map_err(|error| Problem::from_client("account's settings", NAME, &error)),
     }
 }
 

@@ -21,23 +21,21 @@ use base64::engine::general_purpose::STANDARD;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::Value;
+use wheelhouse_access::authn::cluster_token::{ClusterToken, LIFE, TokenKey};
+use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Client, HttpsTransport, ResponseBody, Target, TlsOptions, Transport, TransportError};
 use wheelhouse_kinds::fleet::{Cluster, SYSTEM_NAMESPACE};
 use wheelhouse_pki::{ClusterBundle, Subject};
 use wheelhouse_runtime::trace_context;
 
-use crate::accounts::account_settings;
-use crate::auth::Caller;
+use crate::auth::{Caller, lineage};
 use crate::clusters;
-use crate::credentials::cluster_tokens;
+use crate::hosts::hosts_are_new;
 use crate::problem::Problem;
 use crate::state::App;
 
 /// The group that is bound to cluster-admin in every cluster.
 pub const ADMINS_GROUP: &str = "wheelhouse:cluster-admins";
-
-/// Starts the routes that hosts serve only to this service, outside RBAC.
-pub(crate) const HOST_PREFIX: &str = "/wheelhouse/host/";
 
 /// This service's own credential in a tenant's cluster lasts for one request; clocks may differ by some minutes.
 const OWN_LIFE: Duration = Duration::from_secs(600);
@@ -90,7 +88,7 @@ pub async fn open(app: &App, caller: &Caller, name: &str) -> Result<Client, Prob
 }
 
 pub(crate) fn refuse_suspended(cluster: &Cluster) -> Result<(), Problem> {
-    if cluster.spec.suspended && !cluster.is_ready() { crate::cluster_access::availability::refuse_lasting_state(cluster) } else { Ok(()) }
+    if cluster.spec.suspended && !cluster.is_ready() { availability::refuse_lasting_state(cluster) } else { Ok(()) }
 }
 
 async fn hosts_take_tokens(app: &App) -> Result<bool, Problem> {
@@ -98,7 +96,7 @@ async fn hosts_take_tokens(app: &App) -> Result<bool, Problem> {
     if checked_at.is_some_and(|at| now.since(at) < HOSTS_CHECK_LIFE) {
         return Ok(true);
     }
-    let are_new = account_settings::hosts_are_new(app).await?;
+    let are_new = hosts_are_new(app).await?;
     *app.tokens_checked_at.lock() = are_new.then_some(now);
     Ok(are_new)
 }
@@ -123,7 +121,7 @@ impl Connection {
     }
 
     fn with_token(app: &App, caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle) -> Result<Self, Problem> {
-        let (token, _) = cluster_tokens::seal(caller, cluster, bundle, app.clock.now())?;
+        let (token, _) = seal_token(caller, cluster, bundle, app.clock.now())?;
         let mut authorization = HeaderValue::from_str(&format!("Bearer {token}")).expect("a token is base64url");
         authorization.set_sensitive(true);
         Ok(Self { transport: transport(app, cluster, bundle, "", None)?, authorization: Some(authorization) })
@@ -163,4 +161,22 @@ fn transport(app: &App, cluster: &Cluster, bundle: &ClusterBundle, prefix: &str,
 
 fn certificates(pem: &str, failure: &str) -> Result<Vec<CertificateDer<'static>>, Problem> {
     CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<_, _>>().map_err(|_| Problem::internal(failure))
+}
+
+/// The caller's token for `cluster`, and its expiry.
+pub(crate) fn seal_token(caller: &Caller, cluster: &Cluster, bundle: &ClusterBundle, now: Timestamp) -> Result<(String, Timestamp), Problem> {
+    let (key, life_ends) = (caller.stored_key(), Timestamp::from_secs(now.plus(LIFE).as_secs()));
+    let token = ClusterToken {
+        user: caller.user().to_owned(),
+        groups: key.spec.groups.clone(),
+        key_id: caller.key().id.clone(),
+        is_login: key.is_login(),
+        role: caller.role_on(cluster.name()).ok_or_else(|| Problem::not_found("cluster", cluster.name()))?,
+        settings_revision: caller.settings_revision(),
+        expires: key.expires_at().map_or(life_ends, |at| at.min(life_ends)),
+        key_expires: key.expires_at(),
+    };
+    let creators = if key.is_login() { Vec::new() } else { lineage::of_key(key) };
+    let sealed = TokenKey::of(bundle).seal_with_creators(&token, &creators).map_err(|_| Problem::internal("failed to encrypt the cluster token"))?;
+    Ok((sealed, token.expires))
 }

@@ -1,5 +1,6 @@
 //! Flags.
 
+pub(crate) mod issuer;
 pub mod kubeconfig_server;
 
 use std::net::SocketAddr;
@@ -56,7 +57,7 @@ pub struct Config {
     pub internal_endpoint: Option<String>,
     /// Which server address kubeconfigs contain.
     #[arg(long, value_enum, default_value = "auto")]
-    pub kubeconfig_server: crate::config::kubeconfig_server::ServerStyle,
+    pub kubeconfig_server: kubeconfig_server::ServerStyle,
     /// Domain of the clusters' DNS names. Must match the hosts' value.
     #[arg(long, default_value = "wheelhouse.internal")]
     pub base_domain: String,
@@ -77,7 +78,7 @@ pub struct Config {
     #[arg(long, value_name = "YYYY-MM-DD", env = "WHEELHOUSE_VERSIONS_AS_OF")]
     pub versions_as_of: Option<jiff::civil::Date>,
     #[command(flatten)]
-    pub issuer: crate::clusters::issuer::IssuerFlags,
+    pub issuer: issuer::IssuerFlags,
     /// Write logs as JSON lines.
     #[arg(long)]
     pub json_logs: bool,

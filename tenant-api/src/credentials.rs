@@ -15,6 +15,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Client, ListOptions};
+use wheelhouse_kinds::core::secret::bootstrap_token;
 use wheelhouse_kinds::core::secret::reconcile::EXPIRED_KUBECONFIG_RETENTION;
 use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_kinds::time::{api_time, timestamp};
@@ -60,6 +61,12 @@ pub struct Credentials {
     pub expiry: &'static str,
 }
 
+pub const KUBECONFIGS: Credentials =
+    Credentials { what: "kubeconfig", secret_type: "wheelhouse.dev/credential", prefix: "wheelhouse-credential-", expiry: "expires" };
+
+pub const NODE_TOKENS: Credentials =
+    Credentials { what: "node token", secret_type: bootstrap_token::TYPE, prefix: bootstrap_token::NAME_PREFIX, expiry: "expiration" };
+
 impl Credentials {
     pub fn secret_name(&self, id: &str) -> String {
         format!("{}{id}", self.prefix)
@@ -96,7 +103,7 @@ impl Credentials {
         let secrets = tenant_cluster.api("", "v1", "secrets", KUBE_SYSTEM);
         let deleted = secrets.delete(&self.secret_name(id), &DeleteOptions::default()).await;
         deleted.map_err(|error| Problem::from_client(self.what, id, &error))?;
-        if self.secret_type == crate::kubeconfigs::KUBECONFIGS.secret_type {
+        if self.secret_type == KUBECONFIGS.secret_type {
             crate::record::access_changed();
         }
         Ok(())

@@ -12,8 +12,8 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use wheelhouse_client::{Api, ClientError, ListOptions};
 
-use crate::auth::{Caller, sha256};
-use crate::draw::Draw;
+use crate::auth::Caller;
+use crate::draw::{Draw, sha256};
 use crate::problem::Problem;
 use crate::state::App;
 

@@ -13,10 +13,11 @@ use wheelhouse_tenant_types::ISSUED_BY_GROUP;
 pub use wheelhouse_tenant_types::NewKubeconfig as MadeKubeconfig;
 
 use crate::accounts::account_settings;
-use crate::auth::{Caller, lineage};
+use crate::auth::{Caller, lineage, settings_of};
 use crate::cluster_access::{ADMINS_GROUP, bundle, client_as};
 use crate::clusters;
-use crate::credentials::{Create, Credentials, KUBE_SYSTEM, PublicCredential, Ttl, time_text};
+pub use crate::credentials::KUBECONFIGS;
+use crate::credentials::{Create, KUBE_SYSTEM, PublicCredential, Ttl, time_text};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
 use crate::pages::{Items, Page, Sent};
@@ -27,13 +28,10 @@ use crate::state::App;
 /// A month: as long as a person may forget that it exists.
 pub const TTL: Ttl = Ttl { default: 30 * 24 * 3600, min: 60, max: 365 * 24 * 3600 };
 
-pub const KUBECONFIGS: Credentials =
-    Credentials { what: "kubeconfig", secret_type: "wheelhouse.dev/credential", prefix: "wheelhouse-credential-", expiry: "expires" };
-
 pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw: &mut Draw) -> Result<MadeKubeconfig, Problem> {
     let ttl = TTL.of(request)?;
     let cluster = clusters::find(caller, name).await?;
-    let settings = account_settings::read(app, caller.id()).await?.spec;
+    let settings = settings_of(app, caller.id()).await?.spec;
     let ttl = account_settings::capped(&settings, request.ttl_seconds.map(|_| ttl))?.map_or(ttl, |most| most.min(ttl));
     let bundle = bundle(app, &cluster).await?;
     let (id, now) = (draw.id(10), app.clock.now());

@@ -5,6 +5,13 @@
 //!                                                          \---> the tenant's own cluster, through the endpoint, for credentials inside it
 //! ```
 //!
+//! The modules form three layers, and a layer does not import from a later one:
+//!
+//! 1. What every request needs: errors, limits, `record` for the account's log, the shared `state`, `auth`, and `cluster_access`.
+//! 2. The operations, in the folders `accounts`, `credentials`, `clusters`, `nodes` and `logs`, and in the files `tenants`, `api_keys`,
+//!    `kubeconfigs`, `node_tokens`, `node_groups` and `versions`.
+//! 3. The fronts, which do not import each other: `rest` with its `openapi` document, `console`, and `kubernetes`.
+//!
 //! It keeps no state: tenants, keys and clusters are objects of the system control plane, a kubeconfig's credential and a node token are Secrets of
 //! the tenant's cluster. Any number of instances may run. Every call for a tenant is made as that tenant's user, so the system's RBAC
 //! confines it to the tenant's namespace even where this code is wrong. Errors are RFC 9457 problem documents.
@@ -19,6 +26,8 @@ pub mod config;
 pub mod console;
 pub mod credentials;
 pub mod draw;
+mod host_routes;
+mod hosts;
 pub mod idempotency;
 pub mod kubeconfigs;
 mod kubernetes;
@@ -39,6 +48,8 @@ pub mod state;
 pub mod tenants;
 pub mod versions;
 
+use std::sync::Arc;
+
 use axum::Router;
 use axum::routing::get;
 
@@ -50,8 +61,7 @@ use crate::state::App;
 
 /// Every route: the REST API, the console and the Kubernetes API of accounts.
 pub fn router(app: App) -> Router {
-    rest::router()
-        .route_layer(axum::middleware::from_fn_with_state(app.clone(), cluster_access::availability::wait_for_cluster))
+    rest::router(&app)
         .route("/openapi.json", get(openapi::document))
         .route("/healthz", get(|| async { "ok" }))
         .route("/readyz", get(tenants::ready))
@@ -64,7 +74,7 @@ pub fn router(app: App) -> Router {
         .layer(axum::middleware::map_response(problem::rejections::as_problem))
         .layer(axum::middleware::from_fn(limits::whole_body))
         .layer(axum::middleware::from_fn_with_state(app.clone(), limits::per_address))
-        .layer(axum::middleware::from_fn_with_state(app.clone(), record::observe))
+        .layer(axum::middleware::from_fn_with_state(Arc::clone(&app.account_log), record::observe))
         .layer(axum::middleware::from_fn(kubernetes::as_status))
         .layer(axum::middleware::from_fn_with_state(app.clone(), console::as_pages))
         .with_state(app)

@@ -1,6 +1,9 @@
 //! Rate limits: token buckets by address, bounded in number.
 
+pub(crate) mod gateway;
 pub(crate) mod known_keys;
+pub(crate) mod permits;
+pub(crate) mod write_budget;
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -102,7 +105,7 @@ pub async fn per_address(
 
 /// Reads the whole body before anything is done about the request, so that a slow or an endless one holds no more than its own connection.
 pub async fn whole_body(request: Request, next: Next) -> Result<Response, Problem> {
-    if crate::clusters::import::is_upload(&request) {
+    if is_upload(&request) {
         return Ok(next.run(request).await);
     }
     let (parts, mut body) = request.into_parts();
@@ -124,6 +127,12 @@ pub async fn whole_body(request: Request, next: Next) -> Result<Response, Proble
         Ok(Err(_)) => Err(Problem::bad_request("the request body is incomplete")),
         Err(_) => Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "timeout", "Request timeout", "timed out reading the request body")),
     }
+}
+
+/// Whether the request sends a batch of an import, whose body exceeds the general limit.
+pub(crate) fn is_upload(request: &Request) -> bool {
+    let name = request.uri().path().strip_prefix("/v1/clusters/").and_then(|rest| rest.strip_suffix("/import/objects"));
+    name.is_some_and(|name| !name.contains('/'))
 }
 
 #[cfg(test)]

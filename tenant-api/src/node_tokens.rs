@@ -3,14 +3,15 @@
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::{HeaderMap, StatusCode};
-use wheelhouse_kinds::core::secret::bootstrap_token::{self, BootstrapToken};
+use wheelhouse_kinds::core::secret::bootstrap_token::BootstrapToken;
 pub use wheelhouse_tenant_types::NewNodeToken as MadeToken;
 use wheelhouse_tenant_types::NodeTokenRequest;
 
-use crate::auth::{Caller, lineage};
+use crate::auth::{Caller, lineage, settings_of};
 use crate::cluster_access::{bundle, client_as};
 use crate::clusters;
-use crate::credentials::{Create, Credentials, PublicCredential, Ttl, time_text};
+pub use crate::credentials::NODE_TOKENS;
+use crate::credentials::{Create, PublicCredential, Ttl, time_text};
 use crate::draw::Draw;
 use crate::idempotency::Idempotency;
 use crate::pages::{Items, Page, Sent};
@@ -19,9 +20,6 @@ use crate::state::App;
 
 /// By default as long as kubeadm's `token create` gives.
 pub const TTL: Ttl = Ttl { default: 24 * 3600, min: 60, max: 30 * 24 * 3600 };
-
-pub const NODE_TOKENS: Credentials =
-    Credentials { what: "node token", secret_type: bootstrap_token::TYPE, prefix: bootstrap_token::NAME_PREFIX, expiry: "expiration" };
 
 /// A warning for a join command that cannot work on another machine because it contains a loopback address.
 pub fn loopback_warning(join_command: &str) -> Option<&'static str> {
@@ -36,7 +34,7 @@ pub async fn make(app: &App, caller: &Caller, name: &str, request: &Create, draw
     let ttl = TTL.of(request)?;
     let cluster = clusters::find(caller, name).await?;
     // Shortened and not refused, because scripts ask for 30 days under any limit.
-    let ttl = crate::accounts::account_settings::read(app, caller.id()).await?.spec.max_credential_lifetime().map_or(ttl, |most| most.min(ttl));
+    let ttl = settings_of(app, caller.id()).await?.spec.max_credential_lifetime().map_or(ttl, |most| most.min(ttl));
     let bundle = bundle(app, &cluster).await?;
     let (made, now) = (BootstrapToken::generate(|length| draw.bytes(length)), app.clock.now());
     let expires = time_text(now.plus(ttl));

@@ -30,7 +30,7 @@ pub fn render() -> &'static Value {
             "paths": paths,
             "components": {
                 "securitySchemes": {"apiKey": {"type": "http", "scheme": "bearer", "bearerFormat": "whk_<id>_<secret>"}},
-                "schemas": components::of(&routes),
+                "schemas": components::of(routes.iter().flat_map(|route| &route.schemas)),
             },
         })
     });
@@ -83,6 +83,18 @@ mod tests {
         }
     }
 
+    fn published(schema: &str, field: &str) -> Value {
+        let schemas = &render()["components"]["schemas"];
+        objects::structural(&schemas[schema]["properties"][field], schemas)
+    }
+
+    #[test]
+    fn the_kubernetes_api_takes_its_fields_from_the_schemas_of_the_document() {
+        for (name, schema) in objects::SCHEMAS.as_object().unwrap() {
+            assert_eq!(*schema, render()["components"]["schemas"][name], "{name}");
+        }
+    }
+
     /// Attributes and doc comments take only literals.
     #[test]
     fn published_limits_and_defaults_are_the_servers() {
@@ -97,7 +109,7 @@ mod tests {
             ("NodeGroupRequest", "max", "maximum", json!(node_group::MAX_SIZE)),
             ("NodeGroupRequest", "scaleDownDelaySeconds", "maximum", json!(DELAY_SECONDS.end())),
         ] {
-            assert_eq!(objects::field(schema, field)[keyword], limit, "{schema}.{field}");
+            assert_eq!(published(schema, field)[keyword], limit, "{schema}.{field}");
         }
         for (schema, field, value) in [
             ("ClusterRequest", "replicas", cluster::DEFAULT_REPLICAS.to_string()),
@@ -111,7 +123,7 @@ mod tests {
             ("NodeGroupRequest", "joinDeadlineSeconds", node_group::DEFAULT_JOIN_DEADLINE_SECONDS.to_string()),
             ("NodeGroupRequest", "scaleDownDelaySeconds", DEFAULT_DELAY_SECONDS.to_string()),
         ] {
-            assert!(objects::field(schema, field)["description"].to_string().contains(&value), "{schema}.{field}: {value}");
+            assert!(published(schema, field)["description"].to_string().contains(&value), "{schema}.{field}: {value}");
         }
         assert_eq!(render()["paths"]["/v1/clusters"]["get"]["parameters"][0]["schema"]["maximum"], pages::MAX_LIMIT);
     }

@@ -5,11 +5,14 @@ pub(crate) mod rejections;
 use axum::http::{HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
-use wheelhouse_base::phrases::{self, ALREADY_EXISTS, EXCEEDED_QUOTA};
+use wheelhouse_base::phrases::{self, ALREADY_EXISTS, BEING_IMPORTED, EXCEEDED_QUOTA};
 use wheelhouse_client::ClientError;
 use wheelhouse_meta::field::ErrorList;
 use wheelhouse_meta::status::RESOURCE_VERSION_TOO_LARGE;
 use wheelhouse_tenant_types as types;
+
+/// The `reason` of the Status that replaces a 403 of a cluster that is still being created.
+pub(crate) const STARTING: &str = "ClusterStarting";
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct Problem {
@@ -111,7 +114,7 @@ impl Problem {
                 "the `continue` token is not from this list; list again from the first page",
             ),
             404 => Self::not_found(what, name),
-            409 if error.reason() == crate::cluster_access::starting::REASON => Self::conflict(error.to_string()),
+            409 if error.reason() == STARTING => Self::conflict(error.to_string()),
             409 if error.is_already_exists() => Self::already_exists(what, name),
             409 => Self::conflict(format!("another request changed {what} {name:?} at the same time; try again")),
             422 => match error {
@@ -130,7 +133,7 @@ impl Problem {
             },
             403 => Self::new(StatusCode::FORBIDDEN, "forbidden", "Not allowed", error.to_string()),
             429 => Self::too_many("the control plane is busy; try again", 1),
-            _ if error.is_unserved() => crate::cluster_access::availability::open_import(&error.to_string()).unwrap_or_else(|| {
+            _ if error.is_unserved() => open_import(&error.to_string()).unwrap_or_else(|| {
                 tracing::warn!(error = error as &dyn std::error::Error, what, name, "control plane unavailable");
                 Self::unavailable(format!("the control plane that stores the {what} is unavailable; try again"))
             }),
@@ -194,6 +197,17 @@ pub async fn no_route(uri: Uri) -> Problem {
 pub async fn no_method(uri: Uri) -> Problem {
     let detail = format!("{} does not support this method; see /openapi.json", uri.path());
     Problem::new(StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed", "Method not allowed", detail)
+}
+
+/// The 409 for a cluster's own 503, if its message reports an open import. The Cluster object does not tell that from a start.
+pub(crate) fn open_import(message: &str) -> Option<Problem> {
+    let detail = "the cluster's import is not finished; repeat `wheelhouse cluster import`, or delete the cluster";
+    message.contains(BEING_IMPORTED).then(|| Problem::conflict(detail))
+}
+
+/// Whether a path belongs to the Kubernetes API of accounts, which reports problems as `Status` objects.
+pub(crate) fn is_kubernetes_path(path: &str) -> bool {
+    matches!(path.split('/').nth(1), Some("api" | "apis" | "openapi" | "version"))
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! What handlers share.
 
 pub(crate) mod live;
+mod oidc;
 pub(crate) mod operator_key;
 
 use std::net::IpAddr;
@@ -14,14 +15,13 @@ use wheelhouse_pki::SealingKey;
 use wheelhouse_runtime::Metrics;
 
 use self::live::Live;
-use crate::accounts::account_settings::WriteBudget;
-use crate::accounts::oidc::Oidc;
-use crate::cluster_access::reader::ReadPermits;
-use crate::clusters::import::Uploads;
+use self::oidc::Oidc;
 use crate::config::Config;
-use crate::kubernetes::Gateway;
 use crate::limits::Buckets;
+use crate::limits::gateway::Gateway;
 use crate::limits::known_keys::KnownKeys;
+use crate::limits::permits::Permits;
+use crate::limits::write_budget::WriteBudget;
 use crate::record::Sender;
 
 /// Cloning is cheap.
@@ -31,6 +31,8 @@ pub struct App(Arc<Parts>);
 pub struct Parts {
     /// The system control plane, as this service's own user.
     pub system: Client,
+    /// The file that `system` was loaded from.
+    pub(crate) system_kubeconfig: std::path::PathBuf,
     /// As it was at the start.
     pub operator_key: SealingKey,
     pub(crate) operator_key_file: std::path::PathBuf,
@@ -49,16 +51,16 @@ pub struct Parts {
     pub(crate) known_keys: KnownKeys,
     pub signups: Buckets<IpAddr>,
     pub(crate) gateway: Gateway,
-    pub(crate) read_permits: ReadPermits,
-    pub(crate) relay_permits: ReadPermits,
+    pub(crate) read_permits: Permits,
+    pub(crate) relay_permits: Permits,
     /// By address.
-    pub(crate) download_permits: ReadPermits,
-    pub(crate) settings_writers: ReadPermits,
+    pub(crate) download_permits: Permits,
+    pub(crate) settings_writers: Permits,
     pub(crate) settings_budget: WriteBudget,
-    pub(crate) login_writers: ReadPermits,
+    pub(crate) login_writers: Permits,
     pub(crate) oidc: Oidc,
-    pub(crate) uploads: Uploads,
-    pub(crate) audit_searches: ReadPermits,
+    pub(crate) uploads: Permits,
+    pub(crate) audit_searches: Permits,
     pub(crate) account_log: Arc<Sender>,
     pub(crate) metrics: Metrics,
     /// When all hosts were last found to take cluster tokens.
@@ -88,7 +90,7 @@ impl App {
         Self(Arc::new(Parts {
             account_log: Sender::new(system.clone(), &metrics),
             metrics,
-            audit_searches: ReadPermits::default(),
+            audit_searches: Permits::default(),
             tokens_checked_at: Mutex::default(),
             live: Arc::default(),
             session_key: operator_key.derive("console sessions"),
@@ -106,15 +108,16 @@ impl App {
             requests: Buckets::new(rate, rate * 10.0),
             known_keys: KnownKeys::default(),
             signups: Buckets::new(signups / 3600.0, signups),
-            gateway: Gateway::new(config.kubeconfig.clone()),
-            read_permits: ReadPermits::default(),
-            relay_permits: ReadPermits::default(),
-            download_permits: ReadPermits::default(),
-            settings_writers: ReadPermits::default(),
+            gateway: Gateway::default(),
+            system_kubeconfig: config.kubeconfig.clone(),
+            read_permits: Permits::default(),
+            relay_permits: Permits::default(),
+            download_permits: Permits::default(),
+            settings_writers: Permits::default(),
             settings_budget: WriteBudget::default(),
-            login_writers: ReadPermits::default(),
+            login_writers: Permits::default(),
             oidc: Oidc::new(config),
-            uploads: Uploads::default(),
+            uploads: Permits::default(),
             clock: Arc::new(SystemClock),
         }))
     }

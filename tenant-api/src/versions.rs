@@ -7,9 +7,7 @@ use axum::extract::State;
 use axum::http::HeaderMap;
 use jiff::ToSpan;
 use jiff::civil::{Date, date};
-use wheelhouse_client::ListOptions;
 use wheelhouse_kinds::fleet::cluster::upgrade::{self, Refusal};
-use wheelhouse_kinds::fleet::{GROUP, Host, VERSION};
 use wheelhouse_schema::Minor;
 use wheelhouse_tenant_types::{Version, VersionState, Versions, parse};
 
@@ -39,12 +37,7 @@ pub(crate) async fn described(app: &App) -> Result<Vec<Version>, Problem> {
 
 /// The minors that all hosts serve.
 pub(crate) async fn offered(app: &App) -> Result<Vec<Minor>, Problem> {
-    match app.system.api(GROUP, VERSION, "hosts", "").items::<Host>(&ListOptions::default()).await {
-        Ok(hosts) => Ok(upgrade::offered(&hosts)),
-        // The hosts are of an older build, which neither lists minors nor grants this read.
-        Err(error) if error.code() == 403 => Ok(vec![Minor::UNRECORDED]),
-        Err(error) => Err(Problem::from_client("list of versions", "", &error)),
-    }
+    Ok(crate::hosts::list(app, "list of versions").await?.map_or_else(|| vec![Minor::UNRECORDED], |hosts| upgrade::offered(&hosts)))
 }
 
 pub(crate) fn describe(minor: Minor, today: Date) -> Version {

@@ -5,63 +5,23 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use wheelhouse_base::Timestamp;
-use wheelhouse_client::{Api, ClientError, ListOptions};
+use wheelhouse_client::{Api, ClientError};
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, NAME, PLURAL};
-use wheelhouse_kinds::fleet::host::all_know_identity;
-use wheelhouse_kinds::fleet::{self, AccountSettings, Host, Role};
+use wheelhouse_kinds::fleet::{self, AccountSettings, Role};
 
 use crate::accounts::last_owner;
-use crate::auth::{Caller, impersonate, sha256};
-use crate::draw::random_bytes;
-use crate::limits::Buckets;
+use crate::auth::{Caller, settings_of};
+use crate::draw::{random_bytes, sha256};
+use crate::hosts::require_new_hosts;
 use crate::problem::Problem;
 use crate::record;
 use crate::state::App;
+use crate::state::live::version_of;
 
 const WHAT: &str = "account's settings";
 
 /// One process writes an account's settings one request at a time, so conflicts come only from other processes and the fleet.
 const ATTEMPTS: usize = 16;
-
-/// Enough to add 500 members one by one, and a quarter of the system cluster's history.
-const BURST_BYTES: f64 = 16.0 * 1024.0 * 1024.0;
-/// The largest settings can be written again after ten seconds.
-const BYTES_PER_SECOND: f64 = 64.0 * 1024.0;
-
-/// Limits the bytes that each account writes. Every change sends the whole object through the system cluster to its archive and to every host.
-///
-/// Owners have a budget of their own, so that members who log in and out cannot delay their own removal.
-pub(crate) struct WriteBudget(Buckets<(String, bool)>);
-
-impl Default for WriteBudget {
-    fn default() -> Self {
-        Self(Buckets::new(BYTES_PER_SECOND, BURST_BYTES))
-    }
-}
-
-impl WriteBudget {
-    fn charge(&self, account: &str, is_owner: bool, settings: &AccountSettingsSpec, now: Timestamp) -> Result<(), Problem> {
-        let bytes = serde_json::to_vec(settings).map_or(0, |json| json.len());
-        let taken = self.0.take_many((account.to_owned(), is_owner), bytes as f64, now);
-        taken.map_err(|seconds| Problem::too_many("the account's settings have changed too often; try again later", seconds))
-    }
-}
-
-/// The settings of the account with this id. They are empty, and have no resourceVersion, until their first change.
-pub(crate) async fn read(app: &App, account: &str) -> Result<AccountSettings, Problem> {
-    let client = impersonate(app.system.clone(), account)?;
-    match client.api(fleet::GROUP, fleet::VERSION, PLURAL, &fleet::tenant_namespace(account)).get(NAME).await {
-        // Hosts of an older build neither serve the kind nor grant this read.
-        Err(error) if matches!(error.code(), 403 | 404) => Ok(AccountSettings::empty(account)),
-        read => read.map_err(|error| Problem::from_client(WHAT, NAME, &error)),
-    }
-}
-
-/// The resourceVersion, or 0 for settings that were never stored.
-pub(crate) fn revision(settings: &AccountSettings) -> u64 {
-    settings.metadata.resource_version.as_deref().and_then(|version| version.parse().ok()).unwrap_or_default()
-}
 
 /// Changes the caller's settings. `change` runs again after a conflict. Fails with 409 while a host is of an older build, or if the change
 /// would lock out the last owner.
@@ -79,7 +39,7 @@ pub(crate) async fn write<T>(
     let _turn = app.settings_writers.limited_to(caller.id(), 1).acquire_owned().await;
     let api = caller.client().api(fleet::GROUP, fleet::VERSION, PLURAL, &caller.namespace());
     for _ in 0..ATTEMPTS {
-        let before = read(app, caller.id()).await?;
+        let before = settings_of(app, caller.id()).await?;
         let mut after = before.clone();
         let result = change(&mut after.spec)?;
         if after.spec == before.spec {
@@ -117,34 +77,7 @@ fn recorded(settings: &AccountSettingsSpec) -> Value {
 }
 
 async fn store(api: &Api<'_>, settings: &AccountSettings) -> Result<AccountSettings, ClientError> {
-    if revision(settings) == 0 { api.create(settings).await } else { api.update(NAME, "", settings).await }
-}
-
-/// Whether all hosts know roles, settings and cluster tokens. An older one drops or ignores them.
-pub(crate) async fn hosts_are_new(app: &App) -> Result<bool, Problem> {
-    hosts_know(app, |hosts| all_know_identity(hosts)).await
-}
-
-async fn hosts_know(app: &App, all_know: impl Fn(&[Host]) -> bool) -> Result<bool, Problem> {
-    match app.system.api(fleet::GROUP, fleet::VERSION, "hosts", "").items::<Host>(&ListOptions::default()).await {
-        Ok(hosts) => Ok(all_know(&hosts)),
-        // The oldest builds do not grant this read.
-        Err(error) if error.code() == 403 => Ok(false),
-        Err(error) => Err(Problem::from_client("list of hosts", "", &error)),
-    }
-}
-
-/// Fails with 409 unless [`hosts_are_new`].
-pub(crate) async fn require_new_hosts(app: &App) -> Result<(), Problem> {
-    require_hosts(app, |hosts| all_know_identity(hosts)).await
-}
-
-/// Fails with 409 unless the hosts' builds pass a check such as `all_know_visibility`.
-pub(crate) async fn require_hosts(app: &App, all_know: impl Fn(&[Host]) -> bool) -> Result<(), Problem> {
-    if hosts_know(app, all_know).await? {
-        return Ok(());
-    }
-    Err(Problem::conflict("some hosts of the service run an older build that does not support this; ask the operator to upgrade all hosts"))
+    if version_of(settings) == 0 { api.create(settings).await } else { api.update(NAME, "", settings).await }
 }
 
 /// The lifetime of a new key or certificate under `maxCredentialDays`. `asked` is `None` for no limit of its own.
@@ -161,17 +94,6 @@ pub(crate) fn capped(settings: &AccountSettingsSpec, asked: Option<Duration>) ->
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn rewriting_large_settings_holds_up_neither_the_owners_nor_another_account() {
-        let (budget, now) = (WriteBudget::default(), Timestamp::from_secs(100));
-        let mut large = AccountSettingsSpec::default();
-        large.revoke(&"k".repeat(250 << 10), now);
-        let refusals: Vec<Problem> = (0..66).filter_map(|_| budget.charge("a", false, &large, now).err()).collect();
-        assert_eq!(refusals.iter().map(|problem| problem.retry_after).collect::<Vec<_>>(), [Some(2)]);
-        assert!(budget.charge("a", true, &large, now).is_ok() && budget.charge("b", false, &large, now).is_ok());
-        assert!(budget.charge("a", false, &large, now.plus(Duration::from_secs(2))).is_ok());
-    }
 
     #[test]
     fn the_log_shows_that_a_client_secret_has_changed_but_not_its_ciphertext() {

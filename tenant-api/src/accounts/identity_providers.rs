@@ -5,18 +5,16 @@ use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use wheelhouse_access::authn::jwt::{Authenticator, KeySet, Purpose, Token};
 use wheelhouse_client::ListOptions;
-use wheelhouse_kinds::fleet::ApiKey;
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_PROVIDERS, Provider};
 use wheelhouse_runtime::egress::issuers;
 use wheelhouse_runtime::tls;
 use wheelhouse_tenant_types::parse::trim;
 use wheelhouse_tenant_types::{Grant, IdentityProvider, IdentityProviderRequest, ProviderTest, ProviderTestRequest};
 
-use crate::accounts::account_settings;
 use crate::accounts::oidc::{self, Failure};
-use crate::api_keys;
-use crate::auth::Caller;
-use crate::pages::{Items, MAX_LIMIT, Page, Sent};
+use crate::accounts::{account_settings, stored_keys};
+use crate::auth::{Caller, settings_of};
+use crate::pages::{Items, Page, Sent};
 use crate::problem::Problem;
 use crate::state::{App, operator_key};
 
@@ -32,14 +30,14 @@ pub enum Mode {
 
 /// Sorted by name.
 pub async fn all(app: &App, caller: &Caller) -> Result<Vec<IdentityProvider>, Problem> {
-    let mut providers = account_settings::read(app, caller.id()).await?.spec.providers;
+    let mut providers = settings_of(app, caller.id()).await?.spec.providers;
     providers.sort_by(|one, other| one.name.cmp(&other.name));
     Ok(providers.iter().map(|provider| public(app, caller, provider)).collect())
 }
 
 pub async fn save(app: &App, caller: &Caller, request: IdentityProviderRequest, mode: Mode) -> Result<IdentityProvider, Problem> {
     let (mut provider, secret) = request.into_provider();
-    let mut settings = account_settings::read(app, caller.id()).await?.spec;
+    let mut settings = settings_of(app, caller.id()).await?.spec;
     if mode == Mode::Replace {
         find(&settings, &provider.name)?;
     }
@@ -170,8 +168,8 @@ fn place(spec: &mut AccountSettingsSpec, mut provider: Provider, mode: Mode, kee
 /// Removes a provider that has no members, and revokes its logins. A later provider of the same name must inherit neither them nor their
 /// cluster tokens.
 pub async fn remove(app: &App, caller: &Caller, name: &str) -> Result<(), Problem> {
-    let (options, prefix) = (ListOptions { limit: MAX_LIMIT, ..ListOptions::default() }, format!("{name}:"));
-    let mut logins: Vec<ApiKey> = caller.api_keys().items(&options).await.map_err(|error| Problem::from_client("login", "", &error))?;
+    let prefix = format!("{name}:");
+    let mut logins = stored_keys::select(&caller.api_keys(), "login", ListOptions::default()).await?;
     logins.retain(|key| key.spec.user.starts_with(&prefix));
     let take = |spec: &mut AccountSettingsSpec| {
         find(spec, name)?;
@@ -185,14 +183,14 @@ pub async fn remove(app: &App, caller: &Caller, name: &str) -> Result<(), Proble
     };
     account_settings::update(app, caller, take).await?;
     for key in &logins {
-        api_keys::delete(caller, key.name()).await?;
+        stored_keys::delete(caller, key.name()).await?;
     }
     Ok(())
 }
 
 /// Tries a token without logging anybody in. It may be for any of the provider's audiences.
 pub async fn try_token(app: &App, caller: &Caller, name: &str, text: &str) -> Result<ProviderTest, Problem> {
-    let settings = account_settings::read(app, caller.id()).await?.spec;
+    let settings = settings_of(app, caller.id()).await?.spec;
     let provider = find(&settings, name)?;
     let verified = match Token::parse(trim(text)) {
         Ok(token) => oidc::verify(app, caller.id(), provider, &token, Purpose::Bearer).await,
@@ -232,7 +230,7 @@ pub async fn list(State(app): State<App>, caller: Caller, Query(query): Query<Pa
 }
 
 pub async fn get(State(app): State<App>, caller: Caller, Path(name): Path<String>) -> Result<Json<IdentityProvider>, Problem> {
-    let settings = account_settings::read(&app, caller.id()).await?.spec;
+    let settings = settings_of(&app, caller.id()).await?.spec;
     Ok(Json(public(&app, &caller, find(&settings, &name)?)))
 }
 

@@ -10,8 +10,8 @@ use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, Member};
 use wheelhouse_kinds::fleet::api_key::{ROLE_SCOPE, SCOPE_LABEL};
 use wheelhouse_kinds::fleet::{ApiKey, Role};
 
+use super::{last_key, stored_keys};
 use crate::auth::Caller;
-use crate::pages::MAX_LIMIT;
 use crate::problem::Problem;
 
 /// Fails with 409 if `after` removes or shuts out an owner, or revokes an owner's lasting key, and no way in remains.
@@ -25,7 +25,7 @@ pub(crate) async fn check(caller: &Caller, before: &AccountSettingsSpec, after: 
         [] => Vec::new(),
         [one] => caller.api_keys().find::<ApiKey>(&one.key).await.map_err(problem)?.into_iter().collect(),
         // The keys without a user, because logins never last.
-        _ => crate::credentials::logins::of_user(&caller.api_keys(), "").await?,
+        _ => stored_keys::of_user(&caller.api_keys(), "").await?,
     };
     let revokes_lasting = candidates.iter().any(|key| key.expires_at().is_none() && after.is_revoked(key.name()) && opens_account(key, before, now));
     if !removes_owner && !shuts_out && !revokes_lasting {
@@ -35,8 +35,7 @@ pub(crate) async fn check(caller: &Caller, before: &AccountSettingsSpec, after: 
     proven.members.retain(|member| !is_renamed(member, before, after));
     // Most accounts have a whk_ key, so the logins are rarely read.
     for label_selector in [format!("!{SCOPE_LABEL}"), format!("{SCOPE_LABEL}={ROLE_SCOPE}")] {
-        let options = ListOptions { label_selector, limit: MAX_LIMIT, ..ListOptions::default() };
-        let keys: Vec<ApiKey> = caller.api_keys().items(&options).await.map_err(problem)?;
+        let keys = stored_keys::select(&caller.api_keys(), "API key", ListOptions { label_selector, ..ListOptions::default() }).await?;
         if keys.iter().any(|key| opens_account(key, &proven, now)) {
             return Ok(());
         }
@@ -46,7 +45,7 @@ pub(crate) async fn check(caller: &Caller, before: &AccountSettingsSpec, after: 
         return Err(Problem::new(StatusCode::CONFLICT, "last-owner", "This is the last owner", detail));
     }
     if !removes_owner {
-        return Err(crate::accounts::last_key::refusal());
+        return Err(last_key::refusal());
     }
     let detail = "cannot remove the account's last owner; first let another owner log in, or create an owner's API key that does not expire";
     Err(Problem::new(StatusCode::CONFLICT, "last-owner", "This is the last owner", detail))

@@ -1,15 +1,13 @@
-//! Members, the account's settings, and who the caller is.
+//! Members, and the account's limit on the life of credentials.
 
 use axum::Json;
 use axum::extract::{Path, Query, State};
 use axum::http::StatusCode;
 use wheelhouse_kinds::fleet::account_settings::{AccountSettingsSpec, MAX_MEMBERS, Member as Stored};
-use wheelhouse_tenant_types::{Grant, Identity, Member, MemberRequest, Settings, SettingsPatch};
+use wheelhouse_tenant_types::{Member, MemberRequest, Settings, SettingsPatch};
 
 use crate::accounts::account_settings;
-use crate::api_keys;
-use crate::auth::Caller;
-use crate::credentials::time_text;
+use crate::auth::{Caller, settings_of};
 use crate::pages::{Items, Page, Sent};
 use crate::problem::Problem;
 use crate::state::App;
@@ -60,7 +58,7 @@ pub async fn create(State(app): State<App>, caller: Caller, sent: Sent<MemberReq
 
 /// `GET /v1/members`
 pub async fn list(State(app): State<App>, caller: Caller, Query(query): Query<Page>) -> Result<Json<Items<Member>>, Problem> {
-    let mut members: Vec<Member> = account_settings::read(&app, caller.id()).await?.spec.members.iter().map(Member::of).collect();
+    let mut members: Vec<Member> = settings_of(&app, caller.id()).await?.spec.members.iter().map(Member::of).collect();
     members.sort_by(|a, b| a.id.cmp(&b.id));
     query.cut(members, |member| &member.id).map(Json)
 }
@@ -72,30 +70,13 @@ pub async fn delete(State(app): State<App>, caller: Caller, Path(id): Path<Strin
 
 /// `GET /v1/settings`
 pub async fn settings(State(app): State<App>, caller: Caller) -> Result<Json<Settings>, Problem> {
-    Ok(Json(Settings { max_credential_days: account_settings::read(&app, caller.id()).await?.spec.max_credential_days }))
+    Ok(Json(Settings { max_credential_days: settings_of(&app, caller.id()).await?.spec.max_credential_days }))
 }
 
 /// `PATCH /v1/settings`
 pub async fn patch_settings(State(app): State<App>, caller: Caller, sent: Sent<SettingsPatch>) -> Result<Json<Settings>, Problem> {
     let days = sent.read()?.max_credential_days.ok_or_else(|| Problem::bad_request("the patch is empty; set `maxCredentialDays`"))?;
     limit_credentials(&app, &caller, days).await.map(Json)
-}
-
-/// `GET /v1/whoami`
-pub async fn whoami(caller: Caller) -> Json<Identity> {
-    Json(Identity {
-        account: caller.id().to_owned(),
-        key_id: caller.key().id.clone(),
-        user: caller.user().to_owned(),
-        groups: caller.stored_key().spec.groups.clone(),
-        grants: caller.grants().0.iter().map(Grant::of).collect(),
-        expires_at: caller.stored_key().expires_at().map(time_text),
-    })
-}
-
-/// `DELETE /v1/whoami`
-pub async fn log_out(State(app): State<App>, caller: Caller) -> Result<StatusCode, Problem> {
-    api_keys::end(&app, &caller).await.map(|()| StatusCode::NO_CONTENT)
 }
 
 #[cfg(test)]

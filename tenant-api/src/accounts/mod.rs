@@ -10,3 +10,4 @@ pub mod members;
 pub mod monthly_usage;
 pub mod oidc;
 pub mod provider_warnings;
+pub mod stored_keys;

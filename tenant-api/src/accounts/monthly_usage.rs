@@ -9,8 +9,8 @@ use wheelhouse_kinds::fleet::meter::{MeterSpec, PLURAL};
 use wheelhouse_kinds::fleet::{GROUP, Meter, SYSTEM_NAMESPACE, VERSION};
 use wheelhouse_tenant_types::{MonthQuery, MonthlyUsage};
 
-use crate::accounts::account_settings::require_hosts;
 use crate::auth::Caller;
+use crate::hosts::require_hosts;
 use crate::problem::Problem;
 use crate::state::App;
 

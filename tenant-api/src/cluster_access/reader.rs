@@ -2,23 +2,21 @@
 //!
 //! The tenant controls what its cluster returns, and this process serves all tenants. So reads are limited in size, time and number.
 
-use std::collections::HashMap;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::http::header::{ACCEPT, RETRY_AFTER, USER_AGENT};
 use axum::http::{Request, StatusCode};
 use http_body_util::{BodyExt, LengthLimitError, Limited};
-use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::Semaphore;
 use wheelhouse_kinds::fleet::Cluster;
-use wheelhouse_meta::Status;
 use wheelhouse_pki::ClusterBundle;
 
 use crate::auth::Caller;
 use crate::cluster_access::{Connection, bundle};
+use crate::host_routes;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -28,39 +26,6 @@ const MAX_BYTES: usize = 8 << 20;
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// Concurrent reads of one account; further ones wait. One overview page needs up to 13.
 const MAX_READS: usize = 16;
-
-/// The read permits of the accounts that have a reader, by namespace.
-#[derive(Default)]
-pub struct ReadPermits(Mutex<HashMap<String, Weak<Semaphore>>>);
-
-impl ReadPermits {
-    fn of(&self, namespace: &str) -> Arc<Semaphore> {
-        self.limited_to(namespace, MAX_READS)
-    }
-
-    /// The account's semaphore. A new one has `limit` permits.
-    pub fn limited_to(&self, namespace: &str, limit: usize) -> Arc<Semaphore> {
-        let mut accounts = self.0.lock();
-        accounts.retain(|_, permits| permits.strong_count() > 0);
-        let permits = accounts.get(namespace).and_then(Weak::upgrade).unwrap_or_else(|| Arc::new(Semaphore::new(limit)));
-        accounts.insert(namespace.to_owned(), Arc::downgrade(&permits));
-        permits
-    }
-}
-
-/// Keeps `permit` until the last byte of `body` is dropped, so that a client that does not read its responses cannot pile them up.
-pub fn holding(body: Bytes, permit: OwnedSemaphorePermit) -> Bytes {
-    struct Held {
-        body: Bytes,
-        _permit: OwnedSemaphorePermit,
-    }
-    impl AsRef<[u8]> for Held {
-        fn as_ref(&self) -> &[u8] {
-            &self.body
-        }
-    }
-    Bytes::from_owner(Held { body, _permit: permit })
-}
 
 /// One connection to a cluster.
 pub struct ClusterReader {
@@ -84,7 +49,7 @@ impl ClusterReader {
 
     /// Does not check the caller's address.
     pub fn new(app: &App, cluster: &Cluster, connection: Connection) -> Self {
-        Self { connection, permits: app.read_permits.of(cluster.namespace()) }
+        Self { connection, permits: app.read_permits.limited_to(cluster.namespace(), MAX_READS) }
     }
 
     /// GETs and decodes a JSON document.
@@ -111,8 +76,7 @@ impl ClusterReader {
         if head.status.is_success() {
             return Ok(body);
         }
-        let message =
-            serde_json::from_slice::<Status>(&body).map_or_else(|_| format!("the cluster returned {}", head.status), |status| status.message);
+        let message = host_routes::message(&body).unwrap_or_else(|| format!("the cluster returned {}", head.status));
         // A restore freezes the cluster before its status says so.
         let is_passing = head.status == StatusCode::SERVICE_UNAVAILABLE && head.headers.contains_key(RETRY_AFTER);
         Err(if is_passing { Problem::unavailable(message) } else { failed(message) })
@@ -124,7 +88,7 @@ pub fn require_ready(cluster: &Cluster) -> Result<(), Problem> {
     if cluster.is_ready() && !cluster.spec.suspended && !cluster.is_deleting() {
         return Ok(());
     }
-    crate::cluster_access::availability::refuse_lasting_state(cluster)?;
+    super::availability::refuse_lasting_state(cluster)?;
     let detail = format!("cluster {0:?} is not ready; check its state with `wheelhouse cluster get {0}`", cluster.name());
     Err(Problem::conflict(detail))
 }
@@ -136,20 +100,4 @@ pub fn unreachable() -> Problem {
 
 fn failed(detail: String) -> Problem {
     Problem::new(StatusCode::BAD_GATEWAY, "cluster-error", "Cannot read from the cluster", detail)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_response_counts_until_its_last_byte_is_sent() {
-        let accounts = ReadPermits::default();
-        let permit = || accounts.limited_to("acme", 1).try_acquire_owned();
-        let mut unsent = holding(Bytes::from_static(b"page"), permit().unwrap());
-        assert_eq!(unsent.split_to(2), "pa");
-        assert!(permit().is_err());
-        drop(unsent);
-        assert!(permit().is_ok());
-    }
 }

@@ -13,9 +13,7 @@ use wheelhouse_client::{ResponseBody, Transport, TransportError, full_body};
 use wheelhouse_kinds::fleet::Cluster;
 
 use crate::cluster_access::availability::refuse_lasting_state;
-
-/// The `reason` of the Status that replaces a 403.
-pub const REASON: &str = "ClusterStarting";
+use crate::problem::STARTING;
 
 pub fn message(cluster: &Cluster) -> String {
     format!("cluster {0:?} is still being created; wait with `wheelhouse cluster get {0} --wait`", cluster.name())
@@ -45,7 +43,7 @@ impl Transport for Starting {
         if response.status() != StatusCode::FORBIDDEN {
             return Ok(response);
         }
-        let status = json!({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": 409, "reason": REASON, "message": self.message});
+        let status = json!({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": 409, "reason": STARTING, "message": self.message});
         let mut conflict = Response::new(full_body(Bytes::from(status.to_string())));
         *conflict.status_mut() = StatusCode::CONFLICT;
         Ok(conflict)

@@ -8,10 +8,10 @@ use wheelhouse_client::ListOptions;
 use wheelhouse_kinds::fleet::cluster::addresses::{AddressList, MAX_ALLOWED_ADDRESSES, address_range};
 use wheelhouse_kinds::fleet::{Cluster, NodeGroup, Role};
 
-use crate::accounts::account_settings::require_new_hosts;
 use crate::auth::Caller;
 use crate::cluster_access::reader::ClusterReader;
 use crate::cluster_access::{Connection, bundle};
+use crate::hosts::require_new_hosts;
 use crate::problem::Problem;
 use crate::state::App;
 

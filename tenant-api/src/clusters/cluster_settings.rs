@@ -8,9 +8,9 @@ use wheelhouse_kinds::fleet::host::capabilities;
 use wheelhouse_kinds::fleet::{Cluster, Role};
 use wheelhouse_tenant_types::SettingValues;
 
-use crate::accounts::account_settings::require_hosts;
 use crate::auth::Caller;
 use crate::clusters::{find, patch_spec};
+use crate::hosts::require_hosts;
 use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::state::App;

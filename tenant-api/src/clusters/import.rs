@@ -7,36 +7,32 @@
 //!
 //! The client reads the snapshot file. This process serves all tenants, so it only checks the keys, and relays batches without parsing them.
 
-use std::collections::HashSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
 use axum::body::{Body, Bytes};
-use axum::extract::{Path, Request, State};
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
-use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use http_body_util::{BodyExt, LengthLimitError, Limited};
-use parking_lot::Mutex;
 use serde_json::json;
 use wheelhouse_base::limits::MAX_REQUEST_BYTES;
 use wheelhouse_kinds::fleet::cluster::backup::OriginKind;
 use wheelhouse_kinds::fleet::{self, Cluster, Role};
-use wheelhouse_meta::Status;
 use wheelhouse_pki::{IMPORTED_KEYS_ANNOTATION, ImportedKeys};
 use wheelhouse_tenant_types::{Import, ImportAttempt, ImportKeys, ImportRequest, ImportStart, parse};
 
-use crate::auth::{Caller, sha256};
+use crate::auth::Caller;
 use crate::cluster_access::reader::unreachable;
 use crate::cluster_access::{Connection, availability, bundle};
-use crate::clusters;
+use crate::draw::sha256;
 use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::state::{App, operator_key};
-use crate::versions;
+use crate::{clusters, host_routes, versions};
 
 /// The hash of the request that created the cluster. The same request gets the same cluster, so that an interrupted import can be run again.
 const REQUEST_ANNOTATION: &str = "fleet.wheelhouse.dev/import-request";
@@ -123,7 +119,9 @@ pub async fn finish(State(app): State<App>, caller: Caller, Path(name): Path<Str
 /// Reads its own body, once the caller is known.
 pub async fn objects(State(app): State<App>, caller: Caller, Path(name): Path<String>, batch: Body) -> Result<Response, Problem> {
     let cluster = find(&caller, &name).await?;
-    let _upload = app.uploads.begin(cluster.namespace())?;
+    // One batch at a time bounds the memory that an account takes here.
+    let upload = app.uploads.limited_to(cluster.namespace(), 1).try_acquire_owned();
+    let _upload = upload.map_err(|_| Problem::too_many("this account is already sending a batch; try again", 1))?;
     let batch = match tokio::time::timeout(STEP_TIMEOUT, Limited::new(batch, MAX_REQUEST_BYTES).collect()).await {
         Ok(Ok(batch)) => batch.to_bytes(),
         Ok(Err(error)) if error.is::<LengthLimitError>() => return Err(Problem::too_large(MAX_REQUEST_BYTES)),
@@ -131,12 +129,6 @@ pub async fn objects(State(app): State<App>, caller: Caller, Path(name): Path<St
         Err(_) => return Err(Problem::new(StatusCode::REQUEST_TIMEOUT, "timeout", "Request timeout", "timed out reading the request body")),
     };
     relay(&app, &cluster, "objects", batch).await
-}
-
-/// Whether the request is for [`objects`], whose bodies exceed the general limit.
-pub(crate) fn is_upload(request: &Request) -> bool {
-    let name = request.uri().path().strip_prefix("/v1/clusters/").and_then(|rest| rest.strip_suffix("/import/objects"));
-    name.is_some_and(|name| !name.contains('/'))
 }
 
 async fn find(caller: &Caller, name: &str) -> Result<Cluster, Problem> {
@@ -157,15 +149,12 @@ async fn relay(app: &App, cluster: &Cluster, step: &str, body: Bytes) -> Result<
     let connection = Connection::as_service(app, cluster, &bundle(app, cluster).await.map_err(starting)?, "")?;
     let client = connection.into_client().patient(availability::TIMEOUT);
     let path = format!("/wheelhouse/import/{step}");
-    let exchange = async {
-        let (head, body) = client.send(Method::POST, &path, Some("application/json"), body).await.ok()?.into_parts();
-        Some((head.status, Limited::new(Body::new(body), MAX_REQUEST_BYTES).collect().await.ok()?.to_bytes()))
-    };
-    let (status, body) = tokio::time::timeout(STEP_TIMEOUT, exchange).await.ok().flatten().ok_or_else(unreachable)?;
+    let answer = tokio::time::timeout(STEP_TIMEOUT, host_routes::call(&client, &path, Some(body), MAX_REQUEST_BYTES)).await;
+    let (status, body) = answer.ok().and_then(Result::ok).ok_or_else(unreachable)?;
     if status.is_success() {
         return Ok(([(CONTENT_TYPE, "application/json")], body).into_response());
     }
-    let message = serde_json::from_slice::<Status>(&body).map_or_else(|_| format!("the cluster returned {status}"), |status| status.message);
+    let message = host_routes::message(&body).unwrap_or_else(|| format!("the cluster returned {status}"));
     Err(match status {
         StatusCode::GONE => closed(cluster),
         StatusCode::BAD_REQUEST | StatusCode::PAYLOAD_TOO_LARGE => Problem { status, ..Problem::bad_request(message) },
@@ -179,29 +168,4 @@ async fn relay(app: &App, cluster: &Cluster, step: &str, body: Bytes) -> Result<
 fn closed(cluster: &Cluster) -> Problem {
     let detail = format!("cluster {:?} is already in use and cannot be imported into; delete it or choose another name", cluster.name());
     Problem::new(StatusCode::GONE, "import-closed", "The import is closed", detail)
-}
-
-/// The namespaces of the accounts that are sending a batch. Each sends one at a time, which bounds the memory that it takes here.
-#[derive(Default)]
-pub struct Uploads(Arc<Mutex<HashSet<String>>>);
-
-/// Ends when dropped.
-struct Upload {
-    uploads: Arc<Mutex<HashSet<String>>>,
-    namespace: String,
-}
-
-impl Uploads {
-    fn begin(&self, namespace: &str) -> Result<Upload, Problem> {
-        if !self.0.lock().insert(namespace.to_owned()) {
-            return Err(Problem::too_many("this account is already sending a batch; try again", 1));
-        }
-        Ok(Upload { uploads: Arc::clone(&self.0), namespace: namespace.to_owned() })
-    }
-}
-
-impl Drop for Upload {
-    fn drop(&mut self) {
-        self.uploads.lock().remove(&self.namespace);
-    }
 }

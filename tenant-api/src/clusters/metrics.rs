@@ -7,10 +7,10 @@ use serde::Deserialize;
 use utoipa::IntoParams;
 
 use crate::auth::Caller;
-use crate::cluster_access::reader::{ClusterReader, holding};
+use crate::cluster_access::reader::ClusterReader;
 use crate::clusters;
+use crate::limits::permits::holding;
 use crate::problem::Problem;
-use crate::rest::route::{Part, Route};
 use crate::state::App;
 
 /// Scrapes of one account in this process, each of which may hold a page. Further ones wait.
@@ -21,12 +21,6 @@ const MAX_SCRAPES: usize = 8;
 pub struct MetricsQuery {
     /// `apiserver`, which is the default, `scheduler` or `controller-manager`.
     component: Option<String>,
-}
-
-impl Part for Query<MetricsQuery> {
-    fn describe(route: Route) -> Route {
-        route.query::<MetricsQuery>()
-    }
 }
 
 /// `GET /v1/clusters/{name}/metrics`

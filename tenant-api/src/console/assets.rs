@@ -7,7 +7,7 @@ use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::http::{HeaderValue, Uri};
 use axum::response::{IntoResponse, Response};
 
-use crate::auth::sha256;
+use crate::draw::sha256;
 use crate::problem::{Problem, no_route};
 
 struct Asset {

@@ -18,10 +18,9 @@ use super::form::{Submitted, token};
 use super::layout::{Shell, page_with};
 use super::parts::hidden;
 use super::session::{Id, Visit};
-use crate::accounts::oidc;
 use crate::accounts::oidc::sealed::Sealed;
 use crate::auth::Caller;
-use crate::credentials::logins::Login;
+use crate::credentials::logins::{Login, log_in};
 use crate::credentials::oauth::request::{Authorization, Invalid, Waiting};
 use crate::credentials::oauth::{AUTHORIZE_PATH, Code, Error};
 use crate::draw::Draw;
@@ -70,7 +69,7 @@ pub async fn start(State(app): State<App>, RawQuery(query): RawQuery) -> Result<
 pub async fn ask(app: &App, visit: &Visit, client: &Waiting, account: &str, provider: &str, login: Login) -> Result<Response, Problem> {
     let lifetime = login.lifetime;
     let ticket = Login { lifetime: Question::LIFE + Code::LIFE, description: format!("Unfinished CLI login with {provider}"), ..login };
-    let key = oidc::log_in(app, account, &ticket, &mut Draw::fresh()).await?.key.key_id();
+    let key = log_in(app, account, &ticket, &mut Draw::fresh()).await?.key.key_id();
     let caller = Caller::of(app, &key).await?;
     let (redirect_uri, challenge) = (client.redirect_uri.clone(), client.challenge.clone());
     let code = Code { ticket: key, provider: provider.to_owned(), lifetime, redirect_uri, challenge };

@@ -29,7 +29,7 @@ use crate::accounts::oidc;
 use crate::accounts::oidc::client::{Application, Callback, Challenge};
 use crate::accounts::oidc::sealed::Sealed;
 use crate::auth::Caller;
-use crate::credentials::logins::Login;
+use crate::credentials::logins::{Login, log_in};
 use crate::credentials::oauth::AUTHORIZE_PATH;
 use crate::credentials::oauth::request::Waiting;
 use crate::draw::Draw;
@@ -216,7 +216,7 @@ async fn callback(
 async fn begin_session(app: &App, account: &str, login: Login, next: &str) -> Result<Response, Problem> {
     // The key is of no use once the session's cookie has expired.
     let login = Login { lifetime: login.lifetime.min(session::LIFE), ..login };
-    let made = oidc::log_in(app, account, &login, &mut Draw::fresh()).await?;
+    let made = log_in(app, account, &login, &mut Draw::fresh()).await?;
     let cookies = session::begin(app, &Caller::of(app, &made.key.key_id()).await?)?.map(|cookie| (SET_COOKIE, cookie));
     Ok((AppendHeaders(cookies), Redirect::to(next)).into_response())
 }

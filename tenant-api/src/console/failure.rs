@@ -14,7 +14,7 @@ use super::form::token;
 use super::layout::{Account, Shell, document};
 use super::parts::prose;
 use super::session::{Session, SessionCookie};
-use crate::problem::Problem;
+use crate::problem::{Problem, is_kubernetes_path};
 use crate::state::App;
 
 /// Nothing but our own files, no script in a page, no text made into markup but by the one policy of `console.js`, and no page of ours in a frame.
@@ -38,7 +38,7 @@ pub(super) struct FormTarget(pub String);
 /// Whether the REST API answers there, to programs.
 fn is_api(uri: &Uri) -> bool {
     let path = uri.path();
-    path.starts_with("/v1/") || ["/v1", "/openapi.json", "/healthz", "/readyz"].contains(&path) || crate::kubernetes::serves(path)
+    path.starts_with("/v1/") || ["/v1", "/openapi.json", "/healthz", "/readyz"].contains(&path) || is_kubernetes_path(path)
 }
 
 /// Lays the headers on what the console answers, and makes pages of problems for whoever takes HTML.

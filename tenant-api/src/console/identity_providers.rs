@@ -16,6 +16,7 @@ use super::parts::{Field, choice, confirmed, copyable, done, empty, error_of, fi
 use super::session::Session;
 use super::sign_in::Nothing;
 use crate::accounts::identity_providers::{self, Mode};
+use crate::auth::settings_of;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -236,7 +237,7 @@ async fn shown(app: &App, session: &Session, outcome: Outcome<'_>) -> Result<Res
 pub async fn page(State(app): State<App>, session: Session, Query(after): Query<Done>) -> Result<Response, Problem> {
     let (caller, mut warnings) = (&session.caller, Vec::new());
     if after.done.as_deref() == Some("provider-added") && caller.account_role() == Some(Role::Owner) {
-        let settings = crate::accounts::account_settings::read(&app, caller.id()).await?.spec;
+        let settings = settings_of(&app, caller.id()).await?.spec;
         if let Some(newest) = settings.providers.last() {
             warnings = crate::accounts::provider_warnings::from_discovery(&app, caller.id(), &IdentityProvider::of(newest, "")).await;
         }

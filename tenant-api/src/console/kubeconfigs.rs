@@ -17,8 +17,8 @@ use super::parts::{Field, choice, copyable, credentials, done, empty, field, hid
 use super::session::Session;
 use super::sign_in::Nothing;
 use crate::clusters::{PublicCluster, find, public};
-use crate::credentials::{Create, PublicCredential};
-use crate::kubeconfigs::{KUBECONFIGS, MadeKubeconfig, make};
+use crate::credentials::{Create, KUBECONFIGS, PublicCredential};
+use crate::kubeconfigs::{MadeKubeconfig, make};
 use crate::pages::{Items, Page};
 use crate::problem::Problem;
 use crate::state::App;

@@ -17,7 +17,8 @@ use super::layout::{Account, Shell, page_with};
 use super::parts::{Field, choice, confirmed, done, empty, field, hidden, trouble, warnings};
 use super::session::Session;
 use super::sign_in::Nothing;
-use crate::accounts::{account_settings, members};
+use crate::accounts::members;
+use crate::auth::settings_of;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -135,7 +136,7 @@ fn limit(view: &View<'_>) -> Markup {
 }
 
 async fn shown(app: &App, session: &Session, fields: &NewMember, done: Option<&str>, problem: Option<&Problem>) -> Result<Response, Problem> {
-    let settings = account_settings::read(app, session.caller.id()).await?.spec;
+    let settings = settings_of(app, session.caller.id()).await?.spec;
     let account = Account::of(session, token(app, session));
     let is_owner = session.caller.account_role() == Some(Role::Owner);
     let body = view(&View { token: &account.token, settings: &settings, is_owner, fields, done, problem });
@@ -162,7 +163,7 @@ pub async fn submit(State(app): State<App>, form: Submitted<Session, NewMember>)
 }
 
 pub async fn remove(State(app): State<App>, Path(id): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
-    let settings = account_settings::read(&app, form.holder.caller.id()).await?.spec;
+    let settings = settings_of(&app, form.holder.caller.id()).await?.spec;
     members::remove(&app, &form.holder.caller, &id).await?;
     if let Some(member) = settings.members.iter().find(|member| member.id() == id && !member.user.is_empty()) {
         return Ok(Redirect::to(&format!("/credentials?done=member-removed&user={}", escape(&member.user))));

@@ -16,8 +16,8 @@ use super::parts::{copyable, credentials, done, empty, hidden, more, prose, time
 use super::session::Session;
 use super::sign_in::Nothing;
 use crate::clusters::{PublicCluster, find, public};
-use crate::credentials::PublicCredential;
-use crate::node_tokens::{MadeToken, NODE_TOKENS, make};
+use crate::credentials::{NODE_TOKENS, PublicCredential};
+use crate::node_tokens::{MadeToken, make};
 use crate::pages::{Items, Page};
 use crate::problem::Problem;
 use crate::state::App;

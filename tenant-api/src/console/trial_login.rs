@@ -9,13 +9,13 @@ use wheelhouse_tenant_types::{Grant, ProviderTest};
 use super::identity_providers::verdict;
 use super::layout::{self, Shell};
 use super::parts::copyable;
-use crate::accounts::account_settings;
 use crate::accounts::oidc::client::Examined;
+use crate::auth::settings_of;
 use crate::problem::Problem;
 use crate::state::App;
 
 pub async fn page(app: &App, account: &str, examined: Examined) -> Result<Response, Problem> {
-    let mut members = app.oidc.in_turn(account, account_settings::read(app, account)).await?.spec.members;
+    let mut members = app.oidc.in_turn(account, settings_of(app, account)).await?.spec.members;
     let mut test = match examined.verdict {
         Ok(user) => ProviderTest { accepted: true, user: user.name, groups: user.groups, ..ProviderTest::default() },
         Err(refusal) => ProviderTest { rule: refusal.rule, message: refusal.message, ..ProviderTest::default() },

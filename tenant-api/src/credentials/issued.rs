@@ -19,12 +19,11 @@ use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_tenant_types::{CreatorQuery, IssuedCredential, IssuedCredentials, UserQuery};
 
 use super::ledger;
+use crate::accounts::stored_keys;
 use crate::auth::Caller;
 use crate::auth::lineage::{self, Creators};
 use crate::cluster_access::{self, bundle, client_as};
-use crate::credentials::{Credentials, KUBE_SYSTEM, time_text};
-use crate::kubeconfigs::KUBECONFIGS;
-use crate::node_tokens::NODE_TOKENS;
+use crate::credentials::{Credentials, KUBE_SYSTEM, KUBECONFIGS, NODE_TOKENS, time_text};
 use crate::pages::MAX_LIMIT;
 use crate::problem::Problem;
 use crate::state::App;
@@ -109,8 +108,7 @@ impl Search<'_> {
     }
 
     async fn keys(&mut self) -> Result<Vec<ApiKey>, Problem> {
-        let options = ListOptions { limit: MAX_LIMIT, ..ListOptions::default() };
-        let mut keys: Vec<ApiKey> = self.caller.api_keys().items(&options).await.map_err(|error| Problem::from_client("API key", "", &error))?;
+        let mut keys = stored_keys::select(&self.caller.api_keys(), "API key", ListOptions::default()).await?;
         self.creators.follow(&keys);
         keys.retain(|key| self.creators.include(key) && !key.is_expired(self.app.clock.now()));
         Ok(keys)

@@ -1,17 +1,13 @@
 //! Asks a cluster's ledger for the credentials that were created inside it, and removes the objects
 //! of those that it has revoked.
 
-use axum::body::Body;
-use axum::http::Method;
-use http_body_util::{BodyExt, Limited};
 use serde_json::{Value, json};
 use wheelhouse_client::{Client, ClientError, PatchKind};
 use wheelhouse_kinds::plan::DeleteOptions;
-use wheelhouse_meta::Status;
 use wheelhouse_tenant_types::{IssuedCredential, IssuedCredentials};
 
 use crate::auth::lineage::Creators;
-use crate::cluster_access::HOST_PREFIX;
+use crate::host_routes::{self, HOST_PREFIX};
 use crate::problem::Problem;
 
 /// About 50,000 entries.
@@ -21,11 +17,9 @@ const MAX_BYTES: usize = 8 << 20;
 pub(crate) async fn search(service: &Client, cluster: &str, creators: &Creators, revoke: bool) -> Result<IssuedCredentials, Problem> {
     let failed = |cause: String| Problem::unavailable(format!("failed to read its ledger: {cause}"));
     let query = json!({"creators": creators, "revoke": revoke}).to_string();
-    let response = service.send(Method::POST, &format!("{HOST_PREFIX}credentials"), Some("application/json"), query.into()).await;
-    let (head, body) = response.map_err(|error| failed(error.to_string()))?.into_parts();
-    let body = Limited::new(Body::new(body), MAX_BYTES).collect().await.map_err(|error| failed(error.to_string()))?.to_bytes();
-    if !head.status.is_success() {
-        return Err(failed(serde_json::from_slice::<Status>(&body).map_or_else(|_| head.status.to_string(), |status| status.message)));
+    let (status, body) = host_routes::call(service, &format!("{HOST_PREFIX}credentials"), Some(query.into()), MAX_BYTES).await.map_err(failed)?;
+    if !status.is_success() {
+        return Err(failed(host_routes::message(&body).unwrap_or_else(|| status.to_string())));
     }
     let mut found: IssuedCredentials = serde_json::from_slice(&body).map_err(|error| failed(error.to_string()))?;
     for credential in [&mut found.items, &mut found.revoked, &mut found.kept, &mut found.unattributed].into_iter().flatten() {

@@ -2,20 +2,24 @@
 
 use std::time::Duration;
 
+use axum::Json;
+use axum::extract::State;
 use axum::http::StatusCode;
 use serde_json::Value;
 use wheelhouse_base::Timestamp;
 use wheelhouse_client::{Api, ListOptions};
+use wheelhouse_kinds::fleet;
 use wheelhouse_kinds::fleet::api_key::{MAX_LOGINS, MAX_LOGINS_PER_USER};
-use wheelhouse_kinds::fleet::{self, ApiKey};
 use wheelhouse_kinds::time::api_time;
+use wheelhouse_tenant_types::{Grant, Identity};
 
-use crate::accounts::account_settings;
-use crate::api_keys::object;
-use crate::auth::{NewKey, impersonate};
+use crate::accounts::stored_keys::of_user;
+use crate::api_keys::{self, object};
+use crate::auth::{Caller, NewKey, impersonate, settings_of};
+use crate::credentials::time_text;
 use crate::draw::Draw;
-use crate::pages::MAX_LIMIT;
 use crate::problem::Problem;
+use crate::record;
 use crate::state::App;
 
 const WHAT: &str = "login";
@@ -41,7 +45,7 @@ pub struct MadeLogin {
 /// Stores a login. Fails with 403 unless the user or one of the groups is a member, and with 409 if the key that `draw` gives exists or was
 /// just revoked.
 pub async fn create(app: &App, account: &str, login: &Login, draw: &mut Draw) -> Result<MadeLogin, Problem> {
-    let settings = account_settings::read(app, account).await?.spec;
+    let settings = settings_of(app, account).await?.spec;
     if settings.grants_of(&login.user, &login.groups).is_empty() {
         let (user, groups) = (&login.user, listed(&login.groups));
         let detail = format!("{user:?} is not a member of this account (groups: {groups}); ask an owner to add you with `wheelhouse member add`");
@@ -74,21 +78,6 @@ fn listed(groups: &[String]) -> String {
     }
 }
 
-/// The logins of one user.
-pub(crate) async fn of_user(keys: &Api<'_>, user: &str) -> Result<Vec<ApiKey>, Problem> {
-    select(keys, format!("spec.user={}", selector_value(user))).await
-}
-
-async fn select(keys: &Api<'_>, field_selector: String) -> Result<Vec<ApiKey>, Problem> {
-    let options = ListOptions { field_selector, limit: MAX_LIMIT, ..ListOptions::default() };
-    keys.items(&options).await.map_err(|error| Problem::from_client(WHAT, "", &error))
-}
-
-/// A provider chooses the name, and it may contain the characters that separate a selector's terms.
-fn selector_value(text: &str) -> String {
-    text.replace('\\', r"\\").replace(',', r"\,").replace('=', r"\=")
-}
-
 async fn check_limits(keys: &Api<'_>, user: &str) -> Result<(), Problem> {
     let refusal = |whose: &str, most: usize| {
         Problem::too_many(format!("{whose} has {most} logins; wait until some expire, or use `wheelhouse api-key revoke --user NAME`"), 60)
@@ -100,10 +89,35 @@ async fn check_limits(keys: &Api<'_>, user: &str) -> Result<(), Problem> {
     let first = ListOptions { limit: 1, ..ListOptions::default() };
     let first: Value = keys.list(&first).await.map_err(|error| Problem::from_client(WHAT, "", &error))?;
     let all = first["metadata"]["remainingItemCount"].as_u64().unwrap_or_default() as usize + 1;
-    if all >= MAX_LOGINS && all.saturating_sub(select(keys, "spec.user=".into()).await?.len()) >= MAX_LOGINS {
+    if all >= MAX_LOGINS && all.saturating_sub(of_user(keys, "").await?.len()) >= MAX_LOGINS {
         return Err(refusal("the account", MAX_LOGINS));
     }
     Ok(())
+}
+
+/// Stores a login in the account's turn.
+pub(crate) async fn log_in(app: &App, account: &str, login: &Login, draw: &mut Draw) -> Result<MadeLogin, Problem> {
+    let made = app.oidc.in_turn(account, create(app, account, login, draw)).await.inspect_err(record::refused)?;
+    record::logged_in(account, &login.user, &login.groups, &made.key.id);
+    tracing::info!(account, user = %login.user, key = %made.key.id, purpose = %login.description, "created a login");
+    Ok(made)
+}
+
+/// `GET /v1/whoami`
+pub(crate) async fn whoami(caller: Caller) -> Json<Identity> {
+    Json(Identity {
+        account: caller.id().to_owned(),
+        key_id: caller.key().id.clone(),
+        user: caller.user().to_owned(),
+        groups: caller.stored_key().spec.groups.clone(),
+        grants: caller.grants().0.iter().map(Grant::of).collect(),
+        expires_at: caller.stored_key().expires_at().map(time_text),
+    })
+}
+
+/// `DELETE /v1/whoami`
+pub(crate) async fn log_out(State(app): State<App>, caller: Caller) -> Result<StatusCode, Problem> {
+    api_keys::end(&app, &caller).await.map(|()| StatusCode::NO_CONTENT)
 }
 
 #[cfg(test)]
@@ -113,10 +127,5 @@ mod tests {
     #[test]
     fn one_user_may_have_a_login_for_each_job_of_githubs_largest_matrix() {
         const { assert!(MAX_LOGINS_PER_USER >= 256) };
-    }
-
-    #[test]
-    fn a_name_stays_one_value_of_a_selector() {
-        assert_eq!(selector_value(r"ldap:cn=ann,ou=a\b"), r"ldap:cn\=ann\,ou\=a\\b");
     }
 }

@@ -20,7 +20,6 @@ mod watch;
 mod write;
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 
 use axum::Router;
 use axum::extract::{FromRequestParts, Path, Query};
@@ -37,7 +36,6 @@ use self::status::Failure;
 use self::view::{Format, Kind};
 use crate::auth::permission::Need;
 use crate::auth::{Caller, KeyId, Scope};
-use crate::limits::Buckets;
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -45,26 +43,6 @@ pub use status::as_status;
 
 /// Every account sees its objects in this namespace, so manifests do not depend on the account's id.
 const NAMESPACE: &str = "default";
-
-/// Requests per second and burst, for each account. The burst covers a GitOps sync of a hundred objects.
-const READ_RATE: (f64, f64) = (20.0, 300.0);
-const WRITE_RATE: (f64, f64) = (5.0, 100.0);
-
-/// The limits that all requests of one process share.
-pub struct Gateway {
-    reads: Buckets<String>,
-    writes: Buckets<String>,
-    watches: watch::Slots,
-    /// Of the system control plane.
-    kubeconfig: PathBuf,
-}
-
-impl Gateway {
-    pub fn new(kubeconfig: PathBuf) -> Self {
-        let buckets = |(rate, burst)| Buckets::new(rate, burst);
-        Self { reads: buckets(READ_RATE), writes: buckets(WRITE_RATE), watches: watch::Slots::default(), kubeconfig }
-    }
-}
 
 /// The isolation suite reads this list, and fails on a route that it has no row for.
 pub fn router() -> Router<App> {
@@ -84,11 +62,6 @@ pub fn router() -> Router<App> {
         .route("/openapi/v2", get(discovery::openapi_v2))
         .route("/openapi/v3", get(discovery::openapi_index))
         .route("/openapi/v3/apis/fleet.wheelhouse.dev/v1", get(discovery::openapi_v3))
-}
-
-/// Whether a path belongs to this API.
-pub fn serves(path: &str) -> bool {
-    matches!(path.split('/').nth(1), Some("api" | "apis" | "openapi" | "version"))
 }
 
 /// Proof that a request has a valid scoped key or a sufficient role, and is within its account's rate limit.

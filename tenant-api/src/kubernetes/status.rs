@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use wheelhouse_client::ClientError;
 
 use super::NAMESPACE;
-use crate::problem::Problem;
+use crate::problem::{Problem, is_kubernetes_path};
 
 /// A `Status` that reports a failure.
 #[derive(Debug)]
@@ -85,7 +85,7 @@ impl IntoResponse for Failure {
 
 /// Middleware that converts problem documents on this API's paths, such as those of the shared limits.
 pub async fn as_status(request: Request, next: Next) -> Response {
-    let is_kubernetes = super::serves(request.uri().path());
+    let is_kubernetes = is_kubernetes_path(request.uri().path());
     let response = next.run(request).await;
     match response.extensions().get::<Problem>() {
         Some(problem) if is_kubernetes => Failure::from(problem.clone()).into_response(),

@@ -3,7 +3,6 @@
 //! Each watch has its own connection to the system control plane. On the shared HTTP/2 connection, a client that stops reading would use up
 //! the flow-control window and the streams that all tenants' requests need.
 
-use std::collections::HashMap;
 use std::convert::Infallible;
 use std::time::Duration;
 
@@ -12,8 +11,8 @@ use axum::http::Method;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Response};
 use http_body_util::BodyExt;
-use parking_lot::Mutex;
 use serde_json::Value;
+use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, sleep_until};
 use wheelhouse_client::kubeconfig::client_of_file;
 use wheelhouse_client::{Client, ResponseBody};
@@ -27,48 +26,11 @@ use crate::problem::Problem;
 use crate::state::App;
 use crate::state::live::Viewer;
 
-/// Ten tools that watch both kinds.
-const MAX_PER_ACCOUNT: usize = 20;
-/// A tenth of the watches that one API server allows.
-const MAX_PER_PROCESS: usize = 2000;
 /// How soon a watch ends after its account is suspended. Revoking the key ends it at once.
 const RECHECK_INTERVAL: Duration = Duration::from_secs(30);
 
 const PARAMETERS: [&str; 7] =
     ["labelSelector", "fieldSelector", "resourceVersion", "resourceVersionMatch", "sendInitialEvents", "allowWatchBookmarks", "timeoutSeconds"];
-
-/// Open watches by account.
-#[derive(Default)]
-pub struct Slots(std::sync::Arc<Mutex<HashMap<String, usize>>>);
-
-/// Counts one watch until it is dropped.
-struct Slot {
-    slots: Slots,
-    account: String,
-}
-
-impl Slots {
-    fn take(&self, account: &str) -> Result<Slot, Problem> {
-        let mut open = self.0.lock();
-        if open.get(account).is_some_and(|count| *count >= MAX_PER_ACCOUNT) {
-            return Err(Problem::too_many(format!("watch limit reached for this account ({MAX_PER_ACCOUNT}); close other watches"), 10));
-        }
-        if open.values().sum::<usize>() >= MAX_PER_PROCESS {
-            return Err(Problem::too_many("the server has too many open watches; try again later", 10));
-        }
-        *open.entry(account.to_owned()).or_default() += 1;
-        Ok(Slot { slots: Self(self.0.clone()), account: account.to_owned() })
-    }
-}
-
-impl Drop for Slot {
-    fn drop(&mut self) {
-        let mut open = self.slots.0.lock();
-        if let Some((account, count @ 2..)) = open.remove_entry(&self.account) {
-            open.insert(account, count - 1);
-        }
-    }
-}
 
 struct Watch {
     app: App,
@@ -78,13 +40,13 @@ struct Watch {
     /// Reports the key's revocation and the process's shutdown.
     viewer: Viewer,
     recheck_at: Instant,
-    _held: (Slot, Client),
+    _held: ([OwnedSemaphorePermit; 2], Client),
 }
 
 pub(super) async fn start(app: App, call: Call) -> Result<Response, Failure> {
-    let slot = app.gateway.watches.take(call.caller.id())?;
+    let slot = app.gateway.begin_watch(call.caller.id())?;
     let viewer = app.live.viewer(&call.caller, &call.key.id)?;
-    let client = client_of_file(&app.gateway.kubeconfig).map_err(|error| {
+    let client = client_of_file(&app.system_kubeconfig).map_err(|error| {
         tracing::error!(%error, "failed to load the system kubeconfig");
         Problem::unavailable("failed to start the watch; try again")
     })?;
@@ -129,22 +91,5 @@ impl Watch {
             event["object"]["rows"] = Value::Array(Vec::new());
         }
         event
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_account_at_its_watch_limit_does_not_affect_others() {
-        let slots = Slots::default();
-        let mut held: Vec<Slot> = (0..MAX_PER_ACCOUNT).map(|_| slots.take("a").unwrap()).collect();
-        assert_eq!(slots.take("a").err().unwrap().status, 429);
-        assert!(slots.take("b").is_ok());
-        held.pop();
-        assert!(slots.take("a").is_ok());
-        held.clear();
-        assert!(slots.0.lock().is_empty());
     }
 }

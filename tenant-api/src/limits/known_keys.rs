@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use wheelhouse_base::Timestamp;
 use wheelhouse_tenant_types::parse::bearer;
 
-use crate::auth::sha256;
+use crate::draw::sha256;
 
 /// How long a revoked key can still count against its account.
 const LIFETIME: Duration = Duration::from_secs(600);

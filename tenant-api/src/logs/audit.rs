@@ -4,22 +4,21 @@
 
 use std::time::Duration;
 
-use axum::body::{Body, Bytes};
+use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
+use axum::http::StatusCode;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
-use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
-use http_body_util::{BodyExt, Limited};
 use wheelhouse_client::Client;
 use wheelhouse_kinds::fleet::Cluster;
-use wheelhouse_meta::Status;
 use wheelhouse_tenant_types::url::with_query;
 use wheelhouse_tenant_types::{AuditPage, AuditQuery};
 
 use crate::auth::Caller;
 use crate::cluster_access::availability::refuse_lasting_state;
-use crate::cluster_access::reader::holding;
-use crate::cluster_access::{self, HOST_PREFIX, bundle};
+use crate::cluster_access::{self, bundle};
+use crate::host_routes::{self, HOST_PREFIX, account_path};
+use crate::limits::permits::holding;
 use crate::problem::Problem;
 use crate::state::App;
 use crate::{clusters, record};
@@ -32,11 +31,6 @@ const TIMEOUT: Duration = Duration::from_secs(50);
 
 /// Searches of one account in this process, followers included. Each may hold a page.
 const MAX_SEARCHES: usize = 32;
-
-/// Where the system cluster serves an account's log, and takes its events.
-pub(crate) fn account_path(account: &str) -> String {
-    format!("{HOST_PREFIX}accounts/{account}/audit")
-}
 
 /// `GET /v1/audit`
 pub async fn of_account(State(app): State<App>, caller: Caller, Query(query): Query<AuditQuery>) -> Result<Response, Problem> {
@@ -83,16 +77,12 @@ async fn get(client: &Client, path: &str, query: &AuditQuery) -> Result<Bytes, P
     // An unescaped `+` of a time zone offset arrives as a space.
     let time = |time: &Option<String>| time.as_ref().map(|time| time.trim().replace(' ', "+"));
     let path = with_query(path, &AuditQuery { from: time(&query.from), to: time(&query.to), ..query.clone() }.pairs());
-    let exchange = async {
-        let (head, body) = client.send(Method::GET, &path, None, Bytes::new()).await.ok()?.into_parts();
-        Some((head.status, Limited::new(Body::new(body), MAX_BYTES).collect().await.ok()?.to_bytes()))
-    };
-    let answer = tokio::time::timeout(TIMEOUT, exchange).await.ok().flatten();
+    let answer = tokio::time::timeout(TIMEOUT, host_routes::call(client, &path, None, MAX_BYTES)).await.ok().and_then(Result::ok);
     let (status, body) = answer.ok_or_else(|| Problem::unavailable("the host that serves the audit log did not respond; try again"))?;
     if status.is_success() {
         return Ok(body);
     }
-    let message = serde_json::from_slice::<Status>(&body).map_or_else(|_| format!("the host returned {status}"), |status| status.message);
+    let message = host_routes::message(&body).unwrap_or_else(|| format!("the host returned {status}"));
     Err(match status.as_u16() {
         400 | 414 | 431 => Problem::bad_request(message),
         403 | 404 => Problem::conflict("a host of the service runs an older build that has no audit log; ask the operator to upgrade all hosts"),

@@ -11,9 +11,9 @@ use wheelhouse_kinds::fleet::{self, AuditPolicy as Stored, Cluster};
 use wheelhouse_kinds::plan::DeleteOptions;
 use wheelhouse_tenant_types::{AuditPolicy, AuditPolicyRequest};
 
-use crate::accounts::account_settings;
 use crate::auth::Caller;
 use crate::clusters::{WRITE_ATTEMPTS, find};
+use crate::hosts::require_hosts;
 use crate::pages::Sent;
 use crate::problem::Problem;
 use crate::record;
@@ -49,7 +49,7 @@ pub(crate) async fn set(app: &App, caller: &Caller, cluster: &Cluster, request: 
     let (id, spec) = (cluster.cluster_id(), AuditPolicySpec { policy: request.policy, strict: request.strict });
     let is_default = spec == AuditPolicySpec::default();
     if !is_default {
-        account_settings::require_hosts(app, all_know_visibility).await?;
+        require_hosts(app, all_know_visibility).await?;
     }
     let mut attempt = 1;
     loop {

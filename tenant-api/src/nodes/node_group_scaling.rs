@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use wheelhouse_kinds::fleet::NodeGroup;
+use wheelhouse_tenant_types::NodeGroupPatch as Settings;
 use wheelhouse_tenant_types::consent::{self, Inventory, Request};
 use wheelhouse_tenant_types::group_volumes::{self, DISCARDS_ANNOTATION, RETAINED_PREFIX};
 use wheelhouse_tenant_types::scaling::{self, DELAY_ANNOTATION, DELAY_SECONDS, ENABLED_ANNOTATION, REMOVALS_ANNOTATION};
 
-use crate::node_groups::Settings;
 use crate::problem::Problem;
 
 type Annotations = BTreeMap<String, String>;

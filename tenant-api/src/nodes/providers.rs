@@ -10,8 +10,8 @@ use wheelhouse_kinds::fleet::host::capabilities::{self, NAMED_PROVIDERS};
 use wheelhouse_kinds::fleet::node_group::{Provider, ProviderKind};
 use wheelhouse_tenant_types::offer::{self, Offer, Offers, Registration};
 
-use crate::accounts::account_settings::require_hosts;
 use crate::auth::Caller;
+use crate::hosts::require_hosts;
 use crate::problem::Problem;
 use crate::state::App;
 

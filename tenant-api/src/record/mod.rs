@@ -29,16 +29,16 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use tracing::Instrument;
 use tracing::field::Empty;
+use wheelhouse_base::{Clock, SystemClock};
 use wheelhouse_kinds::fleet;
 use wheelhouse_runtime::trace_context::{self, TRACEPARENT};
+use wheelhouse_tenant_types::parse::TENANT_ID_LENGTH;
 
 use self::call::{Call, Origin};
 use self::route::{Effect, Target};
 pub(crate) use self::sender::Sender;
 use self::sender::{Class, Queued};
-use crate::auth::{Caller, TENANT_ID_LENGTH};
 use crate::problem::Problem;
-use crate::state::App;
 
 /// The status of a request whose client left before the response, as nginx logs it.
 const CLIENT_LEFT: u16 = 499;
@@ -53,7 +53,7 @@ tokio::task_local! {
 }
 
 struct Current {
-    app: App,
+    log: Arc<Sender>,
     call: Mutex<Call>,
 }
 
@@ -69,7 +69,7 @@ struct Ending {
 }
 
 /// Middleware. It must see a response while that still carries its [`Problem`].
-pub(crate) async fn observe(State(app): State<App>, request: Request, next: Next) -> Response {
+pub(crate) async fn observe(State(log): State<Arc<Sender>>, request: Request, next: Next) -> Response {
     let (mut parts, body) = request.into_parts();
     let route = parts.extensions.get::<MatchedPath>().map_or("none", MatchedPath::as_str).to_owned();
     let parameters = RawPathParams::from_request_parts(&mut parts, &()).await.ok();
@@ -87,9 +87,9 @@ pub(crate) async fn observe(State(app): State<App>, request: Request, next: Next
             address: parts.extensions.get::<ConnectInfo<SocketAddr>>().map(|peer| peer.0.ip().to_canonical()),
             user_agent: parts.headers.get(USER_AGENT).and_then(|value| value.to_str().ok()).unwrap_or_default(),
         };
-        Call::new(Target::of(if is_read { "GET" } else { method }, &route, &parameters), &origin, app.clock.now())
+        Call::new(Target::of(if is_read { "GET" } else { method }, &route, &parameters), &origin, SystemClock.now())
     };
-    let current = Arc::new(Current { app, call: Mutex::new(call) });
+    let current = Arc::new(Current { log, call: Mutex::new(call) });
     let mut ending =
         Ending { current: Arc::clone(&current), span: span.clone(), method, route, started: Instant::now(), code: CLIENT_LEFT, is_recorded: false };
     let response = CURRENT.scope(current, next.run(Request::from_parts(parts, body))).instrument(span).await;
@@ -110,26 +110,26 @@ impl Ending {
 
     /// Queues the call's last event, once.
     fn record(&mut self) -> Option<Queued> {
-        let (app, call) = (&self.current.app, self.current.call.lock());
+        let (log, call) = (&self.current.log, self.current.call.lock());
         if std::mem::replace(&mut self.is_recorded, true) || call.account.is_empty() || (call.is_repeated && self.code < 400) {
             return None;
         }
         if call.class() == Class::Change {
             call.log(self.code);
         }
-        Some(app.account_log.queue(&call.account, call.class(), &call.completed(self.code, app.clock.now())))
+        Some(log.queue(&call.account, call.class(), &call.completed(self.code, SystemClock.now())))
     }
 }
 
 impl Drop for Ending {
     fn drop(&mut self) {
         self.record();
-        let (app, call) = (&self.current.app, self.current.call.lock());
+        let (log, call) = (&self.current.log, self.current.call.lock());
         let (code, labels) = (self.code.to_string(), [("method", self.method), ("route", self.route.as_str())]);
         let counted = [labels[0], labels[1], ("code", code.as_str())];
-        app.metrics.counter("wheelhouse_api_requests_total", "Requests to the tenant API and the console.", &counted).increment();
+        log.metrics.counter("wheelhouse_api_requests_total", "Requests to the tenant API and the console.", &counted).increment();
         let help = "Time until the tenant API starts a response. Some requests wait for a change on purpose.";
-        app.metrics.histogram("wheelhouse_api_request_duration_seconds", help, &SECONDS, &labels).observe(self.started.elapsed().as_secs_f64());
+        log.metrics.histogram("wheelhouse_api_request_duration_seconds", help, &SECONDS, &labels).observe(self.started.elapsed().as_secs_f64());
         self.span.record("account", call.account.as_str()).record("cluster", call.target.cluster.as_str()).record("status", self.code);
     }
 }
@@ -144,8 +144,8 @@ pub(crate) fn concerns(account: &str) {
     with(|call| account.clone_into(&mut call.account));
 }
 
-pub(crate) fn authenticated(caller: &Caller) {
-    with(|call| call.identify(caller.id(), caller.user(), &caller.stored_key().spec.groups, &caller.key().id));
+pub(crate) fn authenticated(account: &str, user: &str, groups: &[String], key: &str) {
+    with(|call| call.identify(account, user, groups, key));
 }
 
 /// The request has created a login, or an account with its first key.
@@ -167,9 +167,9 @@ pub(crate) fn refused(problem: &Problem) {
 }
 
 /// A key was refused. Its id names an account, but any client can invent one.
-pub(crate) async fn refused_key(app: &App, id: &str, problem: &Problem) {
-    let Some(account) = id.get(..TENANT_ID_LENGTH).filter(|_| CURRENT.try_with(|_| ()).is_ok()) else { return };
-    let tenants = app.system.api(fleet::GROUP, fleet::VERSION, "tenants", "");
+pub(crate) async fn refused_key(id: &str, problem: &Problem) {
+    let (Some(account), Ok(current)) = (id.get(..TENANT_ID_LENGTH), CURRENT.try_with(Arc::clone)) else { return };
+    let tenants = current.log.system.api(fleet::GROUP, fleet::VERSION, "tenants", "");
     if matches!(tenants.find::<Value>(account).await, Ok(Some(_))) {
         with(|call| call.refuse_key(account, id, &problem.detail));
     }
@@ -186,7 +186,7 @@ pub(crate) async fn admit() -> Result<(), Problem> {
         }
         (call.account.clone(), call.target.effect, call.received())
     };
-    current.app.account_log.announce(&account, effect, &event).await?;
+    current.log.announce(&account, effect, &event).await?;
     current.call.lock().is_admitted_change = true;
     Ok(())
 }
@@ -225,6 +225,6 @@ pub(crate) fn access_changed() {
 pub(crate) fn follows() {
     let _ = CURRENT.try_with(|current| {
         let mut call = current.call.lock();
-        call.is_repeated = current.app.account_log.is_repeated_poll(&call.key, &call.target.cluster);
+        call.is_repeated = current.log.is_repeated_poll(&call.key, &call.target.cluster);
     });
 }

@@ -57,7 +57,8 @@ pub(super) enum Class {
 }
 
 pub(crate) struct Sender {
-    system: Client,
+    pub(super) system: Client,
+    pub(super) metrics: Metrics,
     queues: Mutex<Queues>,
     strangers: Buckets<String>,
     /// By key and cluster.
@@ -105,6 +106,7 @@ impl Sender {
     pub fn new(system: Client, metrics: &Metrics) -> Arc<Self> {
         Arc::new(Self {
             system,
+            metrics: metrics.clone(),
             queues: Mutex::default(),
             strangers: Buckets::new(STRANGERS.0, STRANGERS.1),
             polls: Buckets::new(1.0 / 60.0, 1.0),
@@ -217,7 +219,7 @@ impl Sender {
     }
 
     async fn append(&self, account: &str, lines: Vec<u8>, is_synced: bool) -> Outcome {
-        let path = format!("{}{}", crate::logs::audit::account_path(account), if is_synced { "" } else { "?sync=false" });
+        let path = format!("{}{}", crate::host_routes::account_path(account), if is_synced { "" } else { "?sync=false" });
         let sent = tokio::time::timeout(TIMEOUT, self.system.send(Method::POST, &path, Some("application/x-ndjson"), lines.into())).await;
         let status = sent.ok().and_then(Result::ok).map_or(0, |response| response.status().as_u16());
         match status {

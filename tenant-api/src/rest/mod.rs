@@ -1,10 +1,11 @@
 //! The REST routes. The router and the OpenAPI document are both built from this table, so neither can have a route that the other lacks.
 
+mod retry;
 pub mod route;
 
 use axum::Router;
 use axum::extract::Request;
-use axum::middleware::{Next, from_fn};
+use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::Response;
 use wheelhouse_kinds::fleet::Role::{Admin, Auditor, Owner, User, Viewer};
 use wheelhouse_tenant_types::{AuditPage, Diff, DiffQuery, Export, ExportQuery, ImportAttempt, ImportBatch, ImportReport, RestoredObjects};
@@ -14,7 +15,7 @@ use crate::accounts::{identity_providers, members};
 use crate::auth::permission::Need::{Account, Any, Cluster, Open, Somewhere};
 use crate::clusters::backups::{clone, deleted, past, restore};
 use crate::clusters::{self, cluster_settings, import, upgrades, usage};
-use crate::credentials::cluster_tokens;
+use crate::credentials::{cluster_tokens, logins};
 use crate::logs::{audit, audit_policy, destinations};
 use crate::nodes::providers;
 use crate::problem::Problem;
@@ -37,8 +38,8 @@ pub(crate) fn all() -> Vec<Route> {
         delete("/v1/api-keys/{id}", 204, api_keys::revoke).named("revokeApiKey", "Revoke an API key, unless it is the last one")
             .needs(Account(Owner)),
         delete("/v1/api-keys", 204, api_keys::revoke_logins).named("revokeLogins", "Revoke all logins of a user").needs(Account(Owner)),
-        get("/v1/whoami", members::whoami).named("getIdentity", "Get the caller's name and roles").needs(Any),
-        delete("/v1/whoami", 204, members::log_out).named("logOut", "Revoke the caller's own key").needs(Any),
+        get("/v1/whoami", logins::whoami).named("getIdentity", "Get the caller's name and roles").needs(Any),
+        delete("/v1/whoami", 204, logins::log_out).named("logOut", "Revoke the caller's own key").needs(Any),
 
         post("/v1/members", 201, members::create).named("addMember", "Give a user or a group a role").creates_nothing().needs(Account(Owner)),
         get("/v1/members", members::list).named("listMembers", "List members").needs(Account(Auditor)),
@@ -169,8 +170,9 @@ pub(crate) fn all() -> Vec<Route> {
     ]
 }
 
-pub(crate) fn router() -> Router<App> {
-    all().into_iter().fold(Router::new(), |router, route| router.route(route.path, route.handler)).route_layer(from_fn(refuse_slashes))
+pub(crate) fn router(app: &App) -> Router<App> {
+    let routes = all().into_iter().fold(Router::new(), |router, route| router.route(route.path, route.handler));
+    routes.route_layer(from_fn(refuse_slashes)).route_layer(from_fn_with_state(app.clone(), retry::wait_for_cluster))
 }
 
 /// No name or ID contains a slash. Control planes decode a path before they split it, so `shop%2F` would select `shop` there.

@@ -12,16 +12,17 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use axum::routing::{self, MethodRouter};
 use serde_json::{Value, json};
-use utoipa::openapi::{RefOr, Schema};
 use utoipa::{IntoParams, ToSchema};
-use wheelhouse_tenant_types::{self as types, PageQuery, UserQuery, WaitQuery};
+use wheelhouse_tenant_types::{self as types, AuditQuery, CreatorQuery, MonthQuery, PageQuery, UserQuery, WaitQuery};
 
 use crate::auth::Caller;
 use crate::auth::permission::Need;
 use crate::changes::Wait;
 use crate::clusters::backups::relay::Relayed;
+use crate::clusters::metrics::MetricsQuery;
 use crate::pages::{Page, Sent};
 use crate::problem::Problem;
+use crate::schemas::components;
 use crate::state::App;
 
 pub struct Route {
@@ -33,7 +34,7 @@ pub struct Route {
     /// An Operation Object.
     pub operation: Value,
     /// The named schemas that the operation refers to, directly or not.
-    pub schemas: Vec<(String, RefOr<Schema>)>,
+    pub schemas: Vec<components::Named>,
 }
 
 pub fn get<H: Handler<T, App> + Signature<A>, T: 'static, A>(path: &'static str, handler: H) -> Route {
@@ -141,8 +142,7 @@ impl Route {
     }
 
     fn content<T: ToSchema>(&mut self, media_type: &str) -> Value {
-        self.schemas.push((T::name().into_owned(), T::schema()));
-        T::schemas(&mut self.schemas);
+        components::add::<T>(&mut self.schemas);
         json!({media_type: {"schema": {"$ref": format!("#/components/schemas/{}", T::name())}}})
     }
 }
@@ -183,41 +183,19 @@ impl Part for Caller {
     }
 }
 
-impl Part for Query<Page> {
-    fn describe(route: Route) -> Route {
-        route.query::<PageQuery>()
-    }
+/// Each pair is the type that a handler extracts, and the type that declares its parameters.
+macro_rules! queries {
+    ($($extracted:ty => $declared:ty),+) => {
+        $(impl Part for Query<$extracted> {
+            fn describe(route: Route) -> Route {
+                route.query::<$declared>()
+            }
+        })+
+    };
 }
 
-impl Part for Query<Wait> {
-    fn describe(route: Route) -> Route {
-        route.query::<WaitQuery>()
-    }
-}
-
-impl Part for Query<types::MonthQuery> {
-    fn describe(route: Route) -> Route {
-        route.query::<types::MonthQuery>()
-    }
-}
-
-impl Part for Query<types::AuditQuery> {
-    fn describe(route: Route) -> Route {
-        route.query::<types::AuditQuery>()
-    }
-}
-
-impl Part for Query<types::CreatorQuery> {
-    fn describe(route: Route) -> Route {
-        route.query::<types::CreatorQuery>()
-    }
-}
-
-impl Part for Query<UserQuery> {
-    fn describe(route: Route) -> Route {
-        route.query::<UserQuery>()
-    }
-}
+queries!(Page => PageQuery, Wait => WaitQuery, MetricsQuery => MetricsQuery, MonthQuery => MonthQuery);
+queries!(AuditQuery => AuditQuery, CreatorQuery => CreatorQuery, UserQuery => UserQuery);
 
 impl<T: ToSchema> Part for Sent<T> {
     fn describe(route: Route) -> Route {

@@ -1,13 +1,22 @@
 //! The document's named schemas: what utoipa derives from `wheelhouse-tenant-types`, in the plain form that client generators read best.
 
 use serde_json::{Map, Value, json};
+use utoipa::ToSchema;
+use utoipa::openapi::{RefOr, Schema};
 
-use crate::rest::route::Route;
+/// A schema with its name.
+pub type Named = (String, RefOr<Schema>);
 
-/// `components.schemas`
-pub fn of(routes: &[Route]) -> Value {
+/// Adds the schema of `T`, and those that it refers to.
+pub fn add<T: ToSchema>(schemas: &mut Vec<Named>) {
+    schemas.push((T::name().into_owned(), T::schema()));
+    T::schemas(schemas);
+}
+
+/// `components.schemas`. Of several schemas with one name, the first counts.
+pub fn of<'a>(schemas: impl IntoIterator<Item = &'a Named>) -> Value {
     let mut derived = Map::new();
-    for (name, schema) in routes.iter().flat_map(|route| &route.schemas) {
+    for (name, schema) in schemas {
         derived.entry(name).or_insert_with(|| tidy(json!(schema)));
     }
     let derived = Value::Object(derived);

@@ -2,10 +2,21 @@
 //!
 //! The lists here are also allowlists: a field of a stored object is private until it is named.
 
-use serde_json::{Value, json};
+use std::sync::LazyLock;
 
-use super::components::resolve;
-use crate::openapi::render;
+use serde_json::{Value, json};
+use wheelhouse_tenant_types::{Cluster, ClusterAccessRequest, ClusterPatch, NodeGroup, NodeGroupRequest};
+
+use super::components::{self, add, resolve};
+
+/// The schemas that the objects take their fields from, as the OpenAPI document has them.
+pub static SCHEMAS: LazyLock<Value> = LazyLock::new(|| {
+    let mut schemas = Vec::new();
+    for add in [add::<ClusterAccessRequest>, add::<ClusterPatch>, add::<Cluster>, add::<NodeGroupRequest>, add::<NodeGroup>] {
+        add(&mut schemas);
+    }
+    components::of(&schemas)
+});
 
 /// The Cluster object as tenants see it.
 pub fn cluster_object() -> Value {
@@ -42,12 +53,11 @@ fn fields(schema: &str, names: &str) -> Value {
 
 /// One field of a named schema, without references and nulls.
 pub fn field(schema: &str, name: &str) -> Value {
-    let schemas = &render()["components"]["schemas"];
-    structural(&schemas[schema]["properties"][name], schemas)
+    structural(&SCHEMAS[schema]["properties"][name], &SCHEMAS)
 }
 
 /// Kubernetes' schemas have no references, and one type for each value.
-fn structural(schema: &Value, schemas: &Value) -> Value {
+pub fn structural(schema: &Value, schemas: &Value) -> Value {
     let mut plain = resolve(schema, schemas).clone();
     for (keyword, value) in plain.as_object_mut().into_iter().flatten() {
         match (keyword.as_str(), value) {

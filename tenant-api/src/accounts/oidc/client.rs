@@ -16,8 +16,7 @@ use wheelhouse_tenant_types::oauth::challenge_of;
 use wheelhouse_tenant_types::url::with_query;
 
 use super::{Failure, refused, source, unavailable, user_info, verify_with};
-use crate::auth::sha256;
-use crate::draw::random_bytes;
+use crate::draw::{random_bytes, sha256};
 use crate::problem::Problem;
 use crate::state::App;
 

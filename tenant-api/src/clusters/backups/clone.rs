@@ -10,9 +10,9 @@ use wheelhouse_kinds::fleet::{Cluster, Role};
 pub use wheelhouse_tenant_types::CloneSource as Source;
 
 use super::{past_moment, require_archive, require_not_deleting, require_on_both};
-use crate::accounts::account_settings;
 use crate::auth::Caller;
 use crate::clusters::{self, Create, Extras, PublicCluster, allowed_addresses, cluster_settings, find, issuer, public};
+use crate::hosts::require_new_hosts;
 use crate::idempotency::Idempotency;
 use crate::problem::Problem;
 use crate::state::App;
@@ -62,7 +62,7 @@ async fn addresses(app: &App, caller: &Caller, source: &Cluster, name: &str, ask
             allowed_addresses::check(app, caller, name, &list).await.map(|()| list)
         }
         None if inherited.is_empty() => Ok(inherited),
-        None => account_settings::require_new_hosts(app).await.map(|()| inherited),
+        None => require_new_hosts(app).await.map(|()| inherited),
     }
 }
 

@@ -85,7 +85,7 @@ pub async fn bring_back(app: &App, caller: &Caller, id: &str, name: Option<&str>
     require_on_both(caller, &deleted.name, name)?;
     // An older host would drop these fields, and so open the cluster or change its issuer.
     if deleted.spec.allowed_addresses.is_some() || deleted.spec.public_issuer.is_some() {
-        crate::accounts::account_settings::require_new_hosts(app).await?;
+        crate::hosts::require_new_hosts(app).await?;
     }
     crate::versions::require_offered(app, &deleted.spec.version).await?;
     let settings = record.map(|record| ClusterSettings::annotated(&record.metadata)).unwrap_or_default();

@@ -16,13 +16,12 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::time::{Instant, timeout_at};
 use wheelhouse_client::{ResponseBody, TransportError};
 use wheelhouse_kinds::fleet::Cluster;
-use wheelhouse_meta::Status;
 
 use crate::auth::Caller;
-use crate::cluster_access::availability::open_import;
 use crate::cluster_access::reader::{require_ready, unreachable};
 use crate::cluster_access::{Connection, bundle};
-use crate::problem::Problem;
+use crate::host_routes;
+use crate::problem::{Problem, open_import};
 use crate::state::App;
 
 /// Concurrent requests of one account in this process. Further ones get a 429.
@@ -73,8 +72,8 @@ pub async fn send(app: &App, caller: &Caller, cluster: &Cluster, method: Method,
         // A cluster that has not loaded its objects has no role bindings.
         require_ready(cluster)?;
     }
-    let status = relayed.collect(MAX_ERROR_BYTES).await.and_then(|body| serde_json::from_slice::<Status>(&body).ok());
-    Err(refusal(head.status, status.map_or_else(|| format!("the cluster returned {}", head.status), |status| status.message)))
+    let message = relayed.collect(MAX_ERROR_BYTES).await.and_then(|body| host_routes::message(&body));
+    Err(refusal(head.status, message.unwrap_or_else(|| format!("the cluster returned {}", head.status))))
 }
 
 fn refusal(code: StatusCode, message: String) -> Problem {

@@ -18,7 +18,7 @@ use crate::accounts::oidc;
 use crate::accounts::oidc::sealed::Sealed;
 use crate::api_keys;
 use crate::auth::{Caller, NewKey, TENANT_ID_LENGTH};
-use crate::credentials::logins::{Login, MadeLogin};
+use crate::credentials::logins::{Login, MadeLogin, log_in};
 use crate::draw::Draw;
 use crate::problem::Problem;
 use crate::state::App;
@@ -136,7 +136,7 @@ async fn redeem(app: &App, request: &TokenRequest) -> Result<Token, Problem> {
     }
     let (user, groups) = (ticket.user().to_owned(), ticket.stored_key().spec.groups.clone());
     let login = Login { user, groups, lifetime: code.lifetime, description: format!("CLI login with {}", code.provider) };
-    let made = oidc::log_in(app, account, &login, &mut draw).await?;
+    let made = log_in(app, account, &login, &mut draw).await?;
     Ok(response(app, account, login, made))
 }
 
@@ -153,7 +153,7 @@ async fn exchange(app: &App, request: &TokenRequest) -> Result<Token, Problem> {
     let verified = oidc::verify(app, account, provider, &token, Purpose::Exchange { audience: &audience }).await;
     let user = verified.map_err(|failure| failure.into_problem(&provider.name))?;
     let login = Login { user: user.name, groups: user.groups, lifetime: EXCHANGE_LIFE, description: format!("CI login with {}", provider.name) };
-    let made = oidc::log_in(app, account, &login, &mut Draw::fresh()).await?;
+    let made = log_in(app, account, &login, &mut Draw::fresh()).await?;
     Ok(Token { issued_token_type: ACCESS_TOKEN.to_owned(), ..response(app, account, login, made) })
 }
 

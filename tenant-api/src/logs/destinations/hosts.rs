@@ -14,7 +14,7 @@ use wheelhouse_kinds::fleet::destinations::Destination as Stored;
 use wheelhouse_tenant_types::{DestinationState, DestinationStatus};
 
 use crate::auth::Caller;
-use crate::cluster_access::HOST_PREFIX;
+use crate::host_routes::HOST_PREFIX;
 use crate::problem::Problem;
 use crate::state::App;
 

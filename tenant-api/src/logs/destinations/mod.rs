@@ -18,10 +18,10 @@ use wheelhouse_kinds::fleet::{self, Destinations};
 use wheelhouse_tenant_types::{Destination, DestinationRequest, DestinationTest};
 
 use self::convert::public;
-use crate::accounts::account_settings;
 use crate::accounts::identity_providers::Mode;
 use crate::auth::Caller;
 use crate::draw::{Draw, random_bytes};
+use crate::hosts::require_hosts;
 use crate::pages::{Items, Page, Sent};
 use crate::problem::Problem;
 use crate::record;
@@ -49,7 +49,7 @@ pub async fn save(app: &App, caller: &Caller, request: DestinationRequest, mode:
     let mut spec = read(caller).await?.spec;
     let old = if mode == Mode::Replace { Some(find(&spec, &request.name)?.clone()) } else { None };
     let (mut new, secrets) = convert::stored(request)?;
-    account_settings::require_hosts(app, all_know_visibility).await?;
+    require_hosts(app, all_know_visibility).await?;
     new.id = old.as_ref().map_or_else(|| Draw::fresh().id(16), |old| old.id.clone());
     let failed = |error: anyhow::Error| {
         tracing::error!(account = caller.id(), %error, "failed to encrypt a destination's secrets");
