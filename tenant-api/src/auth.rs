@@ -173,12 +173,7 @@ impl Caller {
             let removed = || Problem::unauthorized(format!("{:?} {REMOVED_MEMBER} of this account", stored.spec.user));
             return Err(if was_removed { removed() } else { refused() });
         }
-        let tenant: Option<Tenant> = app
-            .system
-            .api(fleet::GROUP, fleet::VERSION, "tenants", "")
-            .find(tenant)
-            .await
-            .map_err(|error| Problem::from_client("tenant", tenant, &error))?;
+        let tenant: Option<Tenant> = app.tenants().find(tenant).await.map_err(|error| Problem::from_client("tenant", tenant, &error))?;
         let tenant = tenant.filter(|tenant| !tenant.is_deleting()).ok_or_else(refused)?;
         let is_first_in_a_while = app.known_keys.remember(&key.hash, tenant.name(), now);
         let client = impersonate(app.system.clone(), tenant.name())?;

@@ -83,6 +83,11 @@ impl Problem {
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, "internal", "Internal error", detail)
     }
 
+    /// A tenant's cluster responded, but not with what was asked for.
+    pub(crate) fn cluster_error(detail: impl Into<String>) -> Self {
+        Self::new(StatusCode::BAD_GATEWAY, "cluster-error", "Cannot read from the cluster", detail)
+    }
+
     pub fn suspended() -> Self {
         let detail = "this account is suspended and its data is kept; ask the operator to resume it";
         Self::new(StatusCode::FORBIDDEN, "suspended", "The account is suspended", detail)

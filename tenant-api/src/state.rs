@@ -10,7 +10,8 @@ use std::sync::Arc;
 use aws_lc_rs::hmac;
 use parking_lot::Mutex;
 use wheelhouse_base::{Clock, SystemClock, Timestamp};
-use wheelhouse_client::Client;
+use wheelhouse_client::{Api, Client};
+use wheelhouse_kinds::fleet;
 use wheelhouse_pki::SealingKey;
 use wheelhouse_runtime::Metrics;
 
@@ -120,6 +121,11 @@ impl App {
             uploads: Permits::default(),
             clock: Arc::new(SystemClock),
         }))
+    }
+
+    /// The `Tenant` objects, as this service's own user.
+    pub(crate) fn tenants(&self) -> Api<'_> {
+        self.system.api(fleet::GROUP, fleet::VERSION, "tenants", "")
     }
 
     /// The date that decides the states of Kubernetes versions.

@@ -10,7 +10,7 @@ use axum::Json;
 use axum::extract::{ConnectInfo, State};
 use axum::http::{HeaderMap, StatusCode};
 use serde_json::{Value, json};
-use wheelhouse_client::{Client, ClientError, ListOptions};
+use wheelhouse_client::{ClientError, ListOptions};
 use wheelhouse_kinds::fleet::tenant::TenantSpec;
 use wheelhouse_kinds::fleet::{self, Object, Tenant, tenant_namespace};
 use wheelhouse_kinds::plan::DeleteOptions;
@@ -63,9 +63,9 @@ pub async fn make(app: &App, from: IpAddr, request: SignUp, draw: &mut Draw) -> 
     };
     let spec = TenantSpec { display_name: request.name, email: request.email, ..TenantSpec::default() };
     let tenant: Tenant = Object::new("Tenant", "", &id, spec);
-    let tenant: Tenant = match tenants(&app.system).create(&tenant).await {
+    let tenant: Tenant = match app.tenants().create(&tenant).await {
         Err(error) if error.is_already_exists() && draw.repeats() => {
-            let tenant: Tenant = tenants(&app.system).get(&id).await.map_err(problem)?;
+            let tenant: Tenant = app.tenants().get(&id).await.map_err(problem)?;
             draw.still_repeatable(tenant.metadata.creation_timestamp.as_ref().map(timestamp), app.clock.now())?;
             tenant
         }
@@ -80,7 +80,7 @@ pub async fn make(app: &App, from: IpAddr, request: SignUp, draw: &mut Draw) -> 
             // What was made already goes with its owner; but sending a form again goes on with it.
             if !draw.repeats() {
                 let options = DeleteOptions { uid: tenant.metadata.uid.clone(), ..DeleteOptions::default() };
-                let _ = tenants(&app.system).delete(&id, &options).await;
+                let _ = app.tenants().delete(&id, &options).await;
             }
             Err(problem(error))
         }
@@ -97,10 +97,6 @@ pub async fn sign_up_once(
     let mut draw = Idempotency::of_request(&headers, &sent.bytes)?.sign_up_draw(&app, client_of(peer.ip()));
     let Welcome { tenant, key } = make(&app, peer.ip(), sent.read()?, &mut draw).await?;
     Ok((StatusCode::CREATED, Json(NewTenant { tenant, api_key: FirstApiKey { id: key.id, key: key.text } })))
-}
-
-fn tenants(client: &Client) -> wheelhouse_client::Api<'_> {
-    client.api(fleet::GROUP, fleet::VERSION, "tenants", "")
 }
 
 /// The namespace, what the tenant may do in it, and the first key.
@@ -149,14 +145,14 @@ pub async fn leave(State(app): State<App>, caller: Caller) -> Result<StatusCode,
     crate::clusters::deletion_protection::check_account(&caller).await?;
     crate::node_groups::record_deletion(&caller, |_| true, None).await?;
     let options = DeleteOptions { uid: caller.tenant.metadata.uid.clone(), ..DeleteOptions::default() };
-    tenants(&app.system).delete(caller.id(), &options).await.map_err(|error| Problem::from_client("tenant", caller.id(), &error))?;
+    app.tenants().delete(caller.id(), &options).await.map_err(|error| Problem::from_client("tenant", caller.id(), &error))?;
     Ok(StatusCode::ACCEPTED)
 }
 
 /// Whether the system control plane answers.
 pub async fn ready(State(app): State<App>) -> Result<&'static str, Problem> {
     let options = ListOptions { limit: 1, ..ListOptions::default() };
-    match tokio::time::timeout(READY_LIMIT, tenants(&app.system).list::<Value>(&options)).await {
+    match tokio::time::timeout(READY_LIMIT, app.tenants().list::<Value>(&options)).await {
         Ok(answered) => answered.map(|_| "ok").map_err(|error| Problem::from_client("tenant", "", &error)),
         Err(_) => Err(Problem::unavailable("the system control plane is not responding")),
     }

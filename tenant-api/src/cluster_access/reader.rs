@@ -55,7 +55,7 @@ impl ClusterReader {
     /// GETs and decodes a JSON document.
     pub async fn json<T: DeserializeOwned>(&self, path: &str, accept: &str) -> Result<T, Problem> {
         wheelhouse_schema::untrusted::from_slice(&self.bytes(path, accept).await?)
-            .map_err(|error| failed(format!("cannot decode the cluster's response: {error}")))
+            .map_err(|error| Problem::cluster_error(format!("cannot decode the cluster's response: {error}")))
     }
 
     /// GETs a body. An error carries the cluster's own message.
@@ -70,7 +70,9 @@ impl ClusterReader {
         let (head, body) = self.connection.send(request).await.map_err(|_| unreachable())?.into_parts();
         let body = match Limited::new(axum::body::Body::new(body), MAX_BYTES).collect().await {
             Ok(body) => body.to_bytes(),
-            Err(error) if error.is::<LengthLimitError>() => return Err(failed("the response is too large to show here; use kubectl".into())),
+            Err(error) if error.is::<LengthLimitError>() => {
+                return Err(Problem::cluster_error("the response is too large to show here; use kubectl"));
+            }
             Err(_) => return Err(unreachable()),
         };
         if head.status.is_success() {
@@ -79,7 +81,7 @@ impl ClusterReader {
         let message = host_routes::message(&body).unwrap_or_else(|| format!("the cluster returned {}", head.status));
         // A restore freezes the cluster before its status says so.
         let is_passing = head.status == StatusCode::SERVICE_UNAVAILABLE && head.headers.contains_key(RETRY_AFTER);
-        Err(if is_passing { Problem::unavailable(message) } else { failed(message) })
+        Err(if is_passing { Problem::unavailable(message) } else { Problem::cluster_error(message) })
     }
 }
 
@@ -96,8 +98,4 @@ pub fn require_ready(cluster: &Cluster) -> Result<(), Problem> {
 /// The error for a cluster that does not respond.
 pub fn unreachable() -> Problem {
     Problem::unavailable("the cluster's API server did not respond; try again")
-}
-
-fn failed(detail: String) -> Problem {
-    Problem::new(StatusCode::BAD_GATEWAY, "cluster-error", "Cannot read from the cluster", detail)
 }

@@ -1,6 +1,6 @@
 //! Who reaches a cluster and who can trust its pods: the allowed addresses and the public issuer.
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, Query};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
@@ -8,15 +8,14 @@ use serde::Deserialize;
 use wheelhouse_kinds::fleet::{Cluster, Role};
 use wheelhouse_tenant_types::ClusterPatch;
 
-use super::cluster::shell;
 use super::cluster_list::Done;
-use super::form::{Submitted, token};
-use super::layout::{Account, cluster_head, page_with};
-use super::parts::{Field, confirmed, copyable, done, field, hidden, prose, trouble};
+use super::form::Submitted;
+use super::frame::ClusterPage;
+use super::parts::{Field, card, confirmed, copyable, done, field, hidden, prose, trouble};
 use super::session::Session;
-use crate::clusters::{self, PublicCluster, find, issuer, public};
+use super::sign_in::Nothing;
+use crate::clusters::{self, PublicCluster, issuer};
 use crate::problem::Problem;
-use crate::state::App;
 
 #[derive(Deserialize)]
 pub struct Addresses {
@@ -34,9 +33,6 @@ pub struct Switch {
     on: bool,
 }
 
-#[derive(Deserialize)]
-pub struct Rotate {}
-
 /// What the page shows besides the cluster.
 #[derive(Default)]
 struct Page<'a> {
@@ -51,7 +47,6 @@ struct Page<'a> {
 
 fn view(cluster: &PublicCluster, page: &Page<'_>) -> Markup {
     html! {
-        (cluster_head(cluster, "/settings"))
         (done(page.done))
         (trouble(page.problem, &["allowedAddresses"]))
         (address_section(cluster, page))
@@ -65,95 +60,88 @@ fn address_section(cluster: &PublicCluster, page: &Page<'_>) -> Markup {
         "Up to 64 IP addresses or CIDRs, separated by commas. Include your own, and those of machines that you join yourself. Empty allows all.";
     let list = Field { name: "allowedAddresses", label: "Addresses", value: page.typed.unwrap_or(&current), hint, ..Field::default() };
     let may_force = page.typed.is_some() && page.problem.is_some_and(|problem| problem.status == StatusCode::CONFLICT);
-    html! {
-        section.card.form aria-labelledby="addresses-title" {
-            h2 id="addresses-title" { "Allowed addresses" }
-            @if current.is_empty() {
-                p { "Every address may connect to this cluster." }
-            } @else {
-                p { "Only the machines of node groups and these addresses may connect: " (current) "." }
-            }
-            @if page.is_owner {
-                form method="post" action={ "/clusters/" (cluster.name) "/access/addresses" } {
-                    (hidden(page.token))
-                    (field(&list, page.problem))
-                    div.buttons {
-                        button.primary type="submit" { "Save addresses" }
-                        @if may_force { button.danger type="submit" name="force" value="true" { "Save anyway" } }
-                    }
-                }
-            } @else {
-                p { "Only an owner can change this." }
-            }
+    let body = html! {
+        @if current.is_empty() {
+            p { "Every address may connect to this cluster." }
+        } @else {
+            p { "Only the machines of node groups and these addresses may connect: " (current) "." }
         }
-    }
+        @if page.is_owner {
+            form method="post" action={ "/clusters/" (cluster.name) "/access/addresses" } {
+                (hidden(page.token))
+                (field(&list, page.problem))
+                div.buttons {
+                    button.primary type="submit" { "Save addresses" }
+                    @if may_force { button.danger type="submit" name="force" value="true" { "Save anyway" } }
+                }
+            }
+        } @else {
+            p { "Only an owner can change this." }
+        }
+    };
+    card("addresses", "Allowed addresses", body)
 }
 
 fn issuer_section(cluster: &PublicCluster, page: &Page<'_>) -> Markup {
     let base = format!("/clusters/{}/access", cluster.name);
-    html! {
-        section.card.form aria-labelledby="issuer-title" {
-            h2 id="issuer-title" { "Public issuer" }
-            @if cluster.public_issuer {
-                p { "Give this URL to AWS, Google, Azure or Vault, so that they can verify the tokens of this cluster's pods." }
-                (copyable("issuer-url", "Issuer URL", &cluster.issuer))
-                @if cluster.issuer_rotation.is_empty() {
-                    form method="post" action={ (base) "/rotate" } { (hidden(page.token)) button type="submit" { "Rotate the signing key" } }
-                } @else {
-                    p { "The key is being rotated: " (prose(&cluster.issuer_rotation)) "." }
-                }
-                (confirmed("Turn off", "the public issuer", "Pods can no longer log in outside the cluster.", &format!("{base}/issuer"), page.token))
-            } @else if page.has_issuer {
-                p { "With a public issuer, pods can log in to clouds and Vault without a stored key. New tokens get another issuer; no pod restarts." }
-                form method="post" action={ (base) "/issuer" } {
-                    (hidden(page.token))
-                    input type="hidden" name="on" value="true";
-                    button type="submit" { "Turn on the public issuer" }
-                }
+    let body = html! {
+        @if cluster.public_issuer {
+            p { "Give this URL to AWS, Google, Azure or Vault, so that they can verify the tokens of this cluster's pods." }
+            (copyable("issuer-url", "Issuer URL", &cluster.issuer))
+            @if cluster.issuer_rotation.is_empty() {
+                form method="post" action={ (base) "/rotate" } { (hidden(page.token)) button type="submit" { "Rotate the signing key" } }
             } @else {
-                p { "The operator of this service has not set up a public issuer." }
+                p { "The key is being rotated: " (prose(&cluster.issuer_rotation)) "." }
             }
+            (confirmed("Turn off", "the public issuer", "Pods can no longer log in outside the cluster.", &format!("{base}/issuer"), page.token))
+        } @else if page.has_issuer {
+            p { "With a public issuer, pods can log in to clouds and Vault without a stored key. New tokens get another issuer; no pod restarts." }
+            form method="post" action={ (base) "/issuer" } {
+                (hidden(page.token))
+                input type="hidden" name="on" value="true";
+                button type="submit" { "Turn on the public issuer" }
+            }
+        } @else {
+            p { "The operator of this service has not set up a public issuer." }
         }
-    }
+    };
+    card("issuer", "Public issuer", body)
 }
 
-async fn shown(app: &App, session: &Session, name: &str, page: Page<'_>) -> Result<Response, Problem> {
-    let cluster = public(app, &find(&session.caller, name).await?);
-    let account = Account::of(session, token(app, session));
-    let is_owner = session.caller.role_on(name) == Some(Role::Owner);
-    let page = Page { token: &account.token, is_owner, has_issuer: app.issuer_url.is_some(), ..page };
-    let status = page.problem.map_or(StatusCode::OK, |problem| problem.status);
-    Ok(page_with(status, &shell(&account, &cluster, view(&cluster, &page)), []))
+async fn shown(session: &Session, name: &str, page: Page<'_>) -> Result<Response, Problem> {
+    let frame = ClusterPage::find(session, name).await?;
+    let page = Page { token: &frame.account.token, is_owner: frame.role == Some(Role::Owner), has_issuer: session.app.issuer_url.is_some(), ..page };
+    Ok(frame.show("/settings", page.problem, view(&frame.cluster, &page)))
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(after): Query<Done>) -> Result<Response, Problem> {
-    shown(&app, &session, &name, Page { done: after.done.as_deref(), ..Page::default() }).await
+pub async fn page(session: Session, Path(name): Path<String>, Query(after): Query<Done>) -> Result<Response, Problem> {
+    shown(&session, &name, Page { done: after.done.as_deref(), ..Page::default() }).await
 }
 
 /// Leads back to the page, or shows it with what was wrong.
-async fn answer(app: &App, session: &Session, name: &str, changed: Result<Cluster, Problem>, typed: Option<&str>) -> Result<Response, Problem> {
+async fn answer(session: &Session, name: &str, changed: Result<Cluster, Problem>, typed: Option<&str>) -> Result<Response, Problem> {
     match changed {
         Ok(cluster) => Ok(Redirect::to(&format!("/clusters/{}/access?done=access-changed", cluster.name())).into_response()),
-        Err(problem) => shown(app, session, name, Page { problem: Some(&problem), typed, ..Page::default() }).await,
+        Err(problem) => shown(session, name, Page { problem: Some(&problem), typed, ..Page::default() }).await,
     }
 }
 
-pub async fn set_addresses(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Addresses>) -> Result<Response, Problem> {
+pub async fn set_addresses(Path(name): Path<String>, form: Submitted<Session, Addresses>) -> Result<Response, Problem> {
     let list = form.fields.list.replace(',', " ").split_whitespace().map(str::to_owned).collect();
     let patch = ClusterPatch { allowed_addresses: Some(list), force: Some(form.fields.force), ..ClusterPatch::default() };
-    let changed = clusters::apply_patch(&app, &form.holder.caller, &name, patch).await;
-    answer(&app, &form.holder, &name, changed, Some(&form.fields.list)).await
+    let changed = clusters::apply_patch(&form.holder.app, &form.holder.caller, &name, patch).await;
+    answer(&form.holder, &name, changed, Some(&form.fields.list)).await
 }
 
-pub async fn set_issuer(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Switch>) -> Result<Response, Problem> {
+pub async fn set_issuer(Path(name): Path<String>, form: Submitted<Session, Switch>) -> Result<Response, Problem> {
     let patch = ClusterPatch { public_issuer: Some(form.fields.on), ..ClusterPatch::default() };
-    let changed = clusters::apply_patch(&app, &form.holder.caller, &name, patch).await;
-    answer(&app, &form.holder, &name, changed, None).await
+    let changed = clusters::apply_patch(&form.holder.app, &form.holder.caller, &name, patch).await;
+    answer(&form.holder, &name, changed, None).await
 }
 
-pub async fn rotate(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Rotate>) -> Result<Response, Problem> {
+pub async fn rotate(Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Response, Problem> {
     let changed = issuer::start_rotation(&form.holder.caller, &name).await;
-    answer(&app, &form.holder, &name, changed, None).await
+    answer(&form.holder, &name, changed, None).await
 }
 
 #[cfg(test)]

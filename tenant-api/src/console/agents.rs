@@ -1,21 +1,19 @@
 //! The build of each node's agent, and the button that upgrades them.
 
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::response::{Redirect, Response};
 use maud::{Markup, html};
 use wheelhouse_kinds::fleet::Role;
 use wheelhouse_tenant_types::{AgentState, Agents, UpgradePhase};
 
-use super::cluster::shell;
-use super::form::{Submitted, token};
-use super::layout::{self, Account, cluster_head_for};
-use super::parts::{hidden, notice, shortened, unread_in, warnings};
+use super::form::Submitted;
+use super::frame::ClusterPage;
+use super::parts::{data_table, hidden, notice, shortened, warnings};
 use super::session::Session;
 use super::sign_in::Nothing;
-use crate::clusters::{find, public};
+use crate::clusters::find;
 use crate::nodes::agents;
 use crate::problem::Problem;
-use crate::state::App;
 
 /// `token` is `None` for those who may not upgrade.
 fn view(cluster: &str, agents: &Agents, token: Option<&str>) -> Markup {
@@ -31,42 +29,30 @@ fn view(cluster: &str, agents: &Agents, token: Option<&str>) -> Markup {
                 }
             }
             p { (agents.summary()) ". An upgrade tries one node first, and containers keep running." }
-            div.scroll tabindex="0" role="group" aria-label="Table of agents" {
-                table {
-                    thead { tr { th scope="col" { "Node" } th scope="col" { "State" } th scope="col" { "Agent" } } }
-                    tbody {
-                        @for node in &agents.nodes {
-                            tr {
-                                th scope="row" { (node.name) }
-                                td.state {
-                                    span class=(if node.state == AgentState::Current { "pill good" } else { "pill off" }) { (node.state.as_str()) }
-                                    @if !node.message.is_empty() { p.hint { (node.message) } }
-                                }
-                                td data-label="Agent" { (node.version) }
-                            }
+            (data_table("Table of agents", &["Node", "State", "Agent"], html! {
+                @for node in &agents.nodes {
+                    tr {
+                        th scope="row" { (node.name) }
+                        td.state {
+                            span class=(if node.state == AgentState::Current { "pill good" } else { "pill off" }) { (node.state.as_str()) }
+                            @if !node.message.is_empty() { p.hint { (node.message) } }
                         }
+                        td data-label="Agent" { (node.version) }
                     }
                 }
-            }
+            }))
         }
     }
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
-    let cluster = find(&session.caller, &name).await?;
-    let agents = agents::read(&app, &session.caller, &cluster).await;
-    let cluster = public(&app, &cluster);
-    let account = Account::of(&session, token(&app, &session));
-    let role = session.caller.role_on(&name);
-    let content = match &agents {
-        Ok(agents) => view(&cluster.name, agents, (role >= Some(Role::Admin)).then_some(account.token.as_str())),
-        Err(problem) => unread_in(cluster.state, problem),
-    };
-    Ok(layout::page(&shell(&account, &cluster, html! { (cluster_head_for(role, &cluster, "/nodes")) (content) })))
+pub async fn page(session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&session, &name).await?;
+    let agents = agents::read(&session.app, &session.caller, &page.stored).await;
+    Ok(page.show("/nodes", None, page.or_unread(agents.map(|agents| view(&name, &agents, page.token_for(Role::Admin))))))
 }
 
-pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
+pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
     let cluster = find(&form.holder.caller, &name).await?;
-    agents::upgrade(&app, &form.holder.caller, &cluster, None).await?;
+    agents::upgrade(&form.holder.app, &form.holder.caller, &cluster, None).await?;
     Ok(Redirect::to(&format!("/clusters/{}/agents", cluster.name())))
 }

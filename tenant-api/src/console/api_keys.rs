@@ -1,7 +1,6 @@
 //! A tenant's API keys: make, list, revoke. Revoking one signs out whoever signed in with it.
 
-use axum::extract::{Path, Query, State};
-use axum::http::StatusCode;
+use axum::extract::{Path, Query};
 use axum::response::{Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -9,17 +8,15 @@ use wheelhouse_kinds::fleet::Role;
 use wheelhouse_tenant_types::RoleKeyRequest;
 
 use super::cluster_list::Done;
-use super::form::{Submitted, token};
+use super::form::Submitted;
 use super::grant;
-use super::layout::{Account, Shell, page_with};
-use super::parts::{Field, choice, confirmed, copyable, done, field, hidden, more, time, trouble};
+use super::parts::{ACTIONS, choice, confirmed, copyable, data_table, description_field, done, hidden, more, time, titled, trouble};
 use super::session::Session;
 use super::sign_in::Nothing;
 use crate::api_keys::{self, Create, MadeKey, PublicKey};
 use crate::auth::Scope;
 use crate::pages::{Items, Page};
 use crate::problem::Problem;
-use crate::state::App;
 
 /// Lifetimes in seconds. The first leaves it to the account's limit.
 const LIVES: [(&str, &str); 5] =
@@ -51,51 +48,47 @@ impl NewKey {
     }
 }
 
+/// What the request adds to the page.
+#[derive(Default)]
+struct Outcome<'a> {
+    done: Option<&'a str>,
+    fields: NewKey,
+    problem: Option<&'a Problem>,
+    made: Option<&'a MadeKey>,
+}
+
 struct View<'a> {
     /// `None` for an auditor, who gets no forms.
     token: Option<&'a str>,
     list: &'a Items<PublicKey>,
     /// The id of the key that was signed in with.
     own: &'a str,
-    fields: &'a NewKey,
-    done: Option<&'a str>,
-    problem: Option<&'a Problem>,
-    made: Option<&'a MadeKey>,
+    outcome: &'a Outcome<'a>,
 }
 
 fn view(view: &View<'_>) -> Markup {
-    let description = Field {
-        name: "description",
-        label: "Description",
-        value: &view.fields.description,
-        max: Some(256),
-        placeholder: Some("e.g. CI"),
-        ..Field::default()
-    };
     html! {
         h1 { "API keys" }
         p.lead { "API keys authenticate you in the console, the CLI, Terraform and the REST API." }
-        (done(view.done))
-        @if let Some(made) = view.made { (fresh(made)) }
+        (done(view.outcome.done))
+        @if let Some(made) = view.outcome.made { (fresh(made)) }
         div.columns.uneven {
-            section aria-labelledby="list-title" {
-                h2 id="list-title" { "Keys" }
+            (titled("list", "Keys", html! {
                 (table(&view.list.items, view.own, view.token))
                 (more("/api-keys", view.list.next.as_deref()))
-            }
+            }))
             @if let Some(token) = view.token {
-                section aria-labelledby="new-title" {
-                    h2 id="new-title" { "Create an API key" }
+                (titled("new", "Create an API key", html! {
                     form.card method="post" action="/api-keys" {
                         (hidden(token))
-                        (trouble(view.problem, &["description", "ttlSeconds"]))
-                        (field(&description, view.problem))
-                        (grant::fields(view.fields.role(), &view.fields.clusters))
-                        (choice("ttlSeconds", "Valid for", &LIVES, &view.fields.ttl, view.problem))
+                        (trouble(view.outcome.problem, &["description", "ttlSeconds"]))
+                        (description_field(&view.outcome.fields.description, "e.g. CI", view.outcome.problem))
+                        (grant::fields(view.outcome.fields.role(), &view.outcome.fields.clusters))
+                        (choice("ttlSeconds", "Valid for", &LIVES, &view.outcome.fields.ttl, view.outcome.problem))
                         button.primary.wide type="submit" { "Create API key" }
                         p.hint { "The key is shown only once." }
                     }
-                }
+                }))
             }
         }
     }
@@ -113,76 +106,60 @@ fn fresh(made: &MadeKey) -> Markup {
 }
 
 fn table(keys: &[PublicKey], own: &str, token: Option<&str>) -> Markup {
-    html! {
-        div.scroll tabindex="0" role="group" aria-label="Table of API keys" {
-            table {
-                thead { tr { th scope="col" { "Description" } th scope="col" { "Role" } th scope="col" { "ID" } th scope="col" { "Created" } th scope="col" { span.unseen { "Actions" } } } }
-                tbody {
-                    @for key in keys {
-                        @let is_own = key.id == own;
-                        tr {
-                            td {
-                                @if key.description.is_empty() { span.dim { "No description" } } @else { (key.description) }
-                                @if is_own { " " span.pill.good { "Signed in" } }
-                                @if key.scope == Scope::Kubernetes { " " span.pill.off { "kubectl only" } }
-                            }
-                            td data-label="Role" {
-                                @if let Some(user) = &key.user { "Login of " (user) } @else { (key.role.as_deref().unwrap_or_default()) }
-                                @if key.clusters.iter().any(|pattern| pattern != "*") { p.hint { "on " (key.clusters.join(", ")) } }
-                            }
-                            td data-label="ID" { code { (key.id) } }
-                            td data-label="Created" {
-                                (time(key.created_at.as_deref().unwrap_or_default()))
-                                @if let Some(at) = &key.expires_at { p.hint { "Expires " (time(at)) } }
-                                @if let Some(at) = &key.last_used_at { p.hint { "Used " (time(at)) } }
-                            }
-                            td.actions {
-                                @let question = if is_own { "You are using this key and will be signed out." } else { "Clients that use this key lose access immediately." };
-                                @if let Some(token) = token {
-                                    (confirmed("Revoke", &format!("API key {}", key.id), question, &format!("/api-keys/{}/revoke", key.id), token))
-                                }
-                            }
-                        }
+    let rows = html! {
+        @for key in keys {
+            @let is_own = key.id == own;
+            tr {
+                td {
+                    @if key.description.is_empty() { span.dim { "No description" } } @else { (key.description) }
+                    @if is_own { " " span.pill.good { "Signed in" } }
+                    @if key.scope == Scope::Kubernetes { " " span.pill.off { "kubectl only" } }
+                }
+                td data-label="Role" {
+                    @if let Some(user) = &key.user { "Login of " (user) } @else { (key.role.as_deref().unwrap_or_default()) }
+                    @if key.clusters.iter().any(|pattern| pattern != "*") { p.hint { "on " (key.clusters.join(", ")) } }
+                }
+                td data-label="ID" { code { (key.id) } }
+                td data-label="Created" {
+                    (time(key.created_at.as_deref().unwrap_or_default()))
+                    @if let Some(at) = &key.expires_at { p.hint { "Expires " (time(at)) } }
+                    @if let Some(at) = &key.last_used_at { p.hint { "Used " (time(at)) } }
+                }
+                td.actions {
+                    @let question = if is_own { "You are using this key and will be signed out." } else { "Clients that use this key lose access immediately." };
+                    @if let Some(token) = token {
+                        (confirmed("Revoke", &format!("API key {}", key.id), question, &format!("/api-keys/{}/revoke", key.id), token))
                     }
                 }
             }
         }
-    }
+    };
+    data_table("Table of API keys", &["Description", "Role", "ID", "Created", ACTIONS], rows)
 }
 
-struct Shown<'a> {
-    done: Option<&'a str>,
-    fields: &'a NewKey,
-    problem: Option<&'a Problem>,
-    made: Option<&'a MadeKey>,
-}
-
-async fn shown(app: &App, session: &Session, query: &Page, of: Shown<'_>) -> Result<Response, Problem> {
+async fn shown(session: &Session, query: &Page, outcome: Outcome<'_>) -> Result<Response, Problem> {
     let list = api_keys::all(&session.caller, query).await?;
-    let account = Account::of(session, token(app, session));
-    let Shown { done, fields, problem, made } = of;
+    let account = session.account();
     let token = (session.caller.account_role() == Some(Role::Owner)).then_some(account.token.as_str());
-    let body = view(&View { token, list: &list, own: &session.key_id, fields, done, problem, made });
-    let shell = Shell { title: "API keys", account: Some(&account), section: "/api-keys", live: None, body };
-    Ok(page_with(problem.map_or(StatusCode::OK, |problem| problem.status), &shell, []))
+    let body = view(&View { token, list: &list, own: &session.key_id, outcome: &outcome });
+    Ok(account.page("API keys", "/api-keys", outcome.problem, body))
 }
 
-pub async fn page(State(app): State<App>, session: Session, Query(query): Query<Page>, Query(after): Query<Done>) -> Result<Response, Problem> {
-    let of = Shown { done: after.done.as_deref(), fields: &NewKey::default(), problem: None, made: None };
-    shown(&app, &session, &query, of).await
+pub async fn page(session: Session, Query(query): Query<Page>, Query(after): Query<Done>) -> Result<Response, Problem> {
+    shown(&session, &query, Outcome { done: after.done.as_deref(), ..Outcome::default() }).await
 }
 
-pub async fn submit(State(app): State<App>, form: Submitted<Session, NewKey>) -> Result<Response, Problem> {
+pub async fn submit(form: Submitted<Session, NewKey>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, once } = form;
-    let made = async { api_keys::make(&app, &session.caller, &fields.request()?, &mut once.draw(&app)?).await };
+    let made = async { api_keys::make(&session.app, &session.caller, &fields.request()?, &mut once.draw(&session.app)?).await };
     match made.await {
-        Ok(made) => shown(&app, &session, &Page::default(), Shown { done: None, fields: &NewKey::default(), problem: None, made: Some(&made) }).await,
-        Err(problem) => shown(&app, &session, &Page::default(), Shown { done: None, fields: &fields, problem: Some(&problem), made: None }).await,
+        Ok(made) => shown(&session, &Page::default(), Outcome { made: Some(&made), ..Outcome::default() }).await,
+        Err(problem) => shown(&session, &Page::default(), Outcome { fields, problem: Some(&problem), ..Outcome::default() }).await,
     }
 }
 
-pub async fn revoke(State(app): State<App>, Path(id): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
-    api_keys::remove(&app, &form.holder.caller, &id).await?;
+pub async fn revoke(Path(id): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
+    api_keys::remove(&form.holder.app, &form.holder.caller, &id).await?;
     Ok(Redirect::to("/api-keys?done=revoked"))
 }
 
@@ -210,8 +187,7 @@ mod tests {
     fn a_new_key_is_shown_and_no_other() {
         let list = Items { items: vec![], next: None };
         let made = MadeKey { key: PublicKey { id: "a".into(), ..PublicKey::default() }, text: "whk_a_secret".into() };
-        let page =
-            |made| view(&View { token: Some("t"), list: &list, own: "", fields: &NewKey::default(), done: None, problem: None, made }).into_string();
+        let page = |made| view(&View { token: Some("t"), list: &list, own: "", outcome: &Outcome { made, ..Outcome::default() } }).into_string();
         assert!(page(Some(&made)).contains("whk_a_secret") && !page(None).contains("whk_"));
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, Query};
 use axum::response::Response;
 use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
@@ -10,13 +10,10 @@ use wheelhouse_base::Moment;
 use wheelhouse_kinds::fleet::{Cluster, Role};
 use wheelhouse_tenant_types::{AuditEvent, AuditQuery, parse};
 
-use super::cluster::shell;
-use super::form::token;
-use super::layout::{self, Account, Shell, cluster_head_for};
-use super::parts::{copyable, empty, exact_time, shortened, unread, unread_in};
+use super::frame::ClusterPage;
+use super::parts::{copyable, empty, exact_time, shortened, unread};
 use super::session::Session;
 use crate::auth::Caller;
-use crate::clusters::{find, public};
 use crate::logs::audit;
 use crate::pages::Page;
 use crate::problem::Problem;
@@ -97,34 +94,25 @@ async fn load(app: &App, caller: &Caller, cluster: Option<&Cluster>, filter: &Fi
     Ok(Found { events: page.events(), before: page.before.filter(|_| page.more), keys: keys.collect() })
 }
 
-pub async fn of_account(State(app): State<App>, session: Session, Query(filter): Query<Filter>) -> Response {
-    let found = load(&app, &session.caller, None, &filter).await;
-    let account = Account::of(&session, token(&app, &session));
+pub async fn of_account(session: Session, Query(filter): Query<Filter>) -> Response {
+    let found = load(&session.app, &session.caller, None, &filter).await;
     let body = html! {
         div.title { h1 { "Audit" } a.button href="/destinations" { "Destinations" } }
         p.lead { "Calls to the API, the console and the account's Kubernetes API. Each cluster's own log is on its Audit tab." }
         (view(None, &filter, found.map_or_else(|problem| unread(&problem), |found| list(None, &filter, &found))))
     };
-    layout::page(&Shell { title: "Audit", account: Some(&account), section: "/audit", live: None, body })
+    session.account().page("Audit", "/audit", None, body)
 }
 
-pub async fn of_cluster(
-    State(app): State<App>,
-    session: Session,
-    Path(name): Path<String>,
-    Query(filter): Query<Filter>,
-) -> Result<Response, Problem> {
-    let stored = find(&session.caller, &name).await?;
-    let cluster = public(&app, &stored);
-    let found = load(&app, &session.caller, Some(&stored), &filter).await;
-    let events = found.map_or_else(|problem| unread_in(cluster.state, &problem), |found| list(Some(&name), &filter, &found));
-    let account = Account::of(&session, token(&app, &session));
+pub async fn of_cluster(session: Session, Path(name): Path<String>, Query(filter): Query<Filter>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&session, &name).await?;
+    let found = load(&session.app, &session.caller, Some(&page.stored), &filter).await;
+    let events = page.or_unread(found.map(|found| list(Some(&name), &filter, &found)));
     let body = html! {
-        (cluster_head_for(session.caller.role_on(&name), &cluster, "/audit"))
         (view(Some(&name), &filter, events))
         p.hint.footnote { "The " a href={ "/clusters/" (name) "/audit-policy" } { "audit policy" } " decides what is recorded." }
     };
-    Ok(layout::page(&shell(&account, &cluster, body)))
+    Ok(page.show("/audit", None, body))
 }
 
 /// `cluster` is `None` for the account's log.

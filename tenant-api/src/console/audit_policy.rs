@@ -1,25 +1,21 @@
 //! A cluster's audit policy: auditors read it, and owners edit it.
 
-use axum::extract::{Path, Query, State};
-use axum::http::StatusCode;
+use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_access::audit::Policy;
 use wheelhouse_client::yaml;
-use wheelhouse_kinds::fleet::{Cluster, Role};
+use wheelhouse_kinds::fleet::Role;
 use wheelhouse_tenant_types::{AuditPolicyRequest, parse};
 
-use super::cluster::shell;
 use super::cluster_list::Done;
-use super::form::{Submitted, token};
-use super::layout::{Account, cluster_head_for, page_with};
-use super::parts::{choice, done, hidden, trouble};
+use super::form::Submitted;
+use super::frame::ClusterPage;
+use super::parts::{card, choice, done, hidden, trouble};
 use super::session::Session;
-use crate::clusters::{find, public};
 use crate::logs::audit_policy;
 use crate::problem::Problem;
-use crate::state::App;
 
 /// The YAML parser takes quadratic time for nested brackets.
 const MAX_BRACKETS: usize = 1000;
@@ -52,50 +48,45 @@ impl Fields {
 /// `token` is `None` unless the viewer is an owner.
 fn view(token: Option<&str>, name: &str, fields: &Fields, problem: Option<&Problem>) -> Markup {
     let modes = [("false", "Serve them, and mark the gap in the log"), ("true", "Refuse them (strict)")];
-    html! {
-        section.card.form aria-labelledby="policy-title" {
-            h2 id="policy-title" { "Audit policy" }
-            p { "The first rule that matches a request decides what is recorded. The bodies of Secrets and tokens never are." }
-            @if let Some(token) = token {
-                form method="post" action={ "/clusters/" (name) "/audit-policy" } {
-                    (hidden(token))
-                    (trouble(problem, &[]))
-                    div.field {
-                        label for="policy" { "Policy" }
-                        p.hint id="policy-hint" { "A Kubernetes audit Policy in YAML or JSON. Empty it to return to the default." }
-                        textarea.document id="policy" name="policy" rows="20" spellcheck="false" aria-describedby="policy-hint" { (fields.policy) }
-                    }
-                    (choice("strict", "Requests that cannot be recorded", &modes, &fields.strict.to_string(), None))
-                    button.primary type="submit" { "Save policy" }
+    let body = html! {
+        p { "The first rule that matches a request decides what is recorded. The bodies of Secrets and tokens never are." }
+        @if let Some(token) = token {
+            form method="post" action={ "/clusters/" (name) "/audit-policy" } {
+                (hidden(token))
+                (trouble(problem, &[]))
+                div.field {
+                    label for="policy" { "Policy" }
+                    p.hint id="policy-hint" { "A Kubernetes audit Policy in YAML or JSON. Empty it to return to the default." }
+                    textarea.document id="policy" name="policy" rows="20" spellcheck="false" aria-describedby="policy-hint" { (fields.policy) }
                 }
-            } @else {
-                div.copyable { pre { code { (fields.policy) } } }
-                p { "Requests that cannot be recorded are " (if fields.strict { "refused" } else { "served" }) ". Only an owner can change this." }
+                (choice("strict", "Requests that cannot be recorded", &modes, &fields.strict.to_string(), None))
+                button.primary type="submit" { "Save policy" }
             }
+        } @else {
+            div.copyable { pre { code { (fields.policy) } } }
+            p { "Requests that cannot be recorded are " (if fields.strict { "refused" } else { "served" }) ". Only an owner can change this." }
         }
-    }
+    };
+    card("policy", "Audit policy", body)
 }
 
-fn shown(app: &App, session: &Session, cluster: &Cluster, fields: &Fields, code: Option<&str>, problem: Option<&Problem>) -> Response {
-    let (role, cluster, account) = (session.caller.role_on(cluster.name()), public(app, cluster), Account::of(session, token(app, session)));
-    let form_token = (role == Some(Role::Owner)).then_some(account.token.as_str());
-    let body = html! { (cluster_head_for(role, &cluster, "/audit")) (done(code)) (view(form_token, &cluster.name, fields, problem)) };
-    page_with(problem.map_or(StatusCode::OK, |problem| problem.status), &shell(&account, &cluster, body), [])
+fn shown(page: &ClusterPage<'_>, fields: &Fields, code: Option<&str>, problem: Option<&Problem>) -> Response {
+    page.show("/audit", problem, html! { (done(code)) (view(page.token_for(Role::Owner), &page.cluster.name, fields, problem)) })
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(after): Query<Done>) -> Result<Response, Problem> {
-    let cluster = find(&session.caller, &name).await?;
-    let current = audit_policy::read(&session.caller, &cluster).await?;
+pub async fn page(session: Session, Path(name): Path<String>, Query(after): Query<Done>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&session, &name).await?;
+    let current = audit_policy::read(&session.caller, &page.stored).await?;
     let fields = Fields { policy: yaml::for_users(&current.policy), strict: current.strict };
-    Ok(shown(&app, &session, &cluster, &fields, after.done.as_deref(), None))
+    Ok(shown(&page, &fields, after.done.as_deref(), None))
 }
 
-pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
-    let cluster = find(&form.holder.caller, &name).await?;
-    let saved = async { audit_policy::set(&app, &form.holder.caller, &cluster, form.fields.request()?).await };
+pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&form.holder, &name).await?;
+    let saved = async { audit_policy::set(&form.holder.app, &form.holder.caller, &page.stored, form.fields.request()?).await };
     Ok(match saved.await {
-        Ok(_) => Redirect::to(&format!("/clusters/{}/audit-policy?done=access-changed", cluster.name())).into_response(),
-        Err(problem) => shown(&app, &form.holder, &cluster, &form.fields, None, Some(&problem)),
+        Ok(_) => Redirect::to(&format!("/clusters/{}/audit-policy?done=access-changed", page.cluster.name)).into_response(),
+        Err(problem) => shown(&page, &form.fields, None, Some(&problem)),
     })
 }
 

@@ -26,6 +26,17 @@ const NO_NODES: &str = "No node has reported in this range";
 const NO_REQUESTS: &str = "No requests in this range";
 const NO_SAMPLES: &str = "Not measured in this range";
 
+/// The other metrics of the control plane differ from this one in a few fields.
+const REQUESTS: Metric = Metric {
+    title: "API requests",
+    class: "requests",
+    value: |sample| Some(sample.requests),
+    allocatable: |_| None,
+    format: per_minute,
+    ceiling: round_up,
+    no_data: NO_REQUESTS,
+};
+
 const METRICS: [Metric; 8] = [
     Metric {
         title: "CPU",
@@ -45,61 +56,33 @@ const METRICS: [Metric; 8] = [
         ceiling: power_of_two,
         no_data: NO_NODES,
     },
-    Metric {
-        title: "API requests",
-        class: "requests",
-        value: |sample| Some(sample.requests),
-        allocatable: |_| None,
-        format: per_minute,
-        ceiling: round_up,
-        no_data: NO_REQUESTS,
-    },
+    REQUESTS,
     Metric {
         title: "API latency, 99th percentile",
-        class: "requests",
         value: |sample| sample.api.latency_micros,
-        allocatable: |_| None,
         format: |micros| {
             if micros < 1e6 { format!("{} ms", (micros / 100.0).round() / 10.0) } else { format!("{} s", (micros / 1e5).round() / 10.0) }
         },
-        ceiling: round_up,
-        no_data: NO_REQUESTS,
+        ..REQUESTS
     },
-    Metric {
-        title: "Server errors (5xx)",
-        class: "failures",
-        value: |sample| Some(sample.api.errors),
-        allocatable: |_| None,
-        format: per_minute,
-        ceiling: round_up,
-        no_data: NO_REQUESTS,
-    },
-    Metric {
-        title: "Throttled requests (429)",
-        class: "failures",
-        value: |sample| Some(sample.api.throttled),
-        allocatable: |_| None,
-        format: per_minute,
-        ceiling: round_up,
-        no_data: NO_REQUESTS,
-    },
+    Metric { title: "Server errors (5xx)", class: "failures", value: |sample| Some(sample.api.errors), ..REQUESTS },
+    Metric { title: "Throttled requests (429)", class: "failures", value: |sample| Some(sample.api.throttled), ..REQUESTS },
     Metric {
         title: "Pods waiting for a node",
         class: "cpu",
         value: |sample| Some(sample.api.levels?.pending_pods),
-        allocatable: |_| None,
         format: |pods| format!("{pods:.0}"),
-        ceiling: round_up,
         no_data: NO_SAMPLES,
+        ..REQUESTS
     },
     Metric {
         title: "Stored objects",
         class: "memory",
         value: |sample| Some(sample.api.levels?.stored_kib),
-        allocatable: |_| None,
         format: |kib| if kib < 10_240.0 { format!("{kib:.0} KiB") } else { mebibytes(kib / 1024.0) },
         ceiling: power_of_two,
         no_data: NO_SAMPLES,
+        ..REQUESTS
     },
 ];
 

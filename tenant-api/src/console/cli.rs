@@ -18,8 +18,6 @@ use wheelhouse_runtime::telemetry;
 use wheelhouse_tenant_types::AgentBuild;
 use wheelhouse_tenant_types::agent_protocol::{DIGEST_HEADER, describe};
 
-use super::form::token;
-use super::layout::{self, Account, Shell};
 use super::parts::copyable;
 use super::session::Session;
 use crate::problem::Problem;
@@ -48,7 +46,7 @@ async fn program() -> Result<&'static Program, Problem> {
     opened.map_err(|error| Problem::conflict(format!("the service cannot read its copy of the CLI: {error}; ask the operator for it")))
 }
 
-pub async fn page(State(app): State<App>, session: Session) -> Result<Response, Problem> {
+pub async fn page(session: Session) -> Result<Response, Problem> {
     let build = &program().await?.build;
     let install = format!("echo '{}  wheelhouse' | sha256sum -c && sudo install wheelhouse /usr/local/bin/", build.sha256);
     let body = html! {
@@ -58,8 +56,7 @@ pub async fn page(State(app): State<App>, session: Session) -> Result<Response, 
             (copyable("install-command", "command that installs the CLI", &install))
         }
     };
-    let account = Account::of(&session, token(&app, &session));
-    Ok(layout::page(&Shell { title: "Command line", account: Some(&account), body, ..Shell::default() }))
+    Ok(session.account().page("Command line", "", None, body))
 }
 
 pub async fn download(State(app): State<App>, ConnectInfo(peer): ConnectInfo<SocketAddr>) -> Result<Response, Problem> {

@@ -7,7 +7,7 @@ use wheelhouse_kinds::fleet::conditions::{DEGRADED, is_true, reason};
 
 use super::layout::{Account, Shell, state};
 use super::limits;
-use super::parts::{prose, time};
+use super::parts::{prose, time, titled};
 use super::stream::Fragment;
 use crate::clusters::{ClusterState, PublicCluster};
 
@@ -22,19 +22,16 @@ pub fn shell<'a>(account: &'a Account, cluster: &'a PublicCluster, body: Markup)
 pub fn details(cluster: &PublicCluster, is_admin: bool) -> Markup {
     html! {
         div.columns {
-            section aria-labelledby="facts-title" {
-                h2 id="facts-title" { "Details" }
+            (titled("facts", "Details", html! {
                 div id="facts" { (facts(cluster, is_admin)) }
-            }
-            section aria-labelledby="conditions-title" {
-                h2 id="conditions-title" { "Conditions" }
+            }))
+            (titled("conditions", "Conditions", html! {
                 div id="conditions" { (conditions(&cluster.conditions)) }
-            }
+            }))
         }
-        section aria-labelledby="limits-title" {
-            h2 id="limits-title" { "Limits" }
+        (titled("limits", "Limits", html! {
             div id="limits" { (limits::table(&cluster.usage)) }
-        }
+        }))
     }
 }
 

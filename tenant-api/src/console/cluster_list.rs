@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use axum::extract::{Query, State};
+use axum::extract::Query;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use futures::StreamExt;
@@ -14,16 +14,14 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::Role;
 
-use super::form::token;
-use super::layout::{Account, Shell, page as answer, state};
+use super::layout::{Shell, page as answer, state};
 use super::overview::{Glance, glance};
-use super::parts::{done, empty, more, time};
+use super::parts::{data_table, done, empty, more, time};
 use super::session::Session;
 use super::stream::Fragment;
 use crate::clusters::{self, ClusterState, PublicCluster};
 use crate::pages::{Items, Page};
 use crate::problem::Problem;
-use crate::state::App;
 
 /// Each cluster that is read costs a connection and seven lists.
 const MAX_READ: usize = 20;
@@ -67,32 +65,26 @@ fn table(clusters: &[PublicCluster], glances: Option<&Glances>, may_create: bool
         };
         return empty("No clusters yet", next);
     }
-    html! {
-        div.scroll tabindex="0" role="group" aria-label="Table of clusters" {
-            table {
-                thead { tr { th scope="col" { "Name" } th scope="col" { "State" } th scope="col" { "Replicas ready" } th scope="col" { "Nodes ready" } th scope="col" { "Version" } th scope="col" { "Created" } } }
-                tbody {
-                    @for cluster in clusters {
-                        @let keep = glances.is_none() && cluster.state == ClusterState::Ready;
-                        @let glance = glances.and_then(|glances| glances.get(&cluster.name));
-                        tr id={ "cluster-" (cluster.name) } {
-                            th scope="row" { a id={ "open-" (cluster.name) } href={ "/clusters/" (cluster.name) } { (cluster.name) } }
-                            td.state {
-                                (state(cluster)) " "
-                                span data-keep[keep] {
-                                    @if let Some(worst) = glance.and_then(|glance| glance.worst) { span.pill.(worst.class()) { "Needs attention" } }
-                                }
-                            }
-                            td data-label="Replicas" { (cluster.ready_replicas) " of " (cluster.replicas) }
-                            td data-label="Nodes" data-keep[keep] { (nodes(glance)) }
-                            td data-label="Version" { (cluster.version) }
-                            td data-label="Created" { (time(cluster.created_at.as_deref().unwrap_or_default())) }
-                        }
+    let rows = html! {
+        @for cluster in clusters {
+            @let keep = glances.is_none() && cluster.state == ClusterState::Ready;
+            @let glance = glances.and_then(|glances| glances.get(&cluster.name));
+            tr id={ "cluster-" (cluster.name) } {
+                th scope="row" { a id={ "open-" (cluster.name) } href={ "/clusters/" (cluster.name) } { (cluster.name) } }
+                td.state {
+                    (state(cluster)) " "
+                    span data-keep[keep] {
+                        @if let Some(worst) = glance.and_then(|glance| glance.worst) { span.pill.(worst.class()) { "Needs attention" } }
                     }
                 }
+                td data-label="Replicas" { (cluster.ready_replicas) " of " (cluster.replicas) }
+                td data-label="Nodes" data-keep[keep] { (nodes(glance)) }
+                td data-label="Version" { (cluster.version) }
+                td data-label="Created" { (time(cluster.created_at.as_deref().unwrap_or_default())) }
             }
         }
-    }
+    };
+    data_table("Table of clusters", &["Name", "State", "Replicas ready", "Nodes ready", "Version", "Created"], rows)
 }
 
 fn nodes(glance: Option<&Glance>) -> String {
@@ -106,28 +98,23 @@ fn nodes(glance: Option<&Glance>) -> String {
 }
 
 /// A cluster that fails or does not answer in time is left out.
-async fn read(app: &App, session: &Session, clusters: &[PublicCluster]) -> Glances {
+async fn read(session: &Session, clusters: &[PublicCluster]) -> Glances {
     let ready =
         clusters.iter().filter(|cluster| cluster.state == ClusterState::Ready && session.caller.may(Role::Viewer, &cluster.name)).take(MAX_READ);
-    let reads: Vec<_> = ready.map(|cluster| async move { Some((cluster.name.clone(), glance(app, &session.caller, cluster).await.ok()?)) }).collect();
+    let reads: Vec<_> =
+        ready.map(|cluster| async move { Some((cluster.name.clone(), glance(&session.app, &session.caller, cluster).await.ok()?)) }).collect();
     let ended: Vec<_> = futures::stream::iter(reads).buffer_unordered(CONCURRENCY).take_until(tokio::time::sleep(TIMEOUT)).collect().await;
     ended.into_iter().flatten().collect()
 }
 
-pub async fn page(
-    State(app): State<App>,
-    session: Session,
-    headers: HeaderMap,
-    Query(query): Query<Page>,
-    Query(after): Query<Done>,
-) -> Result<Response, Problem> {
-    let clusters = clusters::all(&app, &session.caller, &query).await?;
+pub async fn page(session: Session, headers: HeaderMap, Query(query): Query<Page>, Query(after): Query<Done>) -> Result<Response, Problem> {
+    let clusters = clusters::all(&session.app, &session.caller, &query).await?;
     // The stream shows all clusters, which is this page where there is no other.
     let live = (clusters.next.is_none() && !query.is_further()).then(|| "/live/clusters".to_owned());
-    let account = Account::of(&session, token(&app, &session));
+    let account = session.account();
     let is_opening = headers.get("sec-fetch-dest").is_some_and(|destination| destination == "document");
-    let glances = async { if is_opening { Glances::new() } else { read(&app, &session, &clusters.items).await } };
-    let (glances, deleted) = tokio::join!(glances, crate::clusters::backups::deleted::all(&app, &session.caller));
+    let glances = async { if is_opening { Glances::new() } else { read(&session, &clusters.items).await } };
+    let (glances, deleted) = tokio::join!(glances, crate::clusters::backups::deleted::all(&session.app, &session.caller));
     // A cluster joins the deleted ones when its deletion is complete, which the stream does not show.
     let has = |state| clusters.items.iter().any(|cluster| cluster.state == state);
     let refresh = match (is_opening && has(ClusterState::Ready), has(ClusterState::Deleting)) {

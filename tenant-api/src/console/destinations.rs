@@ -1,7 +1,6 @@
 //! An account's destinations: list with their status, add, test, remove. Buckets are added with the CLI or Terraform.
 
-use axum::extract::{Path, Query, State};
-use axum::http::StatusCode;
+use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -10,15 +9,13 @@ use wheelhouse_tenant_types::parse::trim;
 use wheelhouse_tenant_types::{Destination, DestinationRequest, DestinationState, DestinationStatus, OtlpRequest, WebhookRequest};
 
 use super::cluster_list::Done;
-use super::form::{Submitted, token};
-use super::layout::{Account, Shell, page_with};
-use super::parts::{Field, choice, confirmed, done, empty, field, hidden, time, trouble};
+use super::form::Submitted;
+use super::parts::{ACTIONS, Field, choice, confirmed, data_table, done, empty, field, hidden, time, titled, trouble};
 use super::session::Session;
 use super::sign_in::Nothing;
 use crate::accounts::identity_providers::Mode;
 use crate::logs::destinations;
 use crate::problem::Problem;
-use crate::state::App;
 
 const PATH: &str = "/destinations";
 
@@ -73,50 +70,43 @@ fn view(token: &str, all: &[Destination], is_owner: bool, outcome: &Outcome<'_>)
         p.lead { "A destination receives audit events and notifications, in order and at least once." }
         (done(outcome.done))
         @if let Some(message) = outcome.failed_test { div.trouble role="alert" { p.what { "The test failed" } p { (message) } } }
-        section aria-labelledby="list-title" {
-            h2 id="list-title" { "Receivers" }
+        (titled("list", "Receivers", html! {
             @if all.is_empty() {
                 (empty("No destinations yet", html! { p { "Add one to keep the audit log, or to hear when a cluster is down." } }))
             } @else {
                 (table(token, all, is_owner))
             }
-        }
+        }))
         @if is_owner { (add_form(token, outcome)) }
     }
 }
 
 fn table(token: &str, all: &[Destination], is_owner: bool) -> Markup {
-    html! {
-        div.scroll tabindex="0" role="group" aria-label="Table of destinations" {
-            table {
-                thead { tr { @for title in ["Name", "Receiver", "Sends", "Status"] { th scope="col" { (title) } } th scope="col" { span.unseen { "Actions" } } } }
-                tbody {
-                    @for destination in all {
-                        @let name = &destination.name;
-                        tr {
-                            td { (name) }
-                            td data-label="Receiver" { (destination.target().0) " " code.breaks { (destination.target().1) } }
-                            td data-label="Sends" {
-                                (destination.send.join(" and "))
-                                @if !destination.clusters.is_empty() { " of " code { (destination.clusters.join(", ")) } }
-                            }
-                            td data-label="Status" { @if let Some(status) = &destination.status { (state(status)) } }
-                            td.actions {
-                                @if is_owner {
-                                    form method="post" action={ (PATH) "/" (name) "/test" } {
-                                        (hidden(token))
-                                        button.small type="submit" { "Test" span.unseen { " destination " (name) } }
-                                    }
-                                    @let question = "It still receives the events up to now.";
-                                    (confirmed("Remove", &format!("destination {name}"), question, &format!("{PATH}/{name}/remove"), token))
-                                }
-                            }
+    let rows = html! {
+        @for destination in all {
+            @let name = &destination.name;
+            tr {
+                td { (name) }
+                td data-label="Receiver" { (destination.target().0) " " code.breaks { (destination.target().1) } }
+                td data-label="Sends" {
+                    (destination.send.join(" and "))
+                    @if !destination.clusters.is_empty() { " of " code { (destination.clusters.join(", ")) } }
+                }
+                td data-label="Status" { @if let Some(status) = &destination.status { (state(status)) } }
+                td.actions {
+                    @if is_owner {
+                        form method="post" action={ (PATH) "/" (name) "/test" } {
+                            (hidden(token))
+                            button.small type="submit" { "Test" span.unseen { " destination " (name) } }
                         }
+                        @let question = "It still receives the events up to now.";
+                        (confirmed("Remove", &format!("destination {name}"), question, &format!("{PATH}/{name}/remove"), token))
                     }
                 }
             }
         }
-    }
+    };
+    data_table("Table of destinations", &["Name", "Receiver", "Sends", "Status", ACTIONS], rows)
 }
 
 fn state(status: &DestinationStatus) -> Markup {
@@ -134,60 +124,57 @@ fn add_form(token: &str, outcome: &Outcome<'_>) -> Markup {
         field(&Field { name, label, hint, kind: "password", autocomplete: "new-password", ..Field::default() }, None)
     };
     let clusters_hint = "Names or patterns such as prod-*. Defaults to all.";
-    html! {
-        section aria-labelledby="new-title" {
-            h2 id="new-title" { "Add a destination" }
-            form.card method="post" action=(PATH) {
-                (hidden(token))
-                (trouble(problem, &["name", "send"]))
-                (field(&Field { name: "name", label: "Name", value: &sent.name, required: true, ..Field::default() }, problem))
-                (choice("protocol", "Protocol", &PROTOCOLS, &sent.protocol, None))
-                (field(&Field { name: "url", label: "URL", hint: "It must accept a test event.", required: true, ..Field::default() }, None))
-                (secret("authorization", "Authorization header", "Such as Bearer and a token."))
-                (secret("secret", "Signing secret", "For a webhook: whsec_ and 24 to 64 bytes in base64."))
-                (choice("send", "Send", &TOPICS, &sent.send, problem))
-                (field(&Field { name: "clusters", label: "Clusters", value: &sent.clusters, hint: clusters_hint, ..Field::default() }, None))
-                div.field {
-                    label for="ca" { "CA certificates in PEM" span.dim { " (optional)" } }
-                    textarea id="ca" name="ca" rows="2" spellcheck="false" { (sent.ca) }
-                }
-                button.primary type="submit" { "Add destination" }
-                p.hint { "For S3 and other headers, use " code { "wheelhouse destination add" } "." }
+    let body = html! {
+        form.card method="post" action=(PATH) {
+            (hidden(token))
+            (trouble(problem, &["name", "send"]))
+            (field(&Field { name: "name", label: "Name", value: &sent.name, required: true, ..Field::default() }, problem))
+            (choice("protocol", "Protocol", &PROTOCOLS, &sent.protocol, None))
+            (field(&Field { name: "url", label: "URL", hint: "It must accept a test event.", required: true, ..Field::default() }, None))
+            (secret("authorization", "Authorization header", "Such as Bearer and a token."))
+            (secret("secret", "Signing secret", "For a webhook: whsec_ and 24 to 64 bytes in base64."))
+            (choice("send", "Send", &TOPICS, &sent.send, problem))
+            (field(&Field { name: "clusters", label: "Clusters", value: &sent.clusters, hint: clusters_hint, ..Field::default() }, None))
+            div.field {
+                label for="ca" { "CA certificates in PEM" span.dim { " (optional)" } }
+                textarea id="ca" name="ca" rows="2" spellcheck="false" { (sent.ca) }
             }
+            button.primary type="submit" { "Add destination" }
+            p.hint { "For S3 and other headers, use " code { "wheelhouse destination add" } "." }
         }
-    }
+    };
+    titled("new", "Add a destination", body)
 }
 
-async fn shown(app: &App, session: &Session, outcome: Outcome<'_>) -> Result<Response, Problem> {
-    let all = destinations::all(app, &session.caller).await?;
-    let account = Account::of(session, token(app, session));
+async fn shown(session: &Session, outcome: Outcome<'_>) -> Result<Response, Problem> {
+    let all = destinations::all(&session.app, &session.caller).await?;
+    let account = session.account();
     let body = view(&account.token, &all, session.caller.account_role() == Some(Role::Owner), &outcome);
-    let shell = Shell { title: "Destinations", account: Some(&account), section: "/audit", live: None, body };
-    Ok(page_with(outcome.refused.map_or(StatusCode::OK, |(_, problem)| problem.status), &shell, []))
+    Ok(account.page("Destinations", "/audit", outcome.refused.map(|(_, problem)| problem), body))
 }
 
-pub async fn page(State(app): State<App>, session: Session, Query(after): Query<Done>) -> Result<Response, Problem> {
-    shown(&app, &session, Outcome { done: after.done.as_deref(), ..Outcome::default() }).await
+pub async fn page(session: Session, Query(after): Query<Done>) -> Result<Response, Problem> {
+    shown(&session, Outcome { done: after.done.as_deref(), ..Outcome::default() }).await
 }
 
-pub async fn submit(State(app): State<App>, form: Submitted<Session, NewDestination>) -> Result<Response, Problem> {
+pub async fn submit(form: Submitted<Session, NewDestination>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, .. } = form;
-    match destinations::save(&app, &session.caller, fields.request(), Mode::Create).await {
+    match destinations::save(&session.app, &session.caller, fields.request(), Mode::Create).await {
         Ok(_) => Ok(Redirect::to("/destinations?done=destination-added").into_response()),
-        Err(problem) => shown(&app, &session, Outcome { refused: Some((&fields, &problem)), ..Outcome::default() }).await,
+        Err(problem) => shown(&session, Outcome { refused: Some((&fields, &problem)), ..Outcome::default() }).await,
     }
 }
 
-pub async fn test(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Response, Problem> {
-    let test = destinations::send_test(&app, &form.holder.caller, &name).await?;
+pub async fn test(Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Response, Problem> {
+    let test = destinations::send_test(&form.holder.app, &form.holder.caller, &name).await?;
     if test.accepted {
         return Ok(Redirect::to("/destinations?done=destination-tested").into_response());
     }
-    shown(&app, &form.holder, Outcome { failed_test: Some(&test.message), ..Outcome::default() }).await
+    shown(&form.holder, Outcome { failed_test: Some(&test.message), ..Outcome::default() }).await
 }
 
-pub async fn remove(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
-    destinations::remove(&app, &form.holder.caller, &name).await?;
+pub async fn remove(Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
+    destinations::remove(&form.holder.app, &form.holder.caller, &name).await?;
     Ok(Redirect::to("/destinations?done=destination-removed"))
 }
 

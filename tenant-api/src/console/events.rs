@@ -1,25 +1,20 @@
 //! What happened in a cluster lately, as its own events tell.
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, Query};
 use axum::response::Response;
 use k8s_openapi::List;
 use k8s_openapi::api::core::v1::Event;
 use maud::{Markup, html};
 use serde::Deserialize;
-use wheelhouse_kinds::fleet::{Cluster, Role};
 use wheelhouse_meta::uri::escape;
 
-use super::cluster::shell;
-use super::form::token;
+use super::frame::ClusterPage;
 use super::inventory::contains_words;
-use super::layout::{Account, cluster_head_for, page as answer};
 use super::parts::{empty, shortened, time, unread_in};
 use super::session::Session;
-use crate::auth::Caller;
 use crate::cluster_access::reader::ClusterReader;
-use crate::clusters::{PublicCluster, find, public};
+use crate::clusters::PublicCluster;
 use crate::problem::Problem;
-use crate::state::App;
 
 /// Events that are read. Lists are in the order of names and not of time, so of a busier cluster these are not surely the newest.
 const READ: u32 = 1000;
@@ -85,9 +80,8 @@ pub struct Filter {
     warnings: bool,
 }
 
-fn view(role: Option<Role>, cluster: &PublicCluster, filter: &Filter, events: &Result<Rows, Problem>) -> Markup {
+fn view(cluster: &PublicCluster, filter: &Filter, events: &Result<Rows, Problem>) -> Markup {
     html! {
-        (cluster_head_for(role, cluster, "/events"))
         form.toolbar {
             input type="search" name="q" value=(filter.q) placeholder="Filter by reason, object or message" aria-label="Filter events";
             select name="warnings" aria-label="Type" {
@@ -135,8 +129,8 @@ pub async fn read(reader: &ClusterReader, selector: &str) -> Result<Rows, Proble
 }
 
 /// Reads warnings separately, so that many normal events cannot push them out.
-async fn load(app: &App, caller: &Caller, cluster: &Cluster, filter: &Filter) -> Result<Rows, Problem> {
-    let reader = ClusterReader::open(app, caller, cluster).await?;
+async fn load(page: &ClusterPage<'_>, filter: &Filter) -> Result<Rows, Problem> {
+    let reader = page.reader().await?;
     let mut events = read(&reader, WARNINGS).await?;
     if !filter.warnings {
         let normal = read(&reader, "type!=Warning").await?;
@@ -149,12 +143,9 @@ async fn load(app: &App, caller: &Caller, cluster: &Cluster, filter: &Filter) ->
     Ok(events)
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(filter): Query<Filter>) -> Result<Response, Problem> {
-    let stored = find(&session.caller, &name).await?;
-    let cluster = public(&app, &stored);
-    let events = load(&app, &session.caller, &stored, &filter).await;
-    let account = Account::of(&session, token(&app, &session));
-    Ok(answer(&shell(&account, &cluster, view(session.caller.role_on(&name), &cluster, &filter, &events))))
+pub async fn page(session: Session, Path(name): Path<String>, Query(filter): Query<Filter>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&session, &name).await?;
+    Ok(page.show("/events", None, view(&page.cluster, &filter, &load(&page, &filter).await)))
 }
 
 #[cfg(test)]

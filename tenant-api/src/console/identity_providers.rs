@@ -1,7 +1,6 @@
 //! An account's identity providers: list, add, try a token, remove. Rules beyond a preset's are written with the CLI or Terraform.
 
-use axum::extract::{Path, Query, State};
-use axum::http::StatusCode;
+use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -10,15 +9,13 @@ use wheelhouse_tenant_types::parse::trim;
 use wheelhouse_tenant_types::{IdentityProvider, IdentityProviderRequest, Preset, ProviderLoginRequest, ProviderTest};
 
 use super::cluster_list::Done;
-use super::form::{Submitted, token};
-use super::layout::{Account, Shell, page_with};
-use super::parts::{Field, choice, confirmed, copyable, done, empty, error_of, field, hidden, trouble, warnings};
+use super::form::Submitted;
+use super::parts::{ACTIONS, Field, choice, confirmed, copyable, data_table, done, empty, error_of, field, hidden, titled, trouble, warnings};
 use super::session::Session;
 use super::sign_in::Nothing;
 use crate::accounts::identity_providers::{self, Mode};
 use crate::auth::settings_of;
 use crate::problem::Problem;
-use crate::state::App;
 
 const PATH: &str = "/identity-providers";
 
@@ -101,8 +98,7 @@ fn view(view: &View<'_>) -> Markup {
         (done(view.outcome.done))
         (warnings(&doubts))
         div.columns.uneven {
-            section aria-labelledby="list-title" {
-                h2 id="list-title" { "Providers" }
+            (titled("list", "Providers", html! {
                 @if view.providers.is_empty() {
                     (empty("No identity providers yet", html! { p { "Add your company's, so that people log in with their own account." } }))
                 } @else {
@@ -112,7 +108,7 @@ fn view(view: &View<'_>) -> Markup {
                     p { "People sign in at this address:" }
                     (copyable("sign-in-url", "sign-in address", url))
                 }
-            }
+            }))
             @if view.is_owner { (add_form(view)) }
         }
         @if view.is_owner && !view.providers.is_empty() { (test_form(view)) }
@@ -120,33 +116,27 @@ fn view(view: &View<'_>) -> Markup {
 }
 
 fn table(view: &View<'_>) -> Markup {
-    html! {
-        div.scroll tabindex="0" role="group" aria-label="Table of identity providers" {
-            table {
-                thead { tr { th scope="col" { "Name" } th scope="col" { "Issuer" } th scope="col" { "Redirect URI" } th scope="col" { span.unseen { "Actions" } } } }
-                tbody {
-                    @for provider in view.providers {
-                        tr {
-                            td { (provider.name) @if provider.in_clusters { " " span.pill.off { "In clusters" } } }
-                            td data-label="Issuer" { code.breaks { (provider.issuer.url) } }
-                            td data-label="Redirect URI" {
-                                @if let Some(login) = &provider.login { code.breaks { (login.redirect_uri) } } @else { span.dim { "No browser login" } }
-                            }
-                            td.actions {
-                                @if let Some(url) = view.sign_in_url.filter(|_| provider.login.is_some()) {
-                                    a.button.small href={ (url) "/" (provider.name) "/trial" } { "Trial login" }
-                                }
-                                @if view.is_owner {
-                                    @let action = format!("{PATH}/{}/remove", provider.name);
-                                    (confirmed("Remove", &format!("provider {}", provider.name), "Nobody can log in with it any more.", &action, view.token))
-                                }
-                            }
-                        }
+    let rows = html! {
+        @for provider in view.providers {
+            tr {
+                td { (provider.name) @if provider.in_clusters { " " span.pill.off { "In clusters" } } }
+                td data-label="Issuer" { code.breaks { (provider.issuer.url) } }
+                td data-label="Redirect URI" {
+                    @if let Some(login) = &provider.login { code.breaks { (login.redirect_uri) } } @else { span.dim { "No browser login" } }
+                }
+                td.actions {
+                    @if let Some(url) = view.sign_in_url.filter(|_| provider.login.is_some()) {
+                        a.button.small href={ (url) "/" (provider.name) "/trial" } { "Trial login" }
+                    }
+                    @if view.is_owner {
+                        @let action = format!("{PATH}/{}/remove", provider.name);
+                        (confirmed("Remove", &format!("provider {}", provider.name), "Nobody can log in with it any more.", &action, view.token))
                     }
                 }
             }
         }
-    }
+    };
+    data_table("Table of identity providers", &["Name", "Issuer", "Redirect URI", ACTIONS], rows)
 }
 
 fn add_form(view: &View<'_>) -> Markup {
@@ -158,53 +148,49 @@ fn add_form(view: &View<'_>) -> Markup {
     };
     let secret = Field { name: "secret", label: "Client secret", kind: "password", autocomplete: "new-password", ..Field::default() };
     let authority_error = error_of(problem, AUTHORITY);
-    html! {
-        section aria-labelledby="new-title" {
-            h2 id="new-title" { "Add a provider" }
-            form.card method="post" action=(PATH) {
-                (hidden(view.token))
-                (trouble(problem, &["name", "preset", "directory", URL, AUTHORITY, CLIENT_ID, USERNAME]))
-                @if let Some(url) = view.sign_in_url {
-                    p.hint { "First register a web application at the provider, with the redirect URI " code.breaks { (url) "/NAME/callback" } "." }
-                }
-                (input("name", "Name", &sent.name, "The prefix of its users and groups.", true))
-                (choice("preset", "Preset", &presets, &sent.preset, problem))
-                (input("directory", "Directory", &sent.directory, "For entra, the tenant ID. For google, your Workspace domain.", false))
-                (input(URL, "Issuer URL", &sent.url, "Required, unless you give a directory.", false))
-                (input(CLIENT_ID, "Client ID", &sent.client_id, "", true))
-                (field(&secret, problem))
-                (input("scopes", "Scopes", &sent.scopes, "Besides openid, separated by spaces. A preset fills in this and the claims.", false))
-                (input(USERNAME, "Username claim", &sent.username, "Required without a preset. The claim sub never passes to another person.", false))
-                (input("groups", "Groups claim", &sent.groups, "", false))
-                div.field.wrong[authority_error.is_some()] {
-                    label for=(AUTHORITY) { "CA certificates in PEM" span.dim { " (optional)" } }
-                    textarea id=(AUTHORITY) name=(AUTHORITY) rows="2" spellcheck="false" aria-describedby=[authority_error.map(|_| "authority-error")] {
-                        (sent.authority)
-                    }
-                    @if let Some(message) = authority_error { p.error id="authority-error" { (message) } }
-                }
-                button.primary.wide type="submit" { "Add provider" }
-                p.hint { "For claim rules and CI jobs, use " code { "wheelhouse provider add" } "." }
+    let body = html! {
+        form.card method="post" action=(PATH) {
+            (hidden(view.token))
+            (trouble(problem, &["name", "preset", "directory", URL, AUTHORITY, CLIENT_ID, USERNAME]))
+            @if let Some(url) = view.sign_in_url {
+                p.hint { "First register a web application at the provider, with the redirect URI " code.breaks { (url) "/NAME/callback" } "." }
             }
+            (input("name", "Name", &sent.name, "The prefix of its users and groups.", true))
+            (choice("preset", "Preset", &presets, &sent.preset, problem))
+            (input("directory", "Directory", &sent.directory, "For entra, the tenant ID. For google, your Workspace domain.", false))
+            (input(URL, "Issuer URL", &sent.url, "Required, unless you give a directory.", false))
+            (input(CLIENT_ID, "Client ID", &sent.client_id, "", true))
+            (field(&secret, problem))
+            (input("scopes", "Scopes", &sent.scopes, "Besides openid, separated by spaces. A preset fills in this and the claims.", false))
+            (input(USERNAME, "Username claim", &sent.username, "Required without a preset. The claim sub never passes to another person.", false))
+            (input("groups", "Groups claim", &sent.groups, "", false))
+            div.field.wrong[authority_error.is_some()] {
+                label for=(AUTHORITY) { "CA certificates in PEM" span.dim { " (optional)" } }
+                textarea id=(AUTHORITY) name=(AUTHORITY) rows="2" spellcheck="false" aria-describedby=[authority_error.map(|_| "authority-error")] {
+                    (sent.authority)
+                }
+                @if let Some(message) = authority_error { p.error id="authority-error" { (message) } }
+            }
+            button.primary.wide type="submit" { "Add provider" }
+            p.hint { "For claim rules and CI jobs, use " code { "wheelhouse provider add" } "." }
         }
-    }
+    };
+    titled("new", "Add a provider", body)
 }
 
 fn test_form(view: &View<'_>) -> Markup {
     let options: Vec<(&str, &str)> = view.providers.iter().map(|provider| (provider.name.as_str(), provider.name.as_str())).collect();
     let jwt = Field { name: "jwt", label: "ID token", kind: "password", required: true, hint: "The test creates no login.", ..Field::default() };
-    html! {
-        section aria-labelledby="test-title" {
-            h2 id="test-title" { "Test a token" }
-            form.card method="post" action={ (PATH) "/test" } {
-                (hidden(view.token))
-                @if let Some((_, test)) = view.outcome.tested { (verdict(test)) }
-                (choice("provider", "Provider", &options, view.outcome.tested.map_or("", |(name, _)| name), None))
-                (field(&jwt, None))
-                button type="submit" { "Test token" }
-            }
+    let body = html! {
+        form.card method="post" action={ (PATH) "/test" } {
+            (hidden(view.token))
+            @if let Some((_, test)) = view.outcome.tested { (verdict(test)) }
+            (choice("provider", "Provider", &options, view.outcome.tested.map_or("", |(name, _)| name), None))
+            (field(&jwt, None))
+            button type="submit" { "Test token" }
         }
-    }
+    };
+    titled("test", "Test a token", body)
 }
 
 pub fn verdict(test: &ProviderTest) -> Markup {
@@ -224,44 +210,43 @@ pub fn verdict(test: &ProviderTest) -> Markup {
     }
 }
 
-async fn shown(app: &App, session: &Session, outcome: Outcome<'_>) -> Result<Response, Problem> {
-    let providers = identity_providers::all(app, &session.caller).await?;
-    let account = Account::of(session, token(app, session));
-    let sign_in_url = app.oidc.public_url().ok().map(|url| format!("{url}/sign-in/{}", session.caller.id()));
+async fn shown(session: &Session, outcome: Outcome<'_>) -> Result<Response, Problem> {
+    let providers = identity_providers::all(&session.app, &session.caller).await?;
+    let account = session.account();
+    let sign_in_url = session.app.oidc.public_url().ok().map(|url| format!("{url}/sign-in/{}", session.caller.id()));
     let is_owner = session.caller.account_role() == Some(Role::Owner);
     let body = view(&View { token: &account.token, providers: &providers, sign_in_url: sign_in_url.as_deref(), is_owner, outcome: &outcome });
-    let shell = Shell { title: "Identity providers", account: Some(&account), section: "/members", live: None, body };
-    Ok(page_with(outcome.refused.map_or(StatusCode::OK, |(_, problem)| problem.status), &shell, []))
+    Ok(account.page("Identity providers", "/members", outcome.refused.map(|(_, problem)| problem), body))
 }
 
-pub async fn page(State(app): State<App>, session: Session, Query(after): Query<Done>) -> Result<Response, Problem> {
+pub async fn page(session: Session, Query(after): Query<Done>) -> Result<Response, Problem> {
     let (caller, mut warnings) = (&session.caller, Vec::new());
     if after.done.as_deref() == Some("provider-added") && caller.account_role() == Some(Role::Owner) {
-        let settings = settings_of(&app, caller.id()).await?.spec;
+        let settings = settings_of(&session.app, caller.id()).await?.spec;
         if let Some(newest) = settings.providers.last() {
-            warnings = crate::accounts::provider_warnings::from_discovery(&app, caller.id(), &IdentityProvider::of(newest, "")).await;
+            warnings = crate::accounts::provider_warnings::from_discovery(&session.app, caller.id(), &IdentityProvider::of(newest, "")).await;
         }
     }
-    shown(&app, &session, Outcome { done: after.done.as_deref(), warnings, ..Outcome::default() }).await
+    shown(&session, Outcome { done: after.done.as_deref(), warnings, ..Outcome::default() }).await
 }
 
-pub async fn submit(State(app): State<App>, form: Submitted<Session, NewProvider>) -> Result<Response, Problem> {
+pub async fn submit(form: Submitted<Session, NewProvider>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, .. } = form;
-    let saved = async { identity_providers::save(&app, &session.caller, fields.request()?, Mode::Create).await }.await;
+    let saved = async { identity_providers::save(&session.app, &session.caller, fields.request()?, Mode::Create).await }.await;
     match saved {
         Ok(_) => Ok(Redirect::to("/identity-providers?done=provider-added").into_response()),
-        Err(problem) => shown(&app, &session, Outcome { refused: Some((&fields, &problem)), ..Outcome::default() }).await,
+        Err(problem) => shown(&session, Outcome { refused: Some((&fields, &problem)), ..Outcome::default() }).await,
     }
 }
 
-pub async fn test(State(app): State<App>, form: Submitted<Session, Trial>) -> Result<Response, Problem> {
+pub async fn test(form: Submitted<Session, Trial>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, .. } = form;
-    let test = identity_providers::try_token(&app, &session.caller, &fields.provider, &fields.jwt).await?;
-    shown(&app, &session, Outcome { tested: Some((fields.provider.as_str(), &test)), ..Outcome::default() }).await
+    let test = identity_providers::try_token(&session.app, &session.caller, &fields.provider, &fields.jwt).await?;
+    shown(&session, Outcome { tested: Some((fields.provider.as_str(), &test)), ..Outcome::default() }).await
 }
 
-pub async fn remove(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
-    identity_providers::remove(&app, &form.holder.caller, &name).await?;
+pub async fn remove(Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
+    identity_providers::remove(&form.holder.app, &form.holder.caller, &name).await?;
     Ok(Redirect::to("/identity-providers?done=provider-removed"))
 }
 

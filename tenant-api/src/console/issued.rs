@@ -1,20 +1,18 @@
 //! The credentials that stem from a user, and the button that revokes them all.
 
-use axum::extract::{Query, State};
+use axum::extract::Query;
 use axum::response::Response;
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_meta::uri::escape;
 use wheelhouse_tenant_types::{IssuedCredential, IssuedCredentials};
 
-use super::form::{Submitted, token};
-use super::layout::{self, Account, Shell};
-use super::parts::{Field, confirmed, done, field, time, warnings};
+use super::form::Submitted;
+use super::parts::{Field, confirmed, data_table, done, field, time, warnings};
 use super::session::Session;
 use super::sign_in::Nothing;
 use crate::credentials::issued;
 use crate::problem::Problem;
-use crate::state::App;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -27,27 +25,22 @@ fn table(title: &str, credentials: &[IssuedCredential]) -> Markup {
     html! {
         @if !credentials.is_empty() {
             h2 { (title) }
-            div.scroll tabindex="0" role="group" aria-label=(title) {
-                table {
-                    thead { tr { @for name in ["Credential", "Created by", "Expires", "Description"] { th scope="col" { (name) } } } }
-                    tbody {
-                        @for credential in credentials {
-                            tr {
-                                th scope="row" { (credential) }
-                                td data-label="Created by" { (credential.created_by) }
-                                td data-label="Expires" { @if credential.expires_at.is_empty() { "Never" } @else { (time(&credential.expires_at)) } }
-                                td data-label="Description" { (credential.description) }
-                            }
-                        }
+            (data_table(title, &["Credential", "Created by", "Expires", "Description"], html! {
+                @for credential in credentials {
+                    tr {
+                        th scope="row" { (credential) }
+                        td data-label="Created by" { (credential.created_by) }
+                        td data-label="Expires" { @if credential.expires_at.is_empty() { "Never" } @else { (time(&credential.expires_at)) } }
+                        td data-label="Description" { (credential.description) }
                     }
                 }
-            }
+            }))
         }
     }
 }
 
-fn shown(app: &App, session: &Session, user: &str, after: Option<&str>, found: &IssuedCredentials) -> Response {
-    let account = Account::of(session, token(app, session));
+fn shown(session: &Session, user: &str, after: Option<&str>, found: &IssuedCredentials) -> Response {
+    let account = session.account();
     let hint = "Their logins, what they created, and what that created in turn.";
     let input = Field { name: "user", label: "User", value: user, hint, ..Field::default() };
     let question = "Jobs and people that use these credentials lose access at once.";
@@ -71,16 +64,16 @@ fn shown(app: &App, session: &Session, user: &str, after: Option<&str>, found: &
         (table("Kept, because others depend on them", &found.kept))
         (table("Without a recorded creator", &found.unattributed))
     };
-    layout::page(&Shell { title: "Credentials", account: Some(&account), section: "/members", live: None, body })
+    account.page("Credentials", "/members", None, body)
 }
 
-pub async fn page(State(app): State<App>, session: Session, Query(selection): Query<Selection>) -> Result<Response, Problem> {
+pub async fn page(session: Session, Query(selection): Query<Selection>) -> Result<Response, Problem> {
     let user = selection.user.trim();
-    let found = issued::find(&app, &session.caller, (!user.is_empty()).then_some(user)).await?;
-    Ok(shown(&app, &session, user, selection.done.as_deref(), &found))
+    let found = issued::find(&session.app, &session.caller, (!user.is_empty()).then_some(user)).await?;
+    Ok(shown(&session, user, selection.done.as_deref(), &found))
 }
 
-pub async fn revoke(State(app): State<App>, Query(selection): Query<Selection>, form: Submitted<Session, Nothing>) -> Result<Response, Problem> {
-    let found = issued::revoke_all(&app, &form.holder.caller, &selection.user).await?;
-    Ok(shown(&app, &form.holder, &selection.user, None, &found))
+pub async fn revoke(Query(selection): Query<Selection>, form: Submitted<Session, Nothing>) -> Result<Response, Problem> {
+    let found = issued::revoke_all(&form.holder.app, &form.holder.caller, &selection.user).await?;
+    Ok(shown(&form.holder, &selection.user, None, &found))
 }

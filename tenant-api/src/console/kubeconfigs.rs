@@ -1,6 +1,6 @@
 //! Kubeconfigs of a cluster: download, list, revoke.
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, Query};
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Redirect, Response};
@@ -9,19 +9,17 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::Role;
 
-use super::cluster::shell;
 use super::cluster_list::Done;
-use super::form::{Submitted, token};
-use super::layout::{Account, cluster_head_for, page_with};
-use super::parts::{Field, choice, copyable, credentials, done, empty, field, hidden, more, trouble, unread_in};
+use super::form::Submitted;
+use super::frame::ClusterPage;
+use super::parts::{choice, copyable, credentials, description_field, done, empty, hidden, more, titled, trouble, unread_in};
 use super::session::Session;
 use super::sign_in::Nothing;
-use crate::clusters::{PublicCluster, find, public};
+use crate::clusters::PublicCluster;
 use crate::credentials::{Create, KUBECONFIGS, PublicCredential};
 use crate::kubeconfigs::{MadeKubeconfig, make};
 use crate::pages::{Items, Page};
 use crate::problem::Problem;
-use crate::state::App;
 
 /// How long a credential of a cluster may live, in seconds, with words.
 pub const LIVES: [(&str, &str); 5] = [("3600", "1 hour"), ("28800", "8 hours"), ("86400", "1 day"), ("604800", "7 days"), ("2592000", "30 days")];
@@ -45,18 +43,10 @@ impl Wanted {
 
 /// The part of a form that both kinds share.
 pub fn wanted(fields: &Wanted, default: &str, example: &str, problem: Option<&Problem>) -> Markup {
-    let description = Field {
-        name: "description",
-        label: "Description",
-        value: &fields.description,
-        max: Some(256),
-        placeholder: Some(example),
-        ..Field::default()
-    };
     let chosen = if fields.ttl.is_empty() { default } else { &fields.ttl };
     html! {
         (trouble(problem, &["description", "ttlSeconds"]))
-        (field(&description, problem))
+        (description_field(&fields.description, example, problem))
         (choice("ttlSeconds", "Valid for", &LIVES, chosen, problem))
     }
 }
@@ -78,16 +68,13 @@ struct View<'a> {
 fn view(view: &View<'_>) -> Markup {
     let name = &view.cluster.name;
     let base = format!("/clusters/{name}/kubeconfigs");
-    let head = cluster_head_for(view.role, view.cluster, "/kubeconfigs");
     if view.role < Some(Role::Owner) {
-        return html! { (head) (cli_steps(view, "Connect with the CLI")) };
+        return cli_steps(view, "Connect with the CLI");
     }
     html! {
-        (head)
         (done(view.done))
         div.columns {
-            section aria-labelledby="new-title" {
-                h2 id="new-title" { "Connect with a kubeconfig" }
+            (titled("new", "Connect with a kubeconfig", html! {
                 form.card method="post" action=(base) data-download {
                     (hidden(view.token))
                     (wanted(view.fields, "2592000", "e.g. my laptop", view.problem))
@@ -95,11 +82,10 @@ fn view(view: &View<'_>) -> Markup {
                     p.hint { "The file grants cluster-admin, so keep it private. To use it:" }
                     (copyable("kubectl", "kubectl command", &format!("kubectl --kubeconfig {name}.kubeconfig get nodes")))
                 }
-            }
+            }))
             (cli_steps(view, "Or use the CLI"))
         }
-        section aria-labelledby="list-title" {
-            h2 id="list-title" { "Issued kubeconfigs" }
+        (titled("list", "Issued kubeconfigs", html! {
             @match view.list {
                 Err(problem) => (unread_in(view.cluster.state, problem)),
                 Ok(list) if list.items.is_empty() => (empty("No kubeconfigs", html! { p { "Kubeconfigs appear here so that you can revoke them." } })),
@@ -108,67 +94,58 @@ fn view(view: &View<'_>) -> Markup {
                     (more(&base, list.next.as_deref()))
                 },
             }
-        }
+        }))
     }
 }
 
 fn cli_steps(view: &View<'_>, title: &str) -> Markup {
     let (name, origin) = (&view.cluster.name, view.origin);
     let account = view.login.map(|account| format!(" --account {account}")).unwrap_or_default();
-    html! {
-        section aria-labelledby="cli-title" {
-            h2 id="cli-title" { (title) }
-            ol.card.steps {
-                li { p { "Get the " code { "wheelhouse" } " program and the service's CA certificate from your operator." } }
-                li {
-                    p { @if view.login.is_some() { "Log in with your company account." } @else { "Log in with an API key." } }
-                    (copyable("login", "login command", &format!("wheelhouse login --endpoint {origin} --ca ca.crt{account}")))
-                }
-                li {
-                    p { "Add the cluster to " code { "~/.kube/config" } "." }
-                    (copyable("command", "command that saves a kubeconfig", &format!("wheelhouse cluster kubeconfig {name} --save")))
-                }
+    let body = html! {
+        ol.card.steps {
+            li { p { "Get the " code { "wheelhouse" } " program and the service's CA certificate from your operator." } }
+            li {
+                p { @if view.login.is_some() { "Log in with your company account." } @else { "Log in with an API key." } }
+                (copyable("login", "login command", &format!("wheelhouse login --endpoint {origin} --ca ca.crt{account}")))
+            }
+            li {
+                p { "Add the cluster to " code { "~/.kube/config" } "." }
+                (copyable("command", "command that saves a kubeconfig", &format!("wheelhouse cluster kubeconfig {name} --save")))
             }
         }
-    }
+    };
+    titled("cli", title, body)
 }
 
-async fn shown(app: &App, session: &Session, name: &str, query: &Page, of: (Option<&str>, &Wanted, Option<&Problem>)) -> Result<Response, Problem> {
-    let cluster = public(app, &find(&session.caller, name).await?);
+async fn shown(session: &Session, name: &str, query: &Page, of: (Option<&str>, &Wanted, Option<&Problem>)) -> Result<Response, Problem> {
+    let page = ClusterPage::find(session, name).await?;
     let caller = &session.caller;
-    let (role, login) = (caller.role_on(name), caller.stored_key().is_login().then_some(caller.id()));
-    let list =
-        if caller.may(Role::Owner, name) { KUBECONFIGS.all(app, caller, name, query).await } else { Ok(Items { items: Vec::new(), next: None }) };
-    let account = Account::of(session, token(app, session));
+    let login = caller.stored_key().is_login().then_some(caller.id());
+    let none = Ok(Items { items: Vec::new(), next: None });
+    let list = if page.role == Some(Role::Owner) { KUBECONFIGS.all(&session.app, caller, name, query).await } else { none };
     let (done, fields, problem) = of;
     let body = view(&View {
-        token: &account.token,
+        token: &page.account.token,
         origin: &session.origin,
-        role,
+        role: page.role,
         login,
-        cluster: &cluster,
+        cluster: &page.cluster,
         list: &list,
         fields,
-        now: app.now(),
+        now: session.app.now(),
         done,
         problem,
     });
-    Ok(page_with(problem.map_or(StatusCode::OK, |problem| problem.status), &shell(&account, &cluster, body), []))
+    Ok(page.show("/kubeconfigs", problem, body))
 }
 
-pub async fn page(
-    State(app): State<App>,
-    session: Session,
-    Path(name): Path<String>,
-    Query(query): Query<Page>,
-    Query(after): Query<Done>,
-) -> Result<Response, Problem> {
-    shown(&app, &session, &name, &query, (after.done.as_deref(), &Wanted::default(), None)).await
+pub async fn page(session: Session, Path(name): Path<String>, Query(query): Query<Page>, Query(after): Query<Done>) -> Result<Response, Problem> {
+    shown(&session, &name, &query, (after.done.as_deref(), &Wanted::default(), None)).await
 }
 
-pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Wanted>) -> Result<Response, Problem> {
+pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Wanted>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, once } = form;
-    let made = async { make(&app, &session.caller, &name, &fields.request(), &mut once.draw(&app)?).await };
+    let made = async { make(&session.app, &session.caller, &name, &fields.request(), &mut once.draw(&session.app)?).await };
     match made.await {
         Ok(MadeKubeconfig { kubeconfig, .. }) => {
             let file =
@@ -176,16 +153,12 @@ pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Subm
             Ok(([(CONTENT_TYPE, HeaderValue::from_static("application/yaml")), (CONTENT_DISPOSITION, file)], kubeconfig).into_response())
         }
         Err(problem) if problem.status == StatusCode::NOT_FOUND => Err(problem),
-        Err(problem) => shown(&app, &session, &name, &Page::default(), (None, &fields, Some(&problem))).await,
+        Err(problem) => shown(&session, &name, &Page::default(), (None, &fields, Some(&problem))).await,
     }
 }
 
-pub async fn revoke(
-    State(app): State<App>,
-    Path((name, id)): Path<(String, String)>,
-    form: Submitted<Session, Nothing>,
-) -> Result<Redirect, Problem> {
-    KUBECONFIGS.remove(&app, &form.holder.caller, &name, &id).await?;
+pub async fn revoke(Path((name, id)): Path<(String, String)>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
+    KUBECONFIGS.remove(&form.holder.app, &form.holder.caller, &name, &id).await?;
     Ok(Redirect::to(&format!("/clusters/{name}/kubeconfigs?done=revoked")))
 }
 

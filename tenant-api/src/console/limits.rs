@@ -3,17 +3,14 @@
 use maud::{Markup, html};
 use wheelhouse_kinds::fleet::limits::{Limit, Usage};
 
+use super::parts::data_table;
+
 const MIB: f64 = (1 << 20) as f64;
 
 pub fn table(usage: &[Usage]) -> Markup {
     html! {
         @if usage.is_empty() { p.hint { "Usage appears while the control plane runs." } } @else {
-            div.scroll tabindex="0" role="group" aria-label="Table of limits" {
-                table {
-                    thead { tr { th scope="col" { "Limit" } th scope="col" { "Used" } th scope="col" { "At the limit" } } }
-                    tbody { @for one in usage { (row(one)) } }
-                }
-            }
+            (data_table("Table of limits", &["Limit", "Used", "At the limit"], html! { @for one in usage { (row(one)) } }))
         }
     }
 }

@@ -1,25 +1,18 @@
 //! The end of a container's log, with its pod's events.
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, Query};
 use axum::response::Response;
 use k8s_openapi::api::core::v1::Pod;
 use maud::{Markup, html};
 use serde::Deserialize;
-use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_meta::uri::escape;
 
-use super::cluster::shell;
 use super::events;
-use super::form::token;
+use super::frame::ClusterPage;
 use super::inventory::{contains_words, path_segment};
-use super::layout::{self, Account, cluster_head_for};
-use super::parts::{empty, unread_in};
+use super::parts::empty;
 use super::session::Session;
-use crate::auth::Caller;
-use crate::cluster_access::reader::ClusterReader;
-use crate::clusters::{find, public};
 use crate::problem::Problem;
-use crate::state::App;
 
 /// The page reloads the log every few seconds, so it stays small.
 const TAIL_LINES: usize = 500;
@@ -36,24 +29,21 @@ pub struct Selection {
     q: String,
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(query): Query<Selection>) -> Result<Response, Problem> {
-    let stored = find(&session.caller, &name).await?;
-    let cluster = public(&app, &stored);
+pub async fn page(session: Session, Path(name): Path<String>, Query(query): Query<Selection>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&session, &name).await?;
     let content = if query.pod.is_empty() {
         empty("No pod selected", html! { p { "Choose one under " a href={ "/clusters/" (name) "/workloads" } { "Workloads" } "." } })
     } else {
-        load(&app, &session.caller, &stored, &query).await.unwrap_or_else(|problem| unread_in(cluster.state, &problem))
+        page.or_unread(load(&page, &query).await)
     };
-    let body =
-        html! { (cluster_head_for(session.caller.role_on(&cluster.name), &cluster, "/workloads")) div id="logs" data-refresh="4" { (content) } };
-    Ok(layout::page(&shell(&Account::of(&session, token(&app, &session)), &cluster, body)))
+    Ok(page.show("/workloads", None, html! { div id="logs" data-refresh="4" { (content) } }))
 }
 
-async fn load(app: &App, caller: &Caller, cluster: &Cluster, selection: &Selection) -> Result<Markup, Problem> {
+async fn load(page: &ClusterPage<'_>, selection: &Selection) -> Result<Markup, Problem> {
     let namespace = path_segment("namespace", &selection.namespace)?;
     let name = path_segment("pod", &selection.pod)?;
     let path = format!("/api/v1/namespaces/{namespace}/pods/{name}");
-    let reader = ClusterReader::open(app, caller, cluster).await?;
+    let reader = page.reader().await?;
     let containers = container_names(reader.json(&path, "application/json").await?);
     let container = containers.iter().find(|name| **name == selection.container).or(containers.first()).map_or("", String::as_str);
     let options = format!("previous={}&timestamps=true&tailLines={TAIL_LINES}&limitBytes={MAX_BYTES}", selection.previous);
@@ -62,7 +52,7 @@ async fn load(app: &App, caller: &Caller, cluster: &Cluster, selection: &Selecti
     let (log, events) = tokio::join!(reader.bytes(&log_path, "*/*"), events::read(&reader, &selector));
     let events = events.unwrap_or_default().rows;
     Ok(html! {
-        div.title { h2 { span.dim { (namespace) " / " } (name) } (super::yaml::button(cluster.name(), "Pod", namespace, name)) }
+        div.title { h2 { span.dim { (namespace) " / " } (name) } (super::yaml::button(&page.cluster.name, "Pod", namespace, name)) }
         (toolbar(selection, &containers, container))
         @match log {
             Ok(log) if log.is_empty() => (empty("No logs", html! { p { "The container has not started or has not written anything." } })),

@@ -1,7 +1,6 @@
 //! An account's members, and the longest life of its credentials.
 
-use axum::extract::{Path, Query, State};
-use axum::http::StatusCode;
+use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -11,16 +10,14 @@ use wheelhouse_meta::uri::escape;
 use wheelhouse_tenant_types::{self as types, IdentityProvider, MemberRequest};
 
 use super::cluster_list::Done;
-use super::form::{Submitted, token};
+use super::form::Submitted;
 use super::grant;
-use super::layout::{Account, Shell, page_with};
-use super::parts::{Field, choice, confirmed, done, empty, field, hidden, trouble, warnings};
+use super::parts::{ACTIONS, Field, card, choice, confirmed, data_table, done, empty, field, hidden, titled, trouble, warnings};
 use super::session::Session;
 use super::sign_in::Nothing;
 use crate::accounts::members;
 use crate::auth::settings_of;
 use crate::problem::Problem;
-use crate::state::App;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -81,103 +78,92 @@ fn table(view: &View<'_>) -> Markup {
     let mut members: Vec<&Member> = view.settings.members.iter().collect();
     members.sort_by(|a, b| a.name().cmp(b.name()));
     let question = "They lose this role at once. Credentials that they created stay until you revoke them.";
-    html! {
-        div.scroll tabindex="0" role="group" aria-label="Table of members" {
-            table {
-                thead { tr { th scope="col" { "Name" } th scope="col" { "Role" } th scope="col" { "Clusters" } th scope="col" { span.unseen { "Actions" } } } }
-                tbody {
-                    @for member in members {
-                        tr {
-                            th scope="row" { (member.name()) @if member.user.is_empty() { " " span.pill.off { "Group" } } }
-                            td data-label="Role" { (member.grant.role) }
-                            td data-label="Clusters" { code { (member.grant.clusters.join(", ")) } }
-                            td.actions {
-                                @if view.is_owner { (confirmed("Remove", member.name(), question, &format!("/members/{}/remove", member.id()), view.token)) }
-                            }
-                        }
-                    }
+    let rows = html! {
+        @for member in members {
+            tr {
+                th scope="row" { (member.name()) @if member.user.is_empty() { " " span.pill.off { "Group" } } }
+                td data-label="Role" { (member.grant.role) }
+                td data-label="Clusters" { code { (member.grant.clusters.join(", ")) } }
+                td.actions {
+                    @if view.is_owner { (confirmed("Remove", member.name(), question, &format!("/members/{}/remove", member.id()), view.token)) }
                 }
             }
         }
-    }
+    };
+    data_table("Table of members", &["Name", "Role", "Clusters", ACTIONS], rows)
 }
 
 fn new_member(view: &View<'_>) -> Markup {
     let NewMember { kind, name, role, clusters } = view.fields;
     let prefixes: Vec<String> = view.settings.providers.iter().map(|provider| format!("{}:", provider.name)).collect();
     let hint = format!("Starts with {}", prefixes.join(" or "));
-    html! {
-        section aria-labelledby="new-title" {
-            h2 id="new-title" { "Add a member" }
-            form.card method="post" action="/members" {
-                (hidden(view.token))
-                (choice("kind", "Type", &[("user", "User"), ("group", "Group")], kind, None))
-                (field(&Field { name: "name", label: "Name", value: name, hint: &hint, required: true, ..Field::default() }, None))
-                (grant::fields(if role.is_empty() { "viewer" } else { role }, clusters))
-                button.primary.wide type="submit" { "Add member" }
-            }
+    let body = html! {
+        form.card method="post" action="/members" {
+            (hidden(view.token))
+            (choice("kind", "Type", &[("user", "User"), ("group", "Group")], kind, None))
+            (field(&Field { name: "name", label: "Name", value: name, hint: &hint, required: true, ..Field::default() }, None))
+            (grant::fields(if role.is_empty() { "viewer" } else { role }, clusters))
+            button.primary.wide type="submit" { "Add member" }
         }
-    }
+    };
+    titled("new", "Add a member", body)
 }
 
 fn limit(view: &View<'_>) -> Markup {
     let days = view.settings.max_credential_days.map(|days| days.to_string()).unwrap_or_default();
     let input =
         Field { name: "maxCredentialDays", label: "Days", kind: "number", value: &days, hint: "Leave it empty for no limit.", ..Field::default() };
-    html! {
-        section.card.form aria-labelledby="limit-title" {
-            h2 id="limit-title" { "Longest life of credentials" }
-            p { "New API keys, logins, tokens and certificates " @if days.is_empty() { "have no limit." } @else { "last at most " (days) " days." } }
-            @if view.is_owner {
-                form method="post" action="/members/limit" { (hidden(view.token)) (field(&input, view.problem)) button type="submit" { "Change limit" } }
-            }
+    let body = html! {
+        p { "New API keys, logins, tokens and certificates " @if days.is_empty() { "have no limit." } @else { "last at most " (days) " days." } }
+        @if view.is_owner {
+            form method="post" action="/members/limit" { (hidden(view.token)) (field(&input, view.problem)) button type="submit" { "Change limit" } }
         }
-    }
+    };
+    card("limit", "Longest life of credentials", body)
 }
 
-async fn shown(app: &App, session: &Session, fields: &NewMember, done: Option<&str>, problem: Option<&Problem>) -> Result<Response, Problem> {
-    let settings = settings_of(app, session.caller.id()).await?.spec;
-    let account = Account::of(session, token(app, session));
+async fn shown(session: &Session, fields: &NewMember, done: Option<&str>, problem: Option<&Problem>) -> Result<Response, Problem> {
+    let settings = settings_of(&session.app, session.caller.id()).await?.spec;
+    let account = session.account();
     let is_owner = session.caller.account_role() == Some(Role::Owner);
     let body = view(&View { token: &account.token, settings: &settings, is_owner, fields, done, problem });
-    let shell = Shell { title: "Members", account: Some(&account), section: "/members", live: None, body };
-    Ok(page_with(problem.map_or(StatusCode::OK, |problem| problem.status), &shell, []))
+    Ok(account.page("Members", "/members", problem, body))
 }
 
 /// Redirects to the page after a change, or shows it with the problem.
-async fn changed(app: &App, session: &Session, fields: &NewMember, result: Result<&str, Problem>) -> Result<Response, Problem> {
+async fn changed(session: &Session, fields: &NewMember, result: Result<&str, Problem>) -> Result<Response, Problem> {
     match result {
         Ok(done) => Ok(Redirect::to(&format!("/members?done={done}")).into_response()),
-        Err(problem) => shown(app, session, fields, None, Some(&problem)).await,
+        Err(problem) => shown(session, fields, None, Some(&problem)).await,
     }
 }
 
-pub async fn page(State(app): State<App>, session: Session, Query(after): Query<Done>) -> Result<Response, Problem> {
-    shown(&app, &session, &NewMember::default(), after.done.as_deref(), None).await
+pub async fn page(session: Session, Query(after): Query<Done>) -> Result<Response, Problem> {
+    shown(&session, &NewMember::default(), after.done.as_deref(), None).await
 }
 
-pub async fn submit(State(app): State<App>, form: Submitted<Session, NewMember>) -> Result<Response, Problem> {
+pub async fn submit(form: Submitted<Session, NewMember>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, .. } = form;
-    let added = async { members::add(&app, &session.caller, fields.request()?).await }.await;
-    changed(&app, &session, &fields, added.map(|_| "member-added")).await
+    let added = async { members::add(&session.app, &session.caller, fields.request()?).await }.await;
+    changed(&session, &fields, added.map(|_| "member-added")).await
 }
 
-pub async fn remove(State(app): State<App>, Path(id): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
-    let settings = settings_of(&app, form.holder.caller.id()).await?.spec;
-    members::remove(&app, &form.holder.caller, &id).await?;
+pub async fn remove(Path(id): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
+    let settings = settings_of(&form.holder.app, form.holder.caller.id()).await?.spec;
+    members::remove(&form.holder.app, &form.holder.caller, &id).await?;
     if let Some(member) = settings.members.iter().find(|member| member.id() == id && !member.user.is_empty()) {
         return Ok(Redirect::to(&format!("/credentials?done=member-removed&user={}", escape(&member.user))));
     }
     Ok(Redirect::to("/members?done=member-removed"))
 }
 
-pub async fn set_limit(State(app): State<App>, form: Submitted<Session, Limit>) -> Result<Response, Problem> {
+pub async fn set_limit(form: Submitted<Session, Limit>) -> Result<Response, Problem> {
     let days = form.fields.days.trim();
     let limited = match if days.is_empty() { Ok(0) } else { days.parse::<u32>() } {
-        Ok(days) => members::limit_credentials(&app, &form.holder.caller, days).await,
+        Ok(days) => members::limit_credentials(&form.holder.app, &form.holder.caller, days).await,
         Err(_) => Err(Problem::invalid("maxCredentialDays", "must be a number of days")),
     };
-    changed(&app, &form.holder, &NewMember::default(), limited.map(|_| "limited")).await
+    changed(&form.holder, &NewMember::default(), limited.map(|_| "limited")).await
 }
 
 #[cfg(test)]

@@ -31,6 +31,7 @@ mod edit_node_group;
 mod events;
 mod failure;
 mod form;
+mod frame;
 mod grant;
 mod identity_providers;
 mod inventory;

@@ -1,19 +1,16 @@
 //! What an account used in a month, and the same as a CSV file.
 
-use axum::extract::{Query, State};
+use axum::extract::Query;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use wheelhouse_kinds::fleet::meter::{KEPT_MONTHS, Month};
 use wheelhouse_tenant_types::{MonthQuery, MonthlyUsage, UsageHours};
 
-use super::form::token;
-use super::layout::{Account, Shell, page as answer};
-use super::parts::{empty, time};
+use super::parts::{empty, time, titled};
 use super::session::Session;
 use crate::accounts::monthly_usage::read;
 use crate::problem::Problem;
-use crate::state::App;
 
 const COLUMNS: [&str; 6] =
     ["Running replica hours", "Suspended replica hours", "Node hours", "Stored GiB hours", "Archived GiB hours", "Audit GiB hours"];
@@ -29,10 +26,9 @@ fn view(usage: &MonthlyUsage, present: Month) -> Markup {
         }
         @if usage.clusters.is_empty() { (empty("No usage", html! { p { "No cluster was metered in this month." } })) } @else { (table(usage)) }
         @if !usage.total.nodes.is_empty() {
-            section aria-labelledby="types-title" {
-                h2 id="types-title" { "Node hours by instance type" }
+            (titled("types", "Node hours by instance type", html! {
                 dl.facts { @for (instance_type, hours) in &usage.total.nodes { dt { (instance_type) } dd { (format!("{hours:.2}")) } } }
-            }
+            }))
         }
     }
 }
@@ -56,14 +52,13 @@ fn cells(hours: &UsageHours) -> Markup {
     html! { @for (title, value) in COLUMNS.into_iter().zip(values) { td.number data-label=(title) { (format!("{value:.2}")) } } }
 }
 
-pub async fn page(State(app): State<App>, session: Session, Query(query): Query<MonthQuery>) -> Result<Response, Problem> {
-    let body = view(&read(&app, &session.caller, &query).await?, Month::of(app.clock.now()));
-    let account = Account::of(&session, token(&app, &session));
-    Ok(answer(&Shell { title: "Monthly usage", account: Some(&account), section: "/usage", live: None, body }))
+pub async fn page(session: Session, Query(query): Query<MonthQuery>) -> Result<Response, Problem> {
+    let body = view(&read(&session.app, &session.caller, &query).await?, Month::of(session.app.clock.now()));
+    Ok(session.account().page("Monthly usage", "/usage", None, body))
 }
 
-pub async fn csv(State(app): State<App>, session: Session, Query(query): Query<MonthQuery>) -> Result<Response, Problem> {
-    let usage = read(&app, &session.caller, &query).await?;
+pub async fn csv(session: Session, Query(query): Query<MonthQuery>) -> Result<Response, Problem> {
+    let usage = read(&session.app, &session.caller, &query).await?;
     let file = format!("attachment; filename=\"usage-{}.csv\"", usage.month);
     Ok(([(CONTENT_TYPE, "text/csv; charset=utf-8".to_owned()), (CONTENT_DISPOSITION, file)], MonthlyUsage::csv(&[usage])).into_response())
 }

@@ -1,70 +1,63 @@
 //! Node tokens of a cluster: the command that joins a machine, the list, revoking.
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, Query};
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_DISPOSITION;
 use axum::response::{IntoResponse, Redirect, Response};
-use jiff::Timestamp;
 use maud::{Markup, html};
 
-use super::cluster::shell;
 use super::cluster_list::Done;
-use super::form::{Submitted, token};
+use super::form::Submitted;
+use super::frame::ClusterPage;
 use super::kubeconfigs::{Wanted, wanted};
-use super::layout::{Account, cluster_head, page_with};
-use super::parts::{copyable, credentials, done, empty, hidden, more, prose, time, unread_in};
+use super::parts::{copyable, credentials, done, empty, hidden, more, prose, time, titled, unread_in};
 use super::session::Session;
 use super::sign_in::Nothing;
-use crate::clusters::{PublicCluster, find, public};
+use crate::clusters::find;
 use crate::credentials::{NODE_TOKENS, PublicCredential};
 use crate::node_tokens::{MadeToken, make};
 use crate::pages::{Items, Page};
 use crate::problem::Problem;
-use crate::state::App;
 
-struct View<'a> {
-    token: &'a str,
-    cluster: &'a PublicCluster,
-    list: &'a Result<Items<PublicCredential>, Problem>,
-    fields: &'a Wanted,
-    now: Timestamp,
+/// What the request adds to the page.
+#[derive(Default)]
+struct Outcome<'a> {
     done: Option<&'a str>,
+    fields: Wanted,
     problem: Option<&'a Problem>,
     made: Option<&'a MadeToken>,
 }
 
-fn view(view: &View<'_>) -> Markup {
-    let base = format!("/clusters/{}/node-tokens", view.cluster.name);
+fn view(page: &ClusterPage<'_>, list: &Result<Items<PublicCredential>, Problem>, outcome: &Outcome<'_>) -> Markup {
+    let token = &page.account.token;
+    let base = format!("/clusters/{}/node-tokens", page.cluster.name);
     html! {
-        (cluster_head(view.cluster, "/node-tokens"))
-        (done(view.done))
-        @if let Some(made) = view.made { (fresh(made)) }
+        (done(outcome.done))
+        @if let Some(made) = outcome.made { (fresh(made)) }
         div.columns.uneven {
-            section aria-labelledby="list-title" {
-                h2 id="list-title" { "Node tokens" }
-                @match view.list {
-                    Err(problem) => (unread_in(view.cluster.state, problem)),
+            (titled("list", "Node tokens", html! {
+                @match list {
+                    Err(problem) => (unread_in(page.cluster.state, problem)),
                     Ok(list) if list.items.is_empty() => (empty("No node tokens", html! { p { "A token lets any number of machines join the cluster until it expires." } })),
                     Ok(list) => {
-                        (credentials(&list.items, "node token", "New machines cannot join with it. Existing nodes are not affected.", &base, view.token, view.now))
+                        (credentials(&list.items, "node token", "New machines cannot join with it. Existing nodes are not affected.", &base, token, page.session.app.now()))
                         (more(&base, list.next.as_deref()))
                     },
                 }
-            }
-            section aria-labelledby="new-title" {
-                h2 id="new-title" { "Create a node token" }
+            }))
+            (titled("new", "Create a node token", html! {
                 form.card method="post" action=(base) {
-                    (hidden(view.token))
-                    (wanted(view.fields, "86400", "e.g. rack 12", view.problem))
+                    (hidden(token))
+                    (wanted(&outcome.fields, "86400", "e.g. rack 12", outcome.problem))
                     button.primary.wide type="submit" { "Create node token" }
                     p.hint { "The join command is shown only once." }
                 }
                 form.card method="post" action={ (base) "/script" } {
-                    (hidden(view.token))
+                    (hidden(token))
                     button.wide type="submit" { "Download a join script" }
                     p.hint { "It has a new token for one day, and installs the agent on a bare Debian machine: " code { "ssh root@MACHINE sh < join.sh" } }
                 }
-            }
+            }))
         }
     }
 }
@@ -82,63 +75,36 @@ fn fresh(made: &MadeToken) -> Markup {
     }
 }
 
-struct Shown<'a> {
-    done: Option<&'a str>,
-    fields: &'a Wanted,
-    problem: Option<&'a Problem>,
-    made: Option<&'a MadeToken>,
+async fn shown(session: &Session, name: &str, query: &Page, outcome: Outcome<'_>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(session, name).await?;
+    let list = NODE_TOKENS.all(&session.app, &session.caller, name, query).await;
+    Ok(page.show("/node-tokens", outcome.problem, view(&page, &list, &outcome)))
 }
 
-async fn shown(app: &App, session: &Session, name: &str, query: &Page, of: Shown<'_>) -> Result<Response, Problem> {
-    let cluster = public(app, &find(&session.caller, name).await?);
-    let list = NODE_TOKENS.all(app, &session.caller, name, query).await;
-    let account = Account::of(session, token(app, session));
-    let Shown { done, fields, problem, made } = of;
-    let body = view(&View { token: &account.token, cluster: &cluster, list: &list, fields, now: app.now(), done, problem, made });
-    Ok(page_with(problem.map_or(StatusCode::OK, |problem| problem.status), &shell(&account, &cluster, body), []))
+pub async fn page(session: Session, Path(name): Path<String>, Query(query): Query<Page>, Query(after): Query<Done>) -> Result<Response, Problem> {
+    shown(&session, &name, &query, Outcome { done: after.done.as_deref(), ..Outcome::default() }).await
 }
 
-pub async fn page(
-    State(app): State<App>,
-    session: Session,
-    Path(name): Path<String>,
-    Query(query): Query<Page>,
-    Query(after): Query<Done>,
-) -> Result<Response, Problem> {
-    let of = Shown { done: after.done.as_deref(), fields: &Wanted::default(), problem: None, made: None };
-    shown(&app, &session, &name, &query, of).await
-}
-
-pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Wanted>) -> Result<Response, Problem> {
+pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Wanted>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, once } = form;
-    let made = async { make(&app, &session.caller, &name, &fields.request(), &mut once.draw(&app)?).await };
+    let made = async { make(&session.app, &session.caller, &name, &fields.request(), &mut once.draw(&session.app)?).await };
     match made.await {
-        Ok(made) => {
-            let of = Shown { done: None, fields: &Wanted::default(), problem: None, made: Some(&made) };
-            shown(&app, &session, &name, &Page::default(), of).await
-        }
+        Ok(made) => shown(&session, &name, &Page::default(), Outcome { made: Some(&made), ..Outcome::default() }).await,
         Err(problem) if problem.status == StatusCode::NOT_FOUND => Err(problem),
-        Err(problem) => {
-            let of = Shown { done: None, fields: &fields, problem: Some(&problem), made: None };
-            shown(&app, &session, &name, &Page::default(), of).await
-        }
+        Err(problem) => shown(&session, &name, &Page::default(), Outcome { fields, problem: Some(&problem), ..Outcome::default() }).await,
     }
 }
 
-pub async fn script(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Response, Problem> {
+pub async fn script(Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Response, Problem> {
     let caller = &form.holder.caller;
-    let script = crate::nodes::agents::script(&app, caller, &find(caller, &name).await?).await?;
+    let script = crate::nodes::agents::script(&form.holder.app, caller, &find(caller, &name).await?).await?;
     let request = crate::credentials::Create { ttl_seconds: None, description: "join script".to_owned() };
-    let made = make(&app, caller, &name, &request, &mut form.once.draw(&app)?).await?;
+    let made = make(&form.holder.app, caller, &name, &request, &mut form.once.draw(&form.holder.app)?).await?;
     Ok(([(CONTENT_DISPOSITION, "attachment; filename=join.sh")], script.with_token(&made.token, &[])).into_response())
 }
 
-pub async fn revoke(
-    State(app): State<App>,
-    Path((name, id)): Path<(String, String)>,
-    form: Submitted<Session, Nothing>,
-) -> Result<Redirect, Problem> {
-    NODE_TOKENS.remove(&app, &form.holder.caller, &name, &id).await?;
+pub async fn revoke(Path((name, id)): Path<(String, String)>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
+    NODE_TOKENS.remove(&form.holder.app, &form.holder.caller, &name, &id).await?;
     Ok(Redirect::to(&format!("/clusters/{name}/node-tokens?done=revoked")))
 }
 

@@ -1,6 +1,6 @@
 //! The nodes of a cluster: machines that have joined, and groups of machines that the service makes.
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, Query};
 use axum::response::Response;
 use k8s_openapi::api::core::v1::Node;
 use maud::{Markup, html};
@@ -9,17 +9,15 @@ use wheelhouse_kinds::fleet::node_group::NODE_LABEL;
 use wheelhouse_kinds::fleet::{NodeGroup, Role};
 use wheelhouse_tenant_types::agent_protocol::AgentNode;
 
-use super::cluster::shell;
 use super::cluster_list::Done;
-use super::form::token;
-use super::layout::{Account, cluster_head_for, page as answer};
+use super::frame::ClusterPage;
+use super::layout::page as answer;
 use super::node_groups::section;
-use super::parts::{done, empty, more, time, unread_in};
+use super::parts::{ACTIONS, data_table, done, empty, more, time, unread_in};
 use super::session::Session;
 use super::stream::Fragment;
 use crate::auth::Caller;
 use crate::cluster_access::open;
-use crate::clusters::{PublicCluster, find, public};
 use crate::node_groups::all;
 use crate::pages::{Items, Page, page as items};
 use crate::problem::Problem;
@@ -82,23 +80,13 @@ fn memory(text: &str) -> String {
     }
 }
 
-struct View<'a> {
-    token: &'a str,
-    role: Option<Role>,
-    cluster: &'a PublicCluster,
-    nodes: &'a Result<Items<Row>, Problem>,
-    groups: &'a Result<Items<NodeGroup>, Problem>,
-    done: Option<&'a str>,
-}
-
-fn view(view: &View<'_>) -> Markup {
-    let View { cluster, nodes, .. } = view;
+fn view(page: &ClusterPage<'_>, nodes: &Result<Items<Row>, Problem>, groups: &Result<Items<NodeGroup>, Problem>, code: Option<&str>) -> Markup {
+    let cluster = &page.cluster;
     let base = format!("/clusters/{}", cluster.name);
     let path = format!("{base}/nodes");
-    let token = (view.role >= Some(Role::Admin)).then_some(view.token);
+    let token = page.token_for(Role::Admin);
     html! {
-        (cluster_head_for(view.role, cluster, "/nodes"))
-        (done(view.done))
+        (done(code))
         section aria-labelledby="nodes-title" {
             div.title {
                 h2 id="nodes-title" { "Nodes" }
@@ -113,7 +101,7 @@ fn view(view: &View<'_>) -> Markup {
             p { a href={ (base) "/agents" } { "Agents and their upgrades" } }
             @if let Ok(nodes) = nodes { (more(&path, nodes.next.as_deref())) }
         }
-        (section(cluster, view.groups, token))
+        (section(cluster, groups, token))
     }
 }
 
@@ -126,38 +114,29 @@ fn table(cluster: &str, nodes: &[Row]) -> Markup {
     if nodes.is_empty() {
         return empty("No nodes", html! { p { "Pods need a node to run on. Join your own machine or create a node group." } });
     }
-    html! {
-        div.scroll tabindex="0" role="group" aria-label="Table of nodes" {
-            table {
-                thead { tr {
-                    th scope="col" { "Name" } th scope="col" { "State" } th scope="col" { "Version" } th scope="col" { "Address" }
-                    th scope="col" { "CPUs" } th scope="col" { "Memory" } th scope="col" { "Joined" } th scope="col" { span.unseen { "Actions" } }
-                } }
-                tbody {
-                    @for node in nodes {
-                        tr id={ "node-" (node.name) } {
-                            th scope="row" { (node.name) @if !node.group.is_empty() { p.hint { "group " (node.group) } } }
-                            td.state {
-                                @match node.ready {
-                                    Some(true) => { span.pill.good { "Ready" } },
-                                    Some(false) => { span.pill.bad { "Not ready" } },
-                                    None => { span.pill.off { "Unknown" } },
-                                }
-                                @if node.cordoned { " " span.pill.off { "Cordoned" } }
-                                @if !node.reason.is_empty() { p.hint { (node.reason) } }
-                            }
-                            td data-label="Version" { (node.version) @if let Some(agent) = &node.agent { p.hint { "agent " (agent) } } }
-                            td data-label="Address" { code { (node.address) } }
-                            td data-label="CPUs" { (node.cpu) }
-                            td data-label="Memory" { (memory(&node.memory)) }
-                            td data-label="Joined" { (time(&node.created)) }
-                            td.actions { (super::yaml::button(cluster, "Node", "", &node.name)) }
-                        }
+    let rows = html! {
+        @for node in nodes {
+            tr id={ "node-" (node.name) } {
+                th scope="row" { (node.name) @if !node.group.is_empty() { p.hint { "group " (node.group) } } }
+                td.state {
+                    @match node.ready {
+                        Some(true) => { span.pill.good { "Ready" } },
+                        Some(false) => { span.pill.bad { "Not ready" } },
+                        None => { span.pill.off { "Unknown" } },
                     }
+                    @if node.cordoned { " " span.pill.off { "Cordoned" } }
+                    @if !node.reason.is_empty() { p.hint { (node.reason) } }
                 }
+                td data-label="Version" { (node.version) @if let Some(agent) = &node.agent { p.hint { "agent " (agent) } } }
+                td data-label="Address" { code { (node.address) } }
+                td data-label="CPUs" { (node.cpu) }
+                td data-label="Memory" { (memory(&node.memory)) }
+                td data-label="Joined" { (time(&node.created)) }
+                td.actions { (super::yaml::button(cluster, "Node", "", &node.name)) }
             }
         }
-    }
+    };
+    data_table("Table of nodes", &["Name", "State", "Version", "Address", "CPUs", "Memory", "Joined", ACTIONS], rows)
 }
 
 async fn load(app: &App, caller: &Caller, name: &str, query: &Page) -> Result<Items<Row>, Problem> {
@@ -167,31 +146,16 @@ async fn load(app: &App, caller: &Caller, name: &str, query: &Page) -> Result<It
     Ok(items(&list, |item| wheelhouse_kinds::typed::from_value::<Node>(item).ok().map(|node| Row::of(&node))))
 }
 
-pub async fn page(
-    State(app): State<App>,
-    session: Session,
-    Path(name): Path<String>,
-    Query(query): Query<Page>,
-    Query(after): Query<Done>,
-) -> Result<Response, Problem> {
-    let cluster = public(&app, &find(&session.caller, &name).await?);
-    let nodes = load(&app, &session.caller, &name, &query).await;
+pub async fn page(session: Session, Path(name): Path<String>, Query(query): Query<Page>, Query(after): Query<Done>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&session, &name).await?;
+    let nodes = load(&session.app, &session.caller, &name, &query).await;
     let groups = all(&session.caller, &name, &Page::whole()).await;
-    let account = Account::of(&session, token(&app, &session));
-    let body = view(&View {
-        token: &account.token,
-        role: session.caller.role_on(&name),
-        cluster: &cluster,
-        nodes: &nodes,
-        groups: &groups,
-        done: after.done.as_deref(),
-    });
-    let mut page = shell(&account, &cluster, body);
+    let mut shell = page.shell("/nodes", view(&page, &nodes, &groups, after.done.as_deref()));
     // The stream shows all nodes, which is this page where there is no other.
     if !query.is_further() && !nodes.as_ref().is_ok_and(|nodes| nodes.next.is_some()) {
-        page.live = Some(format!("/live/clusters/{name}/nodes"));
+        shell.live = Some(format!("/live/clusters/{name}/nodes"));
     }
-    Ok(answer(&page))
+    Ok(answer(&shell))
 }
 
 #[cfg(test)]

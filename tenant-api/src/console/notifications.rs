@@ -1,18 +1,14 @@
 //! The notifications that fire, and those of the last ten minutes.
 
-use axum::extract::State;
 use axum::response::Response;
 use maud::{Markup, html};
 use wheelhouse_kinds::fleet::Role;
 use wheelhouse_tenant_types::Notification;
 
-use super::form::token;
-use super::layout::{Account, Shell, page as answer};
-use super::parts::{empty, time};
+use super::parts::{data_table, empty, time};
 use super::session::Session;
 use crate::logs::notifications::visible;
 use crate::problem::Problem;
-use crate::state::App;
 
 fn view(notifications: &[Notification], reads_log: bool) -> Markup {
     html! {
@@ -31,36 +27,29 @@ fn view(notifications: &[Notification], reads_log: bool) -> Markup {
 }
 
 fn table(notifications: &[Notification]) -> Markup {
-    html! {
-        div.scroll tabindex="0" role="group" aria-label="Table of notifications" {
-            table {
-                thead { tr { @for title in ["Type", "State", "Cluster", "Message", "Sent"] { th scope="col" { (title) } } } }
-                tbody {
-                    @for notification in notifications {
-                        tr {
-                            th scope="row" { (notification.kind) }
-                            td data-label="State" {
-                                @if notification.state == "firing" { span.pill.bad { "Firing" } } @else { span.pill.good { "Resolved" } }
-                            }
-                            td data-label="Cluster" {
-                                @if !notification.cluster.is_empty() { a href={ "/clusters/" (notification.cluster) } { (notification.cluster) } }
-                            }
-                            td data-label="Message" { (notification.message) }
-                            td data-label="Sent" { (time(&notification.sent_at)) }
-                        }
-                    }
+    let rows = html! {
+        @for notification in notifications {
+            tr {
+                th scope="row" { (notification.kind) }
+                td data-label="State" {
+                    @if notification.state == "firing" { span.pill.bad { "Firing" } } @else { span.pill.good { "Resolved" } }
                 }
+                td data-label="Cluster" {
+                    @if !notification.cluster.is_empty() { a href={ "/clusters/" (notification.cluster) } { (notification.cluster) } }
+                }
+                td data-label="Message" { (notification.message) }
+                td data-label="Sent" { (time(&notification.sent_at)) }
             }
         }
-    }
+    };
+    data_table("Table of notifications", &["Type", "State", "Cluster", "Message", "Sent"], rows)
 }
 
-pub async fn page(State(app): State<App>, session: Session) -> Result<Response, Problem> {
+pub async fn page(session: Session) -> Result<Response, Problem> {
     let mut notifications = visible(&session.caller).await?;
     notifications.sort_by(|a, b| a.state.cmp(&b.state).then(b.sent_at.cmp(&a.sent_at)));
-    let account = Account::of(&session, token(&app, &session));
     let body = view(&notifications, session.caller.account_role() >= Some(Role::Auditor));
-    Ok(answer(&Shell { title: "Notifications", account: Some(&account), section: "/notifications", live: None, body }))
+    Ok(session.account().page("Notifications", "/notifications", None, body))
 }
 
 #[cfg(test)]

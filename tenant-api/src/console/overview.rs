@@ -1,6 +1,6 @@
 //! A cluster's first page: is it healthy, what runs, what is wrong, and how to connect.
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -9,15 +9,14 @@ use wheelhouse_kinds::fleet::limits::Limit;
 use wheelhouse_kinds::fleet::{Cluster, NodeGroup, Role};
 
 use super::charts::{RANGES, charts};
-use super::form::token;
+use super::frame::ClusterPage;
 use super::inventory::{self, Health, Item, Listing, MAX_OBJECTS, NODES, PODS, WORKLOADS};
-use super::layout::{self, Account, cluster_head_for};
 use super::parts::{count, unread_in};
 use super::session::Session;
 use super::{cluster, events, node_groups, rollout, workloads};
 use crate::auth::Caller;
 use crate::cluster_access::reader::ClusterReader;
-use crate::clusters::{ClusterState, PublicCluster, find, public, usage};
+use crate::clusters::{ClusterState, PublicCluster, find, usage};
 use crate::pages::Page;
 use crate::problem::Problem;
 use crate::state::App;
@@ -80,22 +79,21 @@ fn is_in_use(cluster: &PublicCluster, groups: &[NodeGroup]) -> bool {
     has_streams || groups.iter().filter_map(|group| group.status.as_ref()).any(|status| status.ready > 0)
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(query): Query<Range>) -> Result<Response, Problem> {
-    let stored = find(&session.caller, &name).await?;
+pub async fn page(session: Session, Path(name): Path<String>, Query(query): Query<Range>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&session, &name).await?;
+    let (stored, cluster) = (&page.stored, &page.cluster);
     if !session.caller.may(Role::Viewer, &name) {
         return Ok(Redirect::to(&format!("/clusters/{name}/kubeconfigs")).into_response());
     }
-    let cluster = public(&app, &stored);
     let groups = crate::node_groups::all(&session.caller, &name, &Page::whole()).await?.items;
-    let (contents, history) = tokio::join!(load(&app, &session.caller, &stored, true), usage::history(&app, &session.caller, &stored));
-    let now = app.now().as_second() / 60;
+    let (contents, history) = tokio::join!(load(&session.app, &session.caller, stored, true), usage::history(&session.app, &session.caller, stored));
+    let now = session.app.now().as_second() / 60;
     let age = stored.metadata.creation_timestamp.as_ref().map_or(0, |created| now - created.0.as_second() / 60);
     let chosen = RANGES.into_iter().find(|(label, _)| query.range.as_deref() == Some(*label));
     let range = chosen.or_else(|| RANGES.into_iter().find(|(_, minutes)| age < *minutes)).unwrap_or(RANGES[2]);
     let body = html! {
-        (cluster_head_for(session.caller.role_on(&cluster.name), &cluster, ""))
         div id="overview" data-refresh="10" {
-            (health(&cluster, &contents, &groups))
+            (health(cluster, &contents, &groups))
             @if let Ok(contents) = &contents {
                 section aria-labelledby="usage-title" {
                     div.title {
@@ -112,9 +110,9 @@ pub async fn page(State(app): State<App>, session: Session, Path(name): Path<Str
                 (activity(&name, contents))
             }
         }
-        (cluster::details(&cluster, session.caller.may(Role::Admin, &name)))
+        (cluster::details(cluster, session.caller.may(Role::Admin, &name)))
     };
-    Ok(layout::page(&cluster::shell(&Account::of(&session, token(&app, &session)), &cluster, body)))
+    Ok(page.show("", None, body))
 }
 
 async fn load(app: &App, caller: &Caller, cluster: &Cluster, with_warnings: bool) -> Result<Contents, Problem> {

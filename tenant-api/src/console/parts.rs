@@ -248,29 +248,47 @@ pub fn confirmed(verb: &str, what: &str, question: &str, action: &str, token: &s
     }
 }
 
+/// The column of a row's buttons. Only screen readers get its title.
+pub const ACTIONS: &str = "Actions";
+
+/// A table that scrolls sideways. `label` names it for screen readers.
+pub fn data_table(label: &str, columns: &[&str], rows: Markup) -> Markup {
+    let head = html! { @for title in columns { th scope="col" { @if *title == ACTIONS { span.unseen { (title) } } @else { (title) } } } };
+    html! { div.scroll tabindex="0" role="group" aria-label=(label) { table { thead { tr { (head) } } tbody { (rows) } } } }
+}
+
+/// A section that its heading labels. The heading has the id `<id>-title`.
+pub fn titled(id: &str, title: &str, body: Markup) -> Markup {
+    html! { section aria-labelledby={ (id) "-title" } { h2 id={ (id) "-title" } { (title) } (body) } }
+}
+
+/// [`titled`] as a card that holds a form.
+pub fn card(id: &str, title: &str, body: Markup) -> Markup {
+    html! { section.card.form aria-labelledby={ (id) "-title" } { h2 id={ (id) "-title" } { (title) } (body) } }
+}
+
+/// The description of a new credential.
+pub fn description_field(value: &str, example: &str, problem: Option<&Problem>) -> Markup {
+    field(&Field { name: "description", label: "Description", value, max: Some(256), placeholder: Some(example), ..Field::default() }, problem)
+}
+
 /// Kubeconfigs or node tokens of a cluster. `now` tells which have ended; `base` is the path that they are revoked under.
 pub fn credentials(list: &[PublicCredential], what: &str, question: &str, base: &str, token: &str, now: Timestamp) -> Markup {
-    html! {
-        div.scroll tabindex="0" role="group" aria-label={ "Table of " (what) "s" } {
-            table {
-                thead { tr { th scope="col" { "Description" } th scope="col" { "ID" } th scope="col" { "Created" } th scope="col" { "Expires" } th scope="col" { span.unseen { "Actions" } } } }
-                tbody {
-                    @for item in list {
-                        tr {
-                            td { @if item.description.is_empty() { span.dim { "No description" } } @else { (item.description) } }
-                            td data-label="ID" { code { (item.id) } }
-                            td data-label="Created" { (time(item.created_at.as_deref().unwrap_or_default())) }
-                            td data-label="Expires" {
-                                (time(&item.expires_at))
-                                @if item.expires_at.parse::<Timestamp>().is_ok_and(|at| at <= now) { " " span.pill.off { "Expired" } }
-                            }
-                            td.actions { (confirmed("Revoke", &format!("{what} {}", item.id), question, &format!("{base}/{}/revoke", item.id), token)) }
-                        }
-                    }
+    let rows = html! {
+        @for item in list {
+            tr {
+                td { @if item.description.is_empty() { span.dim { "No description" } } @else { (item.description) } }
+                td data-label="ID" { code { (item.id) } }
+                td data-label="Created" { (time(item.created_at.as_deref().unwrap_or_default())) }
+                td data-label="Expires" {
+                    (time(&item.expires_at))
+                    @if item.expires_at.parse::<Timestamp>().is_ok_and(|at| at <= now) { " " span.pill.off { "Expired" } }
                 }
+                td.actions { (confirmed("Revoke", &format!("{what} {}", item.id), question, &format!("{base}/{}/revoke", item.id), token)) }
             }
         }
-    }
+    };
+    data_table(&format!("Table of {what}s"), &["Description", "ID", "Created", "Expires", ACTIONS], rows)
 }
 
 /// The link to a list's next page.
@@ -296,6 +314,17 @@ pub fn unread_in(state: ClusterState, problem: &Problem) -> Markup {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn tables_and_sections_are_labelled_for_screen_readers() {
+        let table = data_table("Table of keys", &["Name", ACTIONS], html! { tr {} }).into_string();
+        let head = r#"<thead><tr><th scope="col">Name</th><th scope="col"><span class="unseen">Actions</span></th></tr></thead>"#;
+        let frame = r#"<div class="scroll" tabindex="0" role="group" aria-label="Table of keys">"#;
+        assert_eq!(table, format!("{frame}<table>{head}<tbody><tr></tr></tbody></table></div>"));
+        let rest = r#"aria-labelledby="list-title"><h2 id="list-title">Keys</h2>x</section>"#;
+        assert_eq!(titled("list", "Keys", html! { "x" }).into_string(), format!("<section {rest}"));
+        assert_eq!(card("list", "Keys", html! { "x" }).into_string(), format!(r#"<section class="card form" {rest}"#));
+    }
 
     #[test]
     fn times_are_for_people_and_programs() {

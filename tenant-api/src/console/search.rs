@@ -2,16 +2,15 @@
 
 use std::time::Duration;
 
-use axum::extract::{Query, State};
+use axum::extract::Query;
 use axum::response::Response;
 use futures::StreamExt;
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::{Grants, Role};
 
-use super::form::token;
 use super::inventory::{self, Listing, NODES, PODS, SERVICES, WORKLOADS, contains_words};
-use super::layout::{self, Account, Shell, sections, tabs};
+use super::layout::{self, sections, tabs};
 use super::parts::{count, empty};
 use super::session::Session;
 use crate::auth::Caller;
@@ -33,12 +32,12 @@ pub struct Search {
     q: String,
 }
 
-pub async fn page(State(app): State<App>, session: Session, Query(search): Query<Search>) -> Result<Response, Problem> {
+pub async fn page(session: Session, Query(search): Query<Search>) -> Result<Response, Problem> {
     let query = search.q.trim();
     let results = if query.is_empty() {
         empty("Search your account", html! { p { "Find clusters, workloads, pods, Services and nodes by name or status." } })
     } else {
-        results(&app, &session.caller, query).await?
+        results(&session.app, &session.caller, query).await?
     };
     let body = html! {
         div.title { h1 { "Search" } }
@@ -48,8 +47,7 @@ pub async fn page(State(app): State<App>, session: Session, Query(search): Query
         }
         (results)
     };
-    let account = Account::of(&session, token(&app, &session));
-    Ok(layout::page(&Shell { title: "Search", account: Some(&account), body, ..Shell::default() }))
+    Ok(session.account().page("Search", "", None, body))
 }
 
 async fn results(app: &App, caller: &Caller, query: &str) -> Result<Markup, Problem> {

@@ -1,36 +1,27 @@
 //! A cluster's Services, with their addresses and ports.
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, Query};
 use axum::response::Response;
 use maud::{Markup, html};
 
-use super::cluster::shell;
-use super::form::token;
+use super::frame::ClusterPage;
 use super::inventory::{self, Item, Listing, MAX_OBJECTS, NAMESPACES, SERVICES};
-use super::layout::{self, Account, cluster_head_for};
-use super::parts::{empty, unread_in};
+use super::parts::{ACTIONS, data_table, empty};
 use super::session::Session;
 use super::workloads::{Filter, ROWS, heading, toolbar};
 use super::yaml;
-use crate::cluster_access::reader::ClusterReader;
-use crate::clusters::{find, public};
 use crate::problem::Problem;
-use crate::state::App;
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(filter): Query<Filter>) -> Result<Response, Problem> {
-    let stored = find(&session.caller, &name).await?;
-    let cluster = public(&app, &stored);
-    let loaded = async {
-        let reader = ClusterReader::open(&app, &session.caller, &stored).await?;
-        tokio::try_join!(inventory::list(&reader, &[NAMESPACES], ""), inventory::list(&reader, &[SERVICES], &filter.namespace))
+pub async fn page(session: Session, Path(name): Path<String>, Query(filter): Query<Filter>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&session, &name).await?;
+    let content = async {
+        let reader = page.reader().await?;
+        let (namespaces, services) =
+            tokio::try_join!(inventory::list(&reader, &[NAMESPACES], ""), inventory::list(&reader, &[SERVICES], &filter.namespace))?;
+        Ok(html! { (toolbar("services", &filter, &namespaces.items)) (table(&name, &filter.q, &services)) })
     };
-    let content = match loaded.await {
-        Ok((namespaces, services)) => html! { (toolbar("services", &filter, &namespaces.items)) (table(&name, &filter.q, &services)) },
-        Err(problem) => unread_in(cluster.state, &problem),
-    };
-    let body =
-        html! { (cluster_head_for(session.caller.role_on(&cluster.name), &cluster, "/services")) div id="services" data-refresh="10" { (content) } };
-    Ok(layout::page(&shell(&Account::of(&session, token(&app, &session)), &cluster, body)))
+    let content = page.or_unread(content.await);
+    Ok(page.show("/services", None, html! { div id="services" data-refresh="10" { (content) } }))
 }
 
 fn table(cluster: &str, query: &str, services: &Listing) -> Markup {
@@ -42,15 +33,9 @@ fn table(cluster: &str, query: &str, services: &Listing) -> Markup {
         } @else {
             section {
                 (heading("Services", shown.len()))
-                div.scroll tabindex="0" role="group" aria-label="Table of Services" {
-                    table {
-                        thead { tr {
-                            @for column in ["Name", "Type", "Namespace", "Cluster IP", "External address", "Ports"] { th scope="col" { (column) } }
-                            th scope="col" { span.unseen { "Actions" } }
-                        } }
-                        tbody { @for service in shown.iter().take(ROWS) { (row(cluster, service)) } }
-                    }
-                }
+                (data_table("Table of Services", &["Name", "Type", "Namespace", "Cluster IP", "External address", "Ports", ACTIONS], html! {
+                    @for service in shown.iter().take(ROWS) { (row(cluster, service)) }
+                }))
             }
         }
     }

@@ -51,6 +51,7 @@ struct Sealed {
 
 /// Somebody who signed in: proof that their key counts.
 pub struct Session {
+    pub app: App,
     pub id: Id,
     /// The id of the key that was signed in with.
     pub key_id: String,
@@ -149,7 +150,7 @@ impl Session {
         }
         let host = parts.uri.authority().map(|authority| authority.as_str()).or_else(|| parts.headers.get("host")?.to_str().ok());
         let host = host.filter(|host| host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.:[]".contains(&byte)));
-        Ok(Self { id: opened.id, key_id: opened.key.id, caller, origin: format!("https://{}", host.unwrap_or("HOST")) })
+        Ok(Self { app: app.clone(), id: opened.id, key_id: opened.key.id, caller, origin: format!("https://{}", host.unwrap_or("HOST")) })
     }
 }
 

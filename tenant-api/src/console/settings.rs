@@ -1,22 +1,21 @@
 //! Changing a cluster: replicas, pod ranges, suspension, and the way to its deletion.
 
-use axum::extract::{Path, Query, State};
-use axum::http::StatusCode;
+use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::json;
+use wheelhouse_kinds::fleet::Cluster;
 
 use super::backups::deleted::prospect;
-use super::cluster::{pod_cidrs, shell};
+use super::cluster::pod_cidrs;
 use super::cluster_list::Done;
-use super::form::{Submitted, token};
-use super::layout::{Account, cluster_head, page_with};
-use super::parts::{Field, done, field, hidden, replicas, trouble};
+use super::form::Submitted;
+use super::frame::ClusterPage;
+use super::parts::{Field, card, done, field, hidden, replicas, trouble};
 use super::session::Session;
-use crate::clusters::{self, Patch, PublicCluster, find, public};
+use crate::clusters::{self, Patch, PublicCluster};
 use crate::problem::Problem;
-use crate::state::App;
 
 #[derive(Deserialize)]
 pub struct Scale {
@@ -47,44 +46,37 @@ fn view(token: &str, cluster: &PublicCluster, code: Option<&str>, problem: Optio
     let hint = "An IPv4 range from /8 to /23 that your nodes' networks do not use. You cannot remove it later.";
     let range = Field { name: "cidr", label: "New range", hint, required: true, placeholder: Some("10.32.0.0/14"), ..Field::default() };
     html! {
-        (cluster_head(cluster, "/settings"))
         (done(code))
         (trouble(problem, &["replicas"]))
-        section.card.form aria-labelledby="scale-title" {
-            h2 id="scale-title" { "Scale" }
+        (card("scale", "Scale", html! {
             p { "Replicas are added or removed one at a time, without downtime." }
             form method="post" action={ (base) "/scale" } {
                 (hidden(token))
                 (replicas(cluster.replicas, problem))
                 button.primary type="submit" { "Change replicas" }
             }
-        }
-        section.card.form aria-labelledby="kubernetes-title" {
-            h2 id="kubernetes-title" { "Kubernetes version" }
+        }))
+        (card("kubernetes", "Kubernetes version", html! {
             p { "This cluster runs " (super::version::label(&cluster.version, cluster.version_state)) "." }
             p { a.button href={ (base) "/version" } { "Upgrade or roll back…" } }
-        }
-        section.card.form aria-labelledby="ranges-title" {
-            h2 id="ranges-title" { "Pod ranges" }
+        }))
+        (card("ranges", "Pod ranges", html! {
             p { "Each node gets a /24 from the first of these that has room: " (pod_cidrs(cluster)) "." }
             form method="post" action={ (base) "/pod-cidrs" } {
                 (hidden(token))
                 (field(&range, problem))
                 button type="submit" { "Add range" }
             }
-        }
-        section.card.form aria-labelledby="access-title" {
-            h2 id="access-title" { "Addresses and issuer" }
+        }))
+        (card("access", "Addresses and issuer", html! {
             p { "Choose which addresses may connect, and let pods log in to clouds and Vault." }
             p { a.button href={ (base) "/access" } { "Change access…" } }
-        }
-        section.card.form aria-labelledby="audit-title" {
-            h2 id="audit-title" { "Audit policy" }
+        }))
+        (card("audit", "Audit policy", html! {
             p { "Choose which requests the audit log records, and whether it keeps their bodies." }
             p { a.button href={ (base) "/audit-policy" } { "Open the policy…" } }
-        }
-        section.card.form aria-labelledby="suspend-title" {
-            h2 id="suspend-title" { (if cluster.suspended { "Resume" } else { "Suspend" }) }
+        }))
+        (card("suspend", if cluster.suspended { "Resume" } else { "Suspend" }, html! {
             @if cluster.suspended {
                 p { "Resuming starts the Kubernetes API and the machines of node groups again, with the same data." }
                 form method="post" action={ (base) "/suspend" } {
@@ -96,9 +88,8 @@ fn view(token: &str, cluster: &PublicCluster, code: Option<&str>, problem: Optio
                 p { (super::suspend::EFFECT) }
                 p { a.button href={ (base) "/suspend" } { "Suspend cluster…" } }
             }
-        }
-        section.card.form aria-labelledby="protection-title" {
-            h2 id="protection-title" { "Deletion protection" }
+        }))
+        (card("protection", "Deletion protection", html! {
             @if cluster.deletion_protection {
                 p { "Protection is on. You cannot delete this cluster or the account." }
             } @else {
@@ -109,12 +100,11 @@ fn view(token: &str, cluster: &PublicCluster, code: Option<&str>, problem: Optio
                 input type="hidden" name="off" value=(cluster.deletion_protection);
                 button type="submit" { (if cluster.deletion_protection { "Turn off protection" } else { "Turn on protection" }) }
             }
-        }
-        section.card.form aria-labelledby="named-title" {
-            h2 id="named-title" { "Settings by name" }
+        }))
+        (card("named", "Settings by name", html! {
             p { "Edit the settings under the names that the CLI and the API use." }
             p { a.button href={ (base) "/named-settings" } { "Open the list…" } }
-        }
+        }))
         section.card.form.grave aria-labelledby="delete-title" {
             h2 id="delete-title" { "Delete" }
             p { "Deleting removes the cluster with its data and keys. " (prospect(cluster)) }
@@ -123,49 +113,43 @@ fn view(token: &str, cluster: &PublicCluster, code: Option<&str>, problem: Optio
     }
 }
 
-async fn shown(app: &App, session: &Session, name: &str, code: Option<&str>, problem: Option<&Problem>) -> Result<Response, Problem> {
-    let cluster = public(app, &find(&session.caller, name).await?);
-    let account = Account::of(session, token(app, session));
-    let status = problem.map_or(StatusCode::OK, |problem| problem.status);
-    Ok(page_with(status, &shell(&account, &cluster, view(&account.token, &cluster, code, problem)), []))
+async fn shown(session: &Session, name: &str, code: Option<&str>, problem: Option<&Problem>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(session, name).await?;
+    Ok(page.show("/settings", problem, view(&page.account.token, &page.cluster, code, problem)))
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(after): Query<Done>) -> Result<Response, Problem> {
-    shown(&app, &session, &name, after.done.as_deref(), None).await
+pub async fn page(session: Session, Path(name): Path<String>, Query(after): Query<Done>) -> Result<Response, Problem> {
+    shown(&session, &name, after.done.as_deref(), None).await
 }
 
-/// Changes the cluster, and shows its settings: how they are now, or with what was wrong.
-async fn changed(app: &App, session: &Session, name: &str, patch: Patch, done: &str) -> Result<Response, Problem> {
-    match clusters::change(&session.caller, name, patch).await {
+/// Shows the settings after a change: how they are now, or with what was wrong.
+async fn changed(session: &Session, name: &str, result: Result<Cluster, Problem>, done: &str) -> Result<Response, Problem> {
+    match result {
         Ok(cluster) => Ok(Redirect::to(&format!("/clusters/{}/settings?done={done}", cluster.name())).into_response()),
-        Err(problem) => shown(app, session, name, None, Some(&problem)).await,
+        Err(problem) => shown(session, name, None, Some(&problem)).await,
     }
 }
 
-pub async fn scale(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Scale>) -> Result<Response, Problem> {
+pub async fn scale(Path(name): Path<String>, form: Submitted<Session, Scale>) -> Result<Response, Problem> {
     let patch = Patch { replicas: Some(form.fields.replicas.parse().unwrap_or(-1)), suspended: None };
-    changed(&app, &form.holder, &name, patch, "scaled").await
+    changed(&form.holder, &name, clusters::change(&form.holder.caller, &name, patch).await, "scaled").await
 }
 
-pub async fn add_pod_cidr(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, PodRange>) -> Result<Response, Problem> {
-    match clusters::add_pod_cidr(&form.holder.caller, &name, &form.fields.cidr).await {
-        Ok(cluster) => Ok(Redirect::to(&format!("/clusters/{}/settings?done=range-added", cluster.name())).into_response()),
-        Err(problem) => shown(&app, &form.holder, &name, None, Some(&problem)).await,
-    }
+pub async fn add_pod_cidr(Path(name): Path<String>, form: Submitted<Session, PodRange>) -> Result<Response, Problem> {
+    let result = clusters::add_pod_cidr(&form.holder.caller, &name, &form.fields.cidr).await;
+    changed(&form.holder, &name, result, "range-added").await
 }
 
-pub async fn suspend(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Suspend>) -> Result<Response, Problem> {
+pub async fn suspend(Path(name): Path<String>, form: Submitted<Session, Suspend>) -> Result<Response, Problem> {
     let suspended = form.fields.suspended;
     let patch = Patch { replicas: None, suspended: Some(suspended) };
-    changed(&app, &form.holder, &name, patch, if suspended { "suspended" } else { "resumed" }).await
+    let result = clusters::change(&form.holder.caller, &name, patch).await;
+    changed(&form.holder, &name, result, if suspended { "suspended" } else { "resumed" }).await
 }
 
-pub async fn protect(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Protect>) -> Result<Response, Problem> {
-    let done = if form.fields.off { "unprotected" } else { "protected" };
-    match clusters::patch_spec(&form.holder.caller, &name, json!({"deletionProtection": !form.fields.off})).await {
-        Ok(cluster) => Ok(Redirect::to(&format!("/clusters/{}/settings?done={done}", cluster.name())).into_response()),
-        Err(problem) => shown(&app, &form.holder, &name, None, Some(&problem)).await,
-    }
+pub async fn protect(Path(name): Path<String>, form: Submitted<Session, Protect>) -> Result<Response, Problem> {
+    let result = clusters::patch_spec(&form.holder.caller, &name, json!({"deletionProtection": !form.fields.off})).await;
+    changed(&form.holder, &name, result, if form.fields.off { "unprotected" } else { "protected" }).await
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use axum::extract::{Path, State};
 use axum::response::sse::{Event, KeepAlive, Sse};
-use futures::Stream;
+use axum::response::{IntoResponse, Response};
 use maud::Markup;
 use tokio::sync::watch;
 use tokio::time::Instant;
@@ -62,10 +62,10 @@ struct Sender {
     over: bool,
 }
 
-fn answer(viewer: Viewer, others: Option<watch::Receiver<()>>, shows: Shows) -> Sse<impl Stream<Item = Result<Event, Infallible>>> {
+fn answer(viewer: Viewer, others: Option<watch::Receiver<()>>, shows: Shows) -> Response {
     let sender = Sender { viewer, others, shows, sent: HashMap::new(), waiting: VecDeque::new(), until: Instant::now() + LIFE, over: false };
-    let events = futures::stream::unfold(sender, |mut sender| async move { Some((Ok(sender.next().await?), sender)) });
-    Sse::new(events).keep_alive(KeepAlive::new().interval(KEEP_ALIVE))
+    let events = futures::stream::unfold(sender, |mut sender| async move { Some((Ok::<_, Infallible>(sender.next().await?), sender)) });
+    Sse::new(events).keep_alive(KeepAlive::new().interval(KEEP_ALIVE)).into_response()
 }
 
 impl Sender {
@@ -131,7 +131,7 @@ impl Sender {
 }
 
 /// The list of clusters.
-pub async fn of_clusters(State(app): State<App>, session: Session) -> Result<Sse<impl Stream<Item = Result<Event, Infallible>>>, Problem> {
+pub async fn of_clusters(State(app): State<App>, session: Session) -> Result<Response, Problem> {
     let viewer = app.live.viewer(&session.caller, &session.key_id)?;
     let caller = session.caller;
     let shows = move |picture: &Picture| {
@@ -144,11 +144,7 @@ pub async fn of_clusters(State(app): State<App>, session: Session) -> Result<Sse
 }
 
 /// One cluster, on all of its pages.
-pub async fn of_cluster(
-    State(app): State<App>,
-    session: Session,
-    Path(name): Path<String>,
-) -> Result<Sse<impl Stream<Item = Result<Event, Infallible>>>, Problem> {
+pub async fn of_cluster(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
     // In this order: whatever changes after the read is seen.
     let viewer = app.live.viewer(&session.caller, &session.key_id)?;
     let first = Arc::new(find(&session.caller, &name).await?);
@@ -168,11 +164,7 @@ pub async fn of_cluster(
 }
 
 /// The nodes of a cluster and its node groups.
-pub async fn of_nodes(
-    State(app): State<App>,
-    session: Session,
-    Path(name): Path<String>,
-) -> Result<Sse<impl Stream<Item = Result<Event, Infallible>>>, Problem> {
+pub async fn of_nodes(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
     let viewer = app.live.viewer(&session.caller, &session.key_id)?;
     let first = Arc::new(find(&session.caller, &name).await?);
     // A cluster that is not ready has no nodes to follow. Once it is, another stream does.

@@ -1,34 +1,29 @@
 //! The page that confirms suspending a cluster, with the machines that stop.
 
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::response::Response;
 use maud::{Markup, html};
 use wheelhouse_kinds::fleet::NodeGroup;
 
-use super::cluster::shell;
-use super::form::token;
-use super::layout::{self, Account, cluster_head};
+use super::frame::ClusterPage;
 use super::parts::{count, hidden};
 use super::session::Session;
-use crate::clusters::{PublicCluster, find, public};
+use crate::clusters::PublicCluster;
 use crate::node_groups;
 use crate::pages::Page;
 use crate::problem::Problem;
-use crate::state::App;
 
 /// What suspending does, for this page and the settings.
 pub const EFFECT: &str = "Suspending stops the Kubernetes API, and the machines of node groups with their pods. The cluster's data is kept.";
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
-    let cluster = public(&app, &find(&session.caller, &name).await?);
+pub async fn page(session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&session, &name).await?;
     let groups = node_groups::all(&session.caller, &name, &Page::whole()).await?.items;
-    let account = Account::of(&session, token(&app, &session));
-    Ok(layout::page(&shell(&account, &cluster, view(&account.token, &cluster, &groups))))
+    Ok(page.show("/settings", None, view(&page.account.token, &page.cluster, &groups)))
 }
 
 fn view(token: &str, cluster: &PublicCluster, groups: &[NodeGroup]) -> Markup {
     html! {
-        (cluster_head(cluster, "/settings"))
         form.card.form.grave method="post" action={ "/clusters/" (cluster.name) "/suspend" } {
             h2 { "Suspend " (cluster.name) "?" }
             p { (EFFECT) }

@@ -1,6 +1,5 @@
 //! What a tenant uses, of what it may.
 
-use axum::extract::State;
 use axum::response::Response;
 use futures::future::join_all;
 use maud::{Markup, html};
@@ -8,15 +7,13 @@ use serde_json::Value;
 use wheelhouse_client::{Client, ListOptions};
 use wheelhouse_kinds::fleet::Role;
 
-use super::form::token;
-use super::layout::{Account, Shell, page as answer, state};
-use super::parts::{empty, time};
+use super::layout::state;
+use super::parts::{empty, time, titled};
 use super::session::Session;
 use crate::cluster_access::open;
 use crate::clusters::{self, ClusterState, PublicCluster};
 use crate::pages::Page;
 use crate::problem::Problem;
-use crate::state::App;
 use crate::tenants::{self, PublicTenant};
 
 /// Clusters that are asked what is in them: each costs a connection, and a page is looked at at once.
@@ -54,21 +51,19 @@ fn view(tenant: &PublicTenant, clusters: &[(PublicCluster, Content)], may_create
                 p.hint { "In all clusters. The quota for node groups is " (tenant.quota.nodes) " nodes." }
             }
         }
-        section aria-labelledby="content-title" {
-            h2 id="content-title" { "By cluster" }
+        (titled("content", "By cluster", html! {
             @if clusters.is_empty() {
                 (empty("No clusters yet", html! { @if may_create { p { a.button.primary href="/new-cluster" { "Create a cluster" } } } }))
             } @else { (table(clusters)) }
-        }
-        section aria-labelledby="account-title" {
-            h2 id="account-title" { "Account" }
+        }))
+        (titled("account", "Account", html! {
             dl.facts {
                 dt { "Name" } dd { (tenant.name) }
                 dt { "E-mail address" } dd { (tenant.email) }
                 dt { "Account ID" } dd { code { (tenant.id) } }
                 dt { "Created" } dd { (time(tenant.created_at.as_deref().unwrap_or_default())) }
             }
-        }
+        }))
     }
 }
 
@@ -106,24 +101,24 @@ async fn count(client: &Client, plural: &str) -> Option<u64> {
     Some(first + list["metadata"]["remainingItemCount"].as_u64().unwrap_or_default())
 }
 
-async fn content(app: &App, session: &Session, cluster: &PublicCluster) -> Content {
+async fn content(session: &Session, cluster: &PublicCluster) -> Content {
     if cluster.state != ClusterState::Ready || !session.caller.may(Role::Viewer, &cluster.name) {
         return Content::default();
     }
-    let Ok(client) = open(app, &session.caller, &cluster.name).await else { return Content::default() };
+    let Ok(client) = open(&session.app, &session.caller, &cluster.name).await else { return Content::default() };
     let (nodes, namespaces, pods) = tokio::join!(count(&client, "nodes"), count(&client, "namespaces"), count(&client, "pods"));
     Content { nodes, namespaces, pods }
 }
 
-pub async fn page(State(app): State<App>, session: Session) -> Result<Response, Problem> {
-    let clusters = clusters::all(&app, &session.caller, &Page::whole()).await?.items;
-    let contents = join_all(clusters.iter().take(ASKED).map(|cluster| content(&app, &session, cluster))).await;
+pub async fn page(session: Session) -> Result<Response, Problem> {
+    let clusters = clusters::all(&session.app, &session.caller, &Page::whole()).await?.items;
+    let contents = join_all(clusters.iter().take(ASKED).map(|cluster| content(&session, cluster))).await;
     let rest = std::iter::repeat(Content::default());
     let rows: Vec<_> = clusters.into_iter().zip(contents.into_iter().chain(rest)).collect();
-    let account = Account::of(&session, token(&app, &session));
+    let account = session.account();
     let (may_create, sees_months) = (account.grants.highest() >= Some(Role::Admin), account.grants.on_account() >= Some(Role::Viewer));
     let body = view(&tenants::public(&session.caller.tenant), &rows, may_create, sees_months);
-    Ok(answer(&Shell { title: "Usage", account: Some(&account), section: "/usage", live: None, body }))
+    Ok(account.page("Usage", "/usage", None, body))
 }
 
 #[cfg(test)]

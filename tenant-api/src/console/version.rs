@@ -2,25 +2,21 @@
 //!
 //! The page runs a check only when a link asks for one, because a check reads the whole cluster. Its form names the version that was checked.
 
-use axum::extract::{Path, Query, State};
-use axum::http::StatusCode;
+use axum::extract::{Path, Query};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
-use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_tenant_types::{Finding, Severity, UpgradePhase, UpgradeRequest, UpgradeResult, Version, VersionState};
 
-use super::cluster::shell;
-use super::form::{Submitted, token};
-use super::layout::{Account, cluster_head, page_with};
-use super::parts::{Field, field, hidden, prose, shortened, time, trouble};
+use super::form::Submitted;
+use super::frame::ClusterPage;
+use super::parts::{Field, data_table, field, hidden, prose, shortened, time, titled, trouble};
 use super::session::Session;
 use super::stream::Fragment;
+use crate::clusters::PublicCluster;
 use crate::clusters::upgrades::{self, Way};
-use crate::clusters::{PublicCluster, find, public};
 use crate::idempotency::Idempotency;
 use crate::problem::Problem;
-use crate::state::App;
 use crate::versions;
 
 #[derive(Deserialize)]
@@ -39,47 +35,46 @@ pub struct Order {
     confirmation: String,
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(asked): Query<Asked>) -> Result<Response, Problem> {
-    shown(&app, &session, find(&session.caller, &name).await?, asked.check, None).await
+pub async fn page(session: Session, Path(name): Path<String>, Query(asked): Query<Asked>) -> Result<Response, Problem> {
+    shown(&ClusterPage::find(&session, &name).await?, asked.check, None).await
 }
 
-pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Order>) -> Result<Response, Problem> {
+pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Order>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields: Order { way, to, force, confirmation }, once } = form;
-    let cluster = find(&session.caller, &name).await?;
+    let page = ClusterPage::find(&session, &name).await?;
+    let cluster = &page.stored;
     let way = way.ok_or_else(|| Problem::invalid("way", "must be upgrade or rollback"))?;
     let ordered = if force && confirmation.trim() != cluster.name() {
         Err(Problem::invalid("confirmation", format!("must be the cluster's name, {}", cluster.name())))
     } else {
         let request = UpgradeRequest { to: Some(to), force, dry_run: false };
-        upgrades::run(&app, &session.caller, cluster.clone(), way, &request, &once.idempotency()).await
+        upgrades::run(&session.app, &session.caller, cluster.clone(), way, &request, &once.idempotency()).await
     };
     match ordered {
         Ok(_) => Ok(Redirect::to(&format!("/clusters/{}/version", cluster.name())).into_response()),
-        Err(problem) => shown(&app, &session, cluster, Some(way), Some(problem)).await,
+        Err(problem) => shown(&page, Some(way), Some(problem)).await,
     }
 }
 
-async fn shown(app: &App, session: &Session, stored: Cluster, way: Option<Way>, mut problem: Option<Problem>) -> Result<Response, Problem> {
-    let cluster = public(app, &stored);
+async fn shown(page: &ClusterPage<'_>, way: Option<Way>, mut problem: Option<Problem>) -> Result<Response, Problem> {
+    let Session { app, caller, .. } = page.session;
     let offered = versions::described(app).await?;
     let mut check = None;
     if let Some(way) = way {
         let request = UpgradeRequest { dry_run: true, ..UpgradeRequest::default() };
-        match upgrades::run(app, &session.caller, stored, way, &request, &Idempotency::default()).await {
+        match upgrades::run(app, caller, page.stored.clone(), way, &request, &Idempotency::default()).await {
             Ok(result) => check = Some((way, result)),
             Err(refusal) => problem = problem.or(Some(refusal)),
         }
     }
-    let account = Account::of(session, token(app, session));
     let fields: &[&str] = if check.as_ref().is_some_and(|(_, result)| result.blocked) { &["confirmation"] } else { &[] };
     let body = html! {
-        (cluster_head(&cluster, "/settings"))
         (trouble(problem.as_ref(), fields))
-        @if let Some((way, result)) = &check { (check_view(&account.token, *way, result, problem.as_ref())) }
-        div id="version-status" role="status" { (status(&cluster)) }
+        @if let Some((way, result)) = &check { (check_view(&page.account.token, *way, result, problem.as_ref())) }
+        div id="version-status" role="status" { (status(&page.cluster)) }
         (table(&offered))
     };
-    Ok(page_with(problem.map_or(StatusCode::OK, |problem| problem.status), &shell(&account, &cluster, body), []))
+    Ok(page.show("/settings", problem.as_ref(), body))
 }
 
 /// A version with its state, unless that is simply supported.
@@ -147,50 +142,37 @@ fn check_view(token: &str, way: Way, result: &UpgradeResult, problem: Option<&Pr
 }
 
 fn findings(findings: &[Finding]) -> Markup {
-    html! {
-        div.scroll tabindex="0" role="group" aria-label="Table of findings" {
-            table {
-                thead { tr { th scope="col" { "Result" } th scope="col" { "Object" } th scope="col" { "Finding" } } }
-                tbody {
-                    @for finding in findings {
-                        @let (class, word) = match finding.severity {
-                            Severity::Warning => ("off", "Warning"),
-                            Severity::AlwaysBlocks => ("bad", "Always blocks"),
-                            _ => ("bad", "Blocks"),
-                        };
-                        tr {
-                            td { span.pill.(class) { (word) } }
-                            td data-label="Object" { code { (shortened(&finding.object)) } }
-                            td data-label="Finding" { (shortened(&finding.message)) }
-                        }
-                    }
-                }
+    let rows = html! {
+        @for finding in findings {
+            @let (class, word) = match finding.severity {
+                Severity::Warning => ("off", "Warning"),
+                Severity::AlwaysBlocks => ("bad", "Always blocks"),
+                _ => ("bad", "Blocks"),
+            };
+            tr {
+                td { span.pill.(class) { (word) } }
+                td data-label="Object" { code { (shortened(&finding.object)) } }
+                td data-label="Finding" { (shortened(&finding.message)) }
             }
         }
-    }
+    };
+    data_table("Table of findings", &["Result", "Object", "Finding"], rows)
 }
 
 fn table(offered: &[Version]) -> Markup {
-    html! {
-        section aria-labelledby="offered-title" {
-            h2 id="offered-title" { "Offered versions" }
-            div.scroll tabindex="0" role="group" aria-label="Table of versions" {
-                table {
-                    thead { tr { th scope="col" { "Version" } th scope="col" { "State" } th scope="col" { "Deprecated on" } th scope="col" { "Expires on" } } }
-                    tbody {
-                        @for version in offered.iter().rev() {
-                            tr {
-                                td { (version.version) }
-                                td data-label="State" { (version.state.as_str()) }
-                                td data-label="Deprecated on" { (version.deprecated_on) }
-                                td data-label="Expires on" { (version.expires_on) }
-                            }
-                        }
-                    }
+    let body = html! {
+        (data_table("Table of versions", &["Version", "State", "Deprecated on", "Expires on"], html! {
+            @for version in offered.iter().rev() {
+                tr {
+                    td { (version.version) }
+                    td data-label="State" { (version.state.as_str()) }
+                    td data-label="Deprecated on" { (version.deprecated_on) }
+                    td data-label="Expires on" { (version.expires_on) }
                 }
             }
-        }
-    }
+        }))
+    };
+    titled("offered", "Offered versions", body)
 }
 
 #[cfg(test)]

@@ -1,21 +1,16 @@
 //! A cluster's workloads and pods, each one click from its logs.
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, Query};
 use axum::response::Response;
 use maud::{Markup, html};
 use serde::Deserialize;
 
-use super::cluster::shell;
-use super::form::token;
+use super::frame::ClusterPage;
 use super::inventory::{self, Item, Listing, MAX_OBJECTS, NAMESPACES, PODS, WORKLOADS};
-use super::layout::{self, Account, cluster_head_for};
-use super::parts::{empty, time, unread_in};
+use super::parts::{ACTIONS, data_table, empty, time};
 use super::session::Session;
 use super::yaml;
-use crate::cluster_access::reader::ClusterReader;
-use crate::clusters::{find, public};
 use crate::problem::Problem;
-use crate::state::App;
 
 /// Rows of each table. The least healthy come first, and the filter finds the rest.
 pub const ROWS: usize = 200;
@@ -27,25 +22,19 @@ pub struct Filter {
     pub q: String,
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(filter): Query<Filter>) -> Result<Response, Problem> {
-    let stored = find(&session.caller, &name).await?;
-    let cluster = public(&app, &stored);
-    let loaded = async {
-        let reader = ClusterReader::open(&app, &session.caller, &stored).await?;
-        tokio::try_join!(
+pub async fn page(session: Session, Path(name): Path<String>, Query(filter): Query<Filter>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&session, &name).await?;
+    let content = async {
+        let reader = page.reader().await?;
+        let (namespaces, workloads, pods) = tokio::try_join!(
             inventory::list(&reader, &[NAMESPACES], ""),
             inventory::list(&reader, &WORKLOADS, &filter.namespace),
             inventory::list(&reader, &[PODS], &filter.namespace),
-        )
+        )?;
+        Ok(html! { (toolbar("workloads", &filter, &namespaces.items)) (tables(&name, &filter.q, &workloads, &pods)) })
     };
-    let content = match loaded.await {
-        Ok((namespaces, workloads, pods)) => {
-            html! { (toolbar("workloads", &filter, &namespaces.items)) (tables(&name, &filter.q, &workloads, &pods)) }
-        }
-        Err(problem) => unread_in(cluster.state, &problem),
-    };
-    let body = html! { (cluster_head_for(session.caller.role_on(&cluster.name), &cluster, "/workloads")) div id="workloads" data-refresh="10" { (content) } };
-    Ok(layout::page(&shell(&Account::of(&session, token(&app, &session)), &cluster, body)))
+    let content = page.or_unread(content.await);
+    Ok(page.show("/workloads", None, html! { div id="workloads" data-refresh="10" { (content) } }))
 }
 
 /// The filter of a page that lists `what`.
@@ -100,7 +89,7 @@ pub fn workload_table(cluster: &str, workloads: &[&Item], pods: &[Item]) -> Mark
             }
         }
     };
-    table("workloads", &["Kind", "Created"], rows)
+    data_table("Table of workloads", &["Name", "Status", "Ready", "Namespace", "Kind", "Created", ACTIONS], rows)
 }
 
 fn pod_table(cluster: &str, pods: &[&Item]) -> Markup {
@@ -115,21 +104,7 @@ fn pod_table(cluster: &str, pods: &[&Item]) -> Markup {
             }
         }
     };
-    table("pods", &["Restarts", "Node", "Created"], rows)
-}
-
-fn table(what: &str, columns: &[&str], rows: Markup) -> Markup {
-    html! {
-        div.scroll tabindex="0" role="group" aria-label={ "Table of " (what) } {
-            table {
-                thead { tr {
-                    @for column in ["Name", "Status", "Ready", "Namespace"].iter().chain(columns) { th scope="col" { (column) } }
-                    th scope="col" { span.unseen { "Actions" } }
-                } }
-                tbody { (rows) }
-            }
-        }
-    }
+    data_table("Table of pods", &["Name", "Status", "Ready", "Namespace", "Restarts", "Node", "Created", ACTIONS], rows)
 }
 
 fn leading_cells(cluster: &str, item: &Item) -> Markup {

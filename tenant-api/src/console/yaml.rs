@@ -1,23 +1,16 @@
 //! One object as YAML, as the cluster's API server writes it.
 
-use axum::extract::{Path, Query, State};
+use axum::extract::{Path, Query};
 use axum::response::Response;
 use maud::{Markup, html};
 use serde::Deserialize;
-use wheelhouse_kinds::fleet::Cluster;
 use wheelhouse_meta::uri::escape;
 
-use super::cluster::shell;
-use super::form::token;
+use super::frame::ClusterPage;
 use super::inventory::{NODES, PODS, SERVICES, WORKLOADS, path_segment};
-use super::layout::{self, Account, cluster_head_for};
-use super::parts::{copyable, empty, unread_in};
+use super::parts::{copyable, empty};
 use super::session::Session;
-use crate::auth::Caller;
-use crate::cluster_access::reader::ClusterReader;
-use crate::clusters::{find, public};
 use crate::problem::Problem;
-use crate::state::App;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -33,21 +26,19 @@ pub fn button(cluster: &str, kind: &str, namespace: &str, name: &str) -> Markup 
     html! { a.button.small href=(link) aria-label={ "YAML of " (name) } { "YAML" } }
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(query): Query<Selection>) -> Result<Response, Problem> {
-    let stored = find(&session.caller, &name).await?;
-    let cluster = public(&app, &stored);
+pub async fn page(session: Session, Path(name): Path<String>, Query(query): Query<Selection>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&session, &name).await?;
     let content = if query.name.is_empty() {
         empty("No object selected", html! { p { "Choose one under Workloads, Services or Nodes." } })
     } else {
-        load(&app, &session.caller, &stored, &query, &path(&query)?).await.unwrap_or_else(|problem| unread_in(cluster.state, &problem))
+        page.or_unread(load(&page, &query, &path(&query)?).await)
     };
     let tab = match query.kind.as_str() {
         "Node" => "/nodes",
         "Service" => "/services",
         _ => "/workloads",
     };
-    let body = html! { (cluster_head_for(session.caller.role_on(&cluster.name), &cluster, tab)) div id="object" data-refresh="10" { (content) } };
-    Ok(layout::page(&shell(&Account::of(&session, token(&app, &session)), &cluster, body)))
+    Ok(page.show(tab, None, html! { div id="object" data-refresh="10" { (content) } }))
 }
 
 /// Only the kinds that the console lists have a path, so a link cannot show a Secret.
@@ -59,8 +50,8 @@ fn path(selection: &Selection) -> Result<String, Problem> {
     Ok(format!("{group}{scope}/{plural}/{}", path_segment("object", &selection.name)?))
 }
 
-async fn load(app: &App, caller: &Caller, cluster: &Cluster, selection: &Selection, path: &str) -> Result<Markup, Problem> {
-    let yaml = ClusterReader::open(app, caller, cluster).await?.bytes(path, "application/yaml").await?;
+async fn load(page: &ClusterPage<'_>, selection: &Selection, path: &str) -> Result<Markup, Problem> {
+    let yaml = page.reader().await?.bytes(path, "application/yaml").await?;
     let Selection { kind, namespace, name } = selection;
     Ok(html! {
         div.title { h2 { span.dim { (kind) " " @if !namespace.is_empty() { (namespace) " / " } } (name) } }

@@ -35,7 +35,7 @@ use wheelhouse_tenant_types::parse::{ROLE_KEY_PREFIX, bearer};
 use self::status::Failure;
 use self::view::{Format, Kind};
 use crate::auth::permission::Need;
-use crate::auth::{Caller, KeyId, Scope};
+use crate::auth::{Caller, Scope};
 use crate::problem::Problem;
 use crate::state::App;
 
@@ -67,7 +67,6 @@ pub fn router() -> Router<App> {
 /// Proof that a request has a valid scoped key or a sufficient role, and is within its account's rate limit.
 struct Account {
     caller: Caller,
-    key: KeyId,
 }
 
 impl FromRequestParts<App> for Account {
@@ -77,7 +76,7 @@ impl FromRequestParts<App> for Account {
         let token =
             bearer(header(parts, AUTHORIZATION)).filter(|token| token.starts_with(Scope::Kubernetes.prefix()) || token.starts_with(ROLE_KEY_PREFIX));
         let token = token.ok_or_else(|| Problem::unauthorized("use a kubeconfig from `wheelhouse account kubeconfig`"))?;
-        let (caller, key) = Caller::of_scoped_key(app, token, Scope::Kubernetes).await?;
+        let (caller, _) = Caller::of_scoped_key(app, token, Scope::Kubernetes).await?;
         if caller.tenant.spec.suspended {
             return Err(Problem::suspended());
         }
@@ -87,7 +86,7 @@ impl FromRequestParts<App> for Account {
         let caller = caller.admit(parts).await?;
         let taken = buckets.take(caller.id().to_owned(), app.clock.now());
         taken.map_err(|seconds| Problem::too_many("rate limit exceeded for this account; try again later", seconds))?;
-        Ok(Self { caller, key })
+        Ok(Self { caller })
     }
 }
 
@@ -95,7 +94,6 @@ impl FromRequestParts<App> for Account {
 struct Call {
     app: App,
     caller: Caller,
-    key: KeyId,
     kind: Kind,
     /// Empty for the collection.
     name: String,
@@ -115,7 +113,7 @@ impl FromRequestParts<App> for Call {
     type Rejection = Failure;
 
     async fn from_request_parts(parts: &mut Parts, app: &App) -> Result<Self, Failure> {
-        let Account { caller, key } = Account::from_request_parts(parts, app).await?;
+        let Account { caller } = Account::from_request_parts(parts, app).await?;
         let Path(path) = Path::<Segments>::from_request_parts(parts, app).await.map_err(|_| Failure::new(400, "the path is malformed"))?;
         let Query(query) = Query::try_from_uri(&parts.uri).map_err(|_| Failure::new(400, "the query is malformed"))?;
         let kind = Kind::ALL.into_iter().find(|kind| kind.plural() == path.kind).ok_or_else(Failure::no_route)?;
@@ -128,7 +126,7 @@ impl FromRequestParts<App> for Call {
             return Err(Failure::no_route());
         }
         let content_type = header(parts, CONTENT_TYPE).split(';').next().unwrap_or_default().trim().to_owned();
-        Ok(Self { app: app.clone(), caller, key, kind, name, query, format: Format::of(header(parts, ACCEPT)), content_type })
+        Ok(Self { app: app.clone(), caller, kind, name, query, format: Format::of(header(parts, ACCEPT)), content_type })
     }
 }
 

@@ -1,30 +1,28 @@
 //! Get and list.
 
 use axum::Json;
-use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use serde_json::Value;
 
 use super::status::Failure;
 use super::{Call, NAMESPACE, watch};
-use crate::state::App;
 
 const LIST_PARAMETERS: [&str; 6] = ["labelSelector", "fieldSelector", "limit", "continue", "resourceVersion", "resourceVersionMatch"];
 
-pub(super) async fn get(State(app): State<App>, call: Call) -> Result<Json<Value>, Failure> {
+pub(super) async fn get(call: Call) -> Result<Json<Value>, Failure> {
     let stored: Value = call.caller.client().read(&call.url(&[])).await?;
-    Ok(Json(call.format.one(call.kind, &stored, app.now())))
+    Ok(Json(call.format.one(call.kind, &stored, call.app.now())))
 }
 
-pub(super) async fn list(State(app): State<App>, mut call: Call) -> Result<Response, Failure> {
+pub(super) async fn list(mut call: Call) -> Result<Response, Failure> {
     if let Some(selector) = call.query.get_mut("fieldSelector") {
         *selector = with_stored_namespace(selector, &call.caller.namespace());
     }
     if call.query.get("watch").is_some_and(|value| value != "0" && !value.eq_ignore_ascii_case("false")) {
-        return watch::start(app, call).await;
+        return watch::start(call).await;
     }
     let list: Value = call.caller.client().read(&call.url(&LIST_PARAMETERS)).await?;
-    Ok(Json(call.format.list(call.kind, &list, app.now())).into_response())
+    Ok(Json(call.format.list(call.kind, &list, call.app.now())).into_response())
 }
 
 fn with_stored_namespace(selector: &str, stored: &str) -> String {

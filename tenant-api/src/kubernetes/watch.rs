@@ -23,7 +23,6 @@ use super::view::Format;
 use super::write::decode_response;
 use crate::auth::{Caller, impersonate};
 use crate::problem::Problem;
-use crate::state::App;
 use crate::state::live::Viewer;
 
 /// How soon a watch ends after its account is suspended. Revoking the key ends it at once.
@@ -33,7 +32,6 @@ const PARAMETERS: [&str; 7] =
     ["labelSelector", "fieldSelector", "resourceVersion", "resourceVersionMatch", "sendInitialEvents", "allowWatchBookmarks", "timeoutSeconds"];
 
 struct Watch {
-    app: App,
     call: Call,
     source: ResponseBody,
     buffer: Vec<u8>,
@@ -43,9 +41,10 @@ struct Watch {
     _held: ([OwnedSemaphorePermit; 2], Client),
 }
 
-pub(super) async fn start(app: App, call: Call) -> Result<Response, Failure> {
+pub(super) async fn start(call: Call) -> Result<Response, Failure> {
+    let app = &call.app;
     let slot = app.gateway.begin_watch(call.caller.id())?;
-    let viewer = app.live.viewer(&call.caller, &call.key.id)?;
+    let viewer = app.live.viewer(&call.caller, &call.caller.key().id)?;
     let client = client_of_file(&app.system_kubeconfig).map_err(|error| {
         tracing::error!(%error, "failed to load the system kubeconfig");
         Problem::unavailable("failed to start the watch; try again")
@@ -56,7 +55,7 @@ pub(super) async fn start(app: App, call: Call) -> Result<Response, Failure> {
         return Err(Failure(decode_response(response).await?.1));
     }
     let recheck_at = Instant::now() + RECHECK_INTERVAL;
-    let watch = Watch { app, call, source: response.into_body(), buffer: Vec::new(), viewer, recheck_at, _held: (slot, client) };
+    let watch = Watch { call, source: response.into_body(), buffer: Vec::new(), viewer, recheck_at, _held: (slot, client) };
     let lines = futures::stream::unfold(watch, |mut watch| async move { Some((Ok::<_, Infallible>(watch.next().await?), watch)) });
     Ok(([(CONTENT_TYPE, "application/json")], Body::from_stream(lines)).into_response())
 }
@@ -73,7 +72,7 @@ impl Watch {
             tokio::select! {
                 biased;
                 () = sleep_until(self.recheck_at) => {
-                    Caller::of(&self.app, &self.call.key).await.ok().filter(|caller| !caller.tenant.spec.suspended)?;
+                    Caller::of(&self.call.app, self.call.caller.key()).await.ok().filter(|caller| !caller.tenant.spec.suspended)?;
                     self.recheck_at = Instant::now() + RECHECK_INTERVAL;
                 }
                 () = self.viewer.changed() => {}
@@ -85,7 +84,7 @@ impl Watch {
     fn render(&self, mut event: Value) -> Value {
         let Call { format, kind, .. } = self.call;
         if event["type"] != "ERROR" {
-            event["object"] = format.one(kind, &event["object"], self.app.now());
+            event["object"] = format.one(kind, &event["object"], self.call.app.now());
         }
         if event["type"] == "BOOKMARK" && format == Format::Table {
             event["object"]["rows"] = Value::Array(Vec::new());

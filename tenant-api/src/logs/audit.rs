@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::extract::{Path, Query, State};
-use axum::http::StatusCode;
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use wheelhouse_client::Client;
@@ -94,7 +93,7 @@ async fn get(client: &Client, path: &str, query: &AuditQuery) -> Result<Bytes, P
 }
 
 fn failed(detail: String) -> Problem {
-    Problem::new(StatusCode::BAD_GATEWAY, "cluster-error", "Cannot read the audit log", detail)
+    Problem { title: "Cannot read the audit log", ..Problem::cluster_error(detail) }
 }
 
 #[cfg(test)]

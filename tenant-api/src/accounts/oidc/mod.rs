@@ -17,8 +17,8 @@ use std::sync::Arc;
 use axum::http::StatusCode;
 use wheelhouse_access::User;
 use wheelhouse_access::authn::jwt::{Authenticator, KeySet, Purpose, Refusal, Token, UserInfo};
+use wheelhouse_kinds::fleet::Tenant;
 use wheelhouse_kinds::fleet::account_settings::Provider;
-use wheelhouse_kinds::fleet::{self, Tenant};
 use wheelhouse_runtime::egress::issuers::{IssuerError, Source};
 use wheelhouse_tenant_types::parse::is_account_id;
 
@@ -51,8 +51,7 @@ pub async fn providers_of(app: &App, account: &str) -> Result<Vec<Provider>, Pro
         return Ok(Vec::new());
     }
     let read = async {
-        let tenants = app.system.api(fleet::GROUP, fleet::VERSION, "tenants", "");
-        let tenant: Option<Tenant> = tenants.find(account).await.map_err(|error| Problem::from_client("account", account, &error))?;
+        let tenant: Option<Tenant> = app.tenants().find(account).await.map_err(|error| Problem::from_client("account", account, &error))?;
         if tenant.is_some() {
             record::concerns(account);
         }

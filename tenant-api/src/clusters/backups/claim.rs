@@ -9,8 +9,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wheelhouse_base::{ClusterId, Timestamp};
-use wheelhouse_client::{Api, ClientError, PatchKind};
-use wheelhouse_kinds::fleet::{self, Tenant};
+use wheelhouse_client::{ClientError, PatchKind};
+use wheelhouse_kinds::fleet::Tenant;
 
 use crate::auth::Caller;
 use crate::clusters::WRITE_ATTEMPTS;
@@ -31,7 +31,7 @@ pub async fn acquire(app: &App, caller: &Caller, id: &ClusterId, name: &str) -> 
     let problem = |error| Problem::from_client("tenant", caller.id(), &error);
     let mut attempt = 1;
     loop {
-        let tenant: Tenant = tenants(app).get(caller.id()).await.map_err(problem)?;
+        let tenant: Tenant = app.tenants().get(caller.id()).await.map_err(problem)?;
         let now = app.clock.now();
         let held = tenant.annotation(&annotation(id)).and_then(|claim| serde_json::from_str::<Claim>(claim).ok());
         if let Some(other) = held.filter(|claim| claim.name != name && now < claim.until) {
@@ -57,10 +57,6 @@ fn annotation(id: &ClusterId) -> String {
     format!("fleet.wheelhouse.dev/undeleting-{id}")
 }
 
-fn tenants(app: &App) -> Api<'_> {
-    app.system.api(fleet::GROUP, fleet::VERSION, "tenants", "")
-}
-
 async fn patch(app: &App, caller: &Caller, metadata: Value) -> Result<(), ClientError> {
-    tenants(app).patch::<Value>(caller.id(), "", PatchKind::Merge, "", &json!({"metadata": metadata})).await.map(drop)
+    app.tenants().patch::<Value>(caller.id(), "", PatchKind::Merge, "", &json!({"metadata": metadata})).await.map(drop)
 }

@@ -86,19 +86,17 @@ fn refusal(code: StatusCode, message: String) -> Problem {
         429 => Problem::too_many(message, 2),
         503 => open_import(&message).unwrap_or_else(|| Problem::unavailable(message)),
         504 => Problem::unknown(message),
-        _ => failed(message),
+        _ => Problem::cluster_error(message),
     }
-}
-
-fn failed(detail: impl Into<String>) -> Problem {
-    Problem::new(StatusCode::BAD_GATEWAY, "cluster-error", "Cannot read from the cluster", detail)
 }
 
 impl Relayed {
     pub async fn json<T: DeserializeOwned>(self) -> Result<T, Problem> {
         let body = self.collect(MAX_DECODED_BYTES).await;
-        let body = body.ok_or_else(|| failed("the cluster's response is incomplete or too large to show here; use the `wheelhouse` command"))?;
-        wheelhouse_schema::untrusted::from_slice(&body).map_err(|error| failed(format!("cannot decode the cluster's response: {error}")))
+        let body = body
+            .ok_or_else(|| Problem::cluster_error("the cluster's response is incomplete or too large to show here; use the `wheelhouse` command"))?;
+        wheelhouse_schema::untrusted::from_slice(&body)
+            .map_err(|error| Problem::cluster_error(format!("cannot decode the cluster's response: {error}")))
     }
 
     async fn collect(self, limit: usize) -> Option<Bytes> {

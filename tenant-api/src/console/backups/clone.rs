@@ -1,19 +1,20 @@
 //! Cloning a cluster, and releasing the clone.
 
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 
+use super::form_page;
 use super::moment::{Choice, Picker};
-use super::shown;
 use crate::clusters::backups::clone::{self, Source};
-use crate::clusters::{Create, PublicCluster, find};
+use crate::clusters::{Create, PublicCluster};
 use crate::console::form::Submitted;
+use crate::console::frame::ClusterPage;
 use crate::console::parts::{Field, field, hidden, trouble};
 use crate::console::session::Session;
+use crate::console::sign_in::Nothing;
 use crate::problem::Problem;
-use crate::state::App;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -24,9 +25,6 @@ pub struct Fields {
     #[serde(flatten)]
     choice: Choice,
 }
-
-#[derive(Deserialize)]
-pub struct Release {}
 
 fn view(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, problem: Option<&Problem>) -> Markup {
     let hint = "Lowercase letters, digits, hyphens and dots. You cannot change it later.";
@@ -57,31 +55,26 @@ pub fn banner(token: Option<&str>, cluster: &PublicCluster) -> Markup {
     }
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
-    let cluster = find(&session.caller, &name).await?;
-    let picker = Picker::load(&app, &session.caller, &cluster).await;
-    Ok(shown(&app, &session, &cluster, None, |token, cluster| view(token, cluster, &picker, &Fields::default(), None)))
+pub async fn page(session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
+    Ok(form_page(&ClusterPage::find(&session, &name).await?, view, &Fields::default(), None).await)
 }
 
-pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
+pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, once } = form;
-    let source = find(&session.caller, &name).await?;
+    let page = ClusterPage::find(&session, &name).await?;
     let request = Create { name: fields.name.trim().to_owned(), ..Create::default() };
     let made = async {
-        let at = fields.choice.optional("from.at", &fields.at, app.clock.now())?;
+        let at = fields.choice.optional("from.at", &fields.at, session.app.clock.now())?;
         let from = Source { cluster: name, at: at.map(|at| at.to_string()) };
-        clone::make(&app, &session.caller, request, &from, crate::clusters::Extras::default(), &once.idempotency()).await
+        clone::make(&session.app, &session.caller, request, &from, crate::clusters::Extras::default(), &once.idempotency()).await
     };
     Ok(match made.await {
         Ok(clone) => Redirect::to(&format!("/clusters/{}/backups", clone.name())).into_response(),
-        Err(problem) => {
-            let picker = Picker::load(&app, &session.caller, &source).await;
-            shown(&app, &session, &source, Some(&problem), |token, cluster| view(token, cluster, &picker, &fields, Some(&problem)))
-        }
+        Err(problem) => form_page(&page, view, &fields, Some(&problem)).await,
     })
 }
 
-pub async fn release(Path(name): Path<String>, form: Submitted<Session, Release>) -> Result<Redirect, Problem> {
+pub async fn release(Path(name): Path<String>, form: Submitted<Session, Nothing>) -> Result<Redirect, Problem> {
     let cluster = clone::lift_hold(&form.holder.caller, &name).await?;
     Ok(Redirect::to(&format!("/clusters/{}/backups?done=released", cluster.name())))
 }

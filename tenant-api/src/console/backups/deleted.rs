@@ -1,7 +1,6 @@
 //! Recently deleted clusters, and the form that undeletes one.
 
-use axum::extract::{Query, State};
-use axum::http::StatusCode;
+use axum::extract::Query;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -11,12 +10,10 @@ use wheelhouse_kinds::fleet::{Grants, Role};
 use super::archived;
 use crate::clusters::PublicCluster;
 use crate::clusters::backups::deleted::{self, PublicDeleted};
-use crate::console::form::{Submitted, token};
-use crate::console::layout::{Account, Shell, page_with};
-use crate::console::parts::{Field, field, hidden, time, trouble, unread};
+use crate::console::form::Submitted;
+use crate::console::parts::{ACTIONS, Field, data_table, field, hidden, time, trouble, unread};
 use crate::console::session::Session;
 use crate::problem::Problem;
-use crate::state::App;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -51,28 +48,22 @@ pub fn section(deleted: &Result<Vec<PublicDeleted>, Problem>, grants: &Grants) -
 }
 
 fn table(deleted: &[PublicDeleted], grants: &Grants) -> Markup {
-    html! {
-        div.scroll tabindex="0" role="group" aria-label="Table of deleted clusters" {
-            table {
-                thead { tr { th scope="col" { "Name" } th scope="col" { "ID" } th scope="col" { "Deleted" } th scope="col" { "Expires" } th scope="col" { span.unseen { "Actions" } } } }
-                tbody {
-                    @for cluster in deleted {
-                        tr {
-                            th scope="row" { (cluster.name) }
-                            td data-label="ID" { code { (cluster.id) } }
-                            td data-label="Deleted" { (time(&cluster.deleted_at)) }
-                            td data-label="Expires" { (time(&cluster.expires_at)) }
-                            td.actions {
-                                @if grants.on_cluster(&cluster.name) >= Some(Role::Admin) {
-                                    a.button.small href={ "/undelete?id=" (cluster.id) } { "Undelete…" span.unseen { " " (cluster.name) } }
-                                }
-                            }
-                        }
+    let rows = html! {
+        @for cluster in deleted {
+            tr {
+                th scope="row" { (cluster.name) }
+                td data-label="ID" { code { (cluster.id) } }
+                td data-label="Deleted" { (time(&cluster.deleted_at)) }
+                td data-label="Expires" { (time(&cluster.expires_at)) }
+                td.actions {
+                    @if grants.on_cluster(&cluster.name) >= Some(Role::Admin) {
+                        a.button.small href={ "/undelete?id=" (cluster.id) } { "Undelete…" span.unseen { " " (cluster.name) } }
                     }
                 }
             }
         }
-    }
+    };
+    data_table("Table of deleted clusters", &["Name", "ID", "Deleted", "Expires", ACTIONS], rows)
 }
 
 fn view(token: &str, deleted: &PublicDeleted, name: &str, problem: Option<&Problem>) -> Markup {
@@ -92,27 +83,26 @@ fn view(token: &str, deleted: &PublicDeleted, name: &str, problem: Option<&Probl
     }
 }
 
-async fn shown(app: &App, session: &Session, fields: &Fields, problem: Option<Problem>) -> Result<Response, Problem> {
-    let Some(deleted) = deleted::all(app, &session.caller).await?.into_iter().find(|deleted| deleted.id == fields.id) else {
+async fn shown(session: &Session, fields: &Fields, problem: Option<Problem>) -> Result<Response, Problem> {
+    let Some(deleted) = deleted::all(&session.app, &session.caller).await?.into_iter().find(|deleted| deleted.id == fields.id) else {
         return Err(problem.unwrap_or_else(|| Problem::not_found("deleted cluster", &fields.id)));
     };
-    let account = Account::of(session, token(app, session));
+    let account = session.account();
     let name = if problem.is_some() { &fields.name } else { &deleted.name };
     let body = view(&account.token, &deleted, name, problem.as_ref());
-    let shell = Shell { title: "Undelete a cluster", account: Some(&account), section: "/clusters", live: None, body };
-    Ok(page_with(problem.map_or(StatusCode::OK, |problem| problem.status), &shell, []))
+    Ok(account.page("Undelete a cluster", "/clusters", problem.as_ref(), body))
 }
 
-pub async fn page(State(app): State<App>, session: Session, Query(fields): Query<Fields>) -> Result<Response, Problem> {
-    shown(&app, &session, &fields, None).await
+pub async fn page(session: Session, Query(fields): Query<Fields>) -> Result<Response, Problem> {
+    shown(&session, &fields, None).await
 }
 
-pub async fn submit(State(app): State<App>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
+pub async fn submit(form: Submitted<Session, Fields>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, once } = form;
     let name = Some(fields.name.trim()).filter(|name| !name.is_empty());
-    match deleted::bring_back(&app, &session.caller, &fields.id, name, &once.idempotency()).await {
+    match deleted::bring_back(&session.app, &session.caller, &fields.id, name, &once.idempotency()).await {
         Ok(cluster) => Ok(Redirect::to(&format!("/clusters/{}/backups", cluster.name())).into_response()),
-        Err(problem) => shown(&app, &session, &fields, Some(problem)).await,
+        Err(problem) => shown(&session, &fields, Some(problem)).await,
     }
 }
 

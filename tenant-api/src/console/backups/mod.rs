@@ -8,26 +8,23 @@ mod moment;
 pub mod namespace;
 pub mod restore;
 
-use axum::extract::{Path, Query, State};
-use axum::http::StatusCode;
+use axum::extract::{Path, Query};
 use axum::response::Response;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use maud::{Markup, html};
 use wheelhouse_base::{Point, Revision};
 use wheelhouse_kinds::fleet::cluster::backup::RestorePhase;
-use wheelhouse_kinds::fleet::{Cluster, Role, conditions};
+use wheelhouse_kinds::fleet::{Role, conditions};
 
-use super::cluster::shell;
+use self::moment::Picker;
 use super::cluster_list::Done;
-use super::form::token;
-use super::layout::{Account, cluster_head_for, page_with};
-use super::parts::{done, empty, exact_time, prose, shortened, unread_in};
+use super::frame::ClusterPage;
+use super::parts::{data_table, done, empty, exact_time, prose, shortened, titled, unread_in};
 use super::session::Session;
 use super::stream::Fragment;
+use crate::clusters::PublicCluster;
 use crate::clusters::backups::past::{self, BackupStatus};
-use crate::clusters::{PublicCluster, find, public};
 use crate::problem::Problem;
-use crate::state::App;
 
 /// The forms: path, title, and what it does.
 const ACTIONS: [(&str, &str, &str); 3] = [
@@ -36,19 +33,18 @@ const ACTIONS: [(&str, &str, &str); 3] = [
     ("restore", "Restore in place", "Return the whole cluster to a moment. Its endpoint and kubeconfigs stay valid."),
 ];
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>, Query(after): Query<Done>) -> Result<Response, Problem> {
-    let cluster = find(&session.caller, &name).await?;
-    let status = past::status(&app, &session.caller, &cluster).await;
-    let is_admin = session.caller.may(Role::Admin, &name);
-    Ok(shown(&app, &session, &cluster, None, |_, cluster| html! { (done(after.done.as_deref())) (view(cluster, &status, is_admin)) }))
+pub async fn page(session: Session, Path(name): Path<String>, Query(after): Query<Done>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&session, &name).await?;
+    let status = past::status(&session.app, &session.caller, &page.stored).await;
+    Ok(page.show("/backups", None, html! { (done(after.done.as_deref())) (view(&page.cluster, &status, page.role >= Some(Role::Admin))) }))
 }
 
-/// A page under this tab. `body` receives the token for its form.
-fn shown(app: &App, session: &Session, cluster: &Cluster, problem: Option<&Problem>, body: impl FnOnce(&str, &PublicCluster) -> Markup) -> Response {
-    let cluster = public(app, cluster);
-    let account = Account::of(session, token(app, session));
-    let body = html! { (cluster_head_for(session.caller.role_on(&cluster.name), &cluster, "/backups")) (body(&account.token, &cluster)) };
-    page_with(problem.map_or(StatusCode::OK, |problem| problem.status), &shell(&account, &cluster, body), [])
+/// Renders a form from its token, its cluster, the moments to pick from, and what was submitted.
+type Form<F> = fn(&str, &PublicCluster, &Picker, &F, Option<&Problem>) -> Markup;
+
+async fn form_page<F>(page: &ClusterPage<'_>, form: Form<F>, fields: &F, problem: Option<&Problem>) -> Response {
+    let picker = Picker::load(&page.session.app, &page.session.caller, &page.stored).await;
+    page.show("/backups", problem, form(&page.account.token, &page.cluster, &picker, fields, problem))
 }
 
 fn view(cluster: &PublicCluster, status: &Result<BackupStatus, Problem>, is_admin: bool) -> Markup {
@@ -58,17 +54,15 @@ fn view(cluster: &PublicCluster, status: &Result<BackupStatus, Problem>, is_admi
     html! {
         div id="restore" role="status" { (progress(cluster)) }
         div id="backups" data-refresh="10" {
-            section aria-labelledby="archive-title" {
-                h2 id="archive-title" { "Archive" }
+            (titled("archive", "Archive", html! {
                 (archive(cluster, status.as_ref().ok()))
-            }
-            section aria-labelledby="periods-title" {
-                h2 id="periods-title" { "Periods that can be restored" }
+            }))
+            (titled("periods", "Periods that can be restored", html! {
                 @match status {
                     Ok(status) => (periods(status)),
                     Err(problem) => (unread_in(cluster.state, problem)),
                 }
-            }
+            }))
         }
         div.figures {
             @for (path, title, description) in ACTIONS.into_iter().filter(|_| is_admin) {
@@ -111,17 +105,12 @@ fn periods(status: &BackupStatus) -> Markup {
         return empty("Nothing archived yet", html! { p { "The first upload follows within seconds of the cluster's start." } });
     }
     html! {
-        div.scroll tabindex="0" role="group" aria-label="Table of periods" {
-            table {
-                thead { tr { th scope="col" { "From" } th scope="col" { "To" } } }
-                tbody {
-                    @for span in status.spans.iter().rev() {
-                        @let [from, to] = moment::whole_seconds(span);
-                        tr { td data-label="From" { (revision_at(span.from.revision, from)) } td data-label="To" { (revision_at(span.to.revision, to)) } }
-                    }
-                }
+        (data_table("Table of periods", &["From", "To"], html! {
+            @for span in status.spans.iter().rev() {
+                @let [from, to] = moment::whole_seconds(span);
+                tr { td data-label="From" { (revision_at(span.from.revision, from)) } td data-label="To" { (revision_at(span.to.revision, to)) } }
             }
-        }
+        }))
         p.hint.footnote { "Times are in " span data-zone { "UTC" } ". While the cluster runs, moments after the newest period can be restored too." }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::response::Response;
 use maud::{Markup, html};
 use serde::Deserialize;
@@ -10,12 +10,13 @@ use wheelhouse_base::Point;
 use wheelhouse_kinds::fleet::Cluster;
 
 use super::moment::{Choice, Picker};
-use super::{point, shown};
+use super::{form_page, point};
 use crate::auth::Caller;
+use crate::clusters::PublicCluster;
 use crate::clusters::backups::past::{RestoreObjects, changes_since, put_back};
-use crate::clusters::{PublicCluster, find};
 use crate::console::form::Submitted;
-use crate::console::parts::{Field, choice, count, field, hidden, shortened, trouble};
+use crate::console::frame::ClusterPage;
+use crate::console::parts::{Field, choice, count, data_table, field, hidden, shortened, trouble};
 use crate::console::session::Session;
 use crate::problem::Problem;
 use crate::state::App;
@@ -59,21 +60,16 @@ struct Outcome {
     authors: String,
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
-    let cluster = find(&session.caller, &name).await?;
-    let picker = Picker::load(&app, &session.caller, &cluster).await;
-    Ok(shown(&app, &session, &cluster, None, |token, cluster| selection(token, cluster, &picker, &Fields::default(), None)))
+pub async fn page(session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
+    Ok(form_page(&ClusterPage::find(&session, &name).await?, selection, &Fields::default(), None).await)
 }
 
-pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
+pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
     let Submitted { holder: session, fields, .. } = form;
-    let cluster = find(&session.caller, &name).await?;
-    Ok(match run(&app, &session.caller, &cluster, &fields).await {
-        Ok(report) => shown(&app, &session, &cluster, None, |token, cluster| outcome(token, cluster, &fields, &report)),
-        Err(problem) => {
-            let picker = Picker::load(&app, &session.caller, &cluster).await;
-            shown(&app, &session, &cluster, Some(&problem), |token, cluster| selection(token, cluster, &picker, &fields, Some(&problem)))
-        }
+    let page = ClusterPage::find(&session, &name).await?;
+    Ok(match run(&session.app, &session.caller, &page.stored, &fields).await {
+        Ok(report) => page.show("/backups", None, outcome(&page.account.token, &page.cluster, &fields, &report)),
+        Err(problem) => form_page(&page, selection, &fields, Some(&problem)).await,
     })
 }
 
@@ -159,24 +155,19 @@ fn outcome(token: &str, cluster: &PublicCluster, fields: &Fields, report: &Repor
 
 fn table(rows: &[&Outcome]) -> Markup {
     html! {
-        div.scroll tabindex="0" role="group" aria-label="Table of objects" {
-            table {
-                thead { tr { th scope="col" { "Name" } th scope="col" { "Action" } th scope="col" { "Kind" } } }
-                tbody {
-                    @for object in rows.iter().take(MAX_ROWS) {
-                        tr {
-                            th scope="row" {
-                                (shortened(&object.name))
-                                @if !object.message.is_empty() { p.hint { (shortened(&object.message)) } }
-                                @if !object.authors.is_empty() { p.hint { "Written since by " (shortened(&object.authors)) } }
-                            }
-                            td.state { span.pill.(if object.action == "Failed" { "bad" } else { "good" }) { (object.action) } }
-                            td data-label="Kind" { (shortened(&object.kind)) }
-                        }
+        (data_table("Table of objects", &["Name", "Action", "Kind"], html! {
+            @for object in rows.iter().take(MAX_ROWS) {
+                tr {
+                    th scope="row" {
+                        (shortened(&object.name))
+                        @if !object.message.is_empty() { p.hint { (shortened(&object.message)) } }
+                        @if !object.authors.is_empty() { p.hint { "Written since by " (shortened(&object.authors)) } }
                     }
+                    td.state { span.pill.(if object.action == "Failed" { "bad" } else { "good" }) { (object.action) } }
+                    td data-label="Kind" { (shortened(&object.kind)) }
                 }
             }
-        }
+        }))
         @if rows.len() > MAX_ROWS { p.hint.footnote { (rows.len() - MAX_ROWS) " more are not shown." } }
     }
 }

@@ -2,17 +2,18 @@
 
 use std::time::Duration;
 
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use wheelhouse_kinds::fleet::Cluster;
 
+use super::form_page;
 use super::moment::{Choice, Picker};
-use super::shown;
+use crate::clusters::PublicCluster;
 use crate::clusters::backups::restore;
-use crate::clusters::{PublicCluster, find};
 use crate::console::form::Submitted;
+use crate::console::frame::ClusterPage;
 use crate::console::parts::{Field, field, hidden, trouble};
 use crate::console::session::Session;
 use crate::idempotency::reused;
@@ -45,20 +46,15 @@ fn view(token: &str, cluster: &PublicCluster, picker: &Picker, fields: &Fields, 
     }
 }
 
-pub async fn page(State(app): State<App>, session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
-    let cluster = find(&session.caller, &name).await?;
-    let picker = Picker::load(&app, &session.caller, &cluster).await;
-    Ok(shown(&app, &session, &cluster, None, |token, cluster| view(token, cluster, &picker, &Fields::default(), None)))
+pub async fn page(session: Session, Path(name): Path<String>) -> Result<Response, Problem> {
+    Ok(form_page(&ClusterPage::find(&session, &name).await?, view, &Fields::default(), None).await)
 }
 
-pub async fn submit(State(app): State<App>, Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
-    let cluster = find(&form.holder.caller, &name).await?;
-    Ok(match start(&app, &form, cluster.clone()).await {
+pub async fn submit(Path(name): Path<String>, form: Submitted<Session, Fields>) -> Result<Response, Problem> {
+    let page = ClusterPage::find(&form.holder, &name).await?;
+    Ok(match start(&form.holder.app, &form, page.stored.clone()).await {
         Ok(cluster) => Redirect::to(&format!("/clusters/{}/backups", cluster.name())).into_response(),
-        Err(problem) => {
-            let picker = Picker::load(&app, &form.holder.caller, &cluster).await;
-            shown(&app, &form.holder, &cluster, Some(&problem), |token, cluster| view(token, cluster, &picker, &form.fields, Some(&problem)))
-        }
+        Err(problem) => form_page(&page, view, &form.fields, Some(&problem)).await,
     })
 }
 
